@@ -23,6 +23,7 @@
 //	source.go    one sorted file: its local copy, its object, its verification
 //	storage.go   Pebble's way to sources
 //	restore.go   Restore and the fetching behind it
+//	extend.go    a store that is opened before its checkpoint is taken
 //	chain.go     Files, Uploaded, SetComplete: what a checkpoint must name
 //	merge.go     epoch files merged among themselves
 //	rebase.go    Pebble's own tables in place of a long chain

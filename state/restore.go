@@ -24,8 +24,8 @@ const tailReads = 128
 // Local when it is compared with its checksums as well; a file that is bad here and there makes
 // the store fail with a *CorruptError.
 //
-// It may be called more than once, to take over key groups; never for groups that
-// hold rows already. An error means that the attempt must fail.
+// It may be called more than once, to take over key groups, or with files that are newer than
+// all that their groups hold. An error means that the attempt must fail.
 func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.write.Lock()
 	defer s.write.Unlock()

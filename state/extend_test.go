@@ -1,0 +1,63 @@
+package state
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A store that was opened with one checkpoint and extended to the next has the rows of that one, or
+// says that it cannot: whichever key groups it owns, and whatever was merged in between.
+func TestExtend(t *testing.T) {
+	shared, extended, refused := newShared(t), 0, 0
+	for seed := range uint64(12) {
+		r, objects := rand.New(rand.NewPCG(seed, 1)), newMemObjects()
+		old := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128, MergeFiles: 4, MergeFanIn: 2, NoBackground: true})
+		epoch := dataflow.Epoch(0)
+		write := func() {
+			epoch++
+			if _, err := old.WriteEpoch(t.Context(), epoch, []spi.Frozen{sample(r, 600, 200, 16)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 1 + r.IntN(5) {
+			write()
+		}
+		groups := dataflow.KeyGroups{From: r.IntN(60), To: 64 + r.IntN(64)}
+		next := openStore(t, Options{Shared: shared, Objects: objects, Groups: groups, Total: 128})
+		if err := next.Restore(t.Context(), upload(t, old, objects, "before")); err != nil {
+			t.Fatal(err)
+		}
+		next.Warm()
+		_, had := scanAll(t, next, nil, nil)
+		write()
+		_, want := scanAll(t, old, groupKey(groups.From), groupKey(groups.To))
+		ok, err := next.Extend(t.Context(), old.Files(), old.opts.Dir) // the newest has no object
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !ok {
+			want = had
+		}
+		if _, got := scanAll(t, next, nil, nil); !slices.EqualFunc(got, want, bytes.Equal) {
+			t.Fatalf("seed %d: extended: %v, with other rows than it should have", seed, ok)
+		}
+		if !ok {
+			refused++
+			continue
+		}
+		extended++
+		next.Placed(upload(t, old, objects, fmt.Sprint("last", seed)))
+		if slices.ContainsFunc(next.Files(), func(f dataflow.FileRef) bool { return f.Object == "" }) {
+			t.Errorf("seed %d: a file would be uploaded again: %+v", seed, next.Files())
+		}
+	}
+	if extended == 0 || refused == 0 {
+		t.Errorf("%d stores were extended and %d not, want some of either", extended, refused)
+	}
+}
