@@ -53,6 +53,7 @@ type boss struct {
 	stop     bool
 	retries  int
 	manifest *actors.Restored
+	cuts     []dataflow.Part
 }
 
 func newBoss(t testing.TB, plan *dataflow.Plan, sinks int) *boss {
@@ -99,6 +100,10 @@ func (b *boss) handles() map[dataflow.OperatorID][]dataflow.CommitHandle {
 		}
 	}
 	return handles
+}
+
+func (b *boss) Cut(_ dataflow.Epoch, p dataflow.Part) {
+	b.locked(func() { b.cuts = append(b.cuts, p) })
 }
 
 func (b *boss) Declined(s dataflow.SubtaskID, e dataflow.Epoch, err error) {
@@ -187,11 +192,7 @@ func (s *setup) start(t testing.TB, rt *actors.Runtime, attempt dataflow.Attempt
 	o := actors.Options{
 		Job: s.job, Plan: &s.plan, Pipeline: "p", Attempt: attempt, Events: b, LastEpoch: last, Restored: from,
 		Sources: map[string]spi.SourceDriver{"src": s.gen}, Sinks: map[string]spi.SinkDriver{"out": s.table},
-		OpenStore: func(ctx context.Context, id dataflow.SubtaskID) (actors.Store, error) {
-			var parts []dataflow.Part
-			if from != nil {
-				parts = from.Parts
-			}
+		OpenStore: func(ctx context.Context, id dataflow.SubtaskID, parts []dataflow.Part) (actors.Store, error) {
 			return s.world.Open(s.plan.Groups(id), parts), nil
 		},
 	}

@@ -52,6 +52,8 @@ type Events interface {
 	// be fresh in several acks until the store knows its object. The receiver owns
 	// both.
 	Acked(s dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef)
+	// Cut: before Acked of the epoch of Attempt.Leave, what the next attempt needs of the part.
+	Cut(epoch dataflow.Epoch, part dataflow.Part)
 	// Declined: the subtask takes no part in the epoch. The job goes on.
 	Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error)
 	// Committed answers Commit: everything of sink up to epoch is visible. result
@@ -121,10 +123,13 @@ type Options struct {
 	LastEpoch dataflow.Epoch
 	// Restored is nil on a fresh start.
 	Restored *Restored
+	// Ahead says that the attempt has a head start: no subtask is opened before RunAhead or
+	// Confirm, which say from what.
+	Ahead bool
 
-	// OpenStore opens the restored store of a subtask. It is called in the
+	// OpenStore opens the store of a subtask, restored from parts. It is called in the
 	// background for chains that have states. nil is allowed for jobs without state.
-	OpenStore func(ctx context.Context, s dataflow.SubtaskID) (Store, error)
+	OpenStore func(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (Store, error)
 	// State answers spi.Host.State. nil is allowed for jobs without state.
 	State func(op dataflow.OperatorID, name string) (id dataflow.StateID, key, value spi.Codec, err error)
 	// Sources and Sinks are the drivers by dataflow.Connector.Kind.
@@ -224,6 +229,8 @@ type RuntimeOptions struct {
 //	func (r *Runtime) NewAttempt(o Options) (*Attempt, error) // opening begins; Events.Ready for each subtask
 //	func (r *Runtime) Close() error                           // after every attempt was stopped
 //
+//	func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) // with Options.Ahead: s runs, up to its sinks
+//	func (a *Attempt) Confirm(from Restored)                        // likewise, once: Events.Ready follows for each subtask
 //	func (a *Attempt) Commit(epoch dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle)
 //	      // before Start: the restored epoch, if it is not finished. handles of all subtasks, for the sinks that
 //	      // are keys of the map; each whose committer (subtask 0) runs here answers Events.Committed, also when its
@@ -231,6 +238,7 @@ type RuntimeOptions struct {
 //	func (a *Attempt) Start()                       // after every Ready of the job and those answers
 //	func (a *Attempt) Trigger(epoch dataflow.Epoch) // to every subtask here; each answers Acked or Declined.
 //	      // Complete(newest complete epoch) must precede it: let the order of a barrier carry that epoch too.
+//	func (a *Attempt) Leave(epoch dataflow.Epoch) // before the Trigger behind which another attempt goes on
 //	func (a *Attempt) Abort(epoch dataflow.Epoch)
 //	func (a *Attempt) Complete(epoch dataflow.Epoch) // the manifest is in force
 //	func (a *Attempt) Finished(epoch dataflow.Epoch) // every sink has committed it

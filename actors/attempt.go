@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,8 +70,8 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	a.mu.Lock()
 	a.mu.watch = r.clock.AfterFunc(watchEvery, a.watchdog)
 	a.mu.Unlock()
-	for _, d := range a.drivers {
-		a.background(d.open)
+	if !o.Ahead {
+		a.Confirm(*cmp.Or(o.Restored, &Restored{}))
 	}
 	return a, nil
 }

@@ -45,6 +45,7 @@ type driver struct {
 	machine   atomic.Pointer[subtask.Machine]
 	counts    []*counts  // by operator
 	commits   []*commits // guarded by a.mu
+	ahead     bool       // RunAhead was called for it; guarded by a.mu
 
 	mu      sync.Mutex
 	m       *subtask.Machine
@@ -52,8 +53,10 @@ type driver struct {
 	dead    error
 	over    bool // the attempt was stopped: mail that is still on its way comes to nothing
 	running bool
-	peers   []peer // by output channel
-	froms   []peer // by input channel: where credit goes
+	begun   bool      // the writers of its sinks are started, or about to be
+	early   []message // came before it was opened
+	peers   []peer    // by output channel
+	froms   []peer    // by input channel: where credit goes
 	out     []*items
 	dirty   []int // output channels with items to post
 	timer   clock.Timer
@@ -145,12 +148,12 @@ func (d *driver) current() dataflow.OperatorID {
 
 // file gives a message to the machine; a turn then acts on it.
 func (d *driver) file(msg message) {
+	if d.putOff(msg) {
+		return
+	}
 	d.again = true
 	switch msg := msg.(type) {
 	case *items:
-		if d.m == nil {
-			panic("actors: items arrived before the subtask was opened")
-		}
 		for i := range msg.items {
 			d.m.Receive(msg.in, msg.items[i])
 		}
@@ -179,9 +182,13 @@ func (d *driver) file(msg message) {
 		d.obey(msg)
 	case opened:
 		d.opened(msg)
+	case confirmed:
+		d.a.background(func(ctx context.Context) { d.openSinks(ctx, msg.from) })
+	case attached:
+		d.m.Attach(msg.ops)
+		d.a.opts.Events.Ready(d.id)
 	case started:
-		d.running = true
-		d.since = d.a.rt.clock.Monotonic()
+		d.run()
 		d.m.Start()
 	case died:
 		d.fail(msg.op, msg.err)
@@ -197,6 +204,8 @@ func (d *driver) obey(o order) {
 	switch o.verb {
 	case start:
 		d.startWriters()
+	case leave:
+		d.m.Leave(o.epoch)
 	case trigger:
 		d.m.Trigger(o.epoch)
 	case abort:
@@ -220,14 +229,32 @@ func (d *driver) opened(o opened) {
 	}
 	d.m = m
 	d.machine.Store(m)
-	d.a.opts.Events.Ready(d.id)
+	if o.ahead {
+		d.run()
+		m.RunAhead()
+	} else {
+		d.a.opts.Events.Ready(d.id)
+	}
+	early := d.early
+	d.early = nil
+	for _, msg := range early {
+		d.file(msg)
+	}
+}
+
+// run lets it have turns.
+func (d *driver) run() {
+	if !d.running {
+		d.running, d.since = true, d.a.rt.clock.Monotonic()
+	}
 }
 
 // startWriters starts the sinks' writers, which may block, and then the rows.
 func (d *driver) startWriters() {
-	if d.running {
+	if d.begun {
 		return
 	}
+	d.begun = true
 	writers := d.with.writers
 	if len(writers) == 0 {
 		d.a.send(d, started{})
@@ -361,6 +388,8 @@ func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 func (e effects) Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef) {
 	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh)
 }
+
+func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.d.a.opts.Events.Cut(epoch, part) }
 
 func (e effects) Declined(epoch dataflow.Epoch, err error) {
 	e.d.a.opts.Events.Declined(e.d.id, epoch, err)

@@ -91,7 +91,7 @@ func TestOpenFails(t *testing.T) {
 		Job: j, Plan: &s.plan, Attempt: 1, Events: b,
 		Sources:   map[string]spi.SourceDriver{"src": s.gen},
 		Sinks:     map[string]spi.SinkDriver{"out": s.table},
-		OpenStore: func(context.Context, dataflow.SubtaskID) (actors.Store, error) { return nil, gone },
+		OpenStore: func(context.Context, dataflow.SubtaskID, []dataflow.Part) (actors.Store, error) { return nil, gone },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func TestStopWhileOpening(t *testing.T) {
 			Job: j, Plan: &s.plan, Attempt: 1, Events: b,
 			Sources: map[string]spi.SourceDriver{"src": s.gen},
 			Sinks:   map[string]spi.SinkDriver{"out": s.table},
-			OpenStore: func(ctx context.Context, id dataflow.SubtaskID) (actors.Store, error) {
+			OpenStore: func(ctx context.Context, id dataflow.SubtaskID, _ []dataflow.Part) (actors.Store, error) {
 				if id.Index == 1 {
 					<-ctx.Done()
 					return nil, ctx.Err()

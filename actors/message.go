@@ -13,6 +13,8 @@ import (
 //
 //	message   from                answer
 //	opened    background          Events.Ready
+//	confirmed worker              attached
+//	attached  background          Events.Ready
 //	started   background          none: rows flow
 //	order     worker              Events.Acked, Declined, Ended
 //	sample    worker              a Snapshot has it
@@ -29,7 +31,14 @@ type message interface{ subtaskMessage() }
 
 type (
 	// opened brings what was opened in the background.
-	opened struct{ cfg subtask.Config }
+	opened struct {
+		cfg   subtask.Config
+		ahead bool // without sinks
+	}
+	// confirmed tells one that runs ahead that it goes on, and from which checkpoint.
+	confirmed struct{ from Restored }
+	// attached brings its sinks.
+	attached struct{ ops []subtask.Op }
 	// started tells that the writers of the sinks are.
 	started struct{}
 	// order is a word of the job manager.
@@ -71,24 +80,27 @@ type (
 	turn struct{}
 )
 
-func (opened) subtaskMessage()   {}
-func (started) subtaskMessage()  {}
-func (order) subtaskMessage()    {}
-func (*items) subtaskMessage()   {}
-func (*framed) subtaskMessage()  {}
-func (*credit) subtaskMessage()  {}
-func (written) subtaskMessage()  {}
-func (prepared) subtaskMessage() {}
-func (returned) subtaskMessage() {}
-func (wake) subtaskMessage()     {}
-func (died) subtaskMessage()     {}
-func (turn) subtaskMessage()     {}
+func (opened) subtaskMessage()    {}
+func (confirmed) subtaskMessage() {}
+func (attached) subtaskMessage()  {}
+func (started) subtaskMessage()   {}
+func (order) subtaskMessage()     {}
+func (*items) subtaskMessage()    {}
+func (*framed) subtaskMessage()   {}
+func (*credit) subtaskMessage()   {}
+func (written) subtaskMessage()   {}
+func (prepared) subtaskMessage()  {}
+func (returned) subtaskMessage()  {}
+func (wake) subtaskMessage()      {}
+func (died) subtaskMessage()      {}
+func (turn) subtaskMessage()      {}
 
 // verb is what the job manager orders.
 type verb uint8
 
 const (
 	start verb = iota + 1
+	leave
 	trigger
 	abort
 	complete

@@ -10,11 +10,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// open makes everything a machine needs, off the turn, and sends it to the actor.
-func (d *driver) open(ctx context.Context) {
-	var o opened
+// open makes everything a machine needs, off the turn, and sends it to the actor. One that is to
+// run ahead gets no sinks.
+func (d *driver) open(ctx context.Context, was Restored, ahead bool) {
+	o := opened{ahead: ahead}
 	var with resources
-	err := guard(func() error { return d.prepareConfig(ctx, &o, &with) })
+	err := guard(func() error { return d.prepareConfig(ctx, was, &o, &with) })
 	d.mu.Lock() // the attempt closes it, also if it was stopped meanwhile
 	d.with = with
 	d.mu.Unlock()
@@ -26,18 +27,17 @@ func (d *driver) open(ctx context.Context) {
 }
 
 // prepareConfig fills o; what it opened, also before an error, is in with.
-func (d *driver) prepareConfig(ctx context.Context, o *opened, with *resources) error {
+func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, with *resources) error {
 	a := d.a
 	cfg := &o.cfg
-	var was Restored
-	if a.opts.Restored != nil {
-		was = *a.opts.Restored
-	}
 	var err error
 	if *cfg, err = subtask.Restore(a.opts.Plan, d.id, was.Parts); err != nil {
 		return err
 	}
 	cfg.Attempt, cfg.Effects, cfg.LastEpoch = a.opts.Attempt, effects{d}, a.opts.LastEpoch
+	if a.opts.Ahead {
+		cfg.LastEpoch, cfg.Window = max(cfg.LastEpoch, was.Epoch), subtask.AheadWindow(a.opts.Plan)
+	}
 	cfg.Monotonic = func() int64 { return int64(a.rt.clock.Monotonic()) }
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Trace = a.opts.BatchRows, a.opts.MemoryBudget(), a.opts.Trace
 	if cfg.Drift, err = a.drift(); err != nil {
@@ -47,7 +47,7 @@ func (d *driver) prepareConfig(ctx context.Context, o *opened, with *resources) 
 		if a.opts.OpenStore == nil {
 			return fmt.Errorf("the chain %s has state, but Options.OpenStore is nil", d.id.Chain)
 		}
-		s, err := a.opts.OpenStore(ctx, d.id)
+		s, err := a.opts.OpenStore(ctx, d.id, was.Parts)
 		if err != nil {
 			return fmt.Errorf("state: %w", err)
 		}
@@ -56,6 +56,9 @@ func (d *driver) prepareConfig(ctx context.Context, o *opened, with *resources) 
 	d.counts = make([]*counts, len(cfg.Ops))
 	for i := range cfg.Ops {
 		d.counts[i] = &counts{}
+		if o.ahead && d.isSink(cfg.Ops[i].Name) {
+			continue
+		}
 		if err := d.openOp(ctx, cfg, i, was.Epoch, with); err != nil {
 			return fmt.Errorf("operator %q: %w", cfg.Ops[i].Name, err)
 		}

@@ -80,7 +80,7 @@ func TestTwoWorkers(t *testing.T) {
 		a, err := rt.NewAttempt(actors.Options{
 			Job: j, Plan: &pl, Attempt: 1, Events: b, Subtasks: here,
 			Sources: map[string]spi.SourceDriver{"src": gen}, Sinks: map[string]spi.SinkDriver{"out": table},
-			OpenStore: func(_ context.Context, id dataflow.SubtaskID) (actors.Store, error) {
+			OpenStore: func(_ context.Context, id dataflow.SubtaskID, _ []dataflow.Part) (actors.Store, error) {
 				return world.Open(pl.Groups(id), nil), nil
 			},
 			Dialer: wire{t, func() *actors.Attempt { return both[1-i] }},

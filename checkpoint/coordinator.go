@@ -376,7 +376,7 @@ func (c *Coordinator) opened(now time.Time, ev Opened) []Effect {
 	if len(c.stats) > keepStats {
 		c.stats = slices.Delete(c.stats, 0, len(c.stats)-keepStats)
 	}
-	return []Effect{Trigger{Attempt: c.attempt, Epoch: ev.Epoch, Complete: c.complete}}
+	return []Effect{Trigger{Attempt: c.attempt, Epoch: ev.Epoch, Complete: c.complete, Last: r.last}}
 }
 
 func (c *Coordinator) acked(now time.Time, ev Acked) []Effect {

@@ -142,6 +142,7 @@ type (
 		Attempt  dataflow.Attempt
 		Epoch    dataflow.Epoch
 		Complete dataflow.Epoch
+		Last     bool // the attempt is to stop behind it
 	}
 	// PublishManifest puts the manifest; Published answers.
 	PublishManifest struct {

@@ -1,6 +1,9 @@
 package dataflow
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // A FileRef names an immutable run of sorted rows: bytes [Offset,
 // Offset+Length) of an object.
@@ -64,6 +67,12 @@ type Part struct {
 	// HeldNanos is how long the epoch kept the subtask from its rows: fixing state,
 	// asking sinks, and letting go of what was frozen. For people.
 	HeldNanos int64 `json:"held_ns,omitempty"`
+}
+
+// Clone returns a part whose files, operators and commits may be replaced without touching p.
+func (p Part) Clone() Part {
+	p.Files, p.Operators, p.Commits = slices.Clone(p.Files), maps.Clone(p.Operators), slices.Clone(p.Commits)
+	return p
 }
 
 // Objects returns the distinct objects that p names, sorted.

@@ -2,6 +2,7 @@ package jobmanager
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -117,6 +118,9 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 			delete(d.replies, e.ID)
 		case job.Note:
 			d.log.Log(d.ctx, slog.Level(4*e.Level), e.Text, e.Args...)
+			if e.Text == job.FromCheckpoint {
+				d.view.note(fmt.Sprintf("after attempt %d: %s: %s", attempt, e.Text, e.Args[1]))
+			}
 		case job.StopAdopt:
 			d.stopCopy()
 		case job.Sweep:

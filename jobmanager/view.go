@@ -85,12 +85,8 @@ func (v *view) message(m control.Message) {
 		last := v.reports[m.Node].now
 		v.reports[m.Node] = reports{now: stuck(m, last), before: last}
 	case control.Ready:
-		v.mu.Lock()
-		defer v.mu.Unlock()
 		for _, n := range m.Notes {
-			if n = fmt.Sprintf("attempt %d: %s", m.Attempt, n); !slices.Contains(v.notes, n) {
-				v.notes = append(v.notes[max(0, len(v.notes)-notesKept+1):], n)
-			}
+			v.note(fmt.Sprintf("attempt %d: %s", m.Attempt, n))
 		}
 	case control.Acked:
 		v.held.add(time.Duration(m.Part.HeldNanos))
@@ -106,6 +102,14 @@ func (v *view) message(m control.Message) {
 
 // notesKept is how many notes of restores a job is shown with.
 const notesKept = 20
+
+func (v *view) note(text string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !slices.Contains(v.notes, text) {
+		v.notes = append(v.notes[max(0, len(v.notes)-notesKept+1):], text)
+	}
+}
 
 func (v *view) copying(text string) {
 	v.mu.Lock()

@@ -39,7 +39,9 @@ type attempt struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	former []string      // store folders of earlier attempts
+	former []string // store folders of earlier attempts; written with m.mu held
+	keyed  int64    // subtasks that it counts with in m.keyed
+	early  headStart
 	ahead  *ahead        // more files for its stores, until they are open; nil: none
 	final  bool          // no attempt of the job follows
 	over   chan struct{} // closed when nothing of it is left
@@ -109,7 +111,7 @@ func (a *attempt) open() error {
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Subtasks: d.Subtasks, Events: events{a},
 		LastEpoch: d.LastEpoch, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: a.m.opts.Settings,
-		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace,
+		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 	}
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
@@ -117,10 +119,20 @@ func (a *attempt) open() error {
 	if err := a.connect(job, &opts); err != nil {
 		return err
 	}
-	if a.live, err = a.m.rt.NewAttempt(opts); err == nil && a.wire != nil {
+	if a.live, err = a.m.rt.NewAttempt(opts); err != nil {
+		return err
+	}
+	if a.wire != nil {
 		a.wire.Attach(a.live)
 	}
-	return err
+	if opts.Ahead {
+		eager, err := a.poise(sources)
+		if err != nil {
+			return err
+		}
+		a.step(decide.Poised{Eager: eager})
+	}
+	return nil
 }
 
 // note keeps what a connector says of its restore: several subtasks may say it.
@@ -160,7 +172,13 @@ func (a *attempt) close() {
 	if a.live != nil {
 		a.halt(a.live.Stop)
 	}
+	if err := a.early.close(); err != nil {
+		a.log.Warn("state that no subtask took was not closed", "err", err)
+	}
 	a.dropAhead()
+	if a.Ahead() {
+		a.remove(a.m.localDir(a.deploy))
+	}
 	for _, store := range a.former { // they lie in their attempt's folder
 		a.remove(filepath.Dir(store))
 	}
@@ -183,7 +201,7 @@ func (a *attempt) remove(dir string) {
 
 // left returns the store folders that a later attempt may link files from.
 func (a *attempt) left() []string {
-	if a.final {
+	if a.final || a.Ahead() {
 		return nil
 	}
 	return a.stores()
@@ -201,6 +219,11 @@ func (a *attempt) stores() (dirs []string) {
 
 // step lets the machine take an event and carries out what it wants done.
 func (a *attempt) step(ev decide.Event) {
+	if m, ok := ev.(decide.Message); ok {
+		if cut, ok := m.Message.(control.Cut); ok {
+			ev = decide.Message{Message: a.found(cut)}
+		}
+	}
 	switch ev := ev.(type) {
 	case decide.Acked:
 		if failpoint.SpoilOf(int64(ev.Epoch)) == failpoint.DeclineEarly {
@@ -228,6 +251,11 @@ func (a *attempt) step(ev decide.Event) {
 			if a.live != nil { // else only Cancel counts
 				a.order(e.Message)
 			}
+		case decide.RunAhead:
+			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
+			a.live.RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
+		case decide.Confirm:
+			a.confirm(e.Deploy)
 		case decide.Upload:
 			a.up.start(e.Upload)
 		case decide.Place:
@@ -250,6 +278,9 @@ func (a *attempt) order(m control.Message) {
 			a.live.Start()
 		}
 	case control.Trigger:
+		if m.Last {
+			a.live.Leave(m.Epoch)
+		}
 		a.live.Trigger(m.Epoch)
 	case control.Abort:
 		a.live.Abort(m.Epoch)
@@ -316,6 +347,10 @@ func (e events) Ready(s dataflow.SubtaskID) { e.a.inbox.Put(decide.Ready{Subtask
 
 func (e events) Acked(_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, _ []dataflow.FileRef) {
 	e.a.inbox.Put(decide.Acked{Epoch: epoch, Part: part})
+}
+
+func (e events) Cut(epoch dataflow.Epoch, part dataflow.Part) {
+	e.a.send(control.Cut{To: e.a.deploy.To, Epoch: epoch, Part: part})
 }
 
 func (e events) Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error) {

@@ -86,7 +86,7 @@ func (k *keyed) open(m *Manager, n dataflow.Attempt, parallelism int) (all []*st
 	m.mu.Unlock()
 	a.states = &stateTable{stores: map[*state.Store]bool{}}
 	for i := range parallelism {
-		s, err := a.openStore(k.t.Context(), dataflow.SubtaskID{Chain: "count", Index: i})
+		s, err := a.openStore(k.t.Context(), dataflow.SubtaskID{Chain: "count", Index: i}, a.deploy.Parts)
 		if err != nil {
 			k.t.Fatal(err)
 		}

@@ -141,6 +141,10 @@ func (m *Manager) Send(msg control.Message) {
 	switch verdict, before := m.mu.roster.Judge(msg); verdict {
 	case decide.Begin:
 		m.deploy(msg.(control.Deploy), before)
+	case decide.Confirms:
+		m.confirm(msg.(control.Deploy), before)
+	case decide.Missed:
+		go m.opts.Up.Send(control.Failed{To: to, Reason: decide.NotAhead})
 	case decide.Deliver:
 		m.mu.attempts[to].inbox.Put(decide.Message{Message: msg})
 	case decide.Gone:
@@ -152,11 +156,7 @@ func (m *Manager) Send(msg control.Message) {
 // deploy begins an attempt when those before it, which it ends, are over: two at a
 // time would fence each other's transactions. m.mu is held.
 func (m *Manager) deploy(d control.Deploy, former []control.To) {
-	var before []*attempt
-	for _, to := range former {
-		m.mu.attempts[to].inbox.Put(decide.Message{Message: control.Cancel{To: to}})
-		before = append(before, m.mu.attempts[to])
-	}
+	before := m.end(former)
 	a := newAttempt(m, d)
 	a.ahead = m.take(d.Job)
 	m.mu.attempts[d.To] = a
@@ -164,14 +164,11 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 		for _, b := range before {
 			<-b.over
 		}
-		m.mu.Lock()
-		a.former = m.mu.former[d.Job]
-		delete(m.mu.former, d.Job)
-		m.mu.Unlock()
-		keyed := int64(d.Keyed())
-		m.keyed.Add(keyed)
+		if d.Beside == nil {
+			a.inherit()
+		}
 		a.run()
-		m.keyed.Add(-keyed)
+		m.keyed.Add(-a.keyed)
 		m.mu.Lock()
 		delete(m.mu.attempts, d.To)
 		m.mu.roster.Over(d.To)
@@ -185,6 +182,25 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 			a.close()
 		}
 	})
+}
+
+// end ends attempts and returns them. m.mu is held.
+func (m *Manager) end(all []control.To) (ending []*attempt) {
+	for _, to := range all {
+		m.mu.attempts[to].inbox.Put(decide.Message{Message: control.Cancel{To: to}})
+		ending = append(ending, m.mu.attempts[to])
+	}
+	return ending
+}
+
+// inherit gives an attempt the folders of those before it, and its share of the memory.
+func (a *attempt) inherit() {
+	a.keyed = int64(a.deploy.Keyed())
+	a.m.keyed.Add(a.keyed)
+	a.m.mu.Lock()
+	defer a.m.mu.Unlock()
+	a.former = a.m.mu.former[a.deploy.Job]
+	delete(a.m.mu.former, a.deploy.Job)
 }
 
 // Close stops every attempt and waits for them. Options.Dir stays.

@@ -14,7 +14,7 @@ import (
 )
 
 // A stateTable holds the numbers and codecs of a job's states, and the stores
-// that are open. lookup, opened, closed and placed are safe for concurrent use.
+// that are open. lookup, opened, closed, placed and all are safe for concurrent use.
 type stateTable struct {
 	infos []dataflow.StateInfo // of the pipeline, with the schemas that this job version adds
 	by    map[stateName]stateCodecs
@@ -101,10 +101,13 @@ func (t *stateTable) closed(s *state.Store) {
 // placed tells every store where a file was uploaded to; those that do not have
 // it ignore that.
 func (t *stateTable) placed(local string, p checkpoint.Place) {
-	t.mu.Lock()
-	stores := slices.Collect(maps.Keys(t.stores))
-	t.mu.Unlock()
-	for _, s := range stores {
+	for _, s := range t.all() {
 		s.Uploaded(local, p.Object, p.Offset)
 	}
+}
+
+func (t *stateTable) all() []*state.Store {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Keys(t.stores))
 }

@@ -32,7 +32,7 @@ func (m *Manager) stores(job dataflow.JobID) []string {
 	stores := slices.Clone(m.mu.former[job])
 	for to, a := range m.mu.attempts {
 		if to.Job == job {
-			stores = append(stores, a.stores()...)
+			stores = slices.Concat(stores, a.former, a.stores())
 		}
 	}
 	m.mu.Unlock()
@@ -63,7 +63,30 @@ type store struct {
 var _ actors.Store = store{}
 
 // openStore opens and restores the rows of a keyed subtask.
-func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID) (actors.Store, error) {
+func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (_ actors.Store, err error) {
+	files := checkpoint.Files(parts, &a.deploy.Plan, s)
+	st := a.early.take(s)
+	if st != nil {
+		ok, err := st.Extend(ctx, files, a.folders()...)
+		if !ok || err != nil {
+			if err := errors.Join(err, st.Close()); err != nil {
+				return nil, err
+			}
+			st = nil
+		}
+	}
+	if st == nil {
+		if st, err = a.restore(ctx, s, files); err != nil {
+			return nil, err
+		}
+	}
+	a.states.opened(st)
+	a.early.place(st)
+	return store{st, a}, nil
+}
+
+// restore opens the store of a subtask with files.
+func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef) (*state.Store, error) {
 	d := a.deploy
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
@@ -73,17 +96,22 @@ func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID) (actors.S
 	if err != nil {
 		return nil, err
 	}
-	former := slices.Concat(a.former, a.m.left(d.Job))
-	if a.ahead != nil {
-		a.ahead.fetching.Lock() // it ends soon
-		former = append(former, a.ahead.store)
-		a.ahead.fetching.Unlock()
-	}
-	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, checkpoint.Files(d.Parts, &d.Plan, s), former...)); err != nil {
+	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.folders()...)); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	a.states.opened(st)
-	return store{st, a}, nil
+	return st, nil
+}
+
+// folders returns those that the attempt may link files from. Any goroutine.
+func (a *attempt) folders() []string {
+	own := a.stores() // may be emptied at any time
+	dirs := slices.DeleteFunc(a.m.stores(a.deploy.Job), func(dir string) bool { return slices.Contains(own, dir) })
+	if a.ahead != nil {
+		a.ahead.fetching.Lock() // it ends soon
+		dirs = append(dirs, a.ahead.store)
+		a.ahead.fetching.Unlock()
+	}
+	return dirs
 }
 
 // WriteEpoch implements actors.Store.

@@ -34,6 +34,9 @@ type Effects interface {
 	Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen)
 	// Acked hands over the part of an epoch; fresh are its files without an object.
 	Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef)
+	// Cut hands over, before Acked, what the epoch of Machine.Leave leaves to the next attempt:
+	// all but what sinks prepare. Files may have no object yet.
+	Cut(epoch dataflow.Epoch, part dataflow.Part)
 	// Declined refuses an epoch.
 	Declined(epoch dataflow.Epoch, err error)
 	// Ended tells that nothing is left to do or, before that, that sinks wait for an epoch
@@ -60,7 +63,7 @@ type Op struct {
 	Port        int // input port fed by the parent
 	Outs        int // number of output ports
 
-	// Exactly one of the three; Source comes with Reader.
+	// Exactly one of the three, but for a sink that comes by Machine.Attach; Source comes with Reader.
 	Runner spi.Runner
 	Source spi.SourceRunner
 	Writer spi.Writer

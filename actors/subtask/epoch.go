@@ -49,6 +49,7 @@ type cut struct {
 	held     int64 // ns that the subtask was kept from its rows
 	prepares int   // answers outstanding
 	dead     bool  // aborted or declined: no ack
+	told     bool  // part has its files, and the next attempt knows them
 }
 
 // writerState is what a machine keeps of a sink.
@@ -82,6 +83,9 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 // part.
 func (m *Machine) Abort(e dataflow.Epoch) {
 	m.align.Abort(e)
+	if m.leaves == e {
+		m.leaves, m.rests = 0, 0
+	}
 	if m.due == e {
 		m.due = 0
 	}
@@ -183,6 +187,7 @@ func (m *Machine) barrier() {
 			m.at = map[dataflow.Epoch][]dataflow.SplitState{}
 		}
 		m.at[e] = st.Splits
+		m.rest(e)
 		c.part.Operators[m.ops[0].cfg.Name] = st
 		failpoint.Hit(failpoint.OffsetsSnapshotted, failpoint.Int("epoch", int64(e)), failpoint.Str("subtask", m.cfg.Subtask.String()))
 	}
@@ -331,6 +336,7 @@ func (m *Machine) declineCut(c *cut, err error) {
 // close ends the open cut when nothing of it is outstanding, with an ack if it is
 // of an epoch that is still wanted.
 func (m *Machine) close() {
+	m.tellCut()
 	c := m.open
 	if c == nil || c.writing || c.prepares > 0 || m.err != nil {
 		return
@@ -359,7 +365,7 @@ func (m *Machine) ack(c *cut) {
 			p.Operators[o.cfg.Name] = st
 		}
 	}
-	if m.cfg.Store != nil {
+	if m.cfg.Store != nil && !c.told {
 		p.Files = slices.Clone(m.cfg.Store.Files())
 	}
 	for i := range m.handles {

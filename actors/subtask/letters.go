@@ -22,6 +22,9 @@ func (l *Letters) Add(r spi.Rejected, at int64) {
 
 // write gives rows to the sink. While dead letters wait for room, it takes none.
 func (o *op) write(b spi.Batch, from int) (n int, err error) {
+	if o.m.early {
+		return o.keep(b, from), nil
+	}
 	if o.host.Room(1) == 0 {
 		return 0, nil
 	}

@@ -47,6 +47,7 @@ type Machine struct {
 	stalled    bool // dirty memory is over the budget while a file is being written
 
 	tracing
+	handover
 	epochState
 	memoryState
 }
@@ -81,6 +82,9 @@ func New(cfg Config) (*Machine, error) {
 	m.window = m.cfg.Window
 	for i := range cfg.Ops {
 		c := &m.cfg.Ops[i]
+		if c.Runner == nil && c.Source == nil && c.Writer == nil {
+			c.Writer = unopened{}
+		}
 		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finite: dataflow.MinTime, firing: dataflow.MinTime, timer: dataflow.MaxTime}
 		if c.Target != 0 {
 			o.mark(c.Target)
@@ -155,6 +159,14 @@ func (m *Machine) addOut(c *Out) {
 
 // Start lets rows flow: every sink's writer has been started.
 func (m *Machine) Start() {
+	if m.early {
+		m.release()
+	} else {
+		m.begin()
+	}
+}
+
+func (m *Machine) begin() {
 	m.started = true
 	if m.cfg.Finished {
 		// The checkpoint contains the end: only the word of it is sent again.
@@ -255,8 +267,8 @@ func (m *Machine) work() bool {
 		return m.progress // rows wait for room: nothing may follow them
 	}
 	if m.due != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.defers() {
-		if m.open != nil && m.open.spill {
-			return false // until the spilled file is written
+		if m.open != nil && m.open.spill || m.early {
+			return false // until the spilled file is written, and the sinks have their rows
 		}
 		m.barrier()
 		return true
@@ -285,7 +297,7 @@ func (m *Machine) work() bool {
 		return false
 	}
 	if m.src != nil {
-		return m.src.poll()
+		return (!m.resting() || m.defers()) && m.src.poll()
 	}
 	return m.readInput()
 }
@@ -351,7 +363,9 @@ func (m *Machine) settle() (done, moved bool) {
 func (m *Machine) finishTurn(quiet bool) {
 	m.tendMemory()
 	again := int64(math.MaxInt64)
-	if quiet && m.src != nil {
+	if m.resting() {
+		again = m.rests
+	} else if quiet && m.src != nil {
 		again = m.src.quiet()
 	}
 	for _, e := range m.outs {

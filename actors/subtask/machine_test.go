@@ -65,6 +65,8 @@ func (b *bench) Acked(e dataflow.Epoch, p dataflow.Part, fresh []dataflow.FileRe
 	b.acks = append(b.acks, p)
 }
 
+func (b *bench) Cut(e dataflow.Epoch, p dataflow.Part) { b.say("cut %d files %d", e, len(p.Files)) }
+
 func (b *bench) Declined(e dataflow.Epoch, err error) { b.say("decline %d: %v", e, err) }
 
 func (b *bench) Ended(waits bool) {
@@ -536,4 +538,21 @@ func TestHeldIsMeasured(t *testing.T) {
 	if len(b.acks) != 1 || b.acks[0].HeldNanos != 200 {
 		t.Errorf("acks %+v, want one that was held for 200 ns", b.acks)
 	}
+}
+
+// What the last epoch leaves is told when its state is written, also where the order is late, and of no other epoch.
+func TestCutOfTheLastEpoch(t *testing.T) {
+	b := newBench(t, 1, &fake.Counter{}, nil)
+	for _, e := range []dataflow.Epoch{1, 2} {
+		b.give(0, rows(1))
+		b.give(0, barrier(e))
+		b.turn(1, 9, "0: 1 rows", fmt.Sprint("0: barrier ", e), fmt.Sprintf("write %d.0", e))
+		b.m.Leave(2)
+		b.expect()
+		b.write()
+		if e == 1 {
+			b.expect("ack 1 files 1 commits 0 finished false")
+		}
+	}
+	b.expect("cut 2 files 2", "ack 2 files 2 commits 0 finished false")
 }

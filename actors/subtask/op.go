@@ -30,6 +30,7 @@ type op struct {
 	outs []port
 
 	waiting backlog // rows of the parent that found no room
+	kept    backlog // rows for a sink that is not started
 
 	target  int64 // watermark to reach
 	reached int64 // its timers have fired

@@ -115,6 +115,8 @@ func (n *node) Declined(e dataflow.Epoch, err error) {
 	}
 }
 
+func (n *node) Cut(dataflow.Epoch, dataflow.Part) {}
+
 func (n *node) Ended(waits bool) {
 	if !waits {
 		n.s.done[n.id] = true

@@ -24,6 +24,8 @@ import (
 //	message       from  answer              if lost
 //	Prepare       JM    Prepared            repeated
 //	Deploy        JM    Ready or Failed     attempt fails at its deadline
+//	Deploy Beside JM    Running or Failed   repeated
+//	Cut           both  none                Acked, or the Deploy that confirms, says it too
 //	Start         JM    none                a Trigger says it too
 //	Trigger       JM    Acked or Declined   epoch times out
 //	Abort         JM    none                freeze is closed at the next epoch
@@ -75,6 +77,12 @@ type Peer struct {
 	Subtasks []dataflow.SubtaskID `json:"subtasks"`
 }
 
+// Beside is the attempt that another one has a head start on.
+type Beside struct {
+	Attempt dataflow.Attempt `json:"attempt"`
+	Plan    dataflow.Plan    `json:"plan"`
+}
+
 // The messages.
 type (
 	// Deploy brings up subtasks of one attempt.
@@ -92,6 +100,18 @@ type (
 		Parts     []dataflow.Part      `json:"parts,omitempty"`      // all of the restored manifest
 		Trace     bool                 `json:"trace,omitempty"`      // the job's code failed before: it is to say at which record
 		Peers     []Peer               `json:"peers,omitempty"`      // every node of the attempt, the receiver too; none where one runs them all
+		// Beside gives the attempt a head start on the one that runs: Parts are of a checkpoint before
+		// its last one, whose parts follow as Cuts. No sink is opened until a Deploy Confirms.
+		Beside   *Beside `json:"beside,omitempty"`
+		Confirms bool    `json:"confirms,omitempty"` // the attempt is here already
+	}
+	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
+	// and from there to every node of the one with a head start. Files may be on the disk of
+	// their node alone, and what sinks prepared may be missing.
+	Cut struct {
+		To
+		Epoch dataflow.Epoch `json:"epoch"`
+		Part  dataflow.Part  `json:"part"`
 	}
 	// Prepare names an attempt that may be deployed soon, while another one runs: its code is
 	// loaded, and files of Parts, which are those of the newest checkpoint, are fetched that
@@ -113,6 +133,7 @@ type (
 		To
 		Epoch    dataflow.Epoch `json:"epoch"`
 		Complete dataflow.Epoch `json:"complete,omitempty"`
+		Last     bool           `json:"last,omitempty"` // an attempt with a head start waits for its parts
 	}
 	// Abort gives an epoch up.
 	Abort struct {
@@ -149,6 +170,7 @@ type (
 	Prepared struct {
 		To
 		Refused string `json:"refused,omitempty"`
+		Ahead   bool   `json:"ahead,omitempty"` // it can have a head start here
 	}
 	// Ready says that all subtasks of a Deploy are restored. States has the numbers
 	// and schemas as this job version compiled them, Notes what connectors found otherwise
@@ -212,6 +234,7 @@ type (
 		Subtasks []dataflow.SubtaskID `json:"subtasks"`
 		Restored dataflow.Epoch       `json:"restored,omitempty"` // as Deploy said
 		Started  bool                 `json:"started,omitempty"`  // rows flow
+		Poised   bool                 `json:"poised,omitempty"`   // it has a head start and is ready for rows; said until it is confirmed
 	}
 	// Report is the attempt's metrics, for people.
 	Report struct {
@@ -325,7 +348,7 @@ type envelope struct {
 // types are the messages by their names on the wire: commit_failed is CommitFailed.
 var types = func() map[string]reflect.Type {
 	out := map[string]reflect.Type{}
-	for _, m := range []Message{Prepare{}, Deploy{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{},
+	for _, m := range []Message{Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{},
 		Prepared{}, Ready{}, Acked{}, Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{}} {
 		out[Name(m)] = reflect.TypeOf(m)
 	}

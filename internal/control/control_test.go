@@ -9,14 +9,14 @@ import (
 )
 
 var samples = []Message{
-	Prepare{}, Deploy{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{}, Prepared{}, Ready{}, Acked{},
+	Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{}, Prepared{}, Ready{}, Acked{},
 	Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{},
 }
 
 // Every message comes back from its bytes with its own type, under the name by which
 // workers of every build know it.
 func TestMessages(t *testing.T) {
-	names := strings.Fields("prepare deploy start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended")
+	names := strings.Fields("prepare deploy cut start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended")
 	if len(samples) != len(types) || len(samples) != len(names) {
 		t.Fatalf("%d messages are tested, %d decode", len(samples), len(types))
 	}

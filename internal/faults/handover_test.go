@@ -42,5 +42,8 @@ func TestHandover(t *testing.T) {
 	if err != nil || !strings.Contains(out, ", 0 restarts") {
 		t.Errorf("the job restarted: %v\n%s", err, out)
 	}
+	if strings.Contains(out, "no head start") || strings.Count(c.managers[0].logged(), "gets a head start") != 5 {
+		t.Errorf("want a head start for each of five handovers:\n%s", out)
+	}
 	c.finish()
 }

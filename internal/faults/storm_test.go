@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -19,12 +20,13 @@ import (
 type storm struct {
 	*crew
 	r       *rand.Rand
-	stops   string // folder of failpoint.EnvStops
-	stopped string // log of those who stand still
+	stops   string         // folder of failpoint.EnvStops
+	stopped string         // log of those who stand still
+	asking  sync.WaitGroup // users
 }
 
 // Processes of a cluster are killed, stand still for longer than every lease and go on, and
-// are cut off from one another, and every number is in the table and in the topic once.
+// are cut off from one another, every fourth time while the job is handed over, and every number is in the table and in the topic once.
 // WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often.
 func TestStorm(t *testing.T) {
 	var kills, zombies, partitions int
@@ -40,6 +42,9 @@ func TestStorm(t *testing.T) {
 	s.r.Shuffle(len(what), func(i, j int) { what[i], what[j] = what[j], what[i] })
 	for i, f := range what {
 		s.progress(fmt.Sprintf("%d faults", i))
+		if i%4 == 1 {
+			s.rescale()
+		}
 		f()
 		for _, name := range s.names() {
 			select {
@@ -49,7 +54,9 @@ func TestStorm(t *testing.T) {
 			}
 		}
 	}
+	s.asking.Wait()
 	s.progress("the last fault")
+	t.Logf("%d attempts had a head start", strings.Count(s.managers[0].logged(), "gets a head start"))
 	s.finish()
 }
 
@@ -80,6 +87,16 @@ func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
 func (s *storm) one() string {
 	names := s.names()
 	return names[s.r.IntN(len(names))]
+}
+
+// rescale returns at some moment of a handover. What becomes of that is left open.
+func (s *storm) rescale() {
+	parallelism, at := strconv.Itoa(3+s.r.IntN(2)), s.leader().rest() // two task managers have room for it
+	s.w.t.Logf("rescale to %s", parallelism)
+	s.asking.Go(func() {
+		_, _ = command("", filepath.Join(s.w.bin, "weir"), "rescale", pipeline, "-p", parallelism, "--job-manager", at)
+	})
+	<-time.After(time.Duration(s.r.IntN(1000)) * time.Millisecond)
 }
 
 func (s *storm) killOne() {

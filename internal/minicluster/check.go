@@ -37,6 +37,7 @@ type seenPipeline struct {
 	name     string
 	opened   uint64          // newest epoch handed out
 	attempt  uint64          // newest attempt
+	reserved uint64          // newest that was given a head start
 	complete []*seenManifest // kept and complete, oldest first
 	newest   *seenManifest   // completed last, kept or not
 	finished map[uint64]bool
@@ -123,6 +124,7 @@ type (
 			Phase  string `json:"phase"`
 			Reason string `json:"reason"`
 		} `json:"phase"`
+		Reserve *struct{ Job string }
 		Attempt *struct {
 			Job     string `json:"job"`
 			Restart bool   `json:"restart"`
@@ -222,7 +224,7 @@ func (c *checker) object(key string) []byte {
 }
 
 // judged are the kinds of entries that the checker reads.
-var judged = []string{`"submit":{`, `"attempt":{`, `"open":{`, `"complete":{`, `"adopt":{`, `"finish":{`, `"drop":{`, `"drain":{`, `"replace":{`,
+var judged = []string{`"submit":{`, `"attempt":{`, `"reserve":{`, `"open":{`, `"complete":{`, `"adopt":{`, `"finish":{`, `"drop":{`, `"drain":{`, `"replace":{`,
 	`"phase":"running"`, `"phase":"finished"`, `"phase":"canceled"`, `"phase":"failed"`}
 
 // entry sees an entry of the log and whether it was accepted; n, attempt and job are
@@ -253,12 +255,15 @@ func (c *checker) entry(b []byte, n, attempt uint64, job string, accepted bool) 
 				c.s.violate("job %s restarts for the %dth time, %d are allowed", j.id, j.restarts, j.allowed)
 			}
 		}
+		twice := attempt == p.attempt && bytes.Equal(b, c.last) && bytes.Contains(b, []byte(`"reserved"`))
 		c.last = b
-		if attempt <= p.attempt {
+		if attempt <= p.attempt && !twice {
 			c.s.violate("attempt %d was handed out after %d", attempt, p.attempt)
 		}
 		p.attempt = attempt
 		c.s.stats.Attempts++
+	case e.Reserve != nil:
+		c.jobs[e.Reserve.Job].p.reserved = attempt
 	case e.Open != nil:
 		p := c.jobs[e.Open.Job].p
 		if n <= p.opened {
@@ -283,7 +288,7 @@ func (c *checker) entry(b []byte, n, attempt uint64, job string, accepted bool) 
 // completed judges a manifest at the moment at which it counts.
 func (c *checker) completed(j *seenJob, ref seenRef) {
 	if seen := c.read(j, ref); seen != nil {
-		if seen.attempt != j.p.attempt {
+		if seen.attempt != j.p.attempt && (seen.attempt != j.p.reserved || seen.attempt < j.p.attempt || seen.output) { // one that says another again has the newest number
 			c.s.violate("epoch %d is of attempt %d, the newest is %d", seen.epoch, seen.attempt, j.p.attempt)
 		}
 		c.count(j, seen)

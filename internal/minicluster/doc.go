@@ -16,6 +16,7 @@
 //	                           disposes of them, stops, cancels, drains, rescales, upgrades, suspends, goes
 //	                           on, starts from older checkpoints and from other pipelines' ones
 //	worker.go                  taskmanager: attempts, uploads, committers
+//	headstart.go               attempts that run beside the one that they take over from
 //	plant.go                   bugs on purpose, between what is decided and what is done
 //	node.go                    actors: one subtask's mail and background work
 //	store.go, counter.go       state and kernel: epoch files, dirty and frozen rows

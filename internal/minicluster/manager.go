@@ -245,7 +245,9 @@ func (m *manager) sent(msg control.Message) {
 		if !slices.ContainsFunc(m.there, func(n job.Node) bool { return n.Name == msg.Node }) {
 			m.s.violate("attempt %d is deployed to %s, which is lost", msg.Attempt, msg.Node)
 		}
-		m.s.check.deploy(string(msg.Job), uint64(msg.Attempt), uint64(msg.Restored))
+		if msg.Beside == nil {
+			m.s.check.deploy(string(msg.Job), uint64(msg.Attempt), uint64(msg.Restored))
+		}
 	case control.Trigger:
 		m.s.stats.Epochs++
 	case control.Abort:
@@ -255,7 +257,7 @@ func (m *manager) sent(msg control.Message) {
 
 func (m *manager) applied(e job.Append) job.Event {
 	id, c := m.job.ID, e.Command
-	if c.Attempt != nil && m.s.shape.rescale && m.job.Phase != fsm.Running && m.job.Phase != fsm.Initializing && m.s.r.IntN(2) == 0 {
+	if c.Attempt != nil && c.Attempt.Reserved == 0 && m.s.shape.rescale && m.job.Phase != fsm.Running && m.job.Phase != fsm.Initializing && m.s.r.IntN(2) == 0 {
 		m.append(fsm.Command{Rescale: &fsm.Rescale{Job: id, Plan: m.s.shape.plan(m.s)}})
 	}
 	if m.s.without == HandoverWaits && m.early(c) {

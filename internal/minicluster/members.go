@@ -178,7 +178,7 @@ func (w *worker) delicate() int {
 
 // fences tells that a sink of a is about to fence what came before it.
 func (a *attempt) fences() bool {
-	return slices.ContainsFunc(a.nodes, func(n *node) bool { return n.topic != nil && n.starting && !n.running })
+	return slices.ContainsFunc(a.nodes, func(n *node) bool { return n.topic != nil && n.starting && !n.started })
 }
 
 // owes is how many times as much harm it does that a worker is cut off now: most when output

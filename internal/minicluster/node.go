@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -32,8 +33,8 @@ type node struct {
 	answers []func() // of background work, in order
 	work    []work   // background work, in any order
 
-	opening, starting, running, ready, dead bool
-	wakeAt                                  int64
+	ahead, starting, started, running, ready, dead bool
+	wakeAt                                         int64
 }
 
 // pipe is a channel between two subtasks, wherever they run.
@@ -81,6 +82,11 @@ func (n *node) Acked(e dataflow.Epoch, p dataflow.Part, _ []dataflow.FileRef) {
 	n.at.inbox = append(n.at.inbox, decide.Acked{Epoch: e, Part: p})
 }
 
+// Cut tells the job manager.
+func (n *node) Cut(e dataflow.Epoch, p dataflow.Part) {
+	n.at.w.send(control.Cut{To: n.at.deploy.To, Epoch: e, Part: p})
+}
+
 // Declined tells the job manager.
 func (n *node) Declined(e dataflow.Epoch, err error) { n.at.declined(e, n.id, err.Error()) }
 
@@ -117,7 +123,7 @@ func (n *node) order(f func()) { n.orders = append(n.orders, f) }
 
 // start starts the writers, then the machine.
 func (n *node) start() {
-	if n.running || n.starting && n.s.without != StartOnce {
+	if n.started || n.starting && n.s.without != StartOnce {
 		return
 	}
 	n.starting = true
@@ -126,7 +132,7 @@ func (n *node) start() {
 			n.topic.start(n.at.deploy.Plan.Chain(n.id.Chain).Parallelism)
 		}
 		n.answers = append(n.answers, func() {
-			n.running = true
+			n.started, n.running = true, true
 			n.m.Start()
 		})
 	})
@@ -165,26 +171,29 @@ type corruptError string
 
 func (e corruptError) Error() string { return string(e) + " is damaged" }
 
-// open restores and builds the machine.
-func (n *node) open() error {
+// open restores and builds the machine, without sinks if it is to run ahead.
+func (n *node) open(from dataflow.Epoch, parts []dataflow.Part) error {
 	d := &n.at.deploy
-	cfg, err := subtask.Restore(&d.Plan, n.id, d.Parts)
+	cfg, err := subtask.Restore(&d.Plan, n.id, parts)
 	if err != nil {
 		return err
 	}
-	cfg.Attempt, cfg.Effects, cfg.LastEpoch = d.Attempt, n, d.LastEpoch
+	cfg.Attempt, cfg.Effects, cfg.LastEpoch = d.Attempt, n, max(d.LastEpoch, from)
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Window = n.at.batch, n.at.budget, n.at.window
 	if d.Plan.Chain(n.id.Chain).Keyed {
-		if name := fmt.Sprintf("%s/%d", d.Pipeline, d.Restored); n.s.damaged[name] {
+		if name := fmt.Sprintf("%s/%d", d.Pipeline, from); n.s.damaged[name] {
 			return corruptError(name)
 		}
 		n.store = &store{n: n, dir: fmt.Sprintf("%d/%s", d.Attempt, n.id), groups: cfg.Groups}
-		if err := n.store.restore(checkpoint.Files(d.Parts, &d.Plan, n.id)); err != nil {
+		if err := n.store.restore(checkpoint.Files(parts, &d.Plan, n.id)); err != nil {
 			return err
 		}
 		cfg.Store = n.store
 	}
 	for i := range cfg.Ops {
+		if n.ahead && n.isSink(&cfg.Ops[i]) {
+			continue
+		}
 		if err := n.openOp(&cfg.Ops[i], cfg.Finished); err != nil {
 			return fmt.Errorf("operator %q: %w", cfg.Ops[i].Name, err)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -55,6 +56,11 @@ func (s *sim) plantBefore(a *attempt, ev *decide.Event) {
 	case control.Trigger:
 		if s.without == TriggerTellsComplete {
 			msg.Complete = 0
+			*ev = decide.Message{Message: msg}
+		}
+	case control.Cut:
+		if s.without == MovedWaits { // what is not here yet is left out
+			msg.Part.Files = slices.DeleteFunc(msg.Part.Files, func(f dataflow.FileRef) bool { return f.Local == "" && f.Object == "" })
 			*ev = decide.Message{Message: msg}
 		}
 	case control.Start:

@@ -34,6 +34,8 @@ var planted = []struct {
 	{aim: Options{Without: LeaseEnds, User: true, Hurry: 8, Unrest: 3, Long: 30}, rare: true},
 	{aim: Options{Without: TermFence, Unrest: 5}},
 	{aim: Options{Without: HandoverWaits, User: true, Hurry: 3}},
+	{aim: Options{Without: MovedWaits, Restless: true}},
+	{aim: Options{Without: SinksWait, Restless: true}},
 }
 
 // At least 9 of 10 ranges of 200 seeds find each planted bug. Without WEIR_SIM_SEEDS it is

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -47,6 +48,7 @@ const (
 	doUser // from here on every seed has the same speed
 	doBeside
 	doDamage
+	doRescale
 	kinds
 )
 
@@ -250,6 +252,9 @@ func (s *sim) offerFaults() {
 	}
 	if s.jm != nil && s.chance(400) {
 		now(doRequest)
+	}
+	if s.jm != nil && s.shape.restless && s.jm.job.Phase == fsm.Running && s.chance(100) {
+		now(doRescale)
 	}
 	if s.jm != nil && s.damageable() != nil && s.user.r.IntN(400) == 0 {
 		now(doDamage)
@@ -524,6 +529,8 @@ func (s *sim) doOther(c choice) {
 		} else {
 			s.jm.inbox = append(s.jm.inbox, job.Take{ID: s.user.question(), Kind: checkpoint.Savepoint})
 		}
+	case doRescale:
+		s.jm.inbox = append(s.jm.inbox, job.Rescale{ID: s.user.stop(), Plan: s.shape.planOf(s.user.parallelism())})
 	case doSinksDown:
 		s.downTill = s.now + int64(s.long*s.r.IntN(4*leaseMax))
 		s.tracef("the sinks do not answer until %d µs", s.downTill-1_000_000)

@@ -31,6 +31,8 @@ type Stats struct {
 	// savepoints disposed of.
 	Submits, Restores, Adoptions, Refused, Cancels, Suspends, Rescales, Disposed int
 
+	HeadStarts, RanAhead int // nodes on which one was confirmed; subtasks that ran before that
+
 	Waited int // jobs rescaled, and savepoints taken, while nothing ran
 
 	// Damaged checkpoints, those passed over; jobs that failed for that or for too many restarts.
@@ -138,6 +140,9 @@ type Options struct {
 	// Drowsy lets workers fall asleep when their sinks are about to start.
 	Drowsy bool
 
+	// Restless hands the job over to another plan again and again, as every fourth seed does anyway.
+	Restless bool
+
 	// Without takes a cure away that the drivers have: see Cures.
 	Without Cure
 }
@@ -164,12 +169,14 @@ const (
 	LeaseEnds            Cure = "lease-ends"             // a worker without a job manager goes on for ever
 	TermFence            Cure = "term-fence"             // the log takes what a former job manager proposes
 	HandoverWaits        Cure = "handover-waits"         // the next attempt starts before the last checkpoint of the one before is complete
+	MovedWaits           Cure = "moved-waits"            // key groups that move take rows before their newest state has come
+	SinksWait            Cure = "sinks-wait"             // sinks of a head start begin before the last checkpoint is committed
 )
 
 // Cures returns every cure.
 func Cures() []Cure {
 	return []Cure{TriggerTellsComplete, TriggerStarts, StartOnce, FailedAgain, EndedAgain, LateDeploy, CutToPart, CancelGoesOn, ResumedStays, SavepointsStay, OwnNumbers,
-		OwnIDs, LostGoes, LeaseEnds, TermFence, HandoverWaits}
+		OwnIDs, LostGoes, LeaseEnds, TermFence, HandoverWaits, MovedWaits, SinksWait}
 }
 
 // never is the odds of what does not happen: one in so many steps.
@@ -181,6 +188,7 @@ func Run(o Options) (Stats, error) {
 	s := &sim{seed: seed, r: rand.New(rand.NewPCG(seed, 0x5eed)), ctx: context.Background(), tracing: o.Trace, without: o.Without, eager: o.Eager, drowsy: o.Drowsy, now: 1_000_000}
 	s.shape = drawShape(s.r)
 	s.shape.retain, s.shape.lease = 2, leaseMax
+	s.shape.restless = s.shape.restless || o.Restless
 	s.user = newUser(s, o.User)
 	s.user.every, s.user.fickle = userEvery/max(o.Hurry, 1), o.Fickle
 	s.shape.loss = cmp.Or(o.Loss, s.shape.loss)
@@ -208,6 +216,9 @@ func Run(o Options) (Stats, error) {
 	s.check = newChecker(s)
 	s.pipes = map[pipeID]*pipe{}
 	s.calm = 1000 + s.r.IntN(2500)
+	if s.shape.restless { // a handover takes many steps
+		s.calm, s.shape.killWorker, s.shape.killJM = 2*s.calm, max(s.shape.killWorker, 1000), max(s.shape.killJM, 1000)
+	}
 	s.faults = true
 	for range s.shape.workers {
 		s.workers = append(s.workers, s.newWorker())
@@ -274,6 +285,9 @@ type shape struct {
 	hasty                 bool    // the input comes at once, so that faults meet the end
 	drain                 bool    // the job is drained when the faults are over
 	rescale               bool
+	restless              bool // it is handed over often
+	plain                 bool // no attempt has a head start
+	solo                  bool // the second source cannot be read by two attempts at a time
 	wire                  bool
 	workers, slots        int
 	together              bool // a job manager takes the workers with it, as in one process
@@ -315,6 +329,7 @@ func drawShape(r *rand.Rand) shape {
 	sh.killWorker = []int{150, 500, 2000}[r.IntN(3)]
 	sh.killJM = []int{150, 500, 2000}[r.IntN(3)]
 	sh.interval = []time.Duration{100, 500, 2000}[r.IntN(3)] * time.Microsecond
+	sh.restless, sh.plain, sh.solo = r.IntN(4) == 0, r.IntN(5) == 0, r.IntN(2) == 0
 	for i := range sh.speed {
 		if sh.speed[i] = 1; i < int(doUser) {
 			sh.speed[i] = []int{1, 4, 16}[r.IntN(3)]

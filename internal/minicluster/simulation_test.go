@@ -113,6 +113,8 @@ func (s *Stats) add(o Stats) {
 	s.Suspends += o.Suspends
 	s.Rescales += o.Rescales
 	s.Disposed += o.Disposed
+	s.HeadStarts += o.HeadStarts
+	s.RanAhead += o.RanAhead
 	s.Waited += o.Waited
 	s.Damaged += o.Damaged
 	s.FellBack += o.FellBack
@@ -124,6 +126,9 @@ func TestSimulationEager(t *testing.T) { runSome(t, Options{Eager: true}) }
 
 // TestSimulationUnrest lets task managers and leaders be lost and live on all the time.
 func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
+
+// TestSimulationRestless hands jobs over all the time.
+func TestSimulationRestless(t *testing.T) { runSome(t, Options{Restless: true}) }
 
 func runSome(t *testing.T, o Options) {
 	seeds := uint64(200)

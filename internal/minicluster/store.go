@@ -40,9 +40,8 @@ var errDisk = errors.New("disk full")
 // restore fetches the files of a manifest.
 func (st *store) restore(refs []dataflow.FileRef) error {
 	for _, ref := range refs {
-		var b []byte
-		var err error
-		for range 6 {
+		b, err := st.n.at.w.files[ref.Local], error(nil)
+		for try := 0; try < 6 && ref.Object != ""; try++ {
 			if b, err = objstore.ReadRange(st.n.s.ctx, st.n.at.w.disk(), ref.Object, ref.Offset, ref.Length); err == nil || !retryableRead(err) {
 				break
 			}
@@ -70,8 +69,11 @@ func retryableRead(err error) bool {
 	return objstore.Retryable(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
-func (st *store) path(ref dataflow.FileRef) string {
-	return fmt.Sprintf("%s/%d-%d-%s", st.dir, ref.Epoch, ref.Seq, ref.Object)
+func (st *store) path(ref dataflow.FileRef) string { return st.dir + "/" + fileName(ref) + ref.Object }
+
+// fileName says what is in a file.
+func fileName(ref dataflow.FileRef) string {
+	return fmt.Sprintf("%d-%d-%d-%x.", ref.Epoch, ref.Seq, ref.Length, ref.CRC32C)
 }
 
 // parseFile reads rows: length of the key, of the value (gone: none), key, value.
@@ -204,7 +206,7 @@ func (st *store) add(from, to int, e dataflow.Epoch, seq int, rows []pair) {
 		ref.Smallest, ref.Largest = rows[0].key, rows[len(rows)-1].key
 		ref.Groups = dataflow.KeyGroups{From: groupOf(rows[0].key), To: groupOf(rows[len(rows)-1].key) + 1}
 	}
-	st.n.at.w.files[ref.Local] = b
+	st.n.at.w.files[ref.Local], st.n.at.w.files[fileName(ref)] = b, b
 	st.chain = slices.Replace(st.chain, from, to, file{ref, parseFile(b)})
 }
 

@@ -105,7 +105,7 @@ func (c *checker) transacted(id string, epoch int16, rows []row) {
 // spread over several writers.
 func (c *checker) ordered() bool {
 	sh := &c.s.shape
-	return !sh.split || !sh.rescale && !c.s.user.on && sh.par[1] == sh.par[2]
+	return !sh.split || !sh.rescale && !sh.restless && !c.s.user.on && sh.par[1] == sh.par[2]
 }
 
 // aborted sees a transaction being aborted: no complete epoch may want it.

@@ -50,7 +50,7 @@ func (w *worker) receive(m control.Message) {
 	}
 	to := m.Target()
 	if _, ok := m.(control.Prepare); ok {
-		answer := control.Prepared{To: to}
+		answer := control.Prepared{To: to, Ahead: !w.s.shape.plain}
 		if w.s.faults && w.s.user.r.IntN(16) == 0 {
 			answer.Refused = "the code does not load"
 		}
@@ -70,7 +70,12 @@ func (w *worker) receive(m control.Message) {
 		}
 		w.begun = append(w.begun, to)
 		w.attempts = append(w.attempts, newAttempt(w, m.(control.Deploy)))
-	case decide.Deliver:
+	case decide.Missed:
+		w.send(control.Failed{To: to, Reason: decide.NotAhead})
+	case decide.Deliver, decide.Confirms:
+		for _, to := range before {
+			w.attempt(to).close()
+		}
 		a := w.attempt(to)
 		a.inbox = append(a.inbox, decide.Message{Message: m})
 	case decide.Gone:
@@ -134,18 +139,15 @@ func newAttempt(w *worker, d control.Deploy) *attempt {
 		}
 	}
 	for _, id := range d.Subtasks {
-		a.nodes = append(a.nodes, &node{s: s, at: a, id: id, opening: true})
+		a.nodes = append(a.nodes, &node{s: s, at: a, id: id})
 	}
 	for _, n := range a.nodes {
 		n.connect()
-		n.background("open", func() {
-			if err := n.open(); err != nil {
-				a.fail(n.id, fmt.Errorf("open: %w", err))
-				return
-			}
-			n.opening = false
-			a.inbox = append(a.inbox, decide.Ready{Subtask: n.id})
-		})
+	}
+	if d.Beside != nil {
+		a.poise()
+	} else {
+		a.confirm(d)
 	}
 	s.tracef("%s begins attempt %d from epoch %d", w.p.name, d.Attempt, d.Restored)
 	return a
@@ -171,6 +173,7 @@ func (a *attempt) each(f func(n *node)) {
 
 // handle lets the machine take an event and carries out what it wants done.
 func (a *attempt) handle(ev decide.Event) {
+	a.found(&ev)
 	a.s.plantBefore(a, &ev)
 	for _, e := range a.Step(ev) {
 		if a.s.plantAfter(ev, e) {
@@ -181,6 +184,11 @@ func (a *attempt) handle(ev decide.Event) {
 			a.w.send(e.Message)
 		case decide.Order:
 			a.order(e.Message)
+		case decide.RunAhead:
+			a.runAhead(e)
+		case decide.Confirm:
+			a.s.stats.HeadStarts++
+			a.confirm(e.Deploy)
 		case decide.Upload:
 			a.upload = func() { a.put(e.Upload) }
 		case decide.Place:
@@ -209,6 +217,9 @@ func (a *attempt) order(m control.Message) {
 		a.started = true
 		a.each(func(n *node) { n.start() })
 	case control.Trigger:
+		if m.Last {
+			a.each(func(n *node) { n.m.Leave(m.Epoch) })
+		}
 		a.each(func(n *node) { n.m.Trigger(m.Epoch) })
 	case control.Abort:
 		a.each(func(n *node) { n.m.Abort(m.Epoch) })

@@ -41,6 +41,7 @@ type Command struct {
 	Submit   *Submit        `json:"submit,omitempty"`
 	Phase    *SetPhase      `json:"phase,omitempty"`
 	Attempt  *NewAttempt    `json:"attempt,omitempty"`
+	Reserve  *Reserve       `json:"reserve,omitempty" since:"5"`
 	Open     *OpenEpoch     `json:"open,omitempty"`
 	Complete *CompleteEpoch `json:"complete,omitempty"`
 	Finish   *FinishEpoch   `json:"finish,omitempty"`
@@ -83,8 +84,15 @@ type (
 	}
 	// NewAttempt starts an attempt; the answer is its number.
 	NewAttempt struct {
-		Job     dataflow.JobID `json:"job"`
-		Restart bool           `json:"restart,omitempty"` // counts as one
+		Job      dataflow.JobID   `json:"job"`
+		Restart  bool             `json:"restart,omitempty"`            // counts as one
+		Reserved dataflow.Attempt `json:"reserved,omitempty" since:"5"` // its number; 0: the next
+	}
+	// Reserve keeps the number of an attempt for one that begins before the running one is over.
+	// No other gets it, whatever becomes of that.
+	Reserve struct {
+		Job     dataflow.JobID   `json:"job"`
+		Attempt dataflow.Attempt `json:"attempt"`
 	}
 	// OpenEpoch hands out the next epoch; the answer is its number.
 	OpenEpoch struct {
@@ -191,6 +199,8 @@ func (m *Machine) apply(c Command) Result {
 		return m.phase(c.At, c.Phase)
 	case c.Attempt != nil:
 		return m.attempt(c.At, c.Attempt)
+	case c.Reserve != nil:
+		return m.reserve(c.Reserve)
 	case c.Open != nil:
 		return m.open(c.Open)
 	case c.Complete != nil:
@@ -329,6 +339,13 @@ func numberStates(p *Pipeline, g *dataflow.Graph) {
 	}
 }
 
+// StatesWith returns States as they will be when the pipeline's job has the graph g.
+func (p *Pipeline) StatesWith(g *dataflow.Graph) []dataflow.StateInfo {
+	then := p.copy()
+	numberStates(then, g)
+	return then.States
+}
+
 func (m *Machine) phase(at int64, c *SetPhase) Result {
 	j, err := m.live(c.Job, c.Attempt)
 	if err != nil {
@@ -404,12 +421,29 @@ func (m *Machine) attempt(at int64, c *NewAttempt) Result {
 		return Result{Err: err}
 	}
 	p := m.s.Pipelines[j.Pipeline]
-	p.Attempt++
+	if c.Reserved == 0 {
+		p.Attempt++
+	} else if c.Reserved != p.Attempt {
+		return Result{Err: fmt.Errorf("attempt %d of job %s is not its newest, that is %d: %w", c.Reserved, j.ID, p.Attempt, ErrStale)}
+	}
 	j.Attempt, j.Phase, j.Changed = p.Attempt, Initializing, at
 	if c.Restart {
 		j.Restarts++
 	}
 	return Result{Job: j.ID, Attempt: j.Attempt}
+}
+
+func (m *Machine) reserve(c *Reserve) Result {
+	j, err := m.live(c.Job, 0)
+	if err != nil {
+		return Result{Err: err}
+	}
+	p := m.s.Pipelines[j.Pipeline]
+	if c.Attempt < p.Attempt || c.Attempt <= j.Attempt {
+		return Result{Err: fmt.Errorf("attempt %d of job %s is taken: %w", c.Attempt, j.ID, ErrStale)}
+	}
+	p.Attempt = c.Attempt
+	return Result{Job: j.ID, Attempt: c.Attempt}
 }
 
 func (m *Machine) pipeline(name dataflow.Pipeline) (*Pipeline, error) {

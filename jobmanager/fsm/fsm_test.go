@@ -38,7 +38,7 @@ func randomCommand(r *rand.Rand, p dataflow.Plan) Command {
 	pipe := dataflow.Pipeline([]string{"a", "b"}[r.IntN(2)])
 	attempt, epoch := dataflow.Attempt(r.IntN(4)), dataflow.Epoch(r.IntN(20))
 	c := Command{At: r.Int64N(1e6), Term: dataflow.Term(1 + r.IntN(2)*r.IntN(4))}
-	switch r.IntN(12) {
+	switch r.IntN(13) {
 	case 0:
 		c.Submit = &Submit{Job: Job{Pipeline: pipe, Plan: p}}
 		if r.IntN(2) == 0 {
@@ -56,6 +56,10 @@ func randomCommand(r *rand.Rand, p dataflow.Plan) Command {
 		c.Finish = &FinishEpoch{Pipeline: pipe, Epoch: epoch}
 	case 8:
 		c.Drop = &DropEpochs{Pipeline: pipe, Epochs: []dataflow.Epoch{epoch, epoch + 1}}
+	case 12:
+		if c.Reserve = (&Reserve{Job: job, Attempt: attempt}); r.IntN(2) == 0 {
+			c.Reserve, c.Attempt = nil, &NewAttempt{Job: job, Reserved: attempt}
+		}
 	case 10:
 		c.Lead = &Lead{}
 	case 11:
@@ -449,6 +453,31 @@ func TestDropKeepsWhatARestartNeeds(t *testing.T) {
 	for e, refused := range map[dataflow.Epoch]bool{2: false, 3: true, 4: true} {
 		if r := m.Apply(Command{Drop: &DropEpochs{Pipeline: "p", Epochs: []dataflow.Epoch{e}}}); (r.Err != nil) != refused {
 			t.Errorf("epoch %d: %v, want refused %v", e, r.Err, refused)
+		}
+	}
+}
+
+// The number of a head start is the job's next attempt or nobody's, and either entry may come twice.
+func TestReserve(t *testing.T) {
+	m := New()
+	job := m.Apply(Command{Term: 1, Submit: &Submit{Job: Job{Pipeline: "a", Plan: plan(t, 128)}}}).Job
+	for _, tt := range []struct {
+		name string
+		c    Command
+		runs dataflow.Attempt // behind it; 0: it is refused
+	}{
+		{"the first", Command{Attempt: &NewAttempt{Job: job}}, 1},
+		{"the one that runs", Command{Reserve: &Reserve{Job: job, Attempt: 1}}, 0},
+		{"the next", Command{Reserve: &Reserve{Job: job, Attempt: 2}}, 1},
+		{"twice", Command{Reserve: &Reserve{Job: job, Attempt: 2}}, 1},
+		{"an ordinary one", Command{Attempt: &NewAttempt{Job: job}}, 3},
+		{"one that was passed over", Command{Attempt: &NewAttempt{Job: job, Reserved: 2}}, 0},
+		{"another", Command{Reserve: &Reserve{Job: job, Attempt: 4}}, 3},
+		{"confirmed", Command{Attempt: &NewAttempt{Job: job, Reserved: 4}}, 4},
+		{"confirmed twice", Command{Attempt: &NewAttempt{Job: job, Reserved: 4}}, 4},
+	} {
+		if r := m.Apply(tt.c); (r.Err != nil) != (tt.runs == 0) || r.Err == nil && m.Job(job).Attempt != tt.runs {
+			t.Errorf("%s: %v, attempt %d runs, want %d", tt.name, r.Err, m.Job(job).Attempt, tt.runs)
 		}
 	}
 }

@@ -167,7 +167,7 @@ type Pipeline struct {
 	Name      dataflow.Pipeline    `json:"name"`
 	KeyGroups int                  `json:"key_groups"`
 	Epoch     dataflow.Epoch       `json:"epoch"`            // last opened
-	Attempt   dataflow.Attempt     `json:"attempt"`          // last started
+	Attempt   dataflow.Attempt     `json:"attempt"`          // last started, or reserved
 	Completed dataflow.Epoch       `json:"completed"`        // newest completed ever, kept or not
 	Epochs    []EpochRecord        `json:"epochs,omitempty"` // completed and kept, in order
 	Job       dataflow.JobID       `json:"job,omitempty"`    // the live one; "" when none

@@ -48,7 +48,7 @@ func (d *Driver) node(name string) Node {
 func (d *Driver) place(j *fsm.Job) (out []Placement, err error) {
 	d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return d.now.UnixMicro() >= p.Until }) // the log has them, too
 	for i := range len(d.apart) + 1 {
-		if out, err = Place(j, &j.Plan, amicable(d.opts.Nodes, d.apart[i:])); err == nil {
+		if out, err = d.ran.Place(j, &j.Plan, amicable(d.opts.Nodes, d.apart[i:])); err == nil {
 			break
 		}
 	}

@@ -14,7 +14,8 @@ import (
 
 // deploy starts the next attempt from the newest complete epoch.
 func (d *Driver) deploy() {
-	if _, err := d.place(d.job); err != nil {
+	reserved := d.reserved()
+	if _, err := d.place(d.job); err != nil && reserved == 0 {
 		d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
 		if d.now.Before(d.gather) {
 			return
@@ -30,14 +31,18 @@ func (d *Driver) deploy() {
 		return
 	}
 	d.enter(recording)
-	d.append(fsm.Command{Attempt: &fsm.NewAttempt{Job: d.job.ID, Restart: !d.planned}}, func(a Done) {
+	d.append(fsm.Command{Attempt: &fsm.NewAttempt{Job: d.job.ID, Restart: !d.planned, Reserved: reserved}}, func(a Done) {
 		if a.Err != nil {
 			d.note(Error, "attempt was not recorded", "err", a.Err)
 			d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
 		}
-		if a.Err != nil || d.ending != nil {
+		if a.Err != nil || d.ending != nil || reserved != d.reserved() {
+			d.forgo("")
 			d.rest()
 			return
+		}
+		if d.confirms = reserved != 0; d.confirms {
+			d.placed, d.early = d.early.placed, nil
 		}
 		d.planned = false
 		d.enter(deploying)
@@ -71,19 +76,26 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	case j.Fresh: // sinks may have output of all epochs before
 		msg.Restored = j.After
 	}
-	var err error
-	if d.placed, err = d.place(j); err != nil { // a node went meanwhile
-		d.failed(control.Failed{Reason: err.Error()})
-		return
+	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
+		var err error
+		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
+			d.failed(control.Failed{Reason: err.Error()})
+			return
+		}
 	}
 	d.note(Info, "deploying", "attempt", j.Attempt, "restored", msg.Restored)
-	for _, p := range d.placed {
-		if len(d.placed) > 1 {
+	d.sayDeploy(msg, d.placed)
+}
+
+// sayDeploy tells each node its subtasks.
+func (d *Driver) sayDeploy(msg control.Deploy, placed []Placement) {
+	for _, p := range placed {
+		if len(placed) > 1 {
 			msg.Peers = append(msg.Peers, control.Peer{Node: p.Node, Subtasks: p.Subtasks})
 		}
 	}
-	for _, p := range d.placed {
-		msg.To, msg.Subtasks = d.to(p.Node), p.Subtasks
+	for _, p := range placed {
+		msg.Node, msg.Subtasks = p.Node, p.Subtasks
 		d.do(Send{msg})
 	}
 }
@@ -158,7 +170,7 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 			d.failed(control.Failed{Reason: err.Error()})
 		default:
 			d.enter(running)
-			d.coming = false
+			d.coming, d.confirms, d.ran = false, false, Layout{&d.job.Plan, d.placed}
 			d.vacateAt = d.now
 			if d.job.Drain {
 				d.set(fsm.Stopping, "draining", nil)

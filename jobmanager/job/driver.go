@@ -83,7 +83,7 @@ func (s stage) String() string {
 // Invariants:
 //   - rows flow only after the log has the job as running;
 //   - at most one attempt runs: the next one is deployed when every node of the last has
-//     stopped, or was given up;
+//     stopped, or was given up; a head start does not count, for nobody sees what it does;
 //   - each question of a user gets at most one Reply, and one that has none when the job
 //     is over came too late.
 type Driver struct {
@@ -102,6 +102,7 @@ type Driver struct {
 	since   time.Time // of stage
 	wake    time.Time
 	placed  []Placement     // of the attempt
+	ran     Layout          // of the last one that did: its nodes have the files of its state
 	heard   map[string]bool // nodes that are ready while deploying, or have stopped while halting
 	told    time.Time       // when Cancel or Drain was said last
 	again   restarts
@@ -125,6 +126,8 @@ type Driver struct {
 	requests map[string]func(checkpoint.Ref, string) // epochs that were asked for, by the Coordinator's id
 	last     written                                 // behind which a handover follows
 	next     *handover                               // what is being prepared beside the attempt that runs; nil: nothing
+	early    *headStart                              // of that; nil: it has none
+	confirms bool                                    // the attempt had one, and is not running yet
 	behind   *ending                                 // what follows when the output of its epoch is committed
 	ending   *ending                                 // what follows when the attempt has stopped
 	draining []int                                   // questions that wait for the job to drain
@@ -192,7 +195,9 @@ func (d *Driver) handle(ev Event) {
 	case Tick:
 		d.tick()
 	case Message:
-		if m, ok := ev.Message.(control.Running); ok {
+		if d.early != nil && ev.Target().Attempt == d.early.deploy.Attempt {
+			d.heardEarly(ev.Message)
+		} else if m, ok := ev.Message.(control.Running); ok {
 			d.claimed(m)
 		} else if m, ok := ev.Message.(control.Prepared); ok {
 			d.heardPrepared(m)
@@ -297,7 +302,10 @@ func (d *Driver) message(m control.Message) {
 		if d.stage == deploying && d.all(m.To) {
 			d.ready(m.States)
 		}
+	case control.Cut:
+		d.pass(m.Epoch, m.Part)
 	case control.Acked:
+		d.pass(m.Epoch, m.Part)
 		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part})
 	case control.Declined:
 		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason})
@@ -321,7 +329,7 @@ func (d *Driver) message(m control.Message) {
 
 // all notes that a node has answered and reports whether it was the last one to.
 func (d *Driver) all(from control.To) bool {
-	if d.heard[from.Node] || !slices.ContainsFunc(d.placed, func(p Placement) bool { return p.Node == from.Node }) {
+	if d.heard[from.Node] || !runsOn(d.placed, from.Node) {
 		return false
 	}
 	d.heard[from.Node] = true

@@ -107,6 +107,11 @@ func (d *Driver) failed(msg control.Failed) {
 	}
 	d.note(Error, "attempt failed", "attempt", d.job.Attempt, "reason", reason, "stop", msg.Stop)
 	d.keepApart(msg)
+	if d.confirms { // one without a head start tells whose fault it is
+		d.note(Warn, FromCheckpoint, "reason", reason)
+		d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
+		return
+	}
 	if msg.Unfit && d.stage == deploying && (msg.Node != "" || len(d.opts.Nodes) > 1) {
 		stuck := d.stuck(msg.Reason)
 		if stuck == "" {
@@ -188,7 +193,7 @@ func (d *Driver) settle() {
 	if d.stage == adopting {
 		d.do(StopAdopt{})
 	}
-	d.placed = nil
+	d.placed, d.confirms = nil, false
 	d.enter(recording)
 	e := d.ending
 	d.ending = nil

@@ -37,8 +37,9 @@ func (d *Driver) act(e checkpoint.Effect) {
 		if e.Complete != 0 && d.coord.Finished(e.Complete) { // the word of that may have been lost, and a sink wait for it
 			d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e.Complete} })
 		}
+		last := d.awaits(e)
 		d.tell(func(to control.To) control.Message {
-			return control.Trigger{To: to, Epoch: e.Epoch, Complete: e.Complete}
+			return control.Trigger{To: to, Epoch: e.Epoch, Complete: e.Complete, Last: last}
 		})
 	case checkpoint.PublishManifest:
 		d.publish(e)
@@ -57,6 +58,9 @@ func (d *Driver) act(e checkpoint.Effect) {
 	case checkpoint.Abort:
 		d.note(Warn, "checkpoint aborted", "epoch", e.Epoch, "reason", e.Reason)
 		d.tell(func(to control.To) control.Message { return control.Abort{To: to, Epoch: e.Epoch, Reason: e.Reason} })
+		if d.early != nil && d.early.epoch == e.Epoch {
+			d.forgo("")
+		}
 	case checkpoint.Start:
 		d.tell(func(to control.To) control.Message { return control.Start{To: to} })
 	case checkpoint.Fail:

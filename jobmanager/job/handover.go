@@ -16,7 +16,8 @@ import (
 // next attempt prepare for it while this one runs. Then this one takes a last checkpoint and
 // stops, and the next one starts from there. What is prepared reads and writes nothing and
 // holds no slot; a Deploy does without, only longer. So nothing that goes wrong before the last
-// checkpoint is complete touches the attempt that runs.
+// checkpoint is complete touches the attempt that runs. Rows wait for all of that unless the next
+// attempt has a head start (headstart.go).
 
 // A handover is the next attempt of a running job, until that one ends.
 type handover struct {
@@ -33,6 +34,10 @@ type handover struct {
 	asking bool            // it was: nothing but the end of the attempt stops the handover now
 	reason string          // why it was not taken before
 	apart  []fsm.Apart     // nodes that cannot have its code
+
+	warming bool   // its head start is about to be deployed
+	stale   bool   // nodes are to be prepared anew if the last checkpoint is not taken
+	plain   string // why it has none
 }
 
 // handoverAgain is how long it is waited after a last checkpoint that was not taken.
@@ -84,13 +89,16 @@ func (d *Driver) nextAttempt() dataflow.Attempt { return d.pipe.Attempt + 1 }
 func (d *Driver) sayPrepare() {
 	n := d.next
 	n.told = d.now
+	if d.early != nil {
+		return
+	}
 	last := d.pipe.Latest()
 	if last == nil || len(n.placed) == 0 || n.trial {
 		d.prepare(nil)
 		return
 	}
 	d.ask(func(id int) Effect { return Load{id, last.Ref} }, func(a Done) {
-		if d.next == n {
+		if d.next == n && d.early == nil {
 			d.prepare(a.Manifest) // without one the state comes later
 		}
 	})
@@ -120,7 +128,9 @@ func (d *Driver) heardPrepared(m control.Prepared) {
 	case m.Refused != "":
 		d.giveUp(m.Refused)
 	default:
-		n.heard[m.Node] = true
+		if n.heard[m.Node] = true; !m.Ahead {
+			n.plain = otherWeir
+		}
 		d.tend()
 	}
 }
@@ -146,10 +156,16 @@ func (d *Driver) tend() {
 		d.reply(n.asked, checkpoint.Ref{}, nil)
 	case n.ready() && d.stage == idle:
 		d.restartAs(n)
-	case n.ready() && !d.now.Before(n.tryAt):
+	case n.ready() && !d.now.Before(n.tryAt) && !d.leads(n):
 		n.asking = true
+		if d.early == nil {
+			d.note(Warn, FromCheckpoint, "reason", n.plain)
+		}
 		d.endBehind(checkpoint.OnDemand, ending{phase: fsm.Restarting, next: n}, func(reason string) {
 			n.asking, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
+			if d.next == n && n.stale {
+				d.prepareAnew()
+			}
 		})
 	default:
 		d.remind()
@@ -167,7 +183,7 @@ func (d *Driver) remind() {
 func (d *Driver) without(node string) bool {
 	d.keepApart(control.Failed{To: control.To{Node: node}, Unfit: true})
 	placed, err := d.place(&d.next.job)
-	if err != nil || slices.ContainsFunc(placed, func(p Placement) bool { return p.Node == node }) {
+	if err != nil || runsOn(placed, node) {
 		return false
 	}
 	d.next.placed, d.next.apart = placed, append(d.next.apart, d.apart[len(d.apart)-1])
@@ -178,6 +194,7 @@ func (d *Driver) without(node string) bool {
 func (d *Driver) giveUp(reason string) {
 	n := d.next
 	d.next = nil
+	d.forgo("")
 	if n.trial {
 		d.reply(n.asked, checkpoint.Ref{}, errors.New(reason))
 		return
@@ -190,7 +207,16 @@ func (d *Driver) giveUp(reason string) {
 // moved places the next attempt anew, for nodes came or went.
 func (d *Driver) moved() {
 	n := d.next
-	if n == nil || n.asking || n.job.Together {
+	switch {
+	case d.earlyHolds():
+		return
+	case n == nil || n.asking:
+		d.forgo("a task manager of it is gone")
+		return
+	case n.job.Together:
+		return
+	case d.early != nil:
+		d.forgo("") // which comes here again
 		return
 	}
 	var err error
@@ -206,6 +232,11 @@ func (d *Driver) moved() {
 func (d *Driver) follow(e *ending) {
 	n := d.next
 	d.next = nil
+	defer func() {
+		if e.next == nil {
+			d.forgo("")
+		}
+	}()
 	switch {
 	case n == nil || e.next != nil:
 	case e.phase == fsm.Restarting && n.ready() && !n.trial:
@@ -234,6 +265,9 @@ func (d *Driver) succeed(e *ending) {
 		d.coming, d.retryAt = true, d.now
 		if ref := d.pipe.RestoreRef(d.job, d.avoid); ref != nil { // a checkpoint may be complete since the attempt failed
 			e.ref = *ref
+		}
+		if a.Err != nil {
+			d.forgo("")
 		}
 		d.reply(n.asked, e.ref, a.Err)
 		d.rest()

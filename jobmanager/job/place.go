@@ -34,7 +34,12 @@ type Placement struct {
 
 // Place divides the subtasks of a plan of j evenly over nodes, or says how many slots are
 // missing. A slot takes one subtask of each operator of a slot group.
-func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
+func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) ([]Placement, error) {
+	return Layout{}.Place(j, p, nodes)
+}
+
+// Place is as the function, and leaves as many key groups as it can on the nodes that have them in l.
+func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
 	all := nodes
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Drained || n.Slots < 1 })
 	widest := map[string]int{}
@@ -48,14 +53,16 @@ func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err err
 	}
 	if len(nodes) > 0 { // jobs begin with different nodes: small ones would all meet on the first
 		at := turn(j.ID) % len(nodes)
-		nodes = calmFirst(slices.Concat(nodes[at:], nodes[:at]))
+		nodes = l.first(calmFirst(slices.Concat(nodes[at:], nodes[:at])))
 	}
 	slots, err := spread(nodes, need, j.Together)
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, undrain(all))
 	}
+	slotOf := func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }
+	slots = l.stay(p, slots, slotOf)
 	for _, s := range p.Subtasks() {
-		node := slots[first[p.Chain(s.Chain).SlotGroup]+s.Index]
+		node := slots[slotOf(s)]
 		i := slices.IndexFunc(out, func(o Placement) bool { return o.Node == node })
 		if i < 0 {
 			i, out = len(out), append(out, Placement{Node: node})

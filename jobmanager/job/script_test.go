@@ -33,7 +33,9 @@ type world struct {
 	lost    map[string]bool // kinds of messages
 	refuses string          // why no node can be prepared, or no foreign one
 	output  bool            // the sink prepares some with each epoch
+	ahead   bool            // nodes can give an attempt a head start
 	placed  map[string][]dataflow.SubtaskID
+	beside  control.To // the newest head start
 	plan    dataflow.Plan
 	out     strings.Builder
 }
@@ -110,6 +112,10 @@ func (w *world) carry(e job.Effect) []job.Event {
 			return nil
 		}
 		return []job.Event{job.Done{ID: e.ID}}
+	case job.Note:
+		if e.Text == job.FromCheckpoint && w.ahead {
+			w.printf("no head start: %s", e.Args[1])
+		}
 	case job.Reply:
 		if e.Err != nil {
 			w.printf("reply %d: %v", e.ID, e.Err)
@@ -129,6 +135,8 @@ func (w *world) logged(c fsm.Command, r fsm.Result) {
 		w.printf("log refuses: %v", r.Err)
 	case c.Phase != nil:
 		w.printf("log: %s %s", c.Phase.Phase, c.Phase.Reason)
+	case c.Reserve != nil:
+		w.printf("log: attempt %d is reserved", r.Attempt)
 	case c.Attempt != nil:
 		w.printf("log: attempt %d, restart %v", r.Attempt, c.Attempt.Restart)
 	case c.Complete != nil:
@@ -153,11 +161,24 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	case control.Prepare:
 		w.printf("%s: prepare attempt %d%s from epoch %d", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored)
 	case control.Deploy:
-		w.printf("%s: deploy %v from epoch %d%s", to.Node, m.Subtasks, m.Restored, map[bool]string{true: ", tracing"}[m.Trace])
+		if m.Beside != nil {
+			w.printf("%s: attempt %d of %v beside %d", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt)
+			w.beside = to
+			break
+		}
+		w.printf("%s: %s %v from epoch %d%s", to.Node, map[bool]string{false: "deploy", true: "confirm"}[m.Confirms], m.Subtasks, m.Restored, map[bool]string{true: ", tracing"}[m.Trace])
 		w.placed[to.Node], w.plan = m.Subtasks, m.Plan
 	case control.Commit:
 		w.printf("%s: commit %d", to.Node, m.Epoch)
 	case control.Complete, control.Finished:
+	case control.Cut:
+		if m.Part.Subtask == (dataflow.SubtaskID{Chain: "count"}) { // it stands for all
+			w.printf("%s: parts of %d for attempt %d", to.Node, m.Epoch, to.Attempt)
+		}
+	case control.Trigger:
+		w.printf("%s: trigger%s", to.Node, map[bool]string{true: ", the last"}[m.Last])
+	case control.Cancel:
+		w.printf("%s: cancel%s", to.Node, map[bool]string{true: fmt.Sprint(" attempt ", to.Attempt)}[w.ahead])
 	default:
 		w.printf("%s: %s", to.Node, kind)
 	}
@@ -170,10 +191,17 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		if slices.ContainsFunc(w.nodes, func(n job.Node) bool { return n.Foreign != (n.Name == to.Node) && n.Foreign }) {
 			refused = ""
 		}
-		say(control.Prepared{To: to, Refused: refused})
+		say(control.Prepared{To: to, Refused: refused, Ahead: w.ahead})
 	case control.Deploy:
-		say(control.Ready{To: to})
+		if m.Beside != nil {
+			say(control.Running{To: to, Poised: true})
+		} else {
+			say(control.Ready{To: to})
+		}
 	case control.Trigger:
+		if m.Last && w.lost["last"] {
+			break
+		}
 		for _, s := range w.placed[to.Node] {
 			p := dataflow.Part{Subtask: s, Operators: map[dataflow.OperatorID]dataflow.OpState{}}
 			if w.output && s.Chain == "count" {
@@ -223,7 +251,7 @@ func (w *world) command(d *datadriven.TestData) {
 		strategy := ""
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
-		w.output = !d.HasArg("no-output")
+		w.output, w.ahead = !d.HasArg("no-output"), d.HasArg("ahead")
 		w.apply(fsm.Command{Submit: &fsm.Submit{Job: fsm.Job{Pipeline: "p", Graph: graph(), Plan: w.planOf(2),
 			Options: fsm.Options{MaxRestarts: restarts, Restart: fsm.Restart{Strategy: fsm.Strategy(strategy), Delay: time.Second, Failures: 2}, Checkpoint: checkpoint.Options{Interval: time.Second}}}}})
 		w.lead(0)
@@ -255,7 +283,7 @@ func (w *world) command(d *datadriven.TestData) {
 				w.step(job.Tick{})
 			}
 		}
-	case "lose": // messages of these kinds, from now on; log: entries
+	case "lose": // messages of these kinds, from now on; log: entries; last: the trigger that a head start waits for
 		w.lost = map[string]bool{}
 		for _, a := range d.CmdArgs {
 			w.lost[a.Key] = true
@@ -283,6 +311,10 @@ func (w *world) command(d *datadriven.TestData) {
 			m.Corrupt = "an object"
 		}
 		w.step(job.Message{Message: m})
+	case "fail-ahead": // the head start does
+		w.step(job.Message{Message: control.Failed{To: w.beside, Reason: text, Stop: true}})
+	case "poised": // a node of the head start says so again
+		w.step(job.Message{Message: control.Running{To: w.beside, Poised: true}})
 	case "cancel":
 		w.step(job.Cancel{ID: id})
 	case "stop":

@@ -22,7 +22,7 @@ type taken struct {
 // claimed hears that a node runs subtasks which this driver did not send there. What it
 // cannot use is stopped.
 func (d *Driver) claimed(m control.Running) {
-	known := m.Attempt == d.job.Attempt && slices.ContainsFunc(d.placed, func(p Placement) bool { return p.Node == m.Node })
+	known := m.Attempt == d.job.Attempt && runsOn(d.placed, m.Node)
 	switch {
 	case known: // doubled
 	case d.stage != claiming || m.Attempt != d.job.Attempt:

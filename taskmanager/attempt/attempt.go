@@ -24,10 +24,13 @@ type Event interface{ event() }
 
 // The events.
 type (
-	// Message is what the job manager says.
+	// Message is what the job manager says. Files of a Cut have Local where this disk has them.
 	Message struct{ control.Message }
 	// Ready says that a subtask is restored.
 	Ready struct{ Subtask dataflow.SubtaskID }
+	// Poised says that an attempt with a head start is ready for rows. Eager are those of its
+	// subtasks that need not wait until the attempt before is over.
+	Poised struct{ Eager []dataflow.SubtaskID }
 	// Acked brings the part that a subtask gives to an epoch. Its files are local.
 	Acked struct {
 		Epoch dataflow.Epoch
@@ -52,6 +55,7 @@ type (
 
 func (Message) event()  {}
 func (Ready) event()    {}
+func (Poised) event()   {}
 func (Acked) event()    {}
 func (Uploaded) event() {}
 func (Ended) event()    {}
@@ -68,6 +72,14 @@ type (
 	// Order passes a Start, Trigger, Abort, Complete, Commit, Finished or Drain on to the
 	// subtasks.
 	Order struct{ Message control.Message }
+	// RunAhead opens a subtask of a head start, without sinks, and lets it run.
+	RunAhead struct {
+		Subtask dataflow.SubtaskID
+		Epoch   dataflow.Epoch
+		Parts   []dataflow.Part
+	}
+	// Confirm opens what is left of a head start; Ready of each subtask answers.
+	Confirm struct{ control.Deploy }
 	// Upload puts files; Uploaded answers. There is one at a time.
 	Upload struct{ *checkpoint.Upload }
 	// Place tells the stores where files of theirs lie now.
@@ -76,11 +88,13 @@ type (
 	Stop struct{ Final bool }
 )
 
-func (Send) effect()   {}
-func (Order) effect()  {}
-func (Upload) effect() {}
-func (Place) effect()  {}
-func (Stop) effect()   {}
+func (Send) effect()     {}
+func (Order) effect()    {}
+func (RunAhead) effect() {}
+func (Confirm) effect()  {}
+func (Upload) effect()   {}
+func (Place) effect()    {}
+func (Stop) effect()     {}
 
 // A Machine decides for the subtasks of one Deploy.
 //
@@ -101,16 +115,25 @@ type Machine struct {
 	ready   map[dataflow.SubtaskID]bool
 	started bool
 	failed  bool
+	ahead   *headStart        // nil: it has none, or is confirmed
+	ends    []Ended           // came before the start, when the job manager would not have heard them
 	again   []control.Message // Failed and Ended: one may be lost
 	out     []Effect
 }
 
 // New returns the Machine of a Deploy that has reached the node of that name.
 func New(d control.Deploy, node string) *Machine {
-	return &Machine{to: d.To, all: len(d.Subtasks), ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
+	m := &Machine{to: d.To, all: len(d.Subtasks), ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
 	})}
+	if d.Beside != nil {
+		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, poised: control.Running{To: d.To, Subtasks: d.Subtasks}}
+	}
+	return m
 }
+
+// Ahead reports whether the attempt has a head start that is not confirmed.
+func (m *Machine) Ahead() bool { return m.ahead != nil }
 
 // Step advances the attempt by one event and returns what the caller must do, in order.
 func (m *Machine) Step(ev Event) []Effect {
@@ -122,22 +145,20 @@ func (m *Machine) Step(ev Event) []Effect {
 		if m.ready[ev.Subtask] = true; len(m.ready) == m.all {
 			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes})
 		}
+	case Poised:
+		m.poised(ev)
 	case Acked:
 		m.upload(m.gather.Add(ev.Epoch, ev.Part))
 	case Uploaded:
 		m.uploaded(ev)
 	case Ended:
-		if msg := (control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits}); ev.Waits {
-			m.send(msg) // the next epoch comes without it, only later
-		} else {
-			m.must(msg)
-		}
+		m.ended(ev)
 	case Failed:
-		if !m.failed {
-			m.failed, ev.To = true, m.to
-			m.must(ev.Failed)
-		}
+		m.fail(ev.Failed)
 	case Repeat:
+		if m.ahead != nil && m.ahead.poised.Poised { // also to a job manager that knows nothing of it, and ends it
+			m.send(m.ahead.poised)
+		}
 		for _, msg := range m.again {
 			m.send(msg)
 		}
@@ -171,7 +192,12 @@ func (m *Machine) message(msg control.Message) {
 		m.order(msg)
 	case control.Cancel:
 		m.do(Stop{msg.Final})
-	case control.Deploy: // doubled
+	case control.Cut:
+		m.cut(msg)
+	case control.Deploy: // else it is doubled
+		if msg.Confirms && !m.failed {
+			m.confirm(msg)
+		}
 	default:
 		panic(fmt.Sprintf("attempt: the job manager sent %T", msg))
 	}
@@ -181,6 +207,27 @@ func (m *Machine) start() {
 	if !m.started && len(m.ready) == m.all {
 		m.started = true
 		m.order(control.Start{To: m.to})
+		for _, ev := range m.ends {
+			m.ended(ev)
+		}
+	}
+}
+
+func (m *Machine) ended(ev Ended) {
+	switch msg := (control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits}); {
+	case !m.started:
+		m.ends = append(m.ends, ev)
+	case ev.Waits:
+		m.send(msg) // the next epoch comes without it, only later
+	default:
+		m.must(msg)
+	}
+}
+
+func (m *Machine) fail(msg control.Failed) {
+	if !m.failed {
+		m.failed, msg.To = true, m.to
+		m.must(msg)
 	}
 }
 

@@ -37,7 +37,9 @@ func (l *Ledger) Down(m control.Message) control.Message {
 		if l.newest == nil {
 			l.newest = map[dataflow.JobID]dataflow.Attempt{}
 		}
-		if m.Attempt > l.newest[m.Job] { // else it is doubled, or late and never begins
+		if e := l.entry(m.To); e != nil && m.Confirms {
+			e.Restored = m.Restored
+		} else if m.Attempt > l.newest[m.Job] { // else it is doubled, or late and never begins
 			l.newest[m.Job] = m.Attempt
 			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored}})
 		}

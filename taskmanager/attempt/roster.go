@@ -19,27 +19,38 @@ type Verdict int
 
 // The verdicts.
 const (
-	Drop    Verdict = iota // it came too late
-	Begin                  // an attempt begins, when those before it, of the same job, are over
-	Deliver                // it is for an attempt that is here
-	Gone                   // nothing of the attempt is here: answer Stopped
+	Drop     Verdict = iota // it came too late
+	Begin                   // an attempt begins, when those before it, of the same job, are over
+	Deliver                 // it is for an attempt that is here
+	Confirms                // it is for one that is here with a head start, when those before it are over
+	Missed                  // the head start that it confirms is not here: answer Failed
+	Gone                    // nothing of the attempt is here: answer Stopped
 )
 
-// Judge says what becomes of a message. With Begin it names the attempts that are to end.
+// NotAhead is the reason to answer Missed with.
+const NotAhead = "its head start is gone"
+
+// Judge says what becomes of a message. With Begin and Confirms it names the attempts that are to end.
 func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	to := m.Target()
-	if slices.Contains(r.live, to) {
+	d, deploys := m.(control.Deploy)
+	for _, o := range r.live {
+		if deploys && o.Job == to.Job && o.Attempt < to.Attempt && (d.Beside == nil || o.Attempt != d.Beside.Attempt) {
+			before = append(before, o)
+		}
+	}
+	switch here := slices.Contains(r.live, to); {
+	case d.Confirms && here:
+		return Confirms, before
+	case d.Confirms:
+		return Missed, nil
+	case here:
 		return Deliver, nil
 	}
 	switch m.(type) {
 	case control.Deploy:
 		if to.Attempt <= r.newest[to.Job] {
 			return Drop, nil // that attempt is over
-		}
-		for _, o := range r.live {
-			if o.Job == to.Job {
-				before = append(before, o)
-			}
 		}
 		if r.newest == nil {
 			r.newest = map[dataflow.JobID]dataflow.Attempt{}

@@ -142,6 +142,11 @@ func TestRoster(t *testing.T) {
 		{"to the one before, which is being ended", control.Finished{To: to(2)}, 0, Deliver, 0},
 		{"late", control.Deploy{To: to(2)}, 2, Drop, 0},
 		{"late, and all are over", control.Deploy{To: to(3)}, 3, Drop, 0},
+		{"one that runs", control.Deploy{To: to(4)}, 0, Begin, 0},
+		{"a head start beside it", control.Deploy{To: to(5), Beside: &control.Beside{Attempt: 4}}, 0, Begin, 0},
+		{"another one, which ends that", control.Deploy{To: to(6), Beside: &control.Beside{Attempt: 4}}, 0, Begin, 1},
+		{"confirmed, which ends the one that ran", control.Deploy{To: to(6), Confirms: true}, 5, Confirms, 1},
+		{"confirmed, and not here", control.Deploy{To: to(7), Confirms: true}, 0, Missed, 0},
 	} {
 		if tt.over != 0 {
 			r.Over(to(tt.over))

@@ -8,12 +8,14 @@ import (
 
 // A worker that is prepared is a process of its own beside the one that runs the job: it may
 // be for other code, which no process can load beside the first. The Deploy that it waits for
-// makes it the job's; until then it is told nothing else, and nobody misses it.
+// makes it the job's; until then it is told nothing but what a head start takes.
 
 // prepared is what a worker was asked to prepare for.
 type prepared struct {
 	control.Prepare
 	heard  bool        // it can be told: its process runs and knows how
+	here   bool        // it needs no process
+	begun  bool        // it has a head start, which the job manager ends
 	forget *time.Timer // unless it is asked again
 }
 
@@ -21,10 +23,10 @@ type prepared struct {
 func (w *Workers) prepare(m control.Prepare) {
 	p := w.next[m.Job]
 	if p != nil && p.to == m.To && p.pack == m.Pack {
-		p.asked.Prepare = m
-		p.asked.forget.Reset(control.PreparedFor)
-		if p.asked.heard {
-			p.out.Put(m)
+		if !p.asked.begun {
+			p.asked.Prepare = m
+			p.asked.forget.Reset(control.PreparedFor)
+			w.tell(p, m)
 		}
 		return
 	}
@@ -47,16 +49,62 @@ func (w *Workers) prepare(m control.Prepare) {
 				return
 			}
 		}
-		w.mu.Lock()
-		w.forget(p)
-		w.mu.Unlock()
 		p.end()
+		w.mu.Lock()
 		if err != nil {
-			w.opts.Up.Send(control.Prepared{To: m.To, Refused: err.Error()})
-		} else {
-			w.here.Send(m)
+			w.forget(p)
+			defer w.opts.Up.Send(control.Prepared{To: m.To, Refused: err.Error()})
+		} else if p.asked.here = true; w.next[p.job] == p {
+			w.tell(p, p.asked.Prepare)
 		}
+		w.mu.Unlock()
 	})
+}
+
+// tell passes a message on to whoever is prepared, and reports whether somebody is. w.mu is held.
+func (w *Workers) tell(p *worker, m control.Message) bool {
+	if p.asked.here {
+		w.here.Send(m)
+	} else if p.asked.heard {
+		p.out.Put(m)
+	}
+	return p.asked.here || p.asked.heard
+}
+
+// beside takes the messages of a head start, and reports whether m needs no more. w.mu is held.
+func (w *Workers) beside(m control.Message) bool {
+	p := w.next[m.Target().Job]
+	prepared := p != nil && p.to == m.Target()
+	switch m := m.(type) {
+	case control.Deploy:
+		if m.Beside == nil {
+			return false
+		}
+		if prepared && w.tell(p, m) {
+			p.asked.begun = true
+			p.asked.forget.Stop()
+		} else {
+			go w.opts.Up.Send(control.Failed{To: m.To, Reason: "no process is prepared for it"})
+		}
+		return true
+	case control.Cut:
+		if prepared {
+			w.tell(p, m)
+		}
+		return true
+	case control.Cancel:
+		if prepared {
+			w.forget(p)
+		}
+	}
+	return false
+}
+
+// waits reports whether p is not the job's yet.
+func (w *Workers) waits(p *worker) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return p.ahead
 }
 
 // speaks hears that the process of p runs. An older one cannot be told to prepare; that it
@@ -80,6 +128,9 @@ func (w *Workers) claim(d control.Deploy) {
 	if p == nil || d.Attempt < p.to.Attempt {
 		return
 	}
+	if p.asked.here && p.to == d.To && w.byJob[d.Job] == nil {
+		p.asked.begun = false // it goes on
+	}
 	if p.cmd == nil || w.byJob[d.Job] != nil || p.to != d.To || p.pack != d.Pack { // what runs still ends the former attempt before it begins this one
 		w.forget(p)
 		return
@@ -96,5 +147,8 @@ func (w *Workers) forget(p *worker) {
 		p.asked.forget.Stop()
 		delete(w.next, p.job)
 		p.leave()
+		if p.asked.here && p.asked.begun {
+			w.here.Send(control.Cancel{To: p.to})
+		}
 	}
 }

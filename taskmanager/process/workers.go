@@ -125,6 +125,9 @@ func (w *Workers) Send(m control.Message) {
 		w.prepare(ahead)
 		return
 	}
+	if w.beside(m) {
+		return
+	}
 	d, deploys := m.(control.Deploy)
 	if deploys {
 		w.claim(d)
@@ -332,7 +335,7 @@ func (w *Workers) hear(p *worker, m control.Message) {
 	case control.Ready:
 		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
 	case control.Failed:
-		if m.Unfit { // the job goes on elsewhere, and the disk may be full
+		if m.Unfit && !w.waits(p) { // the job goes on elsewhere, and the disk may be full
 			w.wg.Go(func() { w.folders.over(p.job) })
 		}
 	}
@@ -369,7 +372,9 @@ func (w *Workers) over(p *worker, fault string) {
 	}
 	if w.next[p.job] == p {
 		delete(w.next, p.job)
-		defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault})
+		if died = p.asked.begun; !died {
+			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault})
+		}
 	}
 	w.mu.Unlock()
 	if died {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 )
 
@@ -167,4 +168,36 @@ func TestSayings(t *testing.T) {
 	if s.last() != "weir: after it" {
 		t.Errorf("last is %q", s.last())
 	}
+}
+
+// A head start goes to whoever was prepared for it, is ended with what it was prepared for, and
+// fails where nobody was.
+func TestHeadStartInThisProcess(t *testing.T) {
+	here, up := heard{make(chan control.Message, 9)}, heard{make(chan control.Message, 9)}
+	w := newWorkers(t, t.TempDir(), &agent{heard: here}, up, func(string) ([]string, error) { return nil, nil })
+	defer w.Close()
+	to := func(a dataflow.Attempt) control.To { return control.To{Job: "j", Attempt: a} }
+	told := func(m control.Message, want ...string) {
+		t.Helper()
+		w.Send(m)
+		for _, want := range want {
+			m := <-here.got
+			if got := fmt.Sprint(control.Name(m), " ", m.Target().Attempt); got != want {
+				t.Fatalf("it is told %s, want %s", got, want)
+			}
+		}
+	}
+	beside := &control.Beside{Attempt: 1}
+	told(control.Deploy{To: to(2), Beside: beside})
+	if f, ok := (<-up.got).(control.Failed); !ok || f.To != to(2) {
+		t.Fatalf("got %#v, want a failure", f)
+	}
+	told(control.Prepare{Deploy: control.Deploy{To: to(3)}}, "prepare 3")
+	told(control.Deploy{To: to(3), Beside: beside}, "deploy 3")
+	told(control.Cut{To: to(2)})
+	told(control.Cut{To: to(3)}, "cut 3")
+	told(control.Prepare{Deploy: control.Deploy{To: to(4)}}, "cancel 3", "prepare 4")
+	told(control.Deploy{To: to(4), Beside: beside}, "deploy 4")
+	told(control.Deploy{To: to(4), Confirms: true}, "deploy 4")
+	told(control.Start{To: to(4)}, "start 4")
 }

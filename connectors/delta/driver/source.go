@@ -121,6 +121,9 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	return r, nil
 }
 
+// Rereadable implements spi.Rereadable.
+func (Source) Rereadable(dataflow.Connector) bool { return true }
+
 // Bound implements spi.Bounder.
 func (s Source) Bound(dataflow.Connector) (map[string]string, error) {
 	return map[string]string{"once": "true"}, nil

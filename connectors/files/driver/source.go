@@ -113,6 +113,12 @@ func formOptions(o option.Set) (f textfile.Options, err error) {
 	return f, nil
 }
 
+// Rereadable implements spi.Rereadable: what is to become of files that were read is done by one
+// reader at a time.
+func (Source) Rereadable(c dataflow.Connector) bool {
+	return cmp.Or(c.Options["after"], afterKeep) == afterKeep
+}
+
 // Open lists the files and starts to read those that the subtask owns.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
 	r, err := s.open(ctx, env, restored)

@@ -60,6 +60,9 @@ func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 	return nil, nil
 }
 
+// Rereadable implements spi.Rereadable.
+func (Source) Rereadable(dataflow.Connector) bool { return true }
+
 // Open makes the reader of the splits that the subtask owns.
 func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
 	o, err := option.Read(who, options(), env.Connector.Options, nil)

@@ -1,0 +1,195 @@
+package job
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// The next attempt of a handover has a head start where all nodes can give it one. It is deployed
+// beside the one that runs, and is passed each part of the last barrier as that is cut, so that a
+// subtask waits for its own state alone: not for that of others, the manifest, the log or the sinks'
+// commits. It opens no sink, and so is nothing to anybody, until the handover has taken its usual
+// course and the Deploy at the end of that confirms it. On any other course it is cancelled, and
+// its number, which the log keeps for it, is never used.
+
+// A headStart is such an attempt, until the log has it as the job's.
+type headStart struct {
+	deploy control.Deploy // but for whom it is
+	placed []Placement
+	poised map[string]bool // nodes that are ready for rows
+	since  time.Time
+	told   time.Time      // when Deploy was said last
+	epoch  dataflow.Epoch // whose parts it is passed; 0: none is triggered yet
+}
+
+// FromCheckpoint is the Note that rows wait until a handover is over, with the reason.
+const FromCheckpoint = "rows wait until the last checkpoint is committed, for the next attempt has no head start"
+
+// leads reports whether the last checkpoint of a handover that is prepared has to wait for its head
+// start, and goes on with that.
+func (d *Driver) leads(n *handover) bool {
+	switch e := d.early; {
+	case e != nil && len(e.poised) == len(e.placed):
+		return false
+	case e != nil && d.now.Sub(e.since) > d.opts.Times.Stopped:
+		d.forgo("it was not ready in time" + silent(e.placed, e.poised))
+	case e != nil && d.now.Sub(e.told) > d.opts.Times.Repeat:
+		d.sayBeside()
+	case e != nil, n.warming:
+	case n.plain != "":
+		return false
+	case d.job.Drain:
+		n.plain = "the job is being drained"
+		return false
+	case len(n.placed) == 0 || slices.ContainsFunc(slices.Concat(d.placed, n.placed), func(p Placement) bool { return d.node(p.Node).Foreign }):
+		n.plain = otherWeir
+		return false
+	default:
+		d.warm(n)
+	}
+	return true
+}
+
+const otherWeir = "the job or one of its task managers has another weir than the job manager"
+
+// warm takes a checkpoint that leaves little for the last one to write, and deploys the next attempt
+// with it.
+func (d *Driver) warm(n *handover) {
+	n.warming = true
+	on := func(then func(Done)) func(Done) {
+		return func(a Done) {
+			if d.next != n || d.stage != running || !n.ready() {
+				n.warming = false
+			} else if a.Err != nil {
+				n.warming, n.plain = false, a.Err.Error()
+			} else {
+				then(a)
+			}
+		}
+	}
+	d.request(checkpoint.OnDemand, false, func(_ checkpoint.Ref, reason string) {
+		if reason != "" {
+			n.warming, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
+			return
+		}
+		d.ask(func(id int) Effect { return Load{id, d.pipe.Latest().Ref} }, on(func(a Done) {
+			m := a.Manifest
+			d.append(fsm.Command{Reserve: &fsm.Reserve{Job: d.job.ID, Attempt: d.nextAttempt()}}, func(a Done) {
+				on(func(a Done) { d.beside(n, a.Result.Attempt, m) })(a)
+				if d.next == n && d.early == nil && a.Err == nil { // the number is gone that nodes are prepared for
+					d.prepareAnew()
+				}
+			})
+		}))
+	})
+}
+
+// beside deploys the next attempt with the parts of m.
+func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Manifest) {
+	j := &n.job
+	n.warming = false
+	d.early = &headStart{placed: n.placed, poised: map[string]bool{}, since: d.now, deploy: control.Deploy{
+		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan,
+		States: d.pipe.StatesWith(&j.Plan.Graph), Parts: m.Parts, Beside: &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan},
+	}}
+	d.note(Info, "the next attempt gets a head start", "attempt", attempt)
+	d.sayBeside()
+}
+
+func (d *Driver) sayBeside() {
+	d.early.told = d.now
+	d.sayDeploy(d.early.deploy, d.early.placed)
+}
+
+// tellEarly sends a message to every node of the head start.
+func (d *Driver) tellEarly(m func(to control.To) control.Message) {
+	to := d.early.deploy.To
+	for _, p := range d.early.placed {
+		to.Node = p.Node
+		d.do(Send{m(to)})
+	}
+}
+
+// heardEarly hears a node of the head start.
+func (d *Driver) heardEarly(m control.Message) {
+	switch m := m.(type) {
+	case control.Running:
+		if m.Poised && runsOn(d.early.placed, m.Node) {
+			d.early.poised[m.Node] = true
+			d.tend()
+		}
+	case control.Failed:
+		d.forgo("it failed: " + m.Reason)
+	}
+}
+
+// awaits reports whether an epoch that is triggered is the one that the head start goes on from.
+func (d *Driver) awaits(t checkpoint.Trigger) bool {
+	e := d.early
+	if e == nil || !t.Last || e.epoch != 0 || len(e.poised) < len(e.placed) {
+		return false
+	}
+	e.epoch = t.Epoch
+	return true
+}
+
+// pass gives a part of that epoch to the head start.
+func (d *Driver) pass(epoch dataflow.Epoch, part dataflow.Part) {
+	if d.early != nil && d.early.epoch == epoch {
+		part.Commits = nil
+		d.tellEarly(func(to control.To) control.Message { return control.Cut{To: to, Epoch: epoch, Part: part} })
+	}
+}
+
+// forgo cancels the head start, if there is one. A handover that goes on does without, unless no
+// reason is given.
+func (d *Driver) forgo(reason string) {
+	if d.early == nil {
+		return
+	}
+	d.tellEarly(func(to control.To) control.Message { return control.Cancel{To: to} })
+	d.early = nil
+	if reason != "" && (d.next == nil || d.next.asking) { // else it is said with the last checkpoint
+		d.note(Warn, FromCheckpoint, "reason", reason)
+	}
+	if n := d.next; n != nil {
+		n.plain = reason
+		d.prepareAnew()
+	}
+}
+
+// prepareAnew prepares the nodes for an attempt of another number.
+func (d *Driver) prepareAnew() {
+	n := d.next
+	if n.stale = n.asking; n.stale {
+		d.sayPrepare() // if it is taken, they have their processes at least
+		return
+	}
+	clear(n.heard)
+	d.moved()
+}
+
+// earlyHolds reports whether all nodes of the head start are still to have it.
+func (d *Driver) earlyHolds() bool {
+	return d.early != nil && !slices.ContainsFunc(d.early.placed, func(p Placement) bool {
+		return !slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Name == p.Node && !n.Drained })
+	})
+}
+
+// reserved returns the number of the head start if that can be the next attempt, else 0.
+func (d *Driver) reserved() dataflow.Attempt {
+	if from := d.pipe.RestoreRef(d.job, d.avoid); !d.earlyHolds() || from == nil || from.Epoch != d.early.epoch {
+		d.forgo("the job failed meanwhile, or lost a task manager")
+		return 0
+	}
+	return d.early.deploy.Attempt
+}
+
+func runsOn(placed []Placement, node string) bool {
+	return slices.ContainsFunc(placed, func(p Placement) bool { return p.Node == node })
+}

@@ -1,0 +1,62 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Layout is a plan as it runs.
+type Layout struct {
+	Plan   *dataflow.Plan
+	Placed []Placement
+}
+
+// first returns nodes with those in front that run something of it. That they are busy may be its own doing.
+func (l Layout) first(nodes []Node) []Node {
+	other := func(n Node) bool { return !runsOn(l.Placed, n.Name) }
+	return append(slices.DeleteFunc(slices.Clone(nodes), other), slices.DeleteFunc(nodes, func(n Node) bool { return !other(n) })...)
+}
+
+// stay deals the nodes of slots out again, so that most key groups of p are where they were. Each
+// node keeps its number of slots.
+func (l Layout) stay(p *dataflow.Plan, slots []string, slotOf func(dataflow.SubtaskID) int) []string {
+	type choice struct {
+		slot   int
+		node   string
+		groups int // that stay by it
+	}
+	var all []choice
+	for _, on := range l.Placed {
+		stays := make([]int, len(slots))
+		for _, was := range on.Subtasks {
+			had, c := l.Plan.Groups(was), p.Chain(was.Chain)
+			if had.Len() <= 0 || c == nil {
+				continue
+			}
+			for i := dataflow.OwnerOf(had.From, p.KeyGroups, c.Parallelism); i <= dataflow.OwnerOf(had.To-1, p.KeyGroups, c.Parallelism); i++ {
+				s := dataflow.SubtaskID{Chain: c.ID, Index: i}
+				stays[slotOf(s)] += p.Groups(s).Intersect(had).Len()
+			}
+		}
+		for slot, n := range stays {
+			if n > 0 {
+				all = append(all, choice{slot, on.Node, n})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b choice) int { return cmp.Compare(b.groups, a.groups) })
+	out, dealt, left := make([]string, len(slots)), make([]bool, len(slots)), slices.Clone(slots)
+	for _, c := range all {
+		if i := slices.Index(left, c.node); i >= 0 && !dealt[c.slot] {
+			out[c.slot], dealt[c.slot], left = c.node, true, slices.Delete(left, i, i+1)
+		}
+	}
+	for slot := range out {
+		if !dealt[slot] {
+			out[slot], left = left[0], left[1:]
+		}
+	}
+	return out
+}

@@ -1,0 +1,12 @@
+package spi
+
+import "github.com/weirstream/weir/dataflow"
+
+// A Rereadable is a SourceDriver whose input may be read by two attempts at a time. When a job is
+// handed over, its next readers then begin behind the last barrier at once, and else only when
+// the readers before them are closed and the checkpoint is committed.
+type Rereadable interface {
+	// Rereadable reports whether a reader of the declaration holds nothing for itself, and
+	// changes nothing outside before Completed.
+	Rereadable(c dataflow.Connector) bool
+}

@@ -1,0 +1,87 @@
+package attempt
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+)
+
+// An attempt with a head start is deployed beside the one that it takes over from. Each of its
+// subtasks runs as soon as the parts of the last barrier that it needs can be had here, whatever
+// others wait for. Until a second Deploy confirms it no sink is open, and it may be cancelled
+// without a trace.
+
+// headStart is what is known of the parts until the attempt is confirmed.
+type headStart struct {
+	plan, former *dataflow.Plan
+	waiting      []dataflow.SubtaskID // may run ahead, and do not yet
+	poised       control.Running
+	epoch        dataflow.Epoch
+	parts        []dataflow.Part
+}
+
+// poised lets the job manager know that rows may come, and which subtasks run as soon as they can.
+func (m *Machine) poised(ev Poised) {
+	if h := m.ahead; h != nil {
+		h.waiting, h.poised.Poised = ev.Eager, true
+		m.send(h.poised)
+	}
+}
+
+// cut files a part, and lets run whom it was the last one for.
+func (m *Machine) cut(msg control.Cut) {
+	h := m.ahead
+	if h == nil || h.epoch != 0 && h.epoch != msg.Epoch {
+		return
+	}
+	h.epoch = msg.Epoch
+	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == msg.Part.Subtask }); i < 0 {
+		h.parts = append(h.parts, msg.Part)
+	} else if !within(msg.Part.Files) { // what was said before is no worse
+		return
+	} else {
+		h.parts[i] = msg.Part
+	}
+	h.waiting = slices.DeleteFunc(h.waiting, func(s dataflow.SubtaskID) bool {
+		if !h.has(s) {
+			return false
+		}
+		m.do(RunAhead{s, h.epoch, slices.Clone(h.parts)})
+		return true
+	})
+}
+
+// has reports whether all is here that s would take from the whole checkpoint: what each former
+// subtask of its operators left, and the files of its key groups.
+func (h *headStart) has(s dataflow.SubtaskID) bool {
+	mine := h.plan.Chain(s.Chain).Operators
+	for _, was := range h.former.Subtasks() {
+		shares := slices.ContainsFunc(h.former.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool { return slices.Contains(mine, op) })
+		if shares && !slices.ContainsFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == was }) {
+			return false
+		}
+	}
+	return within(checkpoint.Files(h.parts, h.plan, s))
+}
+
+// within reports whether files are within reach: on this disk, or in the checkpoint store.
+func within(files []dataflow.FileRef) bool {
+	return !slices.ContainsFunc(files, func(f dataflow.FileRef) bool { return f.Local == "" && f.Object == "" })
+}
+
+// confirm makes it an attempt like any other. Parts of another epoch than it ran ahead with would
+// be a fault of the job manager's, which is not made worse.
+func (m *Machine) confirm(d control.Deploy) {
+	h := m.ahead
+	if h == nil { // doubled
+		return
+	}
+	if h.epoch != 0 && h.epoch != d.Restored {
+		m.fail(control.Failed{Reason: "its head start was from another checkpoint"})
+		return
+	}
+	m.ahead = nil
+	m.do(Confirm{d})
+}

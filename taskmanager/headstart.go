@@ -1,0 +1,112 @@
+package taskmanager
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/weirstream/weir/actors"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream/spi"
+	decide "github.com/weirstream/weir/taskmanager/attempt"
+)
+
+// A headStart has the stores of an attempt that begins beside the one that runs. They are opened
+// with a checkpoint before its last one, so that only the newest files are linked while rows wait.
+// Any goroutine.
+type headStart struct {
+	mu     sync.Mutex
+	stores map[dataflow.SubtaskID]*state.Store // that no subtask has taken
+	all    []dataflow.FileRef                  // of the complete checkpoint; nil until it is confirmed
+}
+
+// poise opens the stores, and returns the subtasks that may run before the attempt is confirmed.
+func (a *attempt) poise(sources map[string]spi.SourceDriver) (eager []dataflow.SubtaskID, err error) {
+	d, h := a.deploy, &a.early
+	h.stores = map[dataflow.SubtaskID]*state.Store{}
+	for _, s := range d.Subtasks {
+		if head := d.Plan.Graph.Operator(s.Chain); head.Kind == dataflow.KindSource {
+			if r, ok := sources[head.Connector.Kind].(spi.Rereadable); !ok || !r.Rereadable(*head.Connector) {
+				a.note(head.Name, "two attempts cannot read it at a time, so its rows waited until the last checkpoint was committed")
+				continue
+			}
+		}
+		eager = append(eager, s)
+		if files := checkpoint.Files(d.Parts, &d.Plan, s); len(files) > 0 {
+			st, err := a.restore(a.ctx, s, files)
+			if err != nil {
+				return nil, fmt.Errorf("state of %s: %w", s, err)
+			}
+			h.stores[s] = st
+			st.Warm()
+		}
+	}
+	return eager, nil
+}
+
+// take returns the store that was opened for a subtask, nil if there is none.
+func (h *headStart) take(s dataflow.SubtaskID) *state.Store {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	st := h.stores[s]
+	delete(h.stores, s)
+	return st
+}
+
+// place tells a store where its files lie, if that is known by now.
+func (h *headStart) place(st *state.Store) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	st.Placed(h.all)
+}
+
+// close closes the stores that nobody took.
+func (h *headStart) close() (err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, st := range h.stores {
+		err = errors.Join(err, st.Close())
+	}
+	h.stores = nil
+	return err
+}
+
+// found returns a Cut with the copies that this disk has of files which are not uploaded yet.
+func (a *attempt) found(m control.Cut) control.Cut {
+	m.Part = m.Part.Clone()
+	dirs := a.folders()
+	for i := range m.Part.Files {
+		if f := m.Part.Files[i : i+1]; f[0].Object == "" {
+			copy(f, state.FindLocal(a.m.opts.FS, f, dirs...))
+		}
+	}
+	return m
+}
+
+// confirm lets an attempt with a head start open the rest. Those before it are over.
+func (a *attempt) confirm(d control.Deploy) {
+	a.inherit()
+	a.early.mu.Lock()
+	for _, p := range d.Parts {
+		a.early.all = append(a.early.all, p.Files...)
+	}
+	a.early.mu.Unlock()
+	for _, st := range a.states.all() {
+		a.early.place(st)
+	}
+	a.live.Confirm(actors.Restored{Epoch: d.Restored, Parts: d.Parts})
+}
+
+// confirm passes the Deploy that does on to an attempt, when those before it are over. m.mu is held.
+func (m *Manager) confirm(d control.Deploy, former []control.To) {
+	a, before := m.mu.attempts[d.To], m.end(former)
+	m.wg.Go(func() {
+		for _, b := range before {
+			<-b.over
+		}
+		a.inbox.Put(decide.Message{Message: d})
+	})
+}
