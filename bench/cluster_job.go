@@ -19,8 +19,8 @@ const (
 )
 
 type clusterRow struct {
-	Key   int64
-	Probe bool // it is answered
+	Key int64
+	Nth int64 // of a probed key, from 1: it is answered
 }
 
 // clusterKey is the state of one key.
@@ -32,8 +32,8 @@ type clusterKey struct {
 // Receive changes all of it.
 func (k *clusterKey) Receive(ctx stream.Context[probe], r clusterRow) {
 	k.first()
-	if r.Probe {
-		ctx.Emit(newProbe(r.Key))
+	if r.Nth > 0 {
+		ctx.Emit(newProbe(r))
 	}
 	for i := range k.V {
 		k.V[i] = uniform(r.Key+k.V[0]+int64(i), 1<<32)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -32,8 +33,9 @@ const (
 	probedKeys = 64
 	probeEvery = 10 * time.Millisecond // a row of each
 	probesAt   = float64(probedKeys) * float64(time.Second/probeEvery)
-	fullFor    = 5 * time.Second // how long the full rate is measured
-	unbounded  = 1e9             // rows a second
+	fullFor    = 5 * time.Second  // how long the full rate is measured
+	steadyFor  = 10 * time.Second // a job runs before anything is measured, and as long are its ordinary checkpoints watched
+	unbounded  = 1e9              // rows a second
 )
 
 // A probe is a row of a probed key, when it met its actor.
@@ -41,12 +43,13 @@ type probe struct {
 	Key  int64
 	At   int64 // Unix nanoseconds
 	Node int64 // process id of the task manager
+	Nth  int64 // row of the key
 }
 
 // probes adds rows of the probed keys to those of ClusterJob.
 func probes(g *stream.Graph, rows stream.Stream[clusterRow], keys int64) stream.Stream[clusterRow] {
 	row := func(i int64) clusterRow {
-		return clusterRow{Key: i % probedKeys * max(keys/probedKeys, 1), Probe: true}
+		return clusterRow{Key: i % probedKeys * max(keys/probedKeys, 1), Nth: i/probedKeys + 1}
 	}
 	return stream.Union(rows, stream.Read(g, "probes", gen.Sequence(gen.Forever, row, gen.Rate(probesAt))))
 }
@@ -54,8 +57,8 @@ func probes(g *stream.Graph, rows stream.Stream[clusterRow], keys int64) stream.
 // writeProbes lets their actors' answers appear in a folder, exactly once.
 func writeProbes(s stream.Stream[probe], dir string) { stream.Write(s, "seen", files.Sink(dir, "csv")) }
 
-func newProbe(key int64) probe {
-	return probe{key, clock.Wall().Now().UnixNano(), int64(os.Getppid())}
+func newProbe(r clusterRow) probe {
+	return probe{r.Key, clock.Wall().Now().UnixNano(), int64(os.Getppid()), r.Nth}
 }
 
 // handOvers changes the parallelism and the version of the job while it runs.
@@ -74,11 +77,17 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 			}
 		}
 	}
+	rest := func() {
+		if err == nil { // a small job is steady soon
+			err = clock.Sleep(c.ctx, clock.Wall(), time.Duration(float64(steadyFor)*min(1, float64(o.State)/(64<<20))))
+		}
+	}
 	run := func(rate float64) {
 		if err = c.command("stop", clusterJob); err == nil {
 			err = c.runJob(o, "-p", "2", "--param", "probes="+dir, "--param", fmt.Sprint("rate=", rate))
 		}
 		do("checkpoint")
+		rest()
 	}
 	if run(unbounded); err != nil {
 		return r, err
@@ -91,15 +100,21 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	o.Tell(fmt.Sprintf("the job takes %.0f rows a second; half of that flows from now on", full))
 	run(r.Rate)
 	began := c.now()
+	rest()
 	do("checkpoint")
 	rescaled := c.now()
-	do("rescale", "-p", "4")
-	do("rescale", "-p", "3")
+	for _, parallelism := range []string{"4", "3"} {
+		do("rescale", "-p", parallelism)
+		rest()
+	}
 	upgraded := c.now()
 	if do("upgrade", newer); err != nil {
 		return r, err
 	}
 	rows, err := readProbes(dir)
+	if err == nil {
+		err = eachOnce(rows)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -153,17 +168,30 @@ func readProbes(dir string) (all []probe, err error) {
 		defer f.Close()
 		rows, err := csv.NewReader(f).ReadAll()
 		for _, row := range rows {
-			var n [3]int64
+			var n [4]int64
 			for i := range n {
 				if n[i], err = strconv.ParseInt(row[i], 10, 64); err != nil {
 					return err
 				}
 			}
-			all = append(all, probe{n[0], n[1], n[2]})
+			all = append(all, probe{n[0], n[1], n[2], n[3]})
 		}
 		return err
 	})
 	return all, err
+}
+
+// eachOnce fails unless the rows of each key are its first ones, each once.
+func eachOnce(rows []probe) error {
+	slices.SortFunc(rows, func(a, b probe) int { return cmp.Compare(a.Nth, b.Nth) })
+	last := map[int64]int64{}
+	for _, row := range rows {
+		if row.Nth != last[row.Key]+1 {
+			return fmt.Errorf("bench: row %d of key %d follows row %d in the output: rows were lost or doubled", row.Nth, row.Key, last[row.Key])
+		}
+		last[row.Key] = row.Nth
+	}
+	return nil
 }
 
 // worstGaps returns the longest time between two rows of a key that ended between two moments,

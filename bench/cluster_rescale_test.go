@@ -8,10 +8,25 @@ import (
 // A gap counts where it ends, beyond what the input had, and for the key that it is of.
 func TestWorstGaps(t *testing.T) {
 	at := func(key int64, ms int, node int64) probe {
-		return probe{key, int64(time.Duration(ms) * time.Millisecond), node}
+		return probe{key, int64(time.Duration(ms) * time.Millisecond), node, 0}
 	}
 	rows := []probe{at(1, 0, 7), at(1, 500, 7), at(2, 500, 7), at(1, 600, 7), at(2, 800, 8), at(1, 5000, 7)}
 	if moved, other := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)); moved != 290 || other != 90 {
 		t.Errorf("gaps of %v ms for keys that moved, %v for others, want 290 and 90", moved, other)
+	}
+}
+
+func TestEachOnce(t *testing.T) {
+	for _, tt := range []struct {
+		nth  []int64
+		fine bool
+	}{{[]int64{2, 1, 3}, true}, {[]int64{1, 3}, false}, {[]int64{1, 2, 2}, false}, {[]int64{2}, false}} {
+		rows := []probe{{Key: 9, Nth: 1}}
+		for _, n := range tt.nth {
+			rows = append(rows, probe{Key: 1, Nth: n})
+		}
+		if err := eachOnce(rows); (err == nil) != tt.fine {
+			t.Errorf("rows %d: %v", tt.nth, err)
+		}
 	}
 }
