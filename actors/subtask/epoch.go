@@ -172,7 +172,7 @@ func (m *Machine) barrier() {
 		m.decline(e, fmt.Errorf("%w: epoch %d", errOpen, m.open.epoch))
 		return
 	}
-	m.lastCut = e
+	m.lastCut, m.young = e, false
 	begin := m.cfg.Monotonic()
 	c := &cut{epoch: e, part: dataflow.Part{
 		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended,

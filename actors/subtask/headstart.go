@@ -18,6 +18,7 @@ import (
 type handover struct {
 	leaves dataflow.Epoch // behind which another attempt is to go on; 0: none
 	rests  int64          // until then the source is not read, µs; 0: it is
+	young  bool           // it had a head start, and no barrier since
 	early  bool           // rows flow, and the sinks are not started
 }
 
@@ -75,7 +76,19 @@ func (m *Machine) resting() bool { return m.now < m.rests && m.now >= m.rests-re
 // RunAhead lets rows flow before Start, as far as the sinks. Config.Ops has no writers then.
 func (m *Machine) RunAhead() {
 	m.begin()
-	m.early = true
+	m.early, m.young = true, true
+}
+
+// farthest returns how many of the batches that wait are foreseen at once. Behind a head start much
+// waits and no state is in memory: to load it for all would keep the first row as long as the last.
+func (m *Machine) farthest(next []spi.Batch) int {
+	rows := 0
+	for i, b := range next {
+		if rows += b.Len(); m.young && rows >= m.cfg.BatchRows {
+			return i + 1
+		}
+	}
+	return len(next)
 }
 
 // Attach gives a machine that runs ahead the sinks of ops, which are as Config.Ops with all

@@ -184,7 +184,7 @@ func (m *Machine) foresee(first int) {
 		}
 	}
 	was := m.enter(0)
-	n, err := f.Foresee(port, next, (m.cfg.MemoryBudget-m.dirty)/foreseePart)
+	n, err := f.Foresee(port, next[:m.farthest(next)], (m.cfg.MemoryBudget-m.dirty)/foreseePart)
 	m.leave(was)
 	if err != nil {
 		m.fail(0, err)
