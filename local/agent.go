@@ -53,7 +53,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		lend = func(to control.To, c *net.UnixConn) { rows.Lend(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
 	}
 	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Direct: rows != nil && rows.Direct(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
-		StateBudget: opts.StateBudget, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
+		StateBudget: opts.StateBudget, Limits: opts.limits, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
 		return nil, err
 	}
 	state := filepath.Join(opts.Dir, "state")

@@ -34,6 +34,7 @@ import (
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
 )
 
 // Options configures a Cluster. A zero field means its default.
@@ -70,6 +71,7 @@ type Options struct {
 	command   func(pack string) ([]string, error) // of a job's process, for tests; the pack says
 	batchRows int                                 // for tests; 0: as taskmanager.Options has it
 	speaks    control.Versions                    // for tests; 0: as control.Speaks has it
+	limits    process.Limits                      // likewise
 	taskUser  string                              // as TaskManagerOptions has it
 	asked     http.Handler                        // answers the processes of tasks
 }

@@ -219,7 +219,7 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	if err != nil {
 		return nil, err
 	}
-	a := workerAgent{store: store}
+	a := workerAgent{store: store, memory: c.Memory}
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	if rows != nil {
 		a.rows = exchange.Through(rows, c.Direct, log)
@@ -236,13 +236,14 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 // A workerAgent is a task manager that has its process and its store for itself.
 type workerAgent struct {
 	*taskmanager.Manager
-	store io.Closer
-	rows  *exchange.Hub // nil: the job runs on this node alone
+	store  io.Closer
+	memory int64         // as process.Config has it
+	rows   *exchange.Hub // nil: the job runs on this node alone
 }
 
 // SetStateBudget tunes the collector as well.
 func (a workerAgent) SetStateBudget(bytes int64) {
-	tuneWorker(bytes)
+	tuneWorker(bytes, a.memory)
 	a.Manager.SetStateBudget(bytes)
 }
 

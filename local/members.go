@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
 )
 
 // shared is what a cluster's task managers begin with.
@@ -144,6 +145,8 @@ type TaskManagerOptions struct {
 	Dir         string           // for packs and local state
 	Slots       int              // 6
 	StateBudget int64            // 512 MiB
+	JobMemory   int64            // bytes that the process of a job may have; no limit. With this or JobCPUs each plugin gets one
+	JobCPUs     int              // processors that it may use at a time; all
 	Rows        string           // where it takes the rows of others; a free port of 127.0.0.1
 	Advertise   string           // host or host:port by which they reach that; as it listens
 	Keys        *cluster.Keys    // of the cluster; nil: it has none
@@ -225,10 +228,11 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, config []byt
 	rows.SetSilence(s.Lease / 2)
 	own := maps.Clone(s.Settings)
 	own[flow.UserSetting] = o.TaskUser
-	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Flow: flow.Job(own), Fetch: fetchWeir(store)}, fetch: func(kept string) (string, error) {
+	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
+	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: limits != process.Limits{}, Flow: flow.Job(own), Fetch: fetchWeir(store)}, fetch: func(kept string) (string, error) {
 		return fetchPack(ctx, store, kept, filepath.Join(o.Dir, "packs"))
 	}}
-	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, Secrets: o.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser}, node, store, jobs, rows, up)
+	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, Secrets: o.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser, limits: limits}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}

@@ -46,6 +46,17 @@ func CheckStateBudget(b ByteSize) error {
 	return nil
 }
 
+// CheckJobLimits refuses what no job could run within.
+func CheckJobLimits(memory ByteSize, cpus int) error {
+	if least := ByteSize(128 << 20); memory != 0 && memory < least {
+		return fmt.Errorf("--job-memory %s is too little for the process of any job: give it %s or more, or leave it out for no limit", &memory, &least)
+	}
+	if cpus < 0 {
+		return fmt.Errorf("--job-cpus %d: say how many processors a job may use at a time, or leave it out for all", cpus)
+	}
+	return nil
+}
+
 // SmallStateBudget returns what a user should know who gives a budget to jobs of that
 // parallelism that is less than they need to move; "" if it is not.
 func SmallStateBudget(b ByteSize, parallelism int) string {
@@ -63,9 +74,12 @@ func SmallStateBudget(b ByteSize, parallelism int) string {
 // tenths of what the container may have. Pebble's block cache, an eighth of the budget,
 // is C memory that the collector does not see. GOGC and GOMEMLIMIT, where set, rule. It
 // is for processes that are all Weir's.
-func TuneMemory(stateBudget int64) {
+func TuneMemory(stateBudget int64) { tune(stateBudget, containerMemory()) }
+
+// tune is TuneMemory for a process that may have so many bytes; 0: any.
+func tune(stateBudget, most int64) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memoryLimit(stateBudget, containerMemory()))
+		debug.SetMemoryLimit(memoryLimit(stateBudget, most))
 	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
@@ -108,4 +122,9 @@ func memoryLimit(stateBudget, container int64) int64 {
 
 // tuneWorker is TuneMemory for a worker with a share of the budget: a small share is
 // no reason to collect for ever what a job without state has in its hands.
-func tuneWorker(share int64) { TuneMemory(max(share, 128<<20)) }
+func tuneWorker(share, limit int64) {
+	if all := containerMemory(); limit == 0 || all > 0 && all < limit {
+		limit = all
+	}
+	tune(max(share, 128<<20), limit)
+}

@@ -20,13 +20,16 @@ func taskManagerCommand() *cobra.Command {
 	o := local.TaskManagerOptions{}
 	var keys cluster.KeyFiles
 	var secrets string
-	budget := local.ByteSize(512 << 20)
+	budget, memory := local.ByteSize(512<<20), local.ByteSize(0)
 	cmd := &cobra.Command{
 		Use: "taskmanager", Short: "Run jobs for a job manager", Args: cobra.NoArgs,
 		Long: `Taskmanager joins a job manager and runs what it is given. When the job manager is gone
 that goes on for 8 s: one that is back by then takes it over. What ran here when this
 process ends goes on elsewhere, from its last checkpoint.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := local.CheckJobLimits(memory, o.JobCPUs); err != nil {
+				return err
+			}
 			if o.Apart, err = runPlugin(); err != nil {
 				return err
 			}
@@ -42,7 +45,7 @@ process ends goes on elsewhere, from its last checkpoint.`,
 				return err
 			}
 			defer func() { err = errors.Join(err, unlock()) }()
-			o.StateBudget = int64(budget)
+			o.StateBudget, o.JobMemory = int64(budget), int64(memory)
 			local.TuneMemory(o.StateBudget)
 			o.Secrets = secret.New(secrets)
 			o.Log = slog.New(o.Secrets.Handler(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
@@ -62,6 +65,8 @@ process ends goes on elsewhere, from its last checkpoint.`,
 	f.StringVar(&o.Advertise, "advertise", "", "HOST or HOST:PORT by which other task managers reach --rows (default: as it listens, or the host's name)")
 	f.StringVar(&o.TaskUser, "task-user", "", "user of this machine as whom the processes of DAGs run (default: as this one)")
 	f.Var(&budget, "state-budget", "memory for keyed state")
+	f.Var(&memory, "job-memory", "memory that each job written in Go may have here, in a process of its own; one that takes more is restarted (default: no limit)")
+	f.IntVar(&o.JobCPUs, "job-cpus", 0, "processors that each such job may use at a time, in a process of its own (default: all)")
 	addSecrets(f, &secrets)
 	addKeys(f, &keys)
 	cli.ByFile(cmd)

@@ -30,6 +30,7 @@ type crew struct {
 	web      *web // between them; nil: nothing is
 	lease    time.Duration
 	labels   map[string]string // of task managers
+	apart    bool              // those that start from now on run jobs in processes of their own
 
 	read      int64 // bytes of the log that were looked at,
 	completed int   // and the checkpoints in them
@@ -104,6 +105,9 @@ func (c *crew) startWorker(name string) {
 	}
 	if c.labels[name] != "" {
 		args = append(args, "--label", c.labels[name])
+	}
+	if c.apart {
+		args = append(args, "--job-memory", "1GiB", "--job-cpus", "2")
 	}
 	c.workers[name] = c.start(name, args)
 }

@@ -7,11 +7,14 @@ import (
 )
 
 // A running job gets another parallelism, another version and other task managers while numbers
-// come, and each is counted once. What the next version would lose is refused with the words
+// come, in the processes of two task managers and apart from the third, and each is counted once. What the next version would lose is refused with the words
 // of weir plan.
 func TestHandover(t *testing.T) {
 	python(t)
 	c := newCrew(newWorld(t, 997), 1)
+	c.workers["a"].kill()
+	c.apart = true
+	c.startWorker("a")
 	c.w.startFeed(2000, 0)
 	c.submit()
 	c.progress("the start")
@@ -44,6 +47,9 @@ func TestHandover(t *testing.T) {
 	}
 	if strings.Contains(out, "no head start") || strings.Count(c.managers[0].logged(), "gets a head start") != 5 {
 		t.Errorf("want a head start for each of five handovers:\n%s", out)
+	}
+	if !strings.Contains(c.workers["a"].said(), "worker started") {
+		t.Error("a task manager with limits ran the job in its own process")
 	}
 	c.finish()
 }

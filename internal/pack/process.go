@@ -41,6 +41,11 @@ func (l *Loader) Command(path string) ([]string, error) {
 			if older, err := l.older(path, m); older != nil || err != nil {
 				return older, err
 			}
+			if l.Alone {
+				l.mu.Lock()
+				defer l.mu.Unlock()
+				return l.apart(l.sum, m), unpack(path, m, l.plugin(m))
+			}
 		}
 		if _, err := l.open(path, m); err == nil || len(l.Apart) == 0 || !l.hasOpened() {
 			return nil, nil // Load says what is wrong

@@ -51,7 +51,7 @@ func (s *shares) of(in func(dataflow.JobID) bool) int64 {
 // divide tells every process its share. w.mu is held.
 func (w *Workers) divide() {
 	for job, p := range w.byJob {
-		share := w.shares.of(func(j dataflow.JobID) bool { return j == job })
+		share := w.opts.Limits.stateBudget(w.shares.of(func(j dataflow.JobID) bool { return j == job }))
 		if share != p.share {
 			p.share = share
 			p.budget.Put(share)

@@ -48,8 +48,10 @@ type Config struct {
 	Former      []string          `json:"former,omitempty"` // such folders of workers before it, whose files it may link
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
-	StateBudget int64             `json:"state_budget"` // of all workers: a budgetLine follows with its share
-	Protocol    int               `json:"protocol"`     // Version of the host
+	StateBudget int64             `json:"state_budget"`     // of all workers: a budgetLine follows with its share
+	Memory      int64             `json:"memory,omitempty"` // bytes beyond which it is killed; 0: never
+	Beat        bool              `json:"beat,omitempty"`   // it is to say beatLine now and then
+	Protocol    int               `json:"protocol"`         // Version of the host
 	Node        string            `json:"node,omitempty"`
 	Rows        bool              `json:"rows,omitempty"`   // file descriptor 5 is a socket for those of other nodes
 	Direct      bool              `json:"direct,omitempty"` // and by it the host hands over connections to workers of other nodes

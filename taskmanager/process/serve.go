@@ -52,7 +52,12 @@ func Serve(start func(c Config, rows *net.UnixConn, up control.Link) (Agent, err
 			return fmt.Errorf("worker: %w", err)
 		}
 	}
-	agent, err := start(config, rows, &wire{to: out})
+	up, done := &wire{to: out}, make(chan struct{})
+	defer close(done)
+	if config.Beat {
+		go up.beat(done)
+	}
+	agent, err := start(config, rows, up)
 	if err != nil {
 		return err
 	}

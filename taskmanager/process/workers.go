@@ -30,6 +30,7 @@ type Options struct {
 	Checkpoints string                              // folder or URL
 	Settings    map[string]string                   // named connections, lake root
 	StateBudget int64                               // bytes for the keyed subtasks of this process and of all workers
+	Limits      Limits                              // of each worker
 	Up          control.Link                        // to the job manager
 	Command     func(pack string) ([]string, error) // of the job's process, nil if it needs none
 	Log         *slog.Logger                        // discards
@@ -76,8 +77,9 @@ type worker struct {
 
 	pack string // that it was started for
 
-	spoke   bool   // so it could start the job's code; listen writes it
-	refused string // why its words were not heard any more; likewise
+	spoke  bool                   // so it could start the job's code; listen writes it
+	beats  atomic.Int64           // that it said
+	killed atomic.Pointer[string] // why the host did; nil: it has not
 
 	to    control.To // newest attempt deployed; Workers.mu guards it and what follows
 	share int64      // of the state budget; -1: it was told none
@@ -201,7 +203,8 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 			w.folders.end(dir, true)
 		}
 	}()
-	config := Config{Dir: dir, Former: former, Checkpoints: w.opts.Checkpoints, Settings: w.opts.Settings, StateBudget: w.opts.StateBudget, Protocol: Version, Node: w.opts.Node, Rows: w.opts.Rows != nil, Direct: w.opts.Direct}
+	config := Config{Dir: dir, Former: former, Checkpoints: w.opts.Checkpoints, Settings: w.opts.Settings, StateBudget: w.opts.Limits.stateBudget(w.opts.StateBudget), Memory: w.opts.Limits.Memory, Beat: true, Protocol: Version,
+		Node: w.opts.Node, Rows: w.opts.Rows != nil, Direct: w.opts.Direct}
 	in, toChild, err := os.Pipe()
 	if err != nil {
 		return fmt.Errorf("worker: %w", err)
@@ -212,7 +215,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	}
 	said := &sayings{log: w.opts.Log.With("job", to.Job)}
 	cmd := exec.Command(command[0], append(slices.Clone(command[1:]), Arg)...)
-	cmd.ExtraFiles = []*os.File{in, out}
+	cmd.ExtraFiles, cmd.Env = []*os.File{in, out}, w.opts.Limits.environ()
 	var rows *net.UnixConn
 	if config.Rows {
 		var there *os.File
@@ -245,6 +248,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	heard := make(chan struct{})
 	w.wg.Go(func() { p.feed(toChild, config) })
 	w.wg.Go(p.expire)
+	w.wg.Go(func() { w.watch(p, cmd.Process.Pid) })
 	w.wg.Go(func() {
 		defer close(heard)
 		w.listen(p, fromChild)
@@ -261,7 +265,8 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		unused := p.ahead
 		w.mu.Unlock()
 		w.folders.end(dir, unused) // first: who hears that it is over may start the next
-		w.over(p, cmp.Or(p.refused, fault(said.last(), err)))
+		why := fault(said.last(), err)
+		w.over(p, *cmp.Or(p.killed.Load(), &why))
 	})
 	return nil
 }
@@ -298,7 +303,10 @@ func (p *worker) feed(to io.WriteCloser, config Config) {
 // listen passes on what the worker says until it ends.
 func (w *Workers) listen(p *worker, from io.Reader) {
 	err := readLines(bufio.NewReader(from), func(line []byte) error {
-		p.spoke = true
+		if p.spoke = true; string(line) == beatLine {
+			p.beats.Add(1)
+			return nil
+		}
 		if version, err := versionOf(line); version != 0 {
 			if err == nil {
 				w.speaks(p, version)
@@ -313,8 +321,7 @@ func (w *Workers) listen(p *worker, from io.Reader) {
 	})
 	if err != nil {
 		w.opts.Log.Error("worker's messages", "job", p.job, "error", err)
-		p.refused = err.Error()
-		p.cmd.Process.Kill() // nobody would hear the rest; it may be dead already
+		p.kill(err.Error()) // nobody would hear the rest
 	}
 }
 

@@ -1,0 +1,117 @@
+package process
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+)
+
+// Limits are what the process of each job may take of its machine. A zero field means no limit.
+type Limits struct {
+	Memory int64 // bytes, resident and its own; one that has more is killed
+	CPUs   int   // that run its Go code at a time
+}
+
+const (
+	lookEvery = 250 * time.Millisecond
+	beatEvery = time.Second
+	// stillLooks is how many looks may find nothing new said. They are counted, not timed: where
+	// the whole machine stood still, so did this process.
+	stillLooks = 120
+)
+
+// beatLine is what a worker says when asked to, whatever its job does.
+const beatLine = `{"alive":true}` + "\n"
+
+// environ returns the environment of a worker.
+func (l Limits) environ() []string {
+	if l.CPUs == 0 {
+		return nil
+	}
+	return append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(l.CPUs))
+}
+
+// stateBudget returns what a worker may have of its share: the collector and the rows under way
+// need the rest.
+func (l Limits) stateBudget(share int64) int64 {
+	if l.Memory == 0 {
+		return share
+	}
+	return min(share, l.Memory/2)
+}
+
+// A watch decides, look by look, whether a worker is to be killed.
+type watch struct {
+	Limits
+	beats int64 // at the last look
+	still int   // looks since that changed
+}
+
+// look returns why, "" if it is not. A worker of an older weir never beats.
+func (w *watch) look(resident, beats int64) string {
+	if w.still++; beats != w.beats || beats == 0 {
+		w.beats, w.still = beats, 0
+	}
+	switch {
+	case w.Memory > 0 && resident > w.Memory:
+		return fmt.Sprintf("it took %d MiB of memory, where a job may have %d here: let it keep less outside its state, or raise --job-memory of the task manager", resident>>20, w.Memory>>20)
+	case w.still >= stillLooks:
+		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", stillLooks*lookEvery)
+	}
+	return ""
+}
+
+// watch kills the process of p when it takes too much or stands still.
+func (w *Workers) watch(p *worker, pid int) {
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	for by := (watch{Limits: w.opts.Limits}); ; {
+		select {
+		case <-tick.C:
+		case <-p.ctx.Done():
+			return
+		}
+		var has int64
+		if by.Memory > 0 {
+			has = resident(pid)
+		}
+		if why := by.look(has, p.beats.Load()); why != "" {
+			w.opts.Log.Error("a worker process is killed", "job", p.job, "pid", pid, "reason", why)
+			p.kill(why)
+			return
+		}
+	}
+}
+
+// kill ends the process for a reason of the host's. Any goroutine.
+func (p *worker) kill(why string) {
+	p.killed.CompareAndSwap(nil, &why)
+	_ = p.cmd.Process.Kill() // it may be dead already
+}
+
+// resident returns the bytes of memory that a process has besides its files; 0 if it is gone.
+func resident(pid int) int64 {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, b, _ = bytes.Cut(b, []byte("\nRssAnon:"))
+	var kib int64
+	_, _ = fmt.Sscan(string(b), &kib)
+	return kib << 10
+}
+
+// beat tells the host that this process runs, until done is closed.
+func (w *wire) beat(done <-chan struct{}) {
+	tick := time.NewTicker(beatEvery)
+	defer tick.Stop()
+	for {
+		w.mu.Lock()
+		_, _ = w.to.Write([]byte(beatLine)) // if the host is gone the input ends, too
+		w.mu.Unlock()
+		select {
+		case <-tick.C:
+		case <-done:
+			return
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package process
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/control"
+)
+
+// Only a worker that has beaten is missed, and only when it never does in all those looks.
+func TestWatch(t *testing.T) {
+	for name, tt := range map[string]struct {
+		beats func(look int64) int64
+		want  string
+	}{
+		"it beats":        {func(look int64) int64 { return look / 4 }, ""},
+		"seldom":          {func(look int64) int64 { return 1 + look/stillLooks }, ""},
+		"of an older one": {func(int64) int64 { return 0 }, ""},
+		"no more":         {func(look int64) int64 { return min(look, 7) }, "it stood still for 30s"},
+	} {
+		w, got := watch{}, ""
+		for look := int64(0); look < 3*stillLooks && got == ""; look++ {
+			got = w.look(1<<40, tt.beats(look))
+		}
+		if !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("%s: %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+// A worker that takes more memory than it may fails its attempt with the cure. It was told its
+// processors, and its beats are no messages.
+func TestLimits(t *testing.T) {
+	dir, up := t.TempDir(), heard{make(chan control.Message, 9)}
+	exe := filepath.Join(dir, "worker")
+	script := `#!/bin/sh
+echo '{"alive":true}' >&4
+echo "{\"type\":\"declined\",\"body\":{\"reason\":\"$GOMAXPROCS\"}}" >&4
+much=$(head -c 20000000 /dev/zero | tr '\0' x)
+while read -r line <&3; do :; done
+`
+	if err := os.WriteFile(exe, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
+	defer w.Close()
+	w.opts.Limits = Limits{Memory: 16 << 20, CPUs: 3}
+	w.Send(control.Deploy{To: control.To{Job: "j", Attempt: 1}})
+	if m, ok := (<-up.got).(control.Declined); !ok || m.Reason != "3" {
+		t.Errorf("got %#v, want GOMAXPROCS 3", m)
+	}
+	if f, ok := (<-up.got).(control.Failed); !ok || f.Unfit || !strings.Contains(f.Reason, "where a job may have 16 here") || !strings.Contains(f.Reason, "--job-memory") {
+		t.Errorf("got %#v, want a failure that names the limit", f)
+	}
+}
