@@ -2,6 +2,7 @@ package faults
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,11 +13,9 @@ import (
 // firstNeighbour is the oldest commit whose weir may be in one cluster with this one.
 const firstNeighbour = "71de794"
 
-// olderBuild returns a folder with weir and the job's pack as a commit made them, which
-// WEIR_UPGRADE_FROM names.
-func olderBuild(t *testing.T) string {
+// olderBuild returns a folder with weir and the job's pack as a commit made them.
+func olderBuild(t *testing.T, commit string) string {
 	t.Helper()
-	commit := cmp.Or(os.Getenv("WEIR_UPGRADE_FROM"), firstNeighbour)
 	dir, bin := t.TempDir(), t.TempDir()
 	if out, err := command("../..", "bash", "-c", "git cat-file -e "+commit+" && git archive "+commit+" | tar x -C "+dir); err != nil {
 		t.Skipf("SKIPPED: this checkout does not reach back to %s: %s", commit, out)
@@ -33,12 +32,12 @@ func olderBuild(t *testing.T) string {
 
 // A cluster of an older weir becomes one of this weir, node by node, while a job of the older
 // one runs: it never restarts, and every number counts once. Who is too far off is refused, and
-// users see why.
+// users see why. WEIR_UPGRADE_FROM names another commit.
 func TestUpgradeNodeByNode(t *testing.T) {
 	python(t)
 	w := newWorld(t, 997)
 	now := w.bin
-	w.bin = olderBuild(t)
+	w.bin = olderBuild(t, cmp.Or(os.Getenv("WEIR_UPGRADE_FROM"), firstNeighbour))
 	c := newCrew(w, 3)
 	c.voting(3)
 	w.startFeed(2000, 0)
@@ -79,4 +78,32 @@ func TestUpgradeNodeByNode(t *testing.T) {
 		t.Errorf("it ended with %v: %s\nweir nodes says: %v\n%s", far.death, far.said(), err, out)
 	}
 	c.finish()
+}
+
+// beforeTheCluster is the last commit whose weir was one process.
+const beforeTheCluster = "ca1dc2c^"
+
+// The folder of a weir dev from before there were clusters is that of one job manager, or the first of
+// three, and the job goes on from its savepoint on three task managers.
+func TestFolderOfOneProcess(t *testing.T) {
+	if os.Getenv("WEIR_FAULTS") != "full" {
+		t.Skip("SKIPPED: it builds one more weir; make faults runs it")
+	}
+	python(t)
+	older := olderBuild(t, beforeTheCluster)
+	for _, managers := range []int{1, 3} {
+		t.Run(fmt.Sprint(managers), func(t *testing.T) {
+			w := newWorld(t, 1009)
+			now := w.bin
+			w.bin = older
+			savepoint, next := w.stopWithSavepoint()
+			w.bin = now
+			c := newCrew(w, managers)
+			c.voting(managers)
+			c.submit("--restore", savepoint)
+			w.feedFrom(next, 2000, 0)
+			c.progress("the restore")
+			c.finish()
+		})
+	}
 }
