@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A CallOption changes how Call calls.
+// A CallOption changes how Call and Lookup call.
 type CallOption func(*callConfig)
 
 type callConfig struct {
@@ -45,6 +45,13 @@ func InOrder() CallOption { return func(c *callConfig) { c.ordered = true } }
 // more than once. When the last try of a call fails, so does the job; to go on without an
 // answer, return one that says so.
 func Call[In, Out any](s Stream[In], name string, f func(ctx context.Context, row In) (Out, error), options ...CallOption) Stream[Out] {
+	return addCalls[In, Out](s, name, "call", options, func(c callConfig) spi.Runner {
+		return kernel.NewCalls(kernel.CallSpec[In, Out]{Call: retried(f, c), Capacity: c.capacity, Ordered: c.ordered})
+	})
+}
+
+// addCalls adds an operator whose rows wait for calls.
+func addCalls[In, Out any](s Stream[In], name, typ string, options []CallOption, runner func(callConfig) spi.Runner) Stream[Out] {
 	c := callConfig{capacity: 100, timeout: 30 * time.Second, tries: 3}
 	for _, o := range options {
 		o(&c)
@@ -57,11 +64,9 @@ func Call[In, Out any](s Stream[In], name string, f func(ctx context.Context, ro
 		order = "answers in order"
 	}
 	return addOp[Out](s.g, opSpec{
-		name: name, typ: "call", ins: []input{s.in()}, bounds: order,
+		name: name, typ: typ, ins: []input{s.in()}, bounds: order,
 		states: []spi.StateType{{Name: kernel.CallState, Kind: dataflow.ListState, Value: reflect.TypeFor[In]()}},
-		runner: func(*kernel.Sides) (spi.Runner, error) {
-			return kernel.NewCalls(kernel.CallSpec[In, Out]{Call: retried(f, c), Capacity: c.capacity, Ordered: c.ordered}), nil
-		},
+		runner: func(*kernel.Sides) (spi.Runner, error) { return runner(c), nil },
 	})
 }
 
