@@ -32,6 +32,8 @@ func (w Window) combines(lateTo bool) error {
 	switch {
 	case w.gap != 0:
 		return errors.New("only the owner of a key knows which rows its sessions have: drop CombineFirst")
+	case w.always:
+		return errors.New("the triggers of AllTime need each row by itself: drop CombineFirst")
 	case w.rows != 0:
 		return fmt.Errorf("windows of %v are cut where all rows of a key meet: drop CombineFirst", w)
 	case w.earlyRows != 0:

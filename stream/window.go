@@ -15,7 +15,7 @@ import (
 )
 
 // A Window says how the rows of a key are cut into windows, by event time unless it is Rows.
-// Make one with Tumbling, Sliding, Cumulative, Session, Days, Weeks, Months or Rows. It is a plain value; its methods return a changed copy.
+// Make one with Tumbling, Sliding, Cumulative, Session, Days, Weeks, Months, Rows or AllTime. It is a plain value; its methods return a changed copy.
 type Window struct {
 	size, slide, gap time.Duration
 	step             time.Duration // of cumulative windows
@@ -36,7 +36,10 @@ func Tumbling(d time.Duration) Window { return Window{size: d, slide: d} }
 // that covers it.
 func Sliding(d, slide time.Duration) Window { return Window{size: d, slide: slide} }
 
-// AllTime is one window that never ends, for Aggregate.
+// AllTime is one window for each key, which ends only with the input: the global window. Aggregate
+// tells its result as it changes. Windowed needs a trigger, Early or EarlyRows, and emits the last result
+// at the end of the input; Early counts from 1970-01-01 00:00 UTC. No row is late, a Pane has no Start
+// and End, and an early result has the event time at which it was due.
 func AllTime() Window { return Window{always: true} }
 
 // Session puts the rows of a key into one window as long as they follow each other
@@ -74,7 +77,7 @@ func (w Window) Offset(d time.Duration) Window { w.offset = d; return w }
 func (w Window) Lateness(d time.Duration) Window { w.late = d; return w }
 
 // Early also emits what a window has so far, whenever event time has gone on for every since
-// the window began, or again, and rows have come. Each result is the whole result so far and
+// the window began, or again, and rows have come: a continuous trigger. Each result is the whole result so far and
 // the one at the window's end is the last, so a table that keeps the newest needs no more:
 // delta.Upsert("orders", "shop", "start"), where orders counts the window's rows and so grows
 // with each. Pane.Early tells early results. A session that rows join to an earlier one goes
@@ -115,8 +118,12 @@ func (w Window) check() error {
 		return err
 	}
 	switch {
+	case w == AllTime():
+		return errors.New("AllTime never ends, so that no result would come: give it Early or EarlyRows, or use Aggregate, which tells results as they change")
+	case w.always && (w.late != 0 || w.offset != 0):
+		return errors.New("AllTime never ends, so it has no lateness or offset: drop them")
 	case w.always:
-		return errors.New("AllTime never ends, so that no result would come: use Aggregate, which tells results as they change")
+		return nil
 	case w.rows < 0:
 		return errors.New("windows of no rows are given: give Rows 1 or more")
 	case w.rows > 0 && (w.late != 0 || w.offset != 0 || w.early != 0 || w.earlyRows != 0):
@@ -259,6 +266,9 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 		Offset: w.offset.Microseconds(), Late: w.late.Microseconds(),
 		Step: w.step.Microseconds(), Rows: w.rows, Early: w.early.Microseconds(), News: w.earlyRows, Add: add, Merge: merge,
 		Result: func(k K, start, end int64, early bool, a *Acc) Out {
+			if w.always {
+				return result(Pane[K]{Key: k, Early: early}, *a)
+			}
 			return result(Pane[K]{k, time.UnixMicro(start).UTC(), time.UnixMicro(end).UTC(), early}, *a)
 		},
 	}
@@ -278,6 +288,8 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 	}
 	runner := kernel.NewWindows[K, In, Acc, Out]
 	switch {
+	case w.always:
+		runner = kernel.NewGlobal
 	case w.gap > 0:
 		runner = kernel.NewSessions
 	case w.step > 0:
@@ -293,6 +305,9 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 	}
 	if w.slide < w.size && w.step == 0 {
 		op.states = kernel.SlidingStates[Acc]()
+	}
+	if w.always {
+		op.states = kernel.GlobalStates[Acc]()
 	}
 	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return runner(spec, sides) }
 	if combined {
