@@ -1,0 +1,124 @@
+package stream_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/streamtest"
+)
+
+// A witness tells for each row how far time had come for an operator with the same inputs.
+type witness struct{}
+
+type witnessed struct {
+	ID        int
+	Watermark time.Time
+}
+
+func (w *witness) ReceiveLeft(ctx stream.Context[witnessed], o order) {
+	ctx.Emit(witnessed{o.ID, ctx.Watermark()})
+	ctx.Clear()
+}
+
+func (w *witness) ReceiveRight(ctx stream.Context[witnessed], o order) { w.ReceiveLeft(ctx, o) }
+
+// witnessedJob is a job of two scattered sources with a witness beside its operator "op".
+func witnessedJob(op func(l, r stream.Keyed[int, order]) stream.Stream[string]) func(*stream.Graph) error {
+	return func(g *stream.Graph) error {
+		l, r := scattered(g, "left"), scattered(g, "right")
+		stream.Discard(op(l, r), "out")
+		stream.Discard(stream.Connect(l, r, "witness", func() *witness { return new(witness) }), "none")
+		return nil
+	}
+}
+
+// feedUnruly pushes rows of which some are late to splits that become idle, and returns the watermark
+// at which each came.
+func feedUnruly(h *streamtest.Harness, seed uint64) (left, right []order, came map[int]time.Time) {
+	s := newScatter(seed, true)
+	for round := range 10 {
+		if left, right = append(left, s.push(h, "left", 8)...), append(right, s.push(h, "right", 8)...); round == 5 {
+			h.Checkpoint()
+			h.Restart()
+		}
+	}
+	h.Drain()
+	came = map[int]time.Time{}
+	for _, w := range streamtest.Rows[witnessed](h, "witness") {
+		came[w.ID] = w.Watermark
+	}
+	return left, right, came
+}
+
+// With idle splits and late rows, rows in time are joined as by nested loops, and late ones only with
+// rows that these would join.
+func TestJoinOfUnrulyRows(t *testing.T) {
+	lates := 0
+	for seed := range uint64(24) {
+		from, to := -time.Duration(seed%5)*time.Minute, time.Duration(seed%7)*time.Minute
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			return stream.Join(l, r, "op", stream.Between(from, to).Full(), func(l, r *order) string { return pair(l, (*payment)(r)) })
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		got := streamtest.Rows[string](h, "op")
+		late := func(o order) bool { return !o.At.After(came[o.ID]) }
+		var want []string
+		joined := map[int]bool{}
+		for _, l := range left {
+			for _, r := range right {
+				d, both := r.At.Sub(l.At), fmt.Sprint(l.ID, " ", r.ID)
+				if l.User == r.User && d >= from && d <= to && (!late(l) && !late(r) || slices.Contains(got, both)) {
+					want, joined[l.ID], joined[r.ID] = append(want, both), true, true
+				}
+			}
+		}
+		for i, o := range slices.Concat(left, right) {
+			if late(o) {
+				lates++
+			}
+			if !joined[o.ID] && i < len(left) {
+				want = append(want, pair(&o, nil))
+			} else if !joined[o.ID] {
+				want = append(want, pair(nil, (*payment)(&o)))
+			}
+		}
+		sameRows(t, seed, got, want)
+		if n := h.State("op"); n != 0 {
+			t.Errorf("seed %d: %d rows of state are left", seed, n)
+		}
+	}
+	if lates < 50 {
+		t.Errorf("only %d rows were late", lates)
+	}
+}
+
+// A row is dropped just when the last one of its key that passed is less than the bound before it, and
+// time has not passed that bound.
+func TestFirstIsItsDefinition(t *testing.T) {
+	for seed := range uint64(24) {
+		within := time.Duration(1+seed%8*3) * time.Minute
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			both := stream.KeyBy(stream.Union(l.Stream(), r.Stream()), func(o order) int { return o.User })
+			return stream.Map(stream.First(both, "op", within), "ids", func(o order) string { return fmt.Sprint(o.ID) })
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		var passed []order
+		var want []string
+		for _, o := range slices.SortedFunc(slices.Values(slices.Concat(left, right)), func(a, b order) int { return a.ID - b.ID }) {
+			repeats := false
+			for _, p := range passed {
+				if until := p.At.Add(within); p.User == o.User {
+					// Keys are forgotten when time moves.
+					repeats = o.At.Before(until) && (came[o.ID].Before(until) || came[o.ID].Equal(came[p.ID]))
+				}
+			}
+			if !repeats {
+				passed, want = append(passed, o), append(want, fmt.Sprint(o.ID))
+			}
+		}
+		sameRows(t, seed, streamtest.Rows[string](h, "ids"), want)
+	}
+}
