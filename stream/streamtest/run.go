@@ -227,7 +227,9 @@ func (h *Harness) open(t *task, former []taskState, rescaled bool) {
 	if !rescaled {
 		return
 	}
-	if t.source != nil && !t.ended {
+	// A source that the test has not touched yet holds time, at any parallelism.
+	touched := slices.ContainsFunc(former, func(s taskState) bool { return len(s.splits) > 0 || s.idle || s.out > dataflow.MinTime })
+	if t.source != nil && !t.ended && touched {
 		t.out = dataflow.MinTime
 		h.mark(t)
 	} else {
