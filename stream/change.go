@@ -73,6 +73,8 @@ const (
 	// TakesNewest is a sink with a hook "key", which gets for each key its row whenever that
 	// changes, in order, or the last one as a Delete.
 	TakesNewest Takes = "newest"
+	// TakesAny is a sink that gets rows as they are: of a stream of changes each Change, as a struct.
+	TakesAny Takes = "any"
 )
 
 // changing is any Change.

@@ -21,6 +21,8 @@ type Sink struct {
 	Driver spi.SinkDriver
 	// Takes says whether rows may also go again, as those of a Change do.
 	Takes Takes
+	// Single gives the sink one subtask, whatever the parallelism of the job.
+	Single bool
 	// Err is what is wrong with the declaration; Build reports it.
 	Err error
 }
@@ -30,15 +32,17 @@ type Written struct {
 	g  *Graph
 	op *opSpec
 	by *opSpec // hands it the rows of changes, in order; nil: there are none
+
+	single bool
 }
 
 // Write sends the rows of the stream to a sink.
 func Write[T any](s Stream[T], name string, sink Sink) Written {
 	var row T
-	if c, ok := any(row).(changing); ok {
+	if c, ok := any(row).(changing); ok && sink.Takes != TakesAny {
 		return c.write(s, name, sink)
 	}
-	if sink.Takes != TakesRows && sink.Err == nil {
+	if sink.Takes != TakesRows && sink.Takes != TakesAny && sink.Err == nil {
 		s.g.fault("sink %q takes rows that also go, and those of %v only come: write a stream of stream.Change, which Aggregate, Last, TopChanges, JoinAll and Inserted make, or leave out the sink's option for them", name, reflect.TypeFor[T]())
 	}
 	return writeRows(s, name, sink)
@@ -54,7 +58,10 @@ func writeRows[T any](s Stream[T], name string, sink Sink) Written {
 		connector: &dataflow.Connector{Kind: sink.Kind, Options: maps.Clone(sink.Options), Format: sink.Format, Own: sink.Driver != nil},
 		hooks:     sink.Hooks,
 	})
-	return Written{g: s.g, op: op}
+	if sink.Single {
+		op.parallelism = 1
+	}
+	return Written{g: s.g, op: op, single: sink.Single}
 }
 
 // Rejects returns the rows that the sink can never write, such as those that are too
@@ -70,6 +77,9 @@ func (w Written) Rejects() Stream[Rejected] {
 
 // Parallelism sets how many subtasks the sink has; by default as many as the job.
 func (w Written) Parallelism(n int) Written {
+	if w.single && n > 1 {
+		w.g.fault("sink %q has one subtask, not %d: leave Parallelism out", w.op.name, n)
+	}
 	w.op.setParallelism(w.g, n)
 	if w.by != nil {
 		w.by.parallelism = w.op.parallelism

@@ -93,12 +93,21 @@ func (h *Harness) written() map[string]*tally {
 		}
 		if times := Times(h, name); len(h.changes(n.op.Name)) == 0 {
 			for i, v := range Values(h, name) {
+				if c, ok := v.(interface{ Sign() int64 }); ok && isChange(v) {
+					s.add(h, name, "", "", reflect.ValueOf(v).FieldByName("Row"), int(c.Sign()))
+					continue
+				}
 				s.add(h, name, fmt.Sprintf("%d ", times[i].UnixMicro()), times[i].Format(" at 2006-01-02T15:04:05.999999Z"), reflect.ValueOf(v), 1)
 			}
 		}
 		all[name] = s
 	}
 	return all
+}
+
+// isChange reports whether a row that has a sign is a stream.Change.
+func isChange(v any) bool {
+	return reflect.TypeOf(v).PkgPath() == reflect.TypeFor[stream.Graph]().PkgPath()
 }
 
 // add counts a row n times.
