@@ -7,6 +7,8 @@ package builtin
 import (
 	"reflect"
 
+	batchdecl "github.com/weirstream/weir/connectors/batch"
+	batch "github.com/weirstream/weir/connectors/batch/driver"
 	deltadecl "github.com/weirstream/weir/connectors/delta"
 	delta "github.com/weirstream/weir/connectors/delta/driver"
 	execdecl "github.com/weirstream/weir/connectors/exec"
@@ -55,8 +57,8 @@ func Sinks() map[string]spi.SinkDriver {
 	return map[string]spi.SinkDriver{
 		kafkadecl.Kind: kafka.Sink{Producers: new(kafka.Producers)}, deltadecl.Kind: delta.Sink{}, filesdecl.Kind: files.Sink{}, httpdecl.Kind: http.Sink{},
 		httpdecl.BulkKind: http.Bulk{}, redisdecl.Kind: redis.Sink{}, mqttdecl.Kind: mqtt.Sink{},
-		deltadecl.MirrorKind: delta.Mirror{},
-		postgresdecl.Kind:    postgres.Sink{}, mysqldecl.Kind: mysql.Sink{},
+		deltadecl.MirrorKind: delta.Mirror{}, batchdecl.Kind: batch.Sink{},
+		postgresdecl.Kind: postgres.Sink{}, mysqldecl.Kind: mysql.Sink{},
 	}
 }
 

@@ -34,7 +34,7 @@ func Open[T any](t *testing.T, driver spi.SinkDriver, to stream.Sink, lake strin
 	}
 	o := &Outlet[T]{T: t, wake: make(chan struct{}, 1)}
 	env := spi.Env{
-		Pipeline: "p", Operator: "out", Parallelism: 1, Connector: dataflow.Connector{Kind: to.Kind, Format: to.Format, Options: to.Options}, Elem: reflect.TypeFor[T](), Value: text,
+		Pipeline: "p", Operator: "out", Parallelism: 1, Connector: dataflow.Connector{Kind: to.Kind, Format: to.Format, Options: to.Options}, Elem: reflect.TypeFor[T](), Value: text, Hooks: to.Hooks,
 		Settings: map[string]string{"lake.root": lake}, Log: slog.New(slog.DiscardHandler), Count: func(string, int64) {},
 		Wake: func() {
 			select {

@@ -36,6 +36,18 @@ func EpochOf(ctx context.Context, who string, env spi.Env, handles []dataflow.Co
 	return e, nil
 }
 
+// Taken reports whether Delete has begun, and so whether the batches were taken before.
+func (e *Epoch) Taken(ctx context.Context) (bool, error) {
+	if len(e.objects) == 0 {
+		return true, nil
+	}
+	_, err := e.store.Stat(ctx, e.objects[0])
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return true, nil
+	}
+	return false, err
+}
+
 // Each reads the batches in order.
 func (e *Epoch) Each(ctx context.Context, take func(body []byte) error) error {
 	for _, object := range e.objects {
