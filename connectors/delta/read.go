@@ -23,6 +23,9 @@ func Read[T any](path string, options ...ReadOption) stream.Source[T] {
 	for _, o := range options {
 		o(d)
 	}
+	if d.options["refresh"] != "" && d.options["rows"] != "static" {
+		d.fault("delta: Read follows each commit: RefreshEvery is for Static")
+	}
 	return stream.Source[T]{Kind: Kind, Options: d.options, Err: errors.Join(d.errs...)}
 }
 
@@ -82,4 +85,21 @@ func Changes() ReadOption { return reading("changes", "feed") }
 // look_interval.
 func LookEvery(interval time.Duration) ReadOption {
 	return reading("look_interval", interval.String())
+}
+
+// MaxFiles lets each subtask read from at most n data files between two checkpoints, so that what is
+// committed with one stays small while a table is caught up with. Changes reads whole versions, each of
+// which counts as the files that it added. Option max_files.
+func MaxFiles(n int) ReadOption { return limit("max_files", "MaxFiles", int64(n)) }
+
+// MaxBytes is MaxFiles by the size of the files; one is read however large it is. Option max_bytes.
+func MaxBytes(n int64) ReadOption { return limit("max_bytes", "MaxBytes", n) }
+
+func limit(option, name string, n int64) ReadOption {
+	return func(d *declaration) {
+		if n < 1 {
+			d.fault("delta: with %s(%d) nothing would be read: give 1 or more, or leave it out", name, n)
+		}
+		d.options[option] = strconv.FormatInt(n, 10)
+	}
 }

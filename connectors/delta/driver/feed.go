@@ -64,6 +64,9 @@ func (r *reader) versions(at place, to int64, columns []string) (place, error) {
 			}
 			r.announce(true, 0)
 			now = r.from(-1, begin(version), b.Column(deltalake.CommitTimestamp).Longs[0])
+			if now.of, err = r.weigh(now.at); err != nil {
+				return at, err
+			}
 		}
 		if err := now.put(b); err != nil {
 			return at, err
@@ -83,7 +86,7 @@ func (r *reader) whole(at place) (place, error) {
 	r.announce(true, rows)
 	now := r.from(-1, at, s.Timestamp().UnixMicro())
 	schema := (*deltalake.Schema)(nil)
-	err = s.ReadFiles(r.ctx, s.Files(), deltalake.ScanOptions{Columns: r.columns(s)}, func(b *deltalake.Batch) error {
+	inserted := func(b *deltalake.Batch) error {
 		if schema == nil {
 			schema = &deltalake.Schema{Fields: append(b.Schema.Fields[:len(b.Schema.Fields):len(b.Schema.Fields)], changeFields...)}
 		}
@@ -94,9 +97,12 @@ func (r *reader) whole(at place) (place, error) {
 			times.AppendLong(now.micros)
 		}
 		return now.put(&deltalake.Batch{Schema: schema, Len: b.Len, Columns: append(b.Columns[:len(b.Columns):len(b.Columns)], kinds, versions, times)})
-	})
-	if err != nil {
-		return at, err
+	}
+	for _, f := range s.Files() {
+		now.of = &weight{1, f.Size}
+		if err := s.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(s)}, inserted); err != nil {
+			return at, err
+		}
 	}
 	next := at.then(at.Version + 1)
 	return next, r.put(piece{share: -1, next: next, end: true})

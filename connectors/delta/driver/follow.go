@@ -29,6 +29,8 @@ func (r *reader) follow() {
 	}
 	if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
 		err = fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration): start it without its state, or from a later version", err)
+	} else if errors.Is(err, deltalake.ErrNotFound) {
+		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it without its state, or from a later version", err)
 	}
 	r.mu.Lock()
 	r.failure = fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, err)
@@ -52,6 +54,8 @@ func (r *reader) read() error {
 	switch {
 	case log == nil:
 		return r.put(piece{share: -1, over: r.cfg.once})
+	case at.Static:
+		return r.static(at)
 	case at.Feed:
 		return r.feed(at)
 	}
@@ -160,6 +164,7 @@ func (r *reader) commit(at, next place, step *deltalake.Step) error {
 // file reads the rows of a file from at.Row on.
 func (r *reader) file(share int, at place, f *deltalake.AddFile, s *deltalake.Snapshot) error {
 	rows := r.from(share, at, f.ModificationTime*1000)
+	rows.of = &weight{1, f.Size}
 	return s.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(s)}, rows.put)
 }
 
@@ -177,6 +182,8 @@ type run struct {
 	at     place
 	skip   int64 // rows that were handed out before
 	micros int64 // their time, unless the job takes one of the rows
+	of     *weight
+	gone   bool // they are rows of a static table that go
 }
 
 func (f *run) put(b *deltalake.Batch) error {
@@ -205,9 +212,12 @@ func (f *run) put(b *deltalake.Batch) error {
 		for i := range rows.Head().Times {
 			rows.Head().Times[i] = f.micros
 		}
+		if f.at.Static {
+			f.revise(rows)
+		}
 		next := f.at
 		next.Row += int64(n)
-		if err := f.reader.put(piece{share: f.share, rows: rows, at: f.at, next: next}); err != nil {
+		if err := f.reader.put(piece{share: f.share, rows: rows, of: f.of, at: f.at, next: next}); err != nil {
 			return err
 		}
 		f.at, from = next, from+n
@@ -283,7 +293,7 @@ func (r *reader) rows(b *deltalake.Batch, from, n int) (spi.Batch, error) {
 	for k, load := range r.load {
 		v := b.Columns[r.vector[k]]
 		for i := range n {
-			if err := load(v, from+i, unsafe.Add(base, uintptr(i)*size), &r.arena); err != nil {
+			if err := load(v, from+i, unsafe.Add(base, uintptr(i)*size+r.offset), &r.arena); err != nil {
 				return nil, err
 			}
 		}

@@ -17,13 +17,14 @@ import (
 
 // A reader is the spi.Reader of one subtask. A goroutine reads ahead of it.
 type reader struct {
-	env   spi.Env
-	cfg   *reading
-	table *deltalake.Table
-	gen   spi.SourceRunner
-	cols  []codec.Column
-	json  *objector // nil: rows have columns
-	clock clock.Clock
+	env    spi.Env
+	cfg    *reading
+	table  *deltalake.Table
+	gen    spi.SourceRunner
+	cols   []codec.Column
+	offset uintptr   // of the columns in a row
+	json   *objector // nil: rows have columns
+	clock  clock.Clock
 
 	// Of the goroutine that follows.
 	schema *deltalake.Schema // that load is for
@@ -50,6 +51,7 @@ type reader struct {
 	between bool          // the last Poll came to the end of a commit
 	left    int64         // rows of the commits that are coming
 	last    place         // of the last row handed out; rows count from 1
+	step    step          // what was handed out since the last checkpoint
 	ended   bool
 	failure error
 }
@@ -57,12 +59,13 @@ type reader struct {
 // A piece is some rows of a data file, or the way to the next place without any.
 type piece struct {
 	rows  spi.Batch
-	from  int   // handed out
-	share int   // whose file it is; -1: of the log
-	at    place // of the first row
-	next  place // behind the piece
-	end   bool  // of a commit that had rows, or of all shares
-	over  bool  // nothing follows
+	from  int     // handed out
+	share int     // whose file it is; -1: of the log
+	at    place   // of the first row
+	next  place   // behind the piece
+	of    *weight // the file or version that rows are of
+	end   bool    // of a commit that had rows, or of all shares
+	over  bool    // nothing follows
 }
 
 // Splits names two: the rows, and what stands in for those of a commit that were not
@@ -78,6 +81,11 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
+	case r.cfg.static && !r.ended && r.has(): // its rows say how far time has come
+		if r.unsure || len(r.queue) > 0 {
+			return append(to, spi.Waiting, spi.Over)
+		}
+		return append(to, spi.Dry, spi.Over)
 	case !r.ended && r.has() && !r.between && (r.unsure || r.coming > 0):
 		return append(to, spi.Waiting, spi.Waiting)
 	case !r.ended && r.log != nil: // who reads the log holds time between commits
@@ -94,6 +102,9 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 	for len(r.queue) > 0 {
 		p := &r.queue[0]
 		if p.rows != nil {
+			if !r.step.takes(p.of, r.cfg.most) {
+				return 0, 0, nil
+			}
 			n = min(most, p.rows.Len()-p.from)
 			b.Append(p.rows, p.from, p.from+n)
 			p.from, r.held, r.left = p.from+n, r.held-n, r.left-int64(n)
@@ -155,10 +166,14 @@ func (r *reader) Ended() bool {
 	return r.ended || r.cfg.once && !r.has()
 }
 
-// Snapshot returns the places of the shares that are left, and that in the log.
+// Snapshot returns the places of the shares that are left, and that in the log. A new step begins.
 func (r *reader) Snapshot() (out []dataflow.SplitState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.step.full {
+		r.env.Wake()
+	}
+	r.step = step{}
 	add := func(split string, p place) {
 		b, _ := json.Marshal(p) // numbers and a string cannot fail
 		out = append(out, dataflow.SplitState{Split: split, Position: b})

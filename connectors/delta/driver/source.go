@@ -25,6 +25,7 @@ const (
 	shares  = 64    // of the files at the start: each subtask reads some
 	commits = "log" // the split of what is committed later
 	feed    = "feed"
+	static  = "static"
 )
 
 // Source is the spi.SourceDriver of kind "delta".
@@ -46,7 +47,10 @@ func readOptions() []option.Option {
 		{Name: "once", Type: option.Switch},
 		{Name: "changes", Type: option.Choice, Choices: []string{"fail", "skip", "added", feed}},
 		{Name: "look_interval", Type: option.Span},
-		{Name: "rows", Type: option.Choice, Choices: []string{"json"}},
+		{Name: "rows", Type: option.Choice, Choices: []string{"json", static}},
+		{Name: "refresh", Type: option.Span},
+		{Name: "max_files", Type: option.Whole, Min: 1},
+		{Name: "max_bytes", Type: option.Size, Min: 1},
 	}
 }
 
@@ -58,7 +62,10 @@ type reading struct {
 	once     bool
 	changes  string
 	every    time.Duration
-	objects  bool // rows are JSON
+	objects  bool          // rows are JSON
+	static   bool          // rows are those of delta.Static
+	refresh  time.Duration // of a static table; 0: it is read once
+	most     weight        // of what is read between two checkpoints; 0: no limit
 }
 
 func readReading(c dataflow.Connector, settings map[string]string) (*reading, error) {
@@ -67,7 +74,8 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 		return nil, err
 	}
 	r := &reading{
-		path: tablePath(o.Text("path", "")), once: o.Switch("once", false), changes: o.Text("changes", "fail"), every: o.Span("look_interval", time.Second), objects: o.Has("rows"),
+		path: tablePath(o.Text("path", "")), once: o.Switch("once", false), changes: o.Text("changes", "fail"), every: o.Span("look_interval", time.Second), objects: o.Text("rows", "") == "json",
+		static: o.Text("rows", "") == static, refresh: o.Span("refresh", 0), most: weight{o.Whole("max_files", 0), o.Size("max_bytes", 0)},
 		from: func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().Start()), nil },
 	}
 	starts := 0
@@ -87,6 +95,9 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 	if o.Has("start") {
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().End()), nil }
+	}
+	if r.static {
+		r.from, r.once = staticStart(o), r.once || r.refresh == 0
 	}
 	if starts > 1 {
 		return nil, fmt.Errorf("%s: more than one start is given: a version, a time or now", readWho)
@@ -146,10 +157,13 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	}
 	var cols []codec.Column
 	var json *objector
+	var offset uintptr
 	if cfg.objects {
 		if json, err = newObjector(env.Elem); err == nil {
 			cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store)
 		}
+	} else if cfg.static {
+		cols, env.Elem, offset, err = staticColumns(env.Elem)
 	} else {
 		cols, err = codec.Columns(env.Elem)
 	}
@@ -171,7 +185,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	if err != nil {
 		return fail(err)
 	}
-	r := &reader{env: env, cfg: cfg, table: t, cols: cols, json: json, clock: s.Clock, unsure: true}
+	r := &reader{env: env, cfg: cfg, table: t, cols: cols, offset: offset, json: json, clock: s.Clock, unsure: true}
 	r.clock = cmp.Or(r.clock, clock.Wall())
 	if err := r.fit(t.Latest().Schema().Fields); err != nil {
 		return fail(err)
@@ -210,6 +224,11 @@ type place struct {
 	File    int    `json:"file,omitempty"`
 	Row     int64  `json:"row,omitempty"`
 	Until   *int64 `json:"until,omitempty"` // the last version to read
+
+	// Of a static table, of which the job has Version, or is getting it if that is Initial.
+	Static bool  `json:"static,omitempty"`
+	To     int64 `json:"to,omitempty"`   // the version that it is being changed to; 0: none
+	From   int64 `json:"from,omitempty"` // the time of the last refresh, or that of To, in microseconds
 }
 
 func placeOf(c deltalake.Cursor) place {
@@ -218,7 +237,7 @@ func placeOf(c deltalake.Cursor) place {
 
 // then returns the beginning of a version behind p.
 func (p place) then(version int64) place {
-	return place{Table: p.Table, Version: version, Feed: p.Feed, Until: p.Until}
+	return place{Table: p.Table, Version: version, Feed: p.Feed, Until: p.Until, Static: p.Static, From: p.From}
 }
 
 // restore finds what this subtask reads, and from where.
@@ -235,6 +254,9 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		if p.Feed != (r.cfg.changes == feed) {
 			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: start the job without its state")
 		}
+		if p.Static != r.cfg.static {
+			return errors.New("the checkpoint's place is of the other way to read, by Read or by Static: give the source another name")
+		}
 		if r.cfg.once && p.Until == nil { // the checkpoint is of a job without an end
 			newest := r.table.Latest().Version()
 			p.Until = &newest
@@ -249,7 +271,7 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 			return err
 		}
 		places[commits] = start
-		if start.Initial && !start.Feed {
+		if start.Initial && !start.Feed && !start.Static {
 			places[commits] = start.then(start.Version + 1)
 			for k := range shares {
 				places[strconv.Itoa(k)] = start
@@ -282,7 +304,7 @@ func (r *reader) start(ctx context.Context) (place, error) {
 		newest := r.table.Latest().Version()
 		p.Until = &newest
 	}
-	if r.env.Parallelism == 1 || p.Feed || !p.Initial {
+	if r.env.Parallelism == 1 || p.Feed || p.Static || !p.Initial {
 		return p, nil
 	}
 	return r.agree(ctx, p)

@@ -1,0 +1,191 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A static table is one version after another. Which one holds at a refresh follows from the times of
+// commits alone, and what a refresh gives from the files of two versions, so that a reader which goes on
+// from any place gives the same as the one that was there before.
+
+// settles is how long after its time a commit may become visible and still count for a refresh.
+const settles = 2 * time.Second
+
+// staticHead is what stands before the row in each delta.StaticRow.
+type staticHead = delta.StaticRow[struct{}]
+
+// staticColumns returns the columns and the type of the row within a delta.StaticRow, and where it lies.
+func staticColumns(elem reflect.Type) ([]codec.Column, reflect.Type, uintptr, error) {
+	head := reflect.TypeFor[staticHead]()
+	if elem.Kind() != reflect.Struct || elem.PkgPath() != head.PkgPath() || elem.NumField() != head.NumField() {
+		return nil, elem, 0, fmt.Errorf("rows of %v are not those of a static table: read it with delta.Static", elem)
+	}
+	row := elem.Field(head.NumField() - 1)
+	cols, err := codec.Columns(row.Type)
+	return cols, row.Type, row.Offset, err
+}
+
+// staticStart returns how the first version of a static table is found.
+func staticStart(o option.Set) func(context.Context, *deltalake.Table) (place, error) {
+	return func(ctx context.Context, t *deltalake.Table) (p place, err error) {
+		s := t.Latest()
+		if o.Has("start_version") {
+			s, err = t.At(ctx, o.Whole("start_version", 0))
+		} else if o.Has("start_time") {
+			s, err = t.AtTime(ctx, o.Moment("start_time"))
+		}
+		if err == nil {
+			p = placeOf(s.Start())
+			p.Static = true
+		}
+		return p, err
+	}
+}
+
+// revise says in rows of a static table what they do, and from when.
+func (f *run) revise(rows spi.Batch) {
+	var from time.Time
+	if !f.at.Initial {
+		from = time.UnixMicro(f.at.From).UTC()
+	}
+	for i := range rows.Len() {
+		head := (*staticHead)(unsafe.Add(rows.Base(), uintptr(i)*rows.Elem().Size()))
+		head.From, head.Gone = from, f.gone
+	}
+}
+
+// static gives the first version and then what changes at each refresh, from a place on.
+func (r *reader) static(at place) (err error) {
+	r.note(at.Version)
+	for {
+		if at.Initial || at.To != 0 {
+			if at, err = r.differences(at); err != nil {
+				return err
+			}
+		}
+		if r.cfg.refresh == 0 || at.Until != nil && at.Version >= *at.Until {
+			return r.put(piece{share: -1, next: at, over: true})
+		}
+		if at, err = r.refresh(at); err != nil {
+			return err
+		}
+	}
+}
+
+// differences gives the rows of the files that the version of a place has and the next one lacks, as gone,
+// and then those that only the next one has.
+func (r *reader) differences(at place) (place, error) {
+	to, err := r.table.At(r.ctx, max(at.Version, at.To))
+	if err != nil {
+		return at, err
+	}
+	var was *deltalake.Snapshot
+	gone, come := []*deltalake.AddFile(nil), to.Files()
+	if !at.Initial {
+		if was, err = r.table.At(r.ctx, at.Version); err != nil {
+			return at, err
+		}
+		gone, come = without(was.Files(), come), without(come, was.Files())
+	}
+	files := append(gone, come...)
+	for ; at.File < len(files); at.File, at.Row = at.File+1, 0 {
+		f, of, rows := files[at.File], to, r.from(-1, at, 0)
+		if rows.of, rows.gone = (&weight{1, f.Size}), at.File < len(gone); rows.gone {
+			of = was
+		}
+		if err := of.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(of)}, rows.put); err != nil {
+			return at, err
+		}
+	}
+	at = at.then(to.Version())
+	return at, r.put(piece{share: -1, next: at})
+}
+
+// without returns the files of a that b does not have with the same rows deleted.
+func without(a, b []*deltalake.AddFile) (only []*deltalake.AddFile) {
+	name := func(f *deltalake.AddFile) string {
+		if d := f.DeletionVector; d != nil {
+			return fmt.Sprint(f.Path, "\x00", d.PathOrInlineDv, "\x00", d.Cardinality) // the vector of a file only grows
+		}
+		return f.Path
+	}
+	has := make(map[string]bool, len(b))
+	for _, f := range b {
+		has[name(f)] = true
+	}
+	for _, f := range a {
+		if !has[name(f)] {
+			only = append(only, f)
+		}
+	}
+	return only
+}
+
+// refresh lets time go on to the next refresh that has a newer version, and returns the place where the
+// change to that begins.
+func (r *reader) refresh(at place) (place, error) {
+	every := r.cfg.refresh.Microseconds()
+	for {
+		// Commits up to this refresh are visible to the look that follows.
+		settled := r.clock.Now().Add(-settles).UnixMicro() / every * every
+		if settled > at.From || at.Until != nil {
+			next, err := r.nextRefresh(at)
+			if err != nil || next.To != 0 && (next.From <= settled || at.Until != nil) {
+				if err == nil {
+					err = r.mark(next, next.From)
+				}
+				return next, err
+			}
+			at.From = max(at.From, settled)
+		}
+		if err := r.mark(at, min(r.clock.Now().UnixMicro(), at.From+every)); err != nil {
+			return at, err
+		}
+		if err := r.wait(); err != nil {
+			return at, err
+		}
+	}
+}
+
+// nextRefresh returns the place of the first refresh behind at that has a newer version, as far as the
+// log tells now; at itself if there is none.
+func (r *reader) nextRefresh(at place) (place, error) {
+	newest, err := r.table.Refresh(r.ctx)
+	if err != nil || newest.Version() <= at.Version {
+		return at, err
+	}
+	first, err := r.table.At(r.ctx, at.Version+1)
+	if err != nil {
+		return at, err
+	}
+	every := r.cfg.refresh.Microseconds()
+	at.From = (max(first.Timestamp().UnixMicro()-1, at.From)/every + 1) * every
+	then, err := r.table.AtTime(r.ctx, time.UnixMicro(at.From))
+	if err != nil {
+		return at, err
+	}
+	if at.To = max(then.Version(), first.Version()); at.Until != nil {
+		at.To = min(at.To, *at.Until)
+	}
+	return at, nil
+}
+
+// mark tells that all changes before a time were given.
+func (r *reader) mark(at place, micros int64) error {
+	rows := r.gen.NewBatch(1)
+	head := (*staticHead)(rows.Extend(1))
+	head.From, head.Mark = time.UnixMicro(micros).UTC(), true
+	err := r.put(piece{share: -1, rows: rows, at: at, next: at})
+	r.announce(false, 0)
+	return err
+}
