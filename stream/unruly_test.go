@@ -1,8 +1,11 @@
 package stream_test
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,5 +123,69 @@ func TestFirstIsItsDefinition(t *testing.T) {
 			}
 		}
 		sameRows(t, seed, streamtest.Rows[string](h, "ids"), want)
+	}
+}
+
+// A row in time meets the newest right one up to its time, of those that came before time had passed it.
+// A late one has one result too.
+func TestJoinAsOfUnrulyRows(t *testing.T) {
+	for seed := range uint64(24) {
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			return stream.JoinAsOf(l, r, "op", func(l order, r *order) string { return pair(&l, (*payment)(r)) })
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		got := streamtest.Rows[string](h, "op")
+		var want []string
+		for _, l := range left {
+			var valid *payment
+			for _, r := range right {
+				if r.User == l.User && !r.At.After(l.At) && !came[r.ID].After(l.At) && (valid == nil || !r.At.Before(valid.At)) {
+					valid = (*payment)(&r)
+				}
+			}
+			row := pair(&l, valid)
+			if i := slices.IndexFunc(got, func(s string) bool { return strings.HasPrefix(s, fmt.Sprint(l.ID, " ")) }); i >= 0 && !l.At.After(came[l.ID]) {
+				row = got[i]
+			}
+			want = append(want, row)
+		}
+		sameRows(t, seed, got, want)
+	}
+}
+
+// What remains of a running aggregate and of a top-n is that of the rows whose windows were open when they came.
+func TestChangesOfUnrulyRows(t *testing.T) {
+	const size = 20 * time.Minute
+	for seed := range uint64(24) {
+		late := time.Duration(seed%3) * 15 * time.Minute
+		w := stream.Tumbling(size).Lateness(late)
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			both := stream.KeyBy(stream.Union(l.Stream(), r.Stream()), func(o order) int { return o.User })
+			sums := stream.Aggregate(both, "sums", w, func(n *int, o order) { *n += o.ID }, func(p stream.Pane[int], n int) string { return fmt.Sprint(p.Key, p.Start, " sum ", n) })
+			best := stream.TopChanges(both, "best", stream.Best(2, func(a, b order) int { return a.ID%7*1000 + a.ID - b.ID%7*1000 - b.ID }).In(w),
+				func(_ stream.Place[int], o order) string {
+					return fmt.Sprint(o.User, o.At.Truncate(size), " best ", o.ID)
+				})
+			return stream.Map(stream.Filter(stream.Union(sums, best), "op", func(stream.Change[string]) bool { return true }), "rows", func(c stream.Change[string]) string { return c.Row })
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		ids := map[string][]int{}
+		for _, o := range slices.Concat(left, right) {
+			if start := o.At.Truncate(size); start.Add(size + late).After(came[o.ID]) {
+				ids[fmt.Sprint(o.User, start)] = append(ids[fmt.Sprint(o.User, start)], o.ID)
+			}
+		}
+		var want []string
+		for window, in := range ids {
+			slices.SortFunc(in, func(a, b int) int { return cmp.Or(a%7-b%7, a-b) })
+			sum := 0
+			for rank, id := range in {
+				if sum += id; rank < 2 {
+					want = append(want, fmt.Sprint(window, " best ", id))
+				}
+			}
+			want = append(want, fmt.Sprint(window, " sum ", sum))
+		}
+		sameRows(t, seed, slices.Collect(maps.Keys(remains(t, streamtest.Rows[stream.Change[string]](h, "op")))), want)
 	}
 }
