@@ -99,7 +99,7 @@ var houses = []house{
 	{row: 6, path: "internal/minicluster"},
 	{row: 7, path: "stream/streamtest"},
 	{row: 7, path: "flow/flowtest", also: []string{"stream/streamtest"}, never: engine},
-	{row: 7, path: "examples", never: engine},
+	{row: 7, path: "examples", also: []string{"stream/streamtest"}, never: engine},
 	{row: 8, path: "bench"},
 	{row: 8, path: "internal/faults", never: engine},
 	{row: 9, path: "cmd"},
