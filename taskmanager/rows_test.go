@@ -14,7 +14,7 @@ import (
 // Rows that were added up before they are sent come to another task manager as they are.
 func TestRowsAddedUpTravel(t *testing.T) {
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
-		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }))
+		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }), stream.RecordTime[int64](0))
 		stream.Discard(stream.Windowed(stream.KeyBy(rows, func(i int64) int64 { return i % 2 }), "all", stream.Tumbling(time.Minute),
 			func(a *[]int64, i int64) { *a = append(*a, i) }, func(a *[]int64, b []int64) { *a = append(*a, b...) },
 			func(_ stream.Pane[int64], a []int64) int { return len(a) }, stream.CombineFirst()), "out")

@@ -106,7 +106,7 @@ func TestBarrierPassesAMillionTimers(t *testing.T) {
 func jobOf(t *testing.T, build func(stream.Keyed[int64, int64]) stream.Stream[int64]) spi.Job {
 	t.Helper()
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
-		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }))
+		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }), stream.RecordTime[int64](0))
 		stream.Discard(build(stream.KeyBy(rows, func(i int64) int64 { return i })), "out")
 		return nil
 	})
