@@ -442,11 +442,8 @@ func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) er
 				maps.Copy(op.Connector.Options, more)
 			}
 		}
-		if ends, ok := d.(spi.Bounder); ok && bounded && err == nil {
-			var more map[string]string
-			if more, err = ends.Bound(*op.Connector); len(more) > 0 {
-				maps.Copy(op.Connector.Options, more)
-			}
+		if ends, ok := d.(spi.Bounder); ok && err == nil {
+			err = checkEnd(ends, op.Connector, bounded)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))

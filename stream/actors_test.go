@@ -35,7 +35,7 @@ func (b *both) ReceiveRight(ctx Context[string], r int64) {}
 func TestKeyedOperators(t *testing.T) {
 	items, log, last, late := NewMap[string, int]("items"), NewList[event]("log"), NewValue[int]("last", TTL(time.Hour)), NewTag[event]("late")
 	j, err := Build(nil, func(g *Graph) error {
-		events := Read(g, "events", testSource())
+		events := Read(g, "events", testSource(), RecordTime[event](0))
 		byUser := KeyBy(events, func(e event) string { return e.User })
 		counts := Actors(byUser, "count", func() *counterOf { return &counterOf{Limit: 3} }, items, log, last)
 		sums := Windowed(byUser, "sums", Tumbling(time.Minute).Lateness(time.Second),

@@ -28,7 +28,7 @@ func TestCombineFirstIsRefused(t *testing.T) {
 		"": {stream.Sliding(time.Hour, time.Minute).Early(time.Minute).Lateness(time.Minute), []stream.Use{first}},
 	} {
 		_, err := stream.Build(nil, func(g *stream.Graph) error {
-			rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }))
+			rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }), stream.RecordTime[int64](0))
 			sums := stream.Windowed(stream.KeyBy(rows, func(i int64) int64 { return i }), "sums", tt.w,
 				func(a *int64, i int64) { *a += i }, func(a *int64, b int64) { *a += b }, func(_ stream.Pane[int64], a int64) int64 { return a }, tt.uses...)
 			stream.Discard(sums, "out")

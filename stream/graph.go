@@ -42,6 +42,8 @@ type opSpec struct {
 	describe    string
 	window      string // as kept rows depend on it
 	bounds      string // likewise
+	timed       bool   // it is a source with a rule for event time
+	timeless    bool   // it is a source whose connector gives rows no time
 
 	states    []spi.StateType
 	connector *dataflow.Connector

@@ -28,6 +28,8 @@ type Source[T any] struct {
 	Format string
 	// Driver is the implementation of a connector that is not Weir's own.
 	Driver spi.SourceDriver
+	// Timeless says that the connector gives its rows no time.
+	Timeless bool
 	// Err is what is wrong with the declaration; Build reports it.
 	Err error
 
@@ -72,6 +74,8 @@ func Read[T any](g *Graph, name string, src Source[T], rules ...TimeRule[T]) Str
 		connector: &dataflow.Connector{Kind: src.Kind, Options: maps.Clone(src.Options), Format: format, Own: src.Driver != nil},
 		hooks:     src.Hooks,
 		outs:      outs,
+		timed:     len(rules) > 0,
+		timeless:  src.Timeless,
 		source:    func() (spi.SourceRunner, error) { return kernel.NewSource(o), nil },
 	}, uses...)
 }

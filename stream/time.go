@@ -9,7 +9,8 @@ import (
 // A TimeRule says where the event time of a source's rows comes from and how far
 // out of order they may be. Without one, rows keep the time that the connector
 // gave them and the source makes no watermarks: it does not hold back the time of
-// others, and windows over it alone fire only at its end.
+// others, and windows over it alone fire only at its end. Build refuses such windows
+// where the connector gives rows no time, and the cluster where the source has no end.
 type TimeRule[T any] struct {
 	at   func(T) time.Time
 	lag  time.Duration

@@ -53,7 +53,7 @@ func Source[T any](path string, lines stream.Codec[T], options ...SourceOption) 
 		o(d)
 	}
 	d.checkServer()
-	return stream.Source[T]{Kind: Kind, Options: d.options, Codec: lines, Err: errors.Join(d.errs...)}
+	return stream.Source[T]{Kind: Kind, Options: d.options, Codec: lines, Timeless: true, Err: errors.Join(d.errs...)}
 }
 
 // A Line is a record with where it stands.

@@ -48,7 +48,7 @@ func Fill[T any](count int64, f func(i int64, row *T), options ...Option) stream
 		o(d)
 	}
 	return stream.Source[T]{
-		Kind: Kind, Options: d.options, Err: errors.Join(d.errs...),
+		Kind: Kind, Options: d.options, Timeless: true, Err: errors.Join(d.errs...),
 		Fill: func(dst []T, first, step int64) {
 			for i := range dst {
 				f(first+int64(i)*step, &dst[i])

@@ -1,0 +1,42 @@
+package local
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/internal/builtin"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Windows without a rule for event time are refused only where they would never fire.
+func TestWindowsThatNeverFire(t *testing.T) {
+	endless := kafka.Topic("in", stream.JSON[int]())
+	for name, tt := range map[string]struct {
+		source           stream.Source[int]
+		rules            []stream.TimeRule[int]
+		bounded, refused bool
+	}{
+		"no end":        {source: endless, refused: true},
+		"a rule":        {source: endless, rules: []stream.TimeRule[int]{stream.RecordTime[int](0)}},
+		"a bounded run": {source: endless, bounded: true},
+		"an end":        {source: kafka.Topic("in", stream.JSON[int](), kafka.End(kafka.Latest()))},
+	} {
+		job, err := stream.Build(nil, func(g *stream.Graph) error {
+			rows := stream.KeyBy(stream.Read(g, "in", tt.source, tt.rules...), func(n int) int { return n })
+			add := func(sum *int, n int) { *sum += n }
+			stream.Discard(stream.Windowed(rows, "sums", stream.Tumbling(time.Minute), add, add, func(_ stream.Pane[int], sum int) int { return sum }), "out")
+			return nil
+		})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		g := job.Graph()
+		err = checkEnd(builtin.Sources()[kafka.Kind].(spi.Bounder), g.Operator("in").Connector, tt.bounded)
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), `the windows of "sums" would never fire`) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
