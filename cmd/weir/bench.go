@@ -82,6 +82,7 @@ func benchNexmarkCommand() *cobra.Command {
 	var query, dump, beside, python string
 	events, density := cli.Count(10e6), cli.Count(100e3)
 	var parallelism int
+	var beyond int64
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use: "nexmark", Short: "Run Nexmark queries in this process", Args: cobra.NoArgs,
@@ -89,6 +90,9 @@ func benchNexmarkCommand() *cobra.Command {
 			o := bench.NexmarkOptions{Query: query, Parallelism: parallelism, Interval: interval, Dump: dump}
 			if parallelism < 1 {
 				return fmt.Errorf("--parallelism %d: want at least 1", parallelism)
+			}
+			if cmd.Flags().Changed("beyond") {
+				return f.nexmarkBeyond(cmd, query, beyond)
 			}
 			o.Events, o.Density, o.StateBudget = int64(events), int64(density), int64(f.budget)
 			local.TuneMemory(o.StateBudget)
@@ -126,6 +130,7 @@ func benchNexmarkCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
 	cmd.Flags().StringVar(&dump, "dump", "", "write events and answers as Parquet files to this folder")
 	cmd.Flags().StringVar(&beside, "beside", "", "duckdb: it answers the same queries over the same events, and the answers are compared")
+	cmd.Flags().Int64Var(&beyond, "beyond", 0, "run in memory, then with state of so many times the budget, and compare; by default q9 and q20 at density 2500k")
 	cmd.Flags().StringVar(&python, "python", "", "a Python that has DuckDB; by default weir makes an environment for it")
 	return cmd
 }
@@ -133,21 +138,10 @@ func benchNexmarkCommand() *cobra.Command {
 // nexmarkAll runs every query in a child process, so that none pays for the heap
 // of another.
 func (f *benchFlags) nexmarkAll(cmd *cobra.Command) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	var results []bench.NexmarkResult
 	for _, q := range nexmark.Queries() {
-		args := []string{"bench", "nexmark", "--query=" + q.Name, "--output=json"}
-		for _, name := range []string{"events", "density", "parallelism", "checkpoint-interval", "dump", "beside", "python", "state-budget", "log"} {
-			args = append(args, "--"+name+"="+cmd.Flags().Lookup(name).Value.String())
-		}
-		if f.cpuProfile != "" {
-			args = append(args, "--cpuprofile="+f.cpuProfile+"."+q.Name)
-		}
-		var r bench.NexmarkResult
-		if err := runJSON(cmd.Context(), self, args, &r); err != nil && differing([]bench.NexmarkResult{r}) == nil {
+		r, err := f.nexmarkChild(cmd, q.Name)
+		if err != nil && differing([]bench.NexmarkResult{r}) == nil {
 			return fmt.Errorf("%s: %w", q.Name, err)
 		}
 		results = append(results, r)
@@ -161,6 +155,23 @@ func (f *benchFlags) nexmarkAll(cmd *cobra.Command) error {
 		return differing(results)
 	}
 	return f.printNexmark(cmd.OutOrStdout(), results)
+}
+
+// nexmarkChild runs a query in a child process, with the flags of cmd and then those given.
+func (f *benchFlags) nexmarkChild(cmd *cobra.Command, query string, flags ...string) (r bench.NexmarkResult, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return r, err
+	}
+	args := []string{"bench", "nexmark", "--query=" + query, "--output=json"}
+	for _, name := range []string{"events", "density", "parallelism", "checkpoint-interval", "dump", "beside", "python", "state-budget", "log"} {
+		args = append(args, "--"+name+"="+cmd.Flags().Lookup(name).Value.String())
+	}
+	if f.cpuProfile != "" {
+		args = append(args, "--cpuprofile="+f.cpuProfile+"."+query)
+	}
+	err = runJSON(cmd.Context(), self, append(args, flags...), &r)
+	return r, err
 }
 
 // runJSON runs a program and decodes what it prints, also when it fails after that.
