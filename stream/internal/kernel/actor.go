@@ -141,13 +141,14 @@ type ActorSpec[K comparable, A, Out any] struct {
 // actors is the runner of an actor operator.
 type actors[K comparable, A, Out any] struct {
 	Run[Out]
-	spec  ActorSpec[K, A, Out]
-	table Table[K]
-	names []string
-	timer timerQueue
-	index timerIndex
-	ids   []uint32
-	miss  misses
+	asleep reminders
+	spec   ActorSpec[K, A, Out]
+	table  Table[K]
+	names  []string
+	timer  timerQueue
+	index  timerIndex
+	ids    []uint32
+	miss   misses
 }
 
 // NewActors makes the runner of one subtask.
@@ -157,7 +158,7 @@ func NewActors[K comparable, A, Out any](spec ActorSpec[K, A, Out], sides *Sides
 		return nil, err
 	}
 	x := &actors[K, A, Out]{spec: spec}
-	x.passed, x.timer = dataflow.MinTime, newTimerQueue()
+	x.passed, x.timer, x.asleep.woken = dataflow.MinTime, newTimerQueue(), dataflow.MinTime
 	x.Sides = sides
 	x.table.coder = coder
 	x.rows = NewRows[Out](0)
@@ -310,7 +311,13 @@ func (x *actors[K, A, Out]) Advance(wm int64, budget int) (done bool, err error)
 		return false, err
 	}
 	limit := x.room()
-	for looked := 0; len(x.timer.items) > 0 && x.timer.next() <= wm; looked++ {
+	for looked := 0; ; looked++ {
+		if at := x.asleep.queue.next(); at <= wm && at < x.timer.next() {
+			return false, x.recall(x.asleep.take(wm, wakeBatch))
+		}
+		if len(x.timer.items) == 0 || x.timer.next() > wm {
+			break
+		}
 		if len(x.rows.Values) >= limit || len(x.Sides.ports) > 0 {
 			if limit = x.room(); len(x.rows.Values) >= limit {
 				return false, nil
@@ -361,7 +368,7 @@ func (x *actors[K, A, Out]) NextTimer() int64 {
 	if x.queue == nil {
 		return dataflow.MaxTime
 	}
-	at := x.timer.pending()
+	at := x.pending()
 	if b := x.index.earliest(); b != noTimer {
 		at = min(at, bucketStart(b))
 	}
@@ -387,7 +394,7 @@ func (x *actors[K, A, Out]) Freeze() (spi.Frozen, error) {
 		f.runs = b.impl.freeze(f.runs)
 	}
 	if x.queue != nil {
-		f.drops = x.index.drops(x.timer.pending())
+		f.drops = x.index.drops(x.pending())
 	}
 	if len(f.runs) == 0 && len(f.drops) == 0 {
 		return nil, nil
@@ -426,7 +433,7 @@ func (x *actors[K, A, Out]) Extra() []byte {
 // Memory implements spi.Runner.
 func (x *actors[K, A, Out]) Memory() (total, dirty int64) {
 	total, dirty = x.table.memory()
-	total += int64(len(x.timer.items)) * int64(unsafe.Sizeof(queueItem{}))
+	total += x.timer.memory() + x.asleep.memory()
 	for _, b := range x.handles {
 		t, d := b.impl.memory()
 		total, dirty = total+t, dirty+d
@@ -446,13 +453,10 @@ func (x *actors[K, A, Out]) Evict(n int64) (freed int64) {
 		}
 		freed += b.impl.evict(n - freed)
 	}
-	var spare func(p unsafe.Pointer) bool
-	if x.queue != nil {
-		floor := max(x.index.floor, bucketOf(x.passed))
-		spare = func(p unsafe.Pointer) bool {
-			at := x.table.timersOf(p).at
-			return at != noTimer && bucketOf(at) <= floor
-		}
+	if x.queue == nil {
+		return freed + x.table.evict(n-freed, nil)
 	}
-	return freed + x.table.evict(n-freed, spare)
+	before := x.asleep.memory()
+	freed += x.table.evict(n-freed, x.stays)
+	return freed - (x.asleep.memory() - before)
 }

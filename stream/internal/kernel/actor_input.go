@@ -131,6 +131,10 @@ func (x *actors[K, A, Out]) fetch() error {
 	if len(x.miss.keys) >= loadMisses {
 		x.miss.worth = true
 	}
+	popped := int64(noBucket) // a key that is loaded with a timer of such a bucket has a reminder
+	if x.queue != nil && len(x.miss.keys) > 0 && x.index.earliest() > x.index.floor {
+		popped = x.index.floor
+	}
 	return x.miss.load(x.host, func(j int, row []byte) error {
 		if row == nil {
 			return nil
@@ -141,7 +145,11 @@ func (x *actors[K, A, Out]) fetch() error {
 			return fmt.Errorf("stream: state of key %v: %w", t.key(id), err)
 		}
 		if x.queue != nil {
-			x.timer.enqueue(t.timersOf(p), id)
+			tm := t.timersOf(p)
+			x.timer.enqueue(tm, id)
+			if tm.at != noTimer && bucketOf(tm.at) <= popped {
+				tm.push |= reminded
+			}
 		}
 		return nil
 	})

@@ -105,9 +105,9 @@ func (x *actors[K, A, Out]) fireOwn(id uint32, wm int64) bool {
 // popBatch is how many keys of the timer index are loaded in one Advance.
 const popBatch = 512
 
-// dueKey is a key found in the timer index.
+// dueKey is a key found in the timer index, or by a reminder.
 type dueKey struct {
-	bucket int64
+	bucket int64 // noTimer: of a reminder
 	hash   uint32
 	key    []byte
 }
@@ -185,6 +185,7 @@ func (x *actors[K, A, Out]) recall(found []dueKey) error {
 func (x *actors[K, A, Out]) recheck(id uint32, bucket int64) {
 	p := x.table.at(id)
 	tm := x.table.timersOf(p)
+	tm.push &^= reminded
 	if tm.at == noTimer {
 		return
 	}

@@ -90,9 +90,9 @@ func (t *table) held() int {
 	return min(n, t.live())
 }
 
-// evict drops clean entries until n bytes are freed or none is left. spare says
-// whether an entry must stay; nil: none must.
-func (t *table) evict(n int64, spare func(p unsafe.Pointer) bool) (freed int64) {
+// evict drops clean entries until n bytes are freed or none is left. stays has the
+// last word on each; nil: none must stay.
+func (t *table) evict(n int64, stays func(p unsafe.Pointer) bool) (freed int64) {
 	per := t.entryBytes()
 	if used := t.whole.used; used > t.live() { // most of it is of owners that have nothing
 		t.whole.init()
@@ -116,11 +116,14 @@ func (t *table) evict(n int64, spare func(p unsafe.Pointer) bool) (freed int64) 
 		}
 		p := t.at(t.hand)
 		h := (*head)(p)
-		if h.flags&flagUsed == 0 || t.busy(h) || spare != nil && spare(p) {
+		if h.flags&flagUsed == 0 || t.busy(h) {
 			continue
 		}
 		if h.ref != 0 {
 			h.ref = 0
+			continue
+		}
+		if stays != nil && stays(p) {
 			continue
 		}
 		if h.flags&flagAbsent == 0 {

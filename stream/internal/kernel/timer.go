@@ -24,8 +24,8 @@ import (
 //
 //   - every stored row with timers has an index row of a bucket at or before its
 //     earliest timer, until that bucket was popped;
-//   - a popped key stays in the cache while its earliest timer lies in a bucket that
-//     was popped;
+//   - a popped key is in the cache, or has a reminder, while its earliest timer lies
+//     in a bucket that was popped;
 //   - the rows of a popped bucket are dropped by range once all its timers fired,
 //     and keys found there with only later timers were made dirty, so that the same
 //     freeze writes their new index row.
@@ -52,7 +52,7 @@ type timers struct {
 	queued  int64  // time of its element in the queue; noTimer
 	indexed int64  // bucket of its index row in the store, as far as known; noBucket
 	more    uint32 // place of the others in extra; 0: none
-	push    uint32 // number of its element in the queue
+	push    uint32 // number of its element in the queue; see reminded
 }
 
 // timer is one of several of a key.

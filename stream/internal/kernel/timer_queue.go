@@ -1,6 +1,10 @@
 package kernel
 
-import "github.com/weirstream/weir/dataflow"
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/dataflow"
+)
 
 // A queueItem asks to look at an entry's timers at a time. It is stale unless it is
 // the one that the entry knows of.
@@ -15,7 +19,7 @@ type queueItem struct {
 func (t *table) stale(x queueItem) bool {
 	p := t.at(x.id)
 	tm := t.timersOf(p)
-	return (*head)(p).flags&flagUsed == 0 || tm.queued != x.at || tm.push != x.push
+	return (*head)(p).flags&flagUsed == 0 || tm.queued != x.at || tm.push&^reminded != x.push
 }
 
 func (x queueItem) less(y queueItem) bool { return x.at < y.at || x.at == y.at && x.id < y.id }
@@ -53,12 +57,18 @@ func (q *timerQueue) enqueue(tm *timers, id uint32) {
 	if at >= tm.queued {
 		return
 	}
-	q.pushes++
+	q.pushes = (q.pushes + 1) &^ reminded
 	q.owed += looksPerPush
 	tm.queued, tm.push = at, q.pushes
-	q.items = append(q.items, queueItem{})
-	q.up(len(q.items)-1, queueItem{at, id, q.pushes})
+	q.push(queueItem{at, id, q.pushes})
 }
+
+func (q *timerQueue) push(x queueItem) {
+	q.items = append(q.items, x)
+	q.up(len(q.items)-1, x)
+}
+
+func (q *timerQueue) memory() int64 { return int64(len(q.items)) * int64(unsafe.Sizeof(queueItem{})) }
 
 // reached tells that all that was to be looked at by wm has fired.
 func (q *timerQueue) reached(wm int64) {
