@@ -83,6 +83,13 @@ func (p *actorInput[K, A, Out, In]) resolve(x *actors[K, A, Out], in *Rows[In], 
 	x.ids = x.ids[:n]
 	x.miss.reset()
 	p.find(x, in, i, x.ids)
+	if n <= blockRows && len(in.Meta.Hashes) == len(in.Values) {
+		for _, b := range x.handles {
+			if w, ok := b.impl.(interface{ warm(hashes []uint32) }); ok {
+				w.warm(in.Meta.Hashes[i : i+n])
+			}
+		}
+	}
 	return x.fetch()
 }
 
@@ -94,10 +101,10 @@ func (p *actorInput[K, A, Out, In]) find(x *actors[K, A, Out], in *Rows[In], i i
 	if len(hashes) != len(in.Values) {
 		hashes = nil
 	}
-	if hashes != nil && t.live() >= warmFrom && len(ids) <= blockRows {
-		t.warmed += t.warm(hashes[i : i+len(ids)])
-	}
 	for j := range ids {
+		if hashes != nil && j%blockRows == 0 {
+			t.warm(hashes[i+j : i+min(j+blockRows, len(ids))])
+		}
 		k := p.key(in.Values[i+j])
 		var h uint32
 		if hashes != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"math/bits"
 	"reflect"
 	"strings"
 	"time"
@@ -44,10 +45,7 @@ func HasherOf[K comparable]() (func(k K) uint32, error) {
 			return func(k K) uint32 { return hashWord4(*(*uint32)(unsafe.Pointer(&k))) }, nil
 		}
 	}
-	return func(k K) uint32 {
-		var buf [96]byte
-		return hashBytes(appendKey(buf[:0], unsafe.Pointer(&k), steps))
-	}, nil
+	return func(k K) uint32 { return hashKey(unsafe.Pointer(&k), steps) }, nil
 }
 
 // keyShape says how keys of a type are kept in a table.
@@ -188,6 +186,34 @@ func appendKey(dst []byte, p unsafe.Pointer, steps []keyStep) []byte {
 	return dst
 }
 
+// isKey reports whether b, which encodes a struct or array of these steps, encodes the one at p.
+func isKey(b []byte, p unsafe.Pointer, steps []keyStep) bool {
+	for i := range steps {
+		q, n := unsafe.Add(p, steps[i].off), int(steps[i].size)
+		var same bool
+		switch n {
+		case 0:
+			s := *(*string)(q)
+			l, w := binary.Uvarint(b)
+			n = w + int(l)
+			same = string(b[w:n]) == s
+		case 1:
+			same = b[0] == *(*byte)(q)
+		case 2:
+			same = binary.BigEndian.Uint16(b) == *(*uint16)(q)
+		case 4:
+			same = binary.BigEndian.Uint32(b) == *(*uint32)(q)
+		default:
+			same = binary.BigEndian.Uint64(b) == *(*uint64)(q)
+		}
+		if !same {
+			return false
+		}
+		b = b[n:]
+	}
+	return true
+}
+
 // decode is the inverse of append; strings are copied.
 func (c *keyCoder[K]) decode(b []byte) (k K, ok bool) {
 	ok = decodeKey(b, unsafe.Pointer(&k), c.steps)
@@ -270,22 +296,9 @@ func mix(h uint32) uint32 {
 	return h
 }
 
-func hashWord(v uint64) uint32 { return mix(^crcWord(^uint32(0), reverse8(v))) }
+func hashWord(v uint64) uint32 { return mix(^crcWord(^uint32(0), bits.ReverseBytes64(v))) }
 
-func hashWord4(v uint32) uint32 {
-	t := crcTables
-	c := ^uint32(0)
-	for _, b := range [4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)} {
-		c = t[0][byte(c)^b] ^ (c >> 8)
-	}
-	return mix(^c)
-}
-
-func reverse8(v uint64) uint64 {
-	v = v>>8&0x00ff00ff00ff00ff | v&0x00ff00ff00ff00ff<<8
-	v = v>>16&0x0000ffff0000ffff | v&0x0000ffff0000ffff<<16
-	return v>>32 | v<<32
-}
+func hashWord4(v uint32) uint32 { return mix(^crcFew(^uint32(0), uint64(bits.ReverseBytes32(v)), 4)) }
 
 // longKey is where hash/crc32's instructions beat the tables.
 const longKey = 64
@@ -298,15 +311,48 @@ func hashString(s string) uint32 {
 }
 
 // hashBytes is the hash of an encoded key. b does not escape.
-func hashBytes(b []byte) uint32 {
+func hashBytes(b []byte) uint32 { return mix(^crcBytes(^uint32(0), b)) }
+
+// hashKey is hashBytes of what appendKey makes of the struct or array at p, which is not made.
+func hashKey(p unsafe.Pointer, steps []keyStep) uint32 {
 	c := ^uint32(0)
+	var buf [binary.MaxVarintLen64]byte
+	for i := range steps {
+		switch q := unsafe.Add(p, steps[i].off); steps[i].size {
+		case 8:
+			c = crcWord(c, bits.ReverseBytes64(*(*uint64)(q)))
+		case 0:
+			s := *(*string)(q)
+			for _, b := range binary.AppendUvarint(buf[:0], uint64(len(s))) {
+				c = crcByte(c, b)
+			}
+			c = crcBytes(c, unsafe.Slice(unsafe.StringData(s), len(s)))
+		case 1:
+			c = crcByte(c, *(*byte)(q))
+		default:
+			c = crcBytes(c, appendKey(buf[:0], p, steps[i:i+1]))
+		}
+	}
+	return mix(^c)
+}
+
+// crcBytes continues c (inverted) over b.
+func crcBytes(c uint32, b []byte) uint32 {
 	for len(b) >= 8 {
 		c = crcWord(c, binary.LittleEndian.Uint64(b))
 		b = b[8:]
 	}
-	t := crcTables
-	for _, x := range b {
-		c = t[0][byte(c)^x] ^ (c >> 8)
+	var w uint64
+	for i, x := range b {
+		w |= uint64(x) << (8 * i & 63)
 	}
-	return mix(^c)
+	return crcFew(c, w, uint(len(b)))
 }
+
+// crcFew continues c over the n low bytes of w, at most 7, in one step: zeros before them leave
+// a CRC of zero as it is.
+func crcFew(c uint32, w uint64, n uint) uint32 {
+	return crcWord(0, (w^uint64(c))<<(64-8*n)) ^ c>>(8*n)
+}
+
+func crcByte(c uint32, b byte) uint32 { return crcTables[0][byte(c)^b] ^ c>>8 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 )
 
 type pairKey struct {
@@ -35,7 +36,28 @@ func TestKeyEncoding(t *testing.T) {
 		checkKey(t, str())
 		checkKey(t, pairKey{A: str(), B: int16(r.IntN(9)), C: [2]bool{r.IntN(2) == 0}, D: str()})
 		checkKey(t, flatKey{r.Int32(), r.Uint64()})
-		checkKey(t, [2]string{str(), str()})
+		checkKey(t, [2]string{str(), str() + str() + str()})
+	}
+}
+
+// The encoding of a key is that of no other: not of one that differs in a single part, nor of a
+// longer or shorter one.
+func TestIsKey(t *testing.T) {
+	type key struct {
+		Pair pairKey
+		Flat flatKey
+	}
+	keys := []key{
+		{}, {Pair: pairKey{A: "a"}}, {Pair: pairKey{A: "b"}}, {Pair: pairKey{D: "a"}}, {Pair: pairKey{A: strings.Repeat("a", 200)}},
+		{Pair: pairKey{B: 1}}, {Pair: pairKey{C: [2]bool{false, true}}}, {Flat: flatKey{A: 1}}, {Flat: flatKey{B: 1}},
+	}
+	c, _ := coderOf[key]()
+	for _, a := range keys {
+		for _, b := range keys {
+			if got := isKey(c.append(nil, a), unsafe.Pointer(&b), c.steps); got != (a == b) {
+				t.Errorf("isKey(%v, %v) = %v", a, b, got)
+			}
+		}
 	}
 }
 

@@ -32,6 +32,12 @@ type listCell struct {
 	Full     bool   // it is a segment
 }
 
+// isHeader reports whether nothing follows the key with length.
+func isHeader(key []byte) bool {
+	n, w := binary.Uvarint(key)
+	return uint64(len(key)-w) == n
+}
+
 type listImpl[V any] struct {
 	*cells
 	codec spi.Codec

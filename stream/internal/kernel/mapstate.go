@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
@@ -35,7 +36,7 @@ func openCells(c *Core, owner ownerTable, name string, kind dataflow.StateKind, 
 		return nil, nil, err
 	}
 	lay := newLayout(nil, shapeString, nil, state, false, ttl > 0, kind == dataflow.MapState)
-	lay.multi = kind != dataflow.ValueState
+	lay.multi, lay.headed = kind != dataflow.ValueState, kind == dataflow.ListState
 	lay.timers = kind == dataflow.ValueState && ttl == 0
 	lay.codec = value
 	x := &cells{core: c, owner: owner, ttl: ttl}
@@ -46,7 +47,7 @@ func openCells(c *Core, owner ownerTable, name string, kind dataflow.StateKind, 
 // indexHash returns the index hash of the key in hand, whose owner's hash is h.
 func (x *cells) indexHash(h uint32) uint32 {
 	if x.lay.multi {
-		return multiHash(h, x.key)
+		return x.lay.multiHash(h, x.key)
 	}
 	return h
 }
@@ -60,18 +61,13 @@ func (x *cells) plainKey() { x.key = x.owner.appendKey(x.key[:0], x.core.entry) 
 // prefixKey sets x.key to the current key with its length, for rows that add to
 // it.
 func (x *cells) prefixKey() {
-	x.key = append(x.key[:0], 0, 0, 0, 0, 0)[:5]
-	x.key = x.owner.appendKey(x.key, x.core.entry)
-	var buf [binary.MaxVarintLen64]byte
-	n := binary.PutUvarint(buf[:], uint64(len(x.key)-5))
-	if n > 5 {
-		panic("stream: a key is longer than 4 GiB")
+	x.key = x.owner.appendKey(append(x.key[:0], 0), x.core.entry)
+	n := len(x.key) - 1
+	if n < 0x80 {
+		x.key[0] = byte(n)
+		return
 	}
-	// The length was not known: move the key behind it.
-	k := len(x.key) - 5
-	copy(x.key[n:], x.key[5:])
-	copy(x.key, buf[:n])
-	x.key = x.key[:n+k]
+	x.key = slices.Replace(x.key, 0, 1, binary.AppendUvarint(nil, uint64(n))...)
 }
 
 // wholeMark is the id of all marks in table.whole.

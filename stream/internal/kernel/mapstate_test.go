@@ -254,7 +254,7 @@ func TestHandlesAgainstModel(t *testing.T) {
 				t: t, rnd: rand.New(rand.NewPCG(seed, 11)), make: newHandleRunner, state: handleStates(), model: ref,
 				step: []int64{1000, 5_000_000, 90_000_000}[seed/3%3],
 			}
-			s.gen = actorGen(s, []int{2, 20, 200}[seed%3], func(i int) string { return fmt.Sprint("k", i) }, handleOps)
+			s.gen = actorGen(s, []int{2, 20, 200}[seed%3], func(i int) string { return fmt.Sprint("k", i, strings.Repeat("-", i%2*130)) }, handleOps)
 			s.restore(map[string][]byte{}, 1)
 			for s.total < 8000 {
 				s.turn()

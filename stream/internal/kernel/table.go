@@ -102,8 +102,10 @@ type layout struct {
 	expiry bool // rows begin with an expiry, and entries hold it in timers.at
 	linked bool // entries of one owner are chained
 	multi  bool // an owner has several entries: the index hash covers the key
+	headed bool // but not that of a list's header, which warm finds by the hash of a row
 	codec  valueCodec
 	strs   []uintptr // where states hold pointers to bytes
+	tails  []tail    // and slices of other things
 	// release takes back what a state holds that is dropped; may be nil.
 	release func(state unsafe.Pointer)
 	reset   func(state unsafe.Pointer) // sets the fields that are not state; may be nil
@@ -136,7 +138,7 @@ func newLayout(k reflect.Type, shape keyShape, steps []keyStep, state reflect.Ty
 	return &layout{
 		elem: elem, size: elem.Size(), offT: off("T"), offL: off("L"), offK: off("K"), offS: off("S"),
 		state: state, bytes: state.Size(), ptrs: hasPointers(state), deep: isDeep(state), steady: isSteady(state), shape: shape, steps: steps,
-		timed: timed, expiry: expiry, linked: linked, multi: linked, strs: bytePointers(nil, state, 0),
+		timed: timed, expiry: expiry, linked: linked, multi: linked, strs: bytePointers(nil, state, 0), tails: tailsOf(nil, state, 0),
 	}
 }
 
@@ -296,7 +298,7 @@ func (t *table) remove(id uint32) {
 	}
 	ih := h.hash
 	if t.lay.multi {
-		ih = multiHash(h.hash, t.keyBytes(p))
+		ih = t.lay.multiHash(h.hash, t.keyBytes(p))
 	}
 	if t.lay.linked {
 		t.unlink(id, h.hash, t.linksOf(p))
@@ -314,7 +316,12 @@ func (t *table) remove(id uint32) {
 }
 
 // multiHash is the index hash of one of several entries of an owner with hash h.
-func multiHash(h uint32, key []byte) uint32 { return mix(h*0x9e3779b1 ^ hashBytes(key)) }
+func (l *layout) multiHash(h uint32, key []byte) uint32 {
+	if l.headed && isHeader(key) {
+		return h
+	}
+	return mix(h*0x9e3779b1 ^ hashBytes(key))
+}
 
 // touch must be called before an entry is changed.
 func (t *table) touch(p unsafe.Pointer, id uint32) {
@@ -388,44 +395,11 @@ func (t *table) load(p unsafe.Pointer, row []byte) error {
 // live returns the number of entries.
 func (t *table) live() int { return int(t.n) - len(t.free) }
 
-// warmFrom is the number of entries from which their memory is likely not to be in
-// the processor's cache.
-const warmFrom = 1 << 14
-
-// warm reads the memory that looking up the hashes will need, level by level, so
-// that the cache misses of many keys overlap. It returns a value that has no
-// meaning.
-func (t *table) warm(hashes []uint32) (sum uint32) {
-	var ids [blockRows]uint32
-	for i, h := range hashes[:min(len(hashes), blockRows)] {
-		s := &t.index.shards[h&t.index.mask]
-		ids[i] = uint32(s.slots[h>>shardBits&uint32(len(s.slots)-1)])
-	}
-	for _, id := range ids[:len(hashes)] {
-		if id != 0 {
-			p := t.at(id)
-			sum += (*head)(p).pos + uint32(*(*byte)(unsafe.Add(p, t.lay.size-1)))
-		}
-	}
-	if t.lay.shape < shapeString {
-		return sum
-	}
-	for _, id := range ids[:len(hashes)] {
-		if id != 0 {
-			r := *(*keyRef)(unsafe.Add(t.at(id), t.lay.offK))
-			if r.len != largeMark {
-				sum += uint32(t.arena.chunks[r.chunk][int(r.off)*8])
-			}
-		}
-	}
-	return sum
-}
-
 // A Table is a table of typed keys.
 type Table[K comparable] struct {
 	table
 	coder keyCoder[K]
-	probe []byte // encoding of the key looked for, of encoded shapes
+	probe []byte // scratch: the encoding of a key that is added
 }
 
 // find returns the id of a key, or 0.
@@ -434,9 +408,6 @@ func (t *Table[K]) find(h uint32, k *K) uint32 {
 	slots := s.slots
 	m := uint32(len(slots) - 1)
 	shape := t.lay.shape
-	if shape == shapeEncoded {
-		t.probe = t.coder.append(t.probe[:0], *k)
-	}
 	for i := h >> shardBits & m; ; i = (i + 1) & m {
 		w := slots[i]
 		if w == 0 {
@@ -451,7 +422,7 @@ func (t *Table[K]) find(h uint32, k *K) uint32 {
 		case shapeString:
 			same = string(t.arena.get(*(*keyRef)(p))) == *(*string)(unsafe.Pointer(k))
 		case shapeEncoded:
-			same = string(t.arena.get(*(*keyRef)(p))) == string(t.probe)
+			same = isKey(t.arena.get(*(*keyRef)(p)), unsafe.Pointer(k), t.lay.steps)
 		default:
 			same = *(*K)(p) == *k
 		}
@@ -468,7 +439,8 @@ func (t *Table[K]) add(h uint32, k *K) uint32 {
 	case shapeString:
 		t.setKey(id, *(*string)(unsafe.Pointer(k)))
 	case shapeEncoded:
-		t.setKey(id, string(t.coder.append(t.probe[:0], *k)))
+		t.probe = t.coder.append(t.probe[:0], *k)
+		t.setKey(id, unsafe.String(unsafe.SliceData(t.probe), len(t.probe)))
 	default:
 		*(*K)(unsafe.Add(t.at(id), t.lay.offK)) = *k
 	}

@@ -112,7 +112,7 @@ func (x *index) replace(h, old, id uint32) {
 	s.slots[i] = uint64(h)<<32 | uint64(id)
 }
 
-// first returns the only id under h of an index that holds one id per hash, or 0.
+// first returns an id under h, or 0: the only one, where the index holds one id per hash.
 func (x *index) first(h uint32) uint32 {
 	s := &x.shards[h&x.mask]
 	m := uint32(len(s.slots) - 1)
