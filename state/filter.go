@@ -96,13 +96,28 @@ func (f *filter) has(h uint64) bool {
 	return false
 }
 
+// warmKeys is how many keys are warmed at once: their blocks stay in the processor's cache.
+const warmKeys = 64
+
+// warm reads the blocks of the first keys, so that their cache misses overlap.
+func (f *filter) warm(hashes []uint64) {
+	for _, l := range *f.layers.Load() {
+		for _, h := range hashes[:min(len(hashes), warmKeys)] {
+			atomic.LoadUint64(&l.block(h)[0])
+		}
+	}
+}
+
 // add adds keys and returns by how many bytes the filter grew.
 func (f *filter) add(hashes []uint64) (grown int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	layers := *f.layers.Load()
 	top := layers[len(layers)-1]
-	for _, h := range hashes {
+	for i, h := range hashes {
+		if i%warmKeys == 0 {
+			f.warm(hashes[i:])
+		}
 		if f.has(h) {
 			continue
 		}

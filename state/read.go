@@ -27,6 +27,9 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 	s.ask = nil // got may call Load
 	defer func() { s.ask = ask[:0] }()
 	for i, key := range keys {
+		if f != nil && i%warmKeys == 0 {
+			f.warm(probes[i:])
+		}
 		if f != nil && s.filtered(key) && !f.has(probes[i]) {
 			if err := got(i, nil); err != nil {
 				return err
