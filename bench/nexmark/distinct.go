@@ -1,6 +1,7 @@
 package nexmark
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/stream"
@@ -54,124 +55,88 @@ type Stats[G comparable] struct {
 	Minute int64 // of the day, of the last bid
 }
 
-// Distinct counts the bids of each group with their distinct bidders and auctions. A group
-// hears of each bidder and auction once and of bids once a second, and tells its numbers as
-// often.
-func Distinct[G comparable](events stream.Stream[Event], group func(*Bid) G) stream.Stream[Stats[G]] {
+// Distinct counts the bids of each group with their distinct bidders and auctions, in two stages:
+// ids that lie near each other are a set, which tells its group once a second what is new.
+func Distinct[G comparable](events stream.Stream[Event], group func(Bid) G) stream.Stream[Stats[G]] {
 	seen := stream.Process(events, "sightings", func(out stream.Emitter[sighting[G]], e Event) {
-		if e.IsBid() {
-			g, r := group(&e.Bid), int8(rank(e.Bid.Price))
-			out.Emit(sighting[G]{someone[G]{g, e.Bid.Bidder, bidders}, r})
-			out.Emit(sighting[G]{someone[G]{g, e.Bid.Auction, auctions}, r})
-		}
-	})
-	news := stream.Actors(stream.KeyBy(seen, func(s sighting[G]) someone[G] { return s.Who }), "distinct", func() *known[G] { return new(known[G]) })
-	type share struct { // of a group: a day has no other
-		Group G
-		Share int8
-	}
-	type one struct {
-		Of     share
-		Rank   int8
-		Minute int16
-	}
-	all := stream.Process(events, "ranks", func(out stream.Emitter[one], e Event) {
 		if b := &e.Bid; e.IsBid() {
-			out.Emit(one{share{group(b), int8(b.Bidder % 8)}, int8(rank(b.Price)), int16(b.DateTime / 60_000_000 % (24 * 60))})
+			g, r := group(*b), uint8(rank(b.Price))
+			out.Emit(sighting[G]{idRange[G]{g, b.Bidder >> nearBits, bidders}, uint16(b.Bidder & (near - 1)), r})
+			out.Emit(sighting[G]{idRange[G]{g, b.Auction >> nearBits, auctions}, uint16(b.Auction & (near - 1)), r})
 		}
 	})
-	counts := stream.Windowed(stream.KeyBy(all, func(b one) share { return b.Of }), "bids of a second", stream.Tumbling(time.Second),
-		func(c *counted, b one) {
-			c.Bids[0]++
-			c.Bids[b.Rank]++
-			c.Minute = max(c.Minute, int64(b.Minute))
-		},
-		func(c *counted, more counted) { c.add(more) },
-		func(p stream.Pane[share], c counted) groupCount[G] { return groupCount[G]{p.Key.Group, c} })
-	return stream.Connect(
-		stream.KeyBy(news, func(s sighting[G]) G { return s.Who.Group }),
-		stream.KeyBy(counts, func(c groupCount[G]) G { return c.Group }),
-		"sum", func() *groupSum[G] { return new(groupSum[G]) })
+	news := stream.Actors(stream.KeyBy(seen, func(s sighting[G]) idRange[G] { return s.In }), "ids", func() *idSet[G] { return new(idSet[G]) })
+	return stream.Actors(stream.KeyBy(news, func(n Stats[G]) G { return n.Group }), "groups", func() *groupSum[G] { return new(groupSum[G]) })
 }
 
-// A someone is a bidder or an auction within a group of bids.
-type someone[G comparable] struct {
+// So many ids are near each other: a set is written whole when it has changed.
+const (
+	nearBits = 14
+	near     = 1 << nearBits
+)
+
+// An idRange is bidders or auctions that are near each other, within a group of bids.
+type idRange[G comparable] struct {
 	Group G
-	ID    int64
+	High  int64 // the bits that the ids have in common
 	Kind  int8
 }
 
-// A sighting is a bid of someone and, behind the actor, one that is the first of its rank, or
-// of all: rank 0.
+// A sighting is the bidder or the auction of a bid.
 type sighting[G comparable] struct {
-	Who  someone[G]
-	Rank int8
+	In   idRange[G]
+	Low  uint16 // the other bits of the id
+	Rank uint8
 }
 
-// known is someone whom a group has seen: a bit for each rank.
-type known[G comparable] struct{ Ranks uint8 }
-
-// Receive tells what is new.
-func (k *known[G]) Receive(ctx stream.Context[sighting[G]], s sighting[G]) {
-	was := k.Ranks
-	if k.Ranks |= 1 | 1<<s.Rank; k.Ranks == was {
-		return
-	}
-	ctx.Emit(s)
-	if was == 0 {
-		ctx.Emit(sighting[G]{Who: s.Who})
-	}
-}
-
-// counted are bids by rank.
-type counted struct {
-	Bids   [4]int64
-	Minute int64
-}
-
-func (c *counted) add(more counted) {
-	for r, n := range more.Bids {
-		c.Bids[r] += n
-	}
-	c.Minute = max(c.Minute, more.Minute)
-}
-
-type groupCount[G comparable] struct {
-	Group G
-	Count counted
-}
-
-// groupSum is all that is known of a group.
-type groupSum[G comparable] struct {
-	Tally   tally
+// idSet is what a group has seen of a range of ids.
+type idSet[G comparable] struct {
+	Seen    []uint32 // sorted: the low bits of an id, then four bits for its ranks
+	New     tally    // since it was told
 	Minute  int64
 	Waiting bool // to tell it
 }
 
-// ReceiveLeft counts someone new.
-func (s *groupSum[G]) ReceiveLeft(ctx stream.Context[Stats[G]], n sighting[G]) {
-	s.Tally[int(n.Who.Kind)*4+int(n.Rank)]++
-	s.wait(ctx)
-}
-
-// ReceiveRight counts bids.
-func (s *groupSum[G]) ReceiveRight(ctx stream.Context[Stats[G]], n groupCount[G]) {
-	for r, more := range n.Count.Bids {
-		s.Tally[bids*4+r] += more
+// Receive counts an id where it is new, and a bid with its bidder.
+func (s *idSet[G]) Receive(ctx stream.Context[Stats[G]], n sighting[G]) {
+	id, column := uint32(n.Low)<<4, int(n.In.Kind)*4
+	i, _ := slices.BinarySearch(s.Seen, id)
+	if i == len(s.Seen) || s.Seen[i]&^15 != id {
+		s.Seen = slices.Insert(s.Seen, i, id)
+		s.New[column]++
 	}
-	s.Minute = max(s.Minute, n.Count.Minute)
-	s.wait(ctx)
-}
-
-func (s *groupSum[G]) wait(ctx stream.Context[Stats[G]]) {
+	if bit := uint32(1) << n.Rank; s.Seen[i]&bit == 0 {
+		s.Seen[i] |= bit
+		s.New[column+int(n.Rank)]++
+	}
+	if n.In.Kind == bidders {
+		s.New[bids*4]++
+		s.New[bids*4+n.Rank]++
+		s.Minute = max(s.Minute, ctx.Time().Unix()/60%(24*60))
+	}
 	if !s.Waiting {
 		s.Waiting = true
-		ctx.SetTimer("tell", ctx.Time().Truncate(time.Second).Add(time.Second))
+		ctx.SetTimer("tell", ctx.Time().Add(time.Second))
 	}
 }
 
-// OnTimer tells the group's numbers.
-func (s *groupSum[G]) OnTimer(ctx stream.Context[Stats[G]], _ string, _ time.Time) {
-	s.Waiting = false
-	ctx.Emit(Stats[G]{stream.KeyOf[G](ctx), s.Tally, s.Minute})
+// OnTimer tells what is new.
+func (s *idSet[G]) OnTimer(ctx stream.Context[Stats[G]], _ string, _ time.Time) {
+	ctx.Emit(Stats[G]{stream.KeyOf[idRange[G]](ctx).Group, s.New, s.Minute})
+	s.New, s.Waiting = tally{}, false
+}
+
+// groupSum is all that is known of a group.
+type groupSum[G comparable] struct {
+	Tally  tally
+	Minute int64
+}
+
+// Receive adds what is new, and tells the group's numbers.
+func (s *groupSum[G]) Receive(ctx stream.Context[Stats[G]], n Stats[G]) {
+	for i, more := range n.Tally {
+		s.Tally[i] += more
+	}
+	s.Minute = max(s.Minute, n.Minute)
+	ctx.Emit(Stats[G]{n.Group, s.Tally, s.Minute})
 }

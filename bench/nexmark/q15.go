@@ -10,7 +10,7 @@ import "github.com/weirstream/weir/stream"
 //	FROM bid GROUP BY day
 func Q15(g *stream.Graph) error {
 	dates := newCalendar()
-	days := Distinct(Events(g), func(b *Bid) int64 { return dayOf(b.DateTime) })
+	days := Distinct(Events(g), func(b Bid) int64 { return dayOf(b.DateTime) })
 	return Answer(g, stream.Map(days, "select", func(n Stats[int64]) Q15Row { return Q15Row{dates.date(n.Group), n.Tally.counts()} }))
 }
 

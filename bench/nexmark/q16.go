@@ -12,7 +12,7 @@ func Q16(g *stream.Graph) error {
 		Day     int64
 	}
 	dates := newCalendar()
-	channels := Distinct(Events(g), func(b *Bid) channelDay { return channelDay{b.Channel, dayOf(b.DateTime)} })
+	channels := Distinct(Events(g), func(b Bid) channelDay { return channelDay{b.Channel, dayOf(b.DateTime)} })
 	return Answer(g, stream.Map(channels, "select", func(n Stats[channelDay]) Q16Row {
 		return Q16Row{n.Group.Channel, dates.date(n.Group.Day), minuteOf(n.Minute * 60_000_000), n.Tally.counts()}
 	}))

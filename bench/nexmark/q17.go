@@ -17,7 +17,7 @@ import (
 func Q17(g *stream.Graph) error {
 	type auctionDay struct{ Auction, Day int64 }
 	dates := newCalendar()
-	prices := BidsAs(Events(g), func(b *Bid) price { return price{b.Auction, dayOf(b.DateTime), b.Price} })
+	prices := BidsAs(Events(g), func(b Bid) price { return price{b.Auction, dayOf(b.DateTime), b.Price} })
 	byDay := stream.KeyBy(prices, func(p price) auctionDay { return auctionDay{p.Auction, p.Day} })
 	stats := stream.Actors(byDay, "statistics", func() *bidStats { return &bidStats{dates: dates} })
 	return Answer(g, stats)

@@ -9,7 +9,7 @@ import "github.com/weirstream/weir/stream"
 //	WHERE rank_number <= 10
 func Q19(g *stream.Graph) error {
 	byAuction := stream.KeyBy(Bids(Events(g)), func(b Bid) int64 { return b.Auction })
-	top := stream.Actors(byAuction, "top ten", func() *topTen { return new(topTen) })
+	top := stream.Actors(byAuction, "top ten", func() *topTen { return &topTen{make([]Bid, 0, 10)} })
 	return Answer(g, top)
 }
 

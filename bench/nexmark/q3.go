@@ -7,7 +7,7 @@ import "github.com/weirstream/weir/stream"
 //	SELECT p.name, p.city, p.state, a.id FROM auction a JOIN person p ON a.seller = p.id
 //	WHERE a.category = 10 AND p.state IN ('OR', 'ID', 'CA')
 func Q3(g *stream.Graph) error {
-	events := Events(g)
+	events := stream.Filter(Events(g), "no bids", func(e Event) bool { return !e.IsBid() })
 	auctions := stream.Map(Auctions(events, func(a *Auction) bool { return a.Category == 10 }), "auction columns",
 		func(a Auction) sale { return sale{a.ID, a.Seller} })
 	persons := stream.Map(Persons(events, func(p *Person) bool { return p.State == "OR" || p.State == "ID" || p.State == "CA" }), "person columns",

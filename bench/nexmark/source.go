@@ -31,14 +31,19 @@ func EventsBy(g *stream.Graph, rule stream.TimeRule[Event]) stream.Stream[Event]
 
 // Bids are the bids among the events.
 func Bids(events stream.Stream[Event]) stream.Stream[Bid] {
-	return BidsAs(events, func(b *Bid) Bid { return *b })
+	return stream.Process(events, "bids", func(out stream.Emitter[Bid], e Event) {
+		if e.IsBid() {
+			out.Emit(e.Bid)
+		}
+	})
 }
 
 // BidsAs has of each bid what a query reads. The columns that a planner of SQL would leave out are not sent either.
-func BidsAs[T any](events stream.Stream[Event], as func(*Bid) T) stream.Stream[T] {
+// The bid is passed by value: a pointer to it would put every event on the heap.
+func BidsAs[T any](events stream.Stream[Event], as func(Bid) T) stream.Stream[T] {
 	return stream.Process(events, "bids", func(out stream.Emitter[T], e Event) {
 		if e.IsBid() {
-			out.Emit(as(&e.Bid))
+			out.Emit(as(e.Bid))
 		}
 	})
 }
