@@ -1,6 +1,10 @@
 package nexmark
 
-import "github.com/weirstream/weir/stream"
+import (
+	"time"
+
+	"github.com/weirstream/weir/stream"
+)
 
 // Q4 averages what auctions of each category were sold for. An auction counts when it has
 // expired, and its state is freed then.
@@ -11,7 +15,7 @@ import "github.com/weirstream/weir/stream"
 //	GROUP BY category
 func Q4(g *stream.Graph) error {
 	events := Events(g)
-	final := Sold(lots(events, func(a *Auction) int64 { return a.Category }), prices(events))
+	final := Sold(lots(events, func(a *Auction) int64 { return a.Category }), prices(events), time.Microsecond)
 	byCategory := stream.KeyBy(final, func(s sold[int64, struct{}]) int64 { return s.Lot.Row })
 	return Answer(g, stream.Actors(byCategory, "average", func() *average { return new(average) }))
 }

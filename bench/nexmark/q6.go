@@ -16,7 +16,7 @@ import (
 //	   WHERE b.date_time BETWEEN a.date_time AND a.expires GROUP BY a.id, a.seller, a.expires)
 func Q6(g *stream.Graph) error {
 	events := Events(g)
-	final := Sold(lots(events, func(a *Auction) int64 { return a.Seller }), prices(events))
+	final := Sold(lots(events, func(a *Auction) int64 { return a.Seller }), prices(events), time.Microsecond)
 	bySeller := stream.KeyBy(final, func(s sold[int64, struct{}]) int64 { return s.Lot.Row })
 	return Answer(g, stream.Actors(bySeller, "last ten", func() *lastTen { return new(lastTen) }))
 }

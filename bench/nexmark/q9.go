@@ -1,8 +1,13 @@
 package nexmark
 
-import "github.com/weirstream/weir/stream"
+import (
+	"time"
 
-// Q9 finds the winning bid of each auction, when that has expired.
+	"github.com/weirstream/weir/stream"
+)
+
+// Q9 finds the winning bid of each auction, when that has expired. Those of a second are told
+// together: keys with timers of one time are loaded together, where they are not in memory.
 //
 //	SELECT * FROM (SELECT a.*, b.*, row_number() OVER (PARTITION BY a.id ORDER BY b.price DESC, b.date_time) AS n
 //	  FROM auction a JOIN bid b ON a.id = b.auction WHERE b.date_time BETWEEN a.date_time AND a.expires)
@@ -12,10 +17,10 @@ func Q9(g *stream.Graph) error {
 	all := stream.Map(Auctions(events, func(*Auction) bool { return true }), "auction columns", func(a Auction) lot[Auction] {
 		return lot[Auction]{a.ID, a.DateTime, a.Expires, a}
 	})
-	bids := stream.Map(Bids(events), "bid columns", func(b Bid) offer[winner] {
+	bids := BidsAs(events, func(b Bid) offer[winner] {
 		return offer[winner]{b.Auction, b.Price, b.DateTime, winner{b.Bidder, b.Extra}}
 	})
-	return Answer(g, stream.Map(Sold(all, bids), "select", func(s sold[Auction, winner]) Q9Row {
+	return Answer(g, stream.Map(Sold(all, bids, time.Second), "select", func(s sold[Auction, winner]) Q9Row {
 		return Q9Row{s.Lot.Row, s.Bid.Auction, s.Bid.Row.Bidder, s.Bid.Price, s.Bid.At, s.Bid.Row.Extra}
 	}))
 }

@@ -23,12 +23,13 @@ type (
 	}
 )
 
-// Sold returns each auction that had a bid, with the winning one, when it has expired.
-func Sold[A, B any](lots stream.Stream[lot[A]], offers stream.Stream[offer[B]]) stream.Stream[sold[A, B]] {
+// Sold returns each auction that had a bid, with the winning one, when it has expired: at the
+// next multiple of every.
+func Sold[A, B any](lots stream.Stream[lot[A]], offers stream.Stream[offer[B]], every time.Duration) stream.Stream[sold[A, B]] {
 	return stream.Connect(
 		stream.KeyBy(lots, func(l lot[A]) int64 { return l.ID }),
 		stream.KeyBy(offers, func(o offer[B]) int64 { return o.Auction }),
-		"sold", func() *bidding[A, B] { return new(bidding[A, B]) })
+		"sold", func() *bidding[A, B] { return &bidding[A, B]{every: every.Microseconds()} })
 }
 
 // A bidding is one auction until it expires.
@@ -37,7 +38,12 @@ type bidding[A, B any] struct {
 	Lot   lot[A]
 	Best  offer[B]   // its price is 0 while there is none
 	Early []offer[B] // they came before the auction did
+
+	every int64 `state:"-"`
 }
+
+// after returns when the auction is looked at next, behind a time.
+func (s *bidding[A, B]) after(at int64) time.Time { return time.UnixMicro(at - at%s.every + s.every) }
 
 // ReceiveLeft opens the auction.
 func (s *bidding[A, B]) ReceiveLeft(ctx stream.Context[sold[A, B]], l lot[A]) {
@@ -46,7 +52,7 @@ func (s *bidding[A, B]) ReceiveLeft(ctx stream.Context[sold[A, B]], l lot[A]) {
 		s.bid(o)
 	}
 	s.Early = nil
-	ctx.SetTimer("over", time.UnixMicro(l.Expires+1))
+	ctx.SetTimer("over", s.after(l.Expires))
 }
 
 // ReceiveRight takes a bid. One on an auction that does not open in time is forgotten.
@@ -56,7 +62,7 @@ func (s *bidding[A, B]) ReceiveRight(ctx stream.Context[sold[A, B]], o offer[B])
 		return
 	}
 	s.Early = append(s.Early, o)
-	ctx.SetTimer("over", time.UnixMicro(o.At+1))
+	ctx.SetTimer("over", s.after(o.At))
 }
 
 func (s *bidding[A, B]) bid(o offer[B]) {
