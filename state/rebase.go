@@ -20,7 +20,7 @@ type pin struct{ ref dataflow.FileRef }
 
 // rebaseSubLevels is the number of sorted runs in level 0 above which a rebase
 // waits for compactions.
-const rebaseSubLevels = 8
+const rebaseSubLevels = compactSubLevels + 2
 
 // maybeRebase replaces the chain by Pebble's own tables when more than half of its
 // bytes are superseded: when the epoch files have reached the live size, or rows are

@@ -208,18 +208,20 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
+// compactSubLevels is the number of sorted runs in level 0 from which they are compacted. Epoch
+// files arrive far more often than memtables would be flushed, and our own filter answers most
+// absent keys: more runs cost few reads and save much rewriting.
+const compactSubLevels = 12
+
 func (s *Store) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
-		Cache:              s.opts.Shared.cache,
-		FileCache:          s.opts.Shared.files,
-		FS:                 newNotesFS(s.ctx, s.fs),
-		FormatMajorVersion: storeFormat,
-		DisableWAL:         true,
-		MemTableSize:       256 << 10, // never used
-		// Epoch files arrive far more often than memtables would be flushed, and our own
-		// filter answers most absent keys: more sublevels cost few reads and save much
-		// rewriting (Nexmark q20, 10 M events: 434 to 609 K events per CPU second).
-		L0CompactionThreshold: 12,
+		Cache:                 s.opts.Shared.cache,
+		FileCache:             s.opts.Shared.files,
+		FS:                    newNotesFS(s.ctx, s.fs),
+		FormatMajorVersion:    storeFormat,
+		DisableWAL:            true,
+		MemTableSize:          256 << 10,            // never used
+		L0CompactionThreshold: 2 * compactSubLevels, // Pebble begins at half of it
 		LBaseMaxBytes:         baseBytes(s.opts.Shared.opts.CacheBytes),
 		L0StopWritesThreshold: 1 << 30, // nothing is ever written but by ingestion
 		Logger:                pebbleLog{s.opts.Log},
