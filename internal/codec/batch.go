@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
@@ -21,29 +22,41 @@ import (
 //	| place: length (uvarint), text; if flags has bit 2          |
 //	| rows × ( length (uvarint) | value by the codec )           |
 //
-// Rows of a flow stand there all at once, as record.AppendRows writes them. Nothing follows. The schema of the rows is not in it: both ends have the same
-// job version.
+// Rows of a flow stand there all at once, as record.AppendRows writes them. If flags has bit 3 the batch
+// is by columns: the times are a column of numbers (batch_numbers.go), one byte wide at least, and the
+// values are as batch_columns.go says. Nothing follows. The schema of the rows is not in it: both ends
+// have the same job version.
 const (
 	batchHashes  = 1
 	batchChanges = 2
 	batchPlace   = 4
+	batchColumns = 8
 )
 
-// batchHeadMin is the fewest bytes of a batch, batchRowMin of one of its rows.
-const (
-	batchHeadMin = 10
-	batchRowMin  = 2
-)
+// batchHeadMin is the fewest bytes of a batch.
+const batchHeadMin = 10
 
 // AppendBatch appends all rows of b with their times, hashes and watermark.
 func AppendBatch(dst []byte, b spi.Batch, c spi.Codec) ([]byte, error) {
 	return AppendRows(dst, b, 0, b.Len(), c)
 }
 
-// AppendRows is AppendBatch for rows [from, to) of b.
-func AppendRows(dst []byte, b spi.Batch, from, to int, c spi.Codec) ([]byte, error) {
+// fewRows are not worth the heads of columns.
+const fewRows = 4
+
+// AppendColumns is AppendBatch for a reader that knows batches by columns, which cost both ends less.
+func AppendColumns(dst []byte, b spi.Batch, c spi.Codec) ([]byte, error) {
+	typ, ok := c.(*Type)
+	if !ok || typ.columns == nil || b.Len() < fewRows {
+		return AppendBatch(dst, b, c)
+	}
+	dst = appendHead(dst, b, 0, b.Len(), batchColumns)
+	return typ.columns.append(dst, strided{b.Base(), b.Elem().Size(), b.Len()})
+}
+
+// appendHead appends all of rows [from, to) but their values.
+func appendHead(dst []byte, b spi.Batch, from, to int, flags byte) []byte {
 	h := b.Head()
-	flags := byte(0)
 	if len(h.Hashes) == b.Len() && b.Len() > 0 {
 		flags |= batchHashes
 	}
@@ -56,15 +69,19 @@ func AppendRows(dst []byte, b spi.Batch, from, to int, c spi.Codec) ([]byte, err
 	dst = binary.AppendUvarint(dst, uint64(to-from))
 	dst = append(dst, flags)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.Watermark))
-	last := int64(0)
-	for _, t := range h.Times[from:to] {
-		dst = binary.AppendVarint(dst, t-last) // may wrap, and wraps back
-		last = t
+	if flags&batchColumns != 0 {
+		dst = appendNumbers[int64](dst, stridedOf(h.Times[from:to]), 1)
+	} else {
+		last := int64(0)
+		for _, t := range h.Times[from:to] {
+			dst = binary.AppendVarint(dst, t-last) // may wrap, and wraps back
+			last = t
+		}
 	}
 	if flags&batchHashes != 0 {
-		for _, x := range h.Hashes[from:to] {
-			dst = binary.LittleEndian.AppendUint32(dst, x)
-		}
+		at := len(dst)
+		dst = slices.Grow(dst, 4*(to-from))[:at+4*(to-from)]
+		copyHashes(dst[at:], hashBytes(h.Hashes[from:to]))
 	}
 	if flags&batchChanges != 0 {
 		for i := from; i < to; i++ {
@@ -74,6 +91,26 @@ func AppendRows(dst []byte, b spi.Batch, from, to int, c spi.Codec) ([]byte, err
 	if flags&batchPlace != 0 {
 		dst = append(binary.AppendUvarint(dst, uint64(len(h.Place))), h.Place...)
 	}
+	return dst
+}
+
+func hashBytes(h []uint32) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(h))), 4*len(h))
+}
+
+// copyHashes copies from memory to a batch, or back.
+func copyHashes(to, from []byte) {
+	copy(to, from)
+	if binary.NativeEndian.Uint16([]byte{1, 0}) != 1 {
+		for hash := range slices.Chunk(to, 4) {
+			slices.Reverse(hash)
+		}
+	}
+}
+
+// AppendRows is AppendBatch for rows [from, to) of b.
+func AppendRows(dst []byte, b spi.Batch, from, to int, c spi.Codec) ([]byte, error) {
+	dst = appendHead(dst, b, from, to, 0)
 	if from == to {
 		return dst, nil
 	}
@@ -121,10 +158,10 @@ func DecodeBatch(src []byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
 	flags := src[n]
 	watermark := int64(binary.LittleEndian.Uint64(src[n+1:]))
 	src = src[n+9:]
-	if flags&^(batchHashes|batchChanges|batchPlace) != 0 {
+	if flags&^(batchHashes|batchChanges|batchPlace|batchColumns) != 0 {
 		return fmt.Errorf("codec: the batch has unknown flags %#x: was it written by a newer version?", flags)
 	}
-	if rows > uint64(len(src)/batchRowMin) {
+	if rows > uint64(len(src)) { // each has a byte of time at least
 		return fmt.Errorf("codec: a batch of %d rows cannot fit in %d bytes", rows, len(src))
 	}
 	before := b.Len()
@@ -137,7 +174,30 @@ func DecodeBatch(src []byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
 	return nil
 }
 
-func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
+// decodeTimes sets times and returns what follows them.
+func decodeTimes(src []byte, times []int64, flags byte) ([]byte, error) {
+	if flags&batchColumns != 0 {
+		c, rest, ok := readNumbers(src, len(times))
+		if !ok || c.width == 0 {
+			return nil, errColumn
+		}
+		setNumbers[int64](c, stridedOf(times))
+		return rest, nil
+	}
+	last := int64(0)
+	for i := range times {
+		d, n := binary.Varint(src)
+		if n <= 0 {
+			return nil, errShortBatch
+		}
+		last += d
+		times[i], src = last, src[n:]
+	}
+	return src, nil
+}
+
+// decodeHead appends zero rows to b, with all but their values, and returns those.
+func decodeHead(src []byte, rows int, flags byte, b spi.Batch) ([]byte, error) {
 	h, before := b.Head(), b.Len()
 	if before == 0 {
 		h.Place = "" // of rows that were in it
@@ -146,35 +206,27 @@ func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *s
 	if rows > 0 {
 		b.Extend(rows)
 	}
-	last := int64(0)
-	for i := range rows {
-		d, n := binary.Varint(src)
-		if n <= 0 {
-			return errShortBatch
-		}
-		last += d
-		h.Times[before+i] = last
-		src = src[n:]
+	src, err := decodeTimes(src, h.Times[before:], flags)
+	if err != nil {
+		return nil, err
 	}
 	if flags&batchHashes != 0 {
 		if len(src)/4 < rows {
-			return errShortBatch
+			return nil, errShortBatch
 		}
 		if len(old) == before && rows > 0 {
-			h.Hashes = old
-			for i := range rows {
-				h.Hashes = append(h.Hashes, binary.LittleEndian.Uint32(src[4*i:]))
-			}
+			h.Hashes = slices.Grow(old, rows)[:before+rows]
+			copyHashes(hashBytes(h.Hashes[before:]), src)
 		}
 		src = src[4*rows:]
 	}
 	if flags&batchChanges != 0 {
 		if len(src) < rows {
-			return errShortBatch
+			return nil, errShortBatch
 		}
 		for i, k := range src[:rows] {
 			if k > byte(dataflow.Delete) {
-				return fmt.Errorf("codec: row %d of the batch has the unknown kind of change %d", i, k)
+				return nil, fmt.Errorf("codec: row %d of the batch has the unknown kind of change %d", i, k)
 			}
 			h.SetChange(before+i, dataflow.ChangeKind(k))
 		}
@@ -183,13 +235,28 @@ func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *s
 	if flags&batchPlace != 0 {
 		n, used := binary.Uvarint(src)
 		if used <= 0 || n > uint64(len(src)-used) {
-			return errShortBatch
+			return nil, errShortBatch
 		}
 		end := used + int(n)
 		h.Place = string(src[used:end])
 		src = src[end:]
 	}
-	size := b.Elem().Size()
+	return src, nil
+}
+
+func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
+	before, size := b.Len(), b.Elem().Size()
+	src, err := decodeHead(src, rows, flags, b)
+	if err != nil {
+		return err
+	}
+	if flags&batchColumns != 0 {
+		typ, ok := c.(*Type)
+		if !ok || typ.columns == nil || rows == 0 {
+			return fmt.Errorf("codec: %d rows of %s cannot have been sent by columns", rows, b.Elem())
+		}
+		return typ.columns.decode(src, strided{unsafe.Add(b.Base(), uintptr(before)*size), size, rows}, a)
+	}
 	if IsRow(b.Elem()) {
 		all, err := record.ReadRows(src, rows)
 		copy(unsafe.Slice((*record.Row)(b.Base()), b.Len())[before:], all)

@@ -194,29 +194,28 @@ func BenchmarkBatch(b *testing.B) {
 		in.head.Times[i] = 1.7e15 + int64(i)
 		in.head.Hashes = append(in.head.Hashes, uint32(i)*2654435761)
 	}
-	frame, err := AppendBatch(nil, in, c)
-	if err != nil {
-		b.Fatal(err)
-	}
-	perRow := func(b *testing.B) {
-		b.ReportMetric(float64(len(frame))/rows, "bytes/row")
-	}
-	b.Run("Append1024", func(b *testing.B) {
-		defer cpuPerOp(b)()
-		defer perRow(b)
-		var buf []byte
-		for b.Loop() {
-			buf, _ = AppendBatch(buf[:0], in, c)
+	for name, encode := range map[string]func([]byte, spi.Batch, spi.Codec) ([]byte, error){"": AppendBatch, "Columns": AppendColumns} {
+		frame, err := encode(nil, in, c)
+		if err != nil {
+			b.Fatal(err)
 		}
-	})
-	b.Run("Decode1024", func(b *testing.B) {
-		defer cpuPerOp(b)()
-		out, arena := newSliceBatch(in.Elem()), new(spi.Arena)
-		for b.Loop() {
-			out.Reset()
-			if err := DecodeBatch(frame, out, c, arena); err != nil {
-				b.Fatal(err)
+		b.Run("Append"+name+"1024", func(b *testing.B) {
+			defer cpuPerOp(b)()
+			var buf []byte
+			for b.Loop() {
+				buf, _ = encode(buf[:0], in, c)
 			}
-		}
-	})
+			b.ReportMetric(float64(len(frame))/rows, "bytes/row")
+		})
+		b.Run("Decode"+name+"1024", func(b *testing.B) {
+			defer cpuPerOp(b)()
+			out, arena := newSliceBatch(in.Elem()), new(spi.Arena)
+			for b.Loop() {
+				out.Reset()
+				if err := DecodeBatch(frame, out, c, arena); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }

@@ -98,6 +98,10 @@ func FuzzBatch(f *testing.F) {
 			f.Fatal(err)
 		}
 		f.Add(frame)
+		if frame, err = AppendColumns(nil, randBatch(r, typ, i*i, i%2 == 0), c); err != nil {
+			f.Fatal(err)
+		}
+		f.Add(frame)
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		b := newSliceBatch(typ)
@@ -107,7 +111,7 @@ func FuzzBatch(f *testing.F) {
 			}
 			return
 		}
-		again, err := AppendBatch(nil, b, c)
+		again, err := AppendColumns(nil, b, c)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,8 @@ type Type struct {
 	name   string
 	enc    *encoder
 	dec    *Decoder
+
+	columns *columnPlan // of a type from Of
 }
 
 var _ spi.Codec = (*Type)(nil)
@@ -35,6 +37,9 @@ func compile(t reflect.Type, public bool) (*Type, error) {
 	c.enc = encCompiler{map[encShape]*encoder{}, public}.encoder(s, places{}, c.name)
 	if c.dec, err = c.Resolve(c.schema); err != nil {
 		return nil, err
+	}
+	if !public {
+		c.columns = planColumns(c.enc, c.dec.prog)
 	}
 	return c, nil
 }
