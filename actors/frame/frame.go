@@ -42,7 +42,7 @@ type Frame struct {
 	More    bool // continued by the next frame of the channel
 	Channel dataflow.ChannelID
 	Attempt dataflow.Attempt
-	Seq     uint64 // of the item; 0 for credit
+	Seq     uint64 // of the item; of credit: what its sender reads (ReadsColumns)
 	Part    uint32 // 0, 1, ... within the item
 	Payload []byte
 }
@@ -63,6 +63,20 @@ type Codec interface {
 	// src may be reused afterwards.
 	Decode(src []byte, free spi.Batch) (spi.Batch, error)
 }
+
+// A ColumnCodec has a second encoding, by columns, which its Decode reads too. A worker of an older
+// version does not: it is for channels whose credit says ReadsColumns.
+type ColumnCodec interface {
+	Codec
+	// Columns returns the codec that appends by columns.
+	Columns() Codec
+}
+
+// readsColumns is a bit in the seq of credit. Readers pass over bits that they do not know.
+const readsColumns = 1
+
+// ReadsColumns reports whether f is credit of a receiver that reads batches by columns.
+func (f Frame) ReadsColumns() bool { return f.Type == Credit && f.Seq&readsColumns != 0 }
 
 // appendFrame appends one frame.
 func appendFrame(dst []byte, f Frame) []byte {
@@ -177,6 +191,19 @@ func frames(dst []byte, start int, f Frame) []byte {
 
 // AppendCredit appends credit for the sender of ch.
 func AppendCredit(dst []byte, ch dataflow.ChannelID, a dataflow.Attempt, c channel.Credit) []byte {
+	return appendCredit(dst, Frame{Channel: ch, Attempt: a}, c)
+}
+
+// AppendCredit appends credit for the sender of ch, and tells it what a reads.
+func (a *Assembler) AppendCredit(dst []byte, ch dataflow.ChannelID, attempt dataflow.Attempt, c channel.Credit) []byte {
+	f := Frame{Channel: ch, Attempt: attempt}
+	if _, ok := a.codec.(ColumnCodec); ok {
+		f.Seq = readsColumns
+	}
+	return appendCredit(dst, f, c)
+}
+
+func appendCredit(dst []byte, f Frame, c channel.Credit) []byte {
 	p := make([]byte, 24, 32)
 	binary.LittleEndian.PutUint64(p[:], uint64(c.Rows))
 	binary.LittleEndian.PutUint64(p[8:], uint64(c.Bytes))
@@ -184,7 +211,8 @@ func AppendCredit(dst []byte, ch dataflow.ChannelID, a dataflow.Attempt, c chann
 	if c.Timed {
 		p = binary.LittleEndian.AppendUint64(p, uint64(c.Time))
 	}
-	return appendFrame(dst, Frame{Type: Credit, Channel: ch, Attempt: a, Payload: p})
+	f.Type, f.Payload = Credit, p
+	return appendFrame(dst, f)
 }
 
 // ParseCredit reads a frame of type Credit.
@@ -219,8 +247,8 @@ type Assembler struct {
 	free    []spi.Batch
 }
 
-// maxFree bounds the batches that wait to be filled again.
-const maxFree = 16
+// maxFree bounds the batches that wait to be filled again: as many as one credit brings.
+const maxFree = 64
 
 // Reuse takes back batches that were consumed and reset.
 func (a *Assembler) Reuse(free []spi.Batch) {
