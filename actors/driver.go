@@ -14,7 +14,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/weirstream/weir/actors/channel"
-	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -367,7 +366,7 @@ func (e effects) Grant(in int, c channel.Credit) {
 	p := e.d.froms[in]
 	if p.away != nil {
 		p.away.asm.Reuse(c.Free)
-		p.away.link.Send(frame.AppendCredit(nil, p.away.ch, e.d.a.opts.Attempt, c))
+		p.away.link.Send(p.away.asm.AppendCredit(nil, p.away.ch, e.d.a.opts.Attempt, c))
 		return
 	}
 	e.d.a.send(p.d, &credit{out: p.i, Credit: c})

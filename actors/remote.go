@@ -3,6 +3,7 @@ package actors
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/actors/frame"
@@ -16,6 +17,16 @@ type remote struct {
 	codec frame.Codec
 	out   []byte           // frames of this turn
 	asm   *frame.Assembler // of an input
+
+	columns atomic.Bool // the receiver of an output has said that it reads batches by columns
+}
+
+// encoding returns the best codec that the receiver is known to read.
+func (r *remote) encoding() frame.Codec {
+	if c, ok := r.codec.(frame.ColumnCodec); ok && r.columns.Load() {
+		return c.Columns()
+	}
+	return r.codec
 }
 
 func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remote, error) {
@@ -45,7 +56,7 @@ func (d *driver) sendAway(out int, r *remote, it channel.Item) {
 	if cap(r.out) == 0 {
 		r.out = frame.Buffer(need)
 	}
-	b, err := frame.AppendItem(r.out, r.ch, it, r.codec)
+	b, err := frame.AppendItem(r.out, r.ch, it, r.encoding())
 	if err != nil {
 		d.m.Kill(err)
 		return
@@ -102,6 +113,7 @@ func (a *Attempt) deliver(f frame.Frame) error {
 			return err
 		}
 		if i := d.channel(f.Channel, false); i >= 0 {
+			d.peers[i].away.columns.Store(f.ReadsColumns())
 			a.send(d, &credit{out: i, Credit: c})
 			return nil
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/actors"
@@ -60,8 +61,41 @@ func (w wire) Send(b []byte) {
 	clear(b) // what was delivered is not kept
 }
 
-// A job over two workers, all rows between them as frames, counts every row once.
+// newer is the codec of a version that has a second encoding, which the older one refuses.
+type newer struct {
+	fake.Codec
+	second bool
+	read   *atomic.Int64 // batches in the second one
+}
+
+func (c newer) Columns() frame.Codec { return newer{second: true} }
+
+func (c newer) Append(dst []byte, b spi.Batch) ([]byte, error) {
+	dst, err := c.Codec.Append(dst, b)
+	if c.second {
+		dst = append(dst, 0)
+	}
+	return dst, err
+}
+
+func (c newer) Decode(src []byte, free spi.Batch) (spi.Batch, error) {
+	c.read.Add(int64(len(src) % 2))
+	return c.Codec.Decode(src[:len(src)&^1], free)
+}
+
+// A job over two workers, all rows between them as frames, counts every row once. Batches go by columns
+// only where both know them.
 func TestTwoWorkers(t *testing.T) {
+	var read atomic.Int64
+	if twoWorkers(t, fake.Codec{}, newer{read: &read}); read.Load() != 0 {
+		t.Errorf("an older worker sent %d batches by columns", read.Load())
+	}
+	if twoWorkers(t, newer{read: &read}, newer{read: &read}); read.Load() == 0 {
+		t.Error("workers that know columns sent none")
+	}
+}
+
+func twoWorkers(t *testing.T, codecs ...frame.Codec) {
 	j := job(2)
 	pl := plan(t, j, 2)
 	gen, table, world := &fake.Gen{Splits: 4, Rows: 20_000, Keys: 300}, &fake.Table{}, &fake.World{}
@@ -84,7 +118,7 @@ func TestTwoWorkers(t *testing.T) {
 				return world.Open(pl.Groups(id), nil), nil
 			},
 			Dialer: wire{t, func() *actors.Attempt { return both[1-i] }},
-			Rows:   func(int) (frame.Codec, error) { return fake.Codec{}, nil },
+			Rows:   func(int) (frame.Codec, error) { return codecs[i], nil },
 		})
 		if err != nil {
 			t.Fatal(err)
