@@ -58,6 +58,17 @@ func (c *rowsCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
 	return codec.AppendBatch(dst, b, c.row)
 }
 
+// Columns implements frame.ColumnCodec.
+func (c *rowsCodec) Columns() frame.Codec { return columnsCodec{c} }
+
+// columnsCodec is a rowsCodec that appends by columns.
+type columnsCodec struct{ *rowsCodec }
+
+// Append implements frame.Codec.
+func (c columnsCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
+	return codec.AppendColumns(dst, b, c.row)
+}
+
 // Decode implements frame.Codec.
 func (c *rowsCodec) Decode(src []byte, b spi.Batch) (spi.Batch, error) {
 	if b == nil {

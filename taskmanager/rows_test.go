@@ -1,6 +1,7 @@
 package taskmanager
 
 import (
+	"bytes"
 	"reflect"
 	"testing"
 	"time"
@@ -56,5 +57,12 @@ func TestRowsAddedUpTravel(t *testing.T) {
 	}
 	if !reflect.DeepEqual(parts(back), parts(out)) || !reflect.DeepEqual(back.Head().Hashes, out.Head().Hashes) {
 		t.Errorf("got %+v, want %+v", parts(back), parts(out))
+	}
+
+	out.Append(back, 0, 2) // enough for columns
+	rows, _ := c.Append(nil, out)
+	columns, err := c.Columns().Append(nil, out)
+	if back, err1 := c.Decode(columns, nil); err != nil || err1 != nil || bytes.Equal(rows, columns) || !reflect.DeepEqual(parts(back), parts(out)) {
+		t.Errorf("by columns: got %+v, want %+v; %v, %v", parts(back), parts(out), err, err1)
 	}
 }
