@@ -43,7 +43,7 @@ func TestOnlySilenceEndsConnections(t *testing.T) {
 			received <- err
 		}()
 		for range 3 {
-			p.out.Put(message{head: header(key), frames: []byte("row ")})
+			p.send(message{head: header(key), frames: []byte("row ")})
 			<-time.After(time.Minute)
 		}
 		<-time.After(4 * time.Hour)

@@ -36,6 +36,7 @@ type peer struct {
 	out    *queue.Queue[message]
 	ctx    context.Context
 	cancel context.CancelFunc
+	outlet
 }
 
 // A message is what an attempt has for another worker, or the begin of it. Its frames are the queue's own.
@@ -52,7 +53,7 @@ type link struct {
 }
 
 // Send implements actors.Link.
-func (l link) Send(frames []byte) { l.p.out.Put(message{to: l.p.to, head: l.head, frames: frames}) }
+func (l link) Send(frames []byte) { l.p.send(message{to: l.p.to, head: l.head, frames: frames}) }
 
 // peer returns the way to the worker at address, made anew if the last one broke.
 func (h *Hub) peer(address string) (*peer, error) {
@@ -112,17 +113,16 @@ func (p *peer) speak(c ear) error {
 		c.Close() // which ends a Write that waits
 	}()
 	defer c.Close()
+	p.connected(c.Conn)
 	alive := time.NewTicker(c.silence / 4)
 	defer alive.Stop()
 	for {
 		var err error
 		select {
 		case <-p.out.Ready():
-			err = write(c.Conn, p.out.Take(), func(b []byte, m message) []byte {
-				return append(binary.LittleEndian.AppendUint32(b, uint32(len(m.head)+len(m.frames))), m.head...)
-			})
+			err = p.flush(c.Conn, p.out.Take())
 		case <-alive.C:
-			_, err = c.Write(make([]byte, 4))
+			p.put(message{})
 		case err := <-gone:
 			return err
 		}

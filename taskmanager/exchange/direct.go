@@ -67,7 +67,7 @@ func (w *Wire) run(p *peer, address string) {
 		return
 	}
 	defer context.AfterFunc(w.ctx, func() { c.Close() })()
-	p.out.Put(message{}) // Ready says it again
+	p.put(message{}) // Ready says it again
 	w.h.ended(way{w.key, address}, c.silence, p.speak(c))
 }
 

@@ -136,6 +136,36 @@ func TestFramesArriveInOrder(t *testing.T) {
 	}
 }
 
+// Large messages are written by who sends them. They stay whole and in order among small ones and those
+// of others, also where the socket is full in the middle of one.
+func TestLargeMessagesKeepTheirPlace(t *testing.T) {
+	for _, listen := range []string{"", "unix:" + t.TempDir() + "/rows"} {
+		here, there := hub(t, ""), hub(t, listen)
+		where, key, to := places(here, there), exchange.Key{Job: "one", Attempt: 1}, newHeap()
+		there.Open(key, where, far).Attach(to)
+		link, err := here.Open(key, where, near).Dial(far)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var sent [3]int
+		for round := range 6 {
+			to.mu.Lock() // nothing is read meanwhile
+			var wg sync.WaitGroup
+			for s := range sent[:1+round%len(sent)] {
+				wg.Go(func() {
+					for _, n := range []int{2000, 30_000, 800_000 / (1 + round%len(sent)), 3, 2000, 1} {
+						link.Send(numbers(s, sent[s], n))
+						sent[s] += n
+					}
+				})
+			}
+			wg.Wait()
+			to.mu.Unlock()
+			to.wait(t, sent[0]+sent[1]+sent[2])
+		}
+	}
+}
+
 // Whoever used a connection hears that it is lost: the sender, the receiver, and who
 // dialled in vain.
 func TestLostConnectionFailsAttempts(t *testing.T) {

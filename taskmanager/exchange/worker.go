@@ -106,7 +106,7 @@ func (h *Hub) Lend(from Key, c *net.UnixConn) {
 			}
 			far, err := h.peer(to)
 			if err == nil {
-				far.out.Put(message{frames: keep(b)})
+				far.send(message{frames: keep(b)})
 			}
 			return err
 		})

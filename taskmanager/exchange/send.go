@@ -1,0 +1,105 @@
+package exchange
+
+import (
+	"encoding/binary"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"unsafe"
+
+	"github.com/weirstream/weir/actors/frame"
+)
+
+// atOnce is the size from which a message is written by who sends it. Its frames are still in that
+// processor's cache then, and no goroutine is woken for it. Smaller ones share the system calls of the peer's goroutine.
+const atOnce = 8 << 10
+
+// An outlet is a peer's connection, for all who write to it.
+//
+// Invariants:
+//   - a message is written at once only while none is queued or begun, so none overtakes;
+//   - what is left of a message that was begun is written before anything else.
+type outlet struct {
+	queued atomic.Int64 // messages that were put to the peer's queue and are not written
+
+	mu     sync.Mutex      // held by who writes; senders only try it
+	socket syscall.RawConn // nil: not connected, or encrypted
+	head   []byte          // of the last message that was written at once
+	begun  net.Buffers     // what the socket had no room for
+	frames []byte          // the memory of begun
+}
+
+// send sends m behind all that was sent before. It never blocks.
+func (p *peer) send(m message) {
+	if len(m.frames) < atOnce || !p.mu.TryLock() {
+		p.put(m)
+		return
+	}
+	defer p.mu.Unlock()
+	if p.socket == nil || p.queued.Load() > 0 {
+		p.put(m)
+		return
+	}
+	p.head = appendHead(p.head[:0], m)
+	n := writeNow(p.socket, p.head, m.frames)
+	if n == len(p.head)+len(m.frames) {
+		frame.Free(m.frames)
+		return
+	}
+	p.begun, p.frames = net.Buffers{p.head[min(n, len(p.head)):], m.frames[max(0, n-len(p.head)):]}, m.frames
+	p.put(message{}) // wakes the goroutine, which also meets the error, if there was one
+}
+
+// put leaves m to the peer's goroutine.
+func (p *peer) put(m message) {
+	p.queued.Add(1)
+	p.out.Put(m)
+}
+
+// connected lets senders write to c, if that is a plain socket.
+func (o *outlet) connected(c net.Conn) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if plain, ok := c.(syscall.Conn); ok {
+		o.socket, _ = plain.SyscallConn() // without it all is queued
+	}
+}
+
+// flush writes messages that were queued, and waits for room. After an error nothing is written at once any more.
+func (o *outlet) flush(c net.Conn, all []message) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.begun != nil {
+		if _, err := o.begun.WriteTo(c); err != nil {
+			return err
+		}
+		frame.Free(o.frames)
+		o.begun, o.frames = nil, nil
+	}
+	if err := write(c, all, appendHead); err != nil {
+		return err
+	}
+	o.queued.Add(-int64(len(all)))
+	return nil
+}
+
+// appendHead appends what comes before the frames of m.
+func appendHead(b []byte, m message) []byte {
+	return append(binary.LittleEndian.AppendUint32(b, uint32(len(m.head)+len(m.frames))), m.head...)
+}
+
+// writeNow writes as much of two slices, which are not empty, as the socket has room for. The call cannot block, so the
+// scheduler is not told of it: that would hand the processor to another thread meanwhile.
+func writeNow(socket syscall.RawConn, head, rest []byte) (n int) {
+	parts := [2]syscall.Iovec{{Base: &head[0]}, {Base: &rest[0]}}
+	parts[0].SetLen(len(head))
+	parts[1].SetLen(len(rest))
+	_ = socket.Write(func(fd uintptr) bool { // an error is nothing written
+		if written, _, errno := syscall.RawSyscall(syscall.SYS_WRITEV, fd, uintptr(unsafe.Pointer(&parts)), 2); errno == 0 {
+			n = int(written)
+		}
+		return true
+	})
+	return n
+}
