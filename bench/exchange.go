@@ -48,7 +48,8 @@ type ExchangeWay struct {
 
 const (
 	exchangeFrame  = 64 << 10 // bytes of a frame
-	exchangeWindow = 128      // frames on their way
+	exchangeTurn   = 4        // frames that are sent at once, as a subtask sends those of its turn
+	exchangeWindow = 32       // frames on their way
 	exchangeCredit = 16       // frames that are credited at once
 )
 
@@ -116,10 +117,12 @@ func sendFrames(ctx context.Context, hub *exchange.Hub, to string, frames int64)
 	row := opaque(bytes.Repeat([]byte("weir"), exchangeFrame)[:exchangeFrame-frame.Overhead-1]) // 1 byte says what it spent
 	for sent, back := int64(0), int64(0); back < frames; {
 		if sent < frames && sent < back+exchangeWindow {
-			sent++
-			b, err := frame.AppendItem(frame.Buffer(exchangeFrame), dataflow.ChannelID{}, channel.Item{Kind: channel.Rows, Seq: uint64(sent)}, row)
-			if err != nil {
-				return 0, 0, err
+			b := frame.Buffer(exchangeTurn * exchangeFrame)
+			for range exchangeTurn {
+				sent++
+				if b, err = frame.AppendItem(b, dataflow.ChannelID{}, channel.Item{Kind: channel.Rows, Seq: uint64(sent)}, row); err != nil {
+					return 0, 0, err
+				}
 			}
 			end.link.Send(b)
 			continue
