@@ -100,10 +100,15 @@ func (s *WindowSpec[K, In, Acc, Out]) last(start int64) int64 {
 }
 
 // own returns an accumulator that shares no memory with acc, which several windows get.
-func (x *sliding[K, In, Acc, Out]) own(acc Acc) (own Acc) {
+func (x *sliding[K, In, Acc, Out]) own(acc Acc) Acc {
 	if !x.shares {
 		return acc
 	}
+	return x.copyOf(acc)
+}
+
+// copyOf is apart from own, for both of its accumulators are on the heap.
+func (x *sliding[K, In, Acc, Out]) copyOf(acc Acc) (own Acc) {
 	b, err := x.whole.lay.codec.Append(nil, unsafe.Pointer(&acc))
 	if err == nil {
 		err = x.whole.lay.codec.Decode(b, unsafe.Pointer(&own), nil)
