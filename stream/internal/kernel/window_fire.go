@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"unsafe"
@@ -209,9 +210,7 @@ func (x *windows[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
 			x.frozen = append(x.frozen, p)
 		}
 	}
-	for _, p := range x.dying {
-		f.drops = append(f.drops, x.spans(p)...)
-	}
+	f.drops = append(f.drops, x.spansDying()...)
 	x.buried, x.dying = x.dying, nil
 	if len(f.runs) == 0 && len(f.drops) == 0 {
 		x.buried = nil
@@ -220,8 +219,31 @@ func (x *windows[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
 	return f, nil
 }
 
-// spans returns the ranges of what the store has of a pane.
-func (x *windows[K, In, Acc, Out]) spans(p *pane[K]) []spi.Span { return x.spansUpTo(p, len(p.stored)) }
+// spansDying returns the ranges of what the store has of the dying panes. Each range costs the store, so those
+// of a group that lie before all living panes are one.
+func (x *windows[K, In, Acc, Out]) spansDying() (spans []spi.Span) {
+	var old []*pane[K]
+	for _, p := range x.dying {
+		if len(x.panes) == 0 || p.table.pane < x.panes[0].table.pane {
+			old = append(old, p)
+		} else {
+			spans = append(spans, x.spansUpTo(p, len(p.stored))...)
+		}
+	}
+	slices.SortFunc(old, func(p, q *pane[K]) int { return cmp.Compare(p.table.pane, q.table.pane) })
+	for i := range x.owned.Len() {
+		var first, last *pane[K]
+		for _, p := range old {
+			if p.stored[i] {
+				first, last = cmp.Or(first, p), p
+			}
+		}
+		if first != nil {
+			spans = append(spans, spi.Span{From: x.prefix(first, i), To: after(x.prefix(last, i))})
+		}
+	}
+	return spans
+}
 
 // spansEmitted returns the ranges that were emitted out of the store.
 func (x *windows[K, In, Acc, Out]) spansEmitted(p *pane[K]) []spi.Span {

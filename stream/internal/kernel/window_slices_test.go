@@ -45,7 +45,24 @@ func TestSlicesAreStoredOnce(t *testing.T) {
 	}
 	w, err := writeFrozen(f)
 	if most := keys*overlap + testGroups; err != nil || len(w.rows) > most {
-		t.Errorf("%d rows are stored, want %d at most, %v", len(w.rows), most, err)
+		t.Fatalf("%d rows are stored, want %d at most, %v", len(w.rows), most, err)
+	}
+
+	// Those that are over go by one range for each key group, and the others stay.
+	h.apply(w)
+	f.Done(nil)
+	h.wm += overlap / 2 * slide
+	for done := false; !done && err == nil; {
+		done, err = x.Advance(h.wm, 1<<30)
+	}
+	f, err1 := x.Freeze()
+	if err != nil || err1 != nil {
+		t.Fatal(err, err1)
+	}
+	before := len(h.store)
+	h.apply(&frozenWrite{drops: f.Drops()})
+	if gone := before - len(h.store); len(f.Drops()) > testGroups || gone != keys*overlap/2 {
+		t.Errorf("%d ranges drop %d rows, want %d at most to drop %d", len(f.Drops()), gone, testGroups, keys*overlap/2)
 	}
 }
 
