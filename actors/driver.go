@@ -377,7 +377,7 @@ func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 	store := d.with.store
 	d.a.background(func(ctx context.Context) {
 		err := guard(func() error {
-			_, err := store.WriteEpoch(ctx, epoch, seq, frozen)
+			_, err := store.WriteEpoch(ctx, epoch, seq, politely(d.a.rt.clock, frozen))
 			return err
 		})
 		d.a.send(d, written{err})

@@ -90,8 +90,13 @@ func (b *mailbox) close() {
 // process runs until nothing is left: system messages, then all that was posted,
 // then one turn, and again.
 func (b *mailbox) process() {
-	for {
+	for turned := false; ; {
 		b.mu.Lock()
+		if turned && (b.mu.turn || len(b.mu.user) > 0) { // with nothing left, others come next anyway
+			b.mu.Unlock()
+			runtime.Gosched()
+			b.mu.Lock()
+		}
 		run := b.mu.turn && !b.mu.suspend
 		var system, user []any
 		if len(b.mu.system) > 0 {
@@ -123,9 +128,8 @@ func (b *mailbox) process() {
 			clear(user)
 			b.spareUser = user[:0]
 		}
-		if run {
+		if turned = run; run {
 			b.invoker.InvokeUserMessage(turn{})
-			runtime.Gosched()
 		}
 	}
 }
