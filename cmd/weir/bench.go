@@ -24,7 +24,7 @@ import (
 // benchCommand runs the workloads of package bench.
 func benchCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "bench", Short: "Measure what jobs cost in CPU time, on this machine"}
-	cmd.AddCommand(benchNexmarkCommand(), benchMainJobCommand(), benchFlowCommand(), benchPaceCommand(), benchLatencyCommand(), benchHiccupsCommand(), benchStateCommand(), benchSoakCommand(), benchTPCHCommand(), benchClusterCommand(), benchClusterJobCommand(), benchDistanceCommand(), benchNexmarkJobCommand(), benchExchangeCommand(), benchExchangeFarCommand(), benchDAGsCommand())
+	cmd.AddCommand(benchNexmarkCommand(), benchMainJobCommand(), benchFlowCommand(), benchPaceCommand(), benchLatencyCommand(), benchHiccupsCommand(), benchStateCommand(), benchSoakCommand(), benchTPCHCommand(), benchClusterCommand(), benchClusterJobCommand(), benchDistanceCommand(), benchNexmarkJobCommand(), benchExchangeCommand(), benchExchangeFarCommand(), benchDAGsCommand(), benchPartsCommand())
 	return cmd
 }
 
