@@ -133,7 +133,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 		d.view.reset()
 	}
 	d.view.checkpoints(d.Coordinator(), now)
-	d.view.runsOn(d.Placed())
+	d.view.runsOn(d.Placed(), d.Stays())
 }
 
 // carry reads or writes objects when those before are done.

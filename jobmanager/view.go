@@ -30,15 +30,16 @@ type view struct {
 	held    histogram
 	banked  map[dataflow.OperatorID]sums
 	placed  []job.Placement
+	stays   string // why it does not leave a drained node
 
 	questions int64 // asked for rows
 	samples   map[int64]chan []string
 }
 
-func (v *view) runsOn(p []job.Placement) {
+func (v *view) runsOn(p []job.Placement, stays string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.placed = p
+	v.placed, v.stays = p, stays
 }
 
 func (v *view) where() []job.Placement {
@@ -58,7 +59,7 @@ func (v *view) reset() {
 func (v *view) end() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.copies, v.placed = "", "", nil
+	v.trouble, v.copies, v.stays, v.placed = "", "", "", nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -157,6 +158,7 @@ type Info struct {
 	Phase       fsm.Phase                      `json:"phase"`
 	Reason      string                         `json:"reason,omitempty"`   // of the last failure, or why it is over
 	Trouble     string                         `json:"trouble,omitempty"`  // what goes wrong now, though the job runs
+	Stays       string                         `json:"stays,omitempty"`    // why it has not left a task manager that is drained
 	Progress    string                         `json:"progress,omitempty"` // of what the job waits for before it runs
 	Attempt     dataflow.Attempt               `json:"attempt"`
 	Restarts    int                            `json:"restarts"`
@@ -287,6 +289,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	i.Stays = v.stays
 	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))

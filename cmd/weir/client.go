@@ -239,7 +239,7 @@ func (c *client) listCommand() *cobra.Command {
 					if own := j.Own(); len(own) > 0 {
 						last = fmt.Sprint(own[len(own)-1].Epoch)
 					}
-					fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, j.Pipeline, j.Phase, j.Attempt, j.Restarts, last, eventTime(j.Watermark), j.Late(), j.Changed.Format(time.RFC3339), firstLine(cmp.Or(j.Trouble, whyNot(j))))
+					fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, j.Pipeline, j.Phase, j.Attempt, j.Restarts, last, eventTime(j.Watermark), j.Late(), j.Changed.Format(time.RFC3339), firstLine(cmp.Or(j.Trouble, whyStays(j), whyNot(j))))
 				}
 				printRefused(w, v.Refused)
 			})
@@ -312,8 +312,8 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if j.Progress != "" {
 		fmt.Fprintf(w, "%s\n", j.Progress)
 	}
-	if j.Trouble != "" {
-		fmt.Fprintf(w, "trouble: %s\n", j.Trouble)
+	if trouble := cmp.Or(j.Trouble, whyStays(j)); trouble != "" {
+		fmt.Fprintf(w, "trouble: %s\n", trouble)
 	}
 	if len(j.Slowest) > 0 {
 		fmt.Fprintf(w, "slowest: %s, which the others wait for\n", joined(j.Slowest))

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
 )
 
@@ -85,8 +86,9 @@ func (c *client) drainNodeCommand() *cobra.Command {
 	return cmd
 }
 
-// empty waits until nothing runs on a task manager, or it is gone.
+// empty waits until nothing runs on a task manager, or it is gone, and says what keeps jobs there.
 func (c *client) empty(ctx context.Context, name string) error {
+	told := map[string]string{} // by job
 	for {
 		var all rest.TaskManagers
 		if err := c.call(ctx, "GET", "/taskmanagers", nil, &all); err != nil {
@@ -98,10 +100,30 @@ func (c *client) empty(ctx context.Context, name string) error {
 		if !busy {
 			return nil
 		}
+		var v struct {
+			Jobs []jobmanager.Info `json:"jobs"`
+		}
+		if err := c.call(ctx, "GET", "/jobs", nil, &v); err != nil {
+			return err
+		}
+		for _, j := range v.Jobs {
+			if j.Stays != "" && j.Stays != told[string(j.ID)] {
+				told[string(j.ID)] = j.Stays
+				c.said.Linef("%s: %s", j.Pipeline, whyStays(j))
+			}
+		}
 		if err := clock.Sleep(ctx, clock.Wall(), 200*time.Millisecond); err != nil {
 			return err
 		}
 	}
+}
+
+// whyStays tells why a job is still on a drained task manager; "" if nothing is known to keep it.
+func whyStays(j jobmanager.Info) string {
+	if j.Stays == "" {
+		return ""
+	}
+	return "it cannot leave a drained task manager, and tries again until weir nodes drain --undo: " + j.Stays
 }
 
 func (c *client) removeNodeCommand() *cobra.Command {

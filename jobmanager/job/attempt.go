@@ -171,7 +171,7 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 		default:
 			d.enter(running)
 			d.coming, d.confirms, d.ran = false, false, Layout{&d.job.Plan, d.placed}
-			d.vacateAt = d.now
+			d.vacateAt, d.stays = d.now, ""
 			if d.job.Drain {
 				d.set(fsm.Stopping, "draining", nil)
 				d.sayDrain()

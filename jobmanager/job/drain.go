@@ -15,10 +15,20 @@ func (d *Driver) vacate() {
 		return
 	}
 	if _, err := d.place(d.job); err != nil {
+		d.stays = err.Error()
 		return
 	}
 	d.note(Info, "moving to other task managers", "attempt", d.job.Attempt)
 	d.handOver(&handover{job: *d.job})
+}
+
+// Stays returns why the job has not left a drained node at the last try; "" if it need not, or has not
+// tried.
+func (d *Driver) Stays() string {
+	if d.stays != "" && !d.onDrained() {
+		d.stays = ""
+	}
+	return d.stays
 }
 
 // onDrained reports whether a subtask runs where none should.

@@ -116,6 +116,7 @@ type Driver struct {
 	avoid    map[dataflow.Epoch]bool // corrupt, and allowed to be passed over; replaced, never written
 	back     dataflow.Epoch          // the one that takes their place
 	vacateAt time.Time               // when the job may be moved away from a node
+	stays    string                  // why the last try of that came to nothing
 	planned  bool                    // the next attempt was asked for: it is no restart
 	coming   bool                    // nothing is known that keeps the job from running soon
 	trace    bool                    // the last one failed of the job's own code

@@ -200,7 +200,7 @@ func (d *Driver) giveUp(reason string) {
 		return
 	}
 	d.note(Warn, "the job goes on as it was", "reason", reason)
-	d.vacateAt = d.now.Add(vacateAgain)
+	d.vacateAt, d.stays = d.now.Add(vacateAgain), reason
 	d.reply(n.asked, checkpoint.Ref{}, errors.New("the job goes on as it was: "+reason))
 }
 

@@ -232,6 +232,9 @@ func TestScripts(t *testing.T) {
 			}
 			w.out.Reset()
 			w.command(d)
+			if why := w.d.Stays(); why != "" {
+				w.printf("stays: %s", why)
+			}
 			return w.out.String()
 		})
 	})
