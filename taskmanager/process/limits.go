@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"time"
 )
@@ -30,7 +31,7 @@ func (l Limits) environ() []string {
 	if l.CPUs == 0 {
 		return nil
 	}
-	return append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(l.CPUs))
+	return append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(min(l.CPUs, runtime.NumCPU()))) // more would only take memory
 }
 
 // stateBudget returns what a worker may have of its share: the collector and the rows under way
@@ -56,7 +57,7 @@ func (w *watch) look(resident, beats int64) string {
 	}
 	switch {
 	case w.Memory > 0 && resident > w.Memory:
-		return fmt.Sprintf("it took %d MiB of memory, where a job may have %d here: let it keep less outside its state, or raise --job-memory of the task manager", resident>>20, w.Memory>>20)
+		return fmt.Sprintf("it took %d MiB of memory, where a job may have %d here: let it keep less outside its state, or raise --job-memory of the task manager", (resident+1<<20-1)>>20, w.Memory>>20)
 	case w.still >= stillLooks:
 		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", stillLooks*lookEvery)
 	}

@@ -3,6 +3,8 @@ package process
 import (
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -46,10 +48,10 @@ while read -r line <&3; do :; done
 	}
 	w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
 	defer w.Close()
-	w.opts.Limits = Limits{Memory: 16 << 20, CPUs: 3}
+	w.opts.Limits = Limits{Memory: 16 << 20, CPUs: 9999}
 	w.Send(control.Deploy{To: control.To{Job: "j", Attempt: 1}})
-	if m, ok := (<-up.got).(control.Declined); !ok || m.Reason != "3" {
-		t.Errorf("got %#v, want GOMAXPROCS 3", m)
+	if m, ok := (<-up.got).(control.Declined); !ok || m.Reason != strconv.Itoa(runtime.NumCPU()) {
+		t.Errorf("got %#v, want as GOMAXPROCS all that the machine has", m)
 	}
 	if f, ok := (<-up.got).(control.Failed); !ok || f.Unfit || !strings.Contains(f.Reason, "where a job may have 16 here") || !strings.Contains(f.Reason, "--job-memory") {
 		t.Errorf("got %#v, want a failure that names the limit", f)
