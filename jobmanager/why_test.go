@@ -30,7 +30,7 @@ func TestWhy(t *testing.T) {
 			sub("events", 0, func(r *control.OperatorReport) { r.HeldBy = "orders-0" }),
 			sub("events", 1, func(r *control.OperatorReport) { r.HeldBy = "orders-3" }),
 			sub("sums", 0, func(r *control.OperatorReport) { r.Timer, r.HeldBy = noon+minute, "events/1" }),
-		}, "sums/0 has the next window or timer due at 2026-01-01T12:01:00Z, and event time is 2026-01-01T12:00:00Z there, held back by events/1, there by split orders-3"},
+		}, "sums/0 has the next window or timer due at 2026-01-01T12:01:00Z or soon after, and event time is 2026-01-01T12:00:00Z there, held back by events/1, there by split orders-3"},
 		"an input has brought nothing": {running, []SubtaskInfo{
 			sub("events", 0, func(r *control.OperatorReport) { r.Watermark, r.HeldBy = dataflow.MinTime, "events/0" }),
 			sub("sums", 0, func(r *control.OperatorReport) { r.Watermark, r.Timer = dataflow.MinTime, noon }),
