@@ -56,7 +56,11 @@ func TestStorm(t *testing.T) {
 	}
 	s.asking.Wait()
 	s.progress("the last fault")
-	t.Logf("%d attempts had a head start", strings.Count(s.managers[0].logged(), "gets a head start"))
+	whole, err := os.ReadFile(filepath.Join(s.w.dir, "weir.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%d attempts had a head start", strings.Count(string(whole), "gets a head start"))
 	s.finish()
 }
 
