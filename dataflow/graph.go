@@ -33,9 +33,9 @@ type Connector struct {
 	Options map[string]string `json:"options,omitempty"` // as the job gave them
 	Format  string            `json:"format,omitempty"`  // codec of values: "json", "avro", "raw"; "" where the connector has none
 	Own     bool              `json:"own,omitempty"`     // the job brings the implementation
-	// AwaitedBy names, for a source that makes no watermarks, an operator whose windows fire only
-	// when it has ended.
-	AwaitedBy OperatorID `json:"awaited_by,omitempty"`
+	// AwaitedBy names, for a source that makes no watermarks, an operator whose results come only
+	// when it has ended. It is there until the job is taken.
+	AwaitedBy OperatorID `json:"awaited_by,omitempty" since:"5"`
 }
 
 // StateKind is the shape of a named state.

@@ -8,6 +8,7 @@ type Request struct {
 	Pack        string            `json:"pack"`                      // what an upload answered, a path on the job manager's machine, or the name of a linked job
 	Name        string            `json:"name,omitempty"`            // pipeline; the pack's name
 	Params      map[string]string `json:"params,omitempty"`          // of the job's build function
+	Forget      []string          `json:"forget,omitempty"`          // parameters of the version before that it does not keep
 	Parallelism int               `json:"parallelism,omitempty"`     // default of operators; 1
 	KeyGroups   int               `json:"max_parallelism,omitempty"` // the pipeline's, else 128
 	Options     fsm.Options       `json:"options"`

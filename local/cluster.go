@@ -346,8 +346,11 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			old = c.older(&s)
 		}
 	}
+	given := r.Params
 	if old != nil {
-		succeed(&s, old)
+		if err := succeed(&s, old); err != nil {
+			return s, err
+		}
 		r = RunRequest(s.Request)
 	}
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
@@ -361,7 +364,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if apart != nil {
 		a, err := pack.DescribeApart(ctx, apart, r.Params)
 		if err != nil {
-			return s, err
+			return s, inherited(err, old, given)
 		}
 		s.Graph, s.Together = a.Graph, !a.Spreads
 		s.CheckStates = func(old []dataflow.StateInfo) error {
@@ -370,7 +373,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	} else {
 		job, err := c.loader.Load(s.Pack, r.Params)
 		if err != nil {
-			return s, err
+			return s, inherited(err, old, given)
 		}
 		if s.Graph, err = pack.Describe(job); err != nil {
 			return s, err
@@ -418,7 +421,12 @@ func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) er
 	}
 	var errs []error
 	for _, op := range g.Operators {
-		if op.Connector == nil || op.Connector.Own {
+		if op.Connector == nil {
+			continue
+		}
+		waiter := op.Connector.AwaitedBy
+		op.Connector.AwaitedBy = "" // the log does not need it, and an older job manager would not know it
+		if op.Connector.Own {
 			continue // a connector of the job is asked by the worker that loads the job
 		}
 		var d interface {
@@ -443,7 +451,7 @@ func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) er
 			}
 		}
 		if ends, ok := d.(spi.Bounder); ok && err == nil {
-			err = checkEnd(ends, op.Connector, bounded)
+			err = checkEnd(ends, op.Connector, bounded, waiter)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))

@@ -9,9 +9,9 @@ import (
 )
 
 // checkEnd gives the source c of a bounded run its end. In another run it refuses a source without an
-// end for which windows wait.
-func checkEnd(d spi.Bounder, c *dataflow.Connector, bounded bool) error {
-	if !bounded && c.AwaitedBy == "" {
+// end for which waiter waits.
+func checkEnd(d spi.Bounder, c *dataflow.Connector, bounded bool, waiter dataflow.OperatorID) error {
+	if !bounded && waiter == "" {
 		return nil
 	}
 	needs, err := d.Bound(*c)
@@ -24,7 +24,7 @@ func checkEnd(d spi.Bounder, c *dataflow.Connector, bounded bool) error {
 		endless = endless || c.Options[option] != value
 	}
 	if endless {
-		return fmt.Errorf("it has no end and no rule for event time, so the windows of %q would never fire: give its Read a rule, stream.EventTime, stream.RecordTime or stream.ProcessingTime", c.AwaitedBy)
+		return fmt.Errorf("it has no end and no rule for event time, so %q would wait for ever: give its Read a rule, stream.EventTime, stream.RecordTime or stream.ProcessingTime", waiter)
 	}
 	return nil
 }

@@ -34,8 +34,9 @@ func TestWindowsThatNeverFire(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		g := job.Graph()
-		err = checkEnd(builtin.Sources()[kafka.Kind].(spi.Bounder), g.Operator("in").Connector, tt.bounded)
-		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), `the windows of "sums" would never fire`) {
+		in := g.Operator("in").Connector
+		err = checkEnd(builtin.Sources()[kafka.Kind].(spi.Bounder), in, tt.bounded, in.AwaitedBy)
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), `"sums" would wait for ever`) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/pack"
@@ -57,10 +59,16 @@ func (c *Cluster) older(s *jobmanager.Submission) *fsm.Job {
 }
 
 // succeed lets a submission take over a live job. What it does not say stays as it was.
-func succeed(s *jobmanager.Submission, old *fsm.Job) {
+func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	s.Replaces = old.ID
 	params := map[string]string{}
 	maps.Copy(params, old.Params)
+	for _, name := range s.Forget {
+		if _, given := old.Params[name]; !given {
+			return fmt.Errorf("%s was never given a parameter %q, so there is none to forget: weir info shows what it has", old.Pipeline, name)
+		}
+		delete(params, name)
+	}
 	maps.Copy(params, s.Params)
 	s.Params = params
 	for _, op := range old.Graph.Operators {
@@ -71,6 +79,21 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) {
 		}
 	}
 	s.Options = unsaid(s.Options, old.Options)
+	return nil
+}
+
+// inherited adds to the refusal of a parameter that it comes from the version before, if it does. The
+// refusal may be that of another process, and so is known by its text.
+func inherited(refusal error, old *fsm.Job, given map[string]string) error {
+	if old == nil {
+		return refusal
+	}
+	for _, name := range slices.Sorted(maps.Keys(old.Params)) {
+		if _, again := given[name]; !again && strings.Contains(refusal.Error(), fmt.Sprintf("no parameter %q", name)) {
+			return fmt.Errorf("%w; the version before was given it: say weir upgrade --forget %s", refusal, name)
+		}
+	}
+	return refusal
 }
 
 // unsaid takes from old what now leaves at its default.

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestParametersOfVersions(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"v1": reads("all", "here"), "v2": reads("none", "there")}})
+	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"v1": reads("all", "here"), "v2": reads("none", "there"), "v3": numbers(func(i int64) number { return number{i} }, func(*stream.Graph) {})}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,4 +62,16 @@ func TestParametersOfVersions(t *testing.T) {
 		}
 	}
 	runs("with another value", "south", "there")
+	for want, r := range map[string]RunRequest{
+		"say weir upgrade --forget who":   {Pack: "v3"},
+		`never given a parameter "where"`: {Pack: "v2", Forget: []string{"where"}},
+	} {
+		if _, err := c.Upgrade(ctx, r, "v1"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	if _, err := c.Upgrade(ctx, RunRequest{Pack: "v2", Forget: []string{"who"}}, "v1"); err != nil {
+		t.Fatal(err)
+	}
+	runs("with one forgotten", "none", "there")
 }

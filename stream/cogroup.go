@@ -86,7 +86,7 @@ func (w Window) checkMeeting() error {
 // meet adds an operator that calls emit with the rows of each key and window.
 func meet[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, w Window, emit func(Context[Out], Pane[K], []L, []R), uses []Use) Stream[Out] {
 	of := &meetings[K, L, R, Out]{window: w, emit: emit, left: newPile[L]("left"), right: newPile[R]("right")}
-	err := cmp.Or(w.checkMeeting(), w.checkTime(name, l.in(), r.in()))
+	err := cmp.Or(w.checkMeeting(), checkSides(l.in(), r.in()))
 	for _, u := range uses {
 		left, isLeft := u.(lateUse[L])
 		right, isRight := u.(lateUse[R])

@@ -21,6 +21,7 @@ import (
 //
 // The table is kept by key, on disk where memory is short; a row of it until it goes.
 func JoinTable[K comparable, L, R, Out any](l Keyed[K, L], table Keyed[K, Change[R]], name string, f func(l L, r *R) Out) Stream[Out] {
+	awaitEnds(name, untimed(l.in()))
 	of := &tableJoin[L, R, Out]{f: f, waiting: newPile[L]("waiting"), coming: newPile[Change[R]]("coming"), rows: newBag[R]("table")}
 	init := func() *tableJoiner[L, R, Out] { return &tableJoiner[L, R, Out]{of: of} }
 	return Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows).Refuse(needs(f != nil))

@@ -33,7 +33,7 @@ func Cached(keys int, ttl time.Duration) Cache { return Cache{keys, ttl} }
 // fetch and f must be safe for concurrent use, and f must not change the answer. The cache is memory,
 // not state: it is empty after a restart. Each row has one result, but which depends on when it is
 // asked for; JoinTable gives the same every time. With Partition by key, subtasks remember different keys.
-// The counters are cache_hits_total and cache_misses_total.
+// The counters are cache_hits_total and cache_misses_total; a row that shares a call under way is a miss.
 func Lookup[In any, K comparable, V, Out any](s Stream[In], name string, key func(In) K, fetch func(ctx context.Context, key K) (V, error), cache Cache, f func(row In, answer V) Out, options ...CallOption) Stream[Out] {
 	out := addCalls[In, Out](s, name, "lookup", options, func(c callConfig) spi.Runner {
 		known := &answers[K, V]{Cache: cache, fetch: retried(fetch, c), of: map[K]*answer[K, V]{}}

@@ -25,8 +25,7 @@ func TestWrongGraphs(t *testing.T) {
 		refuses(t, "sums", noTime, func(g *stream.Graph) { count(untimed(g), w) })
 	}
 	refuses(t, "both", noTime, func(g *stream.Graph) {
-		rows := byUser(untimed(g))
-		stream.Discard(stream.CoGroup(rows, rows, "both", stream.Tumbling(time.Minute), func(stream.Pane[int], []order, []order) int { return 0 }), "out")
+		stream.Discard(stream.CoGroup(stream.KeyBy(scattered(g, "timed").Stream(), func(o order) int { return o.User }), byUser(untimed(g)), "both", stream.Tumbling(time.Minute), func(stream.Pane[int], []order, []order) int { return 0 }), "out")
 	})
 	refuses(t, "bare", "give each its own", func(g *stream.Graph) { stream.Discard(untimed(g), "bare") })
 	for want, build := range map[string]func(g *stream.Graph){

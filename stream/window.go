@@ -254,7 +254,7 @@ const windowType = "window"
 func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), merge func(*Acc, Acc), result func(Pane[K], Acc) Out, uses ...Use) Stream[Out] {
 	g := s.s.g
 	op := opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{s.in()}}
-	if err := cmp.Or(w.check(), w.checkTime(name, op.ins...)); err != nil {
+	if err := cmp.Or(w.check(), w.checkTime(name, op.ins[0])); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
 	if add == nil || merge == nil || result == nil {

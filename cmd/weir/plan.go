@@ -39,6 +39,7 @@ and ends with an error if the new version would lose any of it or could not go o
 		},
 	}
 	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state it is to take over")
+	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "the state of operators and fields that are gone is no loss")
 	return cmd
 }

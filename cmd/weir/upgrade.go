@@ -19,6 +19,8 @@ func where(path string) string {
 	return path
 }
 
+const forgetUsage = "parameters given earlier that the new version does not get: it has its defaults, or has them no more"
+
 func (c *client) upgradeCommand() *cobra.Command {
 	req := jobmanager.Request{Params: map[string]string{}}
 	cmd := &cobra.Command{
@@ -43,6 +45,7 @@ the parallelism and parameters, stays as it was.`,
 	}
 	f := cmd.Flags()
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "default parallelism of operators from now on")
+	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that are gone")
 	return cmd
 }
