@@ -66,22 +66,28 @@ func (o office) close() {
 
 func (o office) address() string { return o.l.Addr().String() }
 
-func (o office) next(t *testing.T, names string) []remote.Member {
+// take returns what comes next, and fails at its caller's line where nothing does.
+func take[T any](t *testing.T, from chan T) (v T) {
 	t.Helper()
 	select {
-	case all := <-o.changes:
-		var got []string
-		for _, m := range all {
-			got = append(got, m.Name)
-		}
-		if strings.Join(got, " ") != names {
-			t.Fatalf("%q are there, want %q", got, names)
-		}
-		return all
+	case v = <-from:
 	case <-time.After(time.Minute):
-		t.Fatalf("nothing changed, want %q", names)
-		return nil
+		t.Fatal("nothing came")
 	}
+	return v
+}
+
+func (o office) next(t *testing.T, names string) []remote.Member {
+	t.Helper()
+	all := take(t, o.changes)
+	var got []string
+	for _, m := range all {
+		got = append(got, m.Name)
+	}
+	if strings.Join(got, " ") != names {
+		t.Fatalf("%q are there, want %q", got, names)
+	}
+	return all
 }
 
 type worker struct {
@@ -136,18 +142,18 @@ func TestMessagesFindTheirNode(t *testing.T) {
 	o.next(t, "a")
 	b := join(t, named("b"), o.address())
 	all := o.next(t, "a b")
-	<-o.up
-	<-o.up
+	take(t, o.up)
+	take(t, o.up)
 	to := control.To{Job: "j", Attempt: 1, Node: all[1].Node}
 	o.Send(control.Deploy{To: to, Peers: []control.Peer{{Node: all[0].Node}, {Node: all[1].Node}, {Node: "gone"}}})
 	o.Send(control.Start{To: control.To{Node: "gone"}})
-	d := (<-b.down).(control.Deploy)
+	d := take(t, b.down).(control.Deploy)
 	if got := []string{d.Peers[0].Address, d.Peers[1].Address, d.Peers[2].Address}; !reflect.DeepEqual(got, []string{"rows of a", "rows of b", ""}) || d.To != to {
 		t.Errorf("b got %+v", d)
 	}
 	want := control.Failed{To: to, Subtask: dataflow.SubtaskID{Chain: "x"}, Reason: strings.Repeat("long ", 40_000)}
 	b.Send(want)
-	if got := <-o.up; !reflect.DeepEqual(got, want) {
+	if got := take(t, o.up); !reflect.DeepEqual(got, want) {
 		t.Errorf("up came %T with %d bytes", got, len(got.(control.Failed).Reason))
 	}
 	a.leave()
@@ -195,7 +201,7 @@ func TestNextJobManager(t *testing.T) {
 	})
 	w := join(t, named("a"), first.address(), other.Addr().String())
 	node := first.next(t, "a")[0].Node
-	if got := <-w.began; got != node {
+	if got := take(t, w.began); got != node {
 		t.Errorf("it is called %s, and %s there", got, node)
 	}
 	first.close()
@@ -203,11 +209,11 @@ func TestNextJobManager(t *testing.T) {
 	if got := second.next(t, "a")[0].Node; got != node {
 		t.Errorf("%s is called %s by the next job manager", node, got)
 	}
-	if m, ok := (<-second.up).(control.Running); !ok || m.Node != node {
+	if m, ok := take(t, second.up).(control.Running); !ok || m.Node != node {
 		t.Errorf("it says first %+v", m)
 	}
 	second.Send(control.Start{To: control.To{Node: node}})
-	if m := <-w.down; m != (control.Start{To: m.Target()}) {
+	if m := take(t, w.down); m != (control.Start{To: m.Target()}) {
 		t.Errorf("got %v", m)
 	}
 	if len(w.lost)+len(w.began) > 0 {
@@ -215,16 +221,21 @@ func TestNextJobManager(t *testing.T) {
 	}
 	leads.Store(true)
 	second.close()
-	<-w.lost
-	if got := <-w.began; got == node {
+	take(t, w.lost)
+	if got := take(t, w.began); got == node {
 		t.Errorf("it is %s again", got)
 	}
 }
 
 // Who says nothing for a lease is taken for gone, by both sides.
 func TestSilenceEndsMembership(t *testing.T) {
-	o := open(t, 1, 40*time.Millisecond)
-	c, err := net.Dial("tcp", o.address())
+	o := open(t, 1, 500*time.Millisecond)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,20 +243,20 @@ func TestSilenceEndsMembership(t *testing.T) {
 	if _, err := io.WriteString(c, `{"weir_control":1,"name":"mute","slots":1,"rows":"x","build":"b1"}`+"\n"); err != nil {
 		t.Fatal(err)
 	}
-	o.next(t, "mute")
-	o.next(t, "")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	mute, err := l.Accept() // only now, for the short lease is the time for its first line too
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
+	o.Take(mute)
+	o.next(t, "mute")
+	o.next(t, "")
 	go func() {
 		if c, err := l.Accept(); err == nil {
 			_, _ = bufio.NewReader(c).ReadString('\n')
 			_, _ = io.WriteString(c, `{"node":"a.1","lease":40000000}`+"\n")
 		}
 	}()
-	<-join(t, named("a"), l.Addr().String()).lost
+	take(t, join(t, named("a"), l.Addr().String()).lost)
 }
 
 // Who may not join hears why, does not ask again, and others can see it; whose name is taken
@@ -259,10 +270,10 @@ func TestRefusals(t *testing.T) {
 	upgrade := fmt.Sprintf(`task manager "b" speaks versions 8 to 9 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
 	for want, m := range map[string]remote.Member{"already: give this one another name": named("a"), upgrade: newer, "at least one slot": none} {
 		var refused *remote.RefusedError
-		if err := <-join(t, m, o.address()).ended; !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
+		if err := take(t, join(t, m, o.address()).ended); !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
 			t.Errorf("%+v: got %v, want %q", m, err, want)
 		}
-		if told := <-o.refused; !strings.HasPrefix(told, m.Name+": ") || !strings.Contains(told, want) {
+		if told := take(t, o.refused); !strings.HasPrefix(told, m.Name+": ") || !strings.Contains(told, want) {
 			t.Errorf("others see %q", told)
 		}
 		for len(o.refused) > 0 {
@@ -280,15 +291,17 @@ func TestRefusals(t *testing.T) {
 	if _, err := fmt.Fprintf(c, `{"weir_control":1,"name":"late","slots":1,"rows":"x","build":"b1","now":%q}`+"\n", time.Now().Add(-time.Hour).Format(time.RFC3339)); err != nil {
 		t.Fatal(err)
 	}
-	if told := <-o.refused; !strings.HasPrefix(told, `late: the clock of task manager "late" is 1h0m`) || !strings.Contains(told, "s behind that of the job manager: set both by") {
+	if told := take(t, o.refused); !strings.HasPrefix(told, `late: the clock of task manager "late" is 1h0m`) || !strings.Contains(told, "s behind that of the job manager: set both by") {
 		t.Errorf("others see %q", told)
 	}
 	lame := join(t, named("d"), o.address())
-	if node := <-lame.began; !strings.HasPrefix(node, "d.") {
+	if node := take(t, lame.began); !strings.HasPrefix(node, "d.") {
 		t.Errorf("it is called %s", node)
 	}
+	take(t, o.up) // what "a" runs
+	take(t, o.up) // and what "d" does: only from then on is nothing lost that it sends
 	lame.Send(control.Failed{Reason: "no disk"})
-	if told := <-o.refused; told != "d: no disk" {
+	if told := take(t, o.refused); told != "d: no disk" {
 		t.Errorf("others see %q", told)
 	}
 }
