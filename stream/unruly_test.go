@@ -189,3 +189,114 @@ func TestChangesOfUnrulyRows(t *testing.T) {
 		sameRows(t, seed, slices.Collect(maps.Keys(remains(t, streamtest.Rows[stream.Change[string]](h, "op")))), want)
 	}
 }
+
+// metByArrival is what the windows of a CoGroup hold in the end: rows come in the order of their IDs, and go
+// to the windows that are open then. A gap makes sessions.
+func metByArrival(size, slide, gap, late time.Duration, rows []order, came map[int]time.Time) (all []visitIDs) {
+	for _, o := range slices.SortedFunc(slices.Values(rows), func(a, b order) int { return a.ID - b.ID }) {
+		open := func(end time.Time) bool { return end.Add(late).After(came[o.ID]) }
+		if gap > 0 {
+			merged, others := visitIDs{o.User, o.At, o.At.Add(gap), []int{o.ID}}, []visitIDs(nil)
+			for _, w := range all {
+				if w.User != o.User || !open(w.End) || w.End.Before(o.At) || w.Start.After(o.At.Add(gap)) {
+					others = append(others, w)
+					continue
+				}
+				merged = visitIDs{o.User, slices.MinFunc([]time.Time{w.Start, merged.Start}, time.Time.Compare), slices.MaxFunc([]time.Time{w.End, merged.End}, time.Time.Compare), slices.Concat(w.IDs, merged.IDs)}
+			}
+			if slices.Sort(merged.IDs); open(merged.End) {
+				all = append(others, merged)
+			}
+			continue
+		}
+		for start := o.At.Truncate(slide); start.Add(size).After(o.At) && open(start.Add(size)); start = start.Add(-slide) {
+			if i := slices.IndexFunc(all, func(w visitIDs) bool { return w.User == o.User && w.Start.Equal(start) }); i >= 0 {
+				all[i].IDs = append(all[i].IDs, o.ID)
+			} else {
+				all = append(all, visitIDs{o.User, start, start.Add(size), []int{o.ID}})
+			}
+		}
+	}
+	return all
+}
+
+// visitIDs is a window of a user with its rows.
+type visitIDs struct {
+	User       int
+	Start, End time.Time
+	IDs        []int
+}
+
+// A late row is in just those sliding windows that are open when it comes, and joins the sessions that are.
+func TestCoGroupOfUnrulyRows(t *testing.T) {
+	for seed := range uint64(48) {
+		size, slide, gap, late := time.Duration(7+seed)*time.Minute, time.Duration(2+seed%5)*time.Minute, time.Duration(0), time.Duration(seed/4%3)*25*time.Minute
+		w := stream.Sliding(size, slide)
+		if seed/2%2 == 1 {
+			w, gap = stream.Session(slide), slide
+		}
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			met := stream.CoGroup(l, r, "op", w.Lateness(late), func(p stream.Pane[int], l, r []order) visitIDs {
+				v := visitIDs{User: p.Key, Start: p.Start, End: p.End}
+				for _, o := range slices.Concat(l, r) {
+					v.IDs = append(v.IDs, o.ID)
+				}
+				slices.Sort(v.IDs)
+				return v
+			})
+			return stream.Map(met, "text", func(visitIDs) string { return "" })
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		var got, want []string
+		results := streamtest.Rows[visitIDs](h, "op")
+		for i, v := range results {
+			replaces := func(n visitIDs) bool { return slices.Contains(n.IDs, v.IDs[0]) && (gap > 0 || n.Start.Equal(v.Start)) }
+			if late == 0 || !slices.ContainsFunc(results[i+1:], replaces) {
+				got = append(got, fmt.Sprint(v))
+			}
+		}
+		for _, v := range metByArrival(size, slide, gap, late, slices.Concat(left, right), came) {
+			want = append(want, fmt.Sprint(v))
+		}
+		sameRows(t, fmt.Sprint("seed ", seed, ", ", w, ", lateness ", late), got, want)
+	}
+}
+
+// A row in time meets the table that the changes up to its time make, of those that came before time had
+// passed it. A late one meets the table as it is when it comes.
+func TestJoinTableOfUnrulyRows(t *testing.T) {
+	change := func(o order) stream.Change[offer] {
+		if o.ID%4 == 0 {
+			return stream.Change[offer]{Kind: stream.Delete, Row: offer{o.User, o.ID % 3}}
+		}
+		return stream.Inserted(offer{o.User, o.ID % 3})
+	}
+	for seed := range uint64(24) {
+		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
+			return stream.JoinTable(l, stream.KeyBy(stream.Map(r.Stream(), "changes", change), func(c stream.Change[offer]) int { return c.Row.User }), "op", offered)
+		}), nil, harsh(seed)...)
+		left, right, came := feedUnruly(h, seed)
+		var want []string
+		for _, l := range left {
+			there, before := map[offer]int64{}, len(want)
+			for _, r := range right {
+				counts := !r.At.After(l.At) && came[r.ID].Before(l.At)
+				if !l.At.After(came[l.ID]) {
+					counts = r.ID < l.ID && !r.At.After(came[l.ID])
+				}
+				if counts && r.User == l.User {
+					there[change(r).Row] += change(r).Sign()
+				}
+			}
+			for of, n := range there {
+				for range n {
+					want = append(want, offered(l, &of))
+				}
+			}
+			if len(want) == before {
+				want = append(want, offered(l, nil))
+			}
+		}
+		sameRows(t, seed, streamtest.Rows[string](h, "op"), want)
+	}
+}
