@@ -63,8 +63,9 @@ fuzz: tools ## every fuzz target for FUZZTIME (default 10s) each (7 min; what fa
 		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || failed="$$failed $$p.$$f"; done; \
 	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
 
-sim: tools ## 20,000 seeds of the tier-1 simulation, how soon it finds planted bugs, and one job run in 50 ways (15 min)
+sim: tools ## 20,000 seeds of the tier-1 simulation, how soon it finds planted bugs, all operators under kills, and one job run in 50 ways (20 min)
 	WEIR_SIM_SEEDS=20000 $(GO) test -timeout 90m -run 'Simulation' -v ./internal/minicluster/...
+	WEIR_STRESS_SEEDS=500 $(GO) test -timeout 60m -run 'SimulatedCluster' ./stream
 	WEIR_WAYS=50 $(GO) test -timeout 60m -run 'EveryWay' -v ./local
 
 faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a read_committed consumer (25 min)

@@ -11,10 +11,10 @@
 // them. The options of a Harness make the same test harder: several subtasks,
 // little output room, state that is written and evicted after every step, and
 // failures that restore a checkpoint; none of them may change what a correct job
-// writes, except for the order of rows of different keys. Stress tries that with many
-// seeds.
+// writes, except for the order of rows of different keys. Harness.Stress runs the same input on
+// the engine's own subtasks in a simulated cluster that is killed. Stress tries both with many seeds.
 //
-// It is an executor of its own, simple rather than fast, so that it also serves as
+// A Harness is an executor of its own, simple rather than fast, so that it also serves as
 // a reference for the engine's.
 //
 // Concurrency: a Harness belongs to the goroutine of its test. Durability: none.

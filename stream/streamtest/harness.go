@@ -86,8 +86,8 @@ type Harness struct {
 
 	nodes    map[dataflow.OperatorID]*node
 	order    []*node
-	channels map[dataflow.ChannelID]*channel
-	inputs   []*channel // in a fixed order
+	channels map[dataflow.ChannelID]*lane
+	inputs   []*lane // in a fixed order
 	calls    []underway
 	ids      map[string]dataflow.StateID
 
@@ -97,6 +97,9 @@ type Harness struct {
 	taken  *snapshot
 	rows   map[dataflow.OperatorID]spi.Batch
 	counts map[string]int64
+
+	taping   *tape // nil: nobody notes what the sources give
+	recorded *tape // of the log, for Stress
 }
 
 // New builds the job and starts it with its parameters. A fault of the job ends
@@ -295,7 +298,7 @@ func (h *Harness) settle() {
 		if len(h.calls) > 0 && h.o.rng != nil && h.o.rng.IntN(3) == 0 {
 			h.answer(nil)
 		}
-		var ready []*channel
+		var ready []*lane
 		for _, c := range h.inputs {
 			if len(c.queue) > 0 {
 				ready = append(ready, c)
@@ -360,7 +363,11 @@ func Changes[T any](h *Harness, name string) []stream.Change[T] {
 // Values is Rows for rows whose type the test does not know.
 func Values(h *Harness, name string) []any {
 	h.t.Helper()
-	b := h.output(name, nil)
+	return values(h.output(name, nil))
+}
+
+// values returns the rows of a batch, which may be nil.
+func values(b spi.Batch) []any {
 	if b == nil || b.Len() == 0 {
 		return nil
 	}

@@ -101,7 +101,7 @@ func (h *Harness) start(s *snapshot) {
 	}
 	h.plan, h.done, h.now = plan, s.done, s.now
 	h.nodes, h.order, h.calls = map[dataflow.OperatorID]*node{}, nil, nil
-	h.channels, h.inputs = map[dataflow.ChannelID]*channel{}, nil
+	h.channels, h.inputs = map[dataflow.ChannelID]*lane{}, nil
 	if h.rows == nil {
 		h.rows = map[dataflow.OperatorID]spi.Batch{}
 	}
@@ -151,7 +151,7 @@ func (h *Harness) connect(i int, e dataflow.Edge, s *snapshot, rescaled bool) {
 				continue
 			}
 			id := dataflow.ChannelID{Edge: i, From: f, To: r}
-			c := &channel{by: from.tasks[f], to: t, edge: i, from: f, port: e.ToPort, wm: dataflow.MinTime}
+			c := &lane{by: from.tasks[f], to: t, edge: i, from: f, port: e.ToPort, wm: dataflow.MinTime}
 			if st, ok := s.chans[id]; ok && !rescaled {
 				c.wm, c.ended = st.wm, st.ended
 			}
@@ -162,7 +162,7 @@ func (h *Harness) connect(i int, e dataflow.Edge, s *snapshot, rescaled bool) {
 	}
 }
 
-func (h *Harness) channel(e outEdge, from, to int) *channel {
+func (h *Harness) channel(e outEdge, from, to int) *lane {
 	return h.channels[dataflow.ChannelID{Edge: e.edge, From: from, To: to}]
 }
 

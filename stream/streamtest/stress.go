@@ -2,12 +2,16 @@ package streamtest
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // Hard draws from a seed how to run a job in a hard way: several subtasks, little output
@@ -23,8 +27,8 @@ func Hard(seed uint64) Option {
 	}
 }
 
-// Stress gives a job the same input again and again: once as New runs it, then so many
-// times more with Hard, from seed 1 on. It fails the test when a sink gets other rows than
+// Stress gives a job the same input again and again: once as New runs it, then for each seed from 1 to
+// runs with Hard, and in the simulated cluster of Harness.Stress. It fails the test when a sink gets other rows than
 // the first time, or rows of other event times; only their order is free. Of a stream.Change all
 // that counts is what remains in the end.
 //
@@ -40,23 +44,31 @@ func Stress(t testing.TB, runs int, build func(*stream.Graph) error, params map[
 	t.Helper()
 	plain := New(t, build, params, opts...)
 	feed(plain)
-	want := plain.written()
-	if len(want) == 0 {
-		t.Fatalf("streamtest: the job has no sink, so there is nothing to compare: give it one with stream.Write")
-	}
+	want := plain.written(plain.given)
+	needSink(t, want)
 	for seed := uint64(1); seed <= uint64(runs); seed++ {
-		again := fmt.Sprintf("streamtest.New(t, build, params, streamtest.Hard(%d))", seed)
-		for name, got := range written(t, again, build, params, feed, append([]Option{Hard(seed)}, opts...)) {
-			if diff := got.differs(want[name]); diff != "" {
-				t.Fatalf("streamtest: sink %q got other rows than without faults: %s. That run again: %s", name, diff, again)
-			}
-		}
+		compare(t, fmt.Sprintf("streamtest.New(t, build, params, streamtest.Hard(%d))", seed), want, func() map[string]*tally {
+			h := New(t, build, params, append([]Option{Hard(seed)}, opts...)...)
+			feed(h)
+			return h.written(h.given)
+		})
+		plain.Stress(seed, stressKills)
 	}
 }
 
-// written runs a job and returns what its sinks got. If the run ends the test, it says how
-// to have that run again.
-func written(t testing.TB, again string, build func(*stream.Graph) error, params map[string]string, feed func(h *Harness), opts []Option) map[string]*tally {
+// stressKills is how often Stress kills a simulated cluster.
+const stressKills = 4
+
+func needSink(t testing.TB, written map[string]*tally) {
+	t.Helper()
+	if len(written) == 0 {
+		t.Fatalf("streamtest: the job has no sink, so there is nothing to compare: give it one with stream.Write")
+	}
+}
+
+// compare fails the test unless the sinks of a run get what is wanted. again says how to have that run
+// again, also if it ends the test by itself.
+func compare(t testing.TB, again string, want map[string]*tally, run func() map[string]*tally) {
 	t.Helper()
 	ended := false
 	defer func() {
@@ -64,10 +76,13 @@ func written(t testing.TB, again string, build func(*stream.Graph) error, params
 			t.Logf("streamtest: that was in a hard run; the same again: %s", again)
 		}
 	}()
-	h := New(t, build, params, opts...)
-	feed(h)
+	got := run()
 	ended = true
-	return h.written()
+	for _, name := range slices.Sorted(maps.Keys(got)) {
+		if diff := got[name].differs(want[name]); diff != "" {
+			t.Fatalf("streamtest: sink %q got other rows than without faults: %s. That run again: %s", name, diff, again)
+		}
+	}
 }
 
 // A tally counts equal rows, and keeps one of each to show.
@@ -76,28 +91,24 @@ type tally struct {
 	show map[string]string
 }
 
-// written returns what each sink got.
-func (h *Harness) written() map[string]*tally {
+// written returns what each sink got. given returns the rows that came to a sink, or to the operator that
+// makes its rows of changes.
+func (h *Harness) written(given func(dataflow.OperatorID) []spi.Batch) map[string]*tally {
 	h.t.Helper()
 	all := map[string]*tally{}
 	for _, n := range h.order {
 		if n.op.Kind != dataflow.KindSink {
 			continue
 		}
-		name := string(n.op.Name)
-		s := &tally{map[string]int{}, map[string]string{}}
-		for _, from := range h.changes(n.op.Name) {
-			for _, v := range Values(h, from) {
-				s.add(h, name, "", "", reflect.ValueOf(v).FieldByName("Row"), int(v.(interface{ Sign() int64 }).Sign()))
-			}
-		}
-		if times := Times(h, name); len(h.changes(n.op.Name)) == 0 {
-			for i, v := range Values(h, name) {
+		name, s := string(n.op.Name), &tally{map[string]int{}, map[string]string{}}
+		for _, b := range given(h.taker(n.op.Name)) {
+			for i, v := range values(b) {
 				if c, ok := v.(interface{ Sign() int64 }); ok && isChange(v) {
 					s.add(h, name, "", "", reflect.ValueOf(v).FieldByName("Row"), int(c.Sign()))
 					continue
 				}
-				s.add(h, name, fmt.Sprintf("%d ", times[i].UnixMicro()), times[i].Format(" at 2006-01-02T15:04:05.999999Z"), reflect.ValueOf(v), 1)
+				at := b.Head().Times[i]
+				s.add(h, name, fmt.Sprintf("%d ", at), time.UnixMicro(at).UTC().Format(" at 2006-01-02T15:04:05.999999Z"), reflect.ValueOf(v), 1)
 			}
 		}
 		all[name] = s
@@ -123,18 +134,25 @@ func (s *tally) add(h *Harness, sink, before, behind string, v reflect.Value, n 
 	s.show[string(key)] = fmt.Sprintf("%+v%s", v, behind)
 }
 
-// changes lists the operators whose changes a sink gets: of those all that counts is what remains.
-func (h *Harness) changes(sink dataflow.OperatorID) (from []string) {
+// taker returns the operator that takes changes for a sink, or else the sink.
+func (h *Harness) taker(sink dataflow.OperatorID) dataflow.OperatorID {
 	for _, in := range h.plan.Graph.In(sink) {
-		op := h.plan.Graph.Edges[in].From
-		if h.nodes[op].op.Type != stream.ChangesType {
-			continue
-		}
-		for _, i := range h.plan.Graph.In(op) {
-			from = append(from, string(h.plan.Graph.Edges[i].From))
+		if op := h.plan.Graph.Edges[in].From; h.nodes[op].op.Type == stream.ChangesType {
+			return op
 		}
 	}
-	return from
+	return sink
+}
+
+// given returns the rows that came to what taker returns.
+func (h *Harness) given(op dataflow.OperatorID) (rows []spi.Batch) {
+	if h.nodes[op].op.Kind == dataflow.KindSink {
+		return []spi.Batch{h.rows[op]}
+	}
+	for _, in := range h.plan.Graph.In(op) {
+		rows = append(rows, h.rows[h.plan.Graph.Edges[in].From])
+	}
+	return rows
 }
 
 // differs says what is missing and what is too much beside want; empty when nothing is.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -109,5 +110,53 @@ func TestStress(t *testing.T) {
 	})
 	if !strings.Contains(said, "no sink") {
 		t.Errorf("a job without sinks: %s", said)
+	}
+}
+
+// repeater tells whether a word comes again at the same time, by a field that is no state. That
+// holds as long as no checkpoint falls between two rows of one Push.
+type repeater struct {
+	N    int
+	last time.Time `state:"-"`
+}
+
+func (r *repeater) Receive(ctx stream.Context[counted], word string) {
+	if r.N++; !r.last.Equal(ctx.Time()) {
+		ctx.Emit(counted{word, r.N})
+	}
+	r.last = ctx.Time()
+}
+
+// The simulated cluster is killed between rows that are pushed together, and runs the engine itself:
+// without the alignment of barriers a right job writes wrong rows.
+func TestClusterFindsFaults(t *testing.T) {
+	run := func(build func(*stream.Graph) error, feed func(*streamtest.Harness)) string {
+		return judge(func(t testing.TB) {
+			h := streamtest.New(t, build, nil)
+			feed(h)
+			for seed := range uint64(200) {
+				h.Stress(seed, 10)
+			}
+		})
+	}
+	words := func(h *streamtest.Harness) {
+		for i := range 3 {
+			h.Push("lines", line{Text: strings.Repeat("a b ", 20), At: time.Unix(int64(i), 0)}, line{Text: "a b", At: time.Unix(int64(i), 0)})
+		}
+	}
+	said := run(func(g *stream.Graph) error {
+		lines := stream.Read(g, "lines", files.Source("in", stream.JSON[line]()), stream.EventTime(func(l line) time.Time { return l.At }, time.Second))
+		stream.Write(stream.Actors(stream.KeyBy(stream.Map(lines, "first", func(l line) string { return l.Text[:1] }), func(w string) string { return w }), "new", func() *repeater { return new(repeater) }), "out", files.Sink("out", "raw"))
+		return nil
+	}, words)
+	if !strings.Contains(said, "are too many, such as {Word:a") || !strings.Contains(said, "That run again: h.Stress(") {
+		t.Errorf("a field that is no state: %q", said)
+	}
+	if said := run(countWords(nil), words); said != "" {
+		t.Errorf("a right job: %s", said)
+	}
+	defer failpoint.SwitchOff(failpoint.Alignment)()
+	if said := run(countWords(nil), words); !strings.Contains(said, `sink "out" got other rows`) {
+		t.Errorf("without alignment: %q", said)
 	}
 }

@@ -2,7 +2,6 @@ package streamtest
 
 import (
 	"fmt"
-	"iter"
 	"math"
 
 	"github.com/weirstream/weir/dataflow"
@@ -26,6 +25,7 @@ type outEdge struct {
 
 // A task is one subtask of one operator. It implements spi.Host.
 type task struct {
+	*table
 	h     *Harness
 	node  *node
 	index int
@@ -41,8 +41,7 @@ type task struct {
 	behind []*task // sources that it hears of
 	alike  bool    // all subtasks of the operator hear of the same
 
-	in      []*channel
-	table   *table
+	in      []*lane
 	wm      int64 // input watermark, its timers fired
 	out     int64 // watermark sent; for a source too
 	ended   bool
@@ -50,8 +49,8 @@ type task struct {
 	routers map[int]spi.Router
 }
 
-// A channel is what one subtask sends to another along an edge.
-type channel struct {
+// A lane is what one subtask sends to another along an edge.
+type lane struct {
 	by    *task
 	to    *task
 	edge  int
@@ -91,6 +90,9 @@ func (t *task) Send(p int, b spi.Batch) spi.Batch {
 		return b
 	}
 	t.room -= n
+	if t.source != nil && t.h.taping != nil {
+		t.h.taping.noteRows(t, p, b)
+	}
 	if p == 0 {
 		t.h.collect(t.node.op.Name, b)
 	}
@@ -150,7 +152,12 @@ func (t *task) signal() {
 
 // State implements spi.Host.
 func (t *task) State(name string) (id dataflow.StateID, key, value spi.Codec, err error) {
-	for _, s := range t.h.job.States(t.node.op.Name) {
+	return t.h.state(t.node.op.Name, name)
+}
+
+// state returns the number and the codecs of a state of an operator.
+func (h *Harness) state(op dataflow.OperatorID, name string) (id dataflow.StateID, key, value spi.Codec, err error) {
+	for _, s := range h.job.States(op) {
 		if s.Name != name {
 			continue
 		}
@@ -164,44 +171,9 @@ func (t *task) State(name string) (id dataflow.StateID, key, value spi.Codec, er
 				return 0, nil, nil, err
 			}
 		}
-		return t.h.stateID(t.node.op.Name, name), key, value, nil
+		return h.stateID(op, name), key, value, nil
 	}
-	return 0, nil, nil, fmt.Errorf("streamtest: operator %q has no state %q", t.node.op.Name, name)
-}
-
-// Load implements spi.Host.
-func (t *task) Load(_ []uint64, keys [][]byte, got func(i int, row []byte) error) error {
-	for i, k := range keys {
-		if err := got(i, t.table.rows[string(k)]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Scan implements spi.Host.
-func (t *task) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
-	keys := t.table.span(from, to)
-	return func(yield func([]byte, []byte) bool) {
-		for _, k := range keys {
-			if v, ok := t.table.rows[k]; ok && !yield([]byte(k), v) {
-				return
-			}
-		}
-	}
-}
-
-// ScanErr implements spi.Host.
-func (*task) ScanErr() error { return nil }
-
-// Settled implements spi.Host.
-func (*task) Settled() bool { return true }
-
-// Empty implements spi.Host.
-func (t *task) Empty(id dataflow.StateID, group int) bool {
-	from := dataflow.AppendRowPrefix(nil, group, id)
-	to := dataflow.AppendRowPrefix(nil, group, id+1)
-	return len(t.table.span(from, to)) == 0
+	return 0, nil, nil, fmt.Errorf("streamtest: operator %q has no state %q", op, name)
 }
 
 // Now implements spi.Host.
@@ -216,7 +188,7 @@ func (t *task) Count(metric string, n int64) {
 }
 
 // receive handles the first item of a channel.
-func (t *task) receive(c *channel) {
+func (t *task) receive(c *lane) {
 	it := c.queue[0]
 	c.queue = c.queue[1:]
 	if it.rows == nil {
