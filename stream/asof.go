@@ -20,7 +20,7 @@ func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name st
 	waiting := &side[L]{rows: NewMap[bucket, part[L]]("waiting"), width: asOfWait.Microseconds()}
 	versions := NewMap[int64, R]("versions")
 	init := func() *asOf[L, R, Out] { return &asOf[L, R, Out]{f: f, waiting: waiting, versions: versions} }
-	return Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait))
+	return Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait)).AwaitsTime()
 }
 
 // asOfWait is how long a left row may wait beyond its time, for the sake of those near it.

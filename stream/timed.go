@@ -33,6 +33,13 @@ func checkSides(ins ...input) error {
 	return nil
 }
 
+// AwaitsTime says that the operator emits nothing before event time has gone on. It is for functions that
+// make operators of actors: a job in which time never does, for it has no rule for it and no end, is refused
+// when it is submitted.
+func (s Stream[T]) AwaitsTime() Stream[T] {
+	return s.option("AwaitsTime", func(o *opSpec) { awaitEnds(o.name, untimed(o.ins...)) })
+}
+
 // awaitEnds notes that the operator name waits for the end of sources. Whether they have one is known
 // when the job is submitted.
 func awaitEnds(name string, sources []*opSpec) {
@@ -43,11 +50,11 @@ func awaitEnds(name string, sources []*opSpec) {
 	}
 }
 
-// untimed returns the sources whose rows reach an input, the nearest first, unless one has a rule for
+// untimed returns the sources whose rows reach some inputs, the nearest first, unless one has a rule for
 // event time.
-func untimed(in input) (sources []*opSpec) {
+func untimed(inputs ...input) (sources []*opSpec) {
 	seen := map[*opSpec]bool{}
-	for ins := []input{in}; len(ins) > 0; ins = ins[1:] {
+	for ins := slices.Clone(inputs); len(ins) > 0; ins = ins[1:] {
 		for _, r := range ins[0].refs {
 			switch o := r.op; {
 			case o.timed:

@@ -58,7 +58,7 @@ func Find[K comparable, T, Out any](s stream.Keyed[K, T], name string, p Pattern
 			return func(yield func(*stream.ParsedRule[bool, *program[T]]) bool) { yield(only) }
 		},
 	}
-	return stream.Actors(s, name, k.actor, k.uses...).Keeps(p.kept()).Describe(p.String()).Refuse(err).Refuse(missing(f == nil))
+	return stream.Actors(s, name, k.actor, k.uses...).Keeps(p.kept()).Describe(p.String()).AwaitsTime().Refuse(err).Refuse(missing(f == nil))
 }
 
 func missing(function bool) error {
@@ -93,5 +93,5 @@ func FindRules[K, RK comparable, T, R, Out any](
 	k.rules = func(ctx stream.Scope) iter.Seq[*stream.ParsedRule[R, *program[T]]] {
 		return stream.ParseRules(ctx, rules, k.parse)
 	}
-	return stream.WithBroadcast(s, from, rules, name, k.actor, k.uses...).Refuse(missing(build == nil || f == nil))
+	return stream.WithBroadcast(s, from, rules, name, k.actor, k.uses...).AwaitsTime().Refuse(missing(build == nil || f == nil))
 }
