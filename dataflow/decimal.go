@@ -156,8 +156,12 @@ func addOverflow(a, b Decimal) error {
 
 // Mul returns d × o, exactly: the scales add up.
 func (d Decimal) Mul(o Decimal) (Decimal, error) {
-	m, ok := d.abs().mul(o.abs())
 	scale := d.scale + o.scale
+	if d.hi|o.hi == 0 && int64(d.lo|o.lo) >= 0 && scale <= MaxDecimalDigits { // less than 2^126, which has 38 digits
+		hi, lo := bits.Mul64(d.lo, o.lo)
+		return Decimal{int64(hi), lo, scale}, nil
+	}
+	m, ok := d.abs().mul(o.abs())
 	if !ok || scale > MaxDecimalDigits || m.cmp(pow10[MaxDecimalDigits]) >= 0 {
 		if m == (u128{}) && ok {
 			return Decimal{scale: MaxDecimalDigits}, nil
