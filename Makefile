@@ -74,7 +74,8 @@ faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a
 
 faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster of six processes, judged by the same (an hour)
 	deploy/real/py.sh
-	WEIR_NO_SKIP=1 WEIR_STORM=$(STORM) WEIR_HISTORIES=50 $(GO) test -timeout 300m -count=1 -v -run 'Storm|Zombie|Linearizable' ./internal/faults
+	$(GO) list -deps -test ./internal/faults/... ./cmd/weir >/dev/null # modules are fetched while there is a network
+	WEIR_NO_SKIP=1 WEIR_STORM=$(STORM) WEIR_HISTORIES=50 deploy/real/netns.sh $(GO) test -timeout 300m -count=1 -v -run 'Storm|Zombie|Linearizable' ./internal/faults
 
 SERVERS = kafka s3 gcs azure registry redis mqtt opensearch postgres mysql mariadb sftp
 test-real: tools bin/weir ## the kills and the connectors on real brokers, databases, stores and other servers, killed too (needs java, mvn, python3, npm, micromamba; an hour)

@@ -27,7 +27,7 @@ type crew struct {
 	w        *world
 	managers []*office
 	workers  map[string]*run
-	web      *web // between them; nil: nothing is
+	web      network // between them; nil: nothing is
 	lease    time.Duration
 	labels   map[string]string // of task managers
 	apart    bool              // those that start from now on run jobs in processes of their own
@@ -49,7 +49,7 @@ var joinsLine = regexp.MustCompile(`task managers join at (\S+)`)
 // newCrew starts n job managers and three task managers.
 func newCrew(w *world, n int) *crew { return openCrew(w, n, nil, 8*time.Second) }
 
-func openCrew(w *world, n int, between *web, lease time.Duration) *crew {
+func openCrew(w *world, n int, between network, lease time.Duration) *crew {
 	w.t.Helper()
 	c := &crew{w: w, workers: map[string]*run{}, web: between, lease: lease}
 	for i := range n {
@@ -115,10 +115,11 @@ func (c *crew) startWorker(name string) {
 // start launches a process that the web knows.
 func (c *crew) start(name string, args []string, env ...string) *run {
 	c.w.t.Helper()
-	r := c.w.launch(args, env...)
-	if c.web != nil {
-		c.web.is(r.cmd.Process.Pid, name)
+	if c.web == nil {
+		return c.w.launch(args, env...)
 	}
+	r := c.w.launchIn(c.web.group(name), args, env...)
+	c.web.is(r.cmd.Process.Pid, name)
 	return r
 }
 
@@ -380,7 +381,7 @@ func TestWithoutHandoverRowsAreLost(t *testing.T) {
 // together, and nothing is lost or doubled.
 func TestTaskManagersDoNotHearEachOther(t *testing.T) {
 	python(t)
-	c := openCrew(newWorld(t, 997), 1, newWeb(t), 8*time.Second)
+	c := openCrew(newWorld(t, 997), 1, newNetwork(t), 8*time.Second)
 	c.w.startFeed(2000, 0)
 	c.submit()
 	c.progress("the start")

@@ -83,7 +83,7 @@ func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
 		t.Fatal(err)
 	}
 	w.env = append(env, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
-	s.crew = openCrew(w, 3, newWeb(t), 2*time.Second)
+	s.crew = openCrew(w, 3, newNetwork(t), 2*time.Second)
 	return s
 }
 

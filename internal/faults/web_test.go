@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// A web carries what the processes of a crew say to one another, and can hold it back. To
+// A web is a network that carries what the processes of a crew say to one another, and can hold it back. To
 // them that is a network that drops packets: nothing breaks, nothing comes.
 type web struct {
 	t  *testing.T
@@ -45,7 +45,8 @@ func (w *web) close() {
 	w.wg.Wait()
 }
 
-// is tells the name of a process.
+func (*web) group(string) uint32 { return 0 }
+
 func (w *web) is(pid int, name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,7 +65,6 @@ func (w *web) hold(hold bool, from, to []string) {
 	w.changed.Broadcast()
 }
 
-// way returns an address that leads to a process which is to listen at another one.
 func (w *web) way(name string) (address, listen string) {
 	w.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -232,6 +232,12 @@ func (w *world) startWith(packs []string, env ...string) *run {
 // launch starts weir. It dies with the test.
 func (w *world) launch(args []string, env ...string) *run {
 	w.t.Helper()
+	return w.launchIn(0, args, env...)
+}
+
+// launchIn is launch with a group id, unless that is 0.
+func (w *world) launchIn(group uint32, args []string, env ...string) *run {
+	w.t.Helper()
 	end, err := w.log.Seek(0, 2)
 	if err != nil {
 		w.t.Fatal(err)
@@ -245,6 +251,9 @@ func (w *world) launch(args []string, env ...string) *run {
 	cmd.Env = append(append(os.Environ(), w.env...), env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if group != 0 {
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Getuid()), Gid: group, NoSetGroups: true}
+	}
 	if err := cmd.Start(); err != nil {
 		w.t.Fatal(err)
 	}
