@@ -24,22 +24,24 @@ const rebaseSubLevels = compactSubLevels + 2
 
 // maybeRebase replaces the chain by Pebble's own tables when more than half of its
 // bytes are superseded: when the epoch files have reached the live size, or rows are
-// gone. A failure is logged, for the chain is good without it. s.write is held.
+// gone. It also does when Pebble has put in order what a restore gave it, so that the next one
+// need not. A failure is logged, for the chain is good without it. s.write is held.
 func (s *Store) maybeRebase() {
 	s.mu.Lock()
-	all, skip := s.chainBytes(), s.absent > 0 || s.closed
+	all, skip, tangled := s.chainBytes(), s.absent > 0 || s.closed, s.tangled
 	s.mu.Unlock()
 	if skip || all < s.opts.RebaseBytes {
 		return
 	}
-	live, err := s.tableBytes()
+	live, linked, loose, err := s.tableBytes()
+	ordered := tangled && linked < live/8
 	switch {
 	case err != nil:
-	case all >= 2*live && s.SubLevels() <= rebaseSubLevels:
+	case (all >= 2*live || ordered && (loose < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
 		if err := s.rebase(); err != nil {
 			s.opts.Log.Warn("chain not rebased", "dir", s.opts.Dir, "error", err)
 		}
-	case all >= 2*live-live/4 && !s.opts.NoBackground:
+	case (all >= 2*live-live/4 || ordered) && !s.opts.NoBackground:
 		s.spawn(s.pinAhead)
 	}
 }
@@ -88,16 +90,36 @@ func (s *Store) pinAhead() {
 	s.mu.Unlock()
 }
 
-// tableBytes returns the size of Pebble's tables.
-func (s *Store) tableBytes() (int64, error) {
+// tableBytes returns the size of Pebble's tables, of those that are files of the chain still, and of its own
+// that are not pinned.
+func (s *Store) tableBytes() (all, linked, loose int64, err error) {
 	levels, err := s.db.SSTables()
-	var n int64
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, l := range levels {
 		for _, t := range l {
-			n += int64(t.Size)
+			if all += int64(t.Size); t.BackingType == pebble.BackingTypeExternal {
+				linked += int64(t.Size)
+			} else if s.pins[uint64(t.BackingSSTNum)] == nil {
+				loose += int64(t.Size)
+			}
 		}
 	}
-	return n, err
+	return all, linked, loose, err
+}
+
+// isTangled reports whether files that are linked in these batches are mostly in runs that overlap each other, so
+// that Pebble will write all rows anew.
+func isTangled(batches [][]pebble.ExternalFile) bool {
+	var all, largest uint64
+	for _, batch := range batches {
+		var run uint64
+		for _, f := range batch {
+			run += f.Size
+		}
+		all, largest = all+run, max(largest, run)
+	}
+	return len(batches) > compactSubLevels && largest < all/4
 }
 
 // rebase makes Pebble's current tables the chain: level 6 first, level 0 last, there
@@ -126,7 +148,7 @@ func (s *Store) rebase() error {
 		s.written.RebaseBytes += p.ref.Length
 	}
 	s.written.Rebases++
-	s.chain = chain
+	s.chain, s.tangled = chain, false
 	return nil
 }
 

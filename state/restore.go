@@ -77,7 +77,8 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	}
 	s.mu.Unlock()
 	s.spawn(func() { s.localize(sources, absent) })
-	for _, batch := range batches(refs) {
+	runs := batches(refs)
+	for _, batch := range runs {
 		if err := s.link(ctx, batch); err != nil {
 			s.fail(fmt.Errorf("state: linking restored files: %w", err))
 			return s.Err()
@@ -87,7 +88,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	for i := range refs {
 		refs[i].Local = ""
 	}
-	s.chain = append(s.chain, refs...)
+	s.chain, s.tangled = append(s.chain, refs...), s.tangled || isTangled(runs)
 	s.mu.Unlock()
 	if s.opts.NoBackground {
 		s.buildFilter()

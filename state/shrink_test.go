@@ -1,9 +1,11 @@
 package state
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -47,9 +49,59 @@ func shrinks(t *testing.T, left int) {
 		gone.rows[string(k)] = nil
 	}
 	write(gone)
-	for size() > most/10 { // Pebble compacts in the background
+	for late := time.After(2 * time.Minute); size() > most/10; { // Pebble compacts in the background
 		if left > 0 && s.Written().Rebases < 3 {
 			write(sample(r, total, left, 200))
+		}
+		select {
+		case <-time.After(time.Millisecond):
+		case <-late:
+			t.Fatalf("the chain has %d of %d bytes still, after %+v:\n%s", size(), most, s.Written(), s.db.DebugString())
+		}
+	}
+}
+
+// State that only grew is restored as the many runs that it was written in. Once Pebble has put those in order
+// checkpoints name its tables, so that the next restore has nothing to compact; a store that was not restored
+// uploads nothing twice.
+func TestOrderOutlivesRestore(t *testing.T) {
+	const epochs, each = 2 * compactSubLevels, 1000
+	sh, objs := newShared(t), newMemObjects()
+	ordered := func(s *Store, e dataflow.Epoch) []dataflow.FileRef {
+		t.Helper()
+		k, _ := rowKey(plainState, 0, -int(e), 16)
+		_, err := s.WriteEpoch(t.Context(), e, []spi.Frozen{&dirty{rows: map[string][]byte{string(k): {1}}}})
+		if err = errors.Join(err, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false)); err != nil {
+			t.Fatal(err)
+		}
+		s.SetComplete(e)
+		return upload(t, s, objs, fmt.Sprint("e", e))
+	}
+	a, r := openStore(t, Options{Shared: sh, Objects: objs, NoBackground: true}), rand.NewChaCha8([32]byte{})
+	for e := range epochs {
+		rows := map[string][]byte{}
+		for i := range each {
+			k, _ := rowKey(plainState, 0, e*each+i, 16)
+			rows[string(k)] = make([]byte, 100)
+			_, _ = r.Read(rows[string(k)]) // it never fails
+		}
+		if _, err := a.WriteEpoch(t.Context(), dataflow.Epoch(e+1), []spi.Frozen{&dirty{rows: rows}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := ordered(a, epochs+1)
+	if a.Written().Rebases != 0 || len(batches(files)) < epochs {
+		t.Fatalf("%d rebases without a restore, and %d runs", a.Written().Rebases, len(batches(files)))
+	}
+	for i, rebases := range []int64{1, 0} {
+		b := openStore(t, Options{Shared: sh, Objects: objs, NoBackground: true})
+		if err := b.Restore(t.Context(), files); err != nil {
+			t.Fatal(err)
+		}
+		files = ordered(b, dataflow.Epoch(epochs+2+i))
+		k, h := rowKey(plainState, 0, 5*each, 16)
+		if got := loadAll(t, b, []uint64{h}, [][]byte{k})[0]; len(got) != 100 || int64(b.Written().Rebases) != rebases || len(batches(files)) > 2 {
+			t.Errorf("restore %d: a row of %d bytes, %d rebases, %d runs", i, len(got), b.Written().Rebases, len(batches(files)))
 		}
 	}
 }

@@ -135,6 +135,7 @@ type Store struct {
 	absent   int                 // restores whose files are not all on this disk
 	unsure   int                 // restores whose files are not all compared with their checksums
 	resting  bool                // no epoch was written since the last restore
+	tangled  bool                // a restore brought runs that overlap, and the chain has them still
 	local    chan struct{}       // closed while unsure is 0
 	merging  bool                // a merge runs
 	pinning  bool                // pinAhead runs
@@ -250,9 +251,9 @@ func (s *Store) pebbleOptions() *pebble.Options {
 }
 
 // baseBytes returns how large the level may be that epoch files are compacted into, for a
-// block cache of that size. Where memory is short those files are small, and merging a few
-// of them with all that is stored would write it again for every few rows.
-func baseBytes(cache int64) int64 { return min(16*cache, 512<<20) }
+// block cache of that size. Where memory is short, or rows change slowly, those files are small, and
+// merging a few of them with all that is stored would write it again for every few rows.
+func baseBytes(cache int64) int64 { return min(16*cache, 64<<20) }
 
 // setFilter replaces the filter; nil means that Pebble is asked instead.
 func (s *Store) setFilter(f *filter) {
@@ -288,7 +289,7 @@ func (s *Store) SubLevels() int { return int(s.db.Metrics().Levels[0].Sublevels)
 // Bytes returns the size of the tables that Pebble holds: the live rows, and what
 // compactions have yet to remove. Any goroutine.
 func (s *Store) Bytes() int64 {
-	n, err := s.tableBytes()
+	n, _, _, err := s.tableBytes()
 	if err != nil {
 		return 0
 	}

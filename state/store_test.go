@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -150,13 +152,18 @@ func TestSweep(t *testing.T) {
 	if err := s.db.Compact(context.Background(), []byte{0}, []byte{0xff}, false); err != nil {
 		t.Fatal(err)
 	}
-	s.db.TestOnlyWaitForCleaning() // Pebble lets go of files in the background
-	s.write.Lock()
-	s.sweep()
-	s.write.Unlock()
-	for _, f := range FindLocal(Disk(), manifests[0], s.opts.Dir) {
-		if f.Local != "" {
-			t.Errorf("%s is still there", f.Local)
+	for late := time.After(time.Minute); ; { // Pebble lets go of files in the background, when it has their statistics
+		s.write.Lock()
+		s.sweep()
+		s.write.Unlock()
+		files := FindLocal(Disk(), manifests[0], s.opts.Dir)
+		if !slices.ContainsFunc(files, func(f dataflow.FileRef) bool { return f.Local != "" }) {
+			return
+		}
+		select {
+		case <-time.After(time.Millisecond):
+		case <-late:
+			t.Fatalf("some are still there: %+v", files)
 		}
 	}
 }
