@@ -28,7 +28,7 @@ const (
 	restMicros = 5_000_000
 
 	keptBytes  = 32 << 20 // may wait before a sink that is not started
-	aheadRows  = 16 << 10 // may wait for a subtask whose state is still on its way
+	aheadRows  = 8 << 10  // may wait for a subtask whose state is still on its way
 	aheadBytes = 16 << 20
 )
 

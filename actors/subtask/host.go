@@ -111,9 +111,14 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 	return s == nil || s.Empty(id, group)
 }
 
+// Settled is false as well while other rows would pay for what is read ahead: a barrier is awaited, so that
+// the inputs which have brought theirs stand still, or older credit has let in more than the windows allow now.
 func (h host) Settled() bool {
-	s := h.o.m.cfg.Store
-	return s == nil || s.Settled()
+	m := h.o.m
+	if _, aligning := m.align.Epoch(); aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) {
+		return false
+	}
+	return m.cfg.Store == nil || m.cfg.Store.Settled()
 }
 
 func (h host) Now() int64 { return h.o.m.now }

@@ -72,7 +72,7 @@ const (
 	// coldNanos is for a head that has state to load: the more rows it sees ahead, the fewer
 	// times it reads what lies together. A barrier waits behind them, so there is an end to it.
 	coldNanos = 200_000_000
-	coldRows  = 2 << 10 // are let in at least: looking ahead has a price of its own, and so has credit
+	coldRows  = 512 // are let in at least: looking ahead has a price of its own, and so has credit
 )
 
 // Measure tells how long the last turn took. From it the machine sizes the
