@@ -30,12 +30,14 @@ type ClusterPauses struct {
 }
 
 const (
-	probedKeys = 64
-	probeEvery = 10 * time.Millisecond // a row of each
-	probesAt   = float64(probedKeys) * float64(time.Second/probeEvery)
-	fullFor    = 5 * time.Second  // how long the full rate is measured
-	steadyFor  = 10 * time.Second // a job runs before anything is measured, and as long are its ordinary checkpoints watched
-	unbounded  = 1e9              // rows a second
+	probedKeys  = 64
+	probeEvery  = 10 * time.Millisecond // a row of each
+	probesAt    = float64(probedKeys) * float64(time.Second/probeEvery)
+	fullFor     = 5 * time.Second  // how long the full rate is measured
+	steadyFor   = 10 * time.Second // a job runs before anything is measured, and as long are its ordinary checkpoints watched
+	unbounded   = 1e9              // rows a second
+	idling      = 1000
+	compactsFor = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
 )
 
 // A probe is a row of a probed key, when it met its actor.
@@ -88,6 +90,9 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 		}
 		do("checkpoint")
 		rest()
+	}
+	if run(idling); err == nil {
+		err = clock.Sleep(c.ctx, clock.Wall(), time.Duration(float64(compactsFor)*float64(o.State)/(1<<30)))
 	}
 	if run(unbounded); err != nil {
 		return r, err

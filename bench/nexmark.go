@@ -77,6 +77,7 @@ type NexmarkResult struct {
 	Usage
 	AnswerRows int64             `json:"answer_rows,omitempty"` // with a dump
 	DuckDB     *Beside           `json:"duckdb,omitempty"`
+	Discarding *Usage            `json:"discarding,omitempty"` // beside DuckDB: a run before, whose answer is not written
 	Settings   map[string]string `json:"settings"`
 	Machine    Machine           `json:"machine"`
 	Commit     string            `json:"commit"`
@@ -105,6 +106,13 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 	if !o.Start.IsZero() {
 		params["start"] = strconv.FormatInt(o.Start.UnixMicro(), 10)
 	}
+	job := Job{Name: q.Name, Build: q.Build, Params: params, Parallelism: o.Parallelism, StateBudget: o.StateBudget, Interval: o.Interval, Log: o.Log}
+	if o.Beside != nil {
+		r.Discarding = new(Usage)
+		if *r.Discarding, err = Run(ctx, job); err != nil {
+			return r, err
+		}
+	}
 	lines := ""
 	if o.Dump != "" {
 		if o.Dump, err = filepath.Abs(o.Dump); err != nil {
@@ -119,8 +127,8 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 			return r, err
 		}
 	}
-	if r.Usage, err = Run(ctx, Job{Name: q.Name, Build: q.Build, Params: params, Parallelism: o.Parallelism,
-		StateBudget: o.StateBudget, Interval: o.Interval, Dir: o.Dir, Log: o.Log}); err != nil {
+	job.Dir = o.Dir
+	if r.Usage, err = Run(ctx, job); err != nil {
 		return r, err
 	}
 	r.PerSecond, r.PerCPU = rate(o.Events, r.Seconds), rate(o.Events, r.CPUSeconds)

@@ -80,7 +80,7 @@ func TestBesideDuckDB(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := r.DuckDB; d.Wrong != "" || d.Rows != r.AnswerRows || d.Rows == 0 || d.Seconds <= 0 || d.Version == "" {
+	if d := r.DuckDB; d.Wrong != "" || d.Rows != r.AnswerRows || d.Rows == 0 || d.Seconds <= 0 || d.Version == "" || r.Discarding.Seconds <= 0 {
 		t.Errorf("DuckDB made %+v of an answer with %d rows", d, r.AnswerRows)
 	}
 	if err := nexmark.DumpEvents(nexmark.NewGenerator(nexmark.Config{Density: 1000, Seed: 7}), 60_000, folder); err != nil {

@@ -47,14 +47,15 @@ func printBeside(out io.Writer, results []bench.NexmarkResult) error {
 		return nil
 	}
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "\nquery\tWeir s\tDuckDB %s s\tDuckDB/Weir\tWeir CPU s\tDuckDB CPU s\tDuckDB/Weir\tanswers\t\n", results[0].DuckDB.Version)
+	fmt.Fprintf(w, "\nquery\tWeir s\tDuckDB %s s\tDuckDB/Weir\tWeir CPU s\tDuckDB CPU s\tDuckDB/Weir\tanswer not written: Weir CPU s\tDuckDB/Weir\tanswers\t\n", results[0].DuckDB.Version)
 	for _, r := range results {
 		if d := r.DuckDB; d != nil {
 			said := fmt.Sprintf("%d rows equal", d.Rows)
 			if d.Wrong != "" {
 				said = "differ"
 			}
-			fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%s\t\n", r.Query, r.Seconds, d.Seconds, d.Seconds/r.Seconds, r.CPUSeconds, d.CPUSeconds, d.CPUSeconds/r.CPUSeconds, said)
+			fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%s\t\n", r.Query, r.Seconds, d.Seconds, d.Seconds/r.Seconds, r.CPUSeconds, d.CPUSeconds, d.CPUSeconds/r.CPUSeconds,
+				r.Discarding.CPUSeconds, d.CPUSeconds/r.Discarding.CPUSeconds, said)
 		}
 	}
 	return w.Flush()
