@@ -65,7 +65,7 @@ func TestSchedules(t *testing.T) {
 	if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the DAG", func() bool { _, err := os.Stat(count); return err == nil })
+	waitFor(t, "the DAG", func() bool { b, err := os.ReadFile(count); return err == nil && len(b) > 0 }) // the shell makes the file before it writes
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
