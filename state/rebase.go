@@ -19,7 +19,8 @@ import (
 type pin struct{ ref dataflow.FileRef }
 
 // rebaseSubLevels is the number of sorted runs in level 0 above which a rebase
-// waits for compactions.
+// waits for compactions, unless three quarters of the chain are superseded: where epochs come
+// faster than Pebble follows, there never are fewer.
 const rebaseSubLevels = compactSubLevels + 2
 
 // maybeRebase replaces the chain by Pebble's own tables when more than half of its
@@ -37,7 +38,7 @@ func (s *Store) maybeRebase() {
 	ordered := tangled && linked < live/8
 	switch {
 	case err != nil:
-	case (all >= 2*live || ordered && (loose < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
+	case all >= 4*live, (all >= 2*live || ordered && (loose < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
 		if err := s.rebase(); err != nil {
 			s.opts.Log.Warn("chain not rebased", "dir", s.opts.Dir, "error", err)
 		}

@@ -50,7 +50,8 @@ func shrinks(t *testing.T, left int) {
 	}
 	write(gone)
 	for late := time.After(2 * time.Minute); size() > most/10; { // Pebble compacts in the background
-		if left > 0 && s.Written().Rebases < 3 {
+		// No faster than Pebble follows, or a slow machine piles up runs without end.
+		if left > 0 && s.Written().Rebases < 3 && s.SubLevels() < rebaseSubLevels {
 			write(sample(r, total, left, 200))
 		}
 		select {
@@ -58,6 +59,39 @@ func shrinks(t *testing.T, left int) {
 		case <-late:
 			t.Fatalf("the chain has %d of %d bytes still, after %+v:\n%s", size(), most, s.Written(), s.db.DebugString())
 		}
+	}
+}
+
+// A chain shrinks also while Pebble is behind with what came since.
+func TestChainShrinksWhileRunsPileUp(t *testing.T) {
+	const total = 30_000
+	s := openStore(t, Options{Shared: newShared(t), Objects: newMemObjects(), Total: 128, NoBackground: true, RebaseBytes: 1 << 40})
+	r, epoch := rand.New(rand.NewPCG(1, 7)), dataflow.Epoch(0)
+	write := func(rows int) (size int64) {
+		t.Helper()
+		epoch++
+		if _, err := s.WriteEpoch(t.Context(), epoch, []spi.Frozen{sample(r, total, rows, 200)}); err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range s.Files() {
+			size += f.Length
+		}
+		return size
+	}
+	for range 7 {
+		write(total)
+	}
+	if err := s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
+		t.Fatal(err)
+	}
+	s.queue.setReady(false)
+	var most int64
+	for s.SubLevels() <= rebaseSubLevels {
+		most = write(20)
+	}
+	s.opts.RebaseBytes = 1
+	if size := write(20); size > most/4 {
+		t.Errorf("the chain has %d of %d bytes still, after %+v", size, most, s.Written())
 	}
 }
 

@@ -282,8 +282,7 @@ func (s *Store) Written() Written {
 	return s.written
 }
 
-// SubLevels returns how many sorted runs a read may have to ask in Pebble's level 0;
-// above 20 the checkpoint interval should be stretched. Any goroutine.
+// SubLevels returns how many sorted runs a read may have to ask in Pebble's level 0. Any goroutine.
 func (s *Store) SubLevels() int { return int(s.db.Metrics().Levels[0].Sublevels) }
 
 // Bytes returns the size of the tables that Pebble holds: the live rows, and what
