@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -82,7 +83,13 @@ func (d *driver) unframe(msg *framed) {
 // which they were sent. It does not keep b. Frames of another attempt are
 // dropped. After an error the connection is of no further use.
 func (a *Attempt) Deliver(b []byte) error {
-	for len(b) > 0 && a.ctx.Err() == nil { // once stopped, frames go nowhere
+	return a.deliverTo(b, func(dataflow.SubtaskID) *Attempt { return a })
+}
+
+// deliverTo gives each frame to the Attempt that of returns for its subtask. One that is
+// for none is a's to refuse.
+func (a *Attempt) deliverTo(b []byte, of func(dataflow.SubtaskID) *Attempt) error {
+	for len(b) > 0 {
 		f, n, err := frame.Parse(b)
 		if err != nil {
 			return err
@@ -91,23 +98,35 @@ func (a *Attempt) Deliver(b []byte) error {
 			return fmt.Errorf("actors: %d bytes are left behind the last frame", len(b))
 		}
 		b = b[n:]
-		if f.Attempt != a.opts.Attempt {
+		to := a
+		if f.Channel.Edge < len(a.opts.Plan.Edges) {
+			to = cmp.Or(of(a.addressee(f)), a)
+		}
+		if f.Attempt != to.opts.Attempt || to.ctx.Err() != nil { // once stopped, frames go nowhere
 			continue
 		}
-		if err := a.deliver(f); err != nil {
+		if err := to.deliver(f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// addressee returns the subtask that a frame is for.
+func (a *Attempt) addressee(f frame.Frame) dataflow.SubtaskID {
+	edge := a.opts.Plan.Edges[f.Channel.Edge]
+	if f.Type == frame.Credit {
+		return dataflow.SubtaskID{Chain: edge.From, Index: f.Channel.From}
+	}
+	return dataflow.SubtaskID{Chain: edge.To, Index: f.Channel.To}
+}
+
 func (a *Attempt) deliver(f frame.Frame) error {
 	if f.Channel.Edge >= len(a.opts.Plan.Edges) {
 		return fmt.Errorf("actors: a frame of channel %s: the plan has %d edges", f.Channel, len(a.opts.Plan.Edges))
 	}
-	edge := a.opts.Plan.Edges[f.Channel.Edge]
+	d := a.byID[a.addressee(f)]
 	if f.Type == frame.Credit {
-		d := a.byID[dataflow.SubtaskID{Chain: edge.From, Index: f.Channel.From}]
 		c, err := frame.ParseCredit(f)
 		if err != nil {
 			return err
@@ -119,7 +138,6 @@ func (a *Attempt) deliver(f frame.Frame) error {
 		}
 		return fmt.Errorf("actors: credit of channel %s, whose sender does not run here", f.Channel)
 	}
-	d := a.byID[dataflow.SubtaskID{Chain: edge.To, Index: f.Channel.To}]
 	i := d.channel(f.Channel, true)
 	if i < 0 {
 		return fmt.Errorf("actors: a frame of channel %s, whose receiver does not run here", f.Channel)

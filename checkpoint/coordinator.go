@@ -101,6 +101,8 @@ type Coordinator struct {
 	attempt  dataflow.Attempt
 	subtasks []dataflow.SubtaskID // of the attempt, sorted; nil when none runs
 	running  bool                 // Start was emitted
+	absent   bool                 // some subtasks are not restored yet
+	mending  bool                 // they have not started yet
 
 	opening  *request // OpenEpoch emitted, Opened not seen
 	pending  *pending
@@ -185,6 +187,10 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 		return c.deployed(now, ev)
 	case Stopped:
 		return c.stopped(now, ev.Reason)
+	case Hold:
+		return c.hold(now, ev)
+	case Restored:
+		return c.restored(now)
 	case Request:
 		c.requests = append(c.requests, request{id: ev.ID, kind: ev.Kind, last: ev.Last})
 		return c.tick(now)
@@ -335,8 +341,7 @@ func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 		return c.takeOver(now, ev.Running)
 	}
 	if len(c.unfinished) == 0 {
-		c.running = true
-		return []Effect{Start{c.attempt}}
+		return c.start(now)
 	}
 	return c.sendCommit(now, true)
 }
@@ -353,7 +358,7 @@ func (c *Coordinator) stopped(now time.Time, reason string) (out []Effect) {
 		out = append(out, answer(r, 0, "", reason)...)
 	}
 	c.pending, c.opening, c.requests = nil, nil, nil
-	c.running, c.subtasks, c.unfinished = false, nil, nil
+	c.running, c.absent, c.mending, c.subtasks, c.unfinished = false, false, false, nil, nil
 	return out
 }
 
@@ -497,9 +502,8 @@ func (c *Coordinator) finished(now time.Time, ev FinishRecorded) []Effect {
 	if len(c.unfinished) > 0 {
 		return append(out, append(c.sendCommit(now, true), c.open(now)...)...)
 	}
-	if !c.running {
-		c.running, c.last, c.end = true, now, now
-		return append(out, Start{c.attempt})
+	if !c.running && !c.absent {
+		return append(out, c.start(now)...)
 	}
 	return append(out, c.open(now)...)
 }

@@ -13,6 +13,7 @@ import (
 //	Tick            job driver       -
 //	Deployed        job driver       -
 //	Stopped         job driver       -
+//	Hold, Restored  job driver       -
 //	Request         user             -
 //	Opened          Raft             OpenEpoch
 //	Acked, Declined subtask          Trigger
@@ -39,6 +40,13 @@ type (
 	}
 	// Stopped says that the attempt is over.
 	Stopped struct{ Reason string }
+	// Hold says that some subtasks restart while the attempt goes on.
+	Hold struct {
+		Subtasks []dataflow.SubtaskID
+		Reason   string
+	}
+	// Restored says that they are ready, from the newest complete epoch. Start follows as for Deployed.
+	Restored struct{}
 	// Request asks for an epoch; its outcome comes as the Answer with the same ID.
 	// Last: once it is complete the attempt opens no other, for the job is to stop
 	// there and its output must not go beyond.
@@ -113,6 +121,8 @@ type Running struct {
 func (Tick) event()           {}
 func (Deployed) event()       {}
 func (Stopped) event()        {}
+func (Hold) event()           {}
+func (Restored) event()       {}
 func (Request) event()        {}
 func (Opened) event()         {}
 func (Acked) event()          {}

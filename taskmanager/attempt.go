@@ -47,7 +47,8 @@ type attempt struct {
 	over   chan struct{} // closed when nothing of it is left
 
 	*decide.Machine
-	live    *actors.Attempt // nil if it could not be opened
+	live    actors.Group // empty if it could not be opened
+	regions regions
 	states  *stateTable
 	wire    *exchange.Wire // to other task managers; nil if no subtask runs elsewhere
 	up      *uploader
@@ -64,7 +65,7 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a := &attempt{m: m, deploy: d, over: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.up = newUploader(a)
+	a.up, a.regions.as = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}
 	return a
 }
 
@@ -108,7 +109,7 @@ func (a *attempt) open() error {
 		return err
 	}
 	opts := actors.Options{
-		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Subtasks: d.Subtasks, Events: events{a},
+		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
 		LastEpoch: d.LastEpoch, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: a.m.opts.Settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
@@ -119,11 +120,12 @@ func (a *attempt) open() error {
 	if err := a.connect(job, &opts); err != nil {
 		return err
 	}
-	if a.live, err = a.m.rt.NewAttempt(opts); err != nil {
+	a.regions.all, a.regions.opts = regionsOf(&d.Plan, sources, sinks), opts
+	if err := a.spawn(opts, d.Subtasks); err != nil {
 		return err
 	}
 	if a.wire != nil {
-		a.wire.Attach(a.live)
+		a.wire.Attach(wired{a})
 	}
 	if opts.Ahead {
 		eager, err := a.poise(sources)
@@ -145,10 +147,8 @@ func (a *attempt) note(op dataflow.OperatorID, text string) {
 }
 
 // halt lets the subtasks stop, by either half of it.
-func (a *attempt) halt(stop func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
-	defer cancel()
-	if err := stop(ctx); err != nil {
+func (a *attempt) halt(stop func(*actors.Attempt, context.Context) error) {
+	if err := stopAll(a.live.All(), stop); err != nil {
 		a.log.Error("attempt did not stop cleanly", "err", err)
 	}
 }
@@ -162,16 +162,14 @@ func (a *attempt) leave() {
 	a.up.close()
 	if a.final {
 		a.close()
-	} else if a.live != nil {
-		a.halt(a.live.Halt)
+	} else {
+		a.halt((*actors.Attempt).Halt)
 	}
 }
 
 func (a *attempt) close() {
 	defer a.cancel()
-	if a.live != nil {
-		a.halt(a.live.Stop)
-	}
+	a.halt((*actors.Attempt).Stop)
 	if err := a.early.close(); err != nil {
 		a.log.Warn("state that no subtask took was not closed", "err", err)
 	}
@@ -244,16 +242,16 @@ func (a *attempt) step(ev decide.Event) {
 			if i < len(effects)-1 || !a.spoils(e.Message) {
 				a.send(e.Message)
 			}
-			if _, ok := e.Message.(control.Ready); ok {
-				a.dropAhead()
-			}
+			a.tidy(e.Message)
 		case decide.Order:
-			if a.live != nil { // else only Cancel counts
-				a.order(e.Message)
-			}
+			a.order(e.Message)
+		case decide.Halt:
+			a.haltRegion(e)
+		case decide.Resume:
+			a.resumeRegion(e)
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
-			a.live.RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
+			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
 		case decide.Confirm:
 			a.confirm(e.Deploy)
 		case decide.Upload:
@@ -268,30 +266,50 @@ func (a *attempt) step(ev decide.Event) {
 	}
 }
 
+// tidy removes what stores were linked from, once a message says that they are open.
+func (a *attempt) tidy(said control.Message) {
+	switch said.(type) {
+	case control.Ready:
+		a.dropAhead()
+	case control.Resumed:
+		for _, dir := range a.regions.former(true) {
+			a.remove(dir)
+		}
+	}
+}
+
 // order passes a message of the job manager on to the subtasks.
 func (a *attempt) order(m control.Message) {
+	if _, ok := m.(control.Drain); ok {
+		a.drain.start()
+		return
+	}
+	for _, live := range a.live.Live() {
+		order(live, m)
+	}
+}
+
+func order(live *actors.Attempt, m control.Message) {
 	switch m := m.(type) {
 	case control.Start:
 		if s := m.Sample; s != nil {
-			a.live.Sample(s.ID, s.Operator, s.Port)
-		} else {
-			a.live.Start()
+			live.Sample(s.ID, s.Operator, s.Port)
+		} else if m.As == 0 || m.As == live.Number() {
+			live.Start()
 		}
 	case control.Trigger:
 		if m.Last {
-			a.live.Leave(m.Epoch)
+			live.Leave(m.Epoch)
 		}
-		a.live.Trigger(m.Epoch)
+		live.Trigger(m.Epoch)
 	case control.Abort:
-		a.live.Abort(m.Epoch)
+		live.Abort(m.Epoch)
 	case control.Complete:
-		a.live.Complete(m.Epoch)
+		live.Complete(m.Epoch)
 	case control.Commit:
-		a.live.Commit(m.Epoch, map[dataflow.OperatorID][]dataflow.CommitHandle{m.Sink: m.Handles})
+		live.Commit(m.Epoch, map[dataflow.OperatorID][]dataflow.CommitHandle{m.Sink: m.Handles})
 	case control.Finished:
-		a.live.Finished(m.Epoch)
-	case control.Drain:
-		a.drain.start()
+		live.Finished(m.Epoch)
 	default:
 		panic(fmt.Sprintf("taskmanager: unhandled order %T", m))
 	}
@@ -358,7 +376,7 @@ func (e events) Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error) 
 }
 
 func (e events) Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string) {
-	e.a.send(control.Committed{To: e.a.deploy.To, Epoch: epoch, Sink: sink, Result: result})
+	e.a.inbox.Put(decide.Committed{Committed: control.Committed{Epoch: epoch, Sink: sink, Result: result}})
 }
 
 func (e events) CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, tries int, err error) {
@@ -366,7 +384,7 @@ func (e events) CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, trie
 }
 
 func (e events) Failed(s dataflow.SubtaskID, err error, stop bool) {
-	e.a.inbox.Put(failure(s, err, stop))
+	e.a.inbox.Put(e.a.regional(failure(s, err, stop)))
 }
 
 func (e events) Ended(s dataflow.SubtaskID, waits bool) {

@@ -97,7 +97,9 @@ func (a *attempt) confirm(d control.Deploy) {
 	for _, st := range a.states.all() {
 		a.early.place(st)
 	}
-	a.live.Confirm(actors.Restored{Epoch: d.Restored, Parts: d.Parts})
+	for _, live := range a.live.All() {
+		live.Confirm(actors.Restored{Epoch: d.Restored, Parts: d.Parts})
+	}
 }
 
 // confirm passes the Deploy that does on to an attempt, when those before it are over. m.mu is held.

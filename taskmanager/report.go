@@ -11,11 +11,15 @@ type shares struct{ busy, blocked, all int64 }
 
 // report sends the attempt's figures up.
 func (a *attempt) report() {
-	if a.live == nil {
+	if len(a.live.All()) == 0 {
 		return
 	}
+	var stats []actors.SubtaskStats
+	for _, live := range a.live.Live() {
+		stats = append(stats, live.Snapshot()...)
+	}
 	r := control.Report{To: a.deploy.To, At: a.m.opts.Clock.Now()}
-	for _, s := range a.live.Snapshot() {
+	for _, s := range stats {
 		now := shares{s.Busy, s.Blocked, s.Busy + s.Blocked + s.Idle}
 		was := a.spent[s.Subtask]
 		a.spent[s.Subtask] = now

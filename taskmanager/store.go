@@ -23,7 +23,7 @@ func blockCache(budget int64) int64 { return max(budget/8, 1<<20) }
 
 // storeDir is where a subtask of the attempt keeps its rows.
 func (a *attempt) storeDir(s dataflow.SubtaskID) string {
-	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d", url.PathEscape(string(s.Chain)), s.Index))
+	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.suffix(s)))
 }
 
 // stores returns all store folders of a job on this node, also of an attempt that runs.
@@ -111,7 +111,7 @@ func (a *attempt) folders() []string {
 		dirs = append(dirs, a.ahead.store)
 		a.ahead.fetching.Unlock()
 	}
-	return dirs
+	return append(dirs, a.regions.former(false)...)
 }
 
 // WriteEpoch implements actors.Store.

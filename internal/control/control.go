@@ -27,6 +27,7 @@ import (
 //	Deploy Beside JM    Running or Failed   repeated
 //	Cut           both  none                Acked, or the Deploy that confirms, says it too
 //	Start         JM    none                a Trigger says it too
+//	Start As      JM    none                repeated while those are said to have failed
 //	Trigger       JM    Acked or Declined   epoch times out
 //	Abort         JM    none                freeze is closed at the next epoch
 //	Complete      JM    none                the next Trigger says it too
@@ -34,6 +35,10 @@ import (
 //	Finished      JM    none                transactional ids stay taken until the next
 //	Drain         JM    Ended               repeated
 //	Cancel        JM    Stopped             repeated
+//	Halt          JM    Halted              repeated
+//	Resume        JM    Resumed or Failed   repeated
+//	Halted        TM    Resume              Halt is repeated
+//	Resumed       TM    Start               Resume is repeated
 //	Prepared      TM    none                Prepare is repeated
 //	Ready         TM    Start               attempt fails at its deadline
 //	Acked         TM    none                epoch times out
@@ -125,7 +130,8 @@ type (
 	// rows of an attempt that runs; a Report has them.
 	Start struct {
 		To
-		Sample *Sample `json:"sample,omitempty"`
+		Sample *Sample          `json:"sample,omitempty"`
+		As     dataflow.Attempt `json:"as,omitempty"` // it is for the subtasks of the Resume with this number
 	}
 	// Trigger starts an epoch. It carries the newest complete one, for the word of
 	// that may have been lost.
@@ -166,6 +172,33 @@ type (
 		Final bool `json:"final,omitempty"` // no attempt of the job follows here: local copies may go
 	}
 
+	// Halt closes the subtasks of some regions, while the attempt goes on. As is the number of an attempt
+	// that the log has kept for them.
+	Halt struct {
+		To
+		As       dataflow.Attempt     `json:"as"`
+		Subtasks []dataflow.SubtaskID `json:"subtasks"` // of all nodes
+	}
+	// Resume opens the subtasks of a Halt again. Its fields are those of a Deploy.
+	Resume struct {
+		To
+		As        dataflow.Attempt `json:"as"`
+		LastEpoch dataflow.Epoch   `json:"last_epoch,omitempty"`
+		Restored  dataflow.Epoch   `json:"restored,omitempty"`
+		Parts     []dataflow.Part  `json:"parts,omitempty"`
+		Trace     bool             `json:"trace,omitempty"`
+	}
+
+	// Halted answers Halt: nothing of those subtasks is left here.
+	Halted struct {
+		To
+		As dataflow.Attempt `json:"as"`
+	}
+	// Resumed answers Resume: they are restored.
+	Resumed struct {
+		To
+		As dataflow.Attempt `json:"as"`
+	}
 	// Prepared answers Prepare. Refused says why the attempt could not begin here.
 	Prepared struct {
 		To
@@ -218,6 +251,10 @@ type (
 		Corrupt string             `json:"corrupt,omitempty"` // object of the restored checkpoint that cannot be trusted
 		Unfit   bool               `json:"unfit,omitempty"`   // the node could not start the job's code, which another one may
 		Apart   string             `json:"apart,omitempty"`   // the node to which the connection for rows is lost
+		// Region, if there is one, are the subtasks of all nodes that have to restart; the others can go on.
+		// As is the number of the Resume that opened them, 0 if none did.
+		Region []dataflow.SubtaskID `json:"region,omitempty"`
+		As     dataflow.Attempt     `json:"as,omitempty"`
 	}
 	// Ended says that a subtask processed the end of its inputs, or that only its sinks wait
 	// for an epoch still.
@@ -225,6 +262,7 @@ type (
 		To
 		Subtask dataflow.SubtaskID `json:"subtask"`
 		Waits   bool               `json:"waits,omitempty"`
+		As      dataflow.Attempt   `json:"as,omitempty"` // as in Failed
 	}
 	// Stopped answers Cancel, and follows Failed when everything is released.
 	Stopped struct{ To }
@@ -269,6 +307,9 @@ type (
 		Answer json.RawMessage `json:"answer,omitempty"`
 	}
 )
+
+// Local reports whether a failure is of its subtask alone, so that it may go away when that restarts where it ran.
+func (f Failed) Local() bool { return !f.Stop && !f.Unfit && f.Apart == "" && f.Corrupt == "" }
 
 // PreparedFor is how long a node stays prepared for an attempt after it was asked last.
 const PreparedFor = 30 * time.Second
@@ -348,7 +389,7 @@ type envelope struct {
 // types are the messages by their names on the wire: commit_failed is CommitFailed.
 var types = func() map[string]reflect.Type {
 	out := map[string]reflect.Type{}
-	for _, m := range []Message{Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{},
+	for _, m := range []Message{Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{}, Halt{}, Resume{}, Halted{}, Resumed{},
 		Prepared{}, Ready{}, Acked{}, Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{}} {
 		out[Name(m)] = reflect.TypeOf(m)
 	}

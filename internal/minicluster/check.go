@@ -124,7 +124,7 @@ type (
 			Phase  string `json:"phase"`
 			Reason string `json:"reason"`
 		} `json:"phase"`
-		Reserve *struct{ Job string }
+		Reserve *struct{ Job, Failed string }
 		Attempt *struct {
 			Job     string `json:"job"`
 			Restart bool   `json:"restart"`
@@ -263,7 +263,13 @@ func (c *checker) entry(b []byte, n, attempt uint64, job string, accepted bool) 
 		p.attempt = attempt
 		c.s.stats.Attempts++
 	case e.Reserve != nil:
-		c.jobs[e.Reserve.Job].p.reserved = attempt
+		j := c.jobs[e.Reserve.Job]
+		if e.Reserve.Failed != "" && attempt > j.p.reserved {
+			if j.restarts++; j.allowed > 0 && j.restarts > j.allowed {
+				c.s.violate("a region of job %s restarts for the %dth time, %d are allowed", j.id, j.restarts, j.allowed)
+			}
+		}
+		j.p.reserved = attempt
 	case e.Open != nil:
 		p := c.jobs[e.Open.Job].p
 		if n <= p.opened {

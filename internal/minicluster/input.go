@@ -142,8 +142,10 @@ func (s *sim) grow() {
 		return // that one has ended
 	}
 	for range min(in.left, 1+s.r.IntN(6)) {
-		in.splits[k] = append(in.splits[k], uint64(s.r.IntN(s.shape.keys)))
-		in.left--
+		if key, ok := s.keyOf(k); ok {
+			in.splits[k] = append(in.splits[k], key)
+			in.left--
+		}
 	}
 	in.wake()
 }

@@ -92,14 +92,25 @@ func (w *worker) left() {
 	w.breaks++
 	was := w.breaks
 	w.s.tracef("%s is without a job manager", w.p.name)
-	if w.s.without == LeaseEnds {
+	rest := w.s.lease()
+	switch w.until = w.s.now + leaseMax; w.s.without {
+	case LeaseEnds:
 		return
+	case OneLease:
+		rest += leaseMax
 	}
-	w.s.after(w.s.lease(), func() {
+	w.s.after(rest, func() {
 		if w.breaks == was {
 			w.end()
 		}
 	})
+}
+
+// acts is called when a worker is about to change the outside.
+func (w *worker) acts() {
+	if w.to == nil && w.s.now > w.until && w.s.without != LeaseEnds { // that one is to be found by what readers see
+		w.s.violate("%s writes %d µs after its lease has run out", w.p.name, w.s.now-w.until)
+	}
 }
 
 // end stops what a worker runs. It begins anew when it joins again.

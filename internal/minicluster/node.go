@@ -20,6 +20,7 @@ type node struct {
 	s  *sim
 	at *attempt
 	id dataflow.SubtaskID
+	as dataflow.Attempt // the number that it runs under
 	m  *subtask.Machine // nil until opened
 
 	store *store
@@ -33,8 +34,8 @@ type node struct {
 	answers []func() // of background work, in order
 	work    []work   // background work, in any order
 
-	ahead, starting, started, running, ready, dead bool
-	wakeAt                                         int64
+	ahead, starting, started, running, ready, dead, halted bool
+	wakeAt                                                 int64
 }
 
 // pipe is a channel between two subtasks, wherever they run.
@@ -119,7 +120,11 @@ func (n *node) Call(op int, call func(context.Context), back func()) {
 func (n *node) Count(int, string, int64) {}
 
 // order files an order of the attempt.
-func (n *node) order(f func()) { n.orders = append(n.orders, f) }
+func (n *node) order(f func()) {
+	if !n.halted {
+		n.orders = append(n.orders, f)
+	}
+}
 
 // start starts the writers, then the machine.
 func (n *node) start() {
@@ -178,13 +183,13 @@ func (n *node) open(from dataflow.Epoch, parts []dataflow.Part) error {
 	if err != nil {
 		return err
 	}
-	cfg.Attempt, cfg.Effects, cfg.LastEpoch = d.Attempt, n, max(d.LastEpoch, from)
+	cfg.Attempt, cfg.Effects, cfg.LastEpoch = n.as, n, max(d.LastEpoch, from)
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Window = n.at.batch, n.at.budget, n.at.window
 	if d.Plan.Chain(n.id.Chain).Keyed {
 		if name := fmt.Sprintf("%s/%d", d.Pipeline, from); n.s.damaged[name] {
 			return corruptError(name)
 		}
-		n.store = &store{n: n, dir: fmt.Sprintf("%d/%s", d.Attempt, n.id), groups: cfg.Groups}
+		n.store = &store{n: n, dir: fmt.Sprintf("%d/%s", n.as, n.id), groups: cfg.Groups}
 		if err := n.store.restore(checkpoint.Files(parts, &d.Plan, n.id)); err != nil {
 			return err
 		}
@@ -255,7 +260,7 @@ func (n *node) openSink(c *subtask.Op, op *dataflow.Operator, env spi.Env) error
 	if env.Index != 0 {
 		return nil
 	}
-	n.at.commits = append(n.at.commits, &commits{at: n.at, sink: op.Name, c: com})
+	n.at.commits = append(n.at.commits, &commits{at: n.at, with: n, sink: op.Name, c: com})
 	return com.check(n.at.deploy.Restored)
 }
 
@@ -277,7 +282,7 @@ func (*startable) Close() error { return nil }
 func (n *node) connect() {
 	d := &n.at.deploy
 	end := func(ch dataflow.ChannelID) *pipe {
-		id := pipeID{d.Job, d.Attempt, ch}
+		id := pipeID{d.Job, n.as, ch}
 		p := n.s.pipes[id]
 		if p == nil {
 			p = new(pipe)

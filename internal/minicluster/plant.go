@@ -86,9 +86,9 @@ func (s *sim) plantAfter(ev decide.Event, e decide.Effect) bool {
 		if _, again := ev.(decide.Repeat); !again {
 			return false
 		}
-		switch e.Message.(type) {
+		switch m := e.Message.(type) {
 		case control.Failed:
-			return s.without == FailedAgain
+			return s.without == FailedAgain || s.without == RegionTells && m.Reason == decide.NotRestarted
 		case control.Ended:
 			return s.without == EndedAgain
 		}

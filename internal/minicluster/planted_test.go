@@ -32,10 +32,14 @@ var planted = []struct {
 	{aim: Options{Without: OwnIDs, Unrest: 1, Drowsy: true}},
 	{aim: Options{Without: LostGoes, Unrest: 2}},
 	{aim: Options{Without: LeaseEnds, User: true, Hurry: 8, Unrest: 3, Long: 30}, rare: true},
+	{aim: Options{Without: OneLease, Unrest: 3, Long: 10}},
 	{aim: Options{Without: TermFence, Unrest: 5}},
 	{aim: Options{Without: HandoverWaits, User: true, Hurry: 3}},
 	{aim: Options{Without: MovedWaits, Restless: true}},
 	{aim: Options{Without: SinksWait, Restless: true}},
+	{aim: Options{Without: WholeRegion, Brittle: true}},
+	{aim: Options{Without: RegionWaits, Brittle: true}},
+	{aim: Options{Without: RegionTells, Brittle: true, Loss: 150}},
 }
 
 // At least 9 of 10 ranges of 200 seeds find each planted bug. Without WEIR_SIM_SEEDS it is

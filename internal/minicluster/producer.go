@@ -50,7 +50,7 @@ func (w *topicWriter) transactionalID(subtask, k int) string {
 type topicState struct{ First, IDs int }
 
 func newTopicWriter(n *node, env spi.Env, restored map[int][]byte) (*topicWriter, error) {
-	w := &topicWriter{n: n, index: env.Index, first: 100 * int(n.at.deploy.Attempt), ids: 2}
+	w := &topicWriter{n: n, index: env.Index, first: 100 * int(n.as), ids: 2}
 	if n.s.without == OwnIDs {
 		w.first = 0
 	}

@@ -39,6 +39,7 @@ const (
 	doAbort
 	doKillWorker
 	doKillManager
+	doBreak
 	doCut
 	doPause
 	doDepose
@@ -235,6 +236,9 @@ func (s *sim) offerFaults() {
 	}
 	if some.p.fuse < 0 && s.chance(s.shape.killWorker) {
 		now(doKillWorker)
+	}
+	if len(some.attempts) > 0 && (s.brittle && s.chance(60) || s.chance(2000)) {
+		now(doBreak)
 	}
 	if s.jm != nil && s.jm.p.fuse < 0 && s.chance(s.shape.killJM) {
 		now(doKillManager)
@@ -469,10 +473,12 @@ func (s *sim) doAttempt(c choice) {
 		a.inbox = a.inbox[1:]
 		a.handle(msg)
 	case doUpload:
+		a.w.acts()
 		put := a.upload
 		a.upload = nil
 		put()
 	case doCommit:
+		a.w.acts()
 		a.commits[c.i].step()
 	}
 }
@@ -521,6 +527,8 @@ func (s *sim) doOther(c choice) {
 		c.w.p.light()
 	case doKillWorker:
 		c.w.p.light()
+	case doBreak:
+		s.breakOne(c.w)
 	case doKillManager:
 		s.jm.p.light()
 	case doRequest:

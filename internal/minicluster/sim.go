@@ -33,6 +33,8 @@ type Stats struct {
 
 	HeadStarts, RanAhead int // nodes on which one was confirmed; subtasks that ran before that
 
+	Mended, WentOn int // nodes on which a region was opened again; on which other subtasks ran meanwhile
+
 	Waited int // jobs rescaled, and savepoints taken, while nothing ran
 
 	// Damaged checkpoints, those passed over; jobs that failed for that or for too many restarts.
@@ -100,6 +102,7 @@ type sim struct {
 	unrest  int
 	long    int
 	drowsy  bool
+	brittle bool
 	tracing int // events kept; 0: none
 	trace   []string
 }
@@ -143,6 +146,9 @@ type Options struct {
 	// Restless hands the job over to another plan again and again, as every fourth seed does anyway.
 	Restless bool
 
+	// Brittle gives the job regions, and lets subtasks fail often, as every fifth seed does anyway.
+	Brittle bool
+
 	// Without takes a cure away that the drivers have: see Cures.
 	Without Cure
 }
@@ -167,16 +173,20 @@ const (
 	OwnIDs               Cure = "own-ids"                // a sink that was asleep fences its successor
 	LostGoes             Cure = "lost-goes"              // nobody misses a worker that is silent
 	LeaseEnds            Cure = "lease-ends"             // a worker without a job manager goes on for ever
+	OneLease             Cure = "one-lease"              // a lease off by one: a worker goes on for two
 	TermFence            Cure = "term-fence"             // the log takes what a former job manager proposes
 	HandoverWaits        Cure = "handover-waits"         // the next attempt starts before the last checkpoint of the one before is complete
 	MovedWaits           Cure = "moved-waits"            // key groups that move take rows before their newest state has come
 	SinksWait            Cure = "sinks-wait"             // sinks of a head start begin before the last checkpoint is committed
+	WholeRegion          Cure = "whole-region"           // a subtask restarts without those that it exchanges rows with
+	RegionWaits          Cure = "region-waits"           // a region that restarts begins before its checkpoint is committed
+	RegionTells          Cure = "region-tells"           // no job manager hears that a region is still closed
 )
 
 // Cures returns every cure.
 func Cures() []Cure {
 	return []Cure{TriggerTellsComplete, TriggerStarts, StartOnce, FailedAgain, EndedAgain, LateDeploy, CutToPart, CancelGoesOn, ResumedStays, SavepointsStay, OwnNumbers,
-		OwnIDs, LostGoes, LeaseEnds, TermFence, HandoverWaits, MovedWaits, SinksWait}
+		OwnIDs, LostGoes, LeaseEnds, OneLease, TermFence, HandoverWaits, MovedWaits, SinksWait, WholeRegion, RegionWaits, RegionTells}
 }
 
 // never is the odds of what does not happen: one in so many steps.
@@ -187,6 +197,9 @@ func Run(o Options) (Stats, error) {
 	seed := o.Seed
 	s := &sim{seed: seed, r: rand.New(rand.NewPCG(seed, 0x5eed)), ctx: context.Background(), tracing: o.Trace, without: o.Without, eager: o.Eager, drowsy: o.Drowsy, now: 1_000_000}
 	s.shape = drawShape(s.r)
+	if s.brittle = o.Brittle || seed%5 == 0; s.brittle {
+		s.shape.slice(2 + s.r.IntN(2))
+	}
 	s.shape.retain, s.shape.lease = 2, leaseMax
 	s.shape.restless = s.shape.restless || o.Restless
 	s.user = newUser(s, o.User)
@@ -277,6 +290,7 @@ func (s *sim) carry(m control.Message) control.Message {
 type shape struct {
 	splits, records, keys int
 	groups                int
+	slices                int     // regions that the input has; 0: one
 	par                   [3]int  // source, counter, sinks; 0: drawn anew for each plan
 	job                   spi.Job // the actors of a user; nil: the counter
 	split                 bool    // the sinks are chains of their own
@@ -366,7 +380,7 @@ func (sh *shape) sourceOf(split int) dataflow.OperatorID {
 // plan makes the job's plan; with rescale each has its own parallelism.
 func (sh *shape) plan(s *sim) dataflow.Plan {
 	par := sh.par
-	if sh.rescale {
+	if sh.rescale && (sh.slices == 0 || s.r.IntN(3) == 0) {
 		for i := range par {
 			par[i] = 1 + s.r.IntN(3)
 		}
@@ -410,6 +424,9 @@ func (sh *shape) planOf(par [3]int) dataflow.Plan {
 	p, err := dataflow.MakePlan(g, 1, sh.groups)
 	if err != nil {
 		panic(err)
+	}
+	if par[0] == sh.slices && par[1] == sh.slices {
+		p.Graph.Edges[0].Exchange = dataflow.Forward
 	}
 	return p
 }

@@ -57,8 +57,7 @@ func TestSimulation(t *testing.T) {
 
 // runAll runs seeds on all cores; those that fail are run again with their last events, until
 // there are three.
-func runAll(t *testing.T, o Options, from, seeds uint64) {
-	var sum Stats
+func runAll(t *testing.T, o Options, from, seeds uint64) (sum Stats) {
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	begin, next, failed := time.Now(), from, 0
@@ -86,6 +85,7 @@ func runAll(t *testing.T, o Options, from, seeds uint64) {
 	}
 	group.Wait()
 	t.Logf("%d seeds from %d in %v: %+v", next-from, from, time.Since(begin).Round(time.Millisecond), sum)
+	return sum
 }
 
 func (s *Stats) add(o Stats) {
@@ -115,6 +115,8 @@ func (s *Stats) add(o Stats) {
 	s.Disposed += o.Disposed
 	s.HeadStarts += o.HeadStarts
 	s.RanAhead += o.RanAhead
+	s.Mended += o.Mended
+	s.WentOn += o.WentOn
 	s.Waited += o.Waited
 	s.Damaged += o.Damaged
 	s.FellBack += o.FellBack
@@ -130,10 +132,17 @@ func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
 // TestSimulationRestless hands jobs over all the time.
 func TestSimulationRestless(t *testing.T) { runSome(t, Options{Restless: true}) }
 
-func runSome(t *testing.T, o Options) {
+// TestSimulationBrittle restarts regions all the time.
+func TestSimulationBrittle(t *testing.T) {
+	if sum := runSome(t, Options{Brittle: true}); sum.WentOn < 20 {
+		t.Errorf("only %d times did subtasks go on beside a region that restarted", sum.WentOn)
+	}
+}
+
+func runSome(t *testing.T, o Options) Stats {
 	seeds := uint64(200)
 	if testing.Short() {
 		seeds = 40
 	}
-	runAll(t, o, 1, seeds)
+	return runAll(t, o, 1, seeds)
 }

@@ -29,6 +29,7 @@ type worker struct {
 	to       *manager      // that it has joined; nil: it looks for one
 	term     dataflow.Term // of that, or of the last one
 	up, down link          // between them
+	until    int64         // when its lease is over at the latest, while it has joined none
 	breaks   int           // times that to changed
 	closed   bool          // its job manager has given it up: it hears so when it can
 	cut      bool          // no message comes or goes
@@ -139,7 +140,7 @@ func newAttempt(w *worker, d control.Deploy) *attempt {
 		}
 	}
 	for _, id := range d.Subtasks {
-		a.nodes = append(a.nodes, &node{s: s, at: a, id: id})
+		a.nodes = append(a.nodes, &node{s: s, at: a, id: id, as: d.Attempt})
 	}
 	for _, n := range a.nodes {
 		n.connect()
@@ -189,6 +190,10 @@ func (a *attempt) handle(ev decide.Event) {
 		case decide.Confirm:
 			a.s.stats.HeadStarts++
 			a.confirm(e.Deploy)
+		case decide.Halt:
+			a.halt(e)
+		case decide.Resume:
+			a.resume(e)
 		case decide.Upload:
 			a.upload = func() { a.put(e.Upload) }
 		case decide.Place:
@@ -210,6 +215,10 @@ func (a *attempt) handle(ev decide.Event) {
 func (a *attempt) order(m control.Message) {
 	switch m := m.(type) {
 	case control.Start:
+		if m.As != 0 {
+			a.startRegion(m)
+			return
+		}
 		if a.started {
 			a.s.violate("the subtasks of attempt %d start twice: their sinks fence what they prepared", a.deploy.Attempt)
 		}
@@ -266,6 +275,9 @@ func (a *attempt) fail(s dataflow.SubtaskID, err error) {
 	if corrupt, ok := errors.AsType[corruptError](err); ok {
 		failed.Stop, failed.Corrupt = true, string(corrupt)
 	}
+	if failed.Local() && !errors.Is(err, errHungUp) {
+		failed.Region = a.regionOf(s)
+	}
 	a.inbox = append(a.inbox, decide.Failed{Failed: failed})
 }
 
@@ -280,6 +292,7 @@ type committer interface {
 // commits runs the committer of one sink, one epoch at a time, as actors does.
 type commits struct {
 	at    *attempt
+	with  *node
 	sink  dataflow.OperatorID
 	c     committer
 	queue []queued
@@ -305,7 +318,7 @@ func (c *commits) submit(e dataflow.Epoch, handles []dataflow.CommitHandle) {
 }
 
 func (c *commits) answer(e dataflow.Epoch) {
-	c.at.w.send(control.Committed{To: c.at.deploy.To, Epoch: e, Sink: c.sink})
+	c.at.inbox = append(c.at.inbox, decide.Committed{Committed: control.Committed{Epoch: e, Sink: c.sink}})
 }
 
 // step makes one call.

@@ -161,7 +161,7 @@ func (l *link) ready(idle bool) bool {
 // matter most.
 func rare(m any) bool {
 	switch m.(type) {
-	case control.Deploy, control.Start:
+	case control.Deploy, control.Start, control.Halt, control.Resume:
 		return true
 	}
 	return false

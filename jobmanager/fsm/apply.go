@@ -93,6 +93,7 @@ type (
 	Reserve struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
+		Failed  string           `json:"failed,omitempty" since:"6"` // why a region restarts under it, which counts as a restart
 	}
 	// OpenEpoch hands out the next epoch; the answer is its number.
 	OpenEpoch struct {
@@ -200,7 +201,7 @@ func (m *Machine) apply(c Command) Result {
 	case c.Attempt != nil:
 		return m.attempt(c.At, c.Attempt)
 	case c.Reserve != nil:
-		return m.reserve(c.Reserve)
+		return m.reserve(c.At, c.Reserve)
 	case c.Open != nil:
 		return m.open(c.Open)
 	case c.Complete != nil:
@@ -433,7 +434,7 @@ func (m *Machine) attempt(at int64, c *NewAttempt) Result {
 	return Result{Job: j.ID, Attempt: j.Attempt}
 }
 
-func (m *Machine) reserve(c *Reserve) Result {
+func (m *Machine) reserve(at int64, c *Reserve) Result {
 	j, err := m.live(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
@@ -441,6 +442,11 @@ func (m *Machine) reserve(c *Reserve) Result {
 	p := m.s.Pipelines[j.Pipeline]
 	if c.Attempt < p.Attempt || c.Attempt <= j.Attempt {
 		return Result{Err: fmt.Errorf("attempt %d of job %s is taken: %w", c.Attempt, j.ID, ErrStale)}
+	}
+	if c.Failed != "" && c.Attempt > p.Attempt { // else the entry came twice
+		j.Reason = c.Failed
+		j.Restarts++
+		j.failed(at, c.Failed)
 	}
 	p.Attempt = c.Attempt
 	return Result{Job: j.ID, Attempt: c.Attempt}

@@ -70,12 +70,7 @@ func (d *Driver) deploy() {
 func (d *Driver) send(m *checkpoint.Manifest) {
 	j := d.job
 	msg := control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace}
-	switch {
-	case m != nil:
-		msg.Restored, msg.Parts = m.Committed(), m.Parts
-	case j.Fresh: // sinks may have output of all epochs before
-		msg.Restored = j.After
-	}
+	msg.Restored, msg.Parts = d.origin(m)
 	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
 		var err error
 		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
@@ -85,6 +80,17 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	}
 	d.note(Info, "deploying", "attempt", j.Attempt, "restored", msg.Restored)
 	d.sayDeploy(msg, d.placed)
+}
+
+// origin returns what subtasks are told of the checkpoint that they begin at, or of none.
+func (d *Driver) origin(m *checkpoint.Manifest) (restored dataflow.Epoch, parts []dataflow.Part) {
+	switch {
+	case m != nil:
+		return m.Committed(), m.Parts
+	case d.job.Fresh: // sinks may have output of all epochs before
+		return d.job.After, nil
+	}
+	return 0, nil
 }
 
 // sayDeploy tells each node its subtasks.

@@ -18,6 +18,10 @@ func (d *Driver) vacate() {
 		d.stays = err.Error()
 		return
 	}
+	if d.mend != nil {
+		d.restartAll()
+		return
+	}
 	d.note(Info, "moving to other task managers", "attempt", d.job.Attempt)
 	d.handOver(&handover{job: *d.job})
 }

@@ -121,6 +121,10 @@ type Driver struct {
 	coming   bool                    // nothing is known that keeps the job from running soon
 	trace    bool                    // the last one failed of the job's own code
 
+	mend   *mend                                   // nil: no region restarts
+	mended map[dataflow.SubtaskID]dataflow.Attempt // the newest number that each was to restart under
+	unsure bool                                    // the log may have an epoch of the attempt as complete that the Coordinator gave up
+
 	taken *taken  // what is known of the attempt that is being taken over; nil: none is
 	held  []Event // what users asked meanwhile
 
@@ -192,6 +196,9 @@ func (d *Driver) Step(now time.Time, ev Event) []Effect {
 }
 
 func (d *Driver) handle(ev Event) {
+	if needsAll(ev) {
+		d.restartAll()
+	}
 	switch ev := ev.(type) {
 	case Tick:
 		d.tick()
@@ -242,6 +249,17 @@ func (d *Driver) handle(ev Event) {
 	}
 }
 
+// needsAll reports whether a user wants something of a job for which all of it has to run, or none.
+func needsAll(ev Event) bool {
+	switch ev := ev.(type) {
+	case Stop, Rescale, Take:
+		return true
+	case Upgrade:
+		return !ev.Trial
+	}
+	return false
+}
+
 func (d *Driver) tick() {
 	switch t := &d.opts.Times; d.stage {
 	case idle:
@@ -268,6 +286,7 @@ func (d *Driver) tick() {
 			d.sayDrain()
 		}
 		d.step(checkpoint.Tick{})
+		d.tendMend()
 		d.vacate()
 		d.tend()
 	case halting:
@@ -290,7 +309,7 @@ func (d *Driver) pause() time.Duration {
 		return d.opts.Times.Tick
 	}
 	most := d.opts.Times.Tick
-	if d.next == nil && d.behind == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
+	if d.next == nil && d.behind == nil && d.mend == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
 		most = max(most, tickQuiet)
 	}
 	return max(min(tickLeast, d.opts.Times.Tick), d.coord.Wait(d.now, most))
@@ -315,9 +334,19 @@ func (d *Driver) message(m control.Message) {
 	case control.CommitFailed:
 		d.step(checkpoint.CommitFailed{Epoch: m.Epoch, Sink: m.Sink, Tries: m.Tries, Reason: m.Reason})
 	case control.Ended:
-		d.step(checkpoint.Ended{Attempt: m.Attempt, Subtask: m.Subtask, Waits: m.Waits})
+		if !d.outlived(m.As, m.Subtask) {
+			d.step(checkpoint.Ended{Attempt: m.Attempt, Subtask: m.Subtask, Waits: m.Waits})
+		}
 	case control.Failed:
-		d.failed(m)
+		if !d.outlived(m.As, m.Region...) {
+			d.failed(m)
+		} else {
+			d.startAgain(m)
+		}
+	case control.Halted:
+		d.heardMend(m.Node, m.As, stopping)
+	case control.Resumed:
+		d.heardMend(m.Node, m.As, opening)
 	case control.Stopped:
 		if d.stage == halting && d.all(m.To) {
 			d.settle()
@@ -366,6 +395,7 @@ func (d *Driver) nodes(now []Node) {
 func (d *Driver) enter(s stage) {
 	d.stage, d.since = s, d.now
 	clear(d.heard)
+	d.mend, d.mended, d.unsure = nil, nil, false
 }
 
 // do adds an effect without an answer.

@@ -89,7 +89,7 @@ func (d *Driver) uncommitted(e ending, reason string) {
 	d.reply(e.asked, checkpoint.Ref{}, fmt.Errorf("%s %d was taken (%s), but the job failed before its output was committed and goes on: %s", e.ref.Kind, e.ref.Epoch, e.ref.Key, reason))
 }
 
-// failed ends the attempt; the job restarts unless nothing can cure it.
+// failed ends the attempt, or a region of it; that restarts unless nothing can cure it.
 func (d *Driver) failed(msg control.Failed) {
 	if d.stage != claiming && d.stage != deploying && d.stage != running {
 		return
@@ -107,6 +107,14 @@ func (d *Driver) failed(msg control.Failed) {
 	}
 	d.note(Error, "attempt failed", "attempt", d.job.Attempt, "reason", reason, "stop", msg.Stop)
 	d.keepApart(msg)
+	if d.mend != nil && msg.Corrupt != "" { // a whole attempt may fall back
+		d.restartAll()
+		return
+	}
+	if d.mendable(msg) && d.joins() {
+		d.mendRegion(msg.Region, reason)
+		return
+	}
 	if d.confirms { // one without a head start tells whose fault it is
 		d.note(Warn, FromCheckpoint, "reason", reason)
 		d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
@@ -129,11 +137,24 @@ func (d *Driver) failed(msg control.Failed) {
 		next = fsm.Failed
 	}
 	if next == fsm.Restarting {
-		if why := d.again.refuse(d.now, d.job.Restarts, d.job.Options.MaxRestarts); why != "" {
+		if why := d.again.refuse(d.now, d.restarted(), d.job.Options.MaxRestarts); why != "" {
 			next, reason = fsm.Failed, reason+"; "+why
 		}
 	}
+	if next == fsm.Restarting && d.mendable(msg) {
+		d.mendRegion(msg.Region, reason)
+		return
+	}
 	d.end(ending{phase: next, reason: reason})
+}
+
+// backoff returns how long it is until the next restart.
+func (d *Driver) backoff() time.Duration {
+	wait := d.again.wait()
+	if d.opts.Jitter != nil {
+		wait += time.Duration(d.opts.Jitter() * float64(wait/8))
+	}
+	return wait
 }
 
 // end stops the attempt, if one runs, and then takes the job to its next phase. What a
@@ -206,11 +227,7 @@ func (d *Driver) settle() {
 		d.planned, d.coming, d.retryAt = true, true, d.now
 		d.set(fsm.Restarting, e.reason, func(error) { d.rest() })
 	case e.phase == fsm.Restarting:
-		wait := d.again.wait()
-		if d.opts.Jitter != nil {
-			wait += time.Duration(d.opts.Jitter() * float64(wait/8))
-		}
-		d.retryAt = d.now.Add(wait)
+		d.retryAt = d.now.Add(d.backoff())
 		d.set(fsm.Restarting, e.reason, func(error) { d.rest() })
 	case e.phase == fsm.Canceled: // whatever becomes of this job manager, the job is not deployed again
 		d.set(fsm.Cancelling, "", func(error) {

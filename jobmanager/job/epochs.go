@@ -62,7 +62,8 @@ func (d *Driver) act(e checkpoint.Effect) {
 			d.forgo("")
 		}
 	case checkpoint.Start:
-		d.tell(func(to control.To) control.Message { return control.Start{To: to} })
+		as := d.started()
+		d.tell(func(to control.To) control.Message { return control.Start{To: to, As: as} })
 	case checkpoint.Fail:
 		d.failed(control.Failed{Reason: e.Reason, Stop: e.Stop})
 	case checkpoint.Answer:
@@ -107,6 +108,7 @@ func (d *Driver) publish(e checkpoint.PublishManifest) {
 // an epoch that they asked for.
 func (d *Driver) complete(e checkpoint.RecordComplete) {
 	d.append(fsm.Command{Complete: &fsm.CompleteEpoch{Job: d.job.ID, Attempt: e.Attempt, Ref: e.Ref, Bytes: e.Bytes}}, func(a Done) {
+		d.unsure = d.unsure || a.Err != nil && e.Attempt == d.job.Attempt
 		d.record(e.Ref, false, a.Err, checkpoint.Completed{Epoch: e.Ref.Epoch, Key: e.Ref.Key, Err: a.Err})
 	})
 }

@@ -135,6 +135,8 @@ func (w *world) logged(c fsm.Command, r fsm.Result) {
 		w.printf("log refuses: %v", r.Err)
 	case c.Phase != nil:
 		w.printf("log: %s %s", c.Phase.Phase, c.Phase.Reason)
+	case c.Reserve != nil && c.Reserve.Failed != "":
+		w.printf("log: restart %d as %d: %s", w.job().Restarts, r.Attempt, c.Reserve.Failed)
 	case c.Reserve != nil:
 		w.printf("log: attempt %d is reserved", r.Attempt)
 	case c.Attempt != nil:
@@ -170,6 +172,12 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		w.placed[to.Node], w.plan = m.Subtasks, m.Plan
 	case control.Commit:
 		w.printf("%s: commit %d", to.Node, m.Epoch)
+	case control.Halt:
+		w.printf("%s: halt %v as %d", to.Node, m.Subtasks, m.As)
+	case control.Resume:
+		w.printf("%s: resume as %d from epoch %d", to.Node, m.As, m.Restored)
+	case control.Start:
+		w.printf("%s: start%s", to.Node, map[bool]string{true: fmt.Sprint(" as ", m.As)}[m.As != 0])
 	case control.Complete, control.Finished:
 	case control.Cut:
 		if m.Part.Subtask == (dataflow.SubtaskID{Chain: "count"}) { // it stands for all
@@ -211,6 +219,10 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		}
 	case control.Commit:
 		say(control.Committed{To: to, Epoch: m.Epoch, Sink: m.Sink})
+	case control.Halt:
+		say(control.Halted{To: to, As: m.As})
+	case control.Resume:
+		say(control.Resumed{To: to, As: m.As})
 	case control.Drain:
 		for _, s := range w.placed[to.Node] {
 			say(control.Ended{To: to, Subtask: s})
@@ -305,11 +317,16 @@ func (w *world) command(d *datadriven.TestData) {
 	case "dispose": // n: a savepoint
 		c := fsm.Command{Drop: &fsm.DropEpochs{Pipeline: "p", Epochs: []dataflow.Epoch{dataflow.Epoch(n)}}}
 		w.logged(c, w.apply(c))
-	case "fail": // node: the first; apart: from another one
+	case "fail": // node: the first; apart: from another one; region: the subtasks of that index, opened under the number as
 		node := slices.Sorted(maps.Keys(w.placed))[0]
 		d.MaybeScanArgs(w.t, "node", &node)
 		m := control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text, Stop: d.HasArg("stop"), Code: d.HasArg("code"), Unfit: d.HasArg("unfit")}
 		d.MaybeScanArgs(w.t, "apart", &m.Apart)
+		if d.MaybeScanArgs(w.t, "region", &n) {
+			m.Region = slices.DeleteFunc(w.plan.Subtasks(), func(s dataflow.SubtaskID) bool { return s.Index != n })
+			d.MaybeScanArgs(w.t, "as", &id)
+			m.As = dataflow.Attempt(id)
+		}
 		if d.HasArg("corrupt") {
 			m.Corrupt = "an object"
 		}

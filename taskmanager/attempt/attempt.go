@@ -47,20 +47,26 @@ type (
 		Subtask dataflow.SubtaskID
 		Waits   bool
 	}
-	// Failed says that a subtask cannot go on. To is the Machine's to fill in.
+	// Failed says that a subtask cannot go on. To and As are the Machine's to fill in.
 	Failed struct{ control.Failed }
+	// Committed says that a sink has. To is the Machine's to fill in.
+	Committed struct{ control.Committed }
+	// Halted answers Halt, behind all that its subtasks have said.
+	Halted struct{ As dataflow.Attempt }
 	// Repeat comes now and then: what must not be lost is said again.
 	Repeat struct{}
 )
 
-func (Message) event()  {}
-func (Ready) event()    {}
-func (Poised) event()   {}
-func (Acked) event()    {}
-func (Uploaded) event() {}
-func (Ended) event()    {}
-func (Failed) event()   {}
-func (Repeat) event()   {}
+func (Message) event()   {}
+func (Ready) event()     {}
+func (Poised) event()    {}
+func (Acked) event()     {}
+func (Uploaded) event()  {}
+func (Ended) event()     {}
+func (Failed) event()    {}
+func (Committed) event() {}
+func (Halted) event()    {}
+func (Repeat) event()    {}
 
 // An Effect is what the caller of Step must do, in order.
 type Effect interface{ effect() }
@@ -80,6 +86,16 @@ type (
 	}
 	// Confirm opens what is left of a head start; Ready of each subtask answers.
 	Confirm struct{ control.Deploy }
+	// Halt closes some subtasks; Halted answers.
+	Halt struct {
+		As       dataflow.Attempt
+		Subtasks []dataflow.SubtaskID
+	}
+	// Resume opens them again; Ready of each answers. A Start with their number is for them alone.
+	Resume struct {
+		control.Resume
+		Subtasks []dataflow.SubtaskID
+	}
 	// Upload puts files; Uploaded answers. There is one at a time.
 	Upload struct{ *checkpoint.Upload }
 	// Place tells the stores where files of theirs lie now.
@@ -92,6 +108,8 @@ func (Send) effect()     {}
 func (Order) effect()    {}
 func (RunAhead) effect() {}
 func (Confirm) effect()  {}
+func (Halt) effect()     {}
+func (Resume) effect()   {}
 func (Upload) effect()   {}
 func (Place) effect()    {}
 func (Stop) effect()     {}
@@ -101,7 +119,7 @@ func (Stop) effect()     {}
 // Invariants:
 //   - the subtasks start once, for a second Start of a sink's writers would abort what
 //     the first one's have written, and never before all are ready;
-//   - of the failures only the first is told: it is the cause, the rest are its echo;
+//   - of the failures only the first is told, of each region: it is the cause, the rest are its echo;
 //   - an ack goes out when all files that it names lie in the object store.
 type Machine struct {
 	// States are what Ready says: the numbers and schemas as this job version has them.
@@ -109,21 +127,22 @@ type Machine struct {
 	// Notes too: what connectors found when they were restored.
 	Notes []string
 
-	to      control.To
-	all     int // subtasks
-	gather  *checkpoint.Gatherer
-	ready   map[dataflow.SubtaskID]bool
-	started bool
-	failed  bool
-	ahead   *headStart        // nil: it has none, or is confirmed
-	ends    []Ended           // came before the start, when the job manager would not have heard them
-	again   []control.Message // Failed and Ended: one may be lost
-	out     []Effect
+	to       control.To
+	subtasks []dataflow.SubtaskID
+	gather   *checkpoint.Gatherer
+	ready    map[dataflow.SubtaskID]bool
+	started  bool
+	failed   bool
+	ahead    *headStart        // nil: it has none, or is confirmed
+	ends     []Ended           // came before the start, when the job manager would not have heard them
+	again    []control.Message // Failed and Ended: one may be lost
+	out      []Effect
+	mending
 }
 
 // New returns the Machine of a Deploy that has reached the node of that name.
 func New(d control.Deploy, node string) *Machine {
-	m := &Machine{to: d.To, all: len(d.Subtasks), ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
+	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
 	})}
 	if d.Beside != nil {
@@ -142,7 +161,9 @@ func (m *Machine) Step(ev Event) []Effect {
 	case Message:
 		m.message(ev.Message)
 	case Ready:
-		if m.ready[ev.Subtask] = true; len(m.ready) == m.all {
+		if m.halt.As != 0 {
+			m.regionReady(ev.Subtask)
+		} else if m.ready[ev.Subtask] = true; len(m.ready) == len(m.subtasks) {
 			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes})
 		}
 	case Poised:
@@ -155,11 +176,18 @@ func (m *Machine) Step(ev Event) []Effect {
 		m.ended(ev)
 	case Failed:
 		m.fail(ev.Failed)
+	case Committed:
+		m.noteCommit(ev.Committed)
+	case Halted:
+		m.regionHalted(ev.As)
 	case Repeat:
 		if m.ahead != nil && m.ahead.poised.Poised { // also to a job manager that knows nothing of it, and ends it
 			m.send(m.ahead.poised)
 		}
 		for _, msg := range m.again {
+			m.send(msg)
+		}
+		for _, msg := range m.broken {
 			m.send(msg)
 		}
 	default:
@@ -172,6 +200,7 @@ func (m *Machine) message(msg control.Message) {
 	switch msg := msg.(type) {
 	case control.Start:
 		m.start()
+		m.startRegion(msg.As)
 		if msg.Sample != nil {
 			m.order(msg)
 		}
@@ -188,10 +217,16 @@ func (m *Machine) message(msg control.Message) {
 	case control.Complete:
 		m.gather.Complete(msg.Epoch)
 		m.order(msg)
-	case control.Commit, control.Finished, control.Drain:
+	case control.Commit:
+		m.commit(msg)
+	case control.Finished, control.Drain:
 		m.order(msg)
 	case control.Cancel:
 		m.do(Stop{msg.Final})
+	case control.Halt:
+		m.haltRegion(msg)
+	case control.Resume:
+		m.resumeRegion(msg)
 	case control.Cut:
 		m.cut(msg)
 	case control.Deploy: // else it is doubled
@@ -204,7 +239,7 @@ func (m *Machine) message(msg control.Message) {
 }
 
 func (m *Machine) start() {
-	if !m.started && len(m.ready) == m.all {
+	if !m.started && len(m.ready) == len(m.subtasks) {
 		m.started = true
 		m.order(control.Start{To: m.to})
 		for _, ev := range m.ends {
@@ -214,7 +249,8 @@ func (m *Machine) start() {
 }
 
 func (m *Machine) ended(ev Ended) {
-	switch msg := (control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits}); {
+	switch msg := (control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits, As: m.as[ev.Subtask]}); {
+	case m.closed(ev.Subtask):
 	case !m.started:
 		m.ends = append(m.ends, ev)
 	case ev.Waits:
@@ -225,8 +261,10 @@ func (m *Machine) ended(ev Ended) {
 }
 
 func (m *Machine) fail(msg control.Failed) {
-	if !m.failed {
-		m.failed, msg.To = true, m.to
+	if len(msg.Region) > 0 && m.started {
+		m.failRegion(msg)
+	} else if !m.failed {
+		m.failed, msg.To, msg.Region = true, m.to, nil
 		m.must(msg)
 	}
 }

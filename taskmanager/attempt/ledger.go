@@ -58,7 +58,7 @@ func (l *Ledger) Up(m control.Message) control.Message {
 	case control.Stopped:
 		l.live = slices.DeleteFunc(l.live, func(e entry) bool { return e.To == m.To })
 	case control.Failed:
-		if e := l.entry(m.To); e != nil && e.failed == nil {
+		if e := l.entry(m.To); e != nil && e.failed == nil && len(m.Region) == 0 { // that of a region may be mended, and is repeated until then
 			e.failed = m
 		}
 	}

@@ -37,9 +37,10 @@ func TestLedger(t *testing.T) {
 	}
 	l.Up(control.Stopped{To: to(1, 0)})
 	// A worker of an older build leaves the name of its node out.
+	l.Up(control.Failed{To: to(2, 0), Reason: "mended by now", Region: []dataflow.SubtaskID{{Chain: "in"}}})
 	failed := l.Up(control.Failed{To: control.To{Job: "j", Attempt: 2}, Reason: "luck"})
 	l.Up(control.Failed{To: to(2, 0), Reason: "an echo"})
-	if want := []control.Message{control.Running{To: to(2, 0)}, control.Failed{To: to(2, 0), Reason: "luck"}}; !reflect.DeepEqual(l.Running(), want) || failed != want[1] {
+	if want := []control.Message{control.Running{To: to(2, 0)}, control.Failed{To: to(2, 0), Reason: "luck"}}; !reflect.DeepEqual(l.Running(), want) || !reflect.DeepEqual(failed, want[1]) {
 		t.Errorf("%+v run, want %+v", l.Running(), want)
 	}
 	l.Up(control.Stopped{To: to(2, 0)})

@@ -128,6 +128,9 @@ type command struct {
 	answer func(spi.Prepared, error)
 }
 
+// Separable implements spi.Separable: a subtask removes only pending files with its own index.
+func (Sink) Separable(dataflow.Connector) bool { return true }
+
 // OpenWriter makes the folder if there is none.
 func (s Sink) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	cfg, err := readSink(env.Connector)

@@ -63,6 +63,9 @@ func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 // Rereadable implements spi.Rereadable.
 func (Source) Rereadable(dataflow.Connector) bool { return true }
 
+// Separable implements spi.Separable: each subtask has splits of its own.
+func (Source) Separable(dataflow.Connector) bool { return true }
+
 // Open makes the reader of the splits that the subtask owns.
 func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
 	o, err := option.Read(who, options(), env.Connector.Options, nil)

@@ -16,8 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
+
+// Separable implements spi.Separable: a subtask fences only transactional ids with its own index.
+func (Sink) Separable(dataflow.Connector) bool { return true }
 
 // OpenWriter checks topic, cluster and declaration and makes the writer of one
 // subtask.

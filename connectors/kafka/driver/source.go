@@ -67,6 +67,9 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 // Rereadable implements spi.Rereadable: a reader joins no group, and stores offsets in Completed alone.
 func (Source) Rereadable(dataflow.Connector) bool { return true }
 
+// Separable implements spi.Separable: partitions are assigned without a group.
+func (Source) Separable(dataflow.Connector) bool { return true }
+
 // Probe implements spi.Prober.
 func (s Source) Probe(ctx context.Context, env spi.Env) error {
 	r, err := s.reader(env)

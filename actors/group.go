@@ -1,0 +1,59 @@
+package actors
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Group is Attempts of one plan that share the links to other workers, each with the subtasks of one region.
+// One may be stopped and replaced while the others run. The zero value has none.
+//
+// Put belongs to one goroutine; the rest may be called from any.
+type Group struct{ now atomic.Pointer[members] }
+
+type members struct {
+	all []*Attempt
+	of  map[dataflow.SubtaskID]*Attempt
+}
+
+// Put adds an Attempt, in the place of the one that had its subtasks and is stopped.
+func (g *Group) Put(a *Attempt) {
+	next := &members{of: map[dataflow.SubtaskID]*Attempt{}}
+	if was := g.now.Load(); was != nil {
+		next.all = slices.DeleteFunc(slices.Clone(was.all), func(o *Attempt) bool { return o == was.of[a.opts.Subtasks[0]] })
+		maps.Copy(next.of, was.of)
+	}
+	next.all = append(next.all, a)
+	for _, s := range a.opts.Subtasks {
+		next.of[s] = a
+	}
+	g.now.Store(next)
+}
+
+// All returns every Attempt. The slice is not to be changed.
+func (g *Group) All() []*Attempt {
+	if now := g.now.Load(); now != nil {
+		return now.all
+	}
+	return nil
+}
+
+// Live returns those that were not told to stop.
+func (g *Group) Live() []*Attempt {
+	return slices.DeleteFunc(slices.Clone(g.All()), func(a *Attempt) bool { return a.ctx.Err() != nil })
+}
+
+// Of returns the Attempt of a subtask that runs here.
+func (g *Group) Of(s dataflow.SubtaskID) *Attempt { return g.now.Load().of[s] }
+
+// Deliver is Attempt.Deliver for all of them, of which there is at least one.
+func (g *Group) Deliver(frames []byte) error {
+	now := g.now.Load()
+	return now.all[0].deliverTo(frames, func(s dataflow.SubtaskID) *Attempt { return now.of[s] })
+}
+
+// Number returns Options.Attempt.
+func (a *Attempt) Number() dataflow.Attempt { return a.opts.Attempt }

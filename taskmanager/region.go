@@ -1,0 +1,160 @@
+package taskmanager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/actors"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+	decide "github.com/weirstream/weir/taskmanager/attempt"
+)
+
+// regions are the parts of an attempt that restart by themselves. Most jobs have one.
+type regions struct {
+	all  [][]dataflow.SubtaskID // on all nodes; not changed once subtasks run
+	opts actors.Options         // what the attempt was opened with
+
+	// mu guards the rest, which stores are opened by.
+	mu      sync.Mutex
+	as      map[dataflow.SubtaskID]dataflow.Attempt // of those that were opened again
+	retired []string                                // folders of their stores before, to link files from
+}
+
+// regionsOf divides a plan. Connectors tie their subtasks together unless they say otherwise.
+func regionsOf(p *dataflow.Plan, sources map[string]spi.SourceDriver, sinks map[string]spi.SinkDriver) [][]dataflow.SubtaskID {
+	return decide.Regions(p, func(op *dataflow.Operator) bool {
+		if op.Connector == nil {
+			return false
+		}
+		var driver any = sinks[op.Connector.Kind]
+		if op.Kind == dataflow.KindSource {
+			driver = sources[op.Connector.Kind]
+		}
+		s, ok := driver.(spi.Separable)
+		return !ok || !s.Separable(*op.Connector)
+	})
+}
+
+// around returns the region of a subtask; nil if that is the whole job.
+func (r *regions) around(s dataflow.SubtaskID) []dataflow.SubtaskID {
+	if i := slices.IndexFunc(r.all, func(region []dataflow.SubtaskID) bool { return slices.Contains(region, s) }); i >= 0 && len(r.all) > 1 {
+		return r.all[i]
+	}
+	return nil
+}
+
+// spawn begins to open subtasks, those of each region apart.
+func (a *attempt) spawn(opts actors.Options, subtasks []dataflow.SubtaskID) error {
+	for _, region := range a.regions.all {
+		opts.Subtasks = slices.DeleteFunc(slices.Clone(region), func(s dataflow.SubtaskID) bool { return !slices.Contains(subtasks, s) })
+		if len(opts.Subtasks) == 0 {
+			continue
+		}
+		live, err := a.m.rt.NewAttempt(opts)
+		if err != nil {
+			return err
+		}
+		a.live.Put(live)
+	}
+	return nil
+}
+
+// stopAll stops subtasks side by side, by Stop or Halt.
+func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	defer cancel()
+	errs := make([]error, len(all))
+	var wg sync.WaitGroup
+	for i, live := range all {
+		wg.Go(func() { errs[i] = stop(live, ctx) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// haltRegion closes subtasks. Those that do not let go take the attempt with them, and so its process.
+func (a *attempt) haltRegion(h decide.Halt) {
+	var some []*actors.Attempt
+	for _, s := range h.Subtasks {
+		if live := a.live.Of(s); !slices.Contains(some, live) {
+			some = append(some, live)
+		}
+	}
+	err := stopAll(some, (*actors.Attempt).Stop)
+	if errors.Is(err, context.DeadlineExceeded) {
+		a.inbox.Put(failure(h.Subtasks[0], err, false))
+		return
+	}
+	if err != nil {
+		a.log.Warn("subtasks did not stop cleanly", "err", err)
+	}
+	a.inbox.Put(decide.Halted{As: h.As}) // behind all that they have said
+}
+
+// resumeRegion opens subtasks again, with stores in new folders.
+func (a *attempt) resumeRegion(e decide.Resume) {
+	r := &a.regions
+	for _, s := range e.Subtasks {
+		dir := a.storeDir(s)
+		r.mu.Lock()
+		r.as[s], r.retired = e.As, append(r.retired, dir)
+		r.mu.Unlock()
+		delete(a.spent, s)
+	}
+	opts := r.opts
+	opts.Attempt, opts.LastEpoch, opts.Trace, opts.Ahead, opts.Restored = e.As, e.LastEpoch, e.Trace, false, nil
+	if opts.Log = a.log.With("as", e.As); e.Restored != 0 {
+		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
+	}
+	if err := a.spawn(opts, e.Subtasks); err != nil {
+		a.inbox.Put(failure(e.Subtasks[0], err, false))
+	}
+}
+
+// suffix is what the folder of a subtask's store ends with.
+func (r *regions) suffix(s dataflow.SubtaskID) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.as[s] == 0 {
+		return ""
+	}
+	return fmt.Sprint(".", r.as[s])
+}
+
+// former returns the retired folders, which with forget are no longer needed.
+func (r *regions) former(forget bool) []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	dirs := slices.Clone(r.retired)
+	if forget {
+		r.retired = nil
+	}
+	return dirs
+}
+
+// regional gives a failure its region, unless it is one of the node, the network or the checkpoint.
+func (a *attempt) regional(f decide.Failed) decide.Failed {
+	if f.Local() {
+		f.Region = a.regions.around(f.Subtask)
+	}
+	return f
+}
+
+// wired is the attempt as its connections to other task managers see it.
+type wired struct{ a *attempt }
+
+// Deliver implements exchange.Attempt.
+func (w wired) Deliver(frames []byte) error { return w.a.live.Deliver(frames) }
+
+// Fail implements exchange.Attempt. All regions need the connection, and that of s may be closed.
+func (w wired) Fail(s dataflow.SubtaskID, err error) {
+	if len(w.a.regions.all) == 1 {
+		w.a.live.Of(s).Fail(s, err)
+	} else {
+		w.a.inbox.Put(failure(s, err, false))
+	}
+}
