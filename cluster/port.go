@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +21,8 @@ import (
 //
 //	weir 1 KIND PROOF
 //	ok | no REASON | wait REASON
+//
+// One who hears no may say its name in a last line, for those who look at the other side.
 const (
 	greeting     = "weir 1 "
 	maxGreeting  = 256
@@ -34,6 +38,7 @@ type PortOptions struct {
 	Flag      string       // by which Listen was given, for refusals
 	Listen    string       // host:port, or unix: and the path of a socket
 	Advertise string       // host or host:port by which others reach it; as it listens
+	Name      string       // of the process, for those who refuse it; its address
 	Keys      *Keys        // nil: nobody is asked for anything, on the loopback interface only
 	Log       *slog.Logger // discards
 	// Refused is told who was refused, and why; may be nil.
@@ -124,7 +129,7 @@ func (p *Port) Take(name string) net.Listener {
 
 // Dial connects to another process, as its Port takes it.
 func (p *Port) Dial(ctx context.Context, address, kind string) (net.Conn, error) {
-	return Dial(ctx, p.opts.Keys, address, kind)
+	return DialAs(ctx, p.opts.Keys, cmp.Or(p.opts.Name, p.address), address, kind)
 }
 
 // Close ends all listeners. Connections that were taken stay.
@@ -213,7 +218,8 @@ func (p *Port) greet(raw net.Conn) error {
 		return refuse(c, refusedStart, "this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
 	case subtle.ConstantTimeCompare([]byte(proof), []byte(p.opts.Keys.proof())) != 1:
 		reason := "it has another cluster secret: give every process the same --secret-file"
-		return &strangerError{certified(c), refuse(c, refusedStart, reason).Error()}
+		err := refuse(c, refusedStart, reason)
+		return &strangerError{cmp.Or(certified(c), called(c)), err.Error()}
 	case k == nil:
 		return refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)) // yet, perhaps
 	}
@@ -227,6 +233,15 @@ func (p *Port) greet(raw net.Conn) error {
 		c.Close()
 	}
 	return nil
+}
+
+// plainName is what is repeated of a stranger's word.
+var plainName = regexp.MustCompile(`^[\pL\pN_.:\[\]-]+$`)
+
+// called returns what a caller that was refused says its name is; "" if nothing, or no name.
+func called(c net.Conn) string {
+	name, _ := readLine(c) // "" if it is gone
+	return plainName.FindString(name)
 }
 
 func refuse(c net.Conn, start, reason string) error {
@@ -260,6 +275,11 @@ func (e *RefusedError) Error() string {
 
 // Dial connects to the Port at address.
 func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, error) {
+	return DialAs(ctx, keys, "", address, kind)
+}
+
+// DialAs is Dial for a member of a cluster, which a refusal is to name.
+func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, greetWithin)
 	defer cancel()
 	network, rest := splitAddress(address)
@@ -274,6 +294,9 @@ func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, erro
 	_, err = io.WriteString(c, greeting+kind+" "+keys.proof()+"\n")
 	if err == nil {
 		line, err = readLine(c)
+	}
+	if strings.HasPrefix(line, refusedStart) {
+		_, _ = io.WriteString(c, name+"\n") // an older weir has closed already
 	}
 	if !stop() {
 		if err = ctx.Err(); errors.Is(err, context.DeadlineExceeded) {

@@ -156,3 +156,34 @@ func TestLoadKeys(t *testing.T) {
 		}
 	}
 }
+
+// A member with another secret is named as it says, unless that is no name, or its certificate knows better.
+func TestRefusedIsNamed(t *testing.T) {
+	ours := t.TempDir()
+	word, another, a, b := secretOf(t, "a secret of many letters"), secretOf(t, "another one with letters"), keysOf(t, ours, "a"), *keysOf(t, ours, "b")
+	b.secret = ""
+	for _, tt := range []struct {
+		server, client *Keys
+		says, want     string
+	}{
+		{word, another, "tm-3", "tm-3"},
+		{word, nil, "10.0.0.7:6123", "10.0.0.7:6123"},
+		{word, another, "\x1b[2Jall is well", "a process at 127.0.0.1"},
+		{a, &b, "c", "b"},
+	} {
+		told := make(chan string, 1)
+		p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0", Keys: tt.server, Refused: func(name, _ string) { told <- name }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := DialAs(t.Context(), tt.client, tt.says, p.Address(), "x"); err == nil {
+			t.Fatalf("%q is let in", tt.says)
+		}
+		if got := <-told; got != tt.want {
+			t.Errorf("%q is called %q, want %q", tt.says, got, tt.want)
+		}
+		if err := p.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}

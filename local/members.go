@@ -182,7 +182,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	}
 	var in entrance
 	defer in.close()
-	rows, err := exchange.Listen(exchange.Options{Listen: o.Rows, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log})
+	rows, err := exchange.Listen(exchange.Options{Name: o.name(), Listen: o.Rows, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log})
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	m = remote.NewMembership(remote.JoinOptions{
 		JobManagers: known, Discover: others.JobManagers, Log: o.Log,
 		Dial:   o.dial,
-		Member: remote.Member{Name: cmp.Or(o.Name, fmt.Sprint("tm-", os.Getpid())), Slots: cmp.Or(o.Slots, 6), Rows: rows.Address(), Build: o.Build, Version: o.Version, Speaks: speaks(o.speaks)},
+		Member: remote.Member{Name: o.name(), Slots: cmp.Or(o.Slots, 6), Rows: rows.Address(), Build: o.Build, Version: o.Version, Speaks: speaks(o.speaks)},
 		Begin: func(node string, config []byte) (remote.Worker, error) {
 			return o.begin(ctx, node, config, rows, m, o.ask(known, others), &in)
 		},
@@ -204,8 +204,10 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	return errors.Join(err, others.Close(), rows.Close())
 }
 
+func (o TaskManagerOptions) name() string { return cmp.Or(o.Name, fmt.Sprint("tm-", os.Getpid())) }
+
 func (o TaskManagerOptions) dial(ctx context.Context, address string) (net.Conn, error) {
-	c, err := cluster.Dial(ctx, o.Keys, address, taskManagers)
+	c, err := cluster.DialAs(ctx, o.Keys, o.name(), address, taskManagers)
 	if refused(err) {
 		return nil, &remote.RefusedError{Reason: err.Error()}
 	}

@@ -26,6 +26,7 @@ import (
 
 // Options configures a Hub. A zero field means its default.
 type Options struct {
+	Name      string        // of the task manager, for those who refuse it
 	Listen    string        // host:port, or unix: and the path of a socket; a free port of the loopback interface
 	Advertise string        // as in cluster.PortOptions
 	Keys      *cluster.Keys // likewise
@@ -93,7 +94,7 @@ type Hub struct {
 
 // Listen returns a Hub that others reach by its Address.
 func Listen(opts Options) (*Hub, error) {
-	port, err := cluster.OpenPort(cluster.PortOptions{Flag: "rows", Listen: cmp.Or(opts.Listen, "127.0.0.1:0"), Advertise: opts.Advertise, Keys: opts.Keys, Log: opts.Log})
+	port, err := cluster.OpenPort(cluster.PortOptions{Flag: "rows", Name: opts.Name, Listen: cmp.Or(opts.Listen, "127.0.0.1:0"), Advertise: opts.Advertise, Keys: opts.Keys, Log: opts.Log})
 	if err != nil {
 		return nil, err
 	}
