@@ -49,6 +49,9 @@ func TestOperatorsThatNeverFire(t *testing.T) {
 		"as of": func(s stream.Keyed[int, int]) stream.Stream[int] {
 			return stream.JoinAsOf(s, s, "as of", func(l int, _ *int) int { return l })
 		},
+		"outer": func(s stream.Keyed[int, int]) stream.Stream[int] {
+			return stream.Join(s, s, "outer", stream.Between(0, time.Hour).Left(), func(l, _ *int) int { return *l })
+		},
 		"pattern": func(s stream.Keyed[int, int]) stream.Stream[int] {
 			return pattern.Find(s, "pattern", pattern.Begin("any", func(int) bool { return true }), func(m pattern.Match[int]) int { return m.First("any") })
 		},

@@ -72,7 +72,11 @@ func Join[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string
 	left := &side[L]{rows: NewMap[bucket, part[L]]("left"), width: span/4 + 1, from: near.from.Microseconds(), to: near.to.Microseconds()}
 	right := &side[R]{rows: NewMap[bucket, part[R]]("right"), width: span/4 + 1, from: -near.to.Microseconds(), to: -near.from.Microseconds()}
 	init := func() *joiner[L, R, Out] { return &joiner[L, R, Out]{near: near.kind, f: f, l: left, r: right} }
-	return Connect(l, r, name, init, left.rows, right.rows).Keeps(near.bounds()).Describe(near.String())
+	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(near.bounds()).Describe(near.String())
+	if near.kind != joinInner && near.kind != joinSemi { // only time tells that a row has no match
+		return out.AwaitsTime()
+	}
+	return out
 }
 
 // joiner is the actor of a key. Its state is which buckets hold rows.
