@@ -112,6 +112,7 @@ type Coordinator struct {
 	last     time.Time     // when the last epoch was asked for, or was due
 	end      time.Time     // when the last one ended
 	failures int           // consecutive aborts
+	aborted  string        // why the last of them was
 	took     time.Duration // by the newest complete one
 	covered  time.Time     // when that was opened: what ended before is in it
 
@@ -357,7 +358,7 @@ func (c *Coordinator) stopped(now time.Time, reason string) (out []Effect) {
 	for _, r := range c.requests {
 		out = append(out, answer(r, 0, "", reason)...)
 	}
-	c.pending, c.opening, c.requests = nil, nil, nil
+	c.pending, c.opening, c.requests, c.aborted = nil, nil, nil, ""
 	c.running, c.absent, c.mending, c.subtasks, c.unfinished = false, false, false, nil, nil
 	return out
 }
@@ -420,6 +421,7 @@ func (c *Coordinator) completed(now time.Time, ev Completed) []Effect {
 		return c.abort(now, ev.Err.Error())
 	}
 	c.pending, c.end, c.failures, c.complete, c.took, c.covered = nil, now, 0, p.epoch, now.Sub(p.opened), p.opened
+	c.aborted = ""
 	m := Manifest{Parts: p.parts}
 	total, fresh := m.Bytes()
 	c.record(p, now, "completed", "", total, fresh)
@@ -528,7 +530,9 @@ func (c *Coordinator) subtaskEnded(now time.Time, ev Ended) []Effect {
 func (c *Coordinator) abort(now time.Time, reason string) []Effect {
 	p := c.pending
 	c.pending, c.end = nil, now
-	c.failures++
+	if c.failures++; !c.mending {
+		c.aborted = reason
+	}
 	c.record(p, now, "aborted", reason, 0, 0)
 	out := []Effect{Abort{Attempt: c.attempt, Epoch: p.epoch, Reason: reason}}
 	out = append(out, answer(p.req, 0, "", reason)...)

@@ -91,9 +91,19 @@ func (c *Coordinator) commitFailed(now time.Time, ev CommitFailed) []Effect {
 // slow is how long commits may hold epochs back before people are told.
 const slow = 5 * time.Second
 
-// Trouble says in one sentence which commits fail, or take long, and what that holds back; "" if
-// none does. It is for people.
+// Trouble says in one sentence which commits fail, or take long, and what that holds back, or else why
+// checkpoints do; "" if none does. It is for people.
 func (c *Coordinator) Trouble(now time.Time) string {
+	if text := c.commitTrouble(now); text != "" || c.aborted == "" {
+		return text
+	}
+	if c.failures > 1 {
+		return fmt.Sprintf("the last %d checkpoints failed: %s", c.failures, c.aborted)
+	}
+	return "the last checkpoint failed: " + c.aborted
+}
+
+func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(c.unfinished) == 0 {
 		return ""
 	}

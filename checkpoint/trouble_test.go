@@ -227,3 +227,26 @@ func TestTroubleOfAnotherSinkBeginsAnew(t *testing.T) {
 		t.Error("the job goes on")
 	}
 }
+
+// Checkpoints that fail are told of until one does not: a job whose disk is full runs, but nothing of it shows.
+func TestTroubleOfCheckpoints(t *testing.T) {
+	s, now := dataflow.SubtaskID{Chain: "in"}, time.Unix(1000, 0)
+	c := NewCoordinator(Options{Interval: time.Second})
+	c.Step(now, Deployed{Attempt: 1, Subtasks: []dataflow.SubtaskID{s}})
+	for i, want := range []string{"the last checkpoint failed: in/0 declined: the disk of b is full", "the last 2 checkpoints failed: in/0 declined: the disk of b is full", ""} {
+		e := dataflow.Epoch(i + 1)
+		now = now.Add(time.Minute)
+		c.Step(now, Tick{})
+		c.Step(now, Opened{Attempt: 1, Epoch: e})
+		if want != "" {
+			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: "the disk of b is full"})
+		} else {
+			c.Step(now, Acked{Epoch: e, Part: dataflow.Part{Subtask: s}})
+			c.Step(now, Published{Epoch: e, Ref: Ref{Epoch: e}})
+			c.Step(now, Completed{Epoch: e})
+		}
+		if got := c.Trouble(now); got != want {
+			t.Errorf("after epoch %d: %q, want %q", e, got, want)
+		}
+	}
+}

@@ -132,7 +132,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	if d.Attempt() != attempt {
 		d.view.reset()
 	}
-	d.view.checkpoints(d.Coordinator(), now)
+	d.view.checkpoints(d.Driver, now)
 	d.view.runsOn(d.Placed(), d.Stays())
 }
 

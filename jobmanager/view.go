@@ -25,6 +25,7 @@ type view struct {
 	stats   []checkpoint.Stat
 	results map[dataflow.OperatorID]string
 	trouble string
+	mending string   // which region restarts
 	notes   []string // of restores, the last ones
 	copies  string   // progress of adopting
 	held    histogram
@@ -59,7 +60,7 @@ func (v *view) reset() {
 func (v *view) end() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.copies, v.stays, v.placed = "", "", "", nil
+	v.trouble, v.mending, v.copies, v.stays, v.placed = "", "", "", "", nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -118,11 +119,11 @@ func (v *view) copying(text string) {
 	v.copies = text
 }
 
-func (v *view) checkpoints(c *checkpoint.Coordinator, now time.Time) {
-	s, trouble := c.Stats(), c.Trouble(now)
+func (v *view) checkpoints(d *job.Driver, now time.Time) {
+	s, trouble, mending := d.Coordinator().Stats(), d.Coordinator().Trouble(now), d.Mending()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.stats, v.trouble = s, trouble
+	v.stats, v.trouble, v.mending = s, trouble, mending
 }
 
 // standby tells of sinks whose rows go to another one now. Called with mu held.
@@ -181,7 +182,8 @@ type Info struct {
 	Failures    []Failure                      `json:"failures,omitempty"`  // the last ones, newest last
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
-	nodes []string // that told of its rows
+	nodes   []string // that told of its rows
+	mending bool     // Trouble is a region that restarts
 }
 
 // A Failure is what ended attempts, one after the other for the same reason.
@@ -289,8 +291,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	i.Stays = v.stays
-	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
+	i.Stays, i.mending = v.stays, v.mending != ""
+	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(v.mending, v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged()

@@ -177,7 +177,11 @@ func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info
 		if err := c.call(ctx, "GET", "/jobs/"+id, nil, &j); err != nil {
 			return j, err
 		}
-		switch j.Phase {
+		phase := j.Phase
+		if phase == fsm.Running && j.Restarts > 0 && j.Trouble != "" { // a region of it
+			phase = fsm.Restarting
+		}
+		switch phase {
 		case fsm.Running:
 			if ran.IsZero() {
 				ran = time.Now()

@@ -25,7 +25,11 @@ func (d *Driver) deploy() {
 		if d.anySlots() {
 			why += fmt.Sprintf("; weir rescale %s -p N lowers the parallelism", d.job.Pipeline)
 		}
+		if d.lost != "" {
+			why = fmt.Sprintf("task manager %s is lost, and %s", d.lost, why)
+		}
 		if d.job.Reason != why {
+			d.note(Warn, "the job waits for slots", "reason", why)
 			d.set(fsm.Restarting, why, nil)
 		}
 		return
@@ -177,7 +181,7 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 		default:
 			d.enter(running)
 			d.coming, d.confirms, d.ran = false, false, Layout{&d.job.Plan, d.placed}
-			d.vacateAt, d.stays = d.now, ""
+			d.vacateAt, d.stays, d.lost = d.now, "", ""
 			if d.job.Drain {
 				d.set(fsm.Stopping, "draining", nil)
 				d.sayDrain()

@@ -11,15 +11,11 @@ const vacateAgain = 5 * time.Second
 // vacate moves the job away from nodes that are to be left, as soon as there is room for it
 // elsewhere.
 func (d *Driver) vacate() {
-	if d.stage != running || d.behind != nil || d.next != nil || d.now.Before(d.vacateAt) || !d.onDrained() {
+	if d.stage != running || d.behind != nil || d.next != nil || d.mend != nil || d.now.Before(d.vacateAt) || !d.onDrained() {
 		return
 	}
 	if _, err := d.place(d.job); err != nil {
 		d.stays = err.Error()
-		return
-	}
-	if d.mend != nil {
-		d.restartAll()
 		return
 	}
 	d.note(Info, "moving to other task managers", "attempt", d.job.Attempt)

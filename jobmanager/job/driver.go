@@ -38,6 +38,7 @@ type Times struct {
 	BackoffMin   time.Duration // before the first restart, doubled with each; 1s
 	BackoffMax   time.Duration // 1m
 	BackoffReset time.Duration // an attempt that ran so long starts the back-off anew; 10m
+	Mend         time.Duration // regions that restart may put off a checkpoint; 30s
 	Sweep        time.Duration // between two sweeps; 1m
 }
 
@@ -52,6 +53,7 @@ func (o Options) withDefaults() Options {
 	t.BackoffMin = cmp.Or(t.BackoffMin, time.Second)
 	t.BackoffMax = cmp.Or(t.BackoffMax, time.Minute)
 	t.BackoffReset = cmp.Or(t.BackoffReset, 10*time.Minute)
+	t.Mend = cmp.Or(t.Mend, 30*time.Second)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	return o
 }
@@ -117,12 +119,14 @@ type Driver struct {
 	back     dataflow.Epoch          // the one that takes their place
 	vacateAt time.Time               // when the job may be moved away from a node
 	stays    string                  // why the last try of that came to nothing
+	lost     string                  // the node that ended the last attempt, until another runs
 	planned  bool                    // the next attempt was asked for: it is no restart
 	coming   bool                    // nothing is known that keeps the job from running soon
 	trace    bool                    // the last one failed of the job's own code
 
 	mend   *mend                                   // nil: no region restarts
 	mended map[dataflow.SubtaskID]dataflow.Attempt // the newest number that each was to restart under
+	ailing time.Time                               // when the first region failed since the newest checkpoint; zero: none did
 	unsure bool                                    // the log may have an epoch of the attempt as complete that the Coordinator gave up
 
 	taken *taken  // what is known of the attempt that is being taken over; nil: none is
@@ -196,9 +200,6 @@ func (d *Driver) Step(now time.Time, ev Event) []Effect {
 }
 
 func (d *Driver) handle(ev Event) {
-	if needsAll(ev) {
-		d.restartAll()
-	}
 	switch ev := ev.(type) {
 	case Tick:
 		d.tick()
@@ -217,6 +218,9 @@ func (d *Driver) handle(ev Event) {
 	case Cancel:
 		d.end(ending{phase: fsm.Canceled, asked: ev.ID})
 	case Stop:
+		if ev.Suspend {
+			d.restartAll() // the cluster does not wait for a region
+		}
 		if ev.Suspend || !d.hold(ev) {
 			d.stop(ev)
 		}
@@ -247,17 +251,6 @@ func (d *Driver) handle(ev Event) {
 	default:
 		panic(fmt.Sprintf("job: unhandled event %T", ev))
 	}
-}
-
-// needsAll reports whether a user wants something of a job for which all of it has to run, or none.
-func needsAll(ev Event) bool {
-	switch ev := ev.(type) {
-	case Stop, Rescale, Take:
-		return true
-	case Upgrade:
-		return !ev.Trial
-	}
-	return false
 }
 
 func (d *Driver) tick() {
@@ -310,7 +303,7 @@ func (d *Driver) pause() time.Duration {
 	}
 	most := d.opts.Times.Tick
 	if d.next == nil && d.behind == nil && d.mend == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
-		most = max(most, tickQuiet)
+		most = max(most, d.now.Truncate(tickQuiet).Add(tickQuiet).Sub(d.now)) // all jobs at once
 	}
 	return max(min(tickLeast, d.opts.Times.Tick), d.coord.Wait(d.now, most))
 }
@@ -384,6 +377,7 @@ func (d *Driver) nodes(now []Node) {
 		if slices.ContainsFunc(now, func(n Node) bool { return n.Name == p.Node }) {
 			continue
 		}
+		d.lost = p.Node
 		d.failed(control.Failed{Reason: fmt.Sprintf("task manager %s is lost", p.Node)})
 		if d.stage == halting && d.all(control.To{Node: p.Node}) {
 			d.settle()

@@ -141,7 +141,7 @@ func (d *Driver) failed(msg control.Failed) {
 			next, reason = fsm.Failed, reason+"; "+why
 		}
 	}
-	if next == fsm.Restarting && d.mendable(msg) {
+	if next == fsm.Restarting && d.mendable(msg) && d.mendsSoon() {
 		d.mendRegion(msg.Region, reason)
 		return
 	}

@@ -46,6 +46,9 @@ func (d *Driver) act(e checkpoint.Effect) {
 	case checkpoint.RecordComplete:
 		d.complete(e)
 	case checkpoint.NotifyComplete:
+		if d.mend == nil {
+			d.ailing = time.Time{}
+		}
 		d.tell(func(to control.To) control.Message { return control.Complete{To: to, Epoch: e.Epoch} })
 		d.note(Info, "checkpoint complete", "epoch", e.Epoch, "attempt", e.Attempt)
 	case checkpoint.Commit:

@@ -16,7 +16,7 @@ import (
 // number of an attempt, which its channels and connectors go by, and which tells what its subtasks say from
 // what those before them said.
 //
-// It is only ever a shorter way: whatever else happens meanwhile restarts the whole job.
+// It is only ever a shorter way: any other fault meanwhile restarts the whole job. What users ask waits.
 
 // A mend is the restart of some regions.
 type mend struct {
@@ -55,6 +55,21 @@ func (d *Driver) mendable(m control.Failed) bool {
 		d.coord.Steady() && !slices.ContainsFunc(d.placed, func(p Placement) bool { return d.node(p.Node).Foreign })
 }
 
+// mendsSoon reports whether the next checkpoint would come in time. Until then the rest of the job holds
+// back its output, in transactions that a broker ends after a while.
+func (d *Driver) mendsSoon() bool {
+	d.again.ran(d.now.Sub(d.since))
+	return d.again.backoff <= d.opts.Times.Mend && (d.ailing.IsZero() || d.now.Sub(d.ailing)+d.again.backoff <= d.opts.Times.Mend+d.job.Options.Checkpoint.Interval)
+}
+
+// Mending says which subtasks restart while the others run, and why; "" if none do.
+func (d *Driver) Mending() string {
+	if d.mend == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason)
+}
+
 // joins reports whether a failure is one with that of the mend under way: nothing of that is opened yet.
 func (d *Driver) joins() bool { return d.mend != nil && d.mend.step < opening }
 
@@ -72,8 +87,10 @@ func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string) {
 	if d.joins() {
 		m.reason, m.counted, m.retryAt = was.reason, was.counted || was.step == noting, was.retryAt
 	} else {
-		d.again.ran(d.now.Sub(d.since))
 		m.retryAt = d.now.Add(d.backoff())
+	}
+	if d.ailing.IsZero() {
+		d.ailing = d.now
 	}
 	if was != nil {
 		m.as = max(m.as, was.as+1)
@@ -113,7 +130,7 @@ func (d *Driver) noteMend() {
 	m.step = noting
 	c := &fsm.Reserve{Job: d.job.ID, Attempt: m.as}
 	if !m.counted {
-		c.Failed = fmt.Sprintf("%d of %d subtasks restart: %s", len(m.subtasks), len(d.job.Plan.Subtasks()), m.reason)
+		c.Failed = d.Mending()
 	}
 	d.append(fsm.Command{Reserve: c}, func(a Done) {
 		m.counted = true

@@ -1,6 +1,7 @@
 package job_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -244,6 +245,9 @@ func TestScripts(t *testing.T) {
 			}
 			w.out.Reset()
 			w.command(d)
+			if d.HasArg("trouble") {
+				w.printf("trouble: %s", cmp.Or(w.d.Mending(), w.d.Coordinator().Trouble(w.now), "none"))
+			}
 			if why := w.d.Stays(); why != "" {
 				w.printf("stays: %s", why)
 			}

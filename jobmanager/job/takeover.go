@@ -77,7 +77,7 @@ func (d *Driver) goesOn() *checkpoint.Running {
 }
 
 // hold keeps what a user asks of a job that is about to run, or to wait: one that is taken over,
-// that somebody has just started, rescaled or moved, or whose attempt has failed and stops.
+// that somebody has just started, rescaled or moved, whose attempt has failed and stops, or of which a region restarts.
 func (d *Driver) hold(ev Event) bool {
 	wait := d.waits(ev)
 	if wait {
@@ -88,7 +88,7 @@ func (d *Driver) hold(ev Event) bool {
 
 // waits reports whether ev has to: one handover comes after the other.
 func (d *Driver) waits(ev Event) bool {
-	soon := d.coming || d.stage == recording || d.stage == deploying || d.stage == halting
+	soon := d.coming || d.stage == recording || d.stage == deploying || d.stage == halting || d.mend != nil
 	switch ev.(type) {
 	case Rescale, Upgrade:
 		return soon || d.next != nil
