@@ -287,7 +287,7 @@ func (a *Attempt) watchdog() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.mu.stopped {
-		a.mu.watch.Reset(watchEvery)
+		a.mu.watch.Reset(clock.Beat(a.rt.clock.Now(), watchEvery))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/queue"
@@ -87,7 +88,7 @@ func (a *attempt) run() {
 		case <-tick.C():
 			a.report()
 			a.step(decide.Repeat{})
-			tick.Reset(reportEvery)
+			tick.Reset(clock.Beat(a.m.opts.Clock.Now().Add(reportEvery/2), reportEvery) + reportEvery/2) // rates are of half that time at least
 		}
 	}
 	a.report() // what the job is shown with when it is over

@@ -213,7 +213,7 @@ func (s *source) quiet() (again int64) {
 	if s.m.sources.untold && !s.m.holds() || head.target > before && !s.held {
 		return s.m.now
 	}
-	again = s.m.now + idleTick
+	again = (s.m.now/idleTick + 1) * idleTick // all sources of a process at once
 	if s.m.idle {
 		again = math.MaxInt64
 	}

@@ -54,6 +54,12 @@ type Timer interface {
 // that may give up early should use NewTimer and stop it.
 func After(c Clock, d time.Duration) <-chan time.Time { return c.NewTimer(d).C() }
 
+// Beat returns the time from now to the next multiple of every. What many do every so often then wakes
+// their process once: an idle one spends most of its time on waking up.
+func Beat(now time.Time, every time.Duration) time.Duration {
+	return now.Truncate(every).Add(every).Sub(now)
+}
+
 // Sleep waits for d on c, or until ctx is done, whose cause it then returns.
 func Sleep(ctx context.Context, c Clock, d time.Duration) error {
 	if ctx.Err() != nil {
