@@ -97,7 +97,7 @@ func TestKeyedFaults(t *testing.T) {
 		`map state "prices" of operator "ageing" with keys of float64`,
 		`operator "ageing" has two states named "actor"`,
 		"windows of 1s every 1m0s leave gaps",
-		`operator "wrong tag" is given stream.lateUse[int]`,
+		`operator "wrong tag" is given LateTo of a tag of int`,
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("no fault says %q in:\n%v", want, err)

@@ -22,10 +22,14 @@ import (
 // kept of a window is freed when it is over and its Lateness has passed; its result stays. Rows that
 // come later are dropped and counted, or sent to the tag of LateTo. Results of a window have its
 // last microsecond as event time. They must not share maps, or slices that add writes to, with the
-// accumulator.
+// accumulator. A row that goes is taken from the windows of its event time, so changes for windows
+// come from other windows; those of Last, JoinAll and AllTime are refused.
 func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), result func(Pane[K], Acc) Out, uses ...Use) Stream[Change[Out]] {
 	of := &aggregation[K, In, Acc, Out]{window: w, add: add, result: result, sign: signOf[In]()}
 	err := w.checkFixed()
+	if err == nil && !w.always {
+		err = checkSteady[In](s.in(), byPeriod)
+	}
 	if add == nil || result == nil {
 		err = errors.Join(err, errors.New("it lacks one of its functions: pass add and result"))
 	}
@@ -33,12 +37,15 @@ func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Wi
 		if l, ok := u.(lateUse[In]); ok {
 			of.late = l.tag
 		} else {
-			err = errors.Join(err, fmt.Errorf("it is given %T, which Aggregate has no use for: list LateTo of a tag of %v", u, reflect.TypeFor[In]()))
+			err = errors.Join(err, fmt.Errorf("it is given %s, which Aggregate has no use for: list LateTo of a tag of %v", useName(u), reflect.TypeFor[In]()))
 		}
 	}
 	out := Actors(s, name, func() *aggregate[K, In, Acc, Out] { return &aggregate[K, In, Acc, Out]{of: of} }, uses...)
-	return out.Refuse(err).Keeps(w.kept()).Describe(w.String())
+	return out.Refuse(err).Keeps(w.kept()).Describe(w.String()).unsteady(w.always)
 }
+
+// byPeriod is how rows that are taken back are grouped by time.
+const byPeriod = "make the period of a row's own time part of the key, and take AllTime"
 
 // aggregation is what the actors of an operator share.
 type aggregation[K comparable, In, Acc, Out any] struct {

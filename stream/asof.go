@@ -12,7 +12,8 @@ import (
 // nil where there is none yet; it must not change the rows.
 //
 // A result comes when event time has passed the left row, so that no older right row can
-// follow, and has that event time. Right rows are kept until a newer one is valid.
+// follow, and has the left row's time. Right rows are kept until a newer one is valid: a left row that
+// comes late may find that of its time gone, gets nil then, and counts in late_records_joined_total.
 func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, f func(l L, r *R) Out) Stream[Out] {
 	if f == nil {
 		l.s.g.fault("operator %q has no function that makes its rows", name)
@@ -23,14 +24,16 @@ func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name st
 	return Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait)).AwaitsTime()
 }
 
-// asOfWait is how long a left row may wait beyond its time, for the sake of those near it.
+// asOfWait is how much event time the left rows have that are kept together.
 const asOfWait = 20 * time.Millisecond
 
 // asOf is the actor of a key.
 type asOf[L, R, Out any] struct {
-	Waiting []int64 // buckets of left rows
-	Valid   []int64 // times of right rows, in order
+	Waiting []int64  // buckets of left rows
+	Valid   []int64  // times of right rows, in order
+	Next    deadline // of left rows
 
+	full     *fullParts          `state:"-"`
 	f        func(L, *R) Out     `state:"-"`
 	waiting  *side[L]            `state:"-"`
 	versions *MapState[int64, R] `state:"-"`
@@ -40,7 +43,15 @@ type asOf[L, R, Out any] struct {
 func (a *asOf[L, R, Out]) ReceiveLeft(ctx Context[Out], l L) {
 	ctx.core().CountLate()
 	a.Waiting = a.waiting.add(ctx, a.Waiting, kept[L]{At: ctx.Time().UnixMicro(), Row: l})
-	ctx.SetTimer("valid", time.UnixMicro(a.waiting.end(a.Waiting[0])+1))
+	a.Next.by(ctx.r.Now)
+	a.wait(ctx)
+}
+
+// wait sets the timer for the first left row, or for the end of a bucket that has none any more.
+func (a *asOf[L, R, Out]) wait(ctx Context[Out]) {
+	next := a.Next
+	next.by(a.waiting.end(a.Waiting[0]) + 1)
+	ctx.r.SetTimer("valid", next.At)
 }
 
 // ReceiveRight implements Actor2.
@@ -57,11 +68,11 @@ func (a *asOf[L, R, Out]) ReceiveRight(ctx Context[Out], r R) {
 
 // OnTimer implements Timed.
 func (a *asOf[L, R, Out]) OnTimer(ctx Context[Out], _ string, at time.Time) {
-	now := at.UnixMicro()
+	now := max(at.UnixMicro(), ctx.r.Watermark())
 	if ctx.Ended() {
 		now = math.MaxInt64
 	}
-	if a.waiting.expiring(ctx, a.Waiting, now) > fewRows {
+	if a.waiting.owing(ctx, a.Waiting, now) > fewRows {
 		ctx.InPortions(func() { a.join(ctx, now) })
 		return
 	}
@@ -69,7 +80,9 @@ func (a *asOf[L, R, Out]) OnTimer(ctx Context[Out], _ string, at time.Time) {
 }
 
 func (a *asOf[L, R, Out]) join(ctx Context[Out], now int64) {
-	a.Waiting = a.waiting.expire(ctx, a.Waiting, now, func(l *kept[L]) {
+	a.Next = deadline{}
+	a.Waiting = a.waiting.reach(ctx, a.Waiting, now, &a.full, &a.Next, func(l *kept[L]) {
+		ctx.SetTime(time.UnixMicro(l.At))
 		if i := a.newest(l.At); i >= 0 {
 			r, _ := a.versions.Get(ctx, a.Valid[i])
 			ctx.Emit(a.f(l.Row, &r))
@@ -78,8 +91,7 @@ func (a *asOf[L, R, Out]) join(ctx Context[Out], now int64) {
 		ctx.Emit(a.f(l.Row, nil))
 	})
 	if len(a.Waiting) > 0 {
-		ctx.SetTimer("valid", time.UnixMicro(a.waiting.end(a.Waiting[0])+1))
-		now = min(now, a.Waiting[0]*a.waiting.width)
+		a.wait(ctx)
 	}
 	a.forget(ctx, now)
 }

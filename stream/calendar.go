@@ -34,6 +34,40 @@ var (
 
 // cut returns the window of a time in microseconds.
 func (w Window) cut(t int64) (start, end int64) {
+	start, end = w.cutAtMidnight(t)
+	if w.offset == 0 || start <= firstDay || end >= lastDay {
+		return start, end
+	}
+	switch from, to := w.moved(start), w.moved(end); {
+	case t < from:
+		before, _ := w.cutAtMidnight(start - 1)
+		return w.moved(before), from
+	case t >= to:
+		_, next := w.cutAtMidnight(end)
+		return to, w.moved(next)
+	default:
+		return from, to
+	}
+}
+
+// moved returns when clocks first show the offset from the midnight of a day that begins at t, or more.
+func (w Window) moved(t int64) int64 {
+	if t <= firstDay || t >= lastDay {
+		return t
+	}
+	y, m, d := time.UnixMicro(t).In(w.zone).Date()
+	shows := time.Date(y, m, d, 0, 0, 0, 0, time.UTC).Add(w.offset)
+	for at := shows.Add(-24 * time.Hour).In(w.zone); ; {
+		_, offset := at.Zone()
+		_, until := at.ZoneBounds()
+		if then := shows.Add(-time.Duration(offset) * time.Second); until.IsZero() || then.Before(until) {
+			return max(then.UnixMicro(), at.UnixMicro())
+		}
+		at = until.In(w.zone)
+	}
+}
+
+func (w Window) cutAtMidnight(t int64) (start, end int64) {
 	switch {
 	case t < firstDay:
 		return math.MinInt64, firstDay

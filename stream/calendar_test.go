@@ -21,6 +21,34 @@ func sameUnit(u calendarUnit, a, b time.Time) bool {
 	return ay == by && am == bm
 }
 
+// With an offset a window goes from when clocks first show it, or have passed it, to the next such moment.
+func TestCalendarOffset(t *testing.T) {
+	for name, year := range map[string]int{"Europe/Berlin": 2026, "America/Sao_Paulo": 2018, "America/Havana": 2026, "Australia/Lord_Howe": 2026} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, offset := range []time.Duration{6 * time.Hour, 150 * time.Minute, -30 * time.Minute, -2 * time.Hour} {
+			for _, w := range []Window{Days(zone).Offset(offset), Months(zone).Offset(offset)} {
+				var latest time.Time // that clocks have shown, less the offset
+				var start, end int64
+				for at := time.Date(year, 1, 1, 0, 0, 0, 0, zone); at.Before(time.Date(year+1, 1, 3, 0, 0, 0, 0, zone)); at = at.Add(30 * time.Minute) {
+					_, east := at.Zone()
+					shown := at.UTC().Add(time.Duration(east)*time.Second - offset)
+					s, e := w.cut(at.UnixMicro())
+					begins := shown.After(latest) && !sameUnit(w.unit, latest, shown)
+					if !latest.IsZero() && (begins && (s != at.UnixMicro() || s != end) || !begins && (s != start || e != end)) {
+						t.Fatalf("%s: %v has the window %v to %v", w.kept(), at, time.UnixMicro(s).In(zone), time.UnixMicro(e).In(zone))
+					}
+					if start, end = s, e; shown.After(latest) {
+						latest = shown
+					}
+				}
+			}
+		}
+	}
+}
+
 // Each quarter of an hour lies in the window whose other quarters have the same date, week
 // or month in that zone, however clocks are put there; windows touch.
 func TestCalendarWindows(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 //
 // Aggregate, Last, TopChanges and JoinAll make streams of changes, and Map with Inserted makes
 // one of rows that only come. Write gives them to sinks that can take rows back: delta.Table with
-// delta.Key, kafka.To with kafka.Compacted.
+// delta.Key, kafka.To with kafka.Compacted. Aggregate, Top, JoinAll and JoinTable take rows back, too; to all
+// other operators a Change is a row like any other.
 type Change[T any] struct {
 	Kind ChangeKind
 	Row  T

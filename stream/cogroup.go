@@ -86,14 +86,14 @@ func (w Window) checkMeeting() error {
 // meet adds an operator that calls emit with the rows of each key and window.
 func meet[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, w Window, emit func(Context[Out], Pane[K], []L, []R), uses []Use) Stream[Out] {
 	of := &meetings[K, L, R, Out]{window: w, emit: emit, left: newPile[L]("left"), right: newPile[R]("right")}
-	err := cmp.Or(w.checkMeeting(), checkSides(l.in(), r.in()))
+	err := cmp.Or(w.checkMeeting(), checkSides("its windows go", l.in(), r.in()))
 	for _, u := range uses {
 		left, isLeft := u.(lateUse[L])
 		right, isRight := u.(lateUse[R])
 		if isLeft && of.lateLeft != nil && !isRight || isRight && of.lateRight != nil {
 			err = errors.Join(err, errors.New("it is given two tags for late rows of one type: list one"))
 		} else if !isLeft && !isRight {
-			err = errors.Join(err, fmt.Errorf("it is given %T, which it has no use for: list LateTo of a tag of %v or of %v", u, reflect.TypeFor[L](), reflect.TypeFor[R]()))
+			err = errors.Join(err, fmt.Errorf("it is given %s, which it has no use for: list LateTo of a tag of %v or of %v", useName(u), reflect.TypeFor[L](), reflect.TypeFor[R]()))
 		}
 		of.lateLeft, of.lateRight = cmp.Or(left.tag, of.lateLeft), cmp.Or(right.tag, of.lateRight)
 	}

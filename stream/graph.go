@@ -43,6 +43,7 @@ type opSpec struct {
 	window      string // as kept rows depend on it
 	bounds      string // likewise
 	timed       bool   // it is a source with a rule for event time
+	unsteady    bool   // its changes have the event times of chance
 	timeless    bool   // it is a source whose connector gives rows no time
 
 	states    []spi.StateType

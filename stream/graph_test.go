@@ -74,7 +74,7 @@ func TestFaults(t *testing.T) {
 		`"limti": did you mean "limit"`, `n="x": want a whole number`, `two operators are named "events"`,
 		`map operator number 3 has no name`, `parallelism 0`, `side output "late" is read from operator "events"`,
 		`nothing reads the output of operator "events"`, `source "slow": a rate of -1 rows per second: give a number above 0`,
-		`source "slow" is aligned within -1s: give more than 0`,
+		`source "slow" is aligned within no time: give more than 0`,
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("no sentence with %q in:\n%v", want, err)

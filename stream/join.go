@@ -1,9 +1,9 @@
 package stream
 
 import (
+	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 )
 
@@ -12,6 +12,7 @@ import (
 type Near struct {
 	from, to time.Duration
 	kind     joinKind
+	twice    bool // it was given two kinds
 }
 
 type joinKind uint8
@@ -30,19 +31,29 @@ func Between(from, to time.Duration) Near { return Near{from: from, to: to} }
 
 // Left also returns each left row that no right row was joined with, when none can come
 // any more.
-func (n Near) Left() Near { n.kind = joinLeft; return n }
+func (n Near) Left() Near { return n.as(joinLeft) }
 
 // Right is Left for right rows.
-func (n Near) Right() Near { n.kind = joinRight; return n }
+func (n Near) Right() Near { return n.as(joinRight) }
 
 // Full is Left and Right.
-func (n Near) Full() Near { n.kind = joinFull; return n }
+func (n Near) Full() Near { return n.as(joinFull) }
 
 // Semi returns each left row once, as soon as there is a right row for it.
-func (n Near) Semi() Near { n.kind = joinSemi; return n }
+func (n Near) Semi() Near { return n.as(joinSemi) }
 
 // Anti returns the left rows that no right row came for, when none can come any more.
-func (n Near) Anti() Near { n.kind = joinAnti; return n }
+func (n Near) Anti() Near { return n.as(joinAnti) }
+
+func (n Near) as(kind joinKind) Near {
+	n.kind, n.twice = kind, n.twice || n.kind != joinInner && n.kind != kind
+	return n
+}
+
+// keeps reports whether left, or right, rows without a match are results.
+func (k joinKind) keeps(left bool) bool {
+	return k == joinFull || left && (k == joinLeft || k == joinAnti) || !left && k == joinRight
+}
 
 func (n Near) String() string {
 	kind := [...]string{"inner", "left", "right", "full", "semi", "anti"}[n.kind]
@@ -56,7 +67,8 @@ func (n Near) bounds() string { return fmt.Sprintf("right between %v and %v of l
 // Join joins rows of two streams that have the same key and event times near each other.
 // f gets nil for a side without a row, which outer joins have, and for the right one of a
 // Semi or Anti; it must not change the rows. A result has the later of both event
-// times or, with one row, that of the moment at which no other could come any more.
+// times or, with one row, that of the last moment at which another could have joined it, but none before its own:
+// it comes when the watermark is there. Both streams need a rule for event time.
 //
 // Rows are kept as long as a row in time may still join them, on disk where memory is
 // short. A row that is so late that some may be gone joins what is still kept, and counts as
@@ -73,6 +85,12 @@ func Join[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string
 	right := &side[R]{rows: NewMap[bucket, part[R]]("right"), width: span/4 + 1, from: -near.to.Microseconds(), to: -near.from.Microseconds()}
 	init := func() *joiner[L, R, Out] { return &joiner[L, R, Out]{near: near.kind, f: f, l: left, r: right} }
 	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(near.bounds()).Describe(near.String())
+	if near.twice {
+		out.Refuse(errors.New("it is given two kinds of join: take one, Full for Left and Right"))
+	}
+	if len(untimed(l.in(), r.in())) == 0 { // time goes on with one of them
+		out.Refuse(checkSides("rows are joined", l.in(), r.in()))
+	}
 	if near.kind != joinInner && near.kind != joinSemi { // only time tells that a row has no match
 		return out.AwaitsTime()
 	}
@@ -82,147 +100,13 @@ func Join[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string
 // joiner is the actor of a key. Its state is which buckets hold rows.
 type joiner[L, R, Out any] struct {
 	Left, Right []int64
+	Alone       deadline // of rows without a match that are results
 
+	full [2]*fullParts    `state:"-"` // left, right
 	near joinKind         `state:"-"`
 	f    func(*L, *R) Out `state:"-"`
 	l    *side[L]         `state:"-"`
 	r    *side[R]         `state:"-"`
-}
-
-// A side keeps the rows of one stream by key and time: in buckets of width microseconds,
-// each in parts, so that a row costs the same however many there are.
-type side[T any] struct {
-	rows     *MapState[bucket, part[T]]
-	width    int64
-	from, to int64 // of the other side's rows that a row may join, relative to it
-}
-
-type bucket struct {
-	At   int64
-	Part int32
-}
-
-// A part is some rows of a bucket; the first one tells how many parts there are.
-type part[T any] struct {
-	Parts int32
-	Rows  []kept[T]
-}
-
-type kept[T any] struct {
-	At     int64
-	Joined bool
-	Row    T
-}
-
-const partRows = 32
-
-func floorDiv(a, b int64) int64 {
-	if a < 0 {
-		return -((-a + b - 1) / b)
-	}
-	return a / b
-}
-
-// add keeps a row and returns the buckets that hold some.
-func (s *side[T]) add(ctx Scope, buckets []int64, row kept[T]) []int64 {
-	at := bucket{At: floorDiv(row.At, s.width)}
-	first, ok := s.rows.Get(ctx, at)
-	if !ok {
-		i, _ := slices.BinarySearch(buckets, at.At)
-		s.rows.Put(ctx, at, part[T]{1, []kept[T]{row}})
-		return slices.Insert(slices.Clone(buckets), i, at.At)
-	}
-	last := first
-	if first.Parts > 1 {
-		at.Part = first.Parts - 1
-		last, _ = s.rows.Get(ctx, at)
-	}
-	if len(last.Rows) < partRows {
-		last.Rows = append(slices.Clip(last.Rows), row)
-		s.rows.Put(ctx, at, last)
-		return buckets
-	}
-	first.Parts++
-	s.rows.Put(ctx, bucket{At: at.At}, first)
-	s.rows.Put(ctx, bucket{at.At, first.Parts - 1}, part[T]{Rows: []kept[T]{row}})
-	return buckets
-}
-
-// join calls match with each row whose time lies in [from, to] and notes that it was joined. Unless
-// all is set it stops before a bucket of many rows, and returns the buckets that are left.
-func (s *side[T]) join(ctx Scope, buckets []int64, from, to int64, all bool, match func(*kept[T])) (left []int64) {
-	i, _ := slices.BinarySearch(buckets, floorDiv(from, s.width))
-	for ; i < len(buckets) && buckets[i] <= floorDiv(to, s.width); i++ {
-		if !s.each(ctx, buckets[i], all, func(at bucket, p part[T]) {
-			rows := p.Rows
-			for j := range p.Rows {
-				row := &p.Rows[j]
-				if row.At < from || row.At > to {
-					continue
-				}
-				match(row)
-				if !row.Joined {
-					if &rows[0] == &p.Rows[0] {
-						rows = slices.Clone(rows) // what is stored is not changed
-					}
-					rows[j].Joined = true
-				}
-			}
-			if len(rows) > 0 && &rows[0] != &p.Rows[0] {
-				s.rows.Put(ctx, at, part[T]{p.Parts, rows})
-			}
-		}) {
-			return buckets[i:]
-		}
-	}
-	return nil
-}
-
-// each calls f with the parts of a bucket, unless it has many and all is not set.
-func (s *side[T]) each(ctx Scope, at int64, all bool, f func(bucket, part[T])) bool {
-	p, _ := s.rows.Get(ctx, bucket{At: at})
-	if !all && p.Parts > fewRows/partRows {
-		return false
-	}
-	parts := p.Parts
-	f(bucket{At: at}, p)
-	for n := int32(1); n < parts; n++ {
-		p, _ := s.rows.Get(ctx, bucket{at, n})
-		f(bucket{at, n}, p)
-	}
-	return true
-}
-
-// expiring returns how many rows there may be in the buckets that expire would drop.
-func (s *side[T]) expiring(ctx Scope, buckets []int64, wm int64) (rows int) {
-	for _, at := range buckets {
-		if s.end(at) >= wm {
-			break
-		}
-		p, _ := s.rows.Get(ctx, bucket{At: at})
-		rows += int(p.Parts) * partRows
-	}
-	return rows
-}
-
-// end is the last event time at which a row of the other side may join one of the bucket.
-func (s *side[T]) end(at int64) int64 { return (at+1)*s.width - 1 + s.to }
-
-// expire drops the buckets that nothing can join any more, calls alone with the rows that
-// nothing was joined with, and returns the buckets that are left.
-func (s *side[T]) expire(ctx Scope, buckets []int64, wm int64, alone func(*kept[T])) []int64 {
-	gone := 0
-	for ; gone < len(buckets) && s.end(buckets[gone]) < wm; gone++ {
-		s.each(ctx, buckets[gone], true, func(at bucket, p part[T]) {
-			for i := range p.Rows {
-				if !p.Rows[i].Joined {
-					alone(&p.Rows[i])
-				}
-			}
-			s.rows.Delete(ctx, at)
-		})
-	}
-	return slices.Clone(buckets[gone:])
 }
 
 // ReceiveLeft implements Actor2.
@@ -254,6 +138,9 @@ func (j *joiner[L, R, Out]) joinLeft(ctx Context[Out], row *kept[L], buckets []i
 
 func (j *joiner[L, R, Out]) keepLeft(ctx Context[Out], row *kept[L]) {
 	j.Left = j.l.add(ctx, j.Left, *row)
+	if !row.Joined && j.near.keeps(true) {
+		j.Alone.by(j.l.due(row.At))
+	}
 	j.wait(ctx)
 }
 
@@ -286,6 +173,9 @@ func (j *joiner[L, R, Out]) joinRight(ctx Context[Out], row *kept[R], buckets []
 
 func (j *joiner[L, R, Out]) keepRight(ctx Context[Out], row *kept[R]) {
 	j.Right = j.r.add(ctx, j.Right, *row)
+	if !row.Joined && j.near.keeps(false) {
+		j.Alone.by(j.r.due(row.At))
+	}
 	j.wait(ctx)
 }
 
@@ -298,25 +188,25 @@ func emitAt[Out any](ctx Context[Out], other int64, v Out) {
 	ctx.r.Now = now
 }
 
-// wait sets the timer for the first bucket that ends.
+// wait sets the timer for the first bucket that ends, or the first row that may stay alone.
 func (j *joiner[L, R, Out]) wait(ctx Context[Out]) {
-	next := int64(0)
+	next := j.Alone
 	if len(j.Left) > 0 {
-		next = j.l.end(j.Left[0])
+		next.by(j.l.end(j.Left[0]) + 1)
 	}
-	if len(j.Right) > 0 && (len(j.Left) == 0 || j.r.end(j.Right[0]) < next) {
-		next = j.r.end(j.Right[0])
+	if len(j.Right) > 0 {
+		next.by(j.r.end(j.Right[0]) + 1)
 	}
-	ctx.SetTimer("end", time.UnixMicro(next+1))
+	ctx.r.SetTimer("end", next.At)
 }
 
 // OnTimer implements Timed.
 func (j *joiner[L, R, Out]) OnTimer(ctx Context[Out], _ string, at time.Time) {
-	now := at.UnixMicro()
+	now := max(at.UnixMicro(), ctx.r.Watermark())
 	if ctx.Ended() {
 		now = math.MaxInt64 // no row comes any more
 	}
-	if j.near != joinInner && j.near != joinSemi && j.l.expiring(ctx, j.Left, now)+j.r.expiring(ctx, j.Right, now) > fewRows {
+	if j.near != joinInner && j.near != joinSemi && j.l.owing(ctx, j.Left, now)+j.r.owing(ctx, j.Right, now) > fewRows {
 		ctx.InPortions(func() { j.expire(ctx, now) })
 		return
 	}
@@ -324,16 +214,22 @@ func (j *joiner[L, R, Out]) OnTimer(ctx Context[Out], _ string, at time.Time) {
 }
 
 func (j *joiner[L, R, Out]) expire(ctx Context[Out], now int64) {
-	j.Left = j.l.expire(ctx, j.Left, now, func(l *kept[L]) {
-		if j.near == joinLeft || j.near == joinFull || j.near == joinAnti {
+	j.Alone = deadline{}
+	var left func(*kept[L])
+	var right func(*kept[R])
+	if j.near.keeps(true) {
+		left = func(l *kept[L]) {
+			ctx.SetTime(time.UnixMicro(j.l.due(l.At)))
 			ctx.Emit(j.f(&l.Row, nil))
 		}
-	})
-	j.Right = j.r.expire(ctx, j.Right, now, func(r *kept[R]) {
-		if j.near == joinRight || j.near == joinFull {
+	}
+	if j.near.keeps(false) {
+		right = func(r *kept[R]) {
+			ctx.SetTime(time.UnixMicro(j.r.due(r.At)))
 			ctx.Emit(j.f(nil, &r.Row))
 		}
-	})
+	}
+	j.Left, j.Right = j.l.reach(ctx, j.Left, now, &j.full[0], &j.Alone, left), j.r.reach(ctx, j.Right, now, &j.full[1], &j.Alone, right)
 	if len(j.Left)+len(j.Right) == 0 {
 		ctx.Clear()
 		return

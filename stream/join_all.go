@@ -41,7 +41,7 @@ func (k JoinKind) keeps(left bool) bool {
 func JoinAll[K comparable, L, R, Out any](l Keyed[K, Change[L]], r Keyed[K, Change[R]], name string, kind JoinKind, f func(l *L, r *R) Out) Stream[Change[Out]] {
 	left, right := newBag[L]("left"), newBag[R]("right")
 	init := func() *joinAll[L, R, Out] { return &joinAll[L, R, Out]{kind: kind, f: f, l: left, r: right} }
-	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(kind.String()).Describe(kind.String())
+	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(kind.String()).Describe(kind.String()).unsteady(true)
 	switch {
 	case f == nil:
 		out = out.Refuse(fmt.Errorf("it has no function that makes its rows"))

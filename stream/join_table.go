@@ -7,7 +7,7 @@ import (
 
 // JoinTable joins each left row with the rows that a table has for its key at its event time. The
 // table is a stream of changes, each of which holds from its event time on: delta.Static makes one of
-// a Delta table. f is called for each row of the table that has the key, and once with nil where there
+// a Delta table, while those of Last or JoinAll are refused. f is called for each row of the table that has the key, and once with nil where there
 // is none; it must not change the rows.
 //
 //	products := delta.Static[Product](g, "products", "dim/products", delta.RefreshEvery(10*time.Minute))
@@ -24,7 +24,8 @@ func JoinTable[K comparable, L, R, Out any](l Keyed[K, L], table Keyed[K, Change
 	awaitEnds(name, untimed(l.in()))
 	of := &tableJoin[L, R, Out]{f: f, waiting: newPile[L]("waiting"), coming: newPile[Change[R]]("coming"), rows: newBag[R]("table")}
 	init := func() *tableJoiner[L, R, Out] { return &tableJoiner[L, R, Out]{of: of} }
-	return Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows).Refuse(needs(f != nil))
+	return Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows).Refuse(needs(f != nil)).
+		Refuse(checkSteady[Change[R]](table.in(), "join the rows before it with JoinAsOf, or take JoinAll"))
 }
 
 // tableJoin is what the actors of an operator share.

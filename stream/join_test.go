@@ -143,6 +143,57 @@ func TestJoinedTime(t *testing.T) {
 	}
 }
 
+// A row without a match comes when the watermark is at its bound, no sooner and no later, and has that time: also
+// among many of one key, and after restarts.
+func TestUnmatchedComeOnTime(t *testing.T) {
+	for seed := range uint64(24) {
+		r := rand.New(rand.NewPCG(seed, 13))
+		from := time.Duration(r.IntN(900)-600) * time.Second
+		to := from + time.Duration(r.IntN(900))*time.Second
+		options := []streamtest.Option{streamtest.Room(1 + r.IntN(90))}
+		if seed%3 == 0 {
+			options = append(options, streamtest.Faults(seed), streamtest.EvictAlways())
+		}
+		h := streamtest.New(t, joinJob(stream.Between(from, to).Full()), nil, options...)
+		var orders []order
+		var payments []payment
+		now, due := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), map[string]time.Time{}
+		for range 30 {
+			for range r.IntN(60) { // users 0 and 1 have one side alone
+				if at, user := now.Add(time.Duration(1+r.IntN(50_000))*time.Millisecond), r.IntN(20)/19*2; r.IntN(2) == 0 {
+					orders = append(orders, order{len(orders), user, at})
+					due[pair(&orders[len(orders)-1], nil)] = at.Add(max(to, 0))
+					h.Push("orders", orders[len(orders)-1])
+				} else {
+					payments = append(payments, payment{len(payments), max(user, 1), at})
+					due[pair(nil, &payments[len(payments)-1])] = at.Add(max(-from, 0))
+					h.Push("payments", payments[len(payments)-1])
+				}
+			}
+			now = now.Add(time.Duration(r.IntN(80)) * time.Second)
+			h.Watermark("orders", now)
+			h.Watermark("payments", now)
+			got, times := streamtest.Rows[string](h, "paid"), streamtest.Times(h, "paid")
+			for i, row := range got {
+				if at, alone := due[row]; alone && !times[i].Equal(at) {
+					t.Fatalf("seed %d: %q has the time %v, want %v", seed, row, times[i], at)
+				}
+			}
+			want := nearby("full", from, to, orders, payments)
+			for _, row := range want {
+				if at, alone := due[row]; alone && !at.After(now) && !slices.Contains(got, row) {
+					t.Fatalf("seed %d: at %v %q is missing, which was due at %v", seed, now, row, at)
+				}
+			}
+		}
+		h.Drain()
+		got, want := streamtest.Rows[string](h, "paid"), nearby("full", from, to, orders, payments)
+		if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) || h.State("paid") != 0 {
+			t.Fatalf("seed %d: %d results, want %d others; %d rows of state are left", seed, len(got), len(want), h.State("paid"))
+		}
+	}
+}
+
 func TestJoinChecksItsBounds(t *testing.T) {
 	if _, err := stream.Build(nil, joinJob(stream.Between(time.Second, 0))); err == nil || !strings.Contains(err.Error(), `"paid" joins rows between 1s and 0s`) {
 		t.Errorf("got %v", err)
@@ -201,6 +252,11 @@ func TestJoinAsOfIsNestedLoops(t *testing.T) {
 			want = append(want, pair(&o, best))
 		}
 		got := streamtest.Rows[string](h, "priced")
+		for i, at := range streamtest.Times(h, "priced") {
+			if o := orders[slices.Index(want, got[i])]; !at.Equal(o.At) {
+				t.Fatalf("seed %d: %q has the time %v, its order %v", seed, got[i], at, o.At)
+			}
+		}
 		slices.Sort(got)
 		slices.Sort(want)
 		if !slices.Equal(got, want) {

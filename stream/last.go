@@ -6,7 +6,7 @@ package stream
 //
 // One row of each key is kept for ever.
 func Last[K comparable, T any](s Keyed[K, T], name string, order func(a, b T) int) Stream[Change[T]] {
-	return Actors(s, name, func() *last[T] { return &last[T]{order: order} })
+	return Actors(s, name, func() *last[T] { return &last[T]{order: order} }).unsteady(true)
 }
 
 // last is the actor of a key.

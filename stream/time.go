@@ -20,6 +20,8 @@ type TimeRule[T any] struct {
 	now  bool
 	mark func(T) (time.Time, bool)
 	near time.Duration
+
+	unmarked bool // Punctuated was given no mark
 }
 
 // EventTime takes the event time of a row from f. Within a split (a partition, a
@@ -30,9 +32,10 @@ func EventTime[T any](f func(T) time.Time, lag time.Duration) TimeRule[T] {
 
 // Punctuated takes the event time of a row from at, and lets time go on only where a row says so:
 // mark returns a time and true when no older row follows in its split. Such a row may be one that
-// exists for nothing else; Filter drops it.
+// exists for nothing else; Filter drops it. Rows of that very time may follow, so the watermark stays a
+// microsecond before it: to close a window that ends at 12:00, a mark says a microsecond more.
 func Punctuated[T any](at func(T) time.Time, mark func(T) (time.Time, bool)) TimeRule[T] {
-	return TimeRule[T]{at: at, mark: mark}
+	return TimeRule[T]{at: at, mark: mark, unmarked: mark == nil}
 }
 
 // RecordTime takes the event time from the connector, such as the timestamp of a
@@ -96,7 +99,10 @@ func (r TimeRule[T]) options(g *Graph, source string) kernel.SourceOptions[T] {
 		g.fault("source %q lets rows be %v ahead of the clock: give a microsecond or more", source, r.far)
 	}
 	if r.near < 0 {
-		g.fault("source %q is aligned within %v: give more than 0, or leave Align out", source, r.near)
+		g.fault("source %q is aligned within no time: give more than 0, or leave Align out", source)
+	}
+	if r.unmarked {
+		g.fault("source %q is punctuated by no function: pass one that tells marks, or take EventTime", source)
 	}
 	if r.now && (r.idle != 0 || r.far != 0 || r.to != nil || r.near != 0) {
 		g.fault("source %q follows the clock: Idle, Ahead, AheadTo and Align belong to rows that bring their time", source)

@@ -22,12 +22,12 @@ func (w Window) checkTime(name string, in input) error {
 	return nil
 }
 
-// checkSides refuses windows over two inputs unless each has a rule: time would go on with one of them
+// checkSides refuses what goes by the time of two inputs unless each has a rule: time would go on with one of them
 // alone, and the rows of the other would meet nothing.
-func checkSides(ins ...input) error {
+func checkSides(what string, ins ...input) error {
 	for _, in := range ins {
 		if sources := untimed(in); len(sources) > 0 {
-			return fmt.Errorf("its windows go by event time, which source %q does not have: give its Read a rule, stream.EventTime, stream.RecordTime or stream.ProcessingTime", sources[0].name)
+			return fmt.Errorf("%s by event time, which source %q does not have: give its Read a rule, stream.EventTime, stream.RecordTime or stream.ProcessingTime", what, sources[0].name)
 		}
 	}
 	return nil
@@ -68,4 +68,28 @@ func untimed(inputs ...input) (sources []*opSpec) {
 		}
 	}
 	return sources
+}
+
+// unsteady marks an operator that tells changes as they happen to come, with the time of whichever row made them.
+func (s Stream[T]) unsteady(is bool) Stream[T] {
+	for _, r := range s.from {
+		r.op.unsteady = is
+	}
+	return s
+}
+
+// checkSteady refuses changes for an operator that goes by their event times, where those are of chance. It
+// looks through operators that leave times as they are.
+func checkSteady[T any](in input, cure string) error {
+	seen := map[*opSpec]bool{}
+	for ins := []input{in}; isChange[T]() && len(ins) > 0; ins = ins[1:] {
+		for _, r := range ins[0].refs {
+			if o := r.op; o.unsteady {
+				return fmt.Errorf("it goes by event time, and the changes of %q have that of whichever row happened to make them: %s", o.name, cure)
+			} else if !seen[o] && slices.Contains([]string{"map", "filter", "flatmap"}, o.typ) {
+				seen[o], ins = true, append(ins, o.ins...)
+			}
+		}
+	}
+	return nil
 }

@@ -91,11 +91,14 @@ func (t *topOf[K, T, Out]) add(s Keyed[K, T], name string, uses []Use) Stream[Ou
 	}
 	r := t.Ranking
 	err := r.check()
+	if err == nil && r.windows {
+		err = checkSteady[T](s.in(), byPeriod)
+	}
 	for _, u := range uses {
 		if l, ok := u.(lateUse[T]); ok {
 			t.late = func(ctx Context[Out], row T) { l.tag.Emit(ctx, row) }
 		} else {
-			err = errors.Join(err, fmt.Errorf("it is given %T, which Top has no use for: list LateTo of a tag of %v", u, reflect.TypeFor[T]()))
+			err = errors.Join(err, fmt.Errorf("it is given %s, which Top has no use for: list LateTo of a tag of %v", useName(u), reflect.TypeFor[T]()))
 		}
 	}
 	out := Actors(s, name, func() *top[K, T, Out] { return &top[K, T, Out]{of: t} }, uses...).Refuse(err)

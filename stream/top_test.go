@@ -200,11 +200,11 @@ func TestTopIsLate(t *testing.T) {
 		}
 	}
 	for want, bad := range map[string]stream.Ranking[sales]{
-		"give Best 1 or more":                         stream.Best(0, bestFirst),
-		"give Best a function":                        stream.Best[sales](1, nil),
-		"say with Replace which rows are the same":    best.Gone(func(sales) bool { return true }),
-		"session of gap 1h0m0s, or its early results": best.In(stream.Session(time.Hour)),
-		"a length that is not positive":               best.In(stream.Tumbling(0)),
+		"give Best 1 or more":                           stream.Best(0, bestFirst),
+		"give Best a function":                          stream.Best[sales](1, nil),
+		"say with Replace which rows are the same":      best.Gone(func(sales) bool { return true }),
+		"which those of session of gap 1h0m0s have not": best.In(stream.Session(time.Hour)),
+		"a length that is not positive":                 best.In(stream.Tumbling(0)),
 	} {
 		if _, err := stream.Build(nil, build(bad)); err == nil || !strings.Contains(err.Error(), `operator "top": `) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

@@ -34,7 +34,7 @@ type Window struct {
 func Tumbling(d time.Duration) Window { return Window{size: d, slide: d} }
 
 // Sliding starts a window of length d every slide; a row belongs to each window
-// that covers it.
+// that covers it, a million at most.
 func Sliding(d, slide time.Duration) Window { return Window{size: d, slide: slide} }
 
 // AllTime is one window for each key, which ends only with the input: the global window. Aggregate
@@ -69,7 +69,8 @@ func Rows(n int) Window {
 }
 
 // Offset moves all windows by d: Tumbling(24 * time.Hour).Offset(-2 * time.Hour)
-// cuts days of UTC+2.
+// cuts days of UTC+2. Those of a calendar begin that much later by the clocks of their zone:
+// Days(berlin).Offset(6 * time.Hour) from 6:00 to 6:00 there, in summer as in winter.
 func (w Window) Offset(d time.Duration) Window { w.offset = d; return w }
 
 // Lateness keeps windows open for d after they fired: a row that comes in that
@@ -135,8 +136,10 @@ func (w Window) check() error {
 		return fmt.Errorf("cumulative windows of %v cannot grow by %v: give a length that is a multiple of the step", w.size, max(w.step, 0))
 	case w.step != 0 && (w.early != 0 || w.earlyRows != 0):
 		return fmt.Errorf("windows of %v have a result for each step and no other early ones: drop those", w)
-	case w.unit != 0 && (w.zone == nil || w.offset != 0):
-		return fmt.Errorf("windows of %ss need a time zone and have no offset: give one such as time.UTC", w.unit)
+	case w.unit != 0 && w.zone == nil:
+		return fmt.Errorf("windows of %ss need a time zone: give one such as time.UTC", w.unit)
+	case w.unit != 0 && (w.offset.Abs() >= 24*time.Hour || w.offset%time.Second != 0):
+		return fmt.Errorf("windows of %ss cannot begin %v from midnight: give Offset whole seconds, less than a day", w.unit, w.offset)
 	case w.unit != 0 && w.late >= 0:
 		return nil
 	case w.gap != 0 && w.offset != 0:
@@ -149,9 +152,14 @@ func (w Window) check() error {
 		return fmt.Errorf("lateness %v is negative: give 0 or more", w.late)
 	case w.gap == 0 && w.slide > w.size:
 		return fmt.Errorf("windows of %v every %v leave gaps, whose rows would be lost: make the slide at most the length", w.size, w.slide)
+	case w.gap == 0 && w.size/w.slide > mostOverlap:
+		return fmt.Errorf("each row would be in %d windows of %v, more than the %d that it may: give a longer slide than %v", w.size/w.slide, w.size, mostOverlap, w.slide)
 	}
 	return nil
 }
+
+// mostOverlap is how many sliding windows a row may be in: each of them is a result.
+const mostOverlap = 1_000_000
 
 // checkFixed is check for operators that tell results as rows come.
 func (w Window) checkFixed() error {
@@ -160,8 +168,10 @@ func (w Window) checkFixed() error {
 		return nil
 	case w.always:
 		return errors.New("AllTime never ends, so it has no lateness, offset or early results: drop them")
-	case w.gap != 0 || w.rows != 0 || w.step != 0 || w.early != 0 || w.earlyRows != 0:
-		return fmt.Errorf("its windows have fixed times, and their results are told at once: %v, or its early results, cannot be had", w)
+	case w.gap != 0 || w.rows != 0 || w.step != 0:
+		return fmt.Errorf("its windows have fixed times, which those of %v have not: take Tumbling, Sliding, Days, Weeks or Months, or use Windowed", w)
+	case w.early != 0 || w.earlyRows != 0:
+		return errors.New("it tells its results at once, so there are no early results: drop Early and EarlyRows")
 	}
 	return w.check()
 }
@@ -240,6 +250,19 @@ type lateUse[T any] struct{ tag *Tag[T] }
 
 func (l lateUse[T]) use(g *Graph, o *opSpec) { l.tag.use(g, o) }
 
+func (lateUse[T]) String() string { return fmt.Sprintf("LateTo of a tag of %v", reflect.TypeFor[T]()) }
+
+// useName is what people call a Use.
+func useName(u Use) string {
+	switch u := u.(type) {
+	case combineUse:
+		return "CombineFirst"
+	case fmt.Stringer:
+		return u.String()
+	}
+	return fmt.Sprintf("%T", u)
+}
+
 // windowType is the type of a window operator, for people.
 const windowType = "window"
 
@@ -284,7 +307,7 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 		case lateUse[In]:
 			spec.TooLate = func(s *kernel.Sides, e *In) { kernel.EmitSide(s, u.tag, u.tag.name, *e) }
 		default:
-			g.fault("operator %q is given %T, which a window operator has no use for: list LateTo of a tag of %v", name, u, reflect.TypeFor[In]())
+			g.fault("operator %q is given %s, which a window operator has no use for: list LateTo of a tag of %v", name, useName(u), reflect.TypeFor[In]())
 		}
 	}
 	runner := kernel.NewWindows[K, In, Acc, Out]

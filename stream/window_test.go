@@ -274,7 +274,7 @@ func TestWindowFaults(t *testing.T) {
 		"cannot grow by 0s": stream.Cumulative(time.Hour, 0),
 		"windows of cumulative 1h0m0s by 1m0s have a result for each step": stream.Cumulative(time.Hour, time.Minute).Early(time.Second),
 		"session windows have no offset":                                   stream.Session(time.Minute).Offset(1),
-		"windows of days need a time zone and have no offset":              stream.Days(nil),
+		"windows of days need a time zone":                                 stream.Days(nil),
 	} {
 		_, err := stream.Build(nil, func(g *stream.Graph) error {
 			rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }))

@@ -20,6 +20,9 @@
 //			return Row{p.Key, s.Orders.Value(), s.Revenue.Value(), s.Buyers.Value(), s.Took.Value(0.99)}
 //		})
 //
+// None gives a value back. Over a stream of changes a Sum takes each value times its Change.Sign; the
+// least or the most of what remains is what stream.TopChanges tells.
+//
 // The zero value of each is empty, Add takes a value, Merge takes all that another one has,
 // and Value tells what came out. None depends on the order in which values come or are
 // merged, so a job says the same at any parallelism.

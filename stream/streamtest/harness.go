@@ -340,7 +340,7 @@ func (h *Harness) collect(op dataflow.OperatorID, b spi.Batch) {
 }
 
 // Rows returns the rows that a sink got so far, or that an operator or source sent
-// on its main output.
+// on its main output. A Discard keeps none: name the operator before it.
 func Rows[T any](h *Harness, name string) []T {
 	h.t.Helper()
 	b := h.output(name, reflect.TypeFor[T]())
@@ -408,7 +408,8 @@ func (h *Harness) output(name string, elem reflect.Type) spi.Batch {
 	return h.rows[op]
 }
 
-// Counter returns a counter metric of an operator.
+// Counter returns a counter metric of an operator, 0 for one that never counted. Windows count the rows
+// that they drop in late_records_dropped_total, joins those that came late in late_records_joined_total.
 func (h *Harness) Counter(op, metric string) int64 { return h.counts[op+"/"+metric] }
 
 // State returns how many rows of state an operator holds once all is written.
