@@ -140,7 +140,7 @@ func (t *Table) addedBy(ctx context.Context, version, newest int64, on OnChange)
 	if changed {
 		switch on {
 		case RefuseChanges:
-			return nil, fmt.Errorf("deltalake: version %d changes or removes rows, which a follower of appends cannot show; skip such commits or read the change feed", version)
+			return nil, fmt.Errorf("deltalake: version %d changes or removes rows, which a follower of appends cannot show; skip such commits (SkipChanges) or read the change feed (Changes)", version)
 		case SkipChanges:
 			return nil, nil
 		}

@@ -260,7 +260,7 @@ func (s *Snapshot) readPath(ctx context.Context, logPath string, size int64, par
 	}
 	f, err := openParquet(ctx, store, path, size)
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("deltalake: version %d names data file %s, which is gone, perhaps vacuumed: %w", s.version, path, ErrNotFound)
+		return fmt.Errorf("deltalake: data file %s is gone, perhaps vacuumed; the table was read at version %d: %w", path, s.version, ErrNotFound)
 	}
 	if err != nil {
 		return err

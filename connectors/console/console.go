@@ -1,5 +1,5 @@
 // Package console declares sinks that print rows as lines of JSON, for looking at them: to the standard
-// output of the process that runs the job, which a cluster has in its log. The implementation comes with
+// output of the process that runs the job, weir dev or a task manager. The implementation comes with
 // the job.
 //
 // Concurrency: declarations are values; each sink has one subtask. Durability: none, what was printed

@@ -40,11 +40,16 @@ func ReadJSON(path string, options ...ReadOption) stream.Source[[]byte] {
 type ReadOption func(d *declaration)
 
 func reading(name, value string) ReadOption {
-	return func(d *declaration) { d.options[name] = value }
+	return func(d *declaration) {
+		if was := d.options[name]; name == "changes" && was != "" && was != value {
+			d.fault("delta: Changes, SkipChanges and AddedOnly each say what becomes of changed rows: take one of them")
+		}
+		d.options[name] = value
+	}
 }
 
 // FromVersion leaves out what the table had before a version: its commit is the first to
-// be read. Option start_version.
+// be read. One that is yet to come is waited for, but not with Once. Option start_version.
 func FromVersion(version int64) ReadOption {
 	return func(d *declaration) {
 		if version < 0 {

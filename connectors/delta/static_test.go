@@ -47,6 +47,7 @@ func TestStaticInATest(t *testing.T) {
 func TestReadFaults(t *testing.T) {
 	for want, build := range map[string]func(*stream.Graph) error{
 		"leave out Changes":             pricedJob(delta.Changes()),
+		"take one of them":              pricedJob(delta.SkipChanges(), delta.AddedOnly()),
 		"cannot be refreshed every 0s":  pricedJob(delta.RefreshEvery(0)),
 		"MaxFiles(0) nothing would be":  pricedJob(delta.MaxFiles(0)),
 		"MaxBytes(-1) nothing would be": pricedJob(delta.MaxBytes(-1)),

@@ -82,7 +82,11 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 	if o.Has("start_version") {
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) {
-			return place{Table: t.Latest().Metadata().ID, Version: o.Whole("start_version", 0)}, nil
+			from, newest := o.Whole("start_version", 0), t.Latest().Version()
+			if r.once && from > newest+1 {
+				return place{}, fmt.Errorf("it is to be read from version %d to the newest, which is %d: name an earlier one", from, newest)
+			}
+			return place{Table: t.Latest().Metadata().ID, Version: from}, nil
 		}
 	}
 	if o.Has("start_time") {

@@ -373,6 +373,9 @@ func TestReadRefusals(t *testing.T) {
 	expect(t, err, `weir:"_change_type"`)
 	expect(t, Source{}.Check(env[item](s, 0, 1, "start_version", "1", "start", "now").Connector, map[string]string{"lake.root": "/lake"}), "more than one start")
 
+	_, err = Source{}.Open(context.Background(), env[item](s, 0, 1, "start_version", "99", "once", "true"), nil, maker[item]{})
+	expect(t, err, "from version 99 to the newest, which is 1")
+
 	must(table.Delete(context.Background(), must(deltalake.ParseExpr("id = 3"))))
 	s.add(table, items(9, 10))
 	for changes, want := range map[string]string{"fail": "version 2 changes or removes rows", "skip": "10", "added": "12"} {
