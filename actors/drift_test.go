@@ -98,12 +98,21 @@ func TestAlignIdle(t *testing.T) {
 		}
 		return n
 	}
+	said := false
+	defer func() {
+		if !said {
+			t.Error("the source never said that it waits")
+		}
+	}()
 	for e := dataflow.Epoch(1); read() < 1000; e++ {
 		if e > 1000 {
 			t.Fatalf("%d rows were read: %+v", read(), b.a.Snapshot())
 		}
 		if n := read(); e < 50 && n > 100 {
 			t.Fatalf("%d rows were read before the other source was idle", n)
+		}
+		for _, st := range b.a.Snapshot() {
+			said = said || st.Operators[0].Operator == "fast" && st.Operators[0].Early
 		}
 		c.Advance(10 * time.Millisecond)
 		b.a.Trigger(e)

@@ -107,6 +107,9 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 			say("%d rows on the way from %s to %s wait for %s", e.Waiting, e.From, e.To, e.WaitsFor)
 		}
 	}
+	if i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early }); i >= 0 {
+		say("%s/%d leaves rows unread until slower sources have caught up in event time, as Align asks", own[i].Subtask.Chain, own[i].Subtask.Index)
+	}
 	for _, s := range own {
 		if s.Awaits != "" {
 			say("%s has the barrier of a checkpoint from some inputs and reads on when %s brings it, too", s.name(), s.Awaits)

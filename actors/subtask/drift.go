@@ -1,6 +1,8 @@
 package subtask
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -50,8 +52,10 @@ func (s *source) waits() bool {
 	r, ok := s.reader.(spi.Holder)
 	if !ok {
 		if s.low <= most {
+			s.early = false
 			return false
 		}
+		s.early = true
 		s.gave = true // nobody knows: it is not asked
 		return true
 	}
@@ -65,6 +69,7 @@ func (s *source) waits() bool {
 		changed = changed || s.ahead[i] != was
 	}
 	if changed {
+		s.early = slices.Contains(s.ahead, true)
 		r.Hold(s.ahead)
 		s.dry = false
 	}

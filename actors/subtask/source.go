@@ -31,6 +31,7 @@ type source struct {
 	drift    int64  // how far it may be ahead of the slowest, µs; 0: it does not wait
 	low      int64  // its watermark
 	ahead    []bool // splits that are left unread
+	early    bool   // some are, or all
 }
 
 // idleTick is how often a dry source looks whether it became idle, µs.

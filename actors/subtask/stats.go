@@ -19,6 +19,7 @@ type Stats struct {
 	Ins         []InStats
 	IdleInput   bool
 	HeldBy      string // the input, or split, that holds event time back; "" if none
+	Early       bool   // a source leaves rows unread until slower ones have caught up
 	Awaits      string // the input whose barrier is missing though others brought it; "" if none
 	Uncommitted int    // commit handles that no complete epoch is known to contain
 }
@@ -55,7 +56,7 @@ func (m *Machine) Stats() Stats {
 		Queued: m.Queued(), IdleInput: m.idle, Uncommitted: len(m.handles),
 	}
 	if m.src != nil && m.src.reader != nil {
-		s.Lag = m.src.reader.Lag()
+		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
 		if a, ok := m.src.reader.(spi.Awaiting); ok {
 			s.Outside = a.Awaits()
 		}
