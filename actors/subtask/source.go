@@ -34,8 +34,9 @@ type source struct {
 	early    bool   // some are, or all
 }
 
-// idleTick is how often a dry source looks whether it became idle, µs.
-const idleTick = 200_000
+// A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
+// seldom, and idlePhase behind the round times at which windows are due.
+const idleTick, idlePhase = 200_000, 10_000
 
 // assign follows changes of the set of splits and keeps the watermarks of those
 // that stay.
@@ -214,7 +215,7 @@ func (s *source) quiet() (again int64) {
 	if s.m.sources.untold && !s.m.holds() || head.target > before && !s.held {
 		return s.m.now
 	}
-	again = (s.m.now/idleTick + 1) * idleTick // all sources of a process at once
+	again = s.m.now + idleTick - (s.m.now+idleTick-idlePhase)%idleTick
 	if s.m.idle {
 		again = math.MaxInt64
 	}

@@ -54,9 +54,10 @@ type Timer interface {
 // that may give up early should use NewTimer and stop it.
 func After(c Clock, d time.Duration) <-chan time.Time { return c.NewTimer(d).C() }
 
-// Beat returns the time from now to the next multiple of every. What many do every so often then wakes
-// their process once: an idle one spends most of its time on waking up.
+// Beat returns the time from now until shortly after the next multiple of every. What many do every so often then wakes
+// their process once: an idle one spends most of its time on waking up. At the multiple itself windows are due.
 func Beat(now time.Time, every time.Duration) time.Duration {
+	now = now.Add(-10 * time.Millisecond)
 	return now.Truncate(every).Add(every).Sub(now)
 }
 

@@ -262,7 +262,7 @@ func TestSleep(t *testing.T) {
 }
 
 func TestBeat(t *testing.T) {
-	for ms, want := range map[int64]time.Duration{1000: 500, 1001: 499, 1499: 1} {
+	for ms, want := range map[int64]time.Duration{1000: 10, 1010: 500, 1509: 1} {
 		if got := Beat(time.UnixMilli(ms), 500*time.Millisecond); got != want*time.Millisecond {
 			t.Errorf("at %d ms the next beat is in %v", ms, got)
 		}
