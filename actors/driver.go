@@ -316,13 +316,10 @@ func (d *driver) fail(op dataflow.OperatorID, err error) {
 		return
 	}
 	if op != "" {
-		err = fmt.Errorf("actors: subtask %s: operator %q: %w", d.id, op, err)
-	} else {
-		err = fmt.Errorf("actors: subtask %s: %w", d.id, err)
+		err = fmt.Errorf("operator %q: %w", op, err)
 	}
 	d.dead = err
 	d.running = false
-	d.log.Error("subtask failed", "err", err)
 	d.a.opts.Events.Failed(d.id, err, errors.Is(err, spi.ErrStop))
 }
 

@@ -131,7 +131,7 @@ func (c *committer) remaining(ctx context.Context, snap *deltalake.Snapshot, pre
 		case n < 0:
 			results[key] = result{i, true}
 		case n > 1 || ok && !r.gone:
-			return nil, fmt.Errorf("%s: table %q: several rows of the result have the same key: give Key more columns, which tell them from each other: %w", who, c.cfg.path, spi.ErrStop)
+			return nil, fmt.Errorf("several rows of the result have the same key: give Key more columns, which tell them from each other: %w", spi.ErrStop)
 		default:
 			results[key] = result{i, false}
 		}
