@@ -130,7 +130,7 @@ func (b *boss) CommitRetry(sink dataflow.OperatorID, e dataflow.Epoch, _ int, er
 }
 
 func (b *boss) Failed(s dataflow.SubtaskID, err error, stop bool) {
-	b.locked(func() { b.failed, b.stop = append(b.failed, err), b.stop || stop })
+	b.locked(func() { b.failed, b.stop = append(b.failed, fmt.Errorf("%s: %w", s, err)), b.stop || stop })
 }
 
 func (b *boss) Ended(s dataflow.SubtaskID, waits bool) {

@@ -69,7 +69,7 @@ func TestRefusals(t *testing.T) {
 		})
 	}
 	for name, tt := range map[string]struct{ path, want string }{
-		"missing data file":           {"gone.parquet", "data file gone.parquet, which is gone"},
+		"missing data file":           {"gone.parquet", "data file gone.parquet is gone"},
 		"path that leaves the folder": {"../../etc/passwd", "leaves the table"},
 		"escaped path that leaves":    {"%2e%2e/x", "leaves the table"},
 	} {
