@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-//go:embed results/nexmark-flink.json
-var nexmarkFlink []byte
+//go:embed results/nexmark-peers.json
+var nexmarkPeers []byte
 
 // A Peer is another engine, with what it did of Nexmark on the machine of results/nexmark.json.
 type Peer struct {
@@ -15,10 +15,10 @@ type Peer struct {
 	PerCPU map[string]float64 `json:"events_per_cpu_second"` // by query
 }
 
-// NexmarkPeer returns the peer that figures of Nexmark stand beside.
-func NexmarkPeer() (p Peer, err error) {
-	if err := json.Unmarshal(nexmarkFlink, &p); err != nil {
-		return p, fmt.Errorf("bench: figures of the peer: %w", err)
+// NexmarkPeers returns those that figures of Nexmark stand beside.
+func NexmarkPeers() (all []Peer, err error) {
+	if err := json.Unmarshal(nexmarkPeers, &all); err != nil {
+		return nil, fmt.Errorf("bench: figures of the peers: %w", err)
 	}
-	return p, nil
+	return all, nil
 }

@@ -86,15 +86,21 @@ func round(from, to float64) scale {
 // rates are events per CPU second, by query.
 type rates struct {
 	axis
-	Peer string
-	Wide bool // names are long
-	Rows []rate
+	Peers []dot // that have a figure in any row
+	Wide  bool  // names are long
+	Rows  []rate
 }
 
 type rate struct {
-	Name, Value, Times string
-	X, PeerX           string // PeerX is empty where there is no figure of the peer
-	PeerValue          string
+	Name, Value, X string
+	Peers          []dot
+	BestX, Times   string // of the fastest peer; empty without one
+}
+
+// A dot is a figure of a peer. Look is the number of the peer.
+type dot struct {
+	Name, Value, X string
+	Look           int
 }
 
 // A figure is what a workload did.
@@ -104,12 +110,14 @@ type figure struct {
 	usage  bench.Usage
 }
 
-func ratesOf(all []figure, peer bench.Peer) *rates {
+func ratesOf(all []figure, peers []bench.Peer) *rates {
 	least, most := math.Inf(1), 0.0
 	for _, f := range all {
 		least, most = min(least, f.perCPU), max(most, f.perCPU)
-		if p := peer.PerCPU[f.name]; p > 0 {
-			least, most = min(least, p), max(most, p)
+		for _, peer := range peers {
+			if p := peer.PerCPU[f.name]; p > 0 {
+				least, most = min(least, p), max(most, p)
+			}
 		}
 	}
 	if !(least > 0) || math.IsInf(least, 1) {
@@ -117,10 +125,20 @@ func ratesOf(all []figure, peer bench.Peer) *rates {
 	}
 	s := round(least*0.9, most*1.1)
 	r := &rates{axis: s.powers(count)}
+	for i, peer := range peers {
+		if slices.ContainsFunc(all, func(f figure) bool { return peer.PerCPU[f.name] > 0 }) {
+			r.Peers = append(r.Peers, dot{Name: peer.Name, Look: i})
+		}
+	}
 	for _, f := range all {
-		row := rate{Name: f.name, Value: count(f.perCPU), X: percent(s.at(f.perCPU))}
-		if p := peer.PerCPU[f.name]; p > 0 {
-			r.Peer, row.PeerX, row.PeerValue, row.Times = peer.Name, percent(s.at(p)), count(p), fmt.Sprintf("%.1f×", f.perCPU/p)
+		row, best := rate{Name: f.name, Value: count(f.perCPU), X: percent(s.at(f.perCPU))}, 0.0
+		for i, peer := range peers {
+			if p := peer.PerCPU[f.name]; p > 0 {
+				row.Peers, best = append(row.Peers, dot{peer.Name, count(p), percent(s.at(p)), i}), max(best, p)
+			}
+		}
+		if best > 0 {
+			row.BestX, row.Times = percent(s.at(best)), fmt.Sprintf("%.1f×", f.perCPU/best)
 		}
 		r.Rows, r.Wide = append(r.Rows, row), r.Wide || len(f.name) > longName
 	}
@@ -297,21 +315,35 @@ func write(w io.Writer, s sheet, at time.Time) error {
 	return tmpl.Execute(w, s)
 }
 
-// Nexmark writes the page of runs of Nexmark's queries, beside what a peer did.
-func Nexmark(w io.Writer, at time.Time, all []bench.NexmarkResult) error {
-	peer, err := bench.NexmarkPeer()
+// Nexmark writes the page of runs of Nexmark's queries, beside what peers did, and with the delays of
+// short windows unless those are nil.
+func Nexmark(w io.Writer, at time.Time, all []bench.NexmarkResult, windows *bench.LatencyResult) error {
+	peers, err := bench.NexmarkPeers()
 	if err != nil || len(all) == 0 {
 		return err
 	}
+	for i := range peers {
+		peers[i].Name += ", measured apart"
+	}
 	var figures []figure
+	batch := bench.Peer{PerCPU: map[string]float64{}}
 	for _, r := range all {
 		figures = append(figures, figure{r.Query, r.PerCPU, r.Usage})
+		if d := r.DuckDB; d != nil && d.CPUSeconds > 0 {
+			batch.Name, batch.PerCPU[r.Query] = "DuckDB "+d.Version+", one batch in this run", float64(r.Events)/d.CPUSeconds
+		}
 	}
 	first := all[0]
-	return write(w, sheet{
+	s := sheet{
 		Title: "Nexmark", Lead: fmt.Sprintf("%s events of an auction site, %d subtasks of each operator, exactly once.", count(float64(first.Events)), first.Parallelism),
-		Machine: first.Machine, Commit: first.Commit, Rates: ratesOf(figures, peer), Runs: runsOf(figures), Facts: facts(first.Settings),
-	}, at)
+		Machine: first.Machine, Commit: first.Commit, Rates: ratesOf(figures, append(peers, batch)), Runs: runsOf(figures), Facts: facts(first.Settings),
+	}
+	if windows != nil {
+		s.Delays = windowDelays("q5, from a window's end to its result", *windows)
+		s.Facts = append(s.Facts, fact{"delays", fmt.Sprintf("windows of %s every %s, %s events a second for %s",
+			windows.Settings["window"], windows.Settings["slide"], count(windows.PerSecond), windows.Settings["duration"])})
+	}
+	return write(w, s, at)
 }
 
 // MainJob writes the page of runs of the main job's workloads.
@@ -333,7 +365,7 @@ func MainJob(w io.Writer, at time.Time, all []bench.MainJobResult) error {
 	first := all[0]
 	return write(w, sheet{
 		Title: "Records through keyed actors", Lead: fmt.Sprintf("%s records, %d subtasks of each operator.", count(float64(first.Events)), first.Parallelism),
-		Machine: first.Machine, Commit: first.Commit, Rates: ratesOf(figures, bench.Peer{}), Delays: delaysOf(times...), Runs: runsOf(figures), Facts: facts(first.Settings),
+		Machine: first.Machine, Commit: first.Commit, Rates: ratesOf(figures, nil), Delays: delaysOf(times...), Runs: runsOf(figures), Facts: facts(first.Settings),
 	}, at)
 }
 
@@ -346,9 +378,14 @@ func Latency(w io.Writer, at time.Time, r bench.LatencyResult) error {
 	return write(w, sheet{
 		Title: "Latency", Lead: fmt.Sprintf("%s %s events a second, each at its time, whatever becomes of those before.", lead, count(r.PerSecond)),
 		Machine: r.Machine, Commit: r.Commit, Facts: facts(r.Settings), Runs: runsOf([]figure{{r.Query, 0, r.Usage}}),
-		Delays: delaysOf(series{what, true, &r.Latency}, series{"a barrier, from the last source to the sink", false, &r.Barriers},
-			series{"hiccups of the machine beside the job", false, r.Beside}, series{"hiccups of the machine before it", false, r.Idle}),
+		Delays: windowDelays(what, r),
 	}, at)
+}
+
+// windowDelays are those of a run, of which what are the main ones.
+func windowDelays(what string, r bench.LatencyResult) *delays {
+	return delaysOf(series{what, true, &r.Latency}, series{"a barrier, from the last source to the sink", false, &r.Barriers},
+		series{"hiccups of the machine beside the job", false, r.Beside}, series{"hiccups of the machine before it", false, r.Idle})
 }
 
 // facts are settings in the order of their names.

@@ -51,11 +51,14 @@ func samples(t *testing.T) map[string]string {
 	}
 	usage.Checkpoints.Count = 6
 	latency := bench.LatencyResult{Query: "q5", PerSecond: 200_000, Usage: usage, Latency: main, Barriers: ontime.Summary{Count: 6, P50: 0.4, P99: 1.1, P999: 1.1, Max: 1.1}, Idle: &beside, Beside: &beside,
-		Machine: all[0].Machine, Settings: map[string]string{"window": "1s", "slide": "20ms", "note": "<script>alert(1)</script> & \"so on\""}}
+		Machine: all[0].Machine, Settings: map[string]string{"window": "1s", "slide": "20ms", "duration": "1m0s", "note": "<script>alert(1)</script> & \"so on\""}}
 	pages := map[string]string{}
 	for name, write := range map[string]func(*bytes.Buffer, time.Time) error{
-		"nexmark": func(b *bytes.Buffer, at time.Time) error { return Nexmark(b, at, all) },
-		"few":     func(b *bytes.Buffer, at time.Time) error { return Nexmark(b, at, all[:1]) },
+		"nexmark": func(b *bytes.Buffer, at time.Time) error { return Nexmark(b, at, all, &latency) },
+		"few":     func(b *bytes.Buffer, at time.Time) error { return Nexmark(b, at, all[:1], nil) },
+		"duckdb": func(b *bytes.Buffer, at time.Time) error {
+			return Nexmark(b, at, load[bench.NexmarkResult](t, "nexmark-duckdb.json"), nil)
+		},
 		"mainjob": func(b *bytes.Buffer, at time.Time) error {
 			return MainJob(b, at, append(load[bench.MainJobResult](t, "mainjob.json"), load[bench.MainJobResult](t, "latency.json")[:1]...))
 		},
@@ -89,8 +92,22 @@ func TestPagesStandAlone(t *testing.T) {
 		if name == "latency" && !strings.Contains(page, "&lt;script&gt;alert(1)") {
 			t.Errorf("%s lacks a setting as text", name)
 		}
-		if name == "nexmark" && (!strings.Contains(page, "Flink 2.3") || strings.Count(page, `<b>q`) != 48) {
-			t.Errorf("%s lacks the peer, or some of 24 queries", name)
+	}
+}
+
+// The page of Nexmark has all three charts, and names only peers that it shows.
+func TestPageOfNexmark(t *testing.T) {
+	pages := samples(t)
+	for _, c := range []struct {
+		page, text string
+		want       int
+	}{
+		{"nexmark", "<h2>Throughput", 1}, {"nexmark", "<h2>Delays", 1}, {"nexmark", "<h2>Checkpoints", 1}, {"nexmark", "<b>q", 48},
+		{"nexmark", "<title>Flink 2.3, RocksDB", 22}, {"nexmark", "<title>Flink 2.3, heap", 5}, {"nexmark", "<title>Feldera", 20}, {"nexmark", "DuckDB", 0},
+		{"few", "<h2>Delays", 0}, {"few", "heap", 0}, {"duckdb", "<title>DuckDB", 11},
+	} {
+		if got := strings.Count(pages[c.page], c.text); got != c.want {
+			t.Errorf("%s has %q %d times, want %d", c.page, c.text, got, c.want)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"runtime/pprof"
@@ -119,7 +118,7 @@ func benchNexmarkCommand() *cobra.Command {
 			if f.output == "json" {
 				return errors.Join(json.NewEncoder(cmd.OutOrStdout()).Encode(r), differing([]bench.NexmarkResult{r}))
 			}
-			return f.printNexmark(cmd.OutOrStdout(), []bench.NexmarkResult{r})
+			return f.printNexmark(cmd, []bench.NexmarkResult{r})
 		},
 	}
 	f.add(cmd, cli.AddPageFormat)
@@ -131,6 +130,7 @@ func benchNexmarkCommand() *cobra.Command {
 	cmd.Flags().StringVar(&dump, "dump", "", "write events and answers as Parquet files to this folder")
 	cmd.Flags().StringVar(&beside, "beside", "", "duckdb: it answers the same queries over the same events, and the answers are compared")
 	cmd.Flags().Int64Var(&beyond, "beyond", 0, "run in memory, then with state of so many times the budget, and compare; by default q9 and q20 at density 2500k")
+	cmd.Flags().Duration("delays", 20*time.Second, "with -o html: take the delays of short windows for so long, as weir bench latency does; 0: leave them out")
 	cmd.Flags().StringVar(&python, "python", "", "a Python that has DuckDB; by default weir makes an environment for it")
 	return cmd
 }
@@ -154,7 +154,7 @@ func (f *benchFlags) nexmarkAll(cmd *cobra.Command) error {
 	if f.output == "json" {
 		return differing(results)
 	}
-	return f.printNexmark(cmd.OutOrStdout(), results)
+	return f.printNexmark(cmd, results)
 }
 
 // nexmarkChild runs a query in a child process, with the flags of cmd and then those given.
@@ -185,9 +185,11 @@ func runJSON(ctx context.Context, program string, args []string, v any) error {
 	return errors.Join(json.Unmarshal(out, v), err)
 }
 
-func (f *benchFlags) printNexmark(out io.Writer, results []bench.NexmarkResult) error {
+func (f *benchFlags) printNexmark(cmd *cobra.Command, results []bench.NexmarkResult) error {
+	out := cmd.OutOrStdout()
 	if f.output == "html" {
-		return report.Nexmark(out, time.Now(), results)
+		windows, err := latencyChild(cmd)
+		return errors.Join(err, report.Nexmark(out, time.Now(), results, windows), differing(results))
 	}
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "query\tevents\tseconds\tK events/s\tCPU s\tK events/CPU s\tgenerator CPU s\tstate MiB\tcheckpoints\tp99 ms\tRSS MiB\t")

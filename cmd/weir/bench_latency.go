@@ -70,6 +70,27 @@ func benchLatencyCommand() *cobra.Command {
 	return cmd
 }
 
+// latencyChild runs weir bench latency for as long as the flag delays of cmd says; nil if that is 0.
+func latencyChild(cmd *cobra.Command) (*bench.LatencyResult, error) {
+	long, err := cmd.Flags().GetDuration("delays")
+	if err != nil || long <= 0 {
+		return nil, err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	args := []string{"bench", "latency", "--output=json", "--duration=" + long.String(), "--warm-up=" + min(long, 10*time.Second).String()}
+	for _, name := range []string{"parallelism", "checkpoint-interval", "state-budget", "log"} {
+		args = append(args, "--"+name+"="+cmd.Flags().Lookup(name).Value.String())
+	}
+	var r bench.LatencyResult
+	if err := runJSON(cmd.Context(), self, args, &r); err != nil {
+		return nil, fmt.Errorf("the page lacks the delays of windows: %w", err)
+	}
+	return &r, nil
+}
+
 // benchHiccupsCommand takes the hiccups of the machine; weir bench latency starts it.
 func benchHiccupsCommand() *cobra.Command {
 	var long time.Duration
