@@ -22,7 +22,10 @@ import (
 	"github.com/weirstream/weir/jobmanager/rest"
 )
 
-const fleetPatient = 5 * time.Minute
+const (
+	fleetPatient = 5 * time.Minute
+	fleetLook    = 50 * time.Millisecond // between two questions: they cost the processors that are measured, and no time is taken from them
+)
 
 // A fleet is a cluster of processes on the loopback interface.
 type fleet struct {
@@ -145,7 +148,7 @@ func (f *fleet) until(what string, is func() bool) error {
 	ctx, cancel := context.WithTimeout(f.ctx, fleetPatient)
 	defer cancel()
 	for !is() {
-		if clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond) == nil {
+		if clock.Sleep(ctx, clock.Wall(), fleetLook) == nil {
 			continue
 		}
 		if f.ctx.Err() != nil {
