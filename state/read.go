@@ -61,7 +61,7 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 		}
 		return cmp.Compare(a, b)
 	})
-	if s.sparse(len(ask)) {
+	if s.Sparse(len(ask)) {
 		ask = apart(ask)
 	}
 	done := 0
@@ -79,9 +79,9 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 	return nil
 }
 
-// sparse reports whether so many rows lie so far from each other, in files of this disk, that
+// Sparse reports whether so many rows lie so far from each other, in files of this disk, that
 // most blocks are not asked for.
-func (s *Store) sparse(rows int) bool {
+func (s *Store) Sparse(rows int) bool {
 	if rows < loadByIterator || !s.Settled() {
 		return false
 	}

@@ -28,7 +28,7 @@ const (
 	restMicros = 5_000_000
 
 	keptBytes  = 32 << 20 // may wait before a sink that is not started
-	aheadRows  = 8 << 10  // may wait for a subtask whose state is still on its way
+	aheadRows  = 2 << 10  // may wait for a subtask whose state is still on its way
 	aheadBytes = 16 << 20
 )
 
@@ -76,7 +76,7 @@ func (m *Machine) resting() bool { return m.now < m.rests && m.now >= m.rests-re
 // RunAhead lets rows flow before Start, as far as the sinks. Config.Ops has no writers then.
 func (m *Machine) RunAhead() {
 	m.begin()
-	m.early, m.young = true, true
+	m.early, m.young, m.patience = true, true, patienceNanos
 }
 
 // farthest returns how many of the batches that wait are foreseen at once. Behind a head start much

@@ -112,10 +112,11 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 }
 
 // Settled is false as well while other rows would pay for what is read ahead: a barrier is awaited, so that
-// the inputs which have brought theirs stand still, or older credit has let in more than the windows allow now.
+// the inputs which have brought theirs stand still, older credit has let in more than the windows allow now, or rows
+// have not crowded for long.
 func (h host) Settled() bool {
 	m := h.o.m
-	if _, aligning := m.align.Epoch(); aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) {
+	if _, aligning := m.align.Epoch(); aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.patience > 0 && m.crowded() {
 		return false
 	}
 	return m.cfg.Store == nil || m.cfg.Store.Settled()

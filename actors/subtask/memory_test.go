@@ -2,6 +2,7 @@ package subtask_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/actors/internal/fake"
@@ -27,31 +28,46 @@ func (l loader) Foresee(_ int, next []spi.Batch, _ int64) (int, error) {
 	return len(next), nil
 }
 
+// large is a store whose rows all lie apart.
+type large struct{ subtask.Store }
+
+func (large) Sparse(int) bool { return true }
+
 // What is let in, and so what a barrier may have to wait for, takes about 200 ms: few rows
 // whose state is slow to load, but many where that of many takes little more than that of one.
+// Where none lie together it is a fifth of that. It is so also behind a first window that is far too wide,
+// and when rows that were foreseen wait at all times.
 func TestWindowOfColdRows(t *testing.T) {
 	for _, tt := range []struct {
-		name        string
-		call, row   int64
-		least, most int64
+		name         string
+		call, row    int64
+		first, batch int64
+		sparse       bool
+		least, most  int64
 	}{
-		{"each is slow", 0, 50_000, 1500, 5500},
-		{"many take as long as one", 50_000_000, 2000, 10_000, 150_000},
+		{"each is slow", 0, 50_000, 100, 1000, false, 1500, 5500},
+		{"many take as long as one", 50_000_000, 2000, 100, 1000, false, 7000, 150_000},
+		{"none lie together", 0, 50_000, 100, 1000, true, 300, 1100},
+		{"a wide first window", 0, 50_000, 8000, 300, false, 1500, 5500},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var took int64
 			quiet := &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
-			b := newBench(t, 2, loader{quiet, tt.call, tt.row, &took}, func(c *subtask.Config) { c.Window = channel.Window{Rows: 100, Bytes: 1 << 20} })
-			sent, least, most := [2]int64{}, int64(1<<30), int64(0)
-			for turn := range 600 {
+			b := newBench(t, 3, loader{quiet, tt.call, tt.row, &took}, func(c *subtask.Config) {
+				if c.Window = (channel.Window{Rows: tt.first, Bytes: 1 << 20}); tt.sparse {
+					c.Store = large{c.Store}
+				}
+			})
+			sent, least, most := [3]int64{}, int64(1<<30), int64(0)
+			for turn := range 900 {
 				for in := range sent { // the senders have more rows than they may send
-					for left := b.given[in] + 100 - sent[in]; left > 0; {
-						n := min(left, 1000)
+					for left := b.given[in] + tt.first - sent[in]; left > 0; {
+						n := min(left, tt.batch*int64(in+1)/3)
 						b.give(in, rows(make([]int64, n)...))
 						sent[in], left = sent[in]+n, left-n
 					}
 				}
-				if waits := b.m.Queued(); turn > 300 {
+				if waits := b.m.Queued(); turn > 600 {
 					least, most = min(least, waits), max(most, waits)
 				}
 				took = 0
@@ -63,4 +79,37 @@ func TestWindowOfColdRows(t *testing.T) {
 			}
 		})
 	}
+}
+
+// reader is a head that tells its host.
+type reader struct {
+	*fake.Each
+	host *spi.Host
+}
+
+func (r reader) Open(h spi.Host, extra []byte) error {
+	*r.host = h
+	return r.Each.Open(h, extra)
+}
+
+// Rows that crowd come before state that is read ahead, until they have crowded for three seconds.
+func TestPatience(t *testing.T) {
+	var h spi.Host
+	quiet := &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
+	b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) { c.Window = channel.Window{Rows: 100, Bytes: 1 << 20} })
+	want := func(settled bool, when string) {
+		t.Helper()
+		if h.Settled() != settled {
+			t.Errorf("%s: state may be read ahead: %v", when, !settled)
+		}
+	}
+	b.m.Measure(int64(time.Minute))
+	b.give(0, rows(make([]int64, 10)...))
+	want(true, "few rows wait")
+	b.give(0, rows(make([]int64, 40)...))
+	want(false, "rows crowd")
+	b.m.Measure(int64(2 * time.Second))
+	want(false, "for two seconds")
+	b.m.Measure(int64(2 * time.Second))
+	want(true, "for four")
 }
