@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 )
@@ -29,6 +30,19 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 		return false, nil
 	}
 	return true, s.Restore(ctx, FindLocal(s.opts.FS, more, dirs...))
+}
+
+// HoldChains lets the stores only add to their files until then, so that others that are restored
+// from them meanwhile can be extended. A chain that grows far too long is shortened all the same.
+func (s *Shared) HoldChains(until time.Time) { s.held.Store(until.UnixNano()) }
+
+// held reports whether the chain is to stay as it is. s.mu is held.
+func (s *Store) held() bool {
+	if s.opts.Clock.Now().UnixNano() >= s.opts.Shared.held.Load() {
+		return false
+	}
+	first := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return f.Level < 0 })
+	return first < 0 || len(s.chain)-first <= 2*s.opts.MergeFiles
 }
 
 // Warm opens every file and reads its index, which the first rows would wait for. What fails

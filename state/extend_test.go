@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -59,5 +60,35 @@ func TestExtend(t *testing.T) {
 	}
 	if extended == 0 || refused == 0 {
 		t.Errorf("%d stores were extended and %d not, want some of either", extended, refused)
+	}
+}
+
+// While chains are held a store can always be extended; but none grows without end.
+func TestHoldChains(t *testing.T) {
+	for _, hold := range []time.Duration{0, time.Hour} {
+		r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
+		shared.HoldChains(time.Now().Add(hold))
+		old := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128, MergeFiles: 4, MergeFanIn: 2, NoBackground: true})
+		epoch := dataflow.Epoch(0)
+		write := func(n int) {
+			for range n {
+				epoch++
+				if _, err := old.WriteEpoch(t.Context(), epoch, []spi.Frozen{sample(r, 600, 200, 16)}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		write(4)
+		next := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128})
+		if err := next.Restore(t.Context(), upload(t, old, objects, "before")); err != nil {
+			t.Fatal(err)
+		}
+		write(3)
+		if ok, err := next.Extend(t.Context(), old.Files(), old.opts.Dir); err != nil || ok != (hold > 0) {
+			t.Errorf("held for %v: extended: %v, %v", hold, ok, err)
+		}
+		if write(20); len(old.Files()) > 8 {
+			t.Errorf("held for %v: the chain has %d files, want 8 at most", hold, len(old.Files()))
+		}
 	}
 }

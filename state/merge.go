@@ -26,7 +26,7 @@ const mergeTierUnit = 64 << 10
 func (s *Store) maybeMerge() {
 	s.mu.Lock()
 	run, bottom := pickRun(s.chain, s.opts.MergeFiles, s.opts.MergeFanIn)
-	if len(run) == 0 || s.merging || s.absent > 0 || s.closed {
+	if len(run) == 0 || s.merging || s.absent > 0 || s.closed || s.held() {
 		s.mu.Unlock()
 		return
 	}

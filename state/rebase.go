@@ -29,7 +29,7 @@ const rebaseSubLevels = compactSubLevels + 2
 // need not. A failure is logged, for the chain is good without it. s.write is held.
 func (s *Store) maybeRebase() {
 	s.mu.Lock()
-	all, skip, tangled := s.chainBytes(), s.absent > 0 || s.closed, s.tangled
+	all, skip, tangled := s.chainBytes(), s.absent > 0 || s.closed || s.held(), s.tangled
 	s.mu.Unlock()
 	if skip || all < s.opts.RebaseBytes {
 		return

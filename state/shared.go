@@ -56,6 +56,7 @@ type Shared struct {
 	files   *pebble.FileCache
 	fetches chan struct{} // holds a token per fetch that runs
 	filters atomic.Int64  // bytes of all absence filters
+	held    atomic.Int64  // until when chains are kept as they are, Unix nanoseconds
 	poke    chan struct{} // wakes the granter
 	stop    chan struct{}
 	done    sync.WaitGroup
