@@ -33,14 +33,15 @@ func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Wi
 	if add == nil || result == nil {
 		err = errors.Join(err, errors.New("it lacks one of its functions: pass add and result"))
 	}
+	var taken []Use // what is refused here is not refused once more
 	for _, u := range uses {
 		if l, ok := u.(lateUse[In]); ok {
-			of.late = l.tag
+			of.late, taken = l.tag, append(taken, u)
 		} else {
 			err = errors.Join(err, fmt.Errorf("it is given %s, which Aggregate has no use for: list LateTo of a tag of %v", useName(u), reflect.TypeFor[In]()))
 		}
 	}
-	out := Actors(s, name, func() *aggregate[K, In, Acc, Out] { return &aggregate[K, In, Acc, Out]{of: of} }, uses...)
+	out := Actors(s, name, func() *aggregate[K, In, Acc, Out] { return &aggregate[K, In, Acc, Out]{of: of} }, taken...)
 	return out.Refuse(err).Keeps(w.kept()).Describe(w.String()).unsteady(w.always)
 }
 

@@ -47,7 +47,7 @@ func TestMisleadingGraphs(t *testing.T) {
 		"it is given CombineFirst":       func(g *stream.Graph) { daily(per(timed(g, "in"), stream.Days(time.UTC), stream.CombineFirst())) },
 	} {
 		_, err := stream.Build(nil, func(g *stream.Graph) error { job(g); return nil })
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || err != nil && strings.Count(err.Error(), want) != 1 {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
