@@ -120,6 +120,9 @@ func (k *Keeper) Who(said string) (Caller, error) {
 	if strings.HasPrefix(said, passPrefix) {
 		return k.passed(said)
 	}
+	if !strings.HasPrefix(said, prefix) {
+		return Caller{}, errors.New("this is not the secret of this cluster, and no token")
+	}
 	h := hash(said)
 	for _, t := range k.Book.list() {
 		switch {

@@ -64,6 +64,7 @@ func TestKeeper(t *testing.T) {
 	is("ben", ben, Caller{"ben", Operator}, "")
 	is("the cluster's secret", k.Secret, Caller{secretName, Admin}, "")
 	is("nobody", "", Caller{}, "asks who you are")
+	is("another secret", "0123", Caller{}, "not the secret of this cluster")
 	is("somebody else", "weir_", Caller{}, "was revoked, or is of another cluster")
 	for name, want := range map[string]string{"anna": "already", "": "cannot be named", "a b": "cannot be named"} {
 		if _, err := k.Create(name, Viewer, 0); err == nil || !strings.Contains(err.Error(), want) {
