@@ -34,14 +34,14 @@ func (m *Manager) HotKeys(job string, operator dataflow.OperatorID) ([]string, e
 func hotKeys(all []SubtaskInfo, operator dataflow.OperatorID) (out []string) {
 	for _, s := range all {
 		if s.Operator == operator && s.HotShare > 0 {
-			out = append(out, fmt.Sprintf("%s gets %.0f %% of its rows with the key %s", s.name(), s.HotShare*100, shortKey(s.HotKey)))
+			out = append(out, fmt.Sprintf("%s gets %.0f %% of its rows with the key %s", s.name(), s.HotShare*100, ShortKey(s.HotKey)))
 		}
 	}
 	return out
 }
 
-// shortKey returns as much of a key as a line has room for.
-func shortKey(key string) string {
+// ShortKey returns as much of a key as a line has room for.
+func ShortKey(key string) string {
 	const most = 80
 	if r := []rune(key); len(r) > most {
 		return fmt.Sprintf("%s… (%d letters)", string(r[:most]), len(r))

@@ -22,7 +22,7 @@ func TestFlowChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	api := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept)))
+	api := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept), false))
 	defer api.Close()
 	in, out, file := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "shops.yaml")
 	version := func(by, results string) {

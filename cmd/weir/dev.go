@@ -37,6 +37,7 @@ type devOptions struct {
 	dir, listen, broker, brokerListen, lake, checkpoints, logFile, secrets string
 	fresh, retail, untilDone, onDemand                                     bool
 	slots, parallelism, limit, keepJobs                                    int
+	metricsKeys                                                            bool
 	keepDropped                                                            cli.Span
 	interval, timeout, commitTimeout                                       time.Duration
 	stateBudget                                                            local.ByteSize
@@ -75,6 +76,7 @@ resumes the jobs there, those given as they are then.`,
 	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "a checkpoint that takes longer is aborted")
 	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "a job fails when sinks that cannot commit hold checkpoints back for longer; negative: never (default 2m, flows: never)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "jobs that are over to remember, the newest; negative: all")
+	addMetricsKeys(f, &o.metricsKeys)
 	f.Var(&o.keepDropped, "keep-dropped", "how long files of dropped tables stay in the lake's folder _trash (default 30d)")
 	o.stateBudget = local.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for keyed state of all jobs, worker processes included")

@@ -112,7 +112,7 @@ func clusterFor(t *testing.T, settings map[string]string) (c served, run func(ar
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cluster.Close() })
-	api := httptest.NewServer(apiOf(cluster, nil, nil, t.TempDir(), new(kept)))
+	api := httptest.NewServer(apiOf(cluster, nil, nil, t.TempDir(), new(kept), false))
 	t.Cleanup(api.Close)
 	return served{cluster, api.URL}, func(args ...string) string {
 		t.Helper()

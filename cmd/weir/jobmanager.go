@@ -28,6 +28,7 @@ type managerOptions struct {
 	dir, listen, broker, lake, checkpoints, logFile, secrets string
 	taskManagers, advertise                                  string
 	keepJobs                                                 int
+	metricsKeys                                              bool
 	keepDropped                                              cli.Span
 	lease                                                    time.Duration
 	join, settings, signers                                  []string
@@ -71,6 +72,7 @@ beyond the loopback interface it listens only with the keys that weir ca makes.`
 	f.StringSliceVar(&o.signers, "signers", nil, "keys, as weir key new prints them, one of which must have signed a pack that is to run; none: any pack runs")
 	addSecrets(f, &o.secrets)
 	addKeys(f, &o.keys)
+	addMetricsKeys(f, &o.metricsKeys)
 	cli.ByFile(cmd)
 	cmd.AddCommand(recoverCommand())
 	return cmd
@@ -145,7 +147,7 @@ func runJobManager(ctx context.Context, o managerOptions, out io.Writer) (err er
 		return err
 	}
 	defer stopTraces()
-	stop, at, err := serveAPI(o.listen, keys, answers(jm, keys))
+	stop, at, err := serveAPI(o.listen, keys, answers(jm, keys, o.metricsKeys))
 	if err != nil {
 		return err
 	}
@@ -156,10 +158,10 @@ func runJobManager(ctx context.Context, o managerOptions, out io.Writer) (err er
 }
 
 // answers lets the job manager that leads answer users, but each tells its own figures.
-func answers(jm *local.JobManager, keys *cluster.Keys) http.Handler {
+func answers(jm *local.JobManager, keys *cluster.Keys, metricsKeys bool) http.Handler {
 	mux := rest.NewMux(jm.Tokens(keys.Secret()), nil)
 	mux.Handle("/", jm)
-	mux.Route("GET /metrics", token.Viewer, metricsHandler(leading(jm)).ServeHTTP)
+	mux.Route("GET /metrics", token.Viewer, metricsHandler(leading(jm), metricsKeys).ServeHTTP)
 	return mux
 }
 
@@ -197,7 +199,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys,
 		API: func(c *local.Cluster) http.Handler {
-			return apiOf(c, jm, keys, filepath.Join(o.dir, "packs"), m.log)
+			return apiOf(c, jm, keys, filepath.Join(o.dir, "packs"), m.log, o.metricsKeys)
 		},
 	})
 	return jm, err

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
@@ -17,15 +18,24 @@ import (
 
 // metricsHandler serves the figures of the jobs that this process leads, of the task
 // managers that run them, and the process's own, in Prometheus' text format. Every job
-// manager answers for itself: leading returns nil where another leads.
-func metricsHandler(leading func() *jobmanager.Manager) http.Handler {
+// manager answers for itself: leading returns nil where another leads. Hot keys are
+// data of users, and named only with keys.
+func metricsHandler(leading func() *jobmanager.Manager, keys bool) http.Handler {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), jobCollector{leading})
+	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), jobCollector{leading, keys})
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
 // jobCollector reads the job manager's view at each scrape.
-type jobCollector struct{ leading func() *jobmanager.Manager }
+type jobCollector struct {
+	leading func() *jobmanager.Manager
+	keys    bool
+}
+
+// addMetricsKeys adds the flag that lets metrics name hot keys.
+func addMetricsKeys(f *pflag.FlagSet, keys *bool) {
+	f.BoolVar(keys, "metrics-keys", false, "name hot keys in /metrics, though they are data of users and every viewer reads them there")
+}
 
 var (
 	operatorLabels = []string{"pipeline", "operator"}
@@ -53,6 +63,7 @@ var (
 	subtaskState  = prometheus.NewDesc("weir_subtask_state_bytes", "Bytes of the operator's state that the subtask holds in memory.", subtaskLabels, nil)
 	subtaskBusy   = prometheus.NewDesc("weir_subtask_busy_ratio", "Share of time the subtask worked.", subtaskLabels, nil)
 	subtaskHeld   = prometheus.NewDesc("weir_subtask_backpressured_ratio", "Share of time the subtask had no room for its output.", subtaskLabels, nil)
+	subtaskHotKey = prometheus.NewDesc("weir_subtask_hot_key_ratio", "Share of the subtask's rows that have this key, if that is most.", append(slices.Clip(subtaskLabels), "key"), nil)
 
 	leads        = prometheus.NewDesc("weir_job_manager_leads", "1 for the job manager that leads; the others have no figures of jobs.", nil, nil)
 	nodeSlots    = prometheus.NewDesc("weir_task_manager_slots", "Slots of a task manager of the cluster.", []string{"node"}, nil)
@@ -84,7 +95,7 @@ func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 		newest[j.Pipeline] = j
 		if !j.Phase.Terminal() {
 			collectJob(ch, &j)
-			collectSubtasks(ch, string(j.Pipeline), jobs.SubtasksOf(j.ID))
+			collectSubtasks(ch, string(j.Pipeline), jobs.SubtasksOf(j.ID), c.keys)
 		}
 	}
 	for p, j := range newest {
@@ -131,7 +142,7 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 	}
 }
 
-func collectSubtasks(ch chan<- prometheus.Metric, pipeline string, subtasks []jobmanager.SubtaskInfo) {
+func collectSubtasks(ch chan<- prometheus.Metric, pipeline string, subtasks []jobmanager.SubtaskInfo, keys bool) {
 	for _, s := range subtasks {
 		labels := []string{pipeline, string(s.Operator), strconv.Itoa(s.Subtask.Index), s.Node}
 		counter(ch, subtaskIn, float64(s.In), labels...)
@@ -139,13 +150,24 @@ func collectSubtasks(ch chan<- prometheus.Metric, pipeline string, subtasks []jo
 		gauge(ch, subtaskState, float64(s.State), labels...)
 		gauge(ch, subtaskBusy, s.Busy, labels...)
 		gauge(ch, subtaskHeld, s.Held, labels...)
+		if keys && s.HotShare > 0 {
+			gauge(ch, subtaskHotKey, s.HotShare, append(labels, jobmanager.ShortKey(s.HotKey))...)
+		}
 	}
 }
 
 func gauge(ch chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {
-	ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, asText(labels)...)
 }
 
 func counter(ch chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {
-	ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
+	ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, asText(labels)...)
+}
+
+// asText replaces bytes that are no UTF-8, as keys and names of files may have: Prometheus refuses them.
+func asText(labels []string) []string {
+	for i, l := range labels {
+		labels[i] = strings.ToValidUTF8(l, "\uFFFD")
+	}
+	return labels
 }

@@ -81,7 +81,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := apiOf(c, nil, nil, filepath.Join(dir, "packs"), lines)
+	api := apiOf(c, nil, nil, filepath.Join(dir, "packs"), lines, false)
 	body, err := json.Marshal(jobmanager.Request{Pack: "canary", Params: map[string]string{"password": param}, Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)

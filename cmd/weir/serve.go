@@ -30,7 +30,7 @@ func (d *dev) serve(keys *cluster.Keys) (stop func(), err error) {
 	if d.opts.listen == "" {
 		return func() {}, nil
 	}
-	api := apiOf(d.cluster, nil, keys, filepath.Join(d.opts.dir, "packs"), d.log)
+	api := apiOf(d.cluster, nil, keys, filepath.Join(d.opts.dir, "packs"), d.log, d.opts.metricsKeys)
 	d.cluster.Serve(api)
 	stop, at, err := serveAPI(d.opts.listen, keys, api)
 	if err == nil {
@@ -61,7 +61,7 @@ func serveAPI(listen string, keys *cluster.Keys, h http.Handler) (stop func(), a
 
 // apiOf is what users ask of a cluster. jm is nil where there is one job manager, in this
 // process; uploads go to dir.
-func apiOf(c *local.Cluster, jm *local.JobManager, keys *cluster.Keys, dir string, log *kept) *rest.Mux {
+func apiOf(c *local.Cluster, jm *local.JobManager, keys *cluster.Keys, dir string, log *kept, metricsKeys bool) *rest.Mux {
 	mux := rest.NewMux(c.Tokens(keys.Secret()), log.audit)
 	mux.Route("GET /connections", token.Viewer, connections(c.Settings()))
 	mux.Route("GET /jobmanagers", token.Viewer, func(w http.ResponseWriter, _ *http.Request) {
@@ -87,7 +87,7 @@ func apiOf(c *local.Cluster, jm *local.JobManager, keys *cluster.Keys, dir strin
 		}
 		io.WriteString(w, "{}\n")
 	})
-	rest.Serve(mux, c.Jobs, runner{c, dir}, metricsHandler(func() *jobmanager.Manager { return c.Jobs }).ServeHTTP)
+	rest.Serve(mux, c.Jobs, runner{c, dir}, metricsHandler(func() *jobmanager.Manager { return c.Jobs }, metricsKeys).ServeHTTP)
 	mux.Route("GET /jobs/{id}/log", token.Viewer, log.serveLog(c.Jobs))
 	mux.Route("GET /history", token.Viewer, serveHistory(c))
 	dagAPI{c}.routes(mux)

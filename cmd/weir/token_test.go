@@ -39,7 +39,7 @@ func guarded(t *testing.T, audit *rest.Audit) (keeper *token.Keeper, api *rest.M
 	if err != nil {
 		t.Fatal(err)
 	}
-	return c.Tokens(keys.Secret()), apiOf(c, nil, keys, filepath.Join(dir, "packs"), &kept{audit: audit}), secret
+	return c.Tokens(keys.Secret()), apiOf(c, nil, keys, filepath.Join(dir, "packs"), &kept{audit: audit}, false), secret
 }
 
 // Each route answers each role as the OpenAPI file says, and nobody without a token that
