@@ -64,7 +64,8 @@ func FromTime(at time.Time) ReadOption {
 	return reading("start_time", at.UTC().Format(time.RFC3339Nano))
 }
 
-// FromNow leaves out all that the table has when the job starts. Option start.
+// FromNow leaves out all that the table has when the job starts. The first checkpoint fixes that: a job
+// that restarts before it begins anew, at a later now. FromTime does not move so. Option start.
 func FromNow() ReadOption { return reading("start", "now") }
 
 // Once ends the source with the newest version that the table has when the job starts.
