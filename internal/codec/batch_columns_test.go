@@ -2,7 +2,6 @@ package codec
 
 import (
 	"encoding/hex"
-	"hash/maphash"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -83,8 +82,7 @@ func TestColumnsOfRepeatedText(t *testing.T) {
 	if !reflect.DeepEqual(in.rows.Interface(), out.rows.Interface()) {
 		t.Error("the strings differ")
 	}
-	// Two texts in 256 have one hash, and then push each other out.
-	if same := uint8(maphash.String(textSeed, "")) == uint8(maphash.String(textSeed, strings.Repeat("often", 20))); !same && len(sent) > 12*in.Len() {
+	if len(sent) > 12*in.Len() {
 		t.Errorf("%d bytes for %d rows", len(sent), in.Len())
 	}
 }

@@ -1,8 +1,8 @@
 package codec
 
 import (
+	"encoding/binary"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"sync"
 	"unsafe"
@@ -20,10 +20,7 @@ const (
 // lengthWord is where in a string its length is.
 const lengthWord = unsafe.Sizeof(uintptr(0))
 
-var (
-	textSeed    = maphash.MakeSeed()
-	lengthLists = sync.Pool{New: func() any { return new([]int64) }}
-)
+var lengthLists = sync.Pool{New: func() any { return new([]int64) }}
 
 // appendLengths appends the numbers of a column of strings.
 func appendLengths(dst []byte, column strided) []byte {
@@ -46,7 +43,7 @@ func findRepeats(numbers []int64, column strided) (worth bool) {
 			return false
 		}
 		s := *(*string)(column.at(i))
-		slot := &last[uint8(maphash.String(textSeed, s))]
+		slot := &last[glance(s)]
 		before := int(*slot)
 		numbers[i], *slot = int64(len(s)), int32(i)
 		if back := i - before; back > 0 && back <= reach && *(*string)(column.at(before)) == s {
@@ -54,6 +51,23 @@ func findRepeats(numbers []int64, column strided) (worth bool) {
 		}
 	}
 	return true
+}
+
+// glance hashes the length of a string and its first, middle and last bytes. Strings that differ elsewhere
+// only are found less often, which costs bytes and no more.
+func glance(s string) uint8 {
+	const odd = 0x9e3779b97f4a7c15
+	b, h := unsafe.Slice(unsafe.StringData(s), len(s)), uint64(len(s))
+	if len(b) < 8 {
+		for _, c := range b {
+			h = h<<8 | uint64(c)
+		}
+		return uint8(h * odd >> 56)
+	}
+	for _, at := range [...]int{0, (len(b) - 8) / 2, len(b) - 8} {
+		h = (h ^ h>>32 ^ binary.LittleEndian.Uint64(b[at:])) * odd
+	}
+	return uint8(h >> 56)
 }
 
 // appendStrings appends the strings at these offsets of rows, but for those that lengths call repeated.
