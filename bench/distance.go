@@ -21,6 +21,7 @@ type DistanceOptions struct {
 	Job         func(query string) []string // command of a process that runs a Nexmark query, as the executable of a static pack does
 	Queries     []string
 	Events      int64
+	Repeat      int                                                      // runs of each way, in turn
 	StateBudget int64                                                    // bytes, of each process
 	Alone       func(ctx context.Context, query string) (float64, error) // events per CPU second of the query in one process
 	Tell        func(string)                                             // hears what is done
@@ -30,12 +31,14 @@ type DistanceOptions struct {
 type DistanceResult struct {
 	Bench   string          `json:"bench"`
 	Events  int64           `json:"events"`
+	Repeat  int             `json:"repetitions"`
 	Queries []QueryDistance `json:"queries"`
 	Machine Machine         `json:"machine"`
 	Commit  string          `json:"commit"`
 }
 
-// A QueryDistance has the events per CPU second, of all processes together.
+// A QueryDistance has the events per CPU second, of all processes together, in the best run of each way: what else
+// a machine does only ever adds time.
 type QueryDistance struct {
 	Query string  `json:"query"`
 	Alone float64 `json:"one_process"`
@@ -45,22 +48,27 @@ type QueryDistance struct {
 
 // Distance runs Nexmark queries in one process, and with a subtask of each operator in either of two task managers.
 func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err error) {
-	r = DistanceResult{Bench: "distance", Events: o.Events, Machine: ThisMachine(), Commit: Commit()}
+	r = DistanceResult{Bench: "distance", Events: o.Events, Repeat: o.Repeat, Machine: ThisMachine(), Commit: Commit()}
 	for _, name := range o.Queries {
 		q := QueryDistance{Query: name}
-		if q.Alone, err = o.Alone(ctx, name); err != nil {
-			return r, err
+		ways := []struct {
+			name string
+			run  func() (float64, error)
+			best *float64
+		}{
+			{"in one process", func() (float64, error) { return o.Alone(ctx, name) }, &q.Alone},
+			{"in two processes over a unix socket", func() (float64, error) { return o.apart(ctx, name, true) }, &q.Unix},
+			{"in two processes over TCP", func() (float64, error) { return o.apart(ctx, name, false) }, &q.TCP},
 		}
-		o.Tell(fmt.Sprintf("%s in one process: %.0f K events per CPU second", name, q.Alone/1e3))
-		for _, way := range []struct {
-			name    string
-			sockets bool
-			to      *float64
-		}{{"a unix socket", true, &q.Unix}, {"TCP", false, &q.TCP}} {
-			if *way.to, err = o.apart(ctx, name, way.sockets); err != nil {
-				return r, fmt.Errorf("%s over %s: %w", name, way.name, err)
+		for range o.Repeat {
+			for _, way := range ways {
+				perCPU, err := way.run()
+				if err != nil {
+					return r, fmt.Errorf("%s %s: %w", name, way.name, err)
+				}
+				*way.best = max(*way.best, perCPU)
+				o.Tell(fmt.Sprintf("%s %s: %.0f K events per CPU second", name, way.name, perCPU/1e3))
 			}
-			o.Tell(fmt.Sprintf("%s in two processes over %s: %.0f K events per CPU second, %.0f %%", name, way.name, *way.to/1e3, 100**way.to/q.Alone))
 		}
 		r.Queries = append(r.Queries, q)
 	}

@@ -22,8 +22,11 @@ func benchDistanceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "distance", Short: "Measure what it costs that rows go to another process", Args: cobra.NoArgs,
 		Long: `Distance runs Nexmark queries in one process, and then in two task managers on this machine, with half of
-the subtasks in each. It prints events per CPU second, of all processes together.`,
+the subtasks in each. It prints events per CPU second, of all processes together, in the best run of each way.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if o.Repeat < 1 {
+				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
+			}
 			if o.Weir, err = os.Executable(); err != nil {
 				return err
 			}
@@ -55,6 +58,7 @@ the subtasks in each. It prints events per CPU second, of all processes together
 	}
 	cli.AddFormat(cmd, &output)
 	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries")
+	cmd.Flags().IntVar(&o.Repeat, "repeat", 3, "runs of each way, in turn")
 	cmd.Flags().Var(&events, "events", "events to make")
 	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of each process")
 	return cmd
