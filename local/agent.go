@@ -87,15 +87,21 @@ func (a *agent) Send(m control.Message) {
 	a.mu.Lock()
 	m = a.ledger.Down(m)
 	a.mu.Unlock()
-	if d, ok := m.(control.Deploy); ok {
-		var err error
-		if m, err = reveal(a.secrets, d); err != nil {
-			upward{a}.Send(control.Failed{To: d.To, Reason: err.Error(), Unfit: true})
-			return
-		}
-	}
+	var err error
 	switch m := m.(type) {
 	case nil:
+	case control.Deploy:
+		if m, err = reveal(a.secrets, m); err != nil {
+			upward{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
+			return
+		}
+		a.Workers.Send(m)
+	case control.Prepare:
+		if m.Deploy, err = reveal(a.secrets, m.Deploy); err != nil {
+			upward{a}.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
+			return
+		}
+		a.Workers.Send(m)
 	case control.RunTask:
 		a.tasks.Run(m)
 	case control.EndTask:

@@ -2,6 +2,8 @@ package local
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
 )
@@ -92,5 +95,39 @@ func TestUpgradeLooksFirst(t *testing.T) {
 	}
 	if _, err := c.Upgrade(ctx, RunRequest{Pack: "v2"}, "v1"); err != nil {
 		t.Error(err)
+	}
+}
+
+// The next version is looked at with its secrets, and one that no node has keeps the job as it is.
+func TestUpgradeHasSecrets(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "table"), []byte("numbers"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	plain := func(i int64) number { return number{i} }
+	jobs := map[string]Build{"v1": numbers(plain, nil), "v2": numbers(plain, func(g *stream.Graph) {
+		stream.Discard(stream.Read(g, "again", delta.Read[number](stream.Param(g, "table", ""))), "nowhere")
+	})}
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Jobs: jobs, Secrets: secret.New(dir)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	id, err := c.Run(ctx, RunRequest{Pack: "v1", Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for rowsIn(t, c.opts.Dir, "numbers") == 0 {
+		if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := c.Upgrade(ctx, RunRequest{Pack: "v2", Params: map[string]string{"table": "secret:none"}}, string(id)); err == nil || !strings.Contains(err.Error(), "secret") {
+		t.Errorf("with a secret that is not there: %v", err)
+	}
+	if _, err := c.Upgrade(ctx, RunRequest{Pack: "v2", Params: map[string]string{"table": "secret:table"}}, string(id)); err != nil {
+		t.Errorf("with one that is: %v", err)
 	}
 }

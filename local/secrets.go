@@ -50,6 +50,9 @@ func reword(m control.Message, say func(string) string) control.Message {
 	case control.Failed:
 		m.Reason = say(m.Reason)
 		return m
+	case control.Prepared:
+		m.Refused = say(m.Refused)
+		return m
 	case control.Declined:
 		m.Reason = say(m.Reason)
 		return m

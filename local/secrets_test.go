@@ -27,6 +27,9 @@ func TestWhoseDiskIsFull(t *testing.T) {
 		if got := reword(control.Declined{Reason: full(path)}, a.say).(control.Declined).Reason; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+		if got := reword(control.Prepared{Refused: full(path)}, a.say).(control.Prepared).Refused; got != want {
+			t.Errorf("of a handover: got %q, want %q", got, want)
+		}
 	}
 }
 

@@ -342,10 +342,12 @@ func failure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	if errors.As(err, &lost) {
 		f.Apart = lost.There.Node
 	}
-	var load *loadError
-	f.Unfit = errors.As(err, &load) || errors.Is(err, syscall.ENOSPC)
+	f.Unfit = unfit(err)
 	return decide.Failed{Failed: f}
 }
+
+// unfit reports whether an error is one of this node, which another one may not have.
+func unfit(err error) bool { return errors.As(err, new(*loadError)) || errors.Is(err, syscall.ENOSPC) }
 
 func (a *attempt) send(m control.Message) { a.m.opts.Up.Send(m) }
 

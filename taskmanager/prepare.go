@@ -36,7 +36,7 @@ func (m *Manager) prepare(p control.Prepare, a *ahead) {
 	}
 	answer := control.Prepared{To: p.To, Ahead: true}
 	if err != nil {
-		answer.Refused = err.Error()
+		answer.Refused, answer.Unfit = err.Error(), unfit(err)
 	}
 	m.opts.Up.Send(answer)
 }

@@ -203,6 +203,7 @@ type (
 	Prepared struct {
 		To
 		Refused string `json:"refused,omitempty"`
+		Unfit   bool   `json:"unfit,omitempty"` // that is so of this node, and may not be of another one
 		Ahead   bool   `json:"ahead,omitempty"` // it can have a head start here
 	}
 	// Ready says that all subtasks of a Deploy are restored. States has the numbers

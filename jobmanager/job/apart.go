@@ -83,10 +83,16 @@ func amicable(nodes []Node, all []fsm.Apart) []Node {
 	}
 }
 
+// hasRoom reports whether the job fits on nodes that nothing speaks against.
+func (d *Driver) hasRoom() bool {
+	_, err := Place(d.job, &d.job.Plan, amicable(d.opts.Nodes, d.apart))
+	return err == nil
+}
+
 // stuck says which nodes users have to mend because the job has no room without them; "" if
 // it has.
 func (d *Driver) stuck(reason string) string {
-	if _, err := Place(d.job, &d.job.Plan, amicable(d.opts.Nodes, d.apart)); err == nil {
+	if d.hasRoom() {
 		return ""
 	}
 	var names []string

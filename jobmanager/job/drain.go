@@ -28,6 +28,9 @@ func (d *Driver) Stays() string {
 	if d.stays != "" && !d.onDrained() {
 		d.stays = ""
 	}
+	if n := d.next; n != nil && n.reason != "" && d.onDrained() {
+		return "it leaves behind a checkpoint, and none is taken: " + n.reason + "; stop the task manager to restart it from the last one"
+	}
 	return d.stays
 }
 

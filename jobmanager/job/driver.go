@@ -371,8 +371,12 @@ func silent(placed []Placement, heard map[string]bool) (names string) {
 
 // nodes takes note of who is there. An attempt does not survive the loss of one.
 func (d *Driver) nodes(now []Node) {
+	shut := d.stage == idle && len(d.apart) > 0 && !d.hasRoom()
 	d.opts.Nodes = now
 	defer d.moved()
+	if shut && d.hasRoom() { // it has not failed of itself
+		d.retryAt = d.now
+	}
 	for _, p := range d.placed {
 		if slices.ContainsFunc(now, func(n Node) bool { return n.Name == p.Node }) {
 			continue

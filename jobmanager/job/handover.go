@@ -121,7 +121,7 @@ func (d *Driver) heardPrepared(m control.Prepared) {
 	n := d.next
 	switch {
 	case n == nil || n.asking || m.Attempt != d.nextAttempt(): // late, or asked again
-	case m.Refused != "" && d.node(m.Node).Foreign && d.without(m.Node):
+	case m.Refused != "" && (m.Unfit || d.node(m.Node).Foreign) && d.without(m.Node):
 		d.sayPrepare()
 	case m.Refused != "" && m.Node != "":
 		d.giveUp("task manager " + m.Node + ": " + m.Refused)
@@ -129,7 +129,7 @@ func (d *Driver) heardPrepared(m control.Prepared) {
 		d.giveUp(m.Refused)
 	default:
 		if n.heard[m.Node] = true; !m.Ahead {
-			n.plain = otherWeir
+			n.plain = otherWeir(m.Node)
 		}
 		d.tend()
 	}
@@ -179,14 +179,18 @@ func (d *Driver) remind() {
 	}
 }
 
-// without places the next attempt on other nodes than one that cannot have it, if they have room.
+// without places the next attempt on other nodes than those that have said they cannot have it, if they have room.
 func (d *Driver) without(node string) bool {
 	d.keepApart(control.Failed{To: control.To{Node: node}, Unfit: true})
-	placed, err := d.place(&d.next.job)
-	if err != nil || runsOn(placed, node) {
+	n := d.next
+	n.apart = append(n.apart, d.apart[len(d.apart)-1])
+	placed, err := d.place(&n.job)
+	if err != nil || slices.ContainsFunc(placed, func(p Placement) bool {
+		return slices.ContainsFunc(n.apart, func(a fsm.Apart) bool { return a.A == d.node(p.Node).Process() })
+	}) {
 		return false
 	}
-	d.next.placed, d.next.apart = placed, append(d.next.apart, d.apart[len(d.apart)-1])
+	n.placed = placed
 	return true
 }
 
@@ -195,6 +199,9 @@ func (d *Driver) giveUp(reason string) {
 	n := d.next
 	d.next = nil
 	d.forgo("")
+	if n.code { // what nodes made of that says nothing of the code that runs
+		d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return slices.Contains(n.apart, p) })
+	}
 	if n.trial {
 		d.reply(n.asked, checkpoint.Ref{}, errors.New(reason))
 		return

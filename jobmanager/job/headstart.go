@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -46,8 +47,11 @@ func (d *Driver) leads(n *handover) bool {
 	case d.job.Drain:
 		n.plain = "the job is being drained"
 		return false
-	case len(n.placed) == 0 || slices.ContainsFunc(slices.Concat(d.placed, n.placed), func(p Placement) bool { return d.node(p.Node).Foreign }):
-		n.plain = otherWeir
+	case len(n.placed) == 0:
+		n.plain = "the job was built with an older weir than the job manager's: build it again"
+		return false
+	case d.foreign(n) != "":
+		n.plain = otherWeir(d.foreign(n))
 		return false
 	default:
 		d.warm(n)
@@ -55,7 +59,20 @@ func (d *Driver) leads(n *handover) bool {
 	return true
 }
 
-const otherWeir = "the job or one of its task managers has another weir than the job manager"
+// foreign names a node of either side of a handover that has another weir, if there is one.
+func (d *Driver) foreign(n *handover) string {
+	for _, p := range slices.Concat(d.placed, n.placed) {
+		if d.node(p.Node).Foreign {
+			return p.Node
+		}
+	}
+	return ""
+}
+
+// otherWeir is why a node gives no head start.
+func otherWeir(node string) string {
+	return cmp.Or(node, "a worker") + " runs the job with another weir than the job manager's: give both that of the job manager"
+}
 
 // warm takes a checkpoint that leaves little for the last one to write, and deploys the next attempt
 // with it.

@@ -33,6 +33,7 @@ type world struct {
 	damaged map[dataflow.Epoch]bool
 	lost    map[string]bool // kinds of messages
 	refuses string          // why no node can be prepared, or no foreign one
+	unfit   []string        // or none of these, for a reason of its own
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes can give an attempt a head start
 	placed  map[string][]dataflow.SubtaskID
@@ -200,7 +201,10 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		if slices.ContainsFunc(w.nodes, func(n job.Node) bool { return n.Foreign != (n.Name == to.Node) && n.Foreign }) {
 			refused = ""
 		}
-		say(control.Prepared{To: to, Refused: refused, Ahead: w.ahead})
+		if len(w.unfit) > 0 && !slices.Contains(w.unfit, to.Node) {
+			refused = ""
+		}
+		say(control.Prepared{To: to, Refused: refused, Unfit: refused != "" && len(w.unfit) > 0, Ahead: w.ahead})
 	case control.Deploy:
 		if m.Beside != nil {
 			say(control.Running{To: to, Poised: true})
@@ -247,6 +251,9 @@ func TestScripts(t *testing.T) {
 			w.command(d)
 			if d.HasArg("trouble") {
 				w.printf("trouble: %s", cmp.Or(w.d.Mending(), w.d.Coordinator().Trouble(w.now), "none"))
+			}
+			if d.HasArg("why") {
+				w.printf("why: %s", cmp.Or(w.job().Reason, "no reason"))
 			}
 			if why := w.d.Stays(); why != "" {
 				w.printf("stays: %s", why)
@@ -296,6 +303,8 @@ func (w *world) command(d *datadriven.TestData) {
 			}
 			w.step(job.Message{Message: control.Running{To: to, Subtasks: w.placed[node], Started: !d.HasArg("not-started")}})
 		}
+	case "tick":
+		w.step(job.Tick{})
 	case "wait": // n: seconds
 		for range n * 10 {
 			if w.now = w.now.Add(100 * time.Millisecond); !w.d.Over() {
@@ -345,8 +354,8 @@ func (w *world) command(d *datadriven.TestData) {
 		w.step(job.Stop{ID: id, Drain: d.HasArg("drain"), Suspend: d.HasArg("suspend")})
 	case "savepoint":
 		w.step(job.Take{ID: id, Kind: checkpoint.Savepoint})
-	case "refuse": // reason: of every node that is to prepare, from now on
-		w.refuses = text
+	case "refuse": // reason: of every node that is to prepare, or of these nodes, from now on
+		w.refuses, w.unfit = text, names
 	case "prepared": // what these nodes say, late
 		for _, node := range names {
 			w.step(job.Message{Message: control.Prepared{To: control.To{Job: w.job().ID, Attempt: w.d.Attempt() + 1, Node: node}}})

@@ -53,7 +53,7 @@ func (w *Workers) prepare(m control.Prepare) {
 		w.mu.Lock()
 		if err != nil {
 			w.forget(p)
-			defer w.opts.Up.Send(control.Prepared{To: m.To, Refused: err.Error()})
+			defer w.opts.Up.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
 		} else if p.asked.here = true; w.next[p.job] == p {
 			w.tell(p, p.asked.Prepare)
 		}

@@ -380,7 +380,7 @@ func (w *Workers) over(p *worker, fault string) {
 	if w.next[p.job] == p {
 		delete(w.next, p.job)
 		if died = p.asked.begun; !died {
-			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault})
+			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault, Unfit: !p.spoke})
 		}
 	}
 	w.mu.Unlock()
