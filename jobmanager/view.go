@@ -347,6 +347,8 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 			if op.Kind == dataflow.KindSink {
 				low = min(low, o.Watermark)
 			}
+		} else if op.Kind == dataflow.KindSink {
+			low = dataflow.MinTime
 		}
 	}
 	return out, low

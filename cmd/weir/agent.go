@@ -268,7 +268,7 @@ func (a *agent) watch(ctx context.Context, interrupted, again <-chan os.Signal) 
 // tell says once why a flow started again.
 func (a *agent) tell(infos []jobmanager.Info) {
 	for _, i := range infos {
-		if i.Phase == fsm.Restarting && i.Reason != a.out.told[i.ID] {
+		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != a.out.told[i.ID] {
 			a.out.told[i.ID] = i.Reason
 			a.log.Warn("a flow failed and is tried again", "flow", i.Pipeline, "error", i.Reason)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -188,6 +189,9 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 	resp, err := c.http.Do(req)
 	if ctx.Err() != nil {
 		return nil, nil, ctx.Err()
+	}
+	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return nil, nil, fmt.Errorf("the certificate of %s is not accepted: give --tls-ca the ca.pem of its cluster, and --job-manager a name that it has: %w", c.addr, bad.Err)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("no job manager answers at %s: start one with weir dev, or name it with --job-manager: %w", c.addr, errors.Unwrap(err))

@@ -27,7 +27,7 @@ func newStatus(out io.Writer) *status {
 func (s *status) show(started time.Time, infos []jobmanager.Info, feed *load.Feed) {
 	now := time.Now()
 	for _, i := range infos {
-		if i.Phase == fsm.Restarting && i.Reason != s.told[i.ID] {
+		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != s.told[i.ID] {
 			s.told[i.ID] = i.Reason
 			s.Linef("%s failed and is tried again: %s", i.Pipeline, i.Reason)
 		}

@@ -292,7 +292,7 @@ func (c *client) awaitEnd(ctx context.Context, id string) error {
 		if err := c.call(ctx, "GET", "/jobs/"+id, nil, &j); err != nil {
 			return err
 		}
-		if j.Reason != said && !j.Phase.Terminal() {
+		if j.Reason != "" && j.Reason != said && !j.Phase.Terminal() {
 			said = j.Reason
 			c.said.Linef("job %s failed and is tried again (weir cancel %s ends it): %s", id, id, firstLine(said))
 		}

@@ -192,7 +192,7 @@ func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info
 		case fsm.Finished, fsm.Stopping:
 			return j, nil
 		case fsm.Failed, fsm.Canceled:
-			return j, fmt.Errorf("%s: %s", id, j.Reason)
+			return j, fmt.Errorf("%s: %s", id, cmp.Or(j.Reason, "it was cancelled"))
 		case fsm.Restarting:
 			if len(j.Own()) > 0 {
 				return j, nil

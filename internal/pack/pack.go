@@ -16,6 +16,7 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/dataflow"
@@ -266,6 +267,9 @@ func extract(path, name, file string) error {
 // OpenPlugin loads a plugin into this process and returns what builds its job.
 func OpenPlugin(so string) (func(map[string]string) (spi.Job, error), error) {
 	p, err := plugin.Open(so)
+	if err != nil && strings.Contains(err.Error(), "failed to map segment") {
+		return nil, fmt.Errorf("no program can be run from %s: mount its disk without noexec, or take another --dir: the system failed to map the plugin", filepath.Dir(so))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: build the pack again with this weir's own `weir build`", err)
 	}
