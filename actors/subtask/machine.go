@@ -50,6 +50,7 @@ type Machine struct {
 	handover
 	epochState
 	memoryState
+	speedState
 }
 
 // phase is how far the end of input has come.
