@@ -67,6 +67,9 @@ func (m *Manager) jobWith(job string, operator dataflow.OperatorID) (Info, error
 
 func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string) {
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	if j.Phase == fsm.Finished { // its Reason is of a failure that it got over
+		return []string{"the job is finished"}
+	}
 	if j.Phase != fsm.Running && j.Phase != fsm.Stopping {
 		say("the job is %s%s", j.Phase, after(": ", cmp.Or(j.Progress, j.Reason)))
 		return out

@@ -352,7 +352,7 @@ func (m *Machine) phase(at int64, c *SetPhase) Result {
 	if err != nil {
 		return Result{Err: err}
 	}
-	if j.Phase == Running && c.Phase != Running { // what it had got over is not why it stops: Failures has that
+	if j.Phase == Running && (c.Phase == Cancelling || c.Phase == Restarting) { // what it had got over is not why it stops: Failures has that
 		j.Reason = ""
 	}
 	j.Phase, j.Planned, j.Changed = c.Phase, c.Planned, at
