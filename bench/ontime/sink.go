@@ -38,7 +38,7 @@ func (w *Watch) Rows() (s Summary, times int) {
 	return w.rows.Summary(), len(w.times)
 }
 
-// Barriers returns how long the barriers took.
+// Barriers returns how long the barriers took that arrived behind the warm-up.
 func (w *Watch) Barriers() Summary {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -60,7 +60,7 @@ func (w *Watch) arrived(e dataflow.Epoch) {
 	if e != w.epoch {
 		w.epoch, w.sent, w.out = e, w.out, 0
 	}
-	if w.sent > 0 {
+	if w.sent > 0 && w.clock.Now().UnixMicro() >= w.from {
 		w.barriers.Add(now - w.sent)
 	}
 }

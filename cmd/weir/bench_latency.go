@@ -36,6 +36,12 @@ func benchLatencyCommand() *cobra.Command {
 				return err
 			}
 			o.Log, o.StateBudget, o.Timers = log, int64(f.budget), int64(timers)
+			if o.Timers > 0 && !cmd.Flags().Changed("checkpoint-interval") {
+				o.Interval = 50 * time.Millisecond // or no barrier would meet them
+			}
+			if o.Timers > 0 && !cmd.Flags().Changed("duration") {
+				o.Run = 2 * time.Second
+			}
 			local.TuneMemory(o.StateBudget)
 			o.Hiccups = func(ctx context.Context, long time.Duration) (s ontime.Summary, err error) {
 				err = runJSON(ctx, self, []string{"bench", "hiccups", "--duration=" + long.String()}, &s)
@@ -64,7 +70,7 @@ func benchLatencyCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&o.Warm, "warm-up", 10*time.Second, "not counted")
 	cmd.Flags().DurationVar(&o.Run, "duration", 5*time.Minute, "counted")
 	cmd.Flags().DurationVar(&o.Delay, "delay", 0, "hold each result for so long, to see that it is measured")
-	cmd.Flags().Var(&timers, "timers", "instead of windows take so many timers that are due at once")
+	cmd.Flags().Var(&timers, "timers", "instead of windows take so many timers that are due at once; by default with checkpoints every 50ms, for 2s")
 	cmd.Flags().IntVarP(&o.Parallelism, "parallelism", "p", 2, "subtasks of each operator")
 	cmd.Flags().DurationVar(&o.Interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
 	return cmd
