@@ -64,7 +64,8 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	r.open++
 	r.mu.Unlock()
 	for _, d := range a.drivers {
-		props := actor.PropsFromProducer(func() actor.Actor { return d }, actor.WithMailbox(func() actor.Mailbox { return d.box }))
+		props := actor.PropsFromProducer(func() actor.Actor { return d }, actor.WithMailbox(func() actor.Mailbox { return d.box }),
+			actor.WithDispatcher(resident{make(chan func()), d.done}))
 		d.pid = r.system.Root.Spawn(props)
 	}
 	a.mu.Lock()

@@ -150,3 +150,33 @@ func (b *mailbox) suspend(on bool) {
 	defer b.mu.Unlock()
 	b.mu.suspend = on
 }
+
+// A resident is the dispatcher of one subtask: its goroutine waits for the next mail. A new one for
+// each would grow its stack anew, which takes as long as a few rows do.
+type resident struct {
+	work chan func()
+	done <-chan struct{}
+}
+
+var _ actor.Dispatcher = resident{}
+
+func (r resident) Schedule(f func()) {
+	select {
+	case r.work <- f:
+	default:
+		go r.live(f)
+	}
+}
+
+func (r resident) live(f func()) {
+	for {
+		f()
+		select {
+		case f = <-r.work:
+		case <-r.done:
+			return
+		}
+	}
+}
+
+func (resident) Throughput() int { return 1 } // the mailbox does not ask
