@@ -2,6 +2,7 @@ package subtask
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/actors/channel"
@@ -76,15 +77,20 @@ func (m *Machine) resting() bool { return m.now < m.rests && m.now >= m.rests-re
 // RunAhead lets rows flow before Start, as far as the sinks. Config.Ops has no writers then.
 func (m *Machine) RunAhead() {
 	m.begin()
-	m.early, m.young, m.patience = true, true, patienceNanos
+	m.early, m.young, m.eased, m.patience = true, true, true, patienceNanos
 }
 
 // farthest returns how many of the batches that wait are foreseen at once. Behind a head start much
 // waits and no state is in memory: to load it for all would keep the first row as long as the last.
 func (m *Machine) farthest(next []spi.Batch) int {
-	rows := 0
+	rows, most := 0, math.MaxInt
+	if m.easedSparse() {
+		most = m.cfg.BatchRows / smallPart // more would not make a row cheaper
+	} else if m.young {
+		most = m.cfg.BatchRows
+	}
 	for i, b := range next {
-		if rows += b.Len(); m.young && rows >= m.cfg.BatchRows {
+		if rows += b.Len(); rows >= most {
 			return i + 1
 		}
 	}

@@ -113,13 +113,13 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 
 // Settled is false as well while other rows would pay for what is read ahead: a barrier is awaited, so that
 // the inputs which have brought theirs stand still, older credit has let in more than the windows allow now, or rows
-// have not crowded for long.
+// have not crowded for long. Behind a head start it is true only now and then.
 func (h host) Settled() bool {
 	m := h.o.m
 	if _, aligning := m.align.Epoch(); aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.patience > 0 && m.crowded() {
 		return false
 	}
-	return m.cfg.Store == nil || m.cfg.Store.Settled()
+	return m.mayRecall() && (m.cfg.Store == nil || m.cfg.Store.Settled())
 }
 
 func (h host) Now() int64 { return h.o.m.now }

@@ -17,6 +17,7 @@ type input struct {
 	seen  int   // batches that the head has foreseen
 	wm    int64 // its watermark
 	ended bool
+	dues  int64 // where its next item stands in line, in rows: see Machine.served
 
 	touched bool // something was consumed since the last grant
 }
@@ -30,7 +31,8 @@ func (m *Machine) Receive(i int, it channel.Item) {
 
 // readInput consumes one item, or part of a batch. Channels whose head is a
 // barrier come first, then the one whose batch is half consumed, for a row of it
-// may be half done; the others in rotation.
+// may be half done. The others have equal shares in rows, not in batches: a trickle
+// would else fall behind a flood by a whole batch for each of its rows.
 func (m *Machine) readInput() bool {
 	pick := -1
 	for k := range m.ins {
@@ -46,7 +48,7 @@ func (m *Machine) readInput() bool {
 			pick = i
 			break
 		}
-		if pick < 0 || i == m.half {
+		if pick < 0 || i == m.half || pick != m.half && max(m.ins[i].dues, m.served) < max(m.ins[pick].dues, m.served) {
 			pick = i
 		}
 	}
@@ -55,6 +57,12 @@ func (m *Machine) readInput() bool {
 	}
 	in := m.ins[pick]
 	it := in.recv.Head()
+	if pick != m.half {
+		m.served = max(m.served, in.dues)
+		if in.dues = m.served + 1; it.Kind == channel.Rows {
+			in.dues = m.served + int64(it.Batch.Len())
+		}
+	}
 	switch it.Kind {
 	case channel.Rows:
 		return m.readRows(pick, in, it)

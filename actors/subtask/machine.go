@@ -29,8 +29,9 @@ type Machine struct {
 	errOp   int
 	started bool
 
-	next int // rotation over ins
-	half int // input whose batch is partly consumed; -1: none
+	next   int   // rotation over ins
+	half   int   // input whose batch is partly consumed; -1: none
+	served int64 // dues of the input that was read last: no other can claim its share of the time before
 
 	overtaking bool  // the call of a row that timers are due before waits for room
 	owes       int64 // rows that were read ahead of timers, less those that fired since

@@ -1,6 +1,8 @@
 package subtask
 
 import (
+	"cmp"
+
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -11,6 +13,10 @@ type speedState struct {
 	busy     int64 // ns measured and not yet turned into a window
 	busyRows int64 // rows the head had consumed or foreseen when busy was 0
 	patience int64 // ns that are left of patienceNanos
+	eased    bool  // it had a head start lately, and has not run out of patience since
+	easedAt  int64 // its first turn, µs
+	recalled int64 // when it let state be read ahead last, µs
+	worked   int64 // ns of its turns since
 }
 
 // The windows of all inputs hold about 100 ms of work together.
@@ -31,13 +37,29 @@ const (
 	sparseNanos = 40_000_000
 	sparseRows  = 256
 
+	// easedNanos is for such a head behind a head start. With its memory empty it has little time to spare, and
+	// what it could do in that time takes thrice as long when others want the processor.
+	easedNanos  = 12_000_000
+	easedMicros = 60_000_000 // for so long
+
 	// patienceNanos is for how long rows that crowd come before state that is read ahead. A subtask that
 	// has fallen behind catches up sooner so; one that does not needs its state in memory first.
 	patienceNanos = 3_000_000_000
+
+	// Behind a head start all subtasks of a job have their memory to fill at once, and one that keeps up is in no
+	// hurry. Its slices of that are so far apart, and farther while its turns take over half of the time.
+	recallLeast = 25_000 // µs
+	recallMost  = 250_000
 )
 
 // A sparseStore tells whether so many rows of it mostly lie in a block each.
 type sparseStore interface{ Sparse(rows int) bool }
+
+// An easedStore knows of handovers.
+type easedStore interface {
+	Held() bool // one comes soon: nothing is worth reading ahead
+	Hurry()     // one is over, and what the store does in the background is wanted soon
+}
 
 // Measure tells how long the last turn took. From it the machine sizes the
 // windows of its inputs.
@@ -45,10 +67,16 @@ func (m *Machine) Measure(nanos int64) {
 	if len(m.ins) == 0 {
 		return
 	}
-	if m.crowded() {
+	if m.worked += nanos; m.crowded() {
 		m.patience = max(0, m.patience-nanos)
 	} else {
 		m.patience = min(patienceNanos, m.patience+nanos)
+	}
+	if m.easedAt = cmp.Or(m.easedAt, m.now); m.eased && (m.patience == 0 || m.now-m.easedAt > easedMicros) {
+		m.eased = false
+		if s, ok := m.cfg.Store.(easedStore); ok {
+			s.Hurry()
+		}
 	}
 	// Rows that were foreseen have cost most of their time. A short measure would miss the rest of it.
 	done := m.ops[0].rowsIn + m.foreseen()
@@ -70,11 +98,31 @@ func (m *Machine) wanted(speed float64) int64 {
 	if f, ok := m.ops[0].cfg.Runner.(spi.Foreseer); !ok || !f.Foresees() {
 		return int64(speed * windowNanos)
 	}
+	if m.easedSparse() {
+		return max(int64(speed*easedNanos), sparseRows/2)
+	}
 	cold := max(int64(speed*coldNanos), coldRows)
 	if s, ok := m.cfg.Store.(sparseStore); ok && s.Sparse(int(cold)) {
 		return max(int64(speed*sparseNanos), sparseRows)
 	}
 	return cold
+}
+
+// easedSparse reports whether it has kept up since a head start, with a store that even a full batch
+// finds sparse.
+func (m *Machine) easedSparse() bool {
+	s, ok := m.cfg.Store.(sparseStore)
+	return ok && m.eased && s.Sparse(m.cfg.BatchRows)
+}
+
+// mayRecall reports whether it is time for the next slice of state that is read ahead.
+func (m *Machine) mayRecall() bool {
+	if since := m.now - m.recalled; m.eased && since >= 0 && since < min(max(recallLeast, 2*m.worked/1000), recallMost) {
+		return false
+	}
+	m.recalled, m.worked = m.now, 0
+	s, ok := m.cfg.Store.(easedStore)
+	return !ok || !s.Held()
 }
 
 // foreseen returns how many of the rows that wait the head has seen.

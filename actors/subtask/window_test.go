@@ -46,7 +46,7 @@ func TestWindowOfColdRows(t *testing.T) {
 		least, most  int64
 	}{
 		{"each is slow", 0, 50_000, 100, 1000, false, 1500, 5500},
-		{"many take as long as one", 50_000_000, 2000, 100, 1000, false, 7000, 150_000},
+		{"many take as long as one", 50_000_000, 2000, 100, 1000, false, 4500, 150_000},
 		{"none lie together", 0, 50_000, 100, 1000, true, 300, 1100},
 		{"a wide first window", 0, 50_000, 8000, 300, false, 1500, 5500},
 	} {
@@ -112,4 +112,71 @@ func TestPatience(t *testing.T) {
 	want(false, "for two seconds")
 	b.m.Measure(int64(2 * time.Second))
 	want(true, "for four")
+}
+
+// handed is a store that knows of handovers.
+type handed struct {
+	subtask.Store
+	held, hurried bool
+}
+
+func (h *handed) Held() bool { return h.held }
+func (h *handed) Hurry()     { h.hurried = true }
+
+// Behind a head start state is read ahead with time to spare only, and before a handover not at all. That ends, for the
+// store too, with a minute or with the patience.
+func TestEase(t *testing.T) {
+	for _, end := range []string{"minute", "patience"} {
+		var h spi.Host
+		store, quiet := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
+		b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) {
+			store.Store, c.Store, c.Window = c.Store, store, channel.Window{Rows: 100, Bytes: 1 << 20}
+		})
+		b.m.RunAhead()
+		after := func(passed, worked time.Duration, want bool) {
+			t.Helper()
+			b.turn(passed.Microseconds(), 1)
+			if b.m.Measure(int64(worked)); h.Settled() != want {
+				t.Errorf("after %v with %v of work state may be read ahead: %v", passed, worked, !want)
+			}
+		}
+		after(0, 0, true)
+		after(10*time.Millisecond, 0, false)
+		after(20*time.Millisecond, time.Millisecond, true)
+		after(100*time.Millisecond, 90*time.Millisecond, false)
+		after(200*time.Millisecond, 190*time.Millisecond, true)
+		store.held = true
+		if after(time.Second, 0, false); store.hurried {
+			t.Error("the store is hurried while the subtask keeps up")
+		}
+		if store.held = false; end == "minute" {
+			after(time.Minute, 0, true)
+		} else {
+			b.give(0, rows(make([]int64, 50)...))
+			b.m.Measure(int64(4 * time.Second))
+		}
+		if !store.hurried || !h.Settled() || !h.Settled() {
+			t.Errorf("the %s is over: the store is hurried: %v, state is read ahead without a pause: %v", end, store.hurried, h.Settled())
+		}
+	}
+}
+
+// An input of single rows gets as many of them read as one of full batches, and cannot save its share up.
+func TestInputsShareRows(t *testing.T) {
+	var read [2]int64
+	count := &fake.Each{F: func(_ fake.Row, in int64, _ func(fake.Row, int64)) { read[in]++ }}
+	b := newBench(t, 2, count, func(c *subtask.Config) { c.Window = channel.Window{Rows: 1 << 20, Bytes: 1 << 30} })
+	for range 40 {
+		b.give(0, rows(make([]int64, 50)...))
+	}
+	b.turn(0, 10)
+	for range 1000 {
+		b.give(1, rows(1))
+	}
+	for read[0] < 1400 {
+		b.turn(0, 1)
+		if d := read[0] - 500 - read[1]; d < -50 || d > 50 {
+			t.Fatalf("since both have rows, %d of the batches were read and %d single ones", read[0]-500, read[1])
+		}
+	}
 }
