@@ -10,11 +10,8 @@ package control
 
 import (
 	"encoding/json"
-	"fmt"
 	"reflect"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/weirstream/weir/dataflow"
 )
@@ -25,6 +22,7 @@ import (
 //	Prepare       JM    Prepared            repeated
 //	Deploy        JM    Ready or Failed     attempt fails at its deadline
 //	Deploy Beside JM    Running or Failed   repeated
+//	Deploy Takes  JM    Halted or Failed    repeated
 //	Cut           both  none                Acked, or the Deploy that confirms, says it too
 //	Start         JM    none                a Trigger says it too
 //	Start As      JM    none                repeated while those are said to have failed
@@ -86,7 +84,12 @@ type Peer struct {
 type Beside struct {
 	Attempt dataflow.Attempt `json:"attempt"`
 	Plan    dataflow.Plan    `json:"plan"`
+	Epoch   dataflow.Epoch   `json:"epoch,omitempty"` // its checkpoint that the parts of the Deploy are of
 }
+
+// Regions are the subtasks of a plan that restart together. There are none where all do, and from
+// workers that cannot take a Deploy with Takes.
+type Regions [][]dataflow.SubtaskID
 
 // The messages.
 type (
@@ -106,9 +109,13 @@ type (
 		Trace     bool                 `json:"trace,omitempty"`      // the job's code failed before: it is to say at which record
 		Peers     []Peer               `json:"peers,omitempty"`      // every node of the attempt, the receiver too; none where one runs them all
 		// Beside gives the attempt a head start on the one that runs: Parts are of a checkpoint before
-		// its last one, whose parts follow as Cuts. No sink is opened until a Deploy Confirms.
+		// its last one, whose parts follow as Cuts. It may be said again with those of a later one.
+		// No sink is opened until a Deploy Confirms.
 		Beside   *Beside `json:"beside,omitempty"`
 		Confirms bool    `json:"confirms,omitempty"` // the attempt is here already
+		// Takes gives the node subtasks of an attempt that runs, whose process is gone. Subtasks are all that
+		// it has from now on. It stands for this Halt, which names the new ones among others.
+		Takes *Halt `json:"takes,omitempty"`
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
 	// and from there to every node of the one with a head start. Files may be on the disk of
@@ -117,6 +124,7 @@ type (
 		To
 		Epoch dataflow.Epoch `json:"epoch"`
 		Part  dataflow.Part  `json:"part"`
+		Kept  Kept           `json:"kept,omitzero"` // files before those of Part
 	}
 	// Prepare names an attempt that may be deployed soon, while another one runs: its code is
 	// loaded, and files of Parts, which are those of the newest checkpoint, are fetched that
@@ -139,7 +147,9 @@ type (
 		To
 		Epoch    dataflow.Epoch `json:"epoch"`
 		Complete dataflow.Epoch `json:"complete,omitempty"`
-		Last     bool           `json:"last,omitempty"` // an attempt with a head start waits for its parts
+		Last     bool           `json:"last,omitempty"`     // an attempt with a head start waits for its parts
+		Followed bool           `json:"followed,omitempty"` // one may follow: until the next Trigger files are only added to
+		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
 	}
 	// Abort gives an epoch up.
 	Abort struct {
@@ -211,8 +221,9 @@ type (
 	// than the checkpoint had it.
 	Ready struct {
 		To
-		States []dataflow.StateInfo `json:"states,omitempty"`
-		Notes  []string             `json:"notes,omitempty"`
+		States  []dataflow.StateInfo `json:"states,omitempty"`
+		Notes   []string             `json:"notes,omitempty"`
+		Regions Regions              `json:"regions,omitempty"`
 	}
 	// Acked brings a durable part.
 	Acked struct {
@@ -252,6 +263,7 @@ type (
 		Corrupt string             `json:"corrupt,omitempty"` // object of the restored checkpoint that cannot be trusted
 		Unfit   bool               `json:"unfit,omitempty"`   // the node could not start the job's code, which another one may
 		Apart   string             `json:"apart,omitempty"`   // the node to which the connection for rows is lost
+		Gone    bool               `json:"gone,omitempty"`    // the job's process on the node has ended
 		// Region, if there is one, are the subtasks of all nodes that have to restart; the others can go on.
 		// As is the number of the Resume that opened them, 0 if none did.
 		Region []dataflow.SubtaskID `json:"region,omitempty"`
@@ -274,6 +286,8 @@ type (
 		Restored dataflow.Epoch       `json:"restored,omitempty"` // as Deploy said
 		Started  bool                 `json:"started,omitempty"`  // rows flow
 		Poised   bool                 `json:"poised,omitempty"`   // it has a head start and is ready for rows; said until it is confirmed
+		Holds    dataflow.Epoch       `json:"holds,omitempty"`    // with the state of this checkpoint; workers of older builds do not say
+		Regions  Regions              `json:"regions,omitempty"`  // as Ready said
 	}
 	// Report is the attempt's metrics, for people.
 	Report struct {
@@ -314,6 +328,14 @@ func (f Failed) Local() bool { return !f.Stop && !f.Unfit && f.Apart == "" && f.
 
 // PreparedFor is how long a node stays prepared for an attempt after it was asked last.
 const PreparedFor = 30 * time.Second
+
+// Number tells a Deploy from those of the job before it: it is higher.
+func (d Deploy) Number() dataflow.Attempt {
+	if d.Takes != nil {
+		return d.Takes.As
+	}
+	return d.Attempt
+}
 
 // Keyed counts the subtasks of d that own key groups.
 func (d Deploy) Keyed() (n int) {
@@ -381,57 +403,4 @@ func Readdress(m Message, f func(*To)) Message {
 		f(v.FieldByName("To").Addr().Interface().(*To))
 	}
 	return v.Interface().(Message)
-}
-
-type envelope struct {
-	Type string          `json:"type"`
-	Body json.RawMessage `json:"body"`
-}
-
-// types are the messages by their names on the wire: commit_failed is CommitFailed.
-var types = func() map[string]reflect.Type {
-	out := map[string]reflect.Type{}
-	for _, m := range []Message{Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{}, Halt{}, Resume{}, Halted{}, Resumed{},
-		Prepared{}, Ready{}, Acked{}, Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{}} {
-		out[Name(m)] = reflect.TypeOf(m)
-	}
-	return out
-}()
-
-// Name returns what a message is called on the wire.
-func Name(m Message) string {
-	var b strings.Builder
-	for i, c := range reflect.TypeOf(m).Name() {
-		if unicode.IsUpper(c) && i > 0 {
-			b.WriteByte('_')
-		}
-		b.WriteRune(unicode.ToLower(c))
-	}
-	return b.String()
-}
-
-// Encode returns the bytes of m.
-func Encode(m Message) ([]byte, error) {
-	body, err := json.Marshal(m)
-	if err != nil {
-		return nil, fmt.Errorf("control: %s: %w", Name(m), err)
-	}
-	return json.Marshal(envelope{Name(m), body})
-}
-
-// Decode is the inverse of Encode.
-func Decode(b []byte) (Message, error) {
-	var e envelope
-	if err := json.Unmarshal(b, &e); err != nil {
-		return nil, fmt.Errorf("control: message is damaged: %w", err)
-	}
-	t, ok := types[e.Type]
-	if !ok {
-		return nil, fmt.Errorf("control: unknown message %q: the sender runs another version", e.Type)
-	}
-	m := reflect.New(t)
-	if err := json.Unmarshal(e.Body, m.Interface()); err != nil {
-		return nil, fmt.Errorf("control: %s is damaged: %w", e.Type, err)
-	}
-	return m.Elem().Interface().(Message), nil
 }

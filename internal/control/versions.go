@@ -11,15 +11,16 @@ type Versions struct {
 
 // Speaks returns the versions of this binary. 1 is all that was before versions were told;
 // since 2 the log has a level, since 3 there are schedules and their tasks, since 4 the log has which nodes a job avoids,
-// since 5 an attempt may have a head start, since 6 a region may restart by itself.
-func Speaks() Versions { return Versions{1, Regions} }
+// since 5 an attempt may have a head start, since 6 a region may restart by itself, since 7 also on another node.
+func Speaks() Versions { return Versions{1, RegionsMove} }
 
 // The versions since which there is something that is left out before.
 const (
-	Schedules = 3
-	Apart     = 4
-	HeadStart = 5
-	Regions   = 6
+	Schedules      = 3
+	Apart          = 4
+	HeadStart      = 5
+	RegionsRestart = 6
+	RegionsMove    = 7
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -33,7 +33,7 @@ type versionLine struct {
 // host does not speak that version.
 func versionOf(line []byte) (version int, err error) {
 	var v struct{ Protocol *int }
-	if json.Unmarshal(line, &v) != nil || v.Protocol == nil {
+	if control.Is(line) || json.Unmarshal(line, &v) != nil || v.Protocol == nil {
 		return 0, nil
 	}
 	if *v.Protocol > Version {
@@ -67,7 +67,7 @@ func budgetOf(line []byte) (budget int64, ok bool) {
 	var b struct {
 		StateBudget *int64 `json:"state_budget"`
 	}
-	if json.Unmarshal(line, &b) != nil || b.StateBudget == nil {
+	if control.Is(line) || json.Unmarshal(line, &b) != nil || b.StateBudget == nil {
 		return 0, false
 	}
 	return *b.StateBudget, true
