@@ -16,6 +16,7 @@
 //	store.go     Open, Close
 //	notes.go     what Pebble writes down and nobody reads
 //	read.go      Load, Scan, Empty
+//	cursor.go    the iterator that Load keeps
 //	filter.go    the absence filter
 //	write.go     WriteEpoch
 //	sst.go       writing and reading sorted files
@@ -24,6 +25,8 @@
 //	storage.go   Pebble's way to sources
 //	restore.go   Restore and the fetching behind it
 //	extend.go    a store that is opened before its checkpoint is taken
+//	fold.go      its newest files merged for Pebble
+//	ease.go      work with rests, around a handover
 //	chain.go     Files, Uploaded, SetComplete: what a checkpoint must name
 //	merge.go     epoch files merged among themselves
 //	rebase.go    Pebble's own tables in place of a long chain

@@ -3,7 +3,8 @@ package state
 import (
 	"context"
 	"slices"
-	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/weirstream/weir/dataflow"
 )
@@ -16,15 +17,17 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 	have, want := slices.Clone(s.chain), clip(files, s.groups)
 	s.mu.Unlock()
 	var more []dataflow.FileRef
-	for _, f := range want {
-		if len(have) == 0 || fileName(have[0]) != fileName(f) || have[0].Groups != f.Groups || have[0].Level != f.Level {
+	for _, f := range want { // only files with groups in common have an order
+		meets := func(o dataflow.FileRef) bool { return o.Groups.Intersect(f.Groups).Len() > 0 }
+		i := slices.IndexFunc(have, meets)
+		switch {
+		case i < 0:
 			more = append(more, f)
-			continue
+		case !sameFile(have[i], f) || have[i].Object != f.Object || have[i].Offset != f.Offset:
+			return false, nil
+		default:
+			have = slices.Delete(have, i, i+1)
 		}
-		if slices.ContainsFunc(more, func(o dataflow.FileRef) bool { return o.Groups.Intersect(f.Groups).Len() > 0 }) {
-			return false, nil // it would come to lie above rows that are newer
-		}
-		have = have[1:]
 	}
 	if len(have) > 0 {
 		return false, nil
@@ -32,29 +35,50 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 	return true, s.Restore(ctx, FindLocal(s.opts.FS, more, dirs...))
 }
 
-// HoldChains lets the stores only add to their files until then, so that others that are restored
-// from them meanwhile can be extended. A chain that grows far too long is shortened all the same.
-func (s *Shared) HoldChains(until time.Time) { s.held.Store(until.UnixNano()) }
-
-// held reports whether the chain is to stay as it is. s.mu is held.
-func (s *Store) held() bool {
-	if s.opts.Clock.Now().UnixNano() >= s.opts.Shared.held.Load() {
-		return false
+// Hold lets the store only add to its files, or ends that: others that are restored from them meanwhile
+// can be extended. It is at ease then. A chain that grows far too long is shortened all the same. Any goroutine.
+func (s *Store) Hold(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !on {
+		s.holdsTo = 0
+	} else if s.holdsTo == 0 {
+		s.holdsTo = len(s.chain) + s.opts.MergeFiles
+		s.beginEase()
 	}
-	first := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return f.Level < 0 })
-	return first < 0 || len(s.chain)-first <= 2*s.opts.MergeFiles
 }
 
-// Warm opens every file and reads its index, which the first rows would wait for. What fails
-// here fails for them, too.
-func (s *Store) Warm() {
-	it, err := s.db.NewIter(nil)
+// Held reports whether another store is about to take over. Any goroutine.
+func (s *Store) Held() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.held()
+}
+
+// held reports whether the chain is to stay as it is. s.mu is held.
+func (s *Store) held() bool { return len(s.chain) < s.holdsTo }
+
+// Warm does what the first rows would wait for: it fills the block cache, whose memory a new process has to be
+// given page by page, and reads the index and the filter of every file. What fails here fails for them, too.
+func (s *Store) Warm(ctx context.Context) {
+	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return
 	}
 	defer it.Close()
-	for g := s.Groups(); g.From < g.To && s.ctx.Err() == nil; g.From++ {
+	p, inTime := pace{s: s}, s.inTime()
+	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
+		if n&1023 == 0 {
+			if p.step(); ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull() {
+				break
+			}
+		}
+	}
+	inTime = s.inTime()
+	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
+		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))
+		p.step()
 	}
 }
 

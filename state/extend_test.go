@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -34,7 +33,7 @@ func TestExtend(t *testing.T) {
 		if err := next.Restore(t.Context(), upload(t, old, objects, "before")); err != nil {
 			t.Fatal(err)
 		}
-		next.Warm()
+		next.Warm(t.Context())
 		_, had := scanAll(t, next, nil, nil)
 		write()
 		_, want := scanAll(t, old, groupKey(groups.From), groupKey(groups.To))
@@ -64,10 +63,9 @@ func TestExtend(t *testing.T) {
 }
 
 // While chains are held a store can always be extended; but none grows without end.
-func TestHoldChains(t *testing.T) {
-	for _, hold := range []time.Duration{0, time.Hour} {
+func TestHold(t *testing.T) {
+	for _, hold := range []bool{false, true} {
 		r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
-		shared.HoldChains(time.Now().Add(hold))
 		old := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128, MergeFiles: 4, MergeFanIn: 2, NoBackground: true})
 		epoch := dataflow.Epoch(0)
 		write := func(n int) {
@@ -79,16 +77,44 @@ func TestHoldChains(t *testing.T) {
 			}
 		}
 		write(4)
+		old.Hold(hold)
 		next := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128})
 		if err := next.Restore(t.Context(), upload(t, old, objects, "before")); err != nil {
 			t.Fatal(err)
 		}
 		write(3)
-		if ok, err := next.Extend(t.Context(), old.Files(), old.opts.Dir); err != nil || ok != (hold > 0) {
-			t.Errorf("held for %v: extended: %v, %v", hold, ok, err)
+		if ok, err := next.Extend(t.Context(), old.Files(), old.opts.Dir); err != nil || ok != hold {
+			t.Errorf("held: %v: extended: %v, %v", hold, ok, err)
 		}
 		if write(20); len(old.Files()) > 8 {
-			t.Errorf("held for %v: the chain has %d files, want 8 at most", hold, len(old.Files()))
+			t.Errorf("held: %v: the chain has %d files, want 8 at most", hold, len(old.Files()))
+		}
+	}
+}
+
+// A store of two former ones follows their checkpoints again and again. Opened ahead it has their newest files
+// in few runs, and still names each.
+func TestFollowTwo(t *testing.T) {
+	r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
+	old := openStore(t, Options{Shared: shared, Objects: objects, Total: 128, MergeFiles: 1 << 20, RebaseBytes: 1 << 40})
+	next := openStore(t, Options{Shared: shared, Objects: objects, Total: 128})
+	next.Ahead(true)
+	epoch := dataflow.Epoch(0)
+	for round, n := range []int{30, 1, 8, 1} {
+		for range n {
+			epoch++
+			if _, err := old.WriteEpoch(t.Context(), epoch, []spi.Frozen{sample(r, 600, 200, 16)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		files := upload(t, old, objects, fmt.Sprint("round", round))
+		files = append(clip(files, dataflow.KeyGroups{To: 50}), clip(files, dataflow.KeyGroups{From: 50, To: 128})...)
+		if ok, err := next.Extend(t.Context(), files); !ok || err != nil {
+			t.Fatalf("round %d: extended: %v, %v", round, ok, err)
+		}
+		_, want := scanAll(t, old, nil, nil)
+		if _, got := scanAll(t, next, nil, nil); !slices.EqualFunc(got, want, bytes.Equal) || len(next.Files()) != len(files) || next.SubLevels() > round {
+			t.Fatalf("round %d: %d rows of %d, or other ones; %d files of %d are named, a read asks %d runs", round, len(got), len(want), len(next.Files()), len(files), next.SubLevels())
 		}
 	}
 }

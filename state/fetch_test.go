@@ -28,7 +28,7 @@ func (c *slowClock) NewTimer(d time.Duration) clock.Timer {
 	return c.Clock.NewTimer(0)
 }
 
-// Files that are fetched ahead are whole, and it rests twice as long as it writes.
+// Files that are fetched ahead are whole, and it rests thrice as long as it writes.
 func TestFetchRests(t *testing.T) {
 	r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
 	o := Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128}
@@ -43,7 +43,7 @@ func TestFetchRests(t *testing.T) {
 		t.Fatal(err)
 	}
 	writes := c.looks.Load() / 2
-	if want := time.Duration(writes/2) * 4 * time.Millisecond; writes < 10 || time.Duration(c.rested.Load()) != want {
+	if want := time.Duration(writes-1) * 3 * time.Millisecond; writes < 10 || time.Duration(c.rested.Load()) != want {
 		t.Errorf("%d writes of 1ms rested for %v, want %v", writes, time.Duration(c.rested.Load()), want)
 	}
 	o.Objects = nil

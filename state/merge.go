@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"container/heap"
 	"context"
 	"fmt"
 	"math/bits"
@@ -107,8 +108,8 @@ func (s *Store) mergeRun(run []dataflow.FileRef, bottom bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return sameFile(f, run[0]) })
-	if s.closed || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
-		w.abort() // rebased or excised meanwhile
+	if s.closed || s.held() || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
+		w.abort() // held, rebased or excised meanwhile
 		return false
 	}
 	for _, f := range w.pieces {
@@ -134,7 +135,7 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 			return err
 		}
 		defer r.close()
-		readers[i] = r
+		readers[i], r.place = r, i
 		if !bottom {
 			for _, d := range r.drops {
 				w.drops = append(w.drops, spi.Span{From: bytes.Clone(d.From), To: bytes.Clone(d.To)})
@@ -142,49 +143,63 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 		}
 	}
 	w.drops = normalize(w.drops)
-	for n := 1; ; n++ {
-		if n&1023 == 0 && ctx.Err() != nil {
-			return context.Cause(ctx)
+	dropping := slices.DeleteFunc(slices.Clone(readers), func(r *fileReader) bool { return len(r.drops) == 0 })
+	next := newestFirst(slices.DeleteFunc(readers, func(r *fileReader) bool { return !r.valid }))
+	heap.Init(&next)
+	var last []byte
+	for n, p := 1, (pace{s: s}); len(next) > 0; n++ {
+		if n&127 == 0 {
+			if p.step(); ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
 		}
-		win := -1
-		for i, r := range readers {
-			if !r.valid {
-				continue
-			}
-			c := -1
-			if win >= 0 {
-				c = bytes.Compare(r.key, readers[win].key)
-			}
-			switch {
-			case c < 0:
-				win = i
-			case c == 0: // the newer wins; it comes later
-				if err := readers[win].advance(); err != nil {
+		r := next[0]
+		if n == 1 || !bytes.Equal(r.key, last) {
+			last = append(last[:0], r.key...)
+			if !dropped(dropping, r) && !(bottom && r.value == nil) {
+				if err := w.add(r.key, r.value); err != nil {
 					return err
 				}
-				win = i
-			}
-		}
-		if win < 0 {
-			break
-		}
-		r := readers[win]
-		if !dropped(readers[win+1:], r.key) && !(bottom && r.value == nil) {
-			if err := w.add(r.key, r.value); err != nil {
-				return err
 			}
 		}
 		if err := r.advance(); err != nil {
 			return err
+		}
+		if r.valid {
+			heap.Fix(&next, 0)
+		} else {
+			heap.Pop(&next)
 		}
 	}
 	_, err := w.finish()
 	return err
 }
 
-// dropped reports whether a drop of a newer file covers key. Keys only grow.
-func dropped(newer []*fileReader, key []byte) bool {
-	for _, r := range newer {
+// newestFirst is a heap of files by their next row.
+type newestFirst []*fileReader
+
+func (h newestFirst) Len() int      { return len(h) }
+func (h newestFirst) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *newestFirst) Push(r any)   { *h = append(*h, r.(*fileReader)) }
+
+func (h newestFirst) Less(i, j int) bool {
+	c := bytes.Compare(h[i].key, h[j].key)
+	return c < 0 || c == 0 && h[i].place > h[j].place
+}
+
+func (h *newestFirst) Pop() any {
+	r := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return r
+}
+
+// dropped reports whether a drop of a newer one of files covers the row that at has. Keys only grow.
+func dropped(files []*fileReader, at *fileReader) bool {
+	key := at.key
+	for _, r := range files {
+		if r.place <= at.place {
+			continue
+		}
 		for len(r.left) > 0 && bytes.Compare(r.left[0].To, key) <= 0 {
 			r.left = r.left[1:]
 		}
@@ -199,6 +214,7 @@ func dropped(newer []*fileReader, key []byte) bool {
 type fileReader struct {
 	r     *sstable.Reader
 	it    sstable.Iterator
+	place int // among those of a merge, from the oldest
 	begun bool
 	valid bool
 	key   []byte

@@ -170,9 +170,12 @@ func (w *world) restart(parallelism int) {
 				}
 			}
 		}
+		s.Ahead(len(w.dirs)%3 == 0)
 		if err := s.Restore(context.Background(), files); err != nil {
 			w.t.Fatalf("restore: %v", err)
 		}
+		s.Ahead(false)
+		s.Hurry()
 	}
 	if len(w.dirs) > 12 && w.r.IntN(3) == 0 { // old attempts go
 		for _, d := range w.dirs[:len(w.dirs)-len(w.stores)] {

@@ -65,13 +65,13 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 		ask = apart(ask)
 	}
 	done := 0
-	if len(ask) >= loadByIterator {
+	if len(ask) >= fewRows || s.Settled() {
 		var err error
 		if done, err = s.loadSorted(ask, keys, f == nil, got); err != nil {
 			return err
 		}
 	}
-	for _, i := range ask[done:] { // none, unless a read failed
+	for _, i := range ask[done:] { // as a rule none
 		if err := s.get(keys[i], i, got); err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 // Sparse reports whether so many rows lie so far from each other, in files of this disk, that
 // most blocks are not asked for.
 func (s *Store) Sparse(rows int) bool {
-	if rows < loadByIterator || !s.Settled() {
+	if rows < fewRows || !s.Settled() {
 		return false
 	}
 	s.mu.Lock()
@@ -108,19 +108,19 @@ func apart(ask []int) []int {
 	return out
 }
 
-// loadByIterator is the number of keys from which one iterator is cheaper than a get
-// for each.
-const loadByIterator = 4
+// fewRows is the number below which it does not matter how rows lie. They are got one by one while files are
+// not here yet: an iterator reads a block of every file that has a row, a get only that of the newest.
+const fewRows = 4
 
 // loadSorted reads rows in one pass and returns how many of ask it has done: all, or
 // those before a read that failed. doubt tells that absence is likely: the filters of
 // level 6, where most rows are, are worth asking then.
 func (s *Store) loadSorted(ask []int, keys [][]byte, doubt bool, got func(i int, row []byte) error) (done int, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: keys[ask[0]], UseL6Filters: doubt})
+	it, err := s.shelf.take(s.db, doubt)
 	if err != nil {
 		return 0, nil
 	}
-	defer it.Close() // its error is that of the read that failed
+	defer s.shelf.put(it)
 	for n, i := range ask {
 		var row []byte
 		if it.SeekPrefixGE(keys[i]) && bytes.Equal(it.Key(), keys[i]) {

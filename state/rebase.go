@@ -69,14 +69,14 @@ func (s *Store) pinAhead() {
 	if err != nil {
 		levels = nil
 	}
-	paths := s.tablePaths()
+	paths, at := s.tablePaths(), pace{s: s}
 	for _, level := range levels {
 		for _, t := range level {
 			num := uint64(t.BackingSSTNum)
 			if t.BackingType == pebble.BackingTypeExternal || s.ctx.Err() != nil {
 				continue
 			}
-			p, fresh, err := s.pinTable(num, paths[num], epoch, nil)
+			p, fresh, err := s.pinTable(num, paths[num], epoch, nil, at.step)
 			if err != nil || !fresh {
 				continue // compacted away, or pinned before
 			}
@@ -120,7 +120,7 @@ func isTangled(batches [][]pebble.ExternalFile) bool {
 		}
 		all, largest = all+run, max(largest, run)
 	}
-	return len(batches) > compactSubLevels && largest < all/4
+	return largest < all/3
 }
 
 // rebase makes Pebble's current tables the chain: level 6 first, level 0 last, there
@@ -209,7 +209,7 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 					ref.Object, ref.Offset = "", 0
 				}
 			} else {
-				p, fresh, err := s.pinTable(num, paths[num], epoch, made)
+				p, fresh, err := s.pinTable(num, paths[num], epoch, made, func() {})
 				if err != nil {
 					return nil, made, err
 				}
@@ -230,8 +230,8 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 	return chain, made, nil
 }
 
-// pinTable links a table of Pebble and sums it, unless that was done before.
-func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin) (p *pin, fresh bool, err error) {
+// pinTable links a table of Pebble and sums it, unless that was done before. step is called after each read.
+func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin, step func()) (p *pin, fresh bool, err error) {
 	s.mu.Lock()
 	p = s.pins[num]
 	s.mu.Unlock()
@@ -249,7 +249,7 @@ func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map
 		return nil, false, err
 	}
 	ref := dataflow.FileRef{Epoch: epoch, Seq: int(num)}
-	if ref.Length, ref.CRC32C, err = sumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) {}); err == nil {
+	if ref.Length, ref.CRC32C, err = sumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) { step() }); err == nil {
 		ref.Local = s.pathOf(ref)
 		err = s.fs.Rename(tmp, ref.Local)
 	}

@@ -77,7 +77,11 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	}
 	s.mu.Unlock()
 	s.spawn(func() { s.localize(sources, absent) })
-	runs := batches(refs)
+	linked := refs
+	if s.ahead.Load() {
+		linked = s.fold(ctx, refs)
+	}
+	runs := batches(linked)
 	for _, batch := range runs {
 		if err := s.link(ctx, batch); err != nil {
 			s.fail(fmt.Errorf("state: linking restored files: %w", err))
@@ -99,6 +103,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 
 // link links files into Pebble in one atomic step. s.write is held.
 func (s *Store) link(ctx context.Context, files []pebble.ExternalFile) error {
+	defer s.shelf.clear()
 	_, err := s.db.IngestExternalFiles(ctx, files)
 	for try := 0; try < rereads && err != nil && ctx.Err() == nil && s.readFailed() == nil; try++ {
 		_, err = s.db.IngestExternalFiles(ctx, files)

@@ -7,6 +7,7 @@ import "github.com/cockroachdb/pebble/v2"
 // called with that one held, so Shared.mu is never held while Pebble is called.
 type queue struct {
 	shared  *Shared
+	store   *Store
 	db      pebble.DBForCompaction
 	ready   bool // the store's files are all local
 	closed  bool
@@ -49,9 +50,7 @@ func (q *queue) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	if !q.mayRun() || q.running >= q.db.GetAllowedWithoutPermission() {
 		return false, nil
 	}
-	q.running++
-	s.running++
-	return true, grant{q}
+	return true, q.grant()
 }
 
 // UpdateGetAllowedWithoutPermission is called by Pebble when its wishes may have
@@ -59,7 +58,16 @@ func (q *queue) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 func (q *queue) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
 
 func (q *queue) mayRun() bool {
-	return q.ready && !q.closed && q.shared.running < q.shared.opts.Compactions
+	return q.ready && !q.closed && *q.lane() < q.shared.opts.Compactions
+}
+
+// lane returns the count that the next compaction belongs to. Those with rests take long, and must
+// not keep the stores of other jobs waiting.
+func (q *queue) lane() *int {
+	if q.store.atEase() {
+		return &q.shared.resting
+	}
+	return &q.shared.running
 }
 
 // setReady lets the store compact, or not begin another compaction.
@@ -71,20 +79,40 @@ func (q *queue) setReady(ready bool) {
 }
 
 // A grant is the permission to run one compaction.
-type grant struct{ q *queue }
+type grant struct {
+	q    *queue
+	lane *int
+	pace pace
+}
 
-func (g grant) Started()                                          {}
-func (g grant) MeasureCPU(pebble.CompactionGoroutineKind)         {}
-func (g grant) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+func (q *queue) grant() *grant {
+	g := &grant{q, q.lane(), pace{s: q.store}}
+	q.running++
+	*g.lane++
+	return g
+}
+
+func (g *grant) Started()                                          {}
+func (g *grant) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+
+// MeasureCPU is called by Pebble every few rows, with no lock held.
+func (g *grant) MeasureCPU(kind pebble.CompactionGoroutineKind) {
+	if kind == pebble.CompactionGoroutinePrimary {
+		g.pace.step()
+	}
+}
 
 // Done is called by Pebble when the compaction is over.
-func (g grant) Done() {
-	s := g.q.shared
-	s.mu.Lock()
+func (g *grant) Done() {
+	g.giveBack()
+	g.q.shared.wake()
+}
+
+func (g *grant) giveBack() {
+	g.q.shared.mu.Lock()
+	defer g.q.shared.mu.Unlock()
 	g.q.running--
-	s.running--
-	s.mu.Unlock()
-	s.wake()
+	*g.lane--
 }
 
 func (s *Shared) wake() {
@@ -129,16 +157,12 @@ func (s *Shared) grantOne() bool {
 		return false
 	}
 	s.mu.Lock()
-	best.running++
-	s.running++
+	g := best.grant()
 	s.mu.Unlock()
-	accepted := best.db.Schedule(grant{best})
+	accepted := best.db.Schedule(g)
 	best.leave()
 	if !accepted {
-		s.mu.Lock()
-		best.running--
-		s.running--
-		s.mu.Unlock()
+		g.giveBack()
 	}
 	return accepted
 }

@@ -56,7 +56,6 @@ type Shared struct {
 	files   *pebble.FileCache
 	fetches chan struct{} // holds a token per fetch that runs
 	filters atomic.Int64  // bytes of all absence filters
-	held    atomic.Int64  // until when chains are kept as they are, Unix nanoseconds
 	poke    chan struct{} // wakes the granter
 	stop    chan struct{}
 	done    sync.WaitGroup
@@ -65,6 +64,7 @@ type Shared struct {
 	idle    *sync.Cond // a queue's calls went to zero
 	queues  []*queue
 	running int // compactions that run now
+	resting int // and those of stores at ease
 
 	sizing  sync.Mutex // guards what follows
 	blocks  int64      // size of the block cache
@@ -114,6 +114,12 @@ func (s *Shared) Memory() (blocks, filters int64) {
 	s.sizing.Lock()
 	defer s.sizing.Unlock()
 	return s.blocks, s.filters.Load()
+}
+
+// cacheFull reports whether the block cache has nearly all the memory that it may.
+func (s *Shared) cacheFull() bool {
+	blocks, _ := s.Memory()
+	return s.cache.Size() >= blocks-blocks/8
 }
 
 // Close releases the caches. Every store must be closed before.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,7 +44,7 @@ type source struct {
 	clock   clock.Clock
 	mended  *atomic.Bool // set when a bad local copy is given up
 
-	bring sync.Mutex // held by whoever brings the local copy; taken before mu
+	bring chan struct{} // has a token of whoever brings the local copy, which may take long; taken before mu
 
 	mu      sync.RWMutex // guards what follows
 	object  string
@@ -63,7 +62,15 @@ func (s *Store) newSource(r dataflow.FileRef) *source {
 	return &source{
 		name: name, path: s.fs.PathJoin(s.dir, name), epoch: r.Epoch, seq: r.Seq, length: r.Length, sum: r.CRC32C,
 		fs: s.fs, objects: s.opts.Objects, ctx: s.ctx, clock: s.opts.Clock, mended: &s.mended, object: r.Object, offset: r.Offset,
+		bring: make(chan struct{}, 1),
 	}
+}
+
+// ownSource is newSource for a file that the store has just written.
+func (s *Store) ownSource(r dataflow.FileRef) *source {
+	src := s.newSource(r)
+	src.onDisk, src.trusted = true, true
+	return src
 }
 
 // local returns the path of the local copy, "" when there is none.
@@ -162,10 +169,12 @@ func tailBytes(length int64) int64 { return min(length, 640<<10+length/16) }
 // readTail reads the end of the object ahead. A file that is no longer than that is
 // here then.
 func (s *source) readTail(ctx context.Context) error {
-	if !s.bring.TryLock() {
+	select {
+	case s.bring <- struct{}{}:
+		defer func() { <-s.bring }()
+	default:
 		return nil // a restore before this one is at it
 	}
-	defer s.bring.Unlock()
 	s.mu.RLock()
 	object, offset, skip := s.object, s.offset, s.onDisk || s.tail != nil
 	s.mu.RUnlock()
@@ -218,8 +227,11 @@ func (s *source) link(path string) bool {
 
 // bringHere fetches the object, unless there is a local copy, good or not.
 func (s *source) bringHere(ctx context.Context) error {
-	s.bring.Lock()
-	defer s.bring.Unlock()
+	if s.local() != "" {
+		return nil // without waiting for its comparison
+	}
+	s.bring <- struct{}{}
+	defer func() { <-s.bring }()
 	if s.local() != "" {
 		return nil
 	}
@@ -236,8 +248,8 @@ func (s *source) fetchWhole(ctx context.Context) error {
 // compare compares the checksum of a local copy that link took, and fetches the object if that
 // is bad. See sumOf for read.
 func (s *source) compare(ctx context.Context, read func(took time.Duration)) error {
-	s.bring.Lock()
-	defer s.bring.Unlock()
+	s.bring <- struct{}{}
+	defer func() { <-s.bring }()
 	s.mu.RLock()
 	trusted := s.trusted
 	s.mu.RUnlock()
@@ -323,18 +335,29 @@ func (s *source) fetchTo(tmp string, get func(io.Writer) error) (length int64, s
 	return w.length, w.sum, err
 }
 
+// A countingWriter writes a file that is fetched.
 type countingWriter struct {
-	w      io.Writer
+	w      vfs.File
 	length int64
 	sum    uint32
+	copy   []byte // a vfs.File may modify what it is given
 }
 
+// flushBytes is how much of a file is handed to the disk at a time, unless the file system is a store's. What is
+// fetched ahead would else go there all at once some seconds later, and the rows' reads wait behind it.
+const flushBytes = 1 << 20
+
 func (c *countingWriter) Write(p []byte) (int, error) {
-	n := len(p)
+	before := c.length
 	c.sum = crc32.Update(c.sum, castagnoli, p)
-	c.length += int64(n)
-	if _, err := c.w.Write(slices.Clone(p)); err != nil { // a vfs.File may modify p
+	c.length += int64(len(p))
+	c.copy = append(c.copy[:0], p...)
+	_, err := c.w.Write(c.copy)
+	if err == nil && c.length/flushBytes > before/flushBytes {
+		_, err = c.w.SyncTo(c.length)
+	}
+	if err != nil {
 		return 0, err
 	}
-	return n, nil
+	return len(p), nil
 }

@@ -110,6 +110,8 @@ type Store struct {
 	numbers atomic.Int64   // the newest file's; none has one twice, so that a sweep removes no other of the same content
 
 	filter  atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
+	ease    atomic.Pointer[ease]   // nil: it is not at ease
+	ahead   atomic.Bool            // no row waits for it yet
 	misses  atomic.Int64           // look-ups without it that found nothing
 	present presence
 	failure atomic.Pointer[error] // first error that makes the store useless
@@ -117,7 +119,8 @@ type Store struct {
 	hurry   chan struct{}         // closed by doubt
 	doubt   func()                // lets checksums be compared at once; any goroutine, any number of times
 	scanErr error                 // of the last Scan; the subtask's turn only
-	ask     []int                 // buffer of Load; the subtask's turn only
+	shelf   shelf
+	ask     []int // buffer of Load; the subtask's turn only
 
 	// write is held by whatever changes the rows that Pebble holds: WriteEpoch,
 	// Restore, Excise. It is taken before mu.
@@ -126,6 +129,7 @@ type Store struct {
 	mu       sync.Mutex          // guards what follows
 	groups   dataflow.KeyGroups  // owned
 	chain    []dataflow.FileRef  // in restore order
+	holdsTo  int                 // the chain is only added to while it is shorter
 	epoch    dataflow.Epoch      // newest written
 	named    []named             // what Files returned, by epoch, that is not subsumed
 	owned    map[string]struct{} // files in dir that are ours to remove
@@ -172,13 +176,13 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: o, fs: lazyFS{o.FS}, groups: o.Groups,
-		queue:   &queue{shared: o.Shared, ready: true},
 		storage: &storage{sources: map[string]*source{}},
 		panes:   map[dataflow.StateID]bool{},
 		pins:    map[uint64]*pin{},
 		owned:   map[string]struct{}{},
 		local:   make(chan struct{}),
 	}
+	s.queue = &queue{shared: o.Shared, store: s, ready: true}
 	close(s.local)
 	s.hurry = make(chan struct{})
 	s.doubt = sync.OnceFunc(func() { close(s.hurry) })
@@ -355,6 +359,7 @@ func (s *Store) Close() error {
 	s.work.Wait()
 	s.write.Lock() // a WriteEpoch that is under way ends first
 	defer s.write.Unlock()
+	s.shelf.clear()
 	err := s.db.Close()
 	s.setFilter(nil)
 	s.fail(ErrClosed)

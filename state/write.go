@@ -74,6 +74,7 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 	if rested {
 		s.mayCompact()
 	}
+	s.tendEase()
 	s.tend()
 	return run.pieces, nil
 }
@@ -182,9 +183,7 @@ func (s *Store) addHashes(hashes []uint64) {
 func (s *Store) ingest(files []dataflow.FileRef) error {
 	ext := make([]pebble.ExternalFile, len(files))
 	for i, f := range files {
-		src := s.newSource(f)
-		src.onDisk, src.trusted = true, true
-		s.storage.put(src)
+		s.storage.put(s.ownSource(f))
 		ext[i] = external(f)
 	}
 	err := s.link(s.ctx, ext)

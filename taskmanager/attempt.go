@@ -129,11 +129,7 @@ func (a *attempt) open() error {
 		a.wire.Attach(wired{a})
 	}
 	if opts.Ahead {
-		eager, err := a.poise(sources)
-		if err != nil {
-			return err
-		}
-		a.step(decide.Poised{Eager: eager})
+		a.poise(sources)
 	}
 	return nil
 }
@@ -250,6 +246,10 @@ func (a *attempt) step(ev decide.Event) {
 			a.haltRegion(e)
 		case decide.Resume:
 			a.resumeRegion(e)
+		case decide.Follow:
+			if a.follow(e.Parts); a.wire != nil {
+				a.wire.Connect() // all were poised once
+			}
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
 			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
@@ -284,6 +284,11 @@ func (a *attempt) order(m control.Message) {
 	if _, ok := m.(control.Drain); ok {
 		a.drain.start()
 		return
+	}
+	if t, ok := m.(control.Trigger); ok {
+		for _, st := range a.states.all() {
+			st.Hold(t.Followed)
+		}
 	}
 	for _, live := range a.live.Live() {
 		order(live, m)
@@ -371,7 +376,7 @@ func (e events) Acked(_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.
 }
 
 func (e events) Cut(epoch dataflow.Epoch, part dataflow.Part) {
-	e.a.send(control.Cut{To: e.a.deploy.To, Epoch: epoch, Part: part})
+	e.a.inbox.Put(decide.Cut{Epoch: epoch, Part: part})
 }
 
 func (e events) Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error) {

@@ -1,9 +1,13 @@
 package taskmanager
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/checkpoint"
@@ -14,19 +18,25 @@ import (
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
 
-// A headStart has the stores of an attempt that begins beside the one that runs. They are opened
-// with a checkpoint before its last one, so that only the newest files are linked while rows wait.
-// Any goroutine.
+// A headStart has the stores of an attempt that begins beside the one that runs. They follow the
+// checkpoints before its last one, so that only the newest files are linked while rows wait.
+// Any goroutine, but for what poise sets.
 type headStart struct {
+	eager  []dataflow.SubtaskID // may run before the attempt is confirmed
+	ctx    context.Context      // ends before the stores are closed
+	cancel context.CancelFunc
+	busy   sync.WaitGroup // while stores follow
+
 	mu     sync.Mutex
 	stores map[dataflow.SubtaskID]*state.Store // that no subtask has taken
 	all    []dataflow.FileRef                  // of the complete checkpoint; nil until it is confirmed
 }
 
-// poise opens the stores, and returns the subtasks that may run before the attempt is confirmed.
-func (a *attempt) poise(sources map[string]spi.SourceDriver) (eager []dataflow.SubtaskID, err error) {
+// poise begins to open the stores of the subtasks that may run before the attempt is confirmed.
+func (a *attempt) poise(sources map[string]spi.SourceDriver) {
 	d, h := a.deploy, &a.early
 	h.stores = map[dataflow.SubtaskID]*state.Store{}
+	h.ctx, h.cancel = context.WithCancel(a.ctx)
 	for _, s := range d.Subtasks {
 		if head := d.Plan.Graph.Operator(s.Chain); head.Kind == dataflow.KindSource {
 			if r, ok := sources[head.Connector.Kind].(spi.Rereadable); !ok || !r.Rereadable(*head.Connector) {
@@ -34,17 +44,62 @@ func (a *attempt) poise(sources map[string]spi.SourceDriver) (eager []dataflow.S
 				continue
 			}
 		}
-		eager = append(eager, s)
-		if files := checkpoint.Files(d.Parts, &d.Plan, s); len(files) > 0 {
-			st, err := a.restore(a.ctx, s, files)
-			if err != nil {
-				return nil, fmt.Errorf("state of %s: %w", s, err)
-			}
-			h.stores[s] = st
-			st.Warm()
+		h.eager = append(h.eager, s)
+	}
+	a.follow(d.Parts)
+}
+
+// follow brings the stores on to a checkpoint, in the background.
+func (a *attempt) follow(parts []dataflow.Part) {
+	h := &a.early
+	h.busy.Go(func() {
+		var all errgroup.Group
+		for _, s := range h.eager {
+			all.Go(func() error {
+				if err := a.bringOn(s, checkpoint.Files(parts, &a.deploy.Plan, s)); err != nil {
+					return fmt.Errorf("state of %s: %w", s, err)
+				}
+				return nil
+			})
+		}
+		if err := all.Wait(); err != nil {
+			a.inbox.Put(failure(dataflow.SubtaskID{}, err, false))
+			return
+		}
+		a.inbox.Put(decide.Poised{Eager: slices.Clone(h.eager)})
+	})
+}
+
+// bringOn lets the store of a subtask have files, and opens it anew where they do not only add to it.
+func (a *attempt) bringOn(s dataflow.SubtaskID, files []dataflow.FileRef) error {
+	h := &a.early
+	st, err := a.extend(h.ctx, s, files, true)
+	if st == nil && err == nil && len(files) > 0 {
+		if st, err = a.restore(h.ctx, s, files, true); err == nil {
+			st.Warm(h.ctx)
 		}
 	}
-	return eager, nil
+	if st != nil {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.stores[s] = st
+	}
+	return err
+}
+
+// extend takes the store that was opened for a subtask and adds files to it. It returns nil if there is
+// none, or that is not enough.
+func (a *attempt) extend(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, ahead bool) (*state.Store, error) {
+	st := a.early.take(s)
+	if st == nil {
+		return nil, nil
+	}
+	st.Ahead(ahead)
+	ok, err := st.Extend(ctx, files, a.folders()...)
+	if !ok || err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	return st, nil
 }
 
 // take returns the store that was opened for a subtask, nil if there is none.
@@ -65,6 +120,10 @@ func (h *headStart) place(st *state.Store) {
 
 // close closes the stores that nobody took.
 func (h *headStart) close() (err error) {
+	if h.cancel != nil {
+		h.cancel()
+	}
+	h.busy.Wait()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, st := range h.stores {

@@ -21,10 +21,6 @@ import (
 // fetched after the Deploy.
 const fetchAhead = time.Minute
 
-// holdChains is how long after Prepared the files of state are not merged: a head start could not
-// add those of the last barrier to what it has opened, and would begin anew while rows wait.
-const holdChains = 10 * time.Second
-
 // prepare loads the code of an attempt that may begin here soon, brings its state here, and says
 // whether it could begin. A Loader keeps what it has opened.
 func (m *Manager) prepare(p control.Prepare, a *ahead) {
@@ -95,9 +91,6 @@ func (a *ahead) fetch(d control.Deploy) error {
 	if len(files) == 0 {
 		return nil
 	}
-	hold := func() { a.m.shared.HoldChains(a.m.opts.Clock.Now().Add(holdChains)) }
-	hold() // merges that have begun end meanwhile
-	defer hold()
 	a.fetching.Lock()
 	defer a.fetching.Unlock()
 	files = state.FindLocal(a.m.opts.FS, files, append(a.m.stores(d.Job), a.store)...)

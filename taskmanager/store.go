@@ -63,30 +63,23 @@ type store struct {
 var _ actors.Store = store{}
 
 // openStore opens and restores the rows of a keyed subtask.
-func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (_ actors.Store, err error) {
+func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (actors.Store, error) {
+	a.early.busy.Wait()
 	files := checkpoint.Files(parts, &a.deploy.Plan, s)
-	st := a.early.take(s)
-	if st != nil {
-		ok, err := st.Extend(ctx, files, a.folders()...)
-		if !ok || err != nil {
-			if err := errors.Join(err, st.Close()); err != nil {
-				return nil, err
-			}
-			st = nil
-		}
+	st, err := a.extend(ctx, s, files, false)
+	if st == nil && err == nil {
+		st, err = a.restore(ctx, s, files, false)
 	}
-	if st == nil {
-		if st, err = a.restore(ctx, s, files); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
 	a.states.opened(st)
 	a.early.place(st)
 	return store{st, a}, nil
 }
 
-// restore opens the store of a subtask with files.
-func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef) (*state.Store, error) {
+// restore opens the store of a subtask with files; ahead: no row waits for it.
+func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, ahead bool) (*state.Store, error) {
 	d := a.deploy
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
@@ -95,6 +88,9 @@ func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dat
 	})
 	if err != nil {
 		return nil, err
+	}
+	if ahead {
+		st.Ahead(true)
 	}
 	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.folders()...)); err != nil {
 		return nil, errors.Join(err, st.Close())

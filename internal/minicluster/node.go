@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -83,9 +82,9 @@ func (n *node) Acked(e dataflow.Epoch, p dataflow.Part, _ []dataflow.FileRef) {
 	n.at.inbox = append(n.at.inbox, decide.Acked{Epoch: e, Part: p})
 }
 
-// Cut tells the job manager.
+// Cut tells the attempt.
 func (n *node) Cut(e dataflow.Epoch, p dataflow.Part) {
-	n.at.w.send(control.Cut{To: n.at.deploy.To, Epoch: e, Part: p})
+	n.at.inbox = append(n.at.inbox, decide.Cut{Epoch: e, Part: p})
 }
 
 // Declined tells the job manager.

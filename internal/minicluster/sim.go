@@ -32,6 +32,8 @@ type Stats struct {
 	Submits, Restores, Adoptions, Refused, Cancels, Suspends, Rescales, Disposed int
 
 	HeadStarts, RanAhead int // nodes on which one was confirmed; subtasks that ran before that
+	Moved                int // subtasks that another worker took over within their attempt
+	Followed             int // later checkpoints that they were given
 
 	Mended, WentOn int // nodes on which a region was opened again; on which other subtasks ran meanwhile
 

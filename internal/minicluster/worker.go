@@ -185,6 +185,9 @@ func (a *attempt) handle(ev decide.Event) {
 			a.w.send(e.Message)
 		case decide.Order:
 			a.order(e.Message)
+		case decide.Follow:
+			a.s.stats.Followed++
+			a.poise()
 		case decide.RunAhead:
 			a.runAhead(e)
 		case decide.Confirm:

@@ -39,6 +39,7 @@ type Times struct {
 	BackoffMax   time.Duration // 1m
 	BackoffReset time.Duration // an attempt that ran so long starts the back-off anew; 10m
 	Mend         time.Duration // regions that restart may put off a checkpoint; 30s
+	Follow       time.Duration // a head start that takes longer to open a checkpoint is given the next one; 100ms
 	Sweep        time.Duration // between two sweeps; 1m
 }
 
@@ -54,6 +55,7 @@ func (o Options) withDefaults() Options {
 	t.BackoffMax = cmp.Or(t.BackoffMax, time.Minute)
 	t.BackoffReset = cmp.Or(t.BackoffReset, 10*time.Minute)
 	t.Mend = cmp.Or(t.Mend, 30*time.Second)
+	t.Follow = cmp.Or(t.Follow, 100*time.Millisecond)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	return o
 }
@@ -316,9 +318,9 @@ func (d *Driver) message(m control.Message) {
 			d.ready(m.States)
 		}
 	case control.Cut:
-		d.pass(m.Epoch, m.Part)
+		d.pass(m)
 	case control.Acked:
-		d.pass(m.Epoch, m.Part)
+		d.pass(control.Cut{Epoch: m.Epoch, Part: m.Part})
 		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part})
 	case control.Declined:
 		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason})

@@ -37,10 +37,8 @@ func (d *Driver) act(e checkpoint.Effect) {
 		if e.Complete != 0 && d.coord.Finished(e.Complete) { // the word of that may have been lost, and a sink wait for it
 			d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e.Complete} })
 		}
-		last := d.awaits(e)
-		d.tell(func(to control.To) control.Message {
-			return control.Trigger{To: to, Epoch: e.Epoch, Complete: e.Complete, Last: last}
-		})
+		t := d.triggerOf(e)
+		d.tell(func(to control.To) control.Message { t.To = to; return t })
 	case checkpoint.PublishManifest:
 		d.publish(e)
 	case checkpoint.RecordComplete:
@@ -99,7 +97,7 @@ func (d *Driver) publish(e checkpoint.PublishManifest) {
 		Epoch: e.Epoch, Kind: e.Kind, TimeMicros: e.Opened.UnixMicro(), Pack: d.job.PackHash, Plan: d.job.Plan, States: d.pipe.States, Parts: e.Parts,
 	}
 	d.ask(func(id int) Effect { return Publish{id, m} }, func(a Done) {
-		if d.handing() {
+		if d.next != nil {
 			d.last = written{a.Ref, m}
 		}
 		d.step(checkpoint.Published{Epoch: e.Epoch, Ref: a.Ref, Err: a.Err})
@@ -132,12 +130,12 @@ func (d *Driver) finish(e checkpoint.RecordFinished) {
 
 // record goes on with ev, which says that the log has an epoch as complete or finished,
 // and marks its manifest. Only for epochs that a user asked for ev waits for the marker, and not
-// where rows wait for the next attempt.
+// where rows wait for the next attempt, or would the longer for it.
 func (d *Driver) record(ref checkpoint.Ref, finished bool, err error, ev checkpoint.Event) {
 	switch {
 	case err != nil:
 		d.step(ev)
-	case ref.Kind == checkpoint.Periodic || ref.Kind == checkpoint.OnDemand && d.handing():
+	case ref.Kind == checkpoint.Periodic || ref.Kind == checkpoint.OnDemand && (d.handing() || d.early != nil && d.next != nil && d.next.warming):
 		d.mark(ref, finished, nil)
 		d.step(ev)
 	default:

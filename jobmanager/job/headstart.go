@@ -23,10 +23,18 @@ type headStart struct {
 	deploy control.Deploy // but for whom it is
 	placed []Placement
 	poised map[string]bool // nodes that are ready for rows
-	since  time.Time
-	told   time.Time      // when Deploy was said last
-	epoch  dataflow.Epoch // whose parts it is passed; 0: none is triggered yet
+	since  time.Time       // when it was given the checkpoint of deploy
+	told   time.Time       // when Deploy was said last
+	rounds int             // later checkpoints that it was given
+	fixed  bool            // some node cannot follow them
+
+	epoch  dataflow.Epoch              // whose parts it is passed; 0: none is triggered yet
+	passed map[dataflow.SubtaskID]bool // with all files in the checkpoint store
 }
+
+// What changes while a head start opens a checkpoint has to be written and linked while rows wait. So one
+// that took longer than Times.Follow is given the next checkpoint first, so many times at most.
+const followRounds = 3
 
 // FromCheckpoint is the Note that rows wait until a handover is over, with the reason.
 const FromCheckpoint = "rows wait until the last checkpoint is committed, for the next attempt has no head start"
@@ -35,13 +43,17 @@ const FromCheckpoint = "rows wait until the last checkpoint is committed, for th
 // start, and goes on with that.
 func (d *Driver) leads(n *handover) bool {
 	switch e := d.early; {
+	case n.warming:
 	case e != nil && len(e.poised) == len(e.placed):
-		return false
+		if e.fixed || e.rounds == followRounds || d.now.Sub(e.since) <= d.opts.Times.Follow {
+			return false
+		}
+		d.warm(n)
 	case e != nil && d.now.Sub(e.since) > d.opts.Times.Stopped:
 		d.forgo("it was not ready in time" + silent(e.placed, e.poised))
 	case e != nil && d.now.Sub(e.told) > d.opts.Times.Repeat:
 		d.sayBeside()
-	case e != nil, n.warming:
+	case e != nil:
 	case n.plain != "":
 		return false
 	case d.job.Drain:
@@ -74,47 +86,65 @@ func otherWeir(node string) string {
 	return cmp.Or(node, "a worker") + " runs the job with another weir than the job manager's: give both that of the job manager"
 }
 
-// warm takes a checkpoint that leaves little for the last one to write, and deploys the next attempt
-// with it.
+// warm takes a checkpoint that leaves little for the last one to write, and gives it to the head
+// start, which the first one deploys.
 func (d *Driver) warm(n *handover) {
 	n.warming = true
+	e := d.early
 	on := func(then func(Done)) func(Done) {
 		return func(a Done) {
-			if d.next != n || d.stage != running || !n.ready() {
+			if d.next != n || d.stage != running || !n.ready() || d.early != e {
 				n.warming = false
 			} else if a.Err != nil {
 				n.warming, n.plain = false, a.Err.Error()
+				d.forgo(n.plain)
 			} else {
 				then(a)
 			}
 		}
 	}
-	d.request(checkpoint.OnDemand, false, func(_ checkpoint.Ref, reason string) {
-		if reason != "" {
-			n.warming, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
+	loaded := on(func(a Done) {
+		m := a.Manifest
+		if e != nil {
+			e.rounds++
+			d.give(n, m)
 			return
 		}
-		d.ask(func(id int) Effect { return Load{id, d.pipe.Latest().Ref} }, on(func(a Done) {
-			m := a.Manifest
-			d.append(fsm.Command{Reserve: &fsm.Reserve{Job: d.job.ID, Attempt: d.nextAttempt()}}, func(a Done) {
-				on(func(a Done) { d.beside(n, a.Result.Attempt, m) })(a)
-				if d.next == n && d.early == nil && a.Err == nil { // the number is gone that nodes are prepared for
-					d.prepareAnew()
-				}
-			})
-		}))
+		d.append(fsm.Command{Reserve: &fsm.Reserve{Job: d.job.ID, Attempt: d.nextAttempt()}}, func(a Done) {
+			on(func(a Done) { d.beside(n, a.Result.Attempt, m) })(a)
+			if d.next == n && d.early == nil && a.Err == nil { // the number is gone that nodes are prepared for
+				d.prepareAnew()
+			}
+		})
+	})
+	d.request(checkpoint.OnDemand, false, func(_ checkpoint.Ref, reason string) {
+		switch {
+		case reason != "":
+			n.warming, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
+		case d.last.manifest != nil && d.last.ref == d.pipe.Latest().Ref:
+			loaded(Done{Manifest: d.last.manifest})
+		default:
+			d.ask(func(id int) Effect { return Load{id, d.pipe.Latest().Ref} }, loaded)
+		}
 	})
 }
 
 // beside deploys the next attempt with the parts of m.
 func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Manifest) {
 	j := &n.job
-	n.warming = false
-	d.early = &headStart{placed: n.placed, poised: map[string]bool{}, since: d.now, deploy: control.Deploy{
+	d.early = &headStart{placed: n.placed, passed: map[dataflow.SubtaskID]bool{}, deploy: control.Deploy{
 		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan,
-		States: d.pipe.StatesWith(&j.Plan.Graph), Parts: m.Parts, Beside: &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan},
+		States: d.pipe.StatesWith(&j.Plan.Graph),
 	}}
 	d.note(Info, "the next attempt gets a head start", "attempt", attempt)
+	d.give(n, m)
+}
+
+// give lets the head start open the state of a checkpoint.
+func (d *Driver) give(n *handover, m *checkpoint.Manifest) {
+	e := d.early
+	n.warming, e.poised, e.since = false, map[string]bool{}, d.now
+	e.deploy.Parts, e.deploy.Beside = m.Parts, &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan, Epoch: m.Epoch}
 	d.sayBeside()
 }
 
@@ -136,8 +166,8 @@ func (d *Driver) tellEarly(m func(to control.To) control.Message) {
 func (d *Driver) heardEarly(m control.Message) {
 	switch m := m.(type) {
 	case control.Running:
-		if m.Poised && runsOn(d.early.placed, m.Node) {
-			d.early.poised[m.Node] = true
+		if e := d.early; m.Poised && runsOn(e.placed, m.Node) && (m.Holds == 0 || m.Holds == e.deploy.Beside.Epoch) {
+			e.poised[m.Node], e.fixed = true, e.fixed || m.Holds == 0
 			d.tend()
 		}
 	case control.Failed:
@@ -145,22 +175,30 @@ func (d *Driver) heardEarly(m control.Message) {
 	}
 }
 
-// awaits reports whether an epoch that is triggered is the one that the head start goes on from.
-func (d *Driver) awaits(t checkpoint.Trigger) bool {
+// triggerOf returns the order for an epoch, which may be the one that the head start goes on from.
+func (d *Driver) triggerOf(t checkpoint.Trigger) control.Trigger {
 	e := d.early
-	if e == nil || !t.Last || e.epoch != 0 || len(e.poised) < len(e.placed) {
-		return false
+	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: d.next != nil && !d.next.trial && d.next.plain == ""}
+	if e != nil && t.Last && e.epoch == 0 && len(e.poised) == len(e.placed) {
+		if e.epoch, m.Last = t.Epoch, true; !e.fixed {
+			m.Since = e.deploy.Beside.Epoch
+		}
 	}
-	e.epoch = t.Epoch
-	return true
+	return m
 }
 
-// pass gives a part of that epoch to the head start.
-func (d *Driver) pass(epoch dataflow.Epoch, part dataflow.Part) {
-	if d.early != nil && d.early.epoch == epoch {
-		part.Commits = nil
-		d.tellEarly(func(to control.To) control.Message { return control.Cut{To: to, Epoch: epoch, Part: part} })
+// pass gives a part of that epoch to the head start, unless it knows all of it or cannot make it whole.
+func (d *Driver) pass(c control.Cut) {
+	e := d.early
+	if e == nil || e.epoch != c.Epoch || e.passed[c.Part.Subtask] {
+		return
 	}
+	if _, ok := c.Whole(e.deploy.Parts); !ok {
+		return // its ack follows
+	}
+	c.Part.Commits = nil
+	e.passed[c.Part.Subtask] = !slices.ContainsFunc(c.Part.Files, func(f dataflow.FileRef) bool { return f.Object == "" })
+	d.tellEarly(func(to control.To) control.Message { c.To = to; return c })
 }
 
 // forgo cancels the head start, if there is one. A handover that goes on does without, unless no

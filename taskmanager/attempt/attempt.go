@@ -28,9 +28,14 @@ type (
 	Message struct{ control.Message }
 	// Ready says that a subtask is restored.
 	Ready struct{ Subtask dataflow.SubtaskID }
-	// Poised says that an attempt with a head start is ready for rows. Eager are those of its
-	// subtasks that need not wait until the attempt before is over.
+	// Poised says that an attempt with a head start is ready for rows, at first and for each Follow. Eager
+	// are those of its subtasks that need not wait until the attempt before is over.
 	Poised struct{ Eager []dataflow.SubtaskID }
+	// Cut brings what a subtask leaves to the next attempt, before Acked.
+	Cut struct {
+		Epoch dataflow.Epoch
+		Part  dataflow.Part
+	}
 	// Acked brings the part that a subtask gives to an epoch. Its files are local.
 	Acked struct {
 		Epoch dataflow.Epoch
@@ -60,6 +65,7 @@ type (
 func (Message) event()   {}
 func (Ready) event()     {}
 func (Poised) event()    {}
+func (Cut) event()       {}
 func (Acked) event()     {}
 func (Uploaded) event()  {}
 func (Ended) event()     {}
@@ -78,6 +84,8 @@ type (
 	// Order passes a Start, Trigger, Abort, Complete, Commit, Finished or Drain on to the
 	// subtasks.
 	Order struct{ Message control.Message }
+	// Follow brings the stores of a head start on to a later checkpoint; Poised answers.
+	Follow struct{ Parts []dataflow.Part }
 	// RunAhead opens a subtask of a head start, without sinks, and lets it run.
 	RunAhead struct {
 		Subtask dataflow.SubtaskID
@@ -106,6 +114,7 @@ type (
 
 func (Send) effect()     {}
 func (Order) effect()    {}
+func (Follow) effect()   {}
 func (RunAhead) effect() {}
 func (Confirm) effect()  {}
 func (Halt) effect()     {}
@@ -134,6 +143,7 @@ type Machine struct {
 	started  bool
 	failed   bool
 	ahead    *headStart        // nil: it has none, or is confirmed
+	last     control.Trigger   // that another attempt goes on behind
 	ends     []Ended           // came before the start, when the job manager would not have heard them
 	again    []control.Message // Failed and Ended: one may be lost
 	out      []Effect
@@ -146,7 +156,7 @@ func New(d control.Deploy, node string) *Machine {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
 	})}
 	if d.Beside != nil {
-		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, poised: control.Running{To: d.To, Subtasks: d.Subtasks}}
+		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
 	}
 	return m
 }
@@ -168,6 +178,8 @@ func (m *Machine) Step(ev Event) []Effect {
 		}
 	case Poised:
 		m.poised(ev)
+	case Cut:
+		m.tellCut(ev.Epoch, ev.Part)
 	case Acked:
 		m.upload(m.gather.Add(ev.Epoch, ev.Part))
 	case Uploaded:
@@ -207,6 +219,9 @@ func (m *Machine) message(msg control.Message) {
 	case control.Trigger:
 		m.start() // no epoch is opened before Start, which may have been lost
 		m.gather.Begin(msg.Epoch, msg.Complete)
+		if msg.Last {
+			m.last = msg
+		}
 		if msg.Complete != 0 { // the word of that may have been lost as well
 			m.order(control.Complete{To: m.to, Epoch: msg.Complete})
 		}
@@ -229,8 +244,10 @@ func (m *Machine) message(msg control.Message) {
 		m.resumeRegion(msg)
 	case control.Cut:
 		m.cut(msg)
-	case control.Deploy: // else it is doubled
-		if msg.Confirms && !m.failed {
+	case control.Deploy:
+		switch {
+		case m.failed:
+		case msg.Confirms:
 			m.confirm(msg)
 		}
 	default:
@@ -283,6 +300,11 @@ func (m *Machine) uploaded(ev Uploaded) {
 	}
 	current, next := m.gather.Done(ev.Upload, ev.Err != nil)
 	m.upload(next)
+	for _, part := range ev.Parts {
+		if current && ev.Err == nil && ev.Epoch == m.last.Epoch && m.last.Since != 0 && part.NewBytes > 0 { // an ack takes longer
+			m.tellCut(ev.Epoch, part)
+		}
+	}
 	for _, part := range ev.Parts {
 		switch {
 		case !current:

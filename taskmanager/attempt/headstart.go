@@ -18,7 +18,8 @@ type headStart struct {
 	plan, former *dataflow.Plan
 	waiting      []dataflow.SubtaskID // may run ahead, and do not yet
 	poised       control.Running
-	epoch        dataflow.Epoch
+	held         []dataflow.Part // of the checkpoint that its stores have, or are brought on to
+	epoch        dataflow.Epoch  // the last one of the attempt before; 0: no part of it has come
 	parts        []dataflow.Part
 }
 
@@ -30,19 +31,41 @@ func (m *Machine) poised(ev Poised) {
 	}
 }
 
+// follow brings a head start on to a later checkpoint. A Deploy that finds it busy comes again.
+func (m *Machine) follow(d control.Deploy) {
+	if h := m.ahead; h != nil && h.poised.Poised && h.epoch == 0 && d.Beside.Epoch > h.poised.Holds {
+		h.held, h.waiting, h.poised.Poised, h.poised.Holds = d.Parts, nil, false, d.Beside.Epoch
+		m.do(Follow{d.Parts})
+	}
+}
+
+// tellCut passes a part of the last epoch on towards the next attempt.
+func (m *Machine) tellCut(e dataflow.Epoch, p dataflow.Part) {
+	p.Commits = nil
+	cut := control.Cut{To: m.to, Epoch: e, Part: p}
+	if e == m.last.Epoch && m.last.Since != 0 {
+		cut = cut.Since(m.last.Since)
+	}
+	m.send(cut)
+}
+
 // cut files a part, and lets run whom it was the last one for.
 func (m *Machine) cut(msg control.Cut) {
 	h := m.ahead
 	if h == nil || h.epoch != 0 && h.epoch != msg.Epoch {
 		return
 	}
+	part, ok := msg.Whole(h.held)
+	if !ok {
+		return // the Deploy that confirms has it
+	}
 	h.epoch = msg.Epoch
-	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == msg.Part.Subtask }); i < 0 {
-		h.parts = append(h.parts, msg.Part)
-	} else if !within(msg.Part.Files) { // what was said before is no worse
+	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask }); i < 0 {
+		h.parts = append(h.parts, part)
+	} else if !within(part.Files) { // what was said before is no worse
 		return
 	} else {
-		h.parts[i] = msg.Part
+		h.parts[i] = part
 	}
 	h.waiting = slices.DeleteFunc(h.waiting, func(s dataflow.SubtaskID) bool {
 		if !h.has(s) {

@@ -83,3 +83,51 @@ func TestHeadStartOfAnotherEpoch(t *testing.T) {
 		t.Errorf("it does %s, want a failure", got)
 	}
 }
+
+// A head start follows later checkpoints, one at a time. Of the last one the attempt before tells only what
+// is new since, at once and when that is uploaded; a subtask runs with all of its files.
+func TestHeadStartFollows(t *testing.T) {
+	plan, count := planOf(t, 1), dataflow.SubtaskID{Chain: "count"}
+	part := func(epochs int) dataflow.Part {
+		p := dataflow.Part{Subtask: count, Groups: plan.Groups(count), Operators: map[dataflow.OperatorID]dataflow.OpState{"count": {}}}
+		for e := range epochs {
+			p.Files = append(p.Files, dataflow.FileRef{Epoch: dataflow.Epoch(e + 1), Object: "there", Length: 1, Groups: p.Groups})
+		}
+		return p
+	}
+	beside := func(e int) control.Deploy {
+		return control.Deploy{Plan: plan, Subtasks: []dataflow.SubtaskID{count}, Parts: []dataflow.Part{part(e)}, Beside: &control.Beside{Plan: plan, Epoch: dataflow.Epoch(e)}}
+	}
+	next, poised := New(beside(1), "w"), Poised{Eager: []dataflow.SubtaskID{count}}
+	for i, tt := range []struct {
+		ev    Event
+		holds dataflow.Epoch // as it says
+		files int            // that it follows to
+	}{{Message{beside(2)}, 0, 0}, {poised, 1, 0}, {Message{beside(2)}, 0, 2}, {Repeat{}, 0, 0}, {poised, 2, 0}, {Message{beside(2)}, 0, 0}, {Message{beside(1)}, 0, 0}, {Repeat{}, 2, 0}} {
+		holds, files := dataflow.Epoch(0), 0
+		for _, e := range next.Step(tt.ev) {
+			if f, ok := e.(Follow); ok {
+				files = len(f.Parts[0].Files)
+			} else {
+				holds = e.(Send).Message.(control.Running).Holds
+			}
+		}
+		if holds != tt.holds || files != tt.files {
+			t.Fatalf("step %d: it holds epoch %d and follows to %d files, want %d and %d", i, holds, files, tt.holds, tt.files)
+		}
+	}
+
+	old, last := New(control.Deploy{Plan: plan, Subtasks: []dataflow.SubtaskID{count}}, "v"), part(3)
+	last.Files[2].Object, last.Files[2].Local = "", "its disk"
+	old.Step(Message{control.Trigger{Epoch: 3, Last: true, Since: 2}})
+	early := old.Step(Cut{3, last.Clone()})[0].(Send).Message.(control.Cut)
+	early.Part.Files[0].Local = "" // it does not travel
+	if got := next.Step(Message{early}); len(early.Part.Files) != 1 || len(got) > 0 {
+		t.Fatalf("the first word has %d files, and leads to %v", len(early.Part.Files), got)
+	}
+	uploaded := old.Step(Uploaded{Upload: old.Step(Acked{3, last})[0].(Upload).Upload})
+	got := next.Step(Message{uploaded[1].(Send).Message})
+	if len(got) != 1 || len(got[0].(RunAhead).Parts[0].Files) != 3 {
+		t.Errorf("after the upload it does %+v, want a run with three files", got)
+	}
+}

@@ -55,9 +55,13 @@ func (w *Wire) way(address string) *peer {
 	return p
 }
 
+// Connect says that all processes of the attempt are there, so that the first rows need not wait for their connections.
+func (w *Wire) Connect() { w.once.Do(func() { close(w.there) }) }
+
 func (w *Wire) run(p *peer, address string) {
 	select {
 	case <-p.out.Ready(): // all subtasks said that they are ready, so their processes are there
+	case <-w.there:
 	case <-w.ctx.Done():
 		return
 	}

@@ -137,7 +137,7 @@ func (h *Hub) ear(c net.Conn) ear { return ear{c, time.Duration(h.silence.Load()
 // Open returns the wire of an attempt whose subtasks run at these places. self is a
 // subtask that runs here: it fails with a connection.
 func (h *Hub) Open(key Key, where map[dataflow.SubtaskID]Peer, self dataflow.SubtaskID) *Wire {
-	w := &Wire{h: h, key: key, where: where, self: self, ways: map[string]*peer{}}
+	w := &Wire{h: h, key: key, where: where, self: self, ways: map[string]*peer{}, there: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(h.ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -176,6 +176,8 @@ type Wire struct {
 
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
+	there  chan struct{} // closed by Connect
+	once   sync.Once
 
 	mu   sync.Mutex
 	ways map[string]*peer // connections of its own, by address

@@ -325,6 +325,10 @@ func (w *Workers) listen(p *worker, from io.Reader) {
 	}
 }
 
+// leaving is the niceness of a worker that has nothing left to do but to give its memory back. That
+// takes a processor for a while, just when the next attempt has its first rows.
+const leaving = 15
+
 // hear passes one message on.
 func (w *Workers) hear(p *worker, m control.Message) {
 	switch m := m.(type) {
@@ -335,6 +339,7 @@ func (w *Workers) hear(p *worker, m control.Message) {
 			if w.byJob[m.Job] == p {
 				delete(w.byJob, m.Job)
 			}
+			_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, leaving) // it ends without that, too
 			p.leave()
 		}
 		w.divide()

@@ -1,0 +1,68 @@
+package state
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// hasty is a clock whose time passes when it is told, and at once for who would wait.
+type hasty struct {
+	clock.Clock
+	now, waited time.Duration
+}
+
+func (c *hasty) Monotonic() time.Duration { return c.now }
+
+func (c *hasty) NewTimer(d time.Duration) clock.Timer {
+	c.now, c.waited = c.now+d, c.waited+d
+	return c.Clock.NewTimer(0)
+}
+
+// Work rests for most of the time around a handover, for less while that waits for it, and else not at all.
+func TestPace(t *testing.T) {
+	c := &hasty{Clock: clock.Wall(), now: time.Hour}
+	s := openStore(t, Options{Shared: newShared(t), Clock: c})
+	for _, tt := range []struct {
+		name  string
+		begin func()
+		rests int // for each unit of work
+	}{
+		{"as a rule", func() {}, 0},
+		{"ahead", func() { s.Ahead(true) }, aheadRest},
+		{"with rows", func() { s.Ahead(false) }, easeRest},
+		{"a minute later", func() { c.now += easeFor }, 0},
+		{"held", func() { s.Hold(true) }, easeRest},
+		{"hurried", s.Hurry, 0},
+	} {
+		tt.begin()
+		p := pace{s: s}
+		c.waited = 0
+		for range 1001 {
+			c.now += 100 * time.Microsecond
+			p.step()
+		}
+		if want := time.Duration(tt.rests) * 100 * time.Millisecond; c.waited != want {
+			t.Errorf("%s: 100 ms of work had %v of rest, want %v", tt.name, c.waited, want)
+		}
+	}
+}
+
+// The ease ends where compactions fall behind the epochs.
+func TestEaseEndsWhenBehind(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 1)), openStore(t, Options{Shared: newShared(t), Total: 128, NoBackground: true})
+	s.queue.setReady(false)
+	s.Ahead(false)
+	for e := dataflow.Epoch(1); s.atEase(); e++ {
+		if _, err := s.WriteEpoch(t.Context(), e, []spi.Frozen{sample(r, 100, 100, 16)}); err != nil || e > 2*easeSubLevels {
+			t.Fatalf("epoch %d, %d runs, at ease: %v", e, s.SubLevels(), err)
+		}
+	}
+	if s.SubLevels() <= easeSubLevels {
+		t.Errorf("it is hurried with %d runs", s.SubLevels())
+	}
+}
