@@ -46,8 +46,13 @@ func (g *Group) Live() []*Attempt {
 	return slices.DeleteFunc(slices.Clone(g.All()), func(a *Attempt) bool { return a.ctx.Err() != nil })
 }
 
-// Of returns the Attempt of a subtask that runs here.
-func (g *Group) Of(s dataflow.SubtaskID) *Attempt { return g.now.Load().of[s] }
+// Of returns the Attempt of a subtask; nil if it was never opened here.
+func (g *Group) Of(s dataflow.SubtaskID) *Attempt {
+	if now := g.now.Load(); now != nil {
+		return now.of[s]
+	}
+	return nil
+}
 
 // Deliver is Attempt.Deliver for all of them, of which there is at least one.
 func (g *Group) Deliver(frames []byte) error {

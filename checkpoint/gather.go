@@ -59,6 +59,9 @@ func NewGatherer(subtasks int, key func(dataflow.Epoch) string) *Gatherer {
 	return &Gatherer{subtasks: subtasks, key: key, places: map[string]Place{}}
 }
 
+// Expect says how many subtasks give a part to the epochs that are not begun yet.
+func (g *Gatherer) Expect(subtasks int) { g.subtasks = subtasks }
+
 // Begin gathers for e; complete is the newest complete epoch, for the word of it may
 // have been lost. A Trigger that comes twice or late changes nothing: the parts that are
 // here already will not come again.

@@ -29,17 +29,17 @@ func (v *view) merged() (now, before control.Report) {
 // sums are the rows that an operator took and gave in attempts that are over.
 type sums struct{ in, out int64 }
 
-// bank adds what the last report says to the sums of earlier attempts, so that what people
+// bank moves what the last report of a node says to the sums of earlier attempts, so that what people
 // see never goes backwards. v.mu is held.
-func (v *view) bank() {
+func (v *view) bank(node string) {
 	if v.banked == nil {
 		v.banked = map[dataflow.OperatorID]sums{}
 	}
-	now, _ := v.merged()
-	for _, o := range now.Operators {
+	for _, o := range v.reports[node].now.Operators {
 		s := v.banked[o.Operator]
 		v.banked[o.Operator] = sums{s.in + o.In, s.out + o.Out}
 	}
+	delete(v.reports, node)
 }
 
 // stuck adds to a report the subtasks that the one before had and it has not: their

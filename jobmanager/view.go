@@ -41,6 +41,11 @@ func (v *view) runsOn(p []job.Placement, stays string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.placed, v.stays = p, stays
+	for node := range v.reports {
+		if len(p) > 0 && !slices.ContainsFunc(p, func(p job.Placement) bool { return p.Node == node }) { // others have its subtasks
+			v.bank(node)
+		}
+	}
 }
 
 func (v *view) where() []job.Placement {
@@ -52,8 +57,10 @@ func (v *view) where() []job.Placement {
 func (v *view) reset() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.bank()
-	v.reports, v.trouble = nil, ""
+	for node := range v.reports {
+		v.bank(node)
+	}
+	v.trouble = ""
 }
 
 // end leaves the sums: nothing goes on any more.

@@ -90,6 +90,20 @@ func runOnTwo(t *testing.T, dir string, job Build, settings map[string]string) j
 	return i
 }
 
+// linesIn returns what a sink has committed to a folder.
+func linesIn(t *testing.T, dir string) (lines []string) {
+	t.Helper()
+	names, _ := filepath.Glob(filepath.Join(dir, "[^.]*")) // the pattern is well-formed
+	for _, name := range names {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines = append(lines, strings.Fields(string(b))...)
+	}
+	return lines
+}
+
 // Of two parts of a job that share no rows, the one that fails restarts alone, over both task managers and
 // with its state. The other reads no row twice.
 func TestRegionRestartsAlone(t *testing.T) {
@@ -108,15 +122,8 @@ func TestRegionRestartsAlone(t *testing.T) {
 	if len(frail.again(1)) == 0 || len(sound.again(1)) > 0 || tableRows(t, dir) != n {
 		t.Errorf("rows were read again: %v by the part that failed, %v by the other, whose table has %d of %d", frail.again(1), sound.again(1), tableRows(t, dir), n)
 	}
-	var got, want []string
-	names, _ := filepath.Glob(filepath.Join(out, "[^.]*")) // the pattern is well-formed
-	for _, name := range names {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got = append(got, strings.Fields(string(b))...)
-	}
+	var want []string
+	got := linesIn(t, out)
 	for i := range n {
 		want = append(want, fmt.Sprint("u", i%7, ":", i/7+1))
 	}

@@ -75,6 +75,8 @@ func TestMain(m *testing.M) {
 		switch os.Getenv("WEIR_TEST_JOB") {
 		case "broken":
 			Main(brokenJob)
+		case "copy":
+			Main(copyJob)
 		case "parent":
 			Main(parentJob)
 		}

@@ -66,7 +66,7 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a := &attempt{m: m, deploy: d, over: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.up, a.regions.as = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}
+	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
 }
 
@@ -122,6 +122,13 @@ func (a *attempt) open() error {
 		return err
 	}
 	a.regions.all, a.regions.opts = regionsOf(&d.Plan, sources, sinks), opts
+	if len(a.regions.all) > 1 {
+		a.Regions = a.regions.all
+	}
+	if d.Takes != nil {
+		a.step(decide.Message{Message: d})
+		return nil
+	}
 	if err := a.spawn(opts, d.Subtasks); err != nil {
 		return err
 	}
@@ -204,7 +211,7 @@ func (a *attempt) left() []string {
 
 // stores returns the folders of its stores. Any goroutine.
 func (a *attempt) stores() (dirs []string) {
-	for _, s := range a.deploy.Subtasks {
+	for _, s := range a.regions.subtasks() {
 		if a.deploy.Plan.Groups(s).Len() > 0 {
 			dirs = append(dirs, a.storeDir(s))
 		}
@@ -242,6 +249,8 @@ func (a *attempt) step(ev decide.Event) {
 			a.tidy(e.Message)
 		case decide.Order:
 			a.order(e.Message)
+		case decide.Own:
+			a.own(e.Subtasks)
 		case decide.Halt:
 			a.haltRegion(e)
 		case decide.Resume:

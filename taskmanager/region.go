@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -20,6 +21,7 @@ type regions struct {
 
 	// mu guards the rest, which stores are opened by.
 	mu      sync.Mutex
+	here    []dataflow.SubtaskID                    // on this node; replaced, never written
 	as      map[dataflow.SubtaskID]dataflow.Attempt // of those that were opened again
 	retired []string                                // folders of their stores before, to link files from
 }
@@ -76,11 +78,28 @@ func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) 
 	return errors.Join(errs...)
 }
 
+// own makes the attempt one of more subtasks.
+func (a *attempt) own(all []dataflow.SubtaskID) {
+	keyed := int64(control.Deploy{Plan: a.deploy.Plan, Subtasks: all}.Keyed())
+	a.m.keyed.Add(keyed - a.keyed)
+	a.keyed = keyed
+	a.regions.mu.Lock()
+	defer a.regions.mu.Unlock()
+	a.regions.here = all
+}
+
+// subtasks returns those on this node.
+func (r *regions) subtasks() []dataflow.SubtaskID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.here
+}
+
 // haltRegion closes subtasks. Those that do not let go take the attempt with them, and so its process.
 func (a *attempt) haltRegion(h decide.Halt) {
 	var some []*actors.Attempt
 	for _, s := range h.Subtasks {
-		if live := a.live.Of(s); !slices.Contains(some, live) {
+		if live := a.live.Of(s); live != nil && !slices.Contains(some, live) {
 			some = append(some, live)
 		}
 	}

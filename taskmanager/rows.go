@@ -3,28 +3,33 @@ package taskmanager
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
+	decide "github.com/weirstream/weir/taskmanager/attempt"
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
 // connect lets the attempt reach its subtasks on other task managers.
 func (a *attempt) connect(job spi.Job, opts *actors.Options) error {
 	d := a.deploy
-	if len(d.Peers) < 2 {
+	neighbours := decide.Neighbours(&d.Plan, d.Subtasks)
+	if len(d.Peers) < 2 || len(neighbours) == 0 {
 		return nil
 	}
 	if a.m.opts.Exchange == nil {
 		return errors.New("the job runs on several task managers, and this one takes no rows from others")
 	}
 	where := map[dataflow.SubtaskID]exchange.Peer{}
-	for _, p := range d.Peers {
-		for _, s := range p.Subtasks {
-			where[s] = exchange.Peer{Node: p.Node, Address: p.Address}
+	for _, p := range d.Peers { // the attempt outlives the connections to others
+		if slices.Contains(p.Subtasks, d.Subtasks[0]) || slices.ContainsFunc(neighbours, func(s dataflow.SubtaskID) bool { return slices.Contains(p.Subtasks, s) }) {
+			for _, s := range p.Subtasks {
+				where[s] = exchange.Peer{Node: p.Node, Address: p.Address}
+			}
 		}
 	}
 	a.wire = a.m.opts.Exchange.Open(exchange.Key{Job: d.Job, Attempt: d.Attempt}, where, d.Subtasks[0])

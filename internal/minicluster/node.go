@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/actors/subtask"
@@ -301,9 +302,11 @@ func (n *node) connect() {
 // hungUp tells the other workers of an attempt, now and then, that their connection to it is
 // lost.
 func (s *sim) hungUp(a *attempt) {
+	neighbours := decide.Neighbours(&a.deploy.Plan, a.deploy.Subtasks)
+	hears := func(n *node) bool { return slices.Contains(neighbours, n.id) }
 	for _, w := range s.workers {
 		for _, o := range w.attempts {
-			if o != a && o.deploy.Job == a.deploy.Job && o.deploy.Attempt == a.deploy.Attempt && s.r.IntN(2) == 0 {
+			if o != a && o.deploy.Job == a.deploy.Job && o.deploy.Attempt == a.deploy.Attempt && slices.ContainsFunc(o.nodes, hears) && s.r.IntN(2) == 0 {
 				o.fail(o.nodes[0].id, errHungUp)
 			}
 		}

@@ -56,6 +56,16 @@ func (a *attempt) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	return nil
 }
 
+// own adds subtasks that do nothing.
+func (a *attempt) own(e decide.Own) {
+	for _, id := range e.Subtasks {
+		if !slices.ContainsFunc(a.nodes, func(n *node) bool { return n.id == id }) {
+			a.s.stats.Moved++
+			a.nodes = append(a.nodes, &node{s: a.s, at: a, id: id, halted: true})
+		}
+	}
+}
+
 // halt puts subtasks that do nothing in the place of some. What these asked of the outside is not taken back.
 func (a *attempt) halt(e decide.Halt) {
 	for i, n := range a.nodes {

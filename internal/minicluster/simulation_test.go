@@ -115,6 +115,8 @@ func (s *Stats) add(o Stats) {
 	s.Disposed += o.Disposed
 	s.HeadStarts += o.HeadStarts
 	s.RanAhead += o.RanAhead
+	s.Followed += o.Followed
+	s.Moved += o.Moved
 	s.Mended += o.Mended
 	s.WentOn += o.WentOn
 	s.Waited += o.Waited
@@ -130,12 +132,16 @@ func TestSimulationEager(t *testing.T) { runSome(t, Options{Eager: true}) }
 func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
 
 // TestSimulationRestless hands jobs over all the time.
-func TestSimulationRestless(t *testing.T) { runSome(t, Options{Restless: true}) }
+func TestSimulationRestless(t *testing.T) {
+	if sum := runSome(t, Options{Restless: true}); sum.Followed == 0 {
+		t.Error("no head start was given a later checkpoint")
+	}
+}
 
 // TestSimulationBrittle restarts regions all the time.
 func TestSimulationBrittle(t *testing.T) {
-	if sum := runSome(t, Options{Brittle: true}); sum.WentOn < 20 {
-		t.Errorf("only %d times did subtasks go on beside a region that restarted", sum.WentOn)
+	if sum := runSome(t, Options{Brittle: true}); sum.WentOn < 20 || sum.Moved == 0 {
+		t.Errorf("only %d times did subtasks go on beside a region that restarted, and %d went to another worker", sum.WentOn, sum.Moved)
 	}
 }
 

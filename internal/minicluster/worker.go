@@ -66,10 +66,11 @@ func (w *worker) receive(m control.Message) {
 		for _, to := range before {
 			w.attempt(to).close()
 		}
-		if slices.Contains(w.begun, to) {
+		begun := to
+		if begun.Attempt = m.(control.Deploy).Number(); slices.Contains(w.begun, begun) {
 			w.s.violate("%s begins attempt %d of %s again", w.p.name, to.Attempt, to.Job)
 		}
-		w.begun = append(w.begun, to)
+		w.begun = append(w.begun, begun)
 		w.attempts = append(w.attempts, newAttempt(w, m.(control.Deploy)))
 	case decide.Missed:
 		w.send(control.Failed{To: to, Reason: decide.NotAhead})
@@ -139,6 +140,16 @@ func newAttempt(w *worker, d control.Deploy) *attempt {
 			a.budget = int64(1024 * (1 + s.r.IntN(16)))
 		}
 	}
+	if all := decide.Regions(&d.Plan, func(*dataflow.Operator) bool { return false }); len(all) > 1 {
+		a.Regions = all
+	}
+	if d.Takes != nil {
+		a.inbox = append(a.inbox, decide.Message{Message: d})
+		a.started = true
+		a.own(decide.Own{Subtasks: d.Subtasks})
+		s.tracef("%s joins attempt %d", w.p.name, d.Attempt)
+		return a
+	}
 	for _, id := range d.Subtasks {
 		a.nodes = append(a.nodes, &node{s: s, at: a, id: id, as: d.Attempt})
 	}
@@ -193,6 +204,8 @@ func (a *attempt) handle(ev decide.Event) {
 		case decide.Confirm:
 			a.s.stats.HeadStarts++
 			a.confirm(e.Deploy)
+		case decide.Own:
+			a.own(e)
 		case decide.Halt:
 			a.halt(e)
 		case decide.Resume:

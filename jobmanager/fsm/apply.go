@@ -94,6 +94,7 @@ type (
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
 		Failed  string           `json:"failed,omitempty" since:"6"` // why a region restarts under it, which counts as a restart
+		Left    []string         `json:"left,omitempty" since:"7"`   // all nodes whose subtasks of the running attempt go to others
 	}
 	// OpenEpoch hands out the next epoch; the answer is its number.
 	OpenEpoch struct {
@@ -430,7 +431,7 @@ func (m *Machine) attempt(at int64, c *NewAttempt) Result {
 	} else if c.Reserved != p.Attempt {
 		return Result{Err: fmt.Errorf("attempt %d of job %s is not its newest, that is %d: %w", c.Reserved, j.ID, p.Attempt, ErrStale)}
 	}
-	j.Attempt, j.Phase, j.Changed = p.Attempt, Initializing, at
+	j.Attempt, j.Phase, j.Changed, j.Left = p.Attempt, Initializing, at, nil
 	if c.Restart {
 		j.Restarts++
 	}
@@ -450,6 +451,9 @@ func (m *Machine) reserve(at int64, c *Reserve) Result {
 		j.Reason = c.Failed
 		j.Restarts++
 		j.failed(at, c.Failed)
+	}
+	if len(c.Left) > 0 {
+		j.Left = c.Left
 	}
 	p.Attempt = c.Attempt
 	return Result{Job: j.ID, Attempt: c.Attempt}

@@ -78,6 +78,8 @@ type Job struct {
 	// was lost, is answered with the job that it made.
 	Request string  `json:"request,omitempty"`
 	Apart   []Apart `json:"apart,omitempty" since:"4"`
+	// Left are nodes that were lost, and whose subtasks of the attempt others have taken.
+	Left []string `json:"left,omitempty" since:"7"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

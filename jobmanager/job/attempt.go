@@ -73,8 +73,9 @@ func (d *Driver) deploy() {
 // send deploys what is restored from m, or starts afresh.
 func (d *Driver) send(m *checkpoint.Manifest) {
 	j := d.job
-	msg := control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace}
+	msg := d.deployOf()
 	msg.Restored, msg.Parts = d.origin(m)
+	d.restored, d.regions, d.left = msg.Restored, nil, nil
 	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
 		var err error
 		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
@@ -84,6 +85,12 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	}
 	d.note(Info, "deploying", "attempt", j.Attempt, "restored", msg.Restored)
 	d.sayDeploy(msg, d.placed)
+}
+
+// deployOf returns what every Deploy of the attempt says.
+func (d *Driver) deployOf() control.Deploy {
+	j := d.job
+	return control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace}
 }
 
 // origin returns what subtasks are told of the checkpoint that they begin at, or of none.

@@ -126,6 +126,10 @@ type Driver struct {
 	coming   bool                    // nothing is known that keeps the job from running soon
 	trace    bool                    // the last one failed of the job's own code
 
+	restored dataflow.Epoch  // as the attempt's nodes were told
+	regions  control.Regions // of the attempt
+	left     []string        // nodes whose subtasks of it others have; replaced, never written
+
 	mend   *mend                                   // nil: no region restarts
 	mended map[dataflow.SubtaskID]dataflow.Attempt // the newest number that each was to restart under
 	ailing time.Time                               // when the first region failed since the newest checkpoint; zero: none did
@@ -135,7 +139,7 @@ type Driver struct {
 	held  []Event // what users asked meanwhile
 
 	requests map[string]func(checkpoint.Ref, string) // epochs that were asked for, by the Coordinator's id
-	last     written                                 // behind which a handover follows
+	last     written                                 // the newest while a handover is under way
 	next     *handover                               // what is being prepared beside the attempt that runs; nil: nothing
 	early    *headStart                              // of that; nil: it has none
 	confirms bool                                    // the attempt had one, and is not running yet
@@ -150,7 +154,7 @@ func New(opts Options, now time.Time, j *fsm.Job, p *fsm.Pipeline) *Driver {
 	d := &Driver{opts: opts.withDefaults(), job: j, pipe: p, coord: checkpoint.NewCoordinator(j.Options.Checkpoint), since: now,
 		answers: map[int]func(Done){}, heard: map[string]bool{}, requests: map[string]func(checkpoint.Ref, string){},
 		planned: j.Phase != fsm.Restarting || j.Planned} // that a job manager went is no failure of the job
-	d.gather, d.coming, d.apart = now.Add(opts.Claim), true, j.Apart
+	d.gather, d.coming, d.apart, d.left = now.Add(opts.Claim), true, j.Apart, j.Left
 	d.again = newRestarts(j.Options.Restart, d.opts.Times)
 	if (j.Phase == fsm.Running || j.Phase == fsm.Stopping) && opts.Claim > 0 {
 		d.stage, d.taken = claiming, new(taken)
@@ -212,7 +216,7 @@ func (d *Driver) handle(ev Event) {
 			d.claimed(m)
 		} else if m, ok := ev.Message.(control.Prepared); ok {
 			d.heardPrepared(m)
-		} else if ev.Target().Attempt == d.job.Attempt { // else of an attempt that is over
+		} else if to := ev.Target(); to.Attempt == d.job.Attempt && !slices.Contains(d.left, to.Node) { // else of what is over
 			d.message(ev.Message)
 		}
 	case Nodes:
@@ -315,6 +319,7 @@ func (d *Driver) message(m control.Message) {
 	switch m := m.(type) {
 	case control.Ready:
 		if d.stage == deploying && d.all(m.To) {
+			d.regions = m.Regions
 			d.ready(m.States)
 		}
 	case control.Cut:
@@ -333,10 +338,13 @@ func (d *Driver) message(m control.Message) {
 			d.step(checkpoint.Ended{Attempt: m.Attempt, Subtask: m.Subtask, Waits: m.Waits})
 		}
 	case control.Failed:
-		if !d.outlived(m.As, m.Region...) {
-			d.failed(m)
-		} else {
+		switch {
+		case m.Gone:
+			d.gone(m.Node, m)
+		case d.outlived(m.As, m.Region...):
 			d.startAgain(m)
+		default:
+			d.failed(m)
 		}
 	case control.Halted:
 		d.heardMend(m.Node, m.As, stopping)
@@ -371,7 +379,7 @@ func silent(placed []Placement, heard map[string]bool) (names string) {
 	return strings.Replace(names, ",", ":", 1)
 }
 
-// nodes takes note of who is there. An attempt does not survive the loss of one.
+// nodes takes note of who is there. What ran on one that is lost restarts.
 func (d *Driver) nodes(now []Node) {
 	shut := d.stage == idle && len(d.apart) > 0 && !d.hasRoom()
 	d.opts.Nodes = now
@@ -384,7 +392,7 @@ func (d *Driver) nodes(now []Node) {
 			continue
 		}
 		d.lost = p.Node
-		d.failed(control.Failed{Reason: fmt.Sprintf("task manager %s is lost", p.Node)})
+		d.gone(p.Node, control.Failed{Reason: fmt.Sprintf("task manager %s is lost", p.Node)})
 		if d.stage == halting && d.all(control.To{Node: p.Node}) {
 			d.settle()
 			return

@@ -90,7 +90,10 @@ func (d *Driver) uncommitted(e ending, reason string) {
 }
 
 // failed ends the attempt, or a region of it; that restarts unless nothing can cure it.
-func (d *Driver) failed(msg control.Failed) {
+func (d *Driver) failed(msg control.Failed) { d.failedAnd(msg, nil) }
+
+// failedAnd is failed where the region needs a move to restart by itself; nil: it does not.
+func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 	if d.stage != claiming && d.stage != deploying && d.stage != running {
 		return
 	}
@@ -112,7 +115,7 @@ func (d *Driver) failed(msg control.Failed) {
 		return
 	}
 	if d.mendable(msg) && d.joins() {
-		d.mendRegion(msg.Region, reason)
+		d.mendRegion(msg.Region, reason, mv)
 		return
 	}
 	if d.confirms { // one without a head start tells whose fault it is
@@ -142,7 +145,7 @@ func (d *Driver) failed(msg control.Failed) {
 		}
 	}
 	if next == fsm.Restarting && d.mendable(msg) && d.mendsSoon() {
-		d.mendRegion(msg.Region, reason)
+		d.mendRegion(msg.Region, reason, mv)
 		return
 	}
 	d.end(ending{phase: next, reason: reason})

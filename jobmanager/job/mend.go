@@ -12,7 +12,7 @@ import (
 )
 
 // A region is the subtasks that hang together, by rows or by a connector; the node of one that fails names
-// it. It restarts where it ran, from the newest checkpoint, while the rest of the attempt goes on. The log gives it the
+// it. It restarts where it ran (but see move.go), from the newest checkpoint, while the rest of the attempt goes on. The log gives it the
 // number of an attempt, which its channels and connectors go by, and which tells what its subtasks say from
 // what those before them said.
 //
@@ -29,6 +29,7 @@ type mend struct {
 	told     time.Time
 	retryAt  time.Time
 	silent   []string // nodes that have yet to answer
+	takers   []string // nodes that may not know of all their subtasks
 	resume   control.Resume
 }
 
@@ -82,7 +83,7 @@ func (d *Driver) restarted() int {
 }
 
 // mendRegion restarts a region, together with those that are not running again yet.
-func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string) {
+func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string, mv *move) {
 	was, m := d.mend, &mend{subtasks: slices.Clone(region), as: d.nextAttempt(), reason: reason}
 	if d.joins() {
 		m.reason, m.counted, m.retryAt = was.reason, was.counted || was.step == noting, was.retryAt
@@ -93,8 +94,11 @@ func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string) {
 		d.ailing = d.now
 	}
 	if was != nil {
-		m.as = max(m.as, was.as+1)
+		m.as, m.takers = max(m.as, was.as+1), was.takers
 		m.subtasks = append(slices.DeleteFunc(m.subtasks, func(s dataflow.SubtaskID) bool { return slices.Contains(was.subtasks, s) }), was.subtasks...)
+	}
+	if mv != nil {
+		d.apply(mv, m)
 	}
 	if d.mend, d.since = m, d.now; d.mended == nil {
 		d.mended = map[dataflow.SubtaskID]dataflow.Attempt{}
@@ -128,7 +132,7 @@ func (d *Driver) tendMend() {
 func (d *Driver) noteMend() {
 	m := d.mend
 	m.step = noting
-	c := &fsm.Reserve{Job: d.job.ID, Attempt: m.as}
+	c := &fsm.Reserve{Job: d.job.ID, Attempt: m.as, Left: d.left}
 	if !m.counted {
 		c.Failed = d.Mending()
 	}
@@ -199,10 +203,14 @@ func (d *Driver) sayMend() {
 	m := d.mend
 	m.told = d.now
 	for _, node := range m.silent {
-		if m.resume.To = d.to(node); m.step == opening {
+		halt := control.Halt{To: d.to(node), As: m.as, Subtasks: m.subtasks}
+		switch m.resume.To = halt.To; {
+		case m.step == opening:
 			d.do(Send{m.resume})
-		} else {
-			d.do(Send{control.Halt{To: d.to(node), As: m.as, Subtasks: m.subtasks}})
+		case slices.Contains(m.takers, node):
+			d.do(Send{d.handTo(halt)})
+		default:
+			d.do(Send{halt})
 		}
 	}
 }
@@ -213,7 +221,8 @@ func (d *Driver) heardMend(node string, as dataflow.Attempt, step mendStep) {
 	if m == nil || m.as != as || m.step != step {
 		return
 	}
-	if m.silent = slices.DeleteFunc(m.silent, func(n string) bool { return n == node }); len(m.silent) > 0 {
+	it := func(n string) bool { return n == node }
+	if m.takers, m.silent = slices.DeleteFunc(m.takers, it), slices.DeleteFunc(m.silent, it); len(m.silent) > 0 {
 		return
 	}
 	if m.step++; m.step == owing {

@@ -42,15 +42,7 @@ func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) ([]Placement, error) {
 func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
 	all := nodes
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Drained || n.Slots < 1 })
-	widest := map[string]int{}
-	for _, c := range p.Chains {
-		widest[c.SlotGroup] = max(widest[c.SlotGroup], c.Parallelism)
-	}
-	first, need := map[string]int{}, 0 // slot of each group
-	for _, group := range slices.Sorted(maps.Keys(widest)) {
-		first[group] = need
-		need += widest[group]
-	}
+	slotOf, need := slotsOf(p)
 	if len(nodes) > 0 { // jobs begin with different nodes: small ones would all meet on the first
 		at := turn(j.ID) % len(nodes)
 		nodes = l.first(calmFirst(slices.Concat(nodes[at:], nodes[:at])))
@@ -59,7 +51,6 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, undrain(all))
 	}
-	slotOf := func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }
 	slots = l.stay(p, slots, slotOf)
 	for _, s := range p.Subtasks() {
 		node := slots[slotOf(s)]
@@ -70,6 +61,20 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 		out[i].Subtasks = append(out[i].Subtasks, s)
 	}
 	return out, nil
+}
+
+// slotsOf numbers the slots that a plan needs.
+func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, need int) {
+	widest := map[string]int{}
+	for _, c := range p.Chains {
+		widest[c.SlotGroup] = max(widest[c.SlotGroup], c.Parallelism)
+	}
+	first := map[string]int{} // slot of each group
+	for _, group := range slices.Sorted(maps.Keys(widest)) {
+		first[group] = need
+		need += widest[group]
+	}
+	return func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }, need
 }
 
 // undrain says which nodes would have room, but are drained.

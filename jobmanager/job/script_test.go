@@ -36,6 +36,8 @@ type world struct {
 	unfit   []string        // or none of these, for a reason of its own
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes can give an attempt a head start
+	follows bool            // and that can follow checkpoints
+	regions control.Regions // as nodes say them
 	placed  map[string][]dataflow.SubtaskID
 	beside  control.To // the newest head start
 	plan    dataflow.Plan
@@ -166,8 +168,13 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		w.printf("%s: prepare attempt %d%s from epoch %d", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored)
 	case control.Deploy:
 		if m.Beside != nil {
-			w.printf("%s: attempt %d of %v beside %d", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt)
+			w.printf("%s: attempt %d of %v beside %d%s", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt, map[bool]string{true: fmt.Sprint(" with epoch ", m.Beside.Epoch)}[w.follows])
 			w.beside = to
+			break
+		}
+		if m.Takes != nil {
+			w.printf("%s: has %v, halt %v as %d", to.Node, m.Subtasks, m.Takes.Subtasks, m.Takes.As)
+			w.placed[to.Node] = m.Subtasks
 			break
 		}
 		w.printf("%s: %s %v from epoch %d%s", to.Node, map[bool]string{false: "deploy", true: "confirm"}[m.Confirms], m.Subtasks, m.Restored, map[bool]string{true: ", tracing"}[m.Trace])
@@ -186,7 +193,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 			w.printf("%s: parts of %d for attempt %d", to.Node, m.Epoch, to.Attempt)
 		}
 	case control.Trigger:
-		w.printf("%s: trigger%s", to.Node, map[bool]string{true: ", the last"}[m.Last])
+		w.printf("%s: trigger%s%s", to.Node, map[bool]string{true: ", the last"}[m.Last], map[bool]string{true: fmt.Sprint(" since ", m.Since)}[m.Since != 0])
 	case control.Cancel:
 		w.printf("%s: cancel%s", to.Node, map[bool]string{true: fmt.Sprint(" attempt ", to.Attempt)}[w.ahead])
 	default:
@@ -206,10 +213,15 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		}
 		say(control.Prepared{To: to, Refused: refused, Unfit: refused != "" && len(w.unfit) > 0, Ahead: w.ahead})
 	case control.Deploy:
-		if m.Beside != nil {
+		switch {
+		case m.Beside != nil && w.follows:
+			say(control.Running{To: to, Poised: true, Holds: m.Beside.Epoch})
+		case m.Beside != nil:
 			say(control.Running{To: to, Poised: true})
-		} else {
-			say(control.Ready{To: to})
+		case m.Takes != nil:
+			say(control.Halted{To: to, As: m.Takes.As})
+		default:
+			say(control.Ready{To: to, Regions: w.regions})
 		}
 	case control.Trigger:
 		if m.Last && w.lost["last"] {
@@ -277,7 +289,13 @@ func (w *world) command(d *datadriven.TestData) {
 		strategy := ""
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
-		w.output, w.ahead = !d.HasArg("no-output"), d.HasArg("ahead")
+		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
+		if plan := w.planOf(2); d.HasArg("regions") { // the subtasks of each index are one
+			w.regions = make(control.Regions, 2)
+			for _, s := range plan.Subtasks() {
+				w.regions[s.Index] = append(w.regions[s.Index], s)
+			}
+		}
 		w.apply(fsm.Command{Submit: &fsm.Submit{Job: fsm.Job{Pipeline: "p", Graph: graph(), Plan: w.planOf(2),
 			Options: fsm.Options{MaxRestarts: restarts, Restart: fsm.Restart{Strategy: fsm.Strategy(strategy), Delay: time.Second, Failures: 2}, Checkpoint: checkpoint.Options{Interval: time.Second}}}}})
 		w.lead(0)
@@ -301,7 +319,7 @@ func (w *world) command(d *datadriven.TestData) {
 			if d.HasArg("before") {
 				to.Attempt--
 			}
-			w.step(job.Message{Message: control.Running{To: to, Subtasks: w.placed[node], Started: !d.HasArg("not-started")}})
+			w.step(job.Message{Message: control.Running{To: to, Subtasks: w.placed[node], Started: !d.HasArg("not-started"), Regions: w.regions}})
 		}
 	case "tick":
 		w.step(job.Tick{})
@@ -333,7 +351,7 @@ func (w *world) command(d *datadriven.TestData) {
 	case "fail": // node: the first; apart: from another one; region: the subtasks of that index, opened under the number as
 		node := slices.Sorted(maps.Keys(w.placed))[0]
 		d.MaybeScanArgs(w.t, "node", &node)
-		m := control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text, Stop: d.HasArg("stop"), Code: d.HasArg("code"), Unfit: d.HasArg("unfit")}
+		m := control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text, Stop: d.HasArg("stop"), Code: d.HasArg("code"), Unfit: d.HasArg("unfit"), Gone: d.HasArg("gone")}
 		d.MaybeScanArgs(w.t, "apart", &m.Apart)
 		if d.MaybeScanArgs(w.t, "region", &n) {
 			m.Region = slices.DeleteFunc(w.plan.Subtasks(), func(s dataflow.SubtaskID) bool { return s.Index != n })
@@ -346,8 +364,8 @@ func (w *world) command(d *datadriven.TestData) {
 		w.step(job.Message{Message: m})
 	case "fail-ahead": // the head start does
 		w.step(job.Message{Message: control.Failed{To: w.beside, Reason: text, Stop: true}})
-	case "poised": // a node of the head start says so again
-		w.step(job.Message{Message: control.Running{To: w.beside, Poised: true}})
+	case "poised": // a node of the head start says so again; n: with that epoch
+		w.step(job.Message{Message: control.Running{To: w.beside, Poised: true, Holds: dataflow.Epoch(n)}})
 	case "cancel":
 		w.step(job.Cancel{ID: id})
 	case "stop":

@@ -15,8 +15,7 @@ import (
 
 // taken is what nodes say of the attempt together.
 type taken struct {
-	started  bool // rows flow
-	restored dataflow.Epoch
+	started bool // rows flow
 }
 
 // claimed hears that a node runs subtasks which this driver did not send there. What it
@@ -25,13 +24,16 @@ func (d *Driver) claimed(m control.Running) {
 	known := m.Attempt == d.job.Attempt && runsOn(d.placed, m.Node)
 	switch {
 	case known: // doubled
-	case d.stage != claiming || m.Attempt != d.job.Attempt:
+	case d.stage != claiming || m.Attempt != d.job.Attempt || slices.Contains(d.left, m.Node):
 		to := d.to(m.Node)
 		to.Attempt = m.Attempt
 		d.do(Send{control.Cancel{To: to}})
 	default:
 		d.placed = append(d.placed, Placement{m.Node, m.Subtasks})
-		d.taken.started, d.taken.restored = d.taken.started || m.Started, m.Restored
+		d.taken.started, d.restored = d.taken.started || m.Started, m.Restored
+		if m.Regions != nil { // who took subtasks over has not said them
+			d.regions = m.Regions
+		}
 		if d.whole() {
 			d.note(Info, "taking over", "attempt", d.job.Attempt, "nodes", len(d.placed))
 			d.planned = false
@@ -70,7 +72,7 @@ func (d *Driver) goesOn() *checkpoint.Running {
 		return nil
 	}
 	r := &checkpoint.Running{Opened: d.pipe.Epoch}
-	if last := d.pipe.Latest(); last != nil && last.Epoch > d.taken.restored && last.Kind != checkpoint.Adopted {
+	if last := d.pipe.Latest(); last != nil && last.Epoch > d.restored && last.Kind != checkpoint.Adopted {
 		r.Complete, r.Final = last.Epoch, last.Kind == checkpoint.Final
 	}
 	return r

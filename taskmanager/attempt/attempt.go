@@ -94,6 +94,8 @@ type (
 	}
 	// Confirm opens what is left of a head start; Ready of each subtask answers.
 	Confirm struct{ control.Deploy }
+	// Own says which subtasks are here from now on. The new ones are closed until a Resume.
+	Own struct{ Subtasks []dataflow.SubtaskID }
 	// Halt closes some subtasks; Halted answers.
 	Halt struct {
 		As       dataflow.Attempt
@@ -117,6 +119,7 @@ func (Order) effect()    {}
 func (Follow) effect()   {}
 func (RunAhead) effect() {}
 func (Confirm) effect()  {}
+func (Own) effect()      {}
 func (Halt) effect()     {}
 func (Resume) effect()   {}
 func (Upload) effect()   {}
@@ -135,6 +138,8 @@ type Machine struct {
 	States []dataflow.StateInfo
 	// Notes too: what connectors found when they were restored.
 	Notes []string
+	// Regions too: those of the plan.
+	Regions control.Regions
 
 	to       control.To
 	subtasks []dataflow.SubtaskID
@@ -150,11 +155,15 @@ type Machine struct {
 	mending
 }
 
-// New returns the Machine of a Deploy that has reached the node of that name.
+// New returns the Machine of a Deploy that has reached the node of that name. One with Takes opens no subtask, and
+// is its first Message.
 func New(d control.Deploy, node string) *Machine {
 	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
 	})}
+	if d.Takes != nil {
+		m.subtasks, m.started = nil, true
+	}
 	if d.Beside != nil {
 		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
 	}
@@ -174,7 +183,7 @@ func (m *Machine) Step(ev Event) []Effect {
 		if m.halt.As != 0 {
 			m.regionReady(ev.Subtask)
 		} else if m.ready[ev.Subtask] = true; len(m.ready) == len(m.subtasks) {
-			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes})
+			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions})
 		}
 	case Poised:
 		m.poised(ev)
@@ -249,6 +258,10 @@ func (m *Machine) message(msg control.Message) {
 		case m.failed:
 		case msg.Confirms:
 			m.confirm(msg)
+		case msg.Beside != nil:
+			m.follow(msg)
+		case msg.Takes != nil:
+			m.take(msg)
 		}
 	default:
 		panic(fmt.Sprintf("attempt: the job manager sent %T", msg))

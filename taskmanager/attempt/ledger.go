@@ -20,7 +20,7 @@ type Ledger struct {
 
 type entry struct {
 	control.Running
-	failed control.Message // nil: it has not
+	failed *control.Failed // nil: it has not
 }
 
 // Down takes a message of a job manager. It returns what the node is to hear, nil where a
@@ -37,10 +37,17 @@ func (l *Ledger) Down(m control.Message) control.Message {
 		if l.newest == nil {
 			l.newest = map[dataflow.JobID]dataflow.Attempt{}
 		}
-		if e := l.entry(m.To); e != nil && m.Confirms {
+		switch e := l.entry(m.To); {
+		case e != nil && m.Confirms:
 			e.Restored = m.Restored
-		} else if m.Attempt > l.newest[m.Job] { // else it is doubled, or late and never begins
-			l.newest[m.Job] = m.Attempt
+		case m.Number() <= l.newest[m.Job]: // it is doubled, or late and never begins
+		case e != nil: // it takes subtasks over
+			l.newest[m.Job], e.Subtasks = m.Number(), m.Subtasks
+			if e.failed != nil && e.failed.Gone {
+				e.failed = nil
+			}
+		default:
+			l.newest[m.Job] = m.Number()
 			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored}})
 		}
 	case control.Start, control.Trigger:
@@ -55,11 +62,15 @@ func (l *Ledger) Down(m control.Message) control.Message {
 func (l *Ledger) Up(m control.Message) control.Message {
 	m = control.Readdress(m, func(t *control.To) { t.Node, t.Term = l.Node, 0 })
 	switch m := m.(type) {
+	case control.Ready:
+		if e := l.entry(m.To); e != nil {
+			e.Regions = m.Regions
+		}
 	case control.Stopped:
 		l.live = slices.DeleteFunc(l.live, func(e entry) bool { return e.To == m.To })
 	case control.Failed:
 		if e := l.entry(m.To); e != nil && e.failed == nil && len(m.Region) == 0 { // that of a region may be mended, and is repeated until then
-			e.failed = m
+			e.failed = &m
 		}
 	}
 	return m
@@ -71,7 +82,7 @@ func (l *Ledger) Running() (out []control.Message) {
 	for _, e := range l.live {
 		out = append(out, e.Running)
 		if e.failed != nil {
-			out = append(out, e.failed)
+			out = append(out, *e.failed)
 		}
 	}
 	return out

@@ -53,6 +53,19 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 	return all
 }
 
+// Neighbours returns the other subtasks of a plan that some exchange rows with, as often as they have a channel.
+func Neighbours(p *dataflow.Plan, some []dataflow.SubtaskID) (others []dataflow.SubtaskID) {
+	for _, s := range some {
+		for _, ch := range p.Inputs(s) {
+			others = append(others, dataflow.SubtaskID{Chain: p.Edges[ch.Edge].From, Index: ch.From})
+		}
+		for _, ch := range p.Outputs(s) {
+			others = append(others, dataflow.SubtaskID{Chain: p.Edges[ch.Edge].To, Index: ch.To})
+		}
+	}
+	return slices.DeleteFunc(others, func(s dataflow.SubtaskID) bool { return slices.Contains(some, s) })
+}
+
 // mending is what a Machine knows of subtasks that restart while the attempt goes on.
 //
 // From a failure or a Halt until their Start they are said to have failed, again and again. The job manager
@@ -113,6 +126,23 @@ func (m *Machine) haltRegion(h control.Halt) {
 		return ok && slices.Contains(m.mine, e.Subtask)
 	})
 	m.do(Halt{h.As, m.mine})
+}
+
+// take adds the subtasks that a Deploy has more, and halts what it says.
+func (m *Machine) take(d control.Deploy) {
+	if d.Takes.As > m.halt.As {
+		if slices.ContainsFunc(d.Subtasks, func(s dataflow.SubtaskID) bool {
+			return !slices.Contains(m.subtasks, s) && !slices.Contains(d.Takes.Subtasks, s)
+		}) {
+			m.fail(control.Failed{Reason: "its worker process ended while subtasks moved to it"})
+			return
+		}
+		m.start() // those that were here
+		m.subtasks = d.Subtasks
+		m.gather.Expect(len(d.Subtasks))
+		m.do(Own{d.Subtasks})
+	}
+	m.haltRegion(*d.Takes)
 }
 
 // forget takes the subtasks of a Halt out of the failures before it, and drops those that have none of this node left.

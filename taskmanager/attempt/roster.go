@@ -45,17 +45,20 @@ func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	case d.Confirms:
 		return Missed, nil
 	case here:
+		if deploys {
+			r.newest[to.Job] = max(r.newest[to.Job], d.Number())
+		}
 		return Deliver, nil
 	}
 	switch m.(type) {
 	case control.Deploy:
-		if to.Attempt <= r.newest[to.Job] {
+		if d.Number() <= r.newest[to.Job] {
 			return Drop, nil // that attempt is over
 		}
 		if r.newest == nil {
 			r.newest = map[dataflow.JobID]dataflow.Attempt{}
 		}
-		r.newest[to.Job], r.live = to.Attempt, append(r.live, to)
+		r.newest[to.Job], r.live = d.Number(), append(r.live, to)
 		return Begin, before
 	case control.Cancel:
 		return Gone, nil

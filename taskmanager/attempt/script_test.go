@@ -147,6 +147,9 @@ func TestRoster(t *testing.T) {
 		{"another one, which ends that", control.Deploy{To: to(6), Beside: &control.Beside{Attempt: 4}}, 0, Begin, 1},
 		{"confirmed, which ends the one that ran", control.Deploy{To: to(6), Confirms: true}, 5, Confirms, 1},
 		{"confirmed, and not here", control.Deploy{To: to(7), Confirms: true}, 0, Missed, 0},
+		{"subtasks of one that is older than a head start was", control.Deploy{To: to(4), Takes: &control.Halt{As: 8}}, 4, Begin, 0},
+		{"more of them", control.Deploy{To: to(4), Takes: &control.Halt{As: 9}}, 0, Deliver, 0},
+		{"late again", control.Deploy{To: to(4), Takes: &control.Halt{As: 9}}, 4, Drop, 0},
 	} {
 		if tt.over != 0 {
 			r.Over(to(tt.over))

@@ -344,7 +344,7 @@ func (w *Workers) hear(p *worker, m control.Message) {
 		}
 		w.divide()
 		w.mu.Unlock()
-	case control.Ready:
+	case control.Ready, control.Resumed:
 		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
 	case control.Failed:
 		if m.Unfit && !w.waits(p) { // the job goes on elsewhere, and the disk may be full
@@ -390,7 +390,7 @@ func (w *Workers) over(p *worker, fault string) {
 	}
 	w.mu.Unlock()
 	if died {
-		w.opts.Up.Send(control.Failed{To: to, Reason: "the worker process ended: " + fault, Unfit: !p.spoke})
+		w.opts.Up.Send(control.Failed{To: to, Reason: "the worker process ended: " + fault, Unfit: !p.spoke, Gone: true})
 	}
 }
 
