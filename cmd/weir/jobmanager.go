@@ -207,7 +207,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 
 // watch shows the status until the process is asked to end.
 func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <-chan os.Signal) error {
-	tick := time.NewTicker(500 * time.Millisecond)
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for started, leader := time.Now(), ""; ; {
 		if now := jm.Leader(); now != leader && now != "" {

@@ -60,6 +60,8 @@ type sourceConfig struct {
 	reset      string // auto.offset.reset
 	committed  bool   // read_committed
 	props      map[string]string
+
+	holds bool // splits may be left unread for a while
 }
 
 func (c *sourceConfig) bounded() bool { return c.end != "never" }

@@ -42,7 +42,8 @@ func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 // fetch those that this subtask owns. It waits at most startup_timeout for
 // brokers and topics.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
-	r, err := s.reader(env)
+	l, limited := gen.(spi.Limited)
+	r, err := s.reader(env, limited && l.Drift() > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +73,7 @@ func (Source) Separable(dataflow.Connector) bool { return true }
 
 // Probe implements spi.Prober.
 func (s Source) Probe(ctx context.Context, env spi.Env) error {
-	r, err := s.reader(env)
+	r, err := s.reader(env, false)
 	if err != nil {
 		return err
 	}
@@ -86,12 +87,13 @@ func (s Source) Probe(ctx context.Context, env spi.Env) error {
 // probeWithin is how long brokers may take to answer a Probe.
 const probeWithin = 5 * time.Second
 
-// reader makes a reader that has asked nobody yet.
-func (s Source) reader(env spi.Env) (*reader, error) {
+// reader makes a reader that has asked nobody yet; holds: it may be told to leave splits unread.
+func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 	cfg, err := readSource(env.Connector, env.Settings, env.Pipeline, env.Operator)
 	if err != nil {
 		return nil, err
 	}
+	cfg.holds = holds
 	row, err := rowShapeOf(env, cfg.props)
 	if err != nil {
 		return nil, err
@@ -113,9 +115,15 @@ func (s Source) reader(env spi.Env) (*reader, error) {
 
 var errClosed = errors.New("kafka source: closed")
 
-// fetchWait is how long a broker may wait for records to come.
+// fetchWait is how long a broker may wait for records to come. It answers with the first one, so that asking
+// more often only costs both sides their sleep. But a record may wait that long where more bytes are asked for, and
+// so may what comes behind the fetch: a split that is no longer held, a look at the end of a bounded one.
 func (c *sourceConfig) fetchWait() time.Duration {
-	return millis(def(c.props["fetch.max.wait.ms"], "500"))
+	usual := "2000"
+	if c.holds || c.bounded() || number(def(c.props["fetch.min.bytes"], "1")) > 1 {
+		usual = "500"
+	}
+	return millis(def(c.props["fetch.max.wait.ms"], usual))
 }
 
 func (c *sourceConfig) fetchOptions() []kgo.Opt {
