@@ -22,7 +22,7 @@ type DistanceOptions struct {
 	Queries     []string
 	Events      int64
 	Repeat      int                                                      // runs of each way, in turn
-	StateBudget int64                                                    // bytes, of each process
+	StateBudget int64                                                    // bytes, of all processes together
 	Alone       func(ctx context.Context, query string) (float64, error) // events per CPU second of the query in one process
 	Tell        func(string)                                             // hears what is done
 }
@@ -82,7 +82,7 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool) 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget}}
+	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget / 2}}
 	defer f.close()
 	if err := f.start(8 * time.Second); err != nil {
 		return 0, err

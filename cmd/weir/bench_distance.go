@@ -60,7 +60,7 @@ the subtasks in each. It prints events per CPU second, of all processes together
 	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries")
 	cmd.Flags().IntVar(&o.Repeat, "repeat", 3, "runs of each way, in turn")
 	cmd.Flags().Var(&events, "events", "events to make")
-	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of each process")
+	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of the one process or of both together")
 	return cmd
 }
 
