@@ -71,6 +71,16 @@ func TestSilentJobManager(t *testing.T) {
 	}
 }
 
+// A server with a certificate of another cluster is not said to be away.
+func TestForeignCertificate(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	c := &client{addr: server.URL, patience: time.Minute}
+	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "is not accepted: give --tls-ca the ca.pem of its cluster") {
+		t.Errorf("error %v", err)
+	}
+}
+
 // A job that panicked takes one line of weir list.
 func TestListHasALinePerJob(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

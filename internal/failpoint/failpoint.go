@@ -24,6 +24,7 @@
 // number decides: SpoilOf says how, and the task manager does it.
 //
 // WEIR_SPEAKS=3-4 makes a process say that it speaks these versions of the cluster's protocol.
+// WEIR_SKEW=-1h makes a task manager say that its clock is so far off.
 //
 // Each process counts its own hits. The environment is read at the first use;
 // main calls Check before, so that a misspelt name stops the start instead of
@@ -46,6 +47,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // The environment variables that arm this package.
@@ -131,6 +133,7 @@ type armed struct {
 	log    string
 	stops  string
 	speaks [2]int // least and newest version; 0: as it does
+	skew   time.Duration
 }
 
 type target struct {
@@ -170,7 +173,7 @@ func Armed() bool { return current() != &idle }
 // process. Calls must not overlap.
 func SwitchOff(guards ...Guard) (restore func()) {
 	before := current()
-	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, speaks: before.speaks, off: map[Guard]bool{}}
+	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, speaks: before.speaks, skew: before.skew, off: map[Guard]bool{}}
 	for g := range before.off {
 		s.off[g] = true
 	}
@@ -190,9 +193,10 @@ func current() *armed {
 		s.log, s.stops = os.Getenv(EnvLog), os.Getenv(EnvStops)
 		spoil, serr := parseSpoil(os.Getenv(EnvSpoil))
 		speaks, verr := parseSpeaks(os.Getenv(EnvSpeaks))
-		err = errors.Join(err, serr, verr)
-		s.spoil, s.speaks, s.err = spoil, speaks, err
-		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && speaks[1] == 0 {
+		skew, kerr := parseSkew(os.Getenv(EnvSkew))
+		err = errors.Join(err, serr, verr, kerr)
+		s.spoil, s.speaks, s.skew, s.err = spoil, speaks, skew, err
+		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && speaks[1] == 0 && skew == 0 {
 			s = &idle
 		}
 		state.CompareAndSwap(nil, s)

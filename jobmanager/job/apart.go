@@ -98,12 +98,14 @@ func (d *Driver) stuck(reason string) string {
 	var names []string
 	cure := "give it the weir of the job manager"
 	for _, p := range d.apart {
-		if p.A == p.B {
-			names = append(names, cmp.Or(p.A, "the job manager"))
-			if !slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Process() == p.A && n.Foreign }) {
+		if i := slices.IndexFunc(d.opts.Nodes, func(n Node) bool { return n.Process() == p.A }); p.A == p.B && i >= 0 {
+			if names = append(names, cmp.Or(p.A, "the job manager")); !d.opts.Nodes[i].Foreign {
 				cure = "mend that there"
 			}
 		}
+	}
+	if len(names) == 0 { // they are gone: it lacks slots
+		return ""
 	}
 	return fmt.Sprintf("%s cannot start the job, and no other task manager has room for it: %s: %s, or start another task manager",
 		strings.Join(names, ", "), strings.ReplaceAll(reason, "\n", "; "), cure)

@@ -130,6 +130,7 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 			return
 		}
 		reason = stuck
+		d.note(Warn, "the job waits for a task manager", "reason", reason)
 	}
 	next := fsm.Restarting
 	if msg.Corrupt != "" && d.stage == deploying {

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/failpoint"
 )
 
 // JoinOptions configures a Membership. All but Discover, Clock and Log are required.
@@ -198,7 +199,7 @@ func (m *Membership) greet(s net.Conn, address string, within time.Duration) (*c
 	c, me := newConn(s, m.opts.Clock), m.opts.Member
 	me.Node, me.First = m.node, m.first
 	var w welcome
-	if err := errors.Join(s.SetDeadline(m.opts.Clock.Now().Add(within)), c.write(hello{protocolVersion, me, m.term, m.opts.Clock.Now()})); err != nil {
+	if err := errors.Join(s.SetDeadline(m.opts.Clock.Now().Add(within)), c.write(hello{protocolVersion, me, m.term, m.opts.Clock.Now().Add(failpoint.Skew())})); err != nil {
 		return nil, w, err
 	}
 	line, err := c.line()
