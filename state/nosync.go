@@ -2,36 +2,48 @@ package state
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// lazyFS is a file system that never syncs: a Pebble directory is thrown away
-// after a crash.
-type lazyFS struct{ vfs.FS }
+// lazyFS is a file system that never syncs: a Pebble directory is thrown away after a crash. But
+// while its store is at ease, files are handed to the disk as they are written. They would else
+// go there all at once some seconds later, and the rows' reads wait behind them.
+type lazyFS struct {
+	vfs.FS
+	atEase func() bool
+}
 
-type lazyFile struct{ vfs.File }
+type lazyFile struct {
+	vfs.File
+	atEase func() bool
+}
 
 func (lazyFile) Sync() error     { return nil }
 func (lazyFile) SyncData() error { return nil }
 
-func (lazyFile) SyncTo(int64) (bool, error) { return false, nil }
+func (f lazyFile) SyncTo(length int64) (bool, error) {
+	if !f.atEase() {
+		return false, nil
+	}
+	return f.File.SyncTo(length)
+}
 
-func lazy(f vfs.File, err error) (vfs.File, error) {
+func (fs lazyFS) lazy(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return lazyFile{f}, nil
+	return lazyFile{f, fs.atEase}, nil
 }
 
 func (fs lazyFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return lazy(fs.FS.Create(name, c))
+	return fs.lazy(fs.FS.Create(name, c))
 }
 
 func (fs lazyFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
-	return lazy(fs.FS.OpenReadWrite(name, c, o...))
+	return fs.lazy(fs.FS.OpenReadWrite(name, c, o...))
 }
 
-func (fs lazyFS) OpenDir(name string) (vfs.File, error) { return lazy(fs.FS.OpenDir(name)) }
+func (fs lazyFS) OpenDir(name string) (vfs.File, error) { return fs.lazy(fs.FS.OpenDir(name)) }
 
 func (fs lazyFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return lazy(fs.FS.ReuseForWrite(from, to, c))
+	return fs.lazy(fs.FS.ReuseForWrite(from, to, c))
 }
 
 // Unwrap lets Pebble find the file system below.

@@ -343,8 +343,7 @@ type countingWriter struct {
 	copy   []byte // a vfs.File may modify what it is given
 }
 
-// flushBytes is how much of a file is handed to the disk at a time, unless the file system is a store's. What is
-// fetched ahead would else go there all at once some seconds later, and the rows' reads wait behind it.
+// flushBytes is how much of a file is handed to the disk at a time, where that is done: see lazyFS.
 const flushBytes = 1 << 20
 
 func (c *countingWriter) Write(p []byte) (int, error) {

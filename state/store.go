@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/thin"
 )
 
 // Options configures a Store. A zero field means its default; Dir, Shared and Total
@@ -175,13 +176,14 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		opts: o, fs: lazyFS{o.FS}, groups: o.Groups,
+		opts: o, groups: o.Groups,
 		storage: &storage{sources: map[string]*source{}},
 		panes:   map[dataflow.StateID]bool{},
 		pins:    map[uint64]*pin{},
 		owned:   map[string]struct{}{},
 		local:   make(chan struct{}),
 	}
+	s.fs = lazyFS{o.FS, s.atEase}
 	s.queue = &queue{shared: o.Shared, store: s, ready: true}
 	close(s.local)
 	s.hurry = make(chan struct{})
@@ -363,7 +365,11 @@ func (s *Store) Close() error {
 	err := s.db.Close()
 	s.setFilter(nil)
 	s.fail(ErrClosed)
-	if rerr := s.fs.RemoveAll(s.fs.PathJoin(s.opts.Dir, "pebble")); err == nil {
+	dir := s.fs.PathJoin(s.opts.Dir, "pebble")
+	if s.Held() && s.opts.FS == Disk() { // the rows of the next attempt flow
+		thin.Out(s.opts.Clock, dir)
+	}
+	if rerr := s.fs.RemoveAll(dir); err == nil {
 		err = rerr
 	}
 	if err != nil {

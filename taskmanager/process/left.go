@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/thin"
 )
 
 // leftFor is how long the files of a worker that is gone wait for another attempt of its
@@ -30,11 +32,12 @@ type folders struct {
 }
 
 type folder struct {
-	path  string
-	job   dataflow.JobID
-	live  bool        // its worker runs
-	spent bool        // no attempt will link from it
-	timer *time.Timer // makes it spent; nil while live
+	path     string
+	job      dataflow.JobID
+	live     bool        // its worker runs
+	spent    bool        // no attempt will link from it
+	followed bool        // by one that runs now
+	timer    *time.Timer // makes it spent; nil while live
 }
 
 // findFolders returns folders with those that are in dir.
@@ -73,7 +76,11 @@ func (f *folders) begin(job dataflow.JobID, name string) (path string, former []
 
 // linked says that the worker in path has what it needs of the others of its job.
 func (f *folders) linked(job dataflow.JobID, path string) {
-	f.change(func(d *folder) { d.spent = d.spent || d.job == job && d.path != path })
+	f.change(func(d *folder) {
+		if d.job == job && d.path != path {
+			d.spent, d.followed = true, true
+		}
+	})
 }
 
 // over says that no attempt of the job follows here.
@@ -98,17 +105,24 @@ func (f *folders) wait(d *folder) {
 
 // change changes folders, and removes those that are of no more use.
 func (f *folders) change(one func(*folder)) {
+	var gone []*folder
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.all = slices.DeleteFunc(f.all, func(d *folder) bool {
 		if one(d); d.live || !d.spent {
 			return false
 		}
+		gone = append(gone, d)
+		return d.stop()
+	})
+	f.mu.Unlock()
+	for _, d := range gone {
+		if d.followed {
+			thin.Out(clock.Wall(), d.path)
+		}
 		if err := os.RemoveAll(d.path); err != nil {
 			f.log.Warn("local state of a worker stays", "job", d.job, "error", err)
 		}
-		return d.stop()
-	})
+	}
 }
 
 func (d *folder) stop() bool {
