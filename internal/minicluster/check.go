@@ -64,6 +64,8 @@ type seenJob struct {
 	over    bool
 
 	restarts, allowed int // allowed 0: any number
+
+	left []string // nodes whose subtasks others have
 }
 
 // A line is a history of output: what follows from one start. A job that goes on from
@@ -124,7 +126,10 @@ type (
 			Phase  string `json:"phase"`
 			Reason string `json:"reason"`
 		} `json:"phase"`
-		Reserve *struct{ Job, Failed string }
+		Reserve *struct {
+			Job, Failed string
+			Left        []string
+		}
 		Attempt *struct {
 			Job     string `json:"job"`
 			Restart bool   `json:"restart"`
@@ -269,7 +274,7 @@ func (c *checker) entry(b []byte, n, attempt uint64, job string, accepted bool) 
 				c.s.violate("a region of job %s restarts for the %dth time, %d are allowed", j.id, j.restarts, j.allowed)
 			}
 		}
-		j.p.reserved = attempt
+		j.p.reserved, j.left = attempt, append(j.left, e.Reserve.Left...)
 	case e.Open != nil:
 		p := c.jobs[e.Open.Job].p
 		if n <= p.opened {

@@ -23,7 +23,7 @@ func (c *checker) deleting(key string) {
 		if uint64(a.deploy.Attempt) < c.pipes[string(a.deploy.Pipeline)].attempt {
 			continue // over, without knowing it
 		}
-		if c.jobs[string(a.deploy.Job)].over {
+		if j := c.jobs[string(a.deploy.Job)]; j.over || slices.Contains(j.left, a.deploy.Node) {
 			continue
 		}
 		for _, n := range a.nodes {

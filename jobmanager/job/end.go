@@ -114,6 +114,10 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		d.restartAll()
 		return
 	}
+	if msg.Corrupt != "" && d.from == nil { // the job manager before knew what it was restored from
+		d.end(ending{phase: fsm.Restarting, reason: reason})
+		return
+	}
 	if d.mendable(msg) && d.joins() {
 		d.mendRegion(msg.Region, reason, mv)
 		return
