@@ -115,7 +115,8 @@ type (
 		Confirms bool    `json:"confirms,omitempty"` // the attempt is here already
 		// Takes gives the node subtasks of an attempt that runs, whose process is gone. Subtasks are all that
 		// it has from now on. It stands for this Halt, which names the new ones among others.
-		Takes *Halt `json:"takes,omitempty"`
+		Takes   *Halt   `json:"takes,omitempty"`
+		Regions Regions `json:"regions,omitempty"` // with Takes, as Ready said
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
 	// and from there to every node of the one with a head start. Files may be on the disk of

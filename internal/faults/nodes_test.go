@@ -22,7 +22,9 @@ func (c *crew) shows(words ...string) {
 			return "", err
 		}
 		defer answer.Body.Close()
-		var shown struct{ Jobs, Refused []struct{ Name, Reason string } }
+		var shown struct {
+			Jobs, Refused []struct{ Name, Reason string }
+		}
 		err = json.NewDecoder(answer.Body).Decode(&shown)
 		text := ""
 		for _, r := range append(shown.Jobs, shown.Refused...) {

@@ -156,6 +156,8 @@ func New(opts Options, now time.Time, j *fsm.Job, p *fsm.Pipeline) *Driver {
 		planned: j.Phase != fsm.Restarting || j.Planned} // that a job manager went is no failure of the job
 	d.gather, d.coming, d.apart, d.left = now.Add(opts.Claim), true, j.Apart, j.Left
 	d.again = newRestarts(j.Options.Restart, d.opts.Times)
+	d.now = now
+	d.awaitNodes()
 	if (j.Phase == fsm.Running || j.Phase == fsm.Stopping) && opts.Claim > 0 {
 		d.stage, d.taken = claiming, new(taken)
 	}
@@ -382,10 +384,14 @@ func silent(placed []Placement, heard map[string]bool) (names string) {
 // nodes takes note of who is there. What ran on one that is lost restarts.
 func (d *Driver) nodes(now []Node) {
 	shut := d.stage == idle && len(d.apart) > 0 && !d.hasRoom()
+	joined := len(now) > len(d.opts.Nodes)
 	d.opts.Nodes = now
 	defer d.moved()
 	if shut && d.hasRoom() { // it has not failed of itself
 		d.retryAt = d.now
+	}
+	if joined && d.stage == idle {
+		d.awaitNodes()
 	}
 	for _, p := range d.placed {
 		if slices.ContainsFunc(now, func(n Node) bool { return n.Name == p.Node }) {

@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -68,7 +69,11 @@ func (d *Driver) Mending() string {
 	if d.mend == nil {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason)
+	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason)
+	if wait := d.mend.retryAt.Sub(d.now); d.mend.step == resting && wait > 2*time.Second {
+		text += fmt.Sprintf("; by its restart strategy at %s", d.mend.retryAt.UTC().Format(time.RFC3339))
+	}
+	return text
 }
 
 // joins reports whether a failure is one with that of the mend under way: nothing of that is opened yet.
@@ -87,6 +92,9 @@ func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string, mv *move
 	was, m := d.mend, &mend{subtasks: slices.Clone(region), as: d.nextAttempt(), reason: reason}
 	if d.joins() {
 		m.reason, m.counted, m.retryAt = was.reason, was.counted || was.step == noting, was.retryAt
+		if mv != nil && !strings.Contains(m.reason, reason) { // it is no echo
+			m.reason += "; " + reason
+		}
 	} else {
 		m.retryAt = d.now.Add(d.backoff())
 	}

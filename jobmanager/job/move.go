@@ -107,7 +107,7 @@ func (d *Driver) apply(mv *move, m *mend) {
 // handTo returns a Halt for a node that has to be given subtasks with it.
 func (d *Driver) handTo(h control.Halt) control.Deploy {
 	msg := d.deployOf()
-	msg.To, msg.Restored, msg.Takes = h.To, d.restored, &h
+	msg.To, msg.Restored, msg.Takes, msg.Regions = h.To, d.restored, &h, d.regions
 	msg.Subtasks = d.placed[slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == h.Node })].Subtasks
 	return msg
 }

@@ -30,10 +30,7 @@ func (d *Driver) claimed(m control.Running) {
 		d.do(Send{control.Cancel{To: to}})
 	default:
 		d.placed = append(d.placed, Placement{m.Node, m.Subtasks})
-		d.taken.started, d.restored = d.taken.started || m.Started, m.Restored
-		if m.Regions != nil { // who took subtasks over has not said them
-			d.regions = m.Regions
-		}
+		d.taken.started, d.restored, d.regions = d.taken.started || m.Started, m.Restored, m.Regions
 		if d.whole() {
 			d.note(Info, "taking over", "attempt", d.job.Attempt, "nodes", len(d.placed))
 			d.planned = false
@@ -108,5 +105,15 @@ func (d *Driver) release() {
 		} else {
 			d.later = append(d.later, func() { d.handle(ev) })
 		}
+	}
+}
+
+// joinsApart is the part of Options.Claim by which nodes come to a new job manager one after the other.
+const joinsApart = 32
+
+// awaitNodes lets a job that is to restart wait until they have: all of it would go to the first.
+func (d *Driver) awaitNodes() {
+	if until := d.now.Add(d.opts.Claim / joinsApart); d.job.Phase == fsm.Restarting && d.now.Before(d.gather) && until.After(d.retryAt) {
+		d.retryAt = until
 	}
 }

@@ -48,7 +48,7 @@ func (l *Ledger) Down(m control.Message) control.Message {
 			}
 		default:
 			l.newest[m.Job] = m.Number()
-			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored}})
+			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored, Regions: m.Regions}})
 		}
 	case control.Start, control.Trigger:
 		if e := l.entry(m.Target()); e != nil {

@@ -91,7 +91,7 @@ const (
 )
 
 // NotRestarted is the failure of subtasks whose job manager was gone before they ran again.
-const NotRestarted = "the job manager changed while they were restarting"
+const NotRestarted = "the job manager changed while subtasks here were restarting"
 
 // closed reports whether what s says is of a subtask that is given up.
 func (m *Machine) closed(s dataflow.SubtaskID) bool {

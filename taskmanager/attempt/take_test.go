@@ -60,3 +60,13 @@ func TestLedgerOfTakes(t *testing.T) {
 		t.Errorf("it says %+v, want two subtasks and their regions", said)
 	}
 }
+
+// A job whose first nodes are all gone still has its regions for the next job manager.
+func TestLedgerOfJoining(t *testing.T) {
+	both := []dataflow.SubtaskID{{Chain: "c"}, {Chain: "c", Index: 1}}
+	l, d := Ledger{Node: "w"}, takes(2, both, both)
+	d.Regions = control.Regions{both[:1], both[1:]}
+	if l.Down(d); len(l.Running()) != 1 || len(l.Running()[0].(control.Running).Regions) != 2 {
+		t.Errorf("it says %+v, want two regions", l.Running())
+	}
+}
