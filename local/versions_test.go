@@ -65,8 +65,8 @@ func TestNeighbouringVersions(t *testing.T) {
 		return lead.Jobs.Refusals()
 	}
 	refused(2, control.Versions{Least: 1, Most: now}, fmt.Sprintf("version %d by now", next.Most))
-	const far = "this job manager speaks versions 8 to 9 of weir's protocol, the one at "
-	refused(2, control.Versions{Least: 8, Most: 9}, far)
+	const far = "this job manager speaks versions 98 to 99 of weir's protocol, the one at "
+	refused(2, control.Versions{Least: 98, Most: 99}, far)
 	waitFor(t, "users see it", func() bool { all := refusals(); return len(all) > 0 && strings.HasPrefix(all[len(all)-1].Reason, far) })
 	if j, err := c.start("new", ""); err == nil || !strings.Contains(err.Error(), far) {
 		t.Errorf("another one joins %v: %v", j, err)

@@ -71,9 +71,9 @@ func TestUpgradeNodeByNode(t *testing.T) {
 		t.Errorf("the job restarted: %v\n%s", err, out)
 	}
 
-	far := w.launch([]string{"taskmanager", "--job-manager", c.managers[0].joins, "--name", "far", "--dir", t.TempDir()}, "WEIR_SPEAKS=8-9")
+	far := w.launch([]string{"taskmanager", "--job-manager", c.managers[0].joins, "--name", "far", "--dir", t.TempDir()}, "WEIR_SPEAKS=98-99")
 	<-far.ended
-	const why = `task manager "far" speaks versions 8 to 9 of weir's protocol, the job manager versions 1 to `
+	const why = `task manager "far" speaks versions 98 to 99 of weir's protocol, the job manager versions 1 to `
 	if out, err := c.weir("nodes"); err != nil || far.death == nil || !strings.Contains(far.said(), why) || !strings.Contains(out, "far cannot join the cluster: "+why) {
 		t.Errorf("it ended with %v: %s\nweir nodes says: %v\n%s", far.death, far.said(), err, out)
 	}
