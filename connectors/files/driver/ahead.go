@@ -39,7 +39,8 @@ type chunk struct {
 	line   int64  // lines before it; -1: unknown
 	end    int64  // with a fault: offset behind what it is about
 	fault  error
-	last   bool // the file has no more for now
+	last   bool // the file had no more
+	visit  int  // with last: which of its visits found that
 }
 
 // rows is how the records of one file become rows.
@@ -62,6 +63,7 @@ func (r *reader) read() {
 		}
 		v := &visit{reader: r, split: r.todo[0].split, final: r.watch == 0 || r.todo[0].final}
 		r.todo = r.todo[1:]
+		v.split.visits++
 		r.mu.Unlock()
 		if v.path = r.find(v.split); v.path == "" {
 			if r.put(chunk{split: v.split, at: v.split.from, line: v.split.fromLine, last: true}) != nil {
@@ -111,7 +113,7 @@ func (r *reader) put(c chunk) error {
 		r.mu.Unlock()
 		return errStopped
 	}
-	c.path = c.split.path
+	c.path, c.visit = c.split.path, c.split.visits
 	r.queue = append(r.queue, c)
 	r.held += len(c.data)
 	wake := len(r.queue) == 1
@@ -131,6 +133,7 @@ type visit struct {
 	final  bool   // what stands behind the last line end is a line
 	text   *textfile.Text
 	size   int64 // of the file before anything of it was read: what comes later is news
+	mod    int64 // when it had been written last by then, where files go
 	rows   *rows
 	at     int64 // offset in the text up to which records were queued
 	line   int64
@@ -144,6 +147,13 @@ type visit struct {
 func (v *visit) run() error {
 	if v.content == "whole" {
 		return v.whole()
+	}
+	if v.after != afterKeep {
+		info, err := v.disk.Stat(v.path)
+		if err != nil {
+			return err
+		}
+		v.mod = info.ModTime().UnixNano()
 	}
 	file, free, err := v.open()
 	if err != nil {
@@ -236,7 +246,11 @@ func (v *visit) leave(size int64, pending bool) error {
 		s.before = v.before
 	}
 	s.from, s.fromLine, s.size, s.mod, s.rests = v.at, v.line, size, mod, rests
-	s.pending, s.since, s.queued = pending, since, false
+	s.pending, s.since, s.queued = pending, since, mod != 0 && mod != v.mod
+	if s.queued { // it was written meanwhile, and its size does not tell whether that was read
+		s.again = true
+		v.todo = append(v.todo, task{split: s})
+	}
 	v.mu.Unlock()
 	return v.put(chunk{split: s, at: v.at, line: v.line, last: true})
 }

@@ -73,10 +73,13 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	s := h.split
 	switch {
 	case h.last:
-		s.next, s.line, s.raw, s.done = h.at, h.line, false, !s.queued
+		if s.next != h.at {
+			s.open = mark{}
+		}
+		s.next, s.line, s.raw, s.done = h.at, h.line, false, !s.queued && h.visit == s.visits
 		s.gone = s.gone || s.lost && s.done
 	case h.rows != nil:
-		s.next, s.line, s.raw = h.end, after(h.line, 1), false
+		s.next, s.line, s.raw, s.open = h.end, after(h.line, 1), false, mark{}
 	}
 	r.head = chunk{}
 	return nil
@@ -137,7 +140,10 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	}
 	h.data = data
 	r.mu.Lock()
-	h.split.next, h.split.line, h.split.raw = h.at, h.line, false
+	h.split.next, h.split.line, h.split.raw, h.split.open = h.at, h.line, false, mark{}
+	if len(read) > 0 && !isEnd(read[len(read)-1]) {
+		h.split.open = endOf(read)
+	}
 	r.mu.Unlock()
 	if len(data) == 0 {
 		r.head = chunk{}

@@ -61,6 +61,9 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 			}
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
+		if !p.Done {
+			s.open = s.before
+		}
 		if again {
 			s.done, s.again = false, true
 		}
@@ -99,6 +102,8 @@ func (s *split) position(more, goes bool) []byte {
 				text += `,"held":true`
 			}
 		}
+	} else if s.open.n > 0 {
+		text += fmt.Sprintf(`,"of":%d,"sum":%d`, s.open.n, s.open.sum)
 	}
 	if s.id.Born != 0 {
 		text += fmt.Sprintf(`,"file":%d,"born":%d`, s.id.Number, s.id.Born)

@@ -252,6 +252,7 @@ type split struct {
 	line  int64       // lines before next; -1: unknown
 	raw   bool        // next counts bytes of the file, not of its text: an older release's position
 	done  bool        // all that was there has been handed out
+	open  mark        // of the text before next, if the last record had no line end
 
 	from     int64 // offset up to which records were queued
 	fromLine int64
@@ -260,6 +261,7 @@ type split struct {
 	again    bool          // it had been read to its end before
 	size     int64         // bytes of the file when it was last read
 	queued   bool          // it is to be read, or being read
+	visits   int           // that have begun
 	pending  bool          // something behind from was not read: it may not be whole
 	since    time.Duration // when size was found
 	warned   bool

@@ -32,7 +32,7 @@ func (v *visit) whole() error {
 	if err != nil {
 		return err
 	}
-	v.size, v.at, v.line = info.Size(), s.from, s.fromLine
+	v.size, v.mod, v.at, v.line = info.Size(), info.ModTime().UnixNano(), s.from, s.fromLine
 	if s.from > 0 && v.after == afterKeep {
 		v.env.Log.Warn("files source: a file was written after it was taken as a whole, and is not taken again: write new content under a new name", "path", v.path)
 		return v.leave(v.size, false)
@@ -58,7 +58,7 @@ func (v *visit) whole() error {
 		if clock.Sleep(v.ctx, v.clock, rest-age) != nil {
 			return errStopped
 		}
-		if now, err := v.disk.Stat(v.path); err != nil || now.Size() != info.Size() {
+		if now, err := v.disk.Stat(v.path); err != nil || now.Size() != info.Size() || !now.ModTime().Equal(info.ModTime()) {
 			return errors.Join(err, v.whole())
 		}
 	}

@@ -1,14 +1,19 @@
 package driver
 
 import (
+	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,6 +29,9 @@ func untilGone(t *testing.T, r spi.Reader, path string) {
 			return
 		}
 		r.(completer).Completed(1, r.Snapshot())
+		if _, n, err := r.Poll(new(lines), 1, nil); n > 0 || err != nil { // a file that was only touched is looked at again
+			t.Fatalf("%d more rows, %v", n, err)
+		}
 		runtime.Gosched()
 	}
 }
@@ -127,4 +135,70 @@ func TestGoneBeforeRead(t *testing.T) {
 	if ids, _ := r.Splits(); len(ids) != 2 {
 		t.Errorf("it has %q", ids)
 	}
+}
+
+// A file is not read to its end while rows wait that came to it after an earlier end.
+func TestEarlierEndIsNoEnd(t *testing.T) {
+	s, dir := newStage(t), t.TempDir()
+	path := filepath.Join(dir, "a.txt")
+	put(t, path, "a\n")
+	r := s.open(s.env(0, 1, "path", dir, "watch_interval", "1ms"), nil).(*reader)
+	readTo := func(offset int64) {
+		for ended := false; !ended; runtime.Gosched() {
+			r.mu.Lock()
+			ended = slices.ContainsFunc(r.queue, func(c chunk) bool { return c.last && c.at == offset })
+			r.mu.Unlock()
+		}
+	}
+	readTo(2)
+	f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.WriteString("b\nc\n"); errors.Join(err, f.Close()) != nil {
+		t.Fatal(err)
+	}
+	readTo(6)
+	for b := new(lines); len(b.Values) < 2; {
+		if _, _, err := r.Poll(b, 1, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var p position
+	if err := json.Unmarshal(r.Snapshot()[0].Position, &p); err != nil || p.Done || p.Next != 4 {
+		t.Errorf("before its last line the file is at %+v (%v)", p, err)
+	}
+}
+
+// meddler does something when the time is first asked for, as it is when a file was read.
+type meddler struct {
+	clock.Clock
+	once func()
+}
+
+func (m meddler) Monotonic() time.Duration {
+	m.once()
+	return m.Clock.Monotonic()
+}
+
+// What takes the name of a file while that is read is not taken for it, though it has its size.
+func TestNewContentWhileReading(t *testing.T) {
+	s, dir := newStage(t), t.TempDir()
+	path, other := filepath.Join(dir, "a.txt"), filepath.Join(t.TempDir(), "b.txt")
+	put(t, path, "a1\na2\n")
+	rested(t, other, "x1\nx2\n")
+	replace := sync.OnceFunc(func() {
+		if err := os.Rename(other, path); err != nil {
+			t.Error(err)
+		}
+	})
+	r, err := Source{Clock: meddler{clock.Wall(), replace}}.Open(t.Context(), s.env(0, 1, "path", dir, "after", "delete"), nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if got := s.drain(r, -1, nil); strings.Join(got, " ") != "a1 a2 x1 x2" {
+		t.Errorf("got %q", got)
+	}
+	untilGone(t, r, path)
 }
