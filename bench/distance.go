@@ -37,8 +37,8 @@ type DistanceResult struct {
 	Commit  string          `json:"commit"`
 }
 
-// A QueryDistance has the events per CPU second, of all processes together, in the best run of each way: what else
-// a machine does only ever adds time.
+// A QueryDistance has the events per CPU second, of all processes and all runs of each way together. The speed of a
+// shared machine drifts by a quarter within a minute, so the best runs of two ways cannot be compared.
 type QueryDistance struct {
 	Query string  `json:"query"`
 	Alone float64 `json:"one_process"`
@@ -54,19 +54,23 @@ func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err err
 		ways := []struct {
 			name string
 			run  func() (float64, error)
-			best *float64
+			all  *float64
 		}{
 			{"in one process", func() (float64, error) { return o.Alone(ctx, name) }, &q.Alone},
 			{"in two processes over a unix socket", func() (float64, error) { return o.apart(ctx, name, true) }, &q.Unix},
 			{"in two processes over TCP", func() (float64, error) { return o.apart(ctx, name, false) }, &q.TCP},
 		}
-		for range o.Repeat {
-			for _, way := range ways {
+		seconds := make([]float64, len(ways))
+		for round := range o.Repeat {
+			for turn := range ways {
+				i := (round + turn) % len(ways) // each is the first in turn
+				way := ways[i]
 				perCPU, err := way.run()
 				if err != nil {
 					return r, fmt.Errorf("%s %s: %w", name, way.name, err)
 				}
-				*way.best = max(*way.best, perCPU)
+				seconds[i] += float64(o.Events) / perCPU
+				*way.all = rate(o.Events*int64(round+1), seconds[i])
 				o.Tell(fmt.Sprintf("%s %s: %.0f K events per CPU second", name, way.name, perCPU/1e3))
 			}
 		}

@@ -22,7 +22,7 @@ func benchDistanceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "distance", Short: "Measure what it costs that rows go to another process", Args: cobra.NoArgs,
 		Long: `Distance runs Nexmark queries in one process, and then in two task managers on this machine, with half of
-the subtasks in each. It prints events per CPU second, of all processes together, in the best run of each way.`,
+the subtasks in each. It prints events per CPU second, of all processes and all runs of each way together.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 1 {
 				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
@@ -58,7 +58,7 @@ the subtasks in each. It prints events per CPU second, of all processes together
 	}
 	cli.AddFormat(cmd, &output)
 	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries")
-	cmd.Flags().IntVar(&o.Repeat, "repeat", 3, "runs of each way, in turn")
+	cmd.Flags().IntVar(&o.Repeat, "repeat", 5, "runs of each way, in turn")
 	cmd.Flags().Var(&events, "events", "events to make")
 	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of the one process or of both together")
 	return cmd
