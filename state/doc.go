@@ -35,7 +35,7 @@
 // methods may be called from one other goroutine at a time, concurrently with
 // them, unless they say otherwise. A Shared is safe for concurrent use.
 //
-// Durability: none on its own. Nothing is synced; after a crash the directory is
+// Durability: none on its own. No sync is relied on; after a crash the directory is
 // worth what the checksums of its files say, and the subtask restores the last
 // complete checkpoint. Row layout and file properties: docs/format/rows.md.
 package state

@@ -16,7 +16,8 @@ import (
 // Nobody waits for the files yet, and rows flow beside: it takes a quarter of a processor.
 func Fetch(ctx context.Context, o Options, files []dataflow.FileRef) error {
 	o = o.withDefaults()
-	s := &Store{opts: o, fs: o.FS, dir: o.FS.PathJoin(o.Dir, filesDir), ctx: ctx}
+	s := &Store{opts: o, dir: o.FS.PathJoin(o.Dir, filesDir), ctx: ctx}
+	s.fs = lazyFS{o.FS, s.atEase}
 	s.opts.Objects = &gentle{Objects: o.Objects, pace: pace{s: s}}
 	s.ahead.Store(true)
 	if err := s.fs.MkdirAll(s.dir, 0o755); err != nil {

@@ -343,19 +343,11 @@ type countingWriter struct {
 	copy   []byte // a vfs.File may modify what it is given
 }
 
-// flushBytes is how much of a file is handed to the disk at a time, where that is done: see lazyFS.
-const flushBytes = 1 << 20
-
 func (c *countingWriter) Write(p []byte) (int, error) {
-	before := c.length
 	c.sum = crc32.Update(c.sum, castagnoli, p)
 	c.length += int64(len(p))
 	c.copy = append(c.copy[:0], p...)
-	_, err := c.w.Write(c.copy)
-	if err == nil && c.length/flushBytes > before/flushBytes {
-		_, err = c.w.SyncTo(c.length)
-	}
-	if err != nil {
+	if _, err := c.w.Write(c.copy); err != nil {
 		return 0, err
 	}
 	return len(p), nil

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/weirstream/weir/internal/thin"
 )
 
 // FolderOptions configures OpenFolder. A zero field means its default.
@@ -253,7 +255,11 @@ func (f *Folder) write(ctx context.Context, key string, body io.Reader, size int
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	defer tmp.discard()
-	if err := fill(ctx, tmp.file, body, size); err != nil {
+	to := io.Writer(tmp.file)
+	if !f.noSync {
+		to = &thin.Writer{To: to, Sync: func() error { return f.fsync(tmp.file) }}
+	}
+	if err := fill(ctx, to, body, size); err != nil {
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	if !f.noSync {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/weirstream/weir/internal/thin"
 )
 
 // A folder that another process removed and made again is not taken for the one
@@ -56,5 +58,28 @@ func TestFolderMadeAgain(t *testing.T) {
 		if !slices.Contains(synced, ".") || !slices.Contains(synced, "a") {
 			t.Errorf("a put into a folder made again synced %q, want the root and a too", synced)
 		}
+	}
+}
+
+// A large object goes to the disk step by step.
+func TestFolderSyncsInSteps(t *testing.T) {
+	f, err := OpenFolder(t.TempDir(), FolderOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var at []int64
+	f.fsync = func(file *os.File) error {
+		info, err := file.Stat()
+		if err == nil && !info.IsDir() {
+			at = append(at, info.Size())
+		}
+		return err
+	}
+	if err := PutBytes(t.Context(), f, "k", make([]byte, 2*thin.Step+1)); err != nil {
+		t.Fatal(err)
+	}
+	if want := []int64{thin.Step, 2 * thin.Step, 2*thin.Step + 1}; !slices.Equal(at, want) {
+		t.Errorf("synced at %v, want %v", at, want)
 	}
 }

@@ -1,7 +1,7 @@
-// Package thin removes large files one by one, with rests. A disk that is told to discard hundreds of
-// megabytes at once lets the reads of running jobs wait for a quarter of a second.
+// Package thin writes and removes large files little by little. A disk that is told to flush or to discard
+// hundreds of megabytes at once lets the reads of running jobs wait for a millisecond for each.
 //
-// Concurrency: Out may be called from any goroutine. Durability: none.
+// Concurrency: Out may be called from any goroutine; a Writer belongs to one. Durability: none.
 package thin
 
 import (
