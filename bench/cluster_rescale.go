@@ -34,7 +34,8 @@ const (
 	probeEvery  = 10 * time.Millisecond // a row of each
 	probesAt    = float64(probedKeys) * float64(time.Second/probeEvery)
 	fullFor     = 5 * time.Second  // how long the full rate is measured
-	steadyFor   = 10 * time.Second // a job runs before anything is measured, and as long are its ordinary checkpoints watched
+	steadyFor   = 10 * time.Second // a job runs before anything is measured, and is watched after each change
+	ordinaryFor = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
 	unbounded   = 1e9              // rows a second
 	idling      = 1000
 	compactsFor = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
@@ -105,7 +106,9 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	o.Tell(fmt.Sprintf("the job takes %.0f rows a second; half of that flows from now on", full))
 	run(r.Rate)
 	began := c.now()
-	rest()
+	for range ordinaryFor {
+		rest()
+	}
 	do("checkpoint")
 	rescaled := c.now()
 	for _, parallelism := range []string{"4", "3"} {
@@ -126,6 +129,7 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	moved, other := worstGaps(rows, began, rescaled)
 	r.Checkpoint = max(moved, other)
 	r.Moved, r.Other = worstGaps(rows, rescaled, upgraded)
+	o.Tell(fmt.Sprintf("ordinary checkpoints were watched for %.0f s, the rescales for %.0f s", rescaled.Sub(began).Seconds(), upgraded.Sub(rescaled).Seconds()))
 	moved, other = worstGaps(rows, upgraded, c.now())
 	r.Upgrade = max(moved, other)
 	o.Tell(fmt.Sprintf("rows of a key waited %.0f ms at most for another parallelism, %.0f ms for another version", max(r.Moved, r.Other), r.Upgrade))
