@@ -103,7 +103,7 @@ func (d *driver) run() {
 func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool }) {
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
-		d.view.message(msg.Message)
+		d.view.message(msg.Message, now)
 	}
 	for _, e := range d.Step(now, ev) {
 		switch e := e.(type) {

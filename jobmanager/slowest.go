@@ -1,18 +1,39 @@
 package jobmanager
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 )
 
 // reports are the last two of a node; their difference makes rates.
-type reports struct{ now, before control.Report }
+type reports struct {
+	now, before control.Report
+	heard       time.Time // now, by the clock of the job manager; zero when the job is over
+}
 
-// merged returns the reports of all nodes as if one ran everything. v.mu is held.
-func (v *view) merged() (now, before control.Report) {
+// quietFor is how long a node may leave out its reports, which come each second, until users are told.
+const quietFor = 4 * time.Second
+
+func (r reports) stale(now time.Time) bool { return !r.heard.IsZero() && now.Sub(r.heard) > quietFor }
+
+// quiet tells of a task manager that reports no more, and is not given up yet. v.mu is held.
+func (v *view) quiet(now time.Time) string {
+	for _, p := range v.placed {
+		if r := v.reports[p.Node]; p.Node != "" && r.stale(now) {
+			return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", p.Node, r.heard.UTC().Format(time.RFC3339))
+		}
+	}
+	return ""
+}
+
+// merged returns the reports of all nodes as if one ran everything. No rows are known to flow on one that
+// reports no more. v.mu is held.
+func (v *view) merged(at time.Time) (now, before control.Report) {
 	add := func(to *control.Report, r control.Report) {
 		if r.At.After(to.At) {
 			to.At = r.At
@@ -20,8 +41,12 @@ func (v *view) merged() (now, before control.Report) {
 		to.Operators, to.Edges = append(to.Operators, r.Operators...), append(to.Edges, r.Edges...)
 	}
 	for _, node := range slices.Sorted(maps.Keys(v.reports)) {
-		add(&now, v.reports[node].now)
-		add(&before, v.reports[node].before)
+		r := v.reports[node]
+		if r.stale(at) {
+			r.before = r.now
+		}
+		add(&now, r.now)
+		add(&before, r.before)
 	}
 	return now, before
 }

@@ -81,7 +81,7 @@ func (v *view) end() {
 }
 
 // message takes note of what a node says of the current attempt.
-func (v *view) message(m control.Message) {
+func (v *view) message(m control.Message, now time.Time) {
 	switch m := m.(type) {
 	case control.Report:
 		v.mu.Lock()
@@ -92,7 +92,7 @@ func (v *view) message(m control.Message) {
 		v.sampled(m.Samples)
 		m.Samples = nil
 		last := v.reports[m.Node].now
-		v.reports[m.Node] = reports{now: stuck(m, last), before: last}
+		v.reports[m.Node] = reports{now: stuck(m, last), before: last, heard: now}
 	case control.Ready:
 		for _, n := range m.Notes {
 			v.note(fmt.Sprintf("attempt %d: %s", m.Attempt, n))
@@ -189,8 +189,8 @@ type Info struct {
 	Failures    []Failure                      `json:"failures,omitempty"`  // the last ones, newest last
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
-	nodes   []string // that told of its rows
-	mending bool     // Trouble is a region that restarts
+	nodes    []string // that told of its rows
+	outdated bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
 }
 
 // A Failure is what ended attempts, one after the other for the same reason.
@@ -298,11 +298,15 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	i.Stays, i.mending = v.stays, v.mending != ""
-	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(v.mending, v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
+	at, halted := m.opts.Clock.Now(), v.mending
+	if halted == "" && (j.Phase == fsm.Running || j.Phase == fsm.Stopping) {
+		halted = v.quiet(at)
+	}
+	i.Stays, i.outdated = v.stays, halted != ""
+	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
-	now, before := v.merged()
+	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)
 	for n := range i.Operators {
 		o := &i.Operators[n]

@@ -74,7 +74,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		say("the job is %s%s", j.Phase, after(": ", cmp.Or(j.Progress, j.Reason)))
 		return out
 	}
-	if j.mending { // what its subtasks said last is of before
+	if j.outdated { // what its subtasks said last is of before
 		line, _, _ := strings.Cut(j.Trouble, "\n")
 		return []string{line}
 	}

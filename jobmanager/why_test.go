@@ -40,7 +40,7 @@ func TestWhy(t *testing.T) {
 		"what follows is":     {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Held = 0.9 })}, "sums/0 has no room for its output 90 % of its time: it waits for out"},
 		"a barrier":           {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Awaits = "events/1" })}, "reads on when events/1 brings it"},
 		"it is aligned":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Early = true })}, "until slower sources have caught up"},
-		"a region restarts":   {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", mending: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
+		"a region restarts":   {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", outdated: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
 		"no more input":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Lag = 0 })}, "sums has read all that there is"},
 		"nothing":             {running, []SubtaskInfo{sub("sums", 0, none)}, "nothing holds sums back"},
 		"nothing was said":    {running, nil, "sums has not said anything"},

@@ -108,7 +108,11 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 	if msg.Node != "" && !msg.Code {
 		reason = "task manager " + msg.Node + ": " + reason
 	}
-	d.note(Error, "attempt failed", "attempt", d.job.Attempt, "reason", reason, "stop", msg.Stop)
+	what := "attempt failed"
+	if len(msg.Region) > 0 { // the next line says whether the others go on
+		what = "a region failed"
+	}
+	d.note(Error, what, "attempt", d.job.Attempt, "reason", reason, "stop", msg.Stop)
 	d.keepApart(msg)
 	if d.mend != nil && msg.Corrupt != "" { // a whole attempt may fall back
 		d.restartAll()

@@ -1,0 +1,36 @@
+package jobmanager
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// A node that reports no more is named before its lease ends, and its last rate counts no more.
+func TestQuietNode(t *testing.T) {
+	v, began := new(view), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	v.runsOn([]job.Placement{{Node: "tm-1"}, {Node: "tm-2"}}, "")
+	plan := dataflow.Plan{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "sums"}}}}
+	for second := range 9 {
+		now := began.Add(time.Duration(second) * time.Second)
+		for _, node := range []string{"tm-1", "tm-2"} {
+			if node == "tm-1" || second <= 2 || second == 8 {
+				v.message(control.Report{To: control.To{Node: node}, At: now, Operators: []control.OperatorReport{{Operator: "sums", In: int64(100 * second)}}}, now)
+			}
+		}
+		last, before := v.merged(now)
+		ops, _ := sumOperators(&plan, last, before)
+		switch said := v.quiet(now); {
+		case second != 7 && said != "":
+			t.Errorf("after %d s: %s", second, said)
+		case second == 2 && ops[0].InRate != 200:
+			t.Errorf("both nodes take %v rows a second", ops[0].InRate)
+		case second == 7 && (ops[0].InRate != 100 || !strings.HasPrefix(said, "task manager tm-2 has said nothing of the job since 2026-01-01T12:00:02Z")):
+			t.Errorf("one node takes %v rows a second, and of the other is said %q", ops[0].InRate, said)
+		}
+	}
+}
