@@ -12,6 +12,25 @@ type cursor struct {
 	*pebble.Iterator
 	doubt bool  // it asks the filters of level 6
 	age   int64 // of its shelf when it was made
+	rows  int   // that it was asked for
+	many  bool  // the last that was looked at lay in many files
+}
+
+// dear counts a row that it stands at, and tells now and then that the last ones have each taken many blocks
+// from files because they lie in many. It may move on.
+func (c *cursor) dear() bool {
+	if c.rows++; c.rows%dearRows != 0 {
+		return false
+	}
+	was := c.many
+	if c.many = false; c.Valid() {
+		c.Next() // over all versions of the row
+		did := c.Stats()
+		read := did.InternalStats.BlockBytes - did.InternalStats.BlockBytesInCache
+		c.many = did.ForwardStepCount[pebble.InternalIterCall] >= dearVersions && read > dearRows*dearBytes
+	}
+	c.ResetStats()
+	return was && c.many
 }
 
 // A shelf holds the cursor of a store while nobody reads. A cursor sees the files that there were when
@@ -36,7 +55,7 @@ func (s *shelf) take(db *pebble.DB, doubt bool) (*cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &cursor{it, doubt, age}, nil
+	return &cursor{Iterator: it, doubt: doubt, age: age}, nil
 }
 
 // put gives a cursor back.

@@ -65,12 +65,13 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 		ask = apart(ask)
 	}
 	done := 0
-	if len(ask) >= fewRows || s.Settled() {
+	if s.singly <= 0 && (len(ask) >= fewRows || s.Settled()) {
 		var err error
 		if done, err = s.loadSorted(ask, keys, f == nil, got); err != nil {
 			return err
 		}
 	}
+	s.singly = max(0, s.singly-(len(ask)-done))
 	for _, i := range ask[done:] { // as a rule none
 		if err := s.get(keys[i], i, got); err != nil {
 			return err
@@ -112,8 +113,18 @@ func apart(ask []int) []int {
 // not here yet: an iterator reads a block of every file that has a row, a get only that of the newest.
 const fewRows = 4
 
+// Rows that change often lie in many files. When an iterator has twice read more than dearBytes for each of dearRows,
+// the last of which had dearVersions, the next singlyRows are got one by one. Other rows would be slower so: a get
+// has to find the index and the filter of each file again, which a small cache does not keep.
+const (
+	dearVersions = 4
+	dearBytes    = 2 * blockBytes
+	dearRows     = 32
+	singlyRows   = 8192
+)
+
 // loadSorted reads rows in one pass and returns how many of ask it has done: all, or
-// those before a read that failed. doubt tells that absence is likely: the filters of
+// those before a read that failed or before it became too dear. doubt tells that absence is likely: the filters of
 // level 6, where most rows are, are worth asking then.
 func (s *Store) loadSorted(ask []int, keys [][]byte, doubt bool, got func(i int, row []byte) error) (done int, err error) {
 	it, err := s.shelf.take(s.db, doubt)
@@ -133,6 +144,10 @@ func (s *Store) loadSorted(ask []int, keys [][]byte, doubt bool, got func(i int,
 		}
 		if err := got(i, row); err != nil {
 			return n, err
+		}
+		if it.dear() {
+			s.singly = singlyRows
+			return n + 1, nil
 		}
 	}
 	return len(ask), nil

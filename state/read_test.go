@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -72,5 +73,34 @@ func TestSparseLoad(t *testing.T) {
 		if per := fs.bytes.Load() / asked; per > 2*blockBytes {
 			t.Errorf("%s: %d bytes were read for each row, of blocks of %d", s.opts.Dir, per, blockBytes)
 		}
+	}
+}
+
+// Rows that lie in many files are read from the newest, not from all.
+func TestLoadOfManyVersions(t *testing.T) {
+	fs := &readFS{FS: vfs.NewMem()}
+	s := openStore(t, Options{Shared: newShared(t), FS: fs, Dir: "/s", Total: 128, RebaseBytes: 1 << 40})
+	const total, versions, asked = 12_000, 8, 600
+	var newest *sorted
+	for e := range versions {
+		newest = sample(rand.New(rand.NewPCG(1, uint64(e))), total, total, 800)
+		if _, err := s.WriteEpoch(t.Context(), dataflow.Epoch(e+1), []spi.Frozen{newest}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var probes []uint64
+	var keys [][]byte
+	for i := range asked {
+		k, h := sortedKey(i*(total/asked), total, 128)
+		keys, probes = append(keys, k), append(probes, h)
+	}
+	fs.bytes.Store(0)
+	for i, row := range loadAll(t, s, probes, keys) {
+		if !bytes.Equal(row, newest.rows[i*(total/asked)]) {
+			t.Fatalf("row %d is not the newest", i)
+		}
+	}
+	if per := fs.bytes.Load() / asked; per > 3*blockBytes {
+		t.Errorf("%d bytes were read for each row, of blocks of %d", per, blockBytes)
 	}
 }

@@ -122,6 +122,7 @@ type Store struct {
 	scanErr error                 // of the last Scan; the subtask's turn only
 	shelf   shelf
 	ask     []int // buffer of Load; the subtask's turn only
+	singly  int   // rows that Load is yet to get one by one; likewise
 
 	// write is held by whatever changes the rows that Pebble holds: WriteEpoch,
 	// Restore, Excise. It is taken before mu.
