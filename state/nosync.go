@@ -49,8 +49,9 @@ func (f *newFile) step() error {
 	return f.File.SyncData()
 }
 
-func (f *newFile) Close() (err error) {
-	if !f.left && f.steps.Gathered() >= leastSynced {
+func (f *newFile) Close() error {
+	err := f.steps.Wait()
+	if err == nil && !f.left && f.steps.Gathered() >= leastSynced {
 		err = f.File.SyncData()
 	}
 	return errors.Join(err, f.File.Close())

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -9,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/thin"
 )
 
-// syncNoter notes how long its one file was at each sync.
+// syncNoter counts the syncs of its one file.
 type syncNoter struct {
 	vfs.FS
 	file notedFile
@@ -17,8 +16,7 @@ type syncNoter struct {
 
 type notedFile struct {
 	vfs.File
-	length int
-	synced []int
+	syncs int
 }
 
 func (fs *syncNoter) Create(name string, c vfs.DiskWriteCategory) (_ vfs.File, err error) {
@@ -26,13 +24,8 @@ func (fs *syncNoter) Create(name string, c vfs.DiskWriteCategory) (_ vfs.File, e
 	return &fs.file, err
 }
 
-func (f *notedFile) Write(p []byte) (int, error) {
-	f.length += len(p)
-	return len(p), nil
-}
-
 func (f *notedFile) SyncData() error {
-	f.synced = append(f.synced, f.length)
+	f.syncs++
 	return nil
 }
 
@@ -43,13 +36,13 @@ func TestFilesGoSteadily(t *testing.T) {
 		category vfs.DiskWriteCategory
 		atEase   bool
 		size     int
-		want     []int
+		syncs    int
 	}{
-		"tiny":            {vfs.WriteCategoryUnspecified, true, leastSynced - 1, nil},
-		"small":           {vfs.WriteCategoryUnspecified, false, leastSynced, []int{leastSynced}},
-		"large":           {vfs.WriteCategoryUnspecified, false, large, nil},
-		"large, at ease":  {vfs.WriteCategoryUnspecified, true, large, []int{thin.Step, 2 * thin.Step, large}},
-		"of a compaction": {"pebble-compaction", false, large, []int{thin.Step, 2 * thin.Step, large}},
+		"tiny":            {vfs.WriteCategoryUnspecified, true, leastSynced - 1, 0},
+		"small":           {vfs.WriteCategoryUnspecified, false, leastSynced, 1},
+		"large":           {vfs.WriteCategoryUnspecified, false, large, 0},
+		"large, at ease":  {vfs.WriteCategoryUnspecified, true, large, 3},
+		"of a compaction": {"pebble-compaction", false, large, 3},
 	} {
 		disk := &syncNoter{FS: vfs.NewMem()}
 		f, err := lazyFS{disk, func() bool { return tt.atEase }}.Create("a", tt.category)
@@ -59,8 +52,8 @@ func TestFilesGoSteadily(t *testing.T) {
 		if _, err := f.Write(make([]byte, tt.size)); err != nil || f.SyncData() != nil || f.Close() != nil {
 			t.Fatal(name, err)
 		}
-		if !slices.Equal(disk.file.synced, tt.want) {
-			t.Errorf("%s: synced at %v, want %v", name, disk.file.synced, tt.want)
+		if disk.file.syncs != tt.syncs {
+			t.Errorf("%s: %d syncs, want %d", name, disk.file.syncs, tt.syncs)
 		}
 	}
 }

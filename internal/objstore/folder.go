@@ -1,6 +1,7 @@
 package objstore
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -255,11 +256,13 @@ func (f *Folder) write(ctx context.Context, key string, body io.Reader, size int
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	defer tmp.discard()
-	to := io.Writer(tmp.file)
-	if !f.noSync {
-		to = &thin.Writer{To: to, Sync: func() error { return f.fsync(tmp.file) }}
-	}
-	if err := fill(ctx, to, body, size); err != nil {
+	steps := &thin.Writer{To: tmp.file, Sync: func() error {
+		if f.noSync {
+			return nil
+		}
+		return f.fsync(tmp.file)
+	}}
+	if err := cmp.Or(fill(ctx, steps, body, size), steps.Wait()); err != nil {
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	if !f.noSync {

@@ -1,6 +1,7 @@
 package objstore
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,25 +62,30 @@ func TestFolderMadeAgain(t *testing.T) {
 	}
 }
 
-// A large object goes to the disk step by step.
+// A large object goes to the disk step by step, and is not put if any of them fails.
 func TestFolderSyncsInSteps(t *testing.T) {
 	f, err := OpenFolder(t.TempDir(), FolderOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var at []int64
-	f.fsync = func(file *os.File) error {
-		info, err := file.Stat()
-		if err == nil && !info.IsDir() {
-			at = append(at, info.Size())
+	const steps = 3
+	broken := errors.New("the disk is broken")
+	for fails := 1; fails <= steps+1; fails++ {
+		syncs := 0
+		f.fsync = func(file *os.File) error {
+			info, err := file.Stat()
+			if err == nil && !info.IsDir() {
+				if syncs++; syncs == fails {
+					return broken
+				}
+			}
+			return err
 		}
-		return err
-	}
-	if err := PutBytes(t.Context(), f, "k", make([]byte, 2*thin.Step+1)); err != nil {
-		t.Fatal(err)
-	}
-	if want := []int64{thin.Step, 2 * thin.Step, 2*thin.Step + 1}; !slices.Equal(at, want) {
-		t.Errorf("synced at %v, want %v", at, want)
+		err := PutBytes(t.Context(), f, "k", make([]byte, (steps-1)*thin.Step+1))
+		_, absent := f.Stat(t.Context(), "k")
+		if lost := fails <= steps; errors.Is(err, broken) != lost || errors.Is(absent, ErrNotFound) != lost || syncs != min(fails, steps) {
+			t.Errorf("sync %d fails: %d were made, put: %v, stat: %v", fails, syncs, err, absent)
+		}
 	}
 }
