@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/sftp"
@@ -31,7 +32,9 @@ const (
 // A chunk is some whole records of a file, or a fault of it.
 type chunk struct {
 	split  *split
-	path   string // of its file
+	path   string      // of its file
+	file   samefile.ID // that it is of
+	before mark        // with last: of the text before at
 	rows   *rows
 	quotes bool   // cells of data have quotes
 	data   []byte // of an oversized record only its beginning
@@ -113,7 +116,7 @@ func (r *reader) put(c chunk) error {
 		r.mu.Unlock()
 		return errStopped
 	}
-	c.path, c.visit = c.split.path, c.split.visits
+	c.path, c.file, c.visit = c.split.path, c.split.id, c.split.visits
 	r.queue = append(r.queue, c)
 	r.held += len(c.data)
 	wake := len(r.queue) == 1
@@ -160,6 +163,14 @@ func (v *visit) run() error {
 		return err
 	}
 	defer free()
+	if other, err := v.identify(file); err != nil {
+		return errors.Join(err, file.Close())
+	} else if other {
+		if err := file.Close(); err != nil {
+			return err
+		}
+		return v.anew()
+	}
 	text, err := textfile.New(file, v.form.Encoding, v.form.AnyBytes)
 	if errors.Is(err, textfile.ErrKind) {
 		return v.fault(err, true)
@@ -252,7 +263,7 @@ func (v *visit) leave(size int64, pending bool) error {
 		v.todo = append(v.todo, task{split: s})
 	}
 	v.mu.Unlock()
-	return v.put(chunk{split: s, at: v.at, line: v.line, last: true})
+	return v.put(chunk{split: s, at: v.at, line: v.line, before: s.before, last: true})
 }
 
 // fault ends the visit of a file that cannot be read on; unless it counts, the rest of

@@ -20,7 +20,7 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		return 0, 0, r.failure
 	}
 	index := r.head.split.at
-	if r.head.fault != nil || r.head.last {
+	if r.head.fault != nil || len(r.head.data) == 0 {
 		err = r.note(bad)
 	} else {
 		n, err = r.decode(b, most, bad)
@@ -57,7 +57,7 @@ func (r *reader) next() bool {
 	return true
 }
 
-// note takes a head without records: a fault, or the end of what a file has.
+// note takes a head without records: a fault, the end of what a file has, or its beginning anew.
 func (r *reader) note(bad *[]spi.Rejected) error {
 	h := r.head
 	if h.fault != nil {
@@ -73,13 +73,16 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	s := h.split
 	switch {
 	case h.last:
-		if s.next != h.at {
-			s.open = mark{}
-		}
+		s.ended = h.before
 		s.next, s.line, s.raw, s.done = h.at, h.line, false, !s.queued && h.visit == s.visits
 		s.gone = s.gone || s.lost && s.done
+	case h.fault == nil:
+		s.next, s.line, s.raw, s.ended = 0, 0, false, mark{}
 	case h.rows != nil:
-		s.next, s.line, s.raw, s.open = h.end, after(h.line, 1), false, mark{}
+		s.next, s.line, s.raw, s.ended = h.end, after(h.line, 1), false, mark{}
+	}
+	if h.fault == nil || h.rows != nil {
+		s.of = h.file
 	}
 	r.head = chunk{}
 	return nil
@@ -140,9 +143,10 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	}
 	h.data = data
 	r.mu.Lock()
-	h.split.next, h.split.line, h.split.raw, h.split.open = h.at, h.line, false, mark{}
+	h.split.next, h.split.line, h.split.raw, h.split.ended = h.at, h.line, false, mark{}
+	h.split.of = h.file
 	if len(read) > 0 && !isEnd(read[len(read)-1]) {
-		h.split.open = endOf(read)
+		h.split.ended = endOf(read)
 	}
 	r.mu.Unlock()
 	if len(data) == 0 {

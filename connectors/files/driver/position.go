@@ -46,7 +46,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		done, again := p.Done || !p.Text && p.Next == p.Size, false
 		if done && r.after != afterKeep && p.Mod != 0 {
 			info, err := r.disk.Stat(path)
-			again = err == nil && (info.Size() != p.Size || info.ModTime().UnixNano() != p.Mod)
+			again = err == nil && (info.Size() != p.Size || info.ModTime().UnixNano() != p.Mod || r.replaced(path, p.id()))
 			if err != nil || again && !p.Held {
 				continue // it went; what is there now has its name and is new
 			}
@@ -56,14 +56,12 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 			if err != nil {
 				return fmt.Errorf("%s: a file of the checkpoint was not read to its end: %w", sourceWho, err)
 			}
-			if info.Size() < p.Size {
+			if info.Size() < p.Size && (r.after == afterKeep || p.Of == 0) { // else it was written anew at its end
 				return fmt.Errorf("%s: %s had %d bytes at the checkpoint and has %d now: files must not change", sourceWho, path, p.Size, info.Size())
 			}
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
-		if !p.Done {
-			s.open = s.before
-		}
+		s.ended = s.before
 		if again {
 			s.done, s.again = false, true
 		}
@@ -102,11 +100,11 @@ func (s *split) position(more, goes bool) []byte {
 				text += `,"held":true`
 			}
 		}
-	} else if s.open.n > 0 {
-		text += fmt.Sprintf(`,"of":%d,"sum":%d`, s.open.n, s.open.sum)
+	} else if s.ended.n > 0 {
+		text += fmt.Sprintf(`,"of":%d,"sum":%d`, s.ended.n, s.ended.sum)
 	}
-	if s.id.Born != 0 {
-		text += fmt.Sprintf(`,"file":%d,"born":%d`, s.id.Number, s.id.Born)
+	if id := cmp.Or(s.of, s.id); id.Born != 0 {
+		text += fmt.Sprintf(`,"file":%d,"born":%d`, id.Number, id.Born)
 	}
 	return fmt.Appendf(nil, `{"next":%d,"size":%d,"line":%d%s}`, s.next, s.size, s.line+1, text)
 }

@@ -201,3 +201,12 @@ func (r *reader) find(s *split) string {
 	}
 	return s.path
 }
+
+// replaced tells whether another file than id is known to have a name now.
+func (r *reader) replaced(path string, id samefile.ID) bool {
+	if id.Born == 0 {
+		return false
+	}
+	now := r.idOf(path)
+	return now.Born != 0 && now != id
+}

@@ -252,7 +252,8 @@ type split struct {
 	line  int64       // lines before next; -1: unknown
 	raw   bool        // next counts bytes of the file, not of its text: an older release's position
 	done  bool        // all that was there has been handed out
-	open  mark        // of the text before next, if the last record had no line end
+	ended mark        // of the text before next, if the file ended there when it was read
+	of    samefile.ID // the file that next counts in, where another one may take its place; zero: id
 
 	from     int64 // offset up to which records were queued
 	fromLine int64
@@ -388,7 +389,7 @@ func (r *reader) add(found []*split) {
 	for _, f := range found {
 		switch s := r.known[f.path]; {
 		case s != nil:
-			r.again(s, f.size)
+			r.again(s, f.size, f.id.Number != s.id.Number && r.replaced(s.path, s.id))
 		case spi.OwnsSplit(f.path, 0, r.env.Index, r.env.Parallelism) && r.claim(f):
 			r.take(f)
 		}
@@ -396,8 +397,8 @@ func (r *reader) add(found []*split) {
 	r.changed.Broadcast()
 }
 
-// again reads a file anew that has size bytes now, if there is reason to.
-func (r *reader) again(s *split, size int64) {
+// again reads a file anew that has size bytes now, if there is reason to. replaced: another has its name.
+func (r *reader) again(s *split, size int64, replaced bool) {
 	rest := settled
 	if _, far := r.disk.(remote); far && r.content == "whole" {
 		rest = uploaded // a copy of half of it could not be mended
@@ -408,11 +409,11 @@ func (r *reader) again(s *split, size int64) {
 		rested = !now
 	}
 	switch {
-	case s.queued, s.away, size == s.size && !rested:
+	case s.queued, s.away, size == s.size && !rested && !replaced:
 		return
-	case size < s.size && r.after == afterKeep:
+	case r.after == afterKeep && (size < s.size || size == s.size && !rested):
 		if !s.warned {
-			r.env.Log.Warn("files source: a file became shorter after it was read; what was written anew is not read: write it under a new name", "path", s.path, "had", s.size, "has", size)
+			r.env.Log.Warn("files source: a file became shorter or was replaced after it was read; what was written anew is not read: write it under a new name", "path", s.path, "had", s.size, "has", size)
 		}
 		s.warned = true
 		return

@@ -94,7 +94,7 @@ func (r *reader) letGo(s *split) (rests, gone bool, err error) {
 	switch {
 	case err != nil:
 		return s.rests, false, err
-	case info.Size() != s.size || info.ModTime().UnixNano() != s.mod:
+	case info.Size() != s.size || info.ModTime().UnixNano() != s.mod || r.replaced(s.path, s.id):
 		return false, false, errAnew
 	}
 	if rests = r.rests(s.path, info, s.since); !rests || !s.rests {

@@ -28,6 +28,7 @@ var typeFile, typeRow = reflect.TypeFor[filesdecl.File](), reflect.TypeFor[recor
 // whole gives a file as one record that tells of it, when it has rested.
 func (v *visit) whole() error {
 	s := v.split
+	v.succeeds(v.idOf(v.path))
 	info, err := v.disk.Stat(v.path)
 	if err != nil {
 		return err

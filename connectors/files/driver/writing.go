@@ -1,11 +1,15 @@
 package driver
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/internal/textfile"
 )
 
 // uploaded is how long a file rests before it goes where nobody can tell whether it is still being written:
@@ -45,13 +49,43 @@ func (r *reader) rests(name string, info fs.FileInfo, since time.Duration) bool 
 	return rested >= settled
 }
 
+// identify makes the file that was opened that of the split, where files go. It tells whether that is another one
+// of the same size as one that was read to its end: times may be set, and contents end alike. A longer one may
+// be a later copy, and is known by its content.
+func (v *visit) identify(opened textfile.File) (other bool, err error) {
+	f, here := opened.(*os.File)
+	if _, is := v.disk.(local); !here || !is {
+		return false, nil
+	}
+	s := v.split
+	if !v.succeeds(samefile.OfOpen(f)) {
+		return false, nil
+	}
+	info, err := f.Stat()
+	return err == nil && info.Size() == s.size && (s.again || s.before.n > 0 && s.from == s.size), err
+}
+
+// succeeds lets a file take the place of the split's where files go, and tells whether it is another.
+func (v *visit) succeeds(id samefile.ID) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	s := v.split
+	if v.after == afterKeep || id.Born == 0 || s.id.Born == 0 || id == s.id {
+		return false
+	}
+	v.claims.Drop(s.id)
+	s.of, s.id = cmp.Or(s.of, s.id), id
+	v.claim(s)
+	return true
+}
+
 // anew reads a file from its beginning that has other content than when it was read, where files go.
 func (v *visit) anew() error {
 	s := v.split
 	v.mu.Lock()
 	s.from, s.fromLine, s.before, s.again = 0, 0, mark{}, false
 	v.mu.Unlock()
-	if err := v.put(chunk{split: s, rows: v.rows}); err != nil {
+	if err := v.put(chunk{split: s}); err != nil {
 		return err
 	}
 	return (&visit{reader: v.reader, split: s, path: v.path, final: v.final}).run()
