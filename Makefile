@@ -44,12 +44,12 @@ lakehouse: build ## a whole retail lakehouse with known answers, to look at; als
 cluster: tools bin/weir ## three job managers, three task managers and a broker as processes on loopback, running a job
 	@deploy/cluster.sh start
 
-test: tools ## all tests of the tree (5 min on 2 cores; the outside readers join in if python3 is there)
+test: tools ## all tests of the tree (14 min on 2 cores; the outside readers join in if python3 is there)
 	@deploy/real/py.sh || echo "SKIPPED: the checks by delta-rs and DuckDB: python3 with venv is missing"
 	$(GO) test -timeout 30m ./...
 	WEIR_STORM=6,2,1 WEIR_HISTORIES=1 $(GO) test -timeout 20m -count=1 -run 'Storm|Zombie|Linearizable' ./internal/faults # by itself: it has leases to keep
 
-race: tools ## the concurrent packages under the race detector (6 min)
+race: tools ## the concurrent packages under the race detector (12 min)
 	$(GO) test -race -short -timeout 30m ./actors/... ./state/... ./stream/... ./jobmanager/... ./taskmanager/... ./local/... ./checkpoint/... \
 		./connectors/... ./internal/clock/... ./internal/codec/... ./internal/control/... ./internal/objstore/... ./internal/minicluster/... ./internal/queue/... ./internal/broker/... ./internal/inbox/... ./cluster/... ./schedule/...
 	$(GO) test -race -short -timeout 30m -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake # what has goroutines there
@@ -72,7 +72,7 @@ faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a
 	deploy/real/py.sh
 	WEIR_NO_SKIP=1 WEIR_FAULTS=full $(GO) test -timeout 120m -count=1 -v ./internal/faults/...
 
-faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster of six processes, judged by the same (an hour)
+faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster of six processes, judged by the same (16 min)
 	deploy/real/py.sh
 	$(GO) list -deps -test ./internal/faults/... ./cmd/weir >/dev/null # modules are fetched while there is a network
 	WEIR_NO_SKIP=1 WEIR_STORM=$(STORM) WEIR_HISTORIES=50 deploy/real/netns.sh $(GO) test -timeout 300m -count=1 -v -run 'Storm|Zombie|Linearizable' ./internal/faults
@@ -127,5 +127,5 @@ tidy: tools ## go.mod, go.sum and formatting as they must be (seconds; fetches m
 clean: ## remove what the build made
 	rm -rf bin demo-data cluster-data
 
-ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (20 min)
+ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (35 min)
 	.ci/run
