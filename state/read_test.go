@@ -35,6 +35,15 @@ func (f readFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
+// spreadKeys returns n of the keys of a sample, evenly apart.
+func spreadKeys(n, total int) (probes []uint64, keys [][]byte) {
+	for i := range n {
+		k, h := sortedKey(i*(total/n), total, 128)
+		keys, probes = append(keys, k), append(probes, h)
+	}
+	return probes, keys
+}
+
 // Look-ups of few of many rows read the blocks of those, not all that lies between; also when
 // the files were just restored and nobody had the time to compare their checksums.
 func TestSparseLoad(t *testing.T) {
@@ -57,12 +66,7 @@ func TestSparseLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var probes []uint64
-	var keys [][]byte
-	for i := range asked {
-		k, h := sortedKey(i*(total/asked), total, 128)
-		keys, probes = append(keys, k), append(probes, h)
-	}
+	probes, keys := spreadKeys(asked, total)
 	for _, s := range []*Store{s, restored} {
 		fs.bytes.Store(0)
 		for i, row := range loadAll(t, s, probes, keys) {
@@ -88,12 +92,7 @@ func TestLoadOfManyVersions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var probes []uint64
-	var keys [][]byte
-	for i := range asked {
-		k, h := sortedKey(i*(total/asked), total, 128)
-		keys, probes = append(keys, k), append(probes, h)
-	}
+	probes, keys := spreadKeys(asked, total)
 	fs.bytes.Store(0)
 	for i, row := range loadAll(t, s, probes, keys) {
 		if !bytes.Equal(row, newest.rows[i*(total/asked)]) {
