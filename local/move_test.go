@@ -2,7 +2,9 @@ package local
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -25,30 +28,38 @@ func copyJob(g *stream.Graph) error {
 	return nil
 }
 
+var restartsSoon = fsm.Options{Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond}, Restart: fsm.Restart{Strategy: fsm.FixedDelay, Delay: 20 * time.Millisecond}}
+
+// withProcesses starts a job manager, and returns what adds a task manager that runs the job in a process of its own.
+func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(name string, slots int) (kill func())) {
+	t.Helper()
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{name: job}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	self := func(string) ([]string, error) { exe, err := os.Executable(); return []string{exe}, err }
+	return c, func(name string, slots int) func() {
+		_, before := c.Members()
+		kill := taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: slots, Jobs: c.opts.Jobs, command: self})
+		waitFor(t, name, func() bool { _, all := c.Members(); return len(all) > len(before) })
+		return kill
+	}
+}
+
 // Of a job without an exchange only those subtasks restart whose process is killed or whose task manager is lost: where they
 // ran, on a task manager that was idle, and beside those of one that runs on. No row is lost or doubled.
 func TestLostSubtasksRestartAlone(t *testing.T) {
 	t.Setenv("WEIR_TEST_JOB", "copy")
-	out, self := t.TempDir(), func(string) ([]string, error) { exe, err := os.Executable(); return []string{exe}, err }
-	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"copy": copyJob}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	}()
-	join := func(name string) func() {
-		_, before := c.Members()
-		kill := taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: 4, Jobs: c.opts.Jobs, command: self})
-		waitFor(t, name, func() bool { _, all := c.Members(); return len(all) > len(before) })
-		return kill
-	}
-	join("a")
-	killB := join("b")
-	options := fsm.Options{Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond}, Restart: fsm.Restart{Strategy: fsm.FixedDelay, Delay: 20 * time.Millisecond}}
-	id, err := c.Run(t.Context(), RunRequest{Pack: "copy", Params: map[string]string{"out": out}, Parallelism: 4, Options: options})
+	out := t.TempDir()
+	c, join := withProcesses(t, "copy", copyJob)
+	join("a", 4)
+	killB := join("b", 4)
+	id, err := c.Run(t.Context(), RunRequest{Pack: "copy", Params: map[string]string{"out": out}, Parallelism: 4, Options: restartsSoon})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +101,7 @@ func TestLostSubtasksRestartAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	goesOn("another process", 2)
-	killC := join("c")
+	killC := join("c", 4)
 	killB()
 	goesOn("another task manager", 3)
 	killC()
@@ -109,5 +120,85 @@ func TestLostSubtasksRestartAlone(t *testing.T) {
 	}
 	if info.Attempt != 1 || info.Restarts != 3 || stayed != 2 {
 		t.Errorf("attempt %d after %d restarts (%s); the splits were written by %v, want two by one process alone", info.Attempt, info.Restarts, info.Reason, all)
+	}
+}
+
+// spanJob has a part with an exchange, whose lines are the counts of each user, and a part of one subtask. The lines of both name
+// the process that wrote them.
+func spanJob(g *stream.Graph) error {
+	out := stream.Param(g, "out", "")
+	events := stream.Read(g, "events", gen.Sequence(1<<40, func(i int64) event { return event{User: fmt.Sprint("u", i%50)} }, gen.Rate(4000)))
+	byUser := stream.KeyBy(events, func(e event) string { return e.User })
+	totals := stream.Actors(byUser, "sum", func() *counter { return new(counter) })
+	text := stream.Map(totals, "text", func(t total) string { return fmt.Sprint(t.User, "-", t.N, ":", os.Getpid()) })
+	stream.Write(text, "counts", files.Sink(filepath.Join(out, "wide"), "raw"))
+	var next int64 // lives as long as the process: a row that is read again is out of turn
+	rows := stream.Read(g, "numbers", gen.Sequence(1<<40, func(i int64) int64 { return i }, gen.Rate(200), gen.Splits(1))).Parallelism(1)
+	stream.Write(stream.Map(rows, "turn", func(i int64) string {
+		next++
+		return fmt.Sprint(i == next-1, ":", os.Getpid())
+	}).Parallelism(1), "turns", files.Sink(filepath.Join(out, "narrow"), "raw")).Parallelism(1)
+	return nil
+}
+
+// A region whose rows pass between task managers restarts on all of them when one loses its process, or is lost. Its
+// counts have no gap and none twice, and the other region, beside it in a process that lives, reads no row again.
+func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
+	t.Setenv("WEIR_TEST_JOB", "span")
+	out := t.TempDir()
+	c, join := withProcesses(t, "span", spanJob)
+	kill := map[string]func(){"a": join("a", 2), "b": join("b", 2), "c": join("c", 2)}
+	id, err := c.Run(t.Context(), RunRequest{Pack: "span", Params: map[string]string{"out": out}, Parallelism: 3, Options: restartsSoon})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// said returns what the lines of a folder say, by the process that wrote them.
+	said := func(folder string) map[string][]string {
+		by := map[string][]string{}
+		for _, line := range linesIn(t, filepath.Join(out, folder)) {
+			text, pid, _ := strings.Cut(line, ":")
+			by[pid] = append(by[pid], text)
+		}
+		return by
+	}
+	waitFor(t, "rows of three processes, and which is to live", func() bool {
+		for _, s := range c.Jobs.SubtasksOf(id) {
+			if s.Subtask.Chain == "numbers" {
+				delete(kill, s.Node[:1])
+			}
+		}
+		return len(kill) == 2 && len(said("wide")) == 3 && len(said("narrow")) == 1
+	})
+	for pid := range said("wide") {
+		if n, _ := strconv.Atoi(pid); said("narrow")[pid] == nil {
+			if err := syscall.Kill(n, syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+			break
+		}
+	}
+	waitFor(t, "rows of another process", func() bool { return len(said("wide")) == 4 })
+	join("d", 1)
+	kill[slices.Sorted(maps.Keys(kill))[0]]()
+	waitFor(t, "rows of another task manager", func() bool { return len(said("wide")) == 5 })
+	if _, err := c.Jobs.Stop(t.Context(), id, false); err != nil {
+		t.Fatal(err)
+	}
+
+	if info := c.Jobs.Jobs()[0]; info.Attempt != 1 || info.Restarts != 2 {
+		t.Errorf("attempt %d after %d restarts: %s", info.Attempt, info.Restarts, info.Reason)
+	}
+	if turns := slices.Collect(maps.Values(said("narrow"))); len(turns) != 1 || slices.Contains(turns[0], "false") {
+		t.Errorf("the other region ran in %d processes, or read rows again", len(turns))
+	}
+	got, rows := slices.Concat(slices.Collect(maps.Values(said("wide")))...), map[string]int{}
+	var want []string
+	for _, line := range got {
+		user, _, _ := strings.Cut(line, "-")
+		rows[user]++
+		want = append(want, fmt.Sprint(user, "-", rows[user]))
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		t.Errorf("of %d counts some are missing or doubled", len(got))
 	}
 }

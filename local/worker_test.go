@@ -77,6 +77,8 @@ func TestMain(m *testing.M) {
 			Main(brokenJob)
 		case "copy":
 			Main(copyJob)
+		case "span":
+			Main(spanJob)
 		case "parent":
 			Main(parentJob)
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/actors"
+	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -51,7 +52,7 @@ type attempt struct {
 	live    actors.Group // empty if it could not be opened
 	regions regions
 	states  *stateTable
-	wire    *exchange.Wire // to other task managers; nil if no subtask runs elsewhere
+	wires   []*wire // to other task managers
 	up      *uploader
 	stopped bool
 	drain   drain
@@ -118,9 +119,7 @@ func (a *attempt) open() error {
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
 	}
-	if err := a.connect(job, &opts); err != nil {
-		return err
-	}
+	opts.Rows = func(edge int) (frame.Codec, error) { return newRowsCodec(job, &d.Plan.Graph, edge) }
 	a.regions.all, a.regions.opts = regionsOf(&d.Plan, sources, sinks), opts
 	if len(a.regions.all) > 1 {
 		a.Regions = a.regions.all
@@ -129,11 +128,8 @@ func (a *attempt) open() error {
 		a.step(decide.Message{Message: d})
 		return nil
 	}
-	if err := a.spawn(opts, d.Subtasks); err != nil {
+	if err := a.spawn(opts, 0, d.Subtasks, d.Peers); err != nil {
 		return err
-	}
-	if a.wire != nil {
-		a.wire.Attach(wired{a})
 	}
 	if opts.Ahead {
 		a.poise(sources)
@@ -160,8 +156,8 @@ func (a *attempt) halt(stop func(*actors.Attempt, context.Context) error) {
 // leave ends all that others see of the attempt. Its stores take longer to close, which nobody
 // waits for but a job that begins in the same folder.
 func (a *attempt) leave() {
-	if a.wire != nil {
-		a.wire.Close()
+	for _, w := range a.wires {
+		w.Close()
 	}
 	a.up.close()
 	if a.final {
@@ -256,8 +252,9 @@ func (a *attempt) step(ev decide.Event) {
 		case decide.Resume:
 			a.resumeRegion(e)
 		case decide.Follow:
-			if a.follow(e.Parts); a.wire != nil {
-				a.wire.Connect() // all were poised once
+			a.follow(e.Parts)
+			for _, w := range a.wires {
+				w.Connect() // all were poised once
 			}
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)

@@ -49,8 +49,15 @@ func (r *regions) around(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	return nil
 }
 
-// spawn begins to open subtasks, those of each region apart.
-func (a *attempt) spawn(opts actors.Options, subtasks []dataflow.SubtaskID) error {
+// spawn begins to open subtasks, those of each region apart. The others are as for connect.
+func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) error {
+	w, err := a.connect(as, subtasks, peers)
+	if err != nil {
+		return err
+	}
+	if w != nil {
+		opts.Dialer = w.Wire
+	}
 	for _, region := range a.regions.all {
 		opts.Subtasks = slices.DeleteFunc(slices.Clone(region), func(s dataflow.SubtaskID) bool { return !slices.Contains(subtasks, s) })
 		if len(opts.Subtasks) == 0 {
@@ -60,7 +67,12 @@ func (a *attempt) spawn(opts actors.Options, subtasks []dataflow.SubtaskID) erro
 		if err != nil {
 			return err
 		}
-		a.live.Put(live)
+		if a.live.Put(live); w != nil {
+			w.users = append(w.users, wireUser{live, opts.Subtasks[0], decide.Neighbours(opts.Plan, opts.Subtasks)})
+		}
+	}
+	if w != nil {
+		w.Attach(w)
 	}
 	return nil
 }
@@ -111,6 +123,7 @@ func (a *attempt) haltRegion(h decide.Halt) {
 	if err != nil {
 		a.log.Warn("subtasks did not stop cleanly", "err", err)
 	}
+	a.disconnect()
 	a.inbox.Put(decide.Halted{As: h.As}) // behind all that they have said
 }
 
@@ -129,7 +142,10 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	if opts.Log = a.log.With("as", e.As); e.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
 	}
-	if err := a.spawn(opts, e.Subtasks); err != nil {
+	if e.Peers == nil {
+		e.Peers = a.deploy.Peers
+	}
+	if err := a.spawn(opts, e.As, e.Subtasks, e.Peers); err != nil {
 		a.inbox.Put(failure(e.Subtasks[0], err, false))
 	}
 }
@@ -155,25 +171,10 @@ func (r *regions) former(forget bool) []string {
 	return dirs
 }
 
-// regional gives a failure its region, unless it is one of the node, the network or the checkpoint.
+// regional gives a failure its region, unless it is one of the node or the checkpoint.
 func (a *attempt) regional(f decide.Failed) decide.Failed {
 	if f.Local() {
 		f.Region = a.regions.around(f.Subtask)
 	}
 	return f
-}
-
-// wired is the attempt as its connections to other task managers see it.
-type wired struct{ a *attempt }
-
-// Deliver implements exchange.Attempt.
-func (w wired) Deliver(frames []byte) error { return w.a.live.Deliver(frames) }
-
-// Fail implements exchange.Attempt. All regions need the connection, and that of s may be closed.
-func (w wired) Fail(s dataflow.SubtaskID, err error) {
-	if len(w.a.regions.all) == 1 {
-		w.a.live.Of(s).Fail(s, err)
-	} else {
-		w.a.inbox.Put(failure(s, err, false))
-	}
 }

@@ -9,33 +9,74 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
-// connect lets the attempt reach its subtasks on other task managers.
-func (a *attempt) connect(job spi.Job, opts *actors.Options) error {
+// A wire connects subtasks that were opened together to their neighbours on other task managers. Regions that
+// restart get another, so what becomes of the connections of before is nothing to them.
+type wire struct {
+	*exchange.Wire
+	group *actors.Group
+	where map[dataflow.SubtaskID]exchange.Peer
+	users []wireUser // not changed once it is attached
+}
+
+// A wireUser is what runs here of one region.
+type wireUser struct {
+	live       *actors.Attempt
+	first      dataflow.SubtaskID
+	neighbours []dataflow.SubtaskID
+}
+
+// connect returns the wire of subtasks that are opened under a number, 0 at first; nil if they need none.
+func (a *attempt) connect(as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) (*wire, error) {
 	d := a.deploy
-	neighbours := decide.Neighbours(&d.Plan, d.Subtasks)
-	if len(d.Peers) < 2 || len(neighbours) == 0 {
-		return nil
+	neighbours := decide.Neighbours(&d.Plan, subtasks)
+	if len(peers) < 2 || len(neighbours) == 0 {
+		return nil, nil
 	}
 	if a.m.opts.Exchange == nil {
-		return errors.New("the job runs on several task managers, and this one takes no rows from others")
+		return nil, errors.New("the job runs on several task managers, and this one takes no rows from others")
 	}
-	where := map[dataflow.SubtaskID]exchange.Peer{}
-	for _, p := range d.Peers { // the attempt outlives the connections to others
-		if slices.Contains(p.Subtasks, d.Subtasks[0]) || slices.ContainsFunc(neighbours, func(s dataflow.SubtaskID) bool { return slices.Contains(p.Subtasks, s) }) {
+	w := &wire{group: &a.live, where: map[dataflow.SubtaskID]exchange.Peer{}}
+	for _, p := range peers { // the subtasks outlive the connections to others
+		if slices.Contains(p.Subtasks, subtasks[0]) || slices.ContainsFunc(neighbours, func(s dataflow.SubtaskID) bool { return slices.Contains(p.Subtasks, s) }) {
 			for _, s := range p.Subtasks {
-				where[s] = exchange.Peer{Node: p.Node, Address: p.Address}
+				w.where[s] = exchange.Peer{Node: p.Node, Address: p.Address}
 			}
 		}
 	}
-	a.wire = a.m.opts.Exchange.Open(exchange.Key{Job: d.Job, Attempt: d.Attempt}, where, d.Subtasks[0])
-	opts.Dialer = a.wire
-	opts.Rows = func(edge int) (frame.Codec, error) { return newRowsCodec(job, &d.Plan.Graph, edge) }
-	return nil
+	w.Wire = a.m.opts.Exchange.Open(exchange.Key{Job: d.Job, Attempt: d.Attempt, As: as}, w.where, subtasks[0])
+	a.wires = append(a.wires, w)
+	return w, nil
+}
+
+// Deliver implements exchange.Attempt.
+func (w *wire) Deliver(frames []byte) error { return w.group.Deliver(frames) }
+
+// Fail implements exchange.Attempt, for the regions that had a use for the connection.
+func (w *wire) Fail(_ dataflow.SubtaskID, err error) {
+	lost, one := errors.AsType[*exchange.LostError](err)
+	for _, u := range w.users {
+		if slices.ContainsFunc(u.neighbours, func(s dataflow.SubtaskID) bool { return !one || w.where[s].Address == lost.There.Address }) {
+			u.live.Fail(u.first, err)
+		}
+	}
+}
+
+// disconnect closes the wires that nobody uses any more.
+func (a *attempt) disconnect() {
+	live := a.live.Live()
+	a.wires = slices.DeleteFunc(a.wires, func(w *wire) bool {
+		used := slices.ContainsFunc(w.users, func(u wireUser) bool { return slices.Contains(live, u.live) })
+		if !used {
+			w.Close()
+		}
+		return !used
+	})
 }
 
 // rowsCodec encodes the rows of an edge, for one channel.

@@ -198,6 +198,7 @@ type (
 		Restored  dataflow.Epoch   `json:"restored,omitempty"`
 		Parts     []dataflow.Part  `json:"parts,omitempty"`
 		Trace     bool             `json:"trace,omitempty"`
+		Peers     []Peer           `json:"peers,omitempty"` // as they are now; none from job managers of older builds, which move no neighbour
 	}
 
 	// Halted answers Halt: nothing of those subtasks is left here.
@@ -324,8 +325,8 @@ type (
 	}
 )
 
-// Local reports whether a failure is of its subtask alone, so that it may go away when that restarts where it ran.
-func (f Failed) Local() bool { return !f.Stop && !f.Unfit && f.Apart == "" && f.Corrupt == "" }
+// Local reports whether a failure is of its subtask or its connections, so that it may go away when its region restarts.
+func (f Failed) Local() bool { return !f.Stop && !f.Unfit && f.Corrupt == "" }
 
 // PreparedFor is how long a node stays prepared for an attempt after it was asked last.
 const PreparedFor = 30 * time.Second

@@ -2,7 +2,6 @@ package minicluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -302,15 +301,22 @@ func (n *node) connect() {
 // hungUp tells the other workers of an attempt, now and then, that their connection to it is
 // lost.
 func (s *sim) hungUp(a *attempt) {
-	neighbours := decide.Neighbours(&a.deploy.Plan, a.deploy.Subtasks)
-	hears := func(n *node) bool { return slices.Contains(neighbours, n.id) }
+	hears := func(n *node) bool {
+		return !n.halted && slices.ContainsFunc(a.nodes, func(o *node) bool { return o.as == n.as && slices.Contains(a.regionOf(o.id), n.id) })
+	}
 	for _, w := range s.workers {
 		for _, o := range w.attempts {
-			if o != a && o.deploy.Job == a.deploy.Job && o.deploy.Attempt == a.deploy.Attempt && slices.ContainsFunc(o.nodes, hears) && s.r.IntN(2) == 0 {
-				o.fail(o.nodes[0].id, errHungUp)
+			if o == a || o.deploy.Job != a.deploy.Job || o.deploy.Attempt != a.deploy.Attempt {
+				continue
+			}
+			if i := slices.IndexFunc(o.nodes, hears); i >= 0 && s.r.IntN(2) == 0 {
+				o.fail(o.nodes[i].id, hungUpError(a.w.ledger.Node))
 			}
 		}
 	}
 }
 
-var errHungUp = errors.New("the connection to another worker is lost")
+// A hungUpError names the node at the other end.
+type hungUpError string
+
+func (hungUpError) Error() string { return "the connection to another worker is lost" }

@@ -44,12 +44,22 @@ func (s *sim) breakOne(w *worker) {
 	}
 }
 
+// regions returns those of the attempt. Every other run ties the first two of three together, as a connector
+// may, so that one lies on several workers.
+func (a *attempt) regions() [][]dataflow.SubtaskID {
+	all := decide.Regions(&a.deploy.Plan, func(*dataflow.Operator) bool { return false })
+	if len(all) > 2 && a.s.seed%2 == 0 {
+		all = append([][]dataflow.SubtaskID{slices.Concat(all[:2]...)}, all[2:]...)
+	}
+	return all
+}
+
 // regionOf returns the subtasks that restart with one.
 func (a *attempt) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	if a.s.without == WholeRegion {
 		return []dataflow.SubtaskID{s}
 	}
-	all := decide.Regions(&a.deploy.Plan, func(*dataflow.Operator) bool { return false })
+	all := a.regions()
 	if i := slices.IndexFunc(all, func(r []dataflow.SubtaskID) bool { return slices.Contains(r, s) }); i >= 0 {
 		return all[i]
 	}
@@ -83,6 +93,14 @@ func (a *attempt) halt(e decide.Halt) {
 func (a *attempt) resume(e decide.Resume) {
 	if a.s.stats.Mended++; len(e.Subtasks) < len(a.nodes) {
 		a.s.stats.WentOn++
+	}
+	if a.Regions != nil && slices.ContainsFunc(a.regionOf(e.Subtasks[0]), func(s dataflow.SubtaskID) bool { return !slices.Contains(e.Subtasks, s) }) {
+		a.s.stats.Spanned++
+	}
+	if !slices.ContainsFunc(e.Peers, func(p control.Peer) bool {
+		return p.Node == a.w.ledger.Node && slices.Contains(p.Subtasks, e.Subtasks[0])
+	}) {
+		a.s.violate("%s opens %s again, and others are told that it runs elsewhere", a.w.p.name, e.Subtasks[0])
 	}
 	a.deploy.Restored, a.deploy.LastEpoch = e.Restored, e.LastEpoch
 	for _, n := range a.nodes {

@@ -36,6 +36,7 @@ type Stats struct {
 	Followed             int // later checkpoints that they were given
 
 	Mended, WentOn int // nodes on which a region was opened again; on which other subtasks ran meanwhile
+	Spanned        int // of the first, those that have only a part of it, in a job of several
 
 	Waited int // jobs rescaled, and savepoints taken, while nothing ran
 

@@ -119,6 +119,7 @@ func (s *Stats) add(o Stats) {
 	s.Moved += o.Moved
 	s.Mended += o.Mended
 	s.WentOn += o.WentOn
+	s.Spanned += o.Spanned
 	s.Waited += o.Waited
 	s.Damaged += o.Damaged
 	s.FellBack += o.FellBack
@@ -140,8 +141,8 @@ func TestSimulationRestless(t *testing.T) {
 
 // TestSimulationBrittle restarts regions all the time.
 func TestSimulationBrittle(t *testing.T) {
-	if sum := runSome(t, Options{Brittle: true}); sum.WentOn < 20 || sum.Moved == 0 {
-		t.Errorf("only %d times did subtasks go on beside a region that restarted, and %d went to another worker", sum.WentOn, sum.Moved)
+	if sum := runSome(t, Options{Brittle: true}); sum.WentOn < 20 || sum.Moved == 0 || sum.Spanned == 0 {
+		t.Errorf("only %d times did subtasks go on beside a region that restarted, %d went to another worker, %d regions lay on several", sum.WentOn, sum.Moved, sum.Spanned)
 	}
 }
 

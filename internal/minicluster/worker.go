@@ -140,7 +140,7 @@ func newAttempt(w *worker, d control.Deploy) *attempt {
 			a.budget = int64(1024 * (1 + s.r.IntN(16)))
 		}
 	}
-	if all := decide.Regions(&d.Plan, func(*dataflow.Operator) bool { return false }); len(all) > 1 {
+	if all := a.regions(); len(all) > 1 {
 		a.Regions = all
 	}
 	if d.Takes != nil {
@@ -291,7 +291,11 @@ func (a *attempt) fail(s dataflow.SubtaskID, err error) {
 	if corrupt, ok := errors.AsType[corruptError](err); ok {
 		failed.Stop, failed.Corrupt = true, string(corrupt)
 	}
-	if failed.Local() && !errors.Is(err, errHungUp) {
+	lost, hungUp := errors.AsType[hungUpError](err)
+	if hungUp && a.Regions != nil {
+		failed.Apart = string(lost)
+	}
+	if failed.Local() && (!hungUp || a.Regions != nil) {
 		failed.Region = a.regionOf(s)
 	}
 	a.inbox = append(a.inbox, decide.Failed{Failed: failed})

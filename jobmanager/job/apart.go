@@ -32,7 +32,17 @@ func (d *Driver) keepApart(m control.Failed) {
 	} else if m.Apart == "" {
 		return
 	}
-	d.apart = append(slices.DeleteFunc(slices.Clone(d.apart), func(o fsm.Apart) bool { return o.A == p.A && o.B == p.B || o.A == p.B && o.B == p.A }), p)
+	d.apart = append(slices.DeleteFunc(slices.Clone(d.apart), between(p.A, p.B)), p)
+}
+
+// apartAgain reports whether a failure is of a connection that was lost a short while ago, too.
+func (d *Driver) apartAgain(m control.Failed) bool {
+	i := slices.IndexFunc(d.apart, between(d.node(m.Node).Process(), d.node(m.Apart).Process()))
+	return m.Apart != "" && i >= 0 && d.now.UnixMicro() < d.apart[i].Until
+}
+
+func between(a, b string) func(fsm.Apart) bool {
+	return func(o fsm.Apart) bool { return o.A == a && o.B == b || o.A == b && o.B == a }
 }
 
 // node returns what is known of a node, which may be gone.

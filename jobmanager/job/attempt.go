@@ -106,15 +106,20 @@ func (d *Driver) origin(m *checkpoint.Manifest) (restored dataflow.Epoch, parts 
 
 // sayDeploy tells each node its subtasks.
 func (d *Driver) sayDeploy(msg control.Deploy, placed []Placement) {
-	for _, p := range placed {
-		if len(placed) > 1 {
-			msg.Peers = append(msg.Peers, control.Peer{Node: p.Node, Subtasks: p.Subtasks})
-		}
+	if len(placed) > 1 {
+		msg.Peers = peersOf(placed)
 	}
 	for _, p := range placed {
 		msg.Node, msg.Subtasks = p.Node, p.Subtasks
 		d.do(Send{msg})
 	}
+}
+
+func peersOf(placed []Placement) (peers []control.Peer) {
+	for _, p := range placed {
+		peers = append(peers, control.Peer{Node: p.Node, Subtasks: p.Subtasks})
+	}
+	return peers
 }
 
 // load reads a manifest that this attempt needs.

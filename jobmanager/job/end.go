@@ -101,12 +101,9 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 	if d.stage == deploying && d.node(msg.Node).Foreign && !msg.Code && msg.Apart == "" && msg.Corrupt == "" {
 		msg.Unfit, msg.Stop = true, false
 	}
-	reason := msg.Reason
-	if msg.Subtask.Chain != "" {
-		reason = msg.Subtask.String() + ": " + reason
-	}
-	if msg.Node != "" && !msg.Code {
-		reason = "task manager " + msg.Node + ": " + reason
+	reason := reasonOf(msg)
+	if d.apartAgain(msg) && !d.joins() { // a region would restart on the same nodes
+		msg.Region = nil
 	}
 	what := "attempt failed"
 	if len(msg.Region) > 0 { // the next line says whether the others go on
@@ -123,7 +120,7 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		return
 	}
 	if d.mendable(msg) && d.joins() {
-		d.mendRegion(msg.Region, reason, mv)
+		d.mendRegion(msg, reason, mv)
 		return
 	}
 	if d.confirms { // one without a head start tells whose fault it is
@@ -154,10 +151,22 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		}
 	}
 	if next == fsm.Restarting && d.mendable(msg) && d.mendsSoon() {
-		d.mendRegion(msg.Region, reason, mv)
+		d.mendRegion(msg, reason, mv)
 		return
 	}
 	d.end(ending{phase: next, reason: reason})
+}
+
+// reasonOf says what failed, and where.
+func reasonOf(msg control.Failed) string {
+	reason := msg.Reason
+	if msg.Subtask.Chain != "" {
+		reason = msg.Subtask.String() + ": " + reason
+	}
+	if msg.Node != "" && !msg.Code {
+		reason = "task manager " + msg.Node + ": " + reason
+	}
+	return reason
 }
 
 // backoff returns how long it is until the next restart.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,7 @@ type mend struct {
 	retryAt  time.Time
 	silent   []string // nodes that have yet to answer
 	takers   []string // nodes that may not know of all their subtasks
+	parted   []string // nodes to which a connection was lost
 	resume   control.Resume
 }
 
@@ -88,15 +90,18 @@ func (d *Driver) restarted() int {
 }
 
 // mendRegion restarts a region, together with those that are not running again yet.
-func (d *Driver) mendRegion(region []dataflow.SubtaskID, reason string, mv *move) {
-	was, m := d.mend, &mend{subtasks: slices.Clone(region), as: d.nextAttempt(), reason: reason}
+func (d *Driver) mendRegion(f control.Failed, reason string, mv *move) {
+	was, m := d.mend, &mend{subtasks: slices.Clone(f.Region), as: d.nextAttempt(), reason: reason}
 	if d.joins() {
-		m.reason, m.counted, m.retryAt = was.reason, was.counted || was.step == noting, was.retryAt
+		m.reason, m.counted, m.retryAt, m.parted = was.reason, was.counted || was.step == noting, was.retryAt, was.parted
 		if mv != nil && !strings.Contains(m.reason, reason) { // it is no echo
 			m.reason += "; " + reason
 		}
 	} else {
 		m.retryAt = d.now.Add(d.backoff())
+	}
+	if f.Apart != "" {
+		m.parted = append(m.parted, f.Apart)
 	}
 	if d.ailing.IsZero() {
 		d.ailing = d.now
@@ -160,7 +165,7 @@ func (d *Driver) loadMend() {
 	m := d.mend
 	m.step = loading
 	open := func(from *checkpoint.Manifest) {
-		m.resume = control.Resume{As: m.as, LastEpoch: d.pipe.Epoch, Trace: d.trace}
+		m.resume = control.Resume{As: m.as, LastEpoch: d.pipe.Epoch, Trace: d.trace, Peers: peersOf(d.placed)}
 		m.resume.Restored, m.resume.Parts = d.origin(from)
 		d.askMend(opening)
 	}
@@ -256,14 +261,17 @@ func (d *Driver) startAgain(m control.Failed) {
 }
 
 // restartAll gives a mend up, if there is one, for something that needs all of the job. That is no further restart.
-func (d *Driver) restartAll() {
+func (d *Driver) restartAll() { d.restartAllFor("") }
+
+// restartAllFor is restartAll with a reason for users.
+func (d *Driver) restartAllFor(reason string) {
 	m := d.mend
 	if m == nil {
 		return
 	}
-	e := ending{phase: fsm.Restarting}
+	e := ending{phase: fsm.Restarting, reason: reason}
 	if d.planned = m.counted || m.step == noting; !d.planned {
-		e.reason = m.reason
+		e.reason = cmp.Or(reason, m.reason)
 	}
 	d.end(e)
 }

@@ -7,15 +7,16 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// When a node is lost, or the job's process on it, its subtasks restart as regions do, if none of them hangs together
-// with one of another node. Those of a lost node go to others. It may still run them for a while, fenced by their
+// When a node is lost, or the job's process on it, the regions restart that had subtasks there, on all their
+// nodes. The subtasks of a lost node go to others. It may still run them for a while, fenced by their
 // new number as a former attempt is; and it may tell the next job manager that it does, so the log has its name.
 
 // A move says where subtasks are to run whose process is gone.
 type move struct {
-	placed []Placement // of the whole attempt
-	takers []string    // nodes that do not have all of theirs
-	left   string      // the node that is lost; "": none
+	subtasks []dataflow.SubtaskID // all that restart for it
+	placed   []Placement          // of the whole attempt
+	takers   []string             // nodes that do not have all of theirs
+	left     string               // the node that is lost; "": none
 }
 
 // gone ends the attempt for the failure of a node, or restarts what ran there.
@@ -23,13 +24,17 @@ func (d *Driver) gone(node string, msg control.Failed) {
 	var mv *move
 	if i := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == node }); i >= 0 && !msg.Unfit {
 		if mv = d.moveOf(i); mv != nil {
-			msg.Region = d.placed[i].Subtasks
+			msg.Region = mv.subtasks
 		}
+	}
+	if mv == nil && d.joins() && slices.Contains(d.mend.parted, node) { // that was the first sign of it
+		d.restartAllFor(reasonOf(msg))
+		return
 	}
 	d.failedAnd(msg, mv)
 }
 
-// moveOf returns how the subtasks of d.placed[i] can restart without the rest; nil if they cannot, or there is no rest.
+// moveOf returns how the regions of d.placed[i] can restart without the rest; nil if they cannot, or there is no rest.
 func (d *Driver) moveOf(i int) *move {
 	lost, rest := d.placed[i], slices.Delete(slices.Clone(d.placed), i, i+1)
 	there := func(p Placement) bool {
@@ -37,32 +42,42 @@ func (d *Driver) moveOf(i int) *move {
 	}
 	its := func(s dataflow.SubtaskID) bool { return slices.Contains(lost.Subtasks, s) }
 	regions := slices.DeleteFunc(slices.Clone(d.regions), func(r []dataflow.SubtaskID) bool { return !slices.ContainsFunc(r, its) })
-	if len(slices.Concat(regions...)) != len(lost.Subtasks) || !slices.ContainsFunc(rest, there) {
+	mv := &move{subtasks: slices.Concat(regions...), placed: rest, left: lost.Node}
+	spared := func(s dataflow.SubtaskID) bool { return !slices.Contains(mv.subtasks, s) }
+	if len(regions) == 0 || !slices.ContainsFunc(rest, func(p Placement) bool { return there(p) && slices.ContainsFunc(p.Subtasks, spared) }) {
 		return nil
 	}
 	if there(lost) {
-		return &move{placed: d.placed, takers: []string{lost.Node}}
+		return &move{subtasks: mv.subtasks, placed: d.placed, takers: []string{lost.Node}}
 	}
-	mv := &move{placed: rest, left: lost.Node}
 	nodes := calmFirst(slices.DeleteFunc(amicable(d.opts.Nodes, d.apart), func(n Node) bool { return n.Drained || n.Foreign }))
 	for _, r := range regions {
-		if !mv.give(r, &d.job.Plan, nodes) {
-			return nil
+		homeless := slices.DeleteFunc(slices.Clone(r), func(s dataflow.SubtaskID) bool { return !its(s) })
+		if len(homeless) == len(r) && mv.give(r, &d.job.Plan, nodes) { // its rows need no connection
+			continue
+		}
+		for _, slot := range bySlot(homeless, &d.job.Plan) {
+			if !mv.give(slot, &d.job.Plan, nodes) {
+				return nil
+			}
 		}
 	}
 	return mv
 }
 
-// give puts a region on the node that has its slots already, or else the fewest. It reports whether one has room.
-func (mv *move) give(region []dataflow.SubtaskID, plan *dataflow.Plan, nodes []Node) bool {
-	slotOf, _ := slotsOf(plan)
-	slots := func(subtasks []dataflow.SubtaskID) int {
-		taken := map[int]bool{}
-		for _, s := range subtasks {
-			taken[slotOf(s)] = true
-		}
-		return len(taken)
+// bySlot divides subtasks by the slot that they take.
+func bySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
+	slotOf, need := slotsOf(plan)
+	slots := make([][]dataflow.SubtaskID, need)
+	for _, s := range subtasks {
+		slots[slotOf(s)] = append(slots[slotOf(s)], s)
 	}
+	return slices.DeleteFunc(slots, func(slot []dataflow.SubtaskID) bool { return len(slot) == 0 })
+}
+
+// give puts subtasks on the node that has their slots already, or else the fewest. It reports whether one has room.
+func (mv *move) give(subtasks []dataflow.SubtaskID, plan *dataflow.Plan, nodes []Node) bool {
+	slots := func(some []dataflow.SubtaskID) int { return len(bySlot(some, plan)) }
 	var best Placement
 	at, least := -1, -1
 	for _, n := range nodes {
@@ -71,7 +86,7 @@ func (mv *move) give(region []dataflow.SubtaskID, plan *dataflow.Plan, nodes []N
 		if i >= 0 {
 			has = mv.placed[i].Subtasks
 		}
-		all := slices.Concat(has, region)
+		all := slices.Concat(has, subtasks)
 		cost := slots(all)
 		if cost > n.Slots {
 			continue

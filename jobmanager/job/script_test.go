@@ -185,6 +185,11 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		w.printf("%s: halt %v as %d", to.Node, m.Subtasks, m.As)
 	case control.Resume:
 		w.printf("%s: resume as %d from epoch %d", to.Node, m.As, m.Restored)
+		for _, p := range m.Peers {
+			if !slices.Equal(p.Subtasks, w.placed[p.Node]) {
+				w.printf("but %s does not have %v", p.Node, p.Subtasks)
+			}
+		}
 	case control.Start:
 		w.printf("%s: start%s", to.Node, map[bool]string{true: fmt.Sprint(" as ", m.As)}[m.As != 0])
 	case control.Complete, control.Finished:
@@ -296,6 +301,14 @@ func (w *world) command(d *datadriven.TestData) {
 				w.regions[s.Index] = append(w.regions[s.Index], s)
 			}
 		}
+		if d.HasArg("wide") { // those of the first chain are one, and the rest another
+			all := w.regions
+			w.regions = control.Regions{{all[0][0], all[1][0]}, slices.Concat(all[0][1:], all[1][1:])}
+		}
+		if d.HasArg("tail") { // the last subtask is one, and the rest another
+			all := slices.Concat(w.regions...)
+			w.regions = control.Regions{all[:len(all)-1], all[len(all)-1:]}
+		}
 		w.apply(fsm.Command{Submit: &fsm.Submit{Job: fsm.Job{Pipeline: "p", Graph: graph(), Plan: w.planOf(2),
 			Options: fsm.Options{MaxRestarts: restarts, Restart: fsm.Restart{Strategy: fsm.Strategy(strategy), Delay: time.Second, Failures: 2}, Checkpoint: checkpoint.Options{Interval: time.Second}}}}})
 		w.lead(0)
@@ -355,6 +368,9 @@ func (w *world) command(d *datadriven.TestData) {
 		d.MaybeScanArgs(w.t, "apart", &m.Apart)
 		if d.MaybeScanArgs(w.t, "region", &n) {
 			m.Region = slices.DeleteFunc(w.plan.Subtasks(), func(s dataflow.SubtaskID) bool { return s.Index != n })
+			if w.regions != nil {
+				m.Region = w.regions[n]
+			}
 			d.MaybeScanArgs(w.t, "as", &id)
 			m.As = dataflow.Attempt(id)
 		}

@@ -19,7 +19,7 @@ import (
 // A connection goes one way. It begins with a line, greeting and the sender's address,
 // and then has messages:
 //
-//	| length of the rest (4, little-endian) | job's length (1) | job | attempt (8) | frames |
+//	| length of the rest (4, little-endian) | job's length (1) | job | attempt (4) | Key.As (4) | frames |
 //
 // One without a rest says only that the sender lives (alive.go).
 const (
@@ -155,7 +155,7 @@ func write(c net.Conn, all []message, head func([]byte, message) []byte) error {
 // header is what the messages of an attempt begin with.
 func header(key Key) []byte {
 	b := append([]byte{byte(len(key.Job))}, key.Job...)
-	return binary.LittleEndian.AppendUint64(b, uint64(key.Attempt))
+	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(b, uint32(key.Attempt)), uint32(key.As))
 }
 
 // accept calls f with each connection until l is closed.

@@ -208,7 +208,8 @@ func keyOf(b []byte) (Key, []byte, error) {
 		return Key{}, nil, errors.New("a message that ends too early")
 	}
 	at := 1 + int(b[0])
-	return Key{dataflow.JobID(b[1:at]), dataflow.Attempt(binary.LittleEndian.Uint64(b[at:]))}, b[at+8:], nil
+	attempt, as := binary.LittleEndian.Uint32(b[at:]), binary.LittleEndian.Uint32(b[at+4:])
+	return Key{dataflow.JobID(b[1:at]), dataflow.Attempt(attempt), dataflow.Attempt(as)}, b[at+8:], nil
 }
 
 // files reads from a socket on which files come, too.

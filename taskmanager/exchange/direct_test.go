@@ -53,7 +53,7 @@ func TestDirect(t *testing.T) {
 	for name, refuses := range map[string]bool{"connected": false, "refused": true} {
 		t.Run(name, func(t *testing.T) {
 			var hosts, workers [2]*Hub
-			key := Key{"j", 3}
+			key := Key{"j", 3, 5}
 			for i := range hosts {
 				h, err := Listen(Options{Listen: "unix:" + t.TempDir() + "/rows"})
 				if err != nil {

@@ -58,10 +58,11 @@ func (e *LostError) Error() string {
 // Unwrap returns the cause.
 func (e *LostError) Unwrap() error { return e.Err }
 
-// A Key names an attempt in the whole cluster.
+// A Key names an attempt in the whole cluster, or the regions of it that were opened again together.
 type Key struct {
 	Job     dataflow.JobID
 	Attempt dataflow.Attempt
+	As      dataflow.Attempt // the number of those; 0: the attempt as it began
 }
 
 // An Attempt is what a Hub delivers to: an *actors.Attempt.

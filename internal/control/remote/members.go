@@ -106,20 +106,30 @@ func (m *Members) list() (all []Member) {
 	return all
 }
 
+// addressed returns peers with where each takes rows. m.mu is held.
+func (m *Members) addressed(peers []control.Peer) []control.Peer {
+	peers = slices.Clone(peers)
+	for i, p := range peers {
+		if x := m.all[p.Node]; x != nil {
+			peers[i].Address = x.Rows
+		} else if p.Node == "" {
+			peers[i].Address = m.opts.HereSelf.Rows
+		}
+	}
+	return peers
+}
+
 // Send implements control.Link. A message to somebody who is gone is lost.
 func (m *Members) Send(msg control.Message) {
 	m.mu.Lock()
 	to := m.all[msg.Target().Node]
-	if d, ok := msg.(control.Deploy); ok {
-		d.Peers = slices.Clone(d.Peers)
-		for i := range d.Peers {
-			if x := m.all[d.Peers[i].Node]; x != nil {
-				d.Peers[i].Address = x.Rows
-			} else if d.Peers[i].Node == "" {
-				d.Peers[i].Address = m.opts.HereSelf.Rows
-			}
-		}
-		msg = d
+	switch with := msg.(type) {
+	case control.Deploy:
+		with.Peers = m.addressed(with.Peers)
+		msg = with
+	case control.Resume:
+		with.Peers = m.addressed(with.Peers)
+		msg = with
 	}
 	m.mu.Unlock()
 	if msg.Target().Node == "" && m.opts.Here != nil {
