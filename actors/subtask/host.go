@@ -122,6 +122,9 @@ func (h host) Settled() bool {
 	return m.mayRecall() && (m.cfg.Store == nil || m.cfg.Store.Settled())
 }
 
+// AtEase implements spi.Easy.
+func (h host) AtEase() bool { return h.o.m.easedSparse() }
+
 func (h host) Now() int64 { return h.o.m.now }
 
 func (h host) Watermark() int64 { return h.o.reached }

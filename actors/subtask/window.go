@@ -117,6 +117,9 @@ func (m *Machine) easedSparse() bool {
 
 // mayRecall reports whether it is time for the next slice of state that is read ahead.
 func (m *Machine) mayRecall() bool {
+	if m.eased && m.recalled == 0 { // the first rows come before the first slice
+		m.recalled, m.worked = m.now, recallMost*1000
+	}
 	if since := m.now - m.recalled; m.eased && since >= 0 && since < min(max(recallLeast, 2*m.worked/1000), recallMost) {
 		return false
 	}

@@ -140,7 +140,9 @@ func TestEase(t *testing.T) {
 				t.Errorf("after %v with %v of work state may be read ahead: %v", passed, worked, !want)
 			}
 		}
-		after(0, 0, true)
+		after(0, 0, false)
+		after(200*time.Millisecond, 0, false)
+		after(50*time.Millisecond, 0, true)
 		after(10*time.Millisecond, 0, false)
 		after(20*time.Millisecond, time.Millisecond, true)
 		after(100*time.Millisecond, 90*time.Millisecond, false)

@@ -170,6 +170,9 @@ type Host interface {
 	Go(call func(ctx context.Context), back func())
 }
 
+// An Easy is a Host that knows when short turns matter more than that memory fills soon.
+type Easy interface{ AtEase() bool }
+
 // A Waiter is a Runner whose rows wait for what Host.Go started.
 type Waiter interface {
 	Runner

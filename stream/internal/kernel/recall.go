@@ -23,6 +23,7 @@ const (
 	recallRows  = 512  // of a slice, some 200 µs
 	recallMore  = 16   // more for each row that had to be loaded since, which took as long
 	recallMost  = 4096 // of a slice, or as many as had to be loaded
+	recallEasy  = 1024 // likewise, where there is no hurry
 	recallStart = 32   // rows that a scan costs before its first
 	askedMost   = 32   // questions of user calls to the store before the next slice is due
 	handledMost = 64   // rows or timers before it is: batches may be small
@@ -35,8 +36,11 @@ func (t *table) readAhead(h spi.Host, enter func(hash uint32, key []byte) (uint3
 	if !h.Settled() {
 		return nil
 	}
-	since := t.loaded - r.seen
-	for left := max(since, min(recallRows+recallMore*since, recallMost)); left > 0; {
+	since, most := t.loaded-r.seen, recallMost
+	if e, ok := h.(spi.Easy); ok && e.AtEase() {
+		most = recallEasy
+	}
+	for left := max(since, min(recallRows+recallMore*since, most)); left > 0; {
 		for r.from == nil && r.group < len(t.groups.complete) && t.groups.complete[r.group] {
 			r.group++
 		}
