@@ -89,6 +89,7 @@ func (w *Workers) beside(m control.Message) bool {
 		return true
 	case control.Cut:
 		if prepared {
+			w.rank(p, beginning)
 			w.tell(p, m)
 		}
 		return true
@@ -136,7 +137,9 @@ func (w *Workers) claim(d control.Deploy) {
 		return
 	}
 	p.asked.forget.Stop()
-	p.ahead = false
+	if p.ahead = false; p.rank == preparing {
+		w.rank(p, ordinary)
+	}
 	delete(w.next, d.Job)
 	w.byJob[d.Job] = p
 }

@@ -87,6 +87,7 @@ type worker struct {
 	dir   string     // likewise
 	asked prepared   // while it is in Workers.next
 	ahead bool       // it was prepared, and got no Deploy yet
+	rank  rank
 }
 
 // linger is how long what a worker wrote is read after its death. Children of its
@@ -243,7 +244,9 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	started = true
 	w.opts.Log.Info("worker started", "job", to.Job, "attempt", to.Attempt, "pid", cmd.Process.Pid)
 	w.mu.Lock()
-	p.cmd, p.dir = cmd, dir
+	if p.cmd, p.dir = cmd, dir; p.ahead {
+		w.rank(p, preparing)
+	}
 	w.mu.Unlock()
 	heard := make(chan struct{})
 	w.wg.Go(func() { p.feed(toChild, config) })
@@ -324,10 +327,6 @@ func (w *Workers) listen(p *worker, from io.Reader) {
 		p.kill(err.Error()) // nobody would hear the rest
 	}
 }
-
-// leaving is the niceness of a worker that has nothing left to do but to give its memory back. That
-// takes a processor for a while, just when the next attempt has its first rows.
-const leaving = 15
 
 // hear passes one message on.
 func (w *Workers) hear(p *worker, m control.Message) {

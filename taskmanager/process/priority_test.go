@@ -1,0 +1,52 @@
+package process
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+)
+
+// A prepared process stands back until its rows come, whether by a head start or not, and in the end is as any other.
+func TestRanks(t *testing.T) {
+	own, back := niceness()
+	if !back {
+		t.Skip("this user may not raise a priority")
+	}
+	dir, next := t.TempDir(), control.Deploy{To: control.To{Job: "j", Attempt: 2}, Pack: "pack"}
+	exe := filepath.Join(dir, "worker")
+	if err := os.WriteFile(exe, []byte("#!/bin/sh\necho '{\"protocol\":1}' >&4\ncat <&3 >/dev/null\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, first := range []control.Message{next, control.Cut{To: next.To}} {
+		up := heard{make(chan control.Message, 9)}
+		w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
+		w.Send(control.Prepare{Deploy: next})
+		<-up.got
+		p := w.next["j"]
+		now := func() int {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			nice, _ := nicenessOf(p.cmd.Process.Pid)
+			return nice - own
+		}
+		if now() <= 0 {
+			t.Errorf("a prepared process has the niceness %+d", now())
+		}
+		if w.Send(first); now() > 0 {
+			t.Errorf("behind a %s it has %+d", control.Name(first), now())
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		for now() != 0 {
+			if clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond) != nil {
+				t.Fatalf("it keeps %+d", now())
+			}
+		}
+		cancel()
+		w.Close()
+	}
+}
