@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A Mux serves routes, each to those who have the role that it needs.
@@ -29,7 +30,10 @@ func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
 			return
 		}
 		who, code, err := m.admit(r, needs)
-		if code == http.StatusUnauthorized { // not written down: strangers could push out what others did
+		if code == http.StatusUnauthorized {
+			if m.audit != nil {
+				m.audit.stranger(r, clock.Wall().Now())
+			}
 			w.Header().Set("WWW-Authenticate", challenge(r))
 			Refuse(w, code, err)
 			return

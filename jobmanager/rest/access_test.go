@@ -1,9 +1,13 @@
 package rest
 
 import (
+	"bytes"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/cluster/token"
 )
@@ -38,5 +42,23 @@ func TestStrayRequests(t *testing.T) {
 		if mux.ServeHTTP(w, r); w.Code != tt.want {
 			t.Errorf("%+v: %d %s", tt, w.Code, w.Body)
 		}
+	}
+}
+
+// The log hears of who has no valid token, once a minute and without what he said. The audit log does not.
+func TestStrangersAreCounted(t *testing.T) {
+	var log, changes bytes.Buffer
+	audit := &Audit{log: slog.New(slog.NewTextHandler(&log, nil)), to: &changes}
+	mux := NewMux(&token.Keeper{Book: new(token.Book), Secret: "of the cluster"}, audit)
+	mux.Route("POST /x/{id}", token.Submitter, func(http.ResponseWriter, *http.Request) { t.Error("a stranger was served") })
+	r := httptest.NewRequest("POST", "/x/canary", nil)
+	r.Header.Set("Authorization", "Bearer canary")
+	for range 5 {
+		mux.ServeHTTP(httptest.NewRecorder(), r)
+	}
+	audit.stranger(r, time.Now().Add(strangersEvery))
+	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
+	if len(lines) != 2 || !strings.Contains(lines[0], "count=1 last_from="+r.RemoteAddr) || !strings.Contains(lines[1], "count=5") || strings.Contains(log.String(), "canary") || changes.Len() > 0 {
+		t.Errorf("the log has\n%s\nand the audit log %q", &log, &changes)
 	}
 }

@@ -42,6 +42,9 @@ type Audit struct {
 	mu  sync.Mutex
 	to  io.Writer // guarded by mu
 	all []Change  // guarded by mu
+
+	strangers int       // requests without a valid token since toldOf; guarded by mu
+	toldOf    time.Time // guarded by mu
 }
 
 // shownChanges is how many are remembered.
@@ -89,6 +92,19 @@ func (a *Audit) add(c Change) {
 	}
 	if err != nil {
 		a.log.Error("a change is not in the audit log", "what", c.What, "who", c.Who, "err", err)
+	}
+}
+
+// strangersEvery is how often the log hears of requests without a valid token, at most.
+const strangersEvery = time.Minute
+
+// stranger counts such a request. It is no Change: strangers could push out what others did.
+func (a *Audit) stranger(r *http.Request, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.strangers++; now.Sub(a.toldOf) >= strangersEvery {
+		a.log.Warn("requests without a valid token were refused", "count", a.strangers, "last_from", r.RemoteAddr, "last_route", r.Pattern)
+		a.strangers, a.toldOf = 0, now
 	}
 }
 
