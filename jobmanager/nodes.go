@@ -117,6 +117,20 @@ func (m *Manager) Subtasks() map[string]int {
 	return out
 }
 
+// Quiet returns the task managers that report no more of some job, and are not given up yet.
+func (m *Manager) Quiet() (nodes []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, v := range m.mu.views {
+		v.mu.Lock()
+		if v.mending == "" { // else it may have no process of the job
+			nodes = append(nodes, v.quietNodes(m.opts.Clock.Now())...)
+		}
+		v.mu.Unlock()
+	}
+	return nodes
+}
+
 // DrainNode lets jobs leave a task manager, each behind a checkpoint, and gives it no more.
 // With undo it takes subtasks again. It is refused where the others have no room for a job.
 func (m *Manager) DrainNode(name string, undo bool) error {

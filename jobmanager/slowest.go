@@ -23,12 +23,21 @@ func (r reports) stale(now time.Time) bool { return !r.heard.IsZero() && now.Sub
 
 // quiet tells of a task manager that reports no more, and is not given up yet. v.mu is held.
 func (v *view) quiet(now time.Time) string {
+	nodes := v.quietNodes(now)
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", nodes[0], v.reports[nodes[0]].heard.UTC().Format(time.RFC3339))
+}
+
+// quietNodes returns all such. v.mu is held.
+func (v *view) quietNodes(now time.Time) (nodes []string) {
 	for _, p := range v.placed {
-		if r := v.reports[p.Node]; p.Node != "" && r.stale(now) {
-			return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", p.Node, r.heard.UTC().Format(time.RFC3339))
+		if p.Node != "" && v.reports[p.Node].stale(now) {
+			nodes = append(nodes, p.Node)
 		}
 	}
-	return ""
+	return nodes
 }
 
 // merged returns the reports of all nodes as if one ran everything. No rows are known to flow on one that

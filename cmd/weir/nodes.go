@@ -50,6 +50,9 @@ func (c *client) nodesCommand() *cobra.Command {
 					if n.Drained {
 						role += ", drained"
 					}
+					if n.Silent {
+						role += ", silent"
+					}
 					fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t-\n", n.ID, role, n.Slots, n.Subtasks, n.Tasks, cmp.Or(n.Version, "-"))
 				}
 				printRefused(w, all.Refused)

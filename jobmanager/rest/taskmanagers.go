@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"net/http"
+	"slices"
 
 	"github.com/weirstream/weir/jobmanager"
 )
@@ -21,13 +22,14 @@ type TaskManager struct {
 	Tasks    int    `json:"tasks"`             // processes of DAGs
 	Drained  bool   `json:"drained,omitempty"` // it is left, and takes no more
 	Version  string `json:"version,omitempty"`
+	Silent   bool   `json:"silent,omitempty"` // it reports no more of a job that it runs
 }
 
 func (a *api) taskManagers(w http.ResponseWriter, _ *http.Request) {
 	all, run := TaskManagers{[]TaskManager{}, a.jobs.Refusals()}, a.jobs.Subtasks()
-	tasks := a.runner.Processes()
+	tasks, quiet := a.runner.Processes(), a.jobs.Quiet()
 	for _, n := range a.jobs.Nodes() {
-		all.TaskManagers = append(all.TaskManagers, TaskManager{cmp.Or(n.Name, "job manager's own"), n.Slots, run[n.Name], tasks[n.Name], n.Drained, n.Version})
+		all.TaskManagers = append(all.TaskManagers, TaskManager{cmp.Or(n.Name, "job manager's own"), n.Slots, run[n.Name], tasks[n.Name], n.Drained, n.Version, slices.Contains(quiet, n.Name)})
 	}
 	answer(w, all, nil)
 }
