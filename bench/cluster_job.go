@@ -15,7 +15,7 @@ import (
 
 const (
 	clusterRate     = 10_000 // rows a second once the state is loaded
-	clusterKeyBytes = 80     // about what a key takes in a checkpoint
+	clusterKeyBytes = 72     // what a key takes in a checkpoint, at least
 )
 
 type clusterRow struct {

@@ -15,12 +15,13 @@ import (
 
 func benchClusterCommand() *cobra.Command {
 	o := bench.ClusterOptions{}
-	state, output := local.ByteSize(64<<20), cli.Format("")
+	state, output := local.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Kill the processes of a cluster and measure how soon its job goes on", Args: cobra.NoArgs,
 		Long: `Cluster starts three job managers, three task managers and a job with keyed state as processes
 on this machine, kills them in turn, and prints the worst of all repetitions. Then it changes the
-parallelism and the version of the running job, and prints how long rows waited.`,
+parallelism and the version of the running job, and prints how long rows waited. That takes
+7 minutes and 10 GB of disk; less with a smaller --state.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 0 || state < 1 || o.Interval <= 0 {
 				return fmt.Errorf("--repeat %d, --state %v, --checkpoint-interval %v: want more than 0 of each, or --repeat 0", o.Repeat, &state, o.Interval)
@@ -43,15 +44,20 @@ parallelism and the version of the running job, and prints how long rows waited.
 			if output == "json" {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(r)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), `the worst of %d repetitions, with %d MiB of state and a checkpoint every %v:
-the job manager that leads is killed: the next checkpoint is complete after %.2f s
-a worker process is killed: the first row after %.2f s
-a task manager is killed: the first row after %.2f s; if its whole machine is silent, up to %v more
-at %.0f rows a second, half of what the job can, rows of a key wait at most
+			out := cmd.OutOrStdout()
+			fmt.Fprintf(out, "with %d MiB of state and a checkpoint every %v\n", r.StateBytes>>20, o.Interval)
+			if r.Repeat > 0 {
+				fmt.Fprintf(out, `the worst of %d repetitions:
+  the job manager that leads is killed: the next checkpoint is complete after %.2f s
+  a worker process is killed: the first row after %.2f s
+  a task manager is killed: the first row after %.2f s; if its whole machine is silent, up to %v more
+`, r.Repeat, r.LeaderLost, r.WorkerLost, r.NodeLost, o.Lease)
+			}
+			fmt.Fprintf(out, `at %.0f rows a second, half of what the job can, rows of a key wait at most
   %.0f ms when the parallelism changes and they move to another task manager, %.0f ms when they stay
   %.0f ms when another version takes over
   %.0f ms else, for checkpoints
-`, r.Repeat, r.StateBytes>>20, o.Interval, r.LeaderLost, r.WorkerLost, r.NodeLost, o.Lease, r.Rate, r.Moved, r.Other, r.Upgrade, r.Checkpoint)
+`, r.Rate, r.Moved, r.Other, r.Upgrade, r.Checkpoint)
 			return nil
 		},
 	}
