@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -47,6 +48,7 @@ type Membership struct {
 	known  []string // job managers, the one that was heard last at the end
 	worker Worker   // nil: nothing runs
 	node   string
+	config []byte // that worker began with
 	first  string // the first node it was given
 	term   dataflow.Term
 	until  time.Duration // monotonic: when the lease of worker ends
@@ -165,8 +167,14 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 	if w.Term < m.term { // it will hear that it leads no more
 		return false, "", fmt.Errorf("%s leads in term %d, another job manager in %d", address, w.Term, m.term)
 	}
+	if w.Node == m.node && !bytes.Equal(w.Config, m.config) { // under another name it is given its subtasks anew
+		m.opts.Log.Warn("the job manager has other settings than before: what runs here is stopped, and starts again with those")
+		m.end()
+		return true, "", nil
+	}
 	if w.Node != m.node {
 		m.end()
+		m.config = w.Config
 		if m.worker, err = m.opts.Begin(w.Node, w.Config); err != nil {
 			if b, eerr := control.Encode(control.Failed{Reason: err.Error()}); eerr == nil {
 				_, _ = s.Write(append(b, '\n')) // for those who look there

@@ -227,6 +227,26 @@ func TestNextJobManager(t *testing.T) {
 	}
 }
 
+// A task manager does not go on with the settings of a job manager that was started again with others.
+func TestOtherSettings(t *testing.T) {
+	first := open(t, 3, 0)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	second := remote.NewMembers(remote.MembersOptions{Term: 4, Up: first.up})
+	defer second.Close()
+	accept(l, second.Take)
+	w := join(t, named("a"), first.address(), l.Addr().String())
+	node := take(t, w.began)
+	first.close()
+	take(t, w.lost)
+	if got := take(t, w.began); got == node || len(second.List()) != 1 || second.List()[0].Node != got {
+		t.Errorf("%s is %s now, and the job manager knows %v", node, got, second.List())
+	}
+}
+
 // Who says nothing for a lease is taken for gone, by both sides.
 func TestSilenceEndsMembership(t *testing.T) {
 	o := open(t, 1, 500*time.Millisecond)
