@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -63,7 +64,14 @@ func Jobs(all []jobmanager.Info) (out []Event) {
 		}
 		add(j.Submitted, "submitted", "")
 		for _, f := range j.Failures {
-			add(f.Last, "restarted", f.Reason)
+			if j.Restarts == 0 && j.Phase.Terminal() && j.Attempt <= 1 {
+				add(f.Last, "failed", f.Reason)
+			} else {
+				add(f.Last, "restarted", f.Reason)
+			}
+		}
+		if j.Phase == fsm.Running || j.Phase == fsm.Finished {
+			j.Reason = "" // it is of a failure that has its own time
 		}
 		if j.Changed.After(j.Submitted) {
 			add(j.Changed, string(j.Phase), j.Reason)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -29,7 +30,7 @@ func said(events []Event) string {
 // Streams, tasks and tables are in one order, and a name has what is about it alone.
 func TestNewest(t *testing.T) {
 	us := func(minutes int) int64 { return day.Add(time.Duration(minutes) * time.Minute).UnixMicro() }
-	jobs := []jobmanager.Info{{ID: "clean-1", Pipeline: "clean", Phase: "running", Submitted: day, Changed: day.Add(6 * time.Minute), Failures: []jobmanager.Failure{{Last: day.Add(5 * time.Minute), Reason: "no disk"}}}}
+	jobs := []jobmanager.Info{{ID: "clean-1", Pipeline: "clean", Phase: "running", Reason: "no disk", Submitted: day, Changed: day.Add(6 * time.Minute), Failures: []jobmanager.Failure{{Last: day.Add(5 * time.Minute), Reason: "no disk"}}}}
 	dags := &book.State{Runs: map[string]*book.Run{"nightly/r1": {DAG: "nightly", ID: "r1", Phase: book.Succeeded, Began: us(1), Ended: us(4), Tasks: map[string]*book.Task{
 		"load": {Phase: book.Succeeded, Tries: []book.Try{{Try: 1, Began: us(1), Ended: us(2), Reason: "exit code 1"}, {Try: 2, Began: us(2), Ended: us(3)}}},
 	}}}}
@@ -56,6 +57,14 @@ func TestNewest(t *testing.T) {
 		if got := said(Newest(all(), tt.about, tt.limit)); got != tt.want {
 			t.Errorf("%d of %q:\n%s\nwant\n%s", tt.limit, tt.about, got, tt.want)
 		}
+	}
+}
+
+// A job that was given up before its second attempt has not restarted.
+func TestNeverRestarted(t *testing.T) {
+	j := jobmanager.Info{ID: "1", Phase: fsm.Canceled, Attempt: 1, Submitted: day, Failures: []jobmanager.Failure{{Last: day, Reason: "no broker"}}}
+	if got := said(Jobs([]jobmanager.Info{j})); got != "02:00 job 1 submitted\n02:00 job 1 failed no broker" {
+		t.Error(got)
 	}
 }
 
