@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/internal/clock"
 )
 
 // A Mux serves routes, each to those who have the role that it needs.
@@ -32,7 +31,7 @@ func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
 		who, code, err := m.admit(r, needs)
 		if code == http.StatusUnauthorized {
 			if m.audit != nil {
-				m.audit.stranger(r, clock.Wall().Now())
+				m.audit.stranger(r)
 			}
 			w.Header().Set("WWW-Authenticate", challenge(r))
 			Refuse(w, code, err)

@@ -7,9 +7,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A browser changes nothing for the pages of others, and tells them nothing by another name for this
@@ -53,10 +54,14 @@ func TestStrangersAreCounted(t *testing.T) {
 	mux.Route("POST /x/{id}", token.Submitter, func(http.ResponseWriter, *http.Request) { t.Error("a stranger was served") })
 	r := httptest.NewRequest("POST", "/x/canary", nil)
 	r.Header.Set("Authorization", "Bearer canary")
-	for range 5 {
-		mux.ServeHTTP(httptest.NewRecorder(), r)
-	}
-	audit.stranger(r, time.Now().Add(strangersEvery))
+	synctest.Test(t, func(t *testing.T) {
+		for range 6 {
+			mux.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		if err := clock.Sleep(t.Context(), clock.Wall(), 3*strangersEvery); err != nil {
+			t.Error(err)
+		}
+	})
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], "count=1 last_from="+r.RemoteAddr) || !strings.Contains(lines[1], "count=5") || strings.Contains(log.String(), "canary") || changes.Len() > 0 {
 		t.Errorf("the log has\n%s\nand the audit log %q", &log, &changes)

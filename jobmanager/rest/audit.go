@@ -43,8 +43,12 @@ type Audit struct {
 	to  io.Writer // guarded by mu
 	all []Change  // guarded by mu
 
-	strangers int       // requests without a valid token since toldOf; guarded by mu
-	toldOf    time.Time // guarded by mu
+	// strangers are the requests without a valid token that the log has not heard of; guarded by mu.
+	strangers struct {
+		count       int
+		from, route string // of the last
+		told        bool   // it has heard of others lately
+	}
 }
 
 // shownChanges is how many are remembered.
@@ -99,13 +103,28 @@ func (a *Audit) add(c Change) {
 const strangersEvery = time.Minute
 
 // stranger counts such a request. It is no Change: strangers could push out what others did.
-func (a *Audit) stranger(r *http.Request, now time.Time) {
+func (a *Audit) stranger(r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.strangers++; now.Sub(a.toldOf) >= strangersEvery {
-		a.log.Warn("requests without a valid token were refused", "count", a.strangers, "last_from", r.RemoteAddr, "last_route", r.Pattern)
-		a.strangers, a.toldOf = 0, now
+	a.strangers.count++
+	if a.strangers.from, a.strangers.route = r.RemoteAddr, r.Pattern; !a.strangers.told {
+		a.tellOfStrangers()
 	}
+}
+
+// tellOfStrangers does if there were any, and then again after a while. a.mu is held.
+func (a *Audit) tellOfStrangers() {
+	s := &a.strangers
+	if s.told = s.count > 0; !s.told {
+		return
+	}
+	a.log.Warn("requests without a valid token were refused", "count", s.count, "last_from", s.from, "last_route", s.route)
+	s.count = 0
+	clock.Wall().AfterFunc(strangersEvery, func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.tellOfStrangers()
+	})
 }
 
 // noted is what handlers say of a change, asking who asks for it.
