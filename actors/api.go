@@ -274,6 +274,7 @@ type OperatorStats struct {
 	Watermark int64            // reached, timers fired; dataflow.MinTime before any
 	Timer     int64            // the next window or timer; dataflow.MaxTime if none
 	HeldBy    string           // the input, or split, that holds the watermark back; "" if none
+	Idle      bool             // nothing that it reads holds event time back
 	Early     bool             // its source waits for slower ones
 	Awaits    string           // the input that a barrier is awaited from, though others brought it; "" if none
 	HotKey    string           // that most of its rows have, for people; "" if none

@@ -31,7 +31,7 @@ func (d *driver) snapshot() SubtaskStats {
 	s.Lag, s.Outside, s.Memory, s.Dirty = m.Lag, m.Outside, m.Memory, m.Dirty
 	for i, o := range m.Ops {
 		s.Operators = append(s.Operators, OperatorStats{
-			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: d.counts[i].snapshot(),
+			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Idle: m.IdleInput, Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: d.counts[i].snapshot(),
 		})
 	}
 	for _, o := range m.Outs {

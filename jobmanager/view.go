@@ -25,6 +25,7 @@ type view struct {
 	stats   []checkpoint.Stat
 	results map[dataflow.OperatorID]string
 	trouble string
+	resting string   // until when the whole job waits to restart
 	mending string   // which region restarts
 	notes   []string // of restores, the last ones
 	copies  string   // progress of adopting
@@ -67,7 +68,7 @@ func (v *view) reset() {
 func (v *view) end() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.mending, v.copies, v.stays, v.placed = "", "", "", "", nil
+	v.trouble, v.mending, v.resting, v.copies, v.stays, v.placed = "", "", "", "", "", nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -130,7 +131,7 @@ func (v *view) checkpoints(d *job.Driver, now time.Time) {
 	s, trouble, mending := d.Coordinator().Stats(), d.Coordinator().Trouble(now), d.Mending()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.stats, v.trouble, v.mending = s, trouble, mending
+	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
 }
 
 // standby tells of sinks whose rows go to another one now. Called with mu held.
@@ -303,7 +304,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 		halted = v.quiet(at)
 	}
 	i.Stays, i.outdated = v.stays, halted != ""
-	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), v.copies, v.held.snapshot(), slices.Clone(v.notes)
+	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)
@@ -318,7 +319,10 @@ func (m *Manager) info(j *fsm.Job) Info {
 }
 
 func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorInfo, int64) {
-	sum := map[dataflow.OperatorID]*OperatorInfo{}
+	sum, awake := map[dataflow.OperatorID]*OperatorInfo{}, map[dataflow.OperatorID]bool{}
+	for _, r := range now.Operators {
+		awake[r.Operator] = awake[r.Operator] || !r.Idle && r.Watermark != dataflow.MaxTime
+	}
 	for _, r := range now.Operators {
 		o := sum[r.Operator]
 		if o == nil {
@@ -328,8 +332,11 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 		o.In, o.Out, o.State = o.In+r.In, o.Out+r.Out, o.State+r.State
 		o.Lag += max(r.Lag, 0)
 		o.LagKnown = o.LagKnown || r.Lag >= 0
-		if r.Watermark < o.Watermark {
+		switch { // as the operators behind it have it
+		case !r.Idle && r.Watermark < o.Watermark:
 			o.Watermark, o.HeldBy = r.Watermark, r.HeldBy
+		case r.Idle && !awake[r.Operator] && (o.Watermark == dataflow.MaxTime || r.Watermark > o.Watermark):
+			o.Watermark = r.Watermark
 		}
 		o.Busy, o.Held, o.HotShare = max(o.Busy, r.Busy), max(o.Held, r.Held), max(o.HotShare, r.HotShare)
 		for k, n := range r.Counts {

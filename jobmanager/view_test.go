@@ -34,3 +34,14 @@ func TestQuietNode(t *testing.T) {
 		}
 	}
 }
+
+// A subtask without a partition does not hold back the watermark that is shown, as it does not that of the job.
+func TestIdleWatermark(t *testing.T) {
+	plan := dataflow.Plan{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "out", Kind: dataflow.KindSink}}}}
+	for idle, want := range map[bool]int64{false: 7, true: 9} {
+		now := control.Report{Operators: []control.OperatorReport{{Operator: "out", Watermark: 3, Idle: true}, {Operator: "out", Watermark: 7, Idle: idle}, {Operator: "out", Watermark: 9, Idle: idle}}}
+		if _, got := sumOperators(&plan, now, control.Report{}); got != want {
+			t.Errorf("all are idle: %v: the watermark is %d, want %d", idle, got, want)
+		}
+	}
+}

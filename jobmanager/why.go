@@ -71,7 +71,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		return []string{"the job is finished"}
 	}
 	if j.Phase != fsm.Running && j.Phase != fsm.Stopping {
-		say("the job is %s%s", j.Phase, after(": ", cmp.Or(j.Progress, j.Reason)))
+		say("the job is %s%s%s", j.Phase, after(": ", j.Progress), after(": ", j.Reason))
 		return out
 	}
 	if j.outdated { // what its subtasks said last is of before

@@ -25,7 +25,7 @@ func (a *attempt) report() {
 		a.spent[s.Subtask] = now
 		busy, held := share(now.busy-was.busy, now.all-was.all), share(now.blocked-was.blocked, now.all-was.all)
 		for i, o := range s.Operators {
-			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
+			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
 			if o.Timer != dataflow.MaxTime {
 				op.Timer = o.Timer
 			}

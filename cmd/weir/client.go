@@ -243,7 +243,7 @@ func (c *client) listCommand() *cobra.Command {
 					if own := j.Own(); len(own) > 0 {
 						last = fmt.Sprint(own[len(own)-1].Epoch)
 					}
-					fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, j.Pipeline, j.Phase, j.Attempt, j.Restarts, last, eventTime(j.Watermark), j.Late(), j.Changed.Format(time.RFC3339), firstLine(cmp.Or(j.Trouble, whyStays(j), whyNot(j))))
+					fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, j.Pipeline, j.Phase, j.Attempt, j.Restarts, last, eventTime(j.Watermark), j.Late(), j.Changed.Format(time.RFC3339), firstLine(cmp.Or(j.Trouble, whyStays(j), waitsFor(j))))
 				}
 				printRefused(w, v.Refused)
 			})
@@ -297,6 +297,14 @@ func whyNot(j jobmanager.Info) string {
 		return ""
 	}
 	return j.Reason
+}
+
+// waitsFor is whyNot behind what is to happen before the job runs.
+func waitsFor(j jobmanager.Info) string {
+	if why := whyNot(j); why != "" && j.Progress != "" {
+		return j.Progress + ": " + why
+	}
+	return whyNot(j)
 }
 
 // infoCheckpoints is how many checkpoints people are shown, the newest.

@@ -366,6 +366,7 @@ type OperatorReport struct {
 	Waiting   int64               `json:"rows_waiting,omitempty"` // made by the operator before it in the chain, and not taken
 	Watermark int64               `json:"watermark"`
 	HeldBy    string              `json:"watermark_held_by,omitempty"` // input or split
+	Idle      bool                `json:"idle,omitempty"`              // its watermark holds nobody back
 	Early     bool                `json:"early,omitempty"`             // its source waits for slower ones
 	Awaits    string              `json:"awaits_barrier_of,omitempty"` // input
 	Timer     int64               `json:"next_timer,omitempty"`        // window or timer that is due next; 0: none

@@ -398,7 +398,11 @@ func (d *Driver) nodes(now []Node) {
 			continue
 		}
 		d.lost = p.Node
-		d.gone(p.Node, control.Failed{Reason: fmt.Sprintf("task manager %s is lost", p.Node)})
+		lost := fmt.Sprintf("task manager %s is lost", p.Node)
+		if e := d.ending; e != nil && e.phase == fsm.Restarting && e.apart != "" && e.apart == p.Node { // the connection was the first sign of it
+			e.reason = lost
+		}
+		d.gone(p.Node, control.Failed{Reason: lost})
 		if d.stage == halting && d.all(control.To{Node: p.Node}) {
 			d.settle()
 			return

@@ -14,6 +14,7 @@ import (
 type ending struct {
 	phase  fsm.Phase // Restarting: a new attempt follows
 	reason string
+	apart  string         // the node to which a connection was lost, if that is the reason
 	asked  int            // the question that it answers; 0: nobody asked
 	ref    checkpoint.Ref // the epoch behind which the job stops, if it does
 	next   *handover      // Restarting: what follows, if that is not the same again
@@ -154,7 +155,7 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		d.mendRegion(msg, reason, mv)
 		return
 	}
-	d.end(ending{phase: next, reason: reason})
+	d.end(ending{phase: next, reason: reason, apart: msg.Apart})
 }
 
 // reasonOf says what failed, and where.

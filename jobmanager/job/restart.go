@@ -9,6 +9,14 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// Resting says until when the whole job waits for its restart, if that is long; else "".
+func (d *Driver) Resting() string {
+	if d.stage != idle || d.retryAt.Sub(d.now) <= 2*d.opts.Times.BackoffMin {
+		return ""
+	}
+	return "it waits until " + d.retryAt.UTC().Format(time.RFC3339) + " by its restart strategy"
+}
+
 // restarts decides when a job that failed comes back.
 type restarts struct {
 	how     fsm.Restart
