@@ -19,11 +19,13 @@ type members struct {
 	of  map[dataflow.SubtaskID]*Attempt
 }
 
-// Put adds an Attempt, in the place of the one that had its subtasks and is stopped.
+// Put adds an Attempt, in the place of the one that had some of its subtasks and is stopped.
 func (g *Group) Put(a *Attempt) {
 	next := &members{of: map[dataflow.SubtaskID]*Attempt{}}
 	if was := g.now.Load(); was != nil {
-		next.all = slices.DeleteFunc(slices.Clone(was.all), func(o *Attempt) bool { return o == was.of[a.opts.Subtasks[0]] })
+		next.all = slices.DeleteFunc(slices.Clone(was.all), func(o *Attempt) bool {
+			return slices.ContainsFunc(a.opts.Subtasks, func(s dataflow.SubtaskID) bool { return was.of[s] == o })
+		})
 		maps.Copy(next.of, was.of)
 	}
 	next.all = append(next.all, a)

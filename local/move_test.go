@@ -178,14 +178,18 @@ func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
 		}
 	}
 	waitFor(t, "rows of another process", func() bool { return len(said("wide")) == 4 })
-	join("d", 1)
+	killD := join("d", 1)
 	kill[slices.Sorted(maps.Keys(kill))[0]]()
 	waitFor(t, "rows of another task manager", func() bool { return len(said("wide")) == 5 })
+	killD() // one that has a part of the region takes more
+	waitFor(t, "the third restart", func() bool { return c.Jobs.Jobs()[0].Restarts == 3 })
+	before := len(linesIn(t, filepath.Join(out, "wide")))
+	waitFor(t, "rows of those that are left", func() bool { return len(linesIn(t, filepath.Join(out, "wide"))) > before+2000 })
 	if _, err := c.Jobs.Stop(t.Context(), id, false); err != nil {
 		t.Fatal(err)
 	}
 
-	if info := c.Jobs.Jobs()[0]; info.Attempt != 1 || info.Restarts != 2 {
+	if info := c.Jobs.Jobs()[0]; info.Attempt != 1 || info.Restarts != 3 {
 		t.Errorf("attempt %d after %d restarts: %s", info.Attempt, info.Restarts, info.Reason)
 	}
 	if turns := slices.Collect(maps.Values(said("narrow"))); len(turns) != 1 || slices.Contains(turns[0], "false") {
