@@ -44,12 +44,14 @@ func (s *sim) breakOne(w *worker) {
 	}
 }
 
-// regions returns those of the attempt. Every other run ties the first two of three together, as a connector
+// regions returns those of the attempt. Every other run ties the first and the last of three together, as a connector
 // may, so that one lies on several workers.
 func (a *attempt) regions() [][]dataflow.SubtaskID {
 	all := decide.Regions(&a.deploy.Plan, func(*dataflow.Operator) bool { return false })
 	if len(all) > 2 && a.s.seed%2 == 0 {
-		all = append([][]dataflow.SubtaskID{slices.Concat(all[:2]...)}, all[2:]...)
+		last := len(all) - 1
+		all[0] = slices.Concat(all[0], all[last])
+		all = all[:last]
 	}
 	return all
 }
