@@ -59,6 +59,17 @@ func accept(l net.Listener, take func(net.Conn)) {
 	}()
 }
 
+// listen returns a free port of the loopback interface, until the test ends.
+func listen(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
 func (o office) close() {
 	o.l.Close()
 	o.Close()
@@ -184,11 +195,7 @@ func TestWhoIsListedIsKnown(t *testing.T) {
 // it; the same one again gives it a new name, for it has given the subtasks to others.
 func TestNextJobManager(t *testing.T) {
 	first, second := open(t, 3, 0), open(t, 4, 0)
-	other, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
+	other := listen(t)
 	third := remote.NewMembers(remote.MembersOptions{Term: 4, Up: second.up})
 	defer third.Close()
 	var leads atomic.Bool
@@ -230,11 +237,7 @@ func TestNextJobManager(t *testing.T) {
 // A task manager does not go on with the settings of a job manager that was started again with others.
 func TestOtherSettings(t *testing.T) {
 	first := open(t, 3, 0)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := listen(t)
 	second := remote.NewMembers(remote.MembersOptions{Term: 4, Up: first.up})
 	defer second.Close()
 	accept(l, second.Take)
