@@ -18,7 +18,7 @@ import (
 )
 
 // Where connections are not encrypted, worker processes of two nodes have connections of their own, one each
-// way for each attempt. The hosts make them, for whom a port is open and the cluster's secret is known, and
+// way for each Key. The hosts make them, for whom a port is open and the cluster's secret is known, and
 // hand them over as files:
 //
 //	worker → host            the worker's address, and a message without frames: a request

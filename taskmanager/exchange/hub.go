@@ -168,7 +168,7 @@ func (h *Hub) Close() error {
 	return err
 }
 
-// A Wire is the actors.Dialer of one attempt.
+// A Wire is the actors.Dialer of the subtasks of one Key.
 type Wire struct {
 	h     *Hub
 	key   Key
