@@ -16,7 +16,7 @@ type recall struct {
 	over  bool
 	group int    // the one being read, counted from the first owned
 	from  []byte // the row to go on from; nil: none of the group was read
-	seen  int    // table.loaded after the last slice
+	seen  int    // table.loaded when the last slice was due
 }
 
 const (
@@ -33,10 +33,10 @@ const (
 // table has one.
 func (t *table) readAhead(h spi.Host, enter func(hash uint32, key []byte) (uint32, error)) error {
 	r := &t.recall
-	if !h.Settled() {
+	since, most := t.loaded-r.seen, recallMost
+	if r.seen = t.loaded; !h.Settled() { // what is loaded meanwhile does not add up to one long slice
 		return nil
 	}
-	since, most := t.loaded-r.seen, recallMost
 	if e, ok := h.(spi.Easy); ok && e.AtEase() {
 		most = recallEasy
 	}
