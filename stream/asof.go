@@ -79,9 +79,13 @@ func (a *asOf[L, R, Out]) OnTimer(ctx Context[Out], _ string, at time.Time) {
 	a.join(ctx, now)
 }
 
+// join forgets versions up to the newest row that it has joined, and not up to now: which watermarks come on
+// the way differs from run to run, and what a late row finds must not.
 func (a *asOf[L, R, Out]) join(ctx Context[Out], now int64) {
+	joined := int64(math.MinInt64)
 	a.Next = deadline{}
 	a.Waiting = a.waiting.reach(ctx, a.Waiting, now, &a.full, &a.Next, func(l *kept[L]) {
+		joined = max(joined, l.At)
 		ctx.SetTime(time.UnixMicro(l.At))
 		if i := a.newest(l.At); i >= 0 {
 			r, _ := a.versions.Get(ctx, a.Valid[i])
@@ -93,7 +97,7 @@ func (a *asOf[L, R, Out]) join(ctx Context[Out], now int64) {
 	if len(a.Waiting) > 0 {
 		a.wait(ctx)
 	}
-	a.forget(ctx, now)
+	a.forget(ctx, joined)
 }
 
 // newest returns the index of the right row that is valid at a time, -1 if there is none.

@@ -300,3 +300,23 @@ func TestJoinTableOfUnrulyRows(t *testing.T) {
 		sameRows(t, seed, streamtest.Rows[string](h, "op"), want)
 	}
 }
+
+// What a late row finds does not depend on which watermarks came before the one that it is behind.
+func TestJoinAsOfLateRowAndTheWayOfTime(t *testing.T) {
+	at := func(minute int) time.Time { return time.Date(2026, 3, 1, 0, minute, 0, 0, time.UTC) }
+	for _, way := range [][]int{{4}, {2, 4}} {
+		h := streamtest.New(t, func(g *stream.Graph) error {
+			stream.Discard(stream.JoinAsOf(scattered(g, "left"), scattered(g, "right"), "op", func(l order, r *order) string { return pair(&l, (*payment)(r)) }), "out")
+			return nil
+		}, nil)
+		h.Push("left", order{1, 0, at(1)})
+		h.Push("right", order{10, 0, at(0)}, order{11, 0, at(3)})
+		for _, minute := range way {
+			h.Watermark("left", at(minute))
+			h.Watermark("right", at(minute))
+		}
+		h.Push("left", order{2, 0, at(2)})
+		h.Drain()
+		sameRows(t, way, streamtest.Rows[string](h, "op"), []string{"1 10", "2 10"})
+	}
+}
