@@ -112,6 +112,23 @@ type Pauser interface {
 	GiveUp()
 }
 
+// A Mover is a Runner of keyed state that goes on in another subtask of the same process, with the
+// memory of the key groups that both own. Its calls come in the order in which they stand here.
+type Mover interface {
+	Runner
+	// Movable is asked at the last Freeze for the former subtask.
+	Movable() bool
+	// Move gives it the Host of the next one. Until Regroup it gets rows of groups that both own,
+	// behind the watermark that it had reached, and neither Advance nor Freeze.
+	Move(h Host)
+	// Regroup lets it begin with the groups that are new to it, and end with those that went. The last
+	// Frozen is Done without an error, and no call is paused. The store and the watermark are as they
+	// would be for Open, and so is what the Host does next.
+	Regroup() error
+	// Shed frees a slice of the memory of the groups that went, at any time when no call is paused.
+	Shed() (done bool)
+}
+
 // Frozen are the rows that were dirty at a freeze.
 type Frozen interface {
 	// Drops lists the key ranges [From, To) that were dropped as a whole; they apply

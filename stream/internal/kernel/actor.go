@@ -31,6 +31,7 @@ type Core struct {
 	at      int64  // watermark that user code sees then
 	timer   string // stored name of the one being handled at the end
 	full    bool   // memory was, once: nothing is read ahead any more
+	moving  bool   // its tables have groups that the host has not: nothing is read that no row asks for
 	asked   int    // questions of handles to the store since the last slice was read ahead
 	handled int    // rows and timers since then
 	keys    any    // a keyer[K]

@@ -150,8 +150,23 @@ func writeFrozen(f spi.Frozen) (*frozenWrite, error) {
 	return w, err
 }
 
+// fill gives it a store with its groups of all.
+func (h *memHost) fill(all map[string][]byte) {
+	h.store = map[string][]byte{}
+	for k, v := range all {
+		if g, _ := dataflow.RowGroup([]byte(k)); h.owned.Contains(g) {
+			h.store[k] = v
+		}
+	}
+}
+
 // apply ingests what was written.
 func (h *memHost) apply(w *frozenWrite) {
+	for _, k := range w.keys {
+		if g, _ := dataflow.RowGroup([]byte(k)); !h.owned.Contains(g) {
+			panic(fmt.Sprintf("row %x is not of the groups %v", k, h.owned))
+		}
+	}
 	for _, d := range w.drops {
 		for k := range h.store {
 			if k >= string(d.From) && k < string(d.To) {

@@ -20,6 +20,7 @@ type subject struct {
 	write  chan *frozenWrite // result of the write
 	later  func()            // does a write that waits for thaw
 	out    []string
+	sheds  bool // it has moved, and may have entries of groups that went
 }
 
 const testGroups = 16
@@ -68,7 +69,7 @@ func actorGen[K comparable](s *suite[event[K]], keys int, key func(int) K, ops [
 }
 
 // Whatever the order of rows, freezes (written at once or beside the actor, kept
-// or undone), evictions and restores at other parallelisms, an actor operator
+// or undone), evictions, restores and moves at other parallelisms, an actor operator
 // does what plain maps do.
 func TestActorsAgainstModel(t *testing.T) {
 	ints := func(i int) int64 { return int64(i) }
@@ -117,27 +118,36 @@ func runSuite[K comparable](t *testing.T, seed uint64, name string, key func(int
 func (s *suite[E]) restore(store map[string][]byte, parallelism int) {
 	s.subs = nil
 	for i := range parallelism {
-		owned := dataflow.OwnedBy(testGroups, parallelism, i)
-		h := &memHost{store: map[string][]byte{}, states: s.state, owned: owned, total: testGroups, wm: s.wm, now: s.now, away: s.rnd.IntN(2) == 0}
-		for k, v := range store {
-			if g, _ := dataflow.RowGroup([]byte(k)); owned.Contains(g) {
-				h.store[k] = v
-			}
-		}
-		r, err := s.make()
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		sub := &subject{h: h, r: r}
-		h.sent = func(_ int, b spi.Batch) { sub.out = append(sub.out, b.(*Rows[string]).Values...) }
-		if err := r.Open(h, nil); err != nil {
-			s.t.Fatal(err)
-		}
+		sub := s.subject(dataflow.OwnedBy(testGroups, parallelism, i))
+		sub.h.fill(store)
+		s.open(sub)
 		s.subs = append(s.subs, sub)
 	}
 }
 
+// subject returns one without a runner.
+func (s *suite[E]) subject(owned dataflow.KeyGroups) *subject {
+	sub := &subject{h: &memHost{states: s.state, owned: owned, total: testGroups, wm: s.wm, now: s.now, away: s.rnd.IntN(2) == 0}}
+	sub.h.sent = func(_ int, b spi.Batch) { sub.out = append(sub.out, b.(*Rows[string]).Values...) }
+	return sub
+}
+
+func (s *suite[E]) open(sub *subject) {
+	var err error
+	if sub.r, err = s.make(); err == nil {
+		err = sub.r.Open(sub.h, nil)
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 func (s *suite[E]) turn() {
+	for _, sub := range s.subs {
+		if sub.sheds && s.rnd.IntN(6) == 0 {
+			sub.sheds = !sub.r.(spi.Mover).Shed()
+		}
+	}
 	switch x := s.rnd.IntN(20); {
 	case x < 9:
 		s.rows()
@@ -154,6 +164,8 @@ func (s *suite[E]) turn() {
 		} else {
 			s.thaw(sub, s.rnd.IntN(3) == 0)
 		}
+	case s.rnd.IntN(4) == 0:
+		s.moves()
 	case s.rnd.IntN(4) == 0:
 		s.checkpoint()
 	case s.rnd.IntN(2) == 0:
@@ -381,7 +393,7 @@ func (s *suite[E]) overtake() {
 	var rows [][]*Rows[E] // behind each watermark
 	var want []string
 	for range 1 + s.rnd.IntN(3) {
-		s.wm = max(s.wm, 0) + s.rnd.Int64N(6*s.step)
+		s.wm = max(s.wm, 0) + 1 + s.rnd.Int64N(6*s.step)
 		want = append(want, s.model.advance(s.wm)...)
 		batches, more := s.batches()
 		wms, nows, rows, want = append(wms, s.wm), append(nows, s.now), append(rows, batches), append(want, more...)

@@ -12,7 +12,7 @@ import (
 func (x *actors[K, A, Out]) popTimer() (fired bool) {
 	it := x.timer.pop()
 	t := &x.table
-	if t.stale(it) {
+	if t.stale(it) || !t.groups.owns(t.head(it.id).hash) {
 		return false
 	}
 	tm := t.timersOf(t.at(it.id))
@@ -151,6 +151,9 @@ func (x *actors[K, A, Out]) recall(found []dueKey) error {
 	var absent []int
 	var keys []K
 	for i, d := range found {
+		if !t.groups.owns(d.hash) {
+			continue // the reminder of a key that has moved
+		}
 		k, ok := t.coder.decode(d.key)
 		if !ok {
 			return fmt.Errorf("stream: the timer index has key %x, which is not a %T", d.key, k)

@@ -58,6 +58,7 @@ type run struct {
 	// Entries (gone, over] are over: whatever there was of them, the writer deletes
 	// what the store has. The actor changes none of them any more.
 	gone, over uint32
+	owned      dataflow.KeyGroups // of those, others have moved
 
 	side      []*[sideLen]sideRow // sized at the freeze, filled by the actor
 	saved     uint32
@@ -136,7 +137,7 @@ func (t *table) freezeOver(paned bool, gone, over uint32) *run {
 		t.frozen = r
 		t.gen++
 	}
-	r.gone, r.over = gone, over
+	r.gone, r.over, r.owned = gone, over, t.groups.owned()
 	return r
 }
 
@@ -291,8 +292,8 @@ func (r *run) sort() {
 	}
 	for i := range over {
 		h := r.head(r.gone + 1 + uint32(i))
-		if h.flags&(flagUsed|flagAbsent) != flagUsed || h.gen == r.gen && h.flags&flagStored == 0 {
-			continue // the store never had it
+		if h.flags&(flagUsed|flagAbsent) != flagUsed || h.gen == r.gen && h.flags&flagStored == 0 || !r.owned.Contains(dataflow.GroupOf(h.hash, r.total)) {
+			continue // this store never had it
 		}
 		words = append(words, uint64(h.hash)<<32|uint64(len(r.refs)+i))
 	}

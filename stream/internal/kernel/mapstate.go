@@ -339,6 +339,10 @@ func (x *cells) thaw(err error) {
 }
 
 func (x *cells) settle() {
+	if x.core.moving {
+		x.reap()
+		return
+	}
 	for range min(1+x.sweeps/sweepSlices, maxSweeps) {
 		if x.sweeps > 0 {
 			x.sweeps--

@@ -96,7 +96,7 @@ func (t *table) readGroup(h spi.Host, n int, enter func(hash uint32, key []byte)
 // readAhead is that of the actors' table.
 func (x *actors[K, A, Out]) readAhead() {
 	t := &x.table
-	if x.full || t.recall.over {
+	if x.full || x.moving || t.recall.over {
 		return
 	}
 	var fresh uint32 // its timers are queued when the next is entered: they are loaded then

@@ -54,6 +54,7 @@ type table struct {
 	recall recall
 	glance glance
 	cleared
+	shedding shedding
 }
 
 // head is how every entry begins.

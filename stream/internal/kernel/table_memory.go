@@ -123,10 +123,11 @@ func (t *table) evict(n int64, stays func(p unsafe.Pointer) bool) (freed int64) 
 			h.ref = 0
 			continue
 		}
-		if stays != nil && stays(p) {
+		ours := t.groups.owns(h.hash)
+		if ours && stays != nil && stays(p) {
 			continue
 		}
-		if h.flags&flagAbsent == 0 {
+		if ours && h.flags&flagAbsent == 0 {
 			t.groups.evicted(h.hash)
 			if t.lay.linked {
 				t.whole.remove(h.hash, wholeMark)
@@ -163,6 +164,15 @@ func newGroupSet(h spi.Host, id dataflow.StateID) groupSet {
 		g.complete[i] = h.Empty(id, owned.From+i)
 	}
 	return g
+}
+
+func (g *groupSet) owned() dataflow.KeyGroups {
+	return dataflow.KeyGroups{From: g.from, To: g.from + len(g.complete)}
+}
+
+// owns reports whether keys of that hash are of an owned group. Others are left from before a move.
+func (g *groupSet) owns(hash uint32) bool {
+	return uint(dataflow.GroupOf(hash, g.total)-g.from) < uint(len(g.complete))
 }
 
 // known reports whether a key of that hash which is not in the table is nowhere.

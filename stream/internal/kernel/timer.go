@@ -248,15 +248,19 @@ type timerIndex struct {
 
 // open finds the earliest bucket of every group.
 func (x *timerIndex) open(h spi.Host, id dataflow.StateID) error {
+	*x = timerIndex{id: id, floor: noBucket, stored: map[int64]struct{}{}}
+	return x.regroup(h)
+}
+
+// regroup finds the earliest bucket of the groups that it did not have.
+func (x *timerIndex) regroup(h spi.Host) error {
 	owned, total := h.Groups()
-	x.id, x.groups = id, groupSet{from: owned.From, total: total}
-	x.next = make([]int64, max(owned.Len(), 0))
-	x.from = make([][]byte, len(x.next))
-	x.floor = noBucket
-	x.stored = map[int64]struct{}{}
+	had := dataflow.KeyGroups{From: x.groups.from, To: x.groups.from + len(x.next)}
+	x.groups = groupSet{from: owned.From, total: total}
+	x.next = regrouped(x.next, had.From, owned, always[int64](noTimer))
+	x.from = regrouped(x.from, had.From, owned, always[[]byte](nil))
 	for i := range x.next {
-		x.next[i] = noTimer
-		if h.Empty(id, owned.From+i) {
+		if had.Contains(owned.From+i) || h.Empty(x.id, owned.From+i) {
 			continue
 		}
 		if _, err := x.scan(h, i, noBucket, 0, nil); err != nil {

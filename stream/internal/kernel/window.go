@@ -138,7 +138,15 @@ func (x *windows[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
 	x.owned, x.total = h.Groups()
 	x.lay = newLayout(reflect.TypeFor[K](), x.coder.shape, x.coder.steps, reflect.TypeFor[Acc](), false, false, false)
 	x.lay.marked, x.lay.codec = true, codec
+	return x.findNew(dataflow.KeyGroups{})
+}
+
+// findNew makes the panes that the store has rows of in other groups than those that it had.
+func (x *windows[K, In, Acc, Out]) findNew(had dataflow.KeyGroups) error {
 	for g := x.owned.From; g < x.owned.To; g++ {
+		if had.Contains(g) {
+			continue
+		}
 		if err := x.findPanes(g); err != nil {
 			return err
 		}
@@ -169,7 +177,7 @@ func (x *windows[K, In, Acc, Out]) findPanes(g int) error {
 		p := x.pane(start)
 		p.stored[g-x.owned.From] = true
 		p.groups.complete[g-x.owned.From] = false
-		p.news, p.away = true, true
+		p.news, p.away, p.fired = true, true, false
 		if start == math.MaxInt64 {
 			return nil
 		}

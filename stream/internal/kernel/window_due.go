@@ -65,7 +65,7 @@ func (x *sliding[K, In, Acc, Out]) sort(p *pane[K]) {
 	}
 	words := make([]uint64, 0, p.live())
 	for id := uint32(1); id <= p.n; id++ {
-		if h := p.head(id); h.flags&(flagUsed|flagAbsent) == flagUsed && h.name != fired {
+		if h := p.head(id); h.flags&(flagUsed|flagAbsent) == flagUsed && h.name != fired && p.groups.owns(h.hash) {
 			words = append(words, uint64(h.hash)<<32|uint64(id))
 		}
 	}

@@ -63,7 +63,7 @@ func (x *windows[K, In, Acc, Out]) fire(p *pane[K], budget *int) (done bool, err
 		p.cursor++
 		e := p.at(p.cursor)
 		h := (*head)(e)
-		if h.flags&flagUsed == 0 || h.flags&flagAbsent != 0 || h.name == fired || telling && h.name == told {
+		if h.flags&flagUsed == 0 || h.flags&flagAbsent != 0 || h.name == fired || telling && h.name == told || !p.groups.owns(h.hash) {
 			continue
 		}
 		*budget--

@@ -127,20 +127,31 @@ func (h sliceHost) Room(int) int { return math.MaxInt32 }
 
 // Open implements spi.Runner.
 func (x *sliding[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
-	x.host, x.reached = h, h.Watermark()
-	if err := errors.Join(x.whole.Open(h, nil), x.slices.Open(sliceHost{h}, nil), x.passage.open(h)); err != nil {
+	x.host = h
+	if err := errors.Join(x.whole.Open(h, nil), x.slices.Open(sliceHost{h}, nil)); err != nil {
 		return err
 	}
-	if x.direct {
-		return x.spread()
+	return x.goOn()
+}
+
+// goOn finds out how far the windows have got whose panes it has.
+func (x *sliding[K, In, Acc, Out]) goOn() error {
+	x.reached = x.host.Watermark()
+	if err := x.passage.open(x.host); err != nil || !x.direct {
+		return err
 	}
-	return nil
+	return x.spread()
 }
 
 // spread gives windows that are to have all their rows themselves what slices hold, which were made when
 // the operator had other options. Windows that may be half done still take theirs from the slices.
 func (x *sliding[K, In, Acc, Out]) spread() error {
 	x.until = max(x.reached, x.furthest())
+	for _, p := range x.whole.panes {
+		if len(x.slices.panes) > 0 || x.begun != nil { // of key groups that have come
+			p.restart()
+		}
+	}
 	late := x.whole.spec.Late
 	x.whole.passed, x.whole.ahead, x.whole.spec.Late = x.until, true, 0
 	for _, p := range x.slices.panes {

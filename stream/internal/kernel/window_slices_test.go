@@ -90,7 +90,8 @@ func TestSlicesAgainstModel(t *testing.T) {
 				sides := new(Sides)
 				sides.Add(lateTag, NewPort[string](1))
 				if made++; made <= old {
-					return NewWindows(spec, sides)
+					r, err := NewWindows(spec, sides)
+					return struct{ spi.Overtaker }{r.(spi.Overtaker)}, err // no runner moves to another version
 				}
 				sliced = true
 				spec.Early = 0
