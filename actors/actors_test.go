@@ -54,6 +54,8 @@ type boss struct {
 	retries  int
 	manifest *actors.Restored
 	cuts     []dataflow.Part
+	passed   []dataflow.Part
+	caughtUp int
 }
 
 func newBoss(t testing.TB, plan *dataflow.Plan, sinks int) *boss {
@@ -101,6 +103,12 @@ func (b *boss) handles() map[dataflow.OperatorID][]dataflow.CommitHandle {
 	}
 	return handles
 }
+
+func (b *boss) Passed(_ dataflow.Epoch, p dataflow.Part, _ float64) {
+	b.locked(func() { b.passed = append(b.passed, p) })
+}
+
+func (b *boss) CaughtUp(dataflow.SubtaskID) { b.locked(func() { b.caughtUp++ }) }
 
 func (b *boss) Cut(_ dataflow.Epoch, p dataflow.Part) {
 	b.locked(func() { b.cuts = append(b.cuts, p) })

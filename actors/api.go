@@ -54,6 +54,11 @@ type Events interface {
 	Acked(s dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef)
 	// Cut: before Acked of the epoch of Attempt.Leave, what the next attempt needs of the part.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
+	// Passed: before that, the barrier of Attempt.Move has passed a subtask with a store. part has no files;
+	// speed is how many rows a second it could take, 0 if it does not know.
+	Passed(epoch dataflow.Epoch, part dataflow.Part, speed float64)
+	// CaughtUp: no row waits any more for the key groups of Attempt.Await.
+	CaughtUp(s dataflow.SubtaskID)
 	// Declined: the subtask takes no part in the epoch. The job goes on.
 	Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error)
 	// Committed answers Commit: everything of sink up to epoch is visible. result
@@ -229,6 +234,7 @@ type RuntimeOptions struct {
 //	func (r *Runtime) NewAttempt(o Options) (*Attempt, error) // opening begins; Events.Ready for each subtask
 //	func (r *Runtime) Close() error                           // after every attempt was stopped
 //
+//	func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *Legacy) // before RunAhead, where key groups move
 //	func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) // with Options.Ahead: s runs, up to its sinks
 //	func (a *Attempt) Confirm(from Restored)                        // likewise, once: Events.Ready follows for each subtask
 //	func (a *Attempt) Commit(epoch dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle)
@@ -239,6 +245,7 @@ type RuntimeOptions struct {
 //	func (a *Attempt) Trigger(epoch dataflow.Epoch) // to every subtask here; each answers Acked or Declined.
 //	      // Complete(newest complete epoch) must precede it: let the order of a barrier carry that epoch too.
 //	func (a *Attempt) Leave(epoch dataflow.Epoch) // before the Trigger behind which another attempt goes on
+//	func (a *Attempt) Move(epoch dataflow.Epoch)  // in its place, where that one takes a Legacy
 //	func (a *Attempt) Abort(epoch dataflow.Epoch)
 //	func (a *Attempt) Complete(epoch dataflow.Epoch) // the manifest is in force
 //	func (a *Attempt) Finished(epoch dataflow.Epoch) // every sink has committed it

@@ -223,16 +223,12 @@ func (a *Attempt) shutdown() {
 	}
 	a.work.Wait()
 	var errs []error
-	var stores []Store
 	for _, d := range a.drivers {
 		d.mu.Lock()
 		if d.m != nil {
 			d.m.GiveUp()
 		}
 		errs = append(errs, d.with.close())
-		if d.with.store != nil {
-			stores = append(stores, d.with.store)
-		}
 		d.with = resources{}
 		d.mu.Unlock()
 		a.mu.Lock()
@@ -242,8 +238,10 @@ func (a *Attempt) shutdown() {
 		errs = append(errs, closeCommits(all))
 	}
 	close(a.halted)
-	for _, s := range stores {
-		errs = append(errs, s.Close())
+	for _, d := range a.drivers {
+		if errs = append(errs, d.letGo()); d.store() != nil {
+			errs = append(errs, d.store().Close())
+		}
 	}
 	for _, d := range a.drivers {
 		a.rt.system.Root.Stop(d.pid)
@@ -255,7 +253,6 @@ func (a *Attempt) shutdown() {
 	a.rt.mu.Unlock()
 }
 
-// close closes all but the store.
 func (r *resources) close() error {
 	var errs []error
 	if r.reader != nil {

@@ -42,32 +42,39 @@ type driver struct {
 	turnStart atomic.Int64 // monotonic ns at which the turn in progress began; 0: none
 	warned    atomic.Int64 // turnStart of the turn that the watchdog named
 	machine   atomic.Pointer[subtask.Machine]
-	counts    []*counts  // by operator
-	commits   []*commits // guarded by a.mu
-	ahead     bool       // RunAhead was called for it; guarded by a.mu
+	counts    []*counts // by operator
 
-	mu      sync.Mutex
-	m       *subtask.Machine
-	with    resources
-	dead    error
-	over    bool // the attempt was stopped: mail that is still on its way comes to nothing
-	running bool
-	begun   bool      // the writers of its sinks are started, or about to be
-	early   []message // came before it was opened
-	peers   []peer    // by output channel
-	froms   []peer    // by input channel: where credit goes
-	out     []*items
-	dirty   []int // output channels with items to post
-	timer   clock.Timer
-	wakeAt  int64 // µs at which timer fires; 0: not set
-	again   bool  // a turn is to be posted
-	since   time.Duration
-	status  subtask.Status
-	busy    time.Duration
-	blocked time.Duration
-	idle    time.Duration
-	mail    int64
-	sample  *Sample // being taken
+	// Guarded by a.mu.
+	commits []*commits
+	ahead   bool         // RunAhead or Await was called for it
+	awaits  bool         // the latter, and nobody opens its store yet
+	shared  *sharedStore // nil: it has no store
+	legacy  *Legacy      // that it has left, and nobody has taken
+	release func() error // of the one that it took
+
+	mu        sync.Mutex
+	m         *subtask.Machine
+	with      resources
+	dead      error
+	over      bool // the attempt was stopped: mail that is still on its way comes to nothing
+	running   bool
+	storeless bool      // it awaits key groups
+	begun     bool      // the writers of its sinks are started, or about to be
+	early     []message // came before it was opened
+	peers     []peer    // by output channel
+	froms     []peer    // by input channel: where credit goes
+	out       []*items
+	dirty     []int // output channels with items to post
+	timer     clock.Timer
+	wakeAt    int64 // µs at which timer fires; 0: not set
+	again     bool  // a turn is to be posted
+	since     time.Duration
+	status    subtask.Status
+	busy      time.Duration
+	blocked   time.Duration
+	idle      time.Duration
+	mail      int64
+	sample    *Sample // being taken
 }
 
 // peer is the other end of a channel: a subtask and the channel's number there, or
@@ -80,7 +87,6 @@ type peer struct {
 
 // resources is what was opened for a subtask and is closed with it.
 type resources struct {
-	store   Store
 	reader  spi.Reader
 	writers []spi.Writer
 }
@@ -181,6 +187,8 @@ func (d *driver) file(msg message) {
 		d.obey(msg)
 	case opened:
 		d.opened(msg)
+	case arrived:
+		d.arrive(msg.store)
 	case confirmed:
 		d.a.background(func(ctx context.Context) { d.openSinks(ctx, msg.from) })
 	case attached:
@@ -205,6 +213,8 @@ func (d *driver) obey(o order) {
 		d.startWriters()
 	case leave:
 		d.m.Leave(o.epoch)
+	case move:
+		d.m.Move(o.epoch)
 	case trigger:
 		d.m.Trigger(o.epoch)
 	case abort:
@@ -226,7 +236,7 @@ func (d *driver) opened(o opened) {
 		d.fail("", err)
 		return
 	}
-	d.m = m
+	d.m, d.storeless = m, o.cfg.Awaited != nil
 	d.machine.Store(m)
 	if o.ahead {
 		d.run()
@@ -234,11 +244,7 @@ func (d *driver) opened(o opened) {
 	} else {
 		d.a.opts.Events.Ready(d.id)
 	}
-	early := d.early
-	d.early = nil
-	for _, msg := range early {
-		d.file(msg)
-	}
+	d.fileEarly()
 }
 
 // run lets it have turns.
@@ -371,8 +377,8 @@ func (e effects) Grant(in int, c channel.Credit) {
 
 func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 	d := e.d
-	store := d.with.store
 	d.a.background(func(ctx context.Context) {
+		store := d.store()
 		err := guard(func() error {
 			_, err := store.WriteEpoch(ctx, epoch, seq, politely(d.a.rt.clock, frozen))
 			return err

@@ -16,10 +16,13 @@ func (a *Attempt) Leave(e dataflow.Epoch) { a.order(leave, e) }
 // to its sinks. The epoch need not be complete: nothing of this leaves the attempt before Start.
 func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) {
 	d := a.byID[s]
+	if a.bring(d, from) {
+		return
+	}
 	a.mu.Lock()
 	d.ahead = true
 	a.mu.Unlock()
-	a.background(func(ctx context.Context) { d.open(ctx, from, true) })
+	a.background(func(ctx context.Context) { d.open(ctx, from, opening{ahead: true}) })
 }
 
 // Confirm opens what is not open yet, from all parts of a checkpoint.
@@ -28,26 +31,36 @@ func (a *Attempt) Confirm(from Restored) {
 		a.mu.Lock()
 		ahead := d.ahead
 		a.mu.Unlock()
-		if ahead {
+		if a.bring(d, from); ahead {
 			a.send(d, confirmed{from})
 		} else {
-			a.background(func(ctx context.Context) { d.open(ctx, from, false) })
+			a.background(func(ctx context.Context) { d.open(ctx, from, opening{}) })
 		}
 	}
 }
 
 // putOff keeps mail for a subtask that is not open yet, as others with a head start are. Credit
-// bounds it.
-func (d *driver) putOff(msg message) bool {
-	if d.m != nil {
-		return false
-	}
+// bounds it. One without its store is not ready.
+func (d *driver) putOff(msg message) (kept bool) {
 	switch msg.(type) {
-	case *items, *framed, *credit, confirmed:
-		d.early = append(d.early, msg)
-		return true
+	case *items, *framed, *credit, arrived:
+		kept = d.m == nil
+	case confirmed:
+		kept = d.m == nil || d.storeless
 	}
-	return false
+	if kept {
+		d.early = append(d.early, msg)
+	}
+	return kept
+}
+
+// fileEarly files what was put off.
+func (d *driver) fileEarly() {
+	early := d.early
+	d.early = nil
+	for _, msg := range early {
+		d.file(msg)
+	}
 }
 
 func (d *driver) isSink(op dataflow.OperatorID) bool {

@@ -13,6 +13,7 @@ import (
 //
 //	message   from                answer
 //	opened    background          Events.Ready
+//	arrived   background          Events.CaughtUp
 //	confirmed worker              attached
 //	attached  background          Events.Ready
 //	started   background          none: rows flow
@@ -32,9 +33,11 @@ type message interface{ subtaskMessage() }
 type (
 	// opened brings what was opened in the background.
 	opened struct {
-		cfg   subtask.Config
-		ahead bool // without sinks
+		cfg subtask.Config
+		opening
 	}
+	// arrived brings the store of one that awaits key groups.
+	arrived struct{ store Store }
 	// confirmed tells one that runs ahead that it goes on, and from which checkpoint.
 	confirmed struct{ from Restored }
 	// attached brings its sinks.
@@ -81,6 +84,7 @@ type (
 )
 
 func (opened) subtaskMessage()    {}
+func (arrived) subtaskMessage()   {}
 func (confirmed) subtaskMessage() {}
 func (attached) subtaskMessage()  {}
 func (started) subtaskMessage()   {}
@@ -101,6 +105,7 @@ type verb uint8
 const (
 	start verb = iota + 1
 	leave
+	move
 	trigger
 	abort
 	complete

@@ -10,10 +10,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// open makes everything a machine needs, off the turn, and sends it to the actor. One that is to
-// run ahead gets no sinks.
-func (d *driver) open(ctx context.Context, was Restored, ahead bool) {
-	o := opened{ahead: ahead}
+// An opening says what a subtask is opened without.
+type opening struct {
+	ahead   bool             // sinks
+	awaited *subtask.Awaited // its store, unless this is nil
+}
+
+// open makes everything a machine needs, off the turn, and sends it to the actor.
+func (d *driver) open(ctx context.Context, was Restored, how opening) {
+	o := opened{opening: how}
 	var with resources
 	err := guard(func() error { return d.prepareConfig(ctx, was, &o, &with) })
 	d.mu.Lock() // the attempt closes it, also if it was stopped meanwhile
@@ -43,15 +48,10 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	if cfg.Drift, err = a.drift(); err != nil {
 		return err
 	}
-	if d.hasState() {
-		if a.opts.OpenStore == nil {
-			return fmt.Errorf("the chain %s has state, but Options.OpenStore is nil", d.id.Chain)
+	if cfg.Awaited = o.awaited; d.hasState() && o.awaited == nil {
+		if cfg.Store, err = d.openStore(ctx, was); err != nil {
+			return err
 		}
-		s, err := a.opts.OpenStore(ctx, d.id, was.Parts)
-		if err != nil {
-			return fmt.Errorf("state: %w", err)
-		}
-		with.store, cfg.Store = s, s
 	}
 	d.counts = make([]*counts, len(cfg.Ops))
 	for i := range cfg.Ops {
@@ -74,6 +74,29 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 		}
 	}
 	return nil
+}
+
+// openStore opens the store, which the attempt closes.
+func (d *driver) openStore(ctx context.Context, was Restored) (Store, error) {
+	a := d.a
+	if a.opts.OpenStore == nil {
+		return nil, fmt.Errorf("the chain %s has state, but Options.OpenStore is nil", d.id.Chain)
+	}
+	s, err := a.opts.OpenStore(ctx, d.id, was.Parts)
+	if err != nil {
+		return nil, fmt.Errorf("state: %w", err)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	d.shared = &sharedStore{Store: s}
+	return s, nil
+}
+
+// store returns what openStore has; nil before.
+func (d *driver) store() *sharedStore {
+	d.a.mu.Lock()
+	defer d.a.mu.Unlock()
+	return d.shared
 }
 
 // openKeyers lets inputs of rows with keys tell these.

@@ -111,6 +111,7 @@ type Coordinator struct {
 	requests []request
 	last     time.Time     // when the last epoch was asked for, or was due
 	end      time.Time     // when the last one ended
+	putOff   time.Time     // none is due before
 	failures int           // consecutive aborts
 	aborted  string        // why the last of them was
 	took     time.Duration // by the newest complete one
@@ -192,6 +193,9 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 		return c.hold(now, ev)
 	case Restored:
 		return c.restored(now)
+	case PutOff:
+		c.putOff = now.Add(ev.For)
+		return nil
 	case Request:
 		c.requests = append(c.requests, request{id: ev.ID, kind: ev.Kind, last: ev.Last})
 		return c.tick(now)
@@ -294,8 +298,10 @@ func (c *Coordinator) due(now time.Time) time.Time {
 		return now.Add(every)
 	}
 	due := c.last.Add(every)
-	if pause := c.end.Add(max(c.opts.MinPause, c.backoff())); pause.After(due) {
-		return pause
+	for _, later := range [...]time.Time{c.end.Add(max(c.opts.MinPause, c.backoff())), c.putOff} {
+		if later.After(due) {
+			due = later
+		}
 	}
 	return due
 }
@@ -333,7 +339,7 @@ func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 	c.attempt, c.subtasks = ev.Attempt, slices.SortedFunc(slices.Values(ev.Subtasks), compareSubtasks)
 	c.ended = map[dataflow.SubtaskID]bool{}
 	c.running, c.stopping, c.wantFinal, c.final, c.failures, c.tail = false, false, false, 0, 0, false
-	c.unfinished, c.complete, c.heldSince, c.gaveUp = nil, 0, time.Time{}, false
+	c.unfinished, c.complete, c.heldSince, c.gaveUp, c.putOff = nil, 0, time.Time{}, false, time.Time{}
 	for _, u := range ev.Unfinished {
 		c.unfinished = append(c.unfinished, newCommitting(u))
 	}

@@ -47,6 +47,8 @@ type (
 	}
 	// Restored says that they are ready, from the newest complete epoch. Start follows as for Deployed.
 	Restored struct{}
+	// PutOff lets no epoch of the attempt be opened for so long, unless it is asked for. It replaces the one before.
+	PutOff struct{ For time.Duration }
 	// Request asks for an epoch; its outcome comes as the Answer with the same ID.
 	// Last: once it is complete the attempt opens no other, for the job is to stop
 	// there and its output must not go beyond.
@@ -120,6 +122,7 @@ type Running struct {
 
 func (Tick) event()           {}
 func (Deployed) event()       {}
+func (PutOff) event()         {}
 func (Stopped) event()        {}
 func (Hold) event()           {}
 func (Restored) event()       {}

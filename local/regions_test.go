@@ -63,21 +63,28 @@ func someEvents(g *stream.Graph, name string, n int64) stream.Stream[event] {
 	return stream.Read(g, name, gen.Sequence(n, func(i int64) event { return event{User: fmt.Sprint("u", i%7), Price: i} }, gen.Rate(4000), gen.Splits(4)))
 }
 
-// runOnTwo runs a job at parallelism 4 on two task managers to its end.
-func runOnTwo(t *testing.T, dir string, job Build, settings map[string]string) jobmanager.Info {
+// twoFor returns a cluster that has a job, and two task managers with two slots each.
+func twoFor(t *testing.T, dir string, job Build, settings map[string]string) *Cluster {
 	t.Helper()
 	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"job": job}, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
-	}()
+	})
 	taskManager(t, c, "a", 2)
 	taskManager(t, c, "b", 2)
 	waitFor(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
+	return c
+}
+
+// runOnTwo runs a job at parallelism 4 on these to its end.
+func runOnTwo(t *testing.T, dir string, job Build, settings map[string]string) jobmanager.Info {
+	t.Helper()
+	c := twoFor(t, dir, job, settings)
 	options := fsm.Options{Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond}, Restart: fsm.Restart{Strategy: fsm.FixedDelay, Delay: 20 * time.Millisecond}}
 	if _, err := c.Run(t.Context(), RunRequest{Pack: "job", Parallelism: 4, Options: options}); err != nil {
 		t.Fatal(err)

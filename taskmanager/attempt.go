@@ -46,7 +46,9 @@ type attempt struct {
 	early  headStart
 	ahead  *ahead        // more files for its stores, until they are open; nil: none
 	final  bool          // no attempt of the job follows
-	over   chan struct{} // closed when nothing of it is left
+	over   chan struct{} // closed when nothing of it is left that others see
+	closed chan struct{} // and then its stores
+	before *attempt      // of this process, that it has a head start on; nil: none, or it is ready
 
 	*decide.Machine
 	live    actors.Group // empty if it could not be opened
@@ -64,7 +66,7 @@ type attempt struct {
 }
 
 func newAttempt(m *Manager, d control.Deploy) *attempt {
-	a := &attempt{m: m, deploy: d, over: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
+	a := &attempt{m: m, deploy: d, over: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
@@ -168,6 +170,7 @@ func (a *attempt) leave() {
 }
 
 func (a *attempt) close() {
+	defer close(a.closed)
 	defer a.cancel()
 	a.halt((*actors.Attempt).Stop)
 	if err := a.early.close(); err != nil {
@@ -256,6 +259,8 @@ func (a *attempt) step(ev decide.Event) {
 			for _, w := range a.wires {
 				w.Connect() // all were poised once
 			}
+		case decide.Await:
+			a.await(e)
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
 			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
@@ -278,6 +283,7 @@ func (a *attempt) tidy(said control.Message) {
 	switch said.(type) {
 	case control.Ready:
 		a.dropAhead()
+		a.dropFormer()
 	case control.Resumed:
 		for _, dir := range a.regions.former(true) {
 			a.remove(dir)
@@ -310,7 +316,9 @@ func order(live *actors.Attempt, m control.Message) {
 			live.Start()
 		}
 	case control.Trigger:
-		if m.Last {
+		if m.Moves {
+			live.Move(m.Epoch)
+		} else if m.Last {
 			live.Leave(m.Epoch)
 		}
 		live.Trigger(m.Epoch)
@@ -345,7 +353,7 @@ func (a *attempt) spoils(m control.Message) bool {
 
 // failure says what a subtask failed of, and whether a restart may cure it.
 func failure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
-	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err)}
+	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err), Moved: errors.Is(err, actors.ErrMoved)}
 	if corrupt, ok := errors.AsType[*state.CorruptError](err); ok {
 		f.Stop, f.Corrupt = true, cmp.Or(corrupt.Object, corrupt.Local)
 	}
@@ -384,6 +392,12 @@ func (e events) Acked(_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.
 func (e events) Cut(epoch dataflow.Epoch, part dataflow.Part) {
 	e.a.inbox.Put(decide.Cut{Epoch: epoch, Part: part})
 }
+
+func (e events) Passed(epoch dataflow.Epoch, part dataflow.Part, speed float64) {
+	e.a.inbox.Put(decide.Passed{Epoch: epoch, Part: part, Speed: speed})
+}
+
+func (e events) CaughtUp(s dataflow.SubtaskID) { e.a.inbox.Put(decide.CaughtUp{Subtask: s}) }
 
 func (e events) Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error) {
 	e.a.send(control.Declined{To: e.a.deploy.To, Epoch: epoch, Subtask: s, Reason: err.Error()})

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/thin"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
@@ -143,6 +144,34 @@ func (a *attempt) found(m control.Cut) control.Cut {
 		}
 	}
 	return m
+}
+
+// await opens a keyed subtask with what the one before it has left here.
+func (a *attempt) await(e decide.Await) {
+	var legacy *actors.Legacy
+	if old := a.before; e.Of != nil && old != nil && old.live.Of(*e.Of) != nil {
+		legacy = old.live.Of(*e.Of).Legacy(*e.Of, e.Epoch)
+	}
+	if legacy != nil {
+		a.log.Info("a subtask goes on with the memory of the one before", "subtask", e.Subtask.String(), "of", e.Of.String(), "epoch", e.Epoch)
+	}
+	a.live.Of(e.Subtask).Await(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts}, e.Speed, legacy)
+}
+
+// dropFormer removes the folder of the attempt that it had a head start on, when that has closed its
+// stores. Its own have what they need of it.
+func (a *attempt) dropFormer() {
+	old := a.before
+	if a.before = nil; old == nil {
+		return
+	}
+	dir := a.m.localDir(old.deploy)
+	a.m.wg.Go(func() {
+		if <-old.closed; a.m.opts.FS == state.Disk() {
+			thin.Out(a.m.opts.Clock, dir)
+		}
+		a.remove(dir)
+	})
 }
 
 // confirm lets an attempt with a head start open the rest. Those before it are over.

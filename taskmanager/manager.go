@@ -159,6 +159,11 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 	before := m.end(former)
 	a := newAttempt(m, d)
 	a.ahead = m.take(d.Job)
+	for to, b := range m.mu.attempts {
+		if d.Beside != nil && to.Job == d.Job && to.Attempt == d.Beside.Attempt {
+			a.before = b
+		}
+	}
 	m.mu.attempts[d.To] = a
 	m.wg.Go(func() {
 		for _, b := range before {

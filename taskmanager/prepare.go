@@ -30,7 +30,7 @@ func (m *Manager) prepare(p control.Prepare, a *ahead) {
 	} else if err = m.probe(job, p); err == nil {
 		err = a.fetch(p.Deploy)
 	}
-	answer := control.Prepared{To: p.To, Ahead: true}
+	answer := control.Prepared{To: p.To, Ahead: true, Moves: true}
 	if err != nil {
 		answer.Refused, answer.Unfit = err.Error(), unfit(err)
 	}

@@ -37,7 +37,7 @@ func TestPreparedState(t *testing.T) {
 			p := control.Prepare{Deploy: k.deploy(2, 3)}
 			for range 2 { // the second time there is nothing to do
 				m.Send(p)
-				if got := <-k.up; got != (control.Prepared{Ahead: true, To: p.To}) {
+				if got := <-k.up; got != (control.Prepared{Ahead: true, Moves: true, To: p.To}) {
 					t.Fatalf("got %#v, want Prepared", got)
 				}
 			}

@@ -71,6 +71,8 @@ type Item struct {
 	// acks carried must not be in those of Epoch, and the word of the job manager may
 	// come later than the barrier.
 	Complete dataflow.Epoch
+	// Moves says of a Barrier that it is the last of its attempt, and that keyed operators go on in the next one.
+	Moves bool
 }
 
 // A Credit travels against the items.
@@ -265,6 +267,30 @@ func (r *Receiver) Pop(free spi.Batch) {
 	}
 	*it = Item{}
 	r.head++
+}
+
+// Lighten puts rest in the place of the newest item, which has rows. Those that rest has not wait
+// elsewhere: they count as consumed.
+func (r *Receiver) Lighten(rest Item) {
+	it := &r.queue[len(r.queue)-1]
+	gone := int64(it.Batch.Len())
+	if rest.Kind == Rows {
+		gone -= int64(rest.Batch.Len())
+	}
+	r.rows -= gone
+	r.queued -= gone
+	r.bytes -= it.Bytes - rest.Bytes
+	*it = rest
+}
+
+// Add files an item that came by another channel, and spends no credit.
+func (r *Receiver) Add(it Item) {
+	it.Attempt, it.Seq = r.attempt, r.seq+1
+	if it.Kind == Rows {
+		r.rows += int64(it.Batch.Len())
+		r.bytes += it.Bytes
+	}
+	_ = r.Push(it) // the other channel has refused what follows the end
 }
 
 // maxFree bounds the containers that travel back with one credit.

@@ -164,6 +164,9 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 	case channel.Barrier:
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Epoch))
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Complete))
+		if it.Moves {
+			p = append(p, 1)
+		}
 	case channel.End:
 	default:
 		panic(fmt.Sprintf("frame: item of %s", it.Kind))
@@ -314,8 +317,12 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 		return it, nil
 	case channel.Watermark, channel.Awake:
 		want = 8
-	case channel.Barrier, channel.Idle:
+	case channel.Idle:
 		want = 16
+	case channel.Barrier:
+		if want, it.Moves = 16, len(p) == 17 && p[16] == 1; it.Moves {
+			want++
+		}
 	case channel.End:
 	default:
 		return it, corrupt("channel %s: a frame of unknown type %d", f.Channel, f.Type)

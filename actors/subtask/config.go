@@ -37,6 +37,10 @@ type Effects interface {
 	// Cut hands over, before Acked, what the epoch of Machine.Leave leaves to the next attempt:
 	// all but what sinks prepare. Files may have no object yet.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
+	// Passed tells, before Cut, that the barrier of Machine.Move has passed a subtask with a store.
+	Passed(epoch dataflow.Epoch, p Passage)
+	// CaughtUp tells that no row waits any more for key groups that were awaited.
+	CaughtUp()
 	// Declined refuses an epoch.
 	Declined(epoch dataflow.Epoch, err error)
 	// Ended tells that nothing is left to do or, before that, that sinks wait for an epoch
@@ -94,6 +98,7 @@ type In struct {
 	From    string       // who sends, for people
 	Port    int          // input port of the head
 	Ear     dataflow.Ear // sources that it hears of
+	Keyed   bool         // at a keyed head: each of its rows is of one key group
 	Keyer   spi.Keyer    // tells the keys of its rows; nil if they have none
 }
 
@@ -120,6 +125,7 @@ type Config struct {
 	Outs      []Out
 	Store     Store // nil: the chain has no keyed state
 	Effects   Effects
+	Awaited   *Awaited // nil: its state is here
 
 	LastEpoch dataflow.Epoch // newest epoch that may have files
 	Finished  bool           // restored from a part whose input had ended

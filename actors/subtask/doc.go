@@ -18,7 +18,8 @@
 //
 // Files: machine.go is the loop; op.go and host.go the chain; out.go the sending
 // side, input.go and align.go the receiving side; epoch.go checkpoints; end.go the
-// end of input; source.go reading; memory.go budget and spill; window.go how much may wait.
+// end of input; source.go reading; memory.go budget and spill; window.go how much may wait;
+// headstart.go, move.go and aside.go how another attempt takes over.
 //
 // Concurrency: a Machine belongs to one goroutine at a time. Current alone may be
 // called from anywhere. There is no goroutine, no clock and no I/O in here.

@@ -72,7 +72,7 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 	if e <= m.lastCut {
 		return
 	}
-	if m.src != nil || m.phase != running || m.align.Live() == 0 {
+	if m.stay(); m.src != nil || m.phase != running || m.align.Live() == 0 {
 		m.due = max(m.due, e)
 		return
 	}
@@ -83,6 +83,9 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 // part.
 func (m *Machine) Abort(e dataflow.Epoch) {
 	m.align.Abort(e)
+	if m.moves == e {
+		m.stay()
+	}
 	if m.leaves == e {
 		m.leaves, m.rests = 0, 0
 	}
@@ -136,15 +139,21 @@ func (m *Machine) Finished(e dataflow.Epoch) {
 			m.leave(was)
 		}
 	}
+	m.over = m.over || m.left && e >= m.moves
 	if m.phase == ended && m.endEpoch != 0 && m.endEpoch <= e {
 		m.phase = finished
 		m.fx.Ended(false)
 	}
 }
 
-// arrived handles a barrier on input i.
-func (m *Machine) arrived(i int, e, complete dataflow.Epoch) {
-	m.Complete(complete)
+// arrived takes the barrier that is next on input i.
+func (m *Machine) arrived(i int) {
+	it := *m.ins[i].recv.Head()
+	m.ins[i].pop(nil)
+	e := it.Epoch
+	if m.Complete(it.Complete); it.Moves {
+		m.Move(e)
+	}
 	done, gone := m.align.Barrier(i, e)
 	if gone != 0 {
 		m.decline(gone, fmt.Errorf("epoch %d came before it was aligned", e))
@@ -210,9 +219,10 @@ func (m *Machine) barrier() {
 	m.open = c
 	m.prepare(c)
 	for _, out := range m.outs {
-		out.broadcast(channel.Item{Kind: channel.Barrier, Epoch: e, Complete: m.completed})
+		out.broadcast(channel.Item{Kind: channel.Barrier, Epoch: e, Complete: m.completed, Moves: e == m.moves})
 	}
 	m.write(c)
+	m.pass(c)
 	c.held += m.cfg.Monotonic() - begin
 	m.close()
 }

@@ -127,6 +127,6 @@ func (h host) AtEase() bool { return h.o.m.easedSparse() }
 
 func (h host) Now() int64 { return h.o.m.now }
 
-func (h host) Watermark() int64 { return h.o.reached }
+func (h host) Watermark() int64 { return max(h.o.reached, h.o.passed) }
 
 func (h host) Count(metric string, n int64) { h.o.m.fx.Count(h.o.i, metric, n) }

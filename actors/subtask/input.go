@@ -19,6 +19,8 @@ type input struct {
 	ended bool
 	dues  int64 // where its next item stands in line, in rows: see Machine.served
 
+	twin *input // has its rows of key groups that move; nil: none do
+
 	touched bool // something was consumed since the last grant
 }
 
@@ -26,7 +28,25 @@ type input struct {
 func (m *Machine) Receive(i int, it channel.Item) {
 	if err := m.ins[i].recv.Push(it); err != nil {
 		m.fail(-1, fmt.Errorf("input %s: %w", m.cfg.Ins[i].Channel, err))
+	} else if m.ins[i].twin != nil && it.Attempt == m.cfg.Attempt {
+		m.divert(i, it)
 	}
+}
+
+// readable reports whether the next item of input i may be read.
+func (m *Machine) readable(i int) bool {
+	return !m.align.Blocked(i) && (m.coming == nil || !m.isTwin(i))
+}
+
+// before reports whether input i is read before input k, if both have rows.
+func (m *Machine) before(i, k int) bool {
+	switch {
+	case i == m.half || k == m.half:
+		return i == m.half
+	case m.isTwin(i) != m.isTwin(k):
+		return m.isTwin(k)
+	}
+	return max(m.ins[i].dues, m.served) < max(m.ins[k].dues, m.served)
 }
 
 // readInput consumes one item, or part of a batch. Channels whose head is a
@@ -41,14 +61,14 @@ func (m *Machine) readInput() bool {
 			i -= len(m.ins)
 		}
 		h := m.ins[i].recv.Head()
-		if h == nil || m.align.Blocked(i) {
+		if h == nil || !m.readable(i) {
 			continue
 		}
 		if h.Kind == channel.Barrier {
 			pick = i
 			break
 		}
-		if pick < 0 || i == m.half || pick != m.half && max(m.ins[i].dues, m.served) < max(m.ins[pick].dues, m.served) {
+		if pick < 0 || m.before(i, pick) {
 			pick = i
 		}
 	}
@@ -62,6 +82,9 @@ func (m *Machine) readInput() bool {
 		if in.dues = m.served + 1; it.Kind == channel.Rows {
 			in.dues = m.served + int64(it.Batch.Len())
 		}
+	}
+	if m.isTwin(pick) {
+		defer m.tendTwin(pick - m.aside.n)
 	}
 	switch it.Kind {
 	case channel.Rows:
@@ -79,21 +102,24 @@ func (m *Machine) readInput() bool {
 		m.sources.Say(pick, source, at)
 		m.updateWatermark()
 	case channel.Barrier:
-		epoch, complete := it.Epoch, it.Complete
-		in.pop(nil)
-		m.arrived(pick, epoch, complete)
+		m.arrived(pick)
 	case channel.End:
 		in.pop(nil)
-		in.ended = true
-		m.sources.End(pick)
-		m.updateWatermark()
-		if m.align.End(pick) {
-			m.due, _ = m.align.Epoch()
-		}
-		m.checkEnd()
+		m.endInput(pick)
 	}
 	m.next = pick + 1
 	return true
+}
+
+// endInput lets nothing wait for input i any more.
+func (m *Machine) endInput(i int) {
+	m.ins[i].ended = true
+	m.sources.End(i)
+	m.updateWatermark()
+	if m.align.End(i) {
+		m.due, _ = m.align.Epoch()
+	}
+	m.checkEnd()
 }
 
 func (in *input) pop(free spi.Batch) {
@@ -105,10 +131,10 @@ func (in *input) pop(free spi.Batch) {
 // between two timers.
 func (m *Machine) readBarrier() bool {
 	for i, in := range m.ins {
-		if h := in.recv.Head(); h != nil && h.Kind == channel.Barrier && !m.align.Blocked(i) {
-			epoch, complete := h.Epoch, h.Complete
-			in.pop(nil)
-			m.arrived(i, epoch, complete)
+		if h := in.recv.Head(); h != nil && h.Kind == channel.Barrier && m.readable(i) {
+			if m.arrived(i); m.isTwin(i) {
+				m.tendTwin(i - m.aside.n)
+			}
 			return true
 		}
 	}
@@ -158,7 +184,10 @@ func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	m.hot.see(b, m.cfg.Ins[i].Keyer)
 	wm := b.Head().Watermark
 	in.from, in.seen = 0, max(in.seen-1, 0)
-	if b.Len() < m.cfg.BatchRows/smallPart {
+	if m.isTwin(i) {
+		m.aside.rows, m.aside.bytes = m.aside.rows-int64(b.Len()), m.aside.bytes-it.Bytes
+	}
+	if b.Len() < m.cfg.BatchRows/smallPart || m.aside != nil {
 		in.pop(nil) // made to measure
 	} else {
 		in.pop(b)
@@ -182,10 +211,14 @@ func (m *Machine) foresee(first int) {
 	for k := range m.ins {
 		i := (first + k) % len(m.ins)
 		in := m.ins[i]
-		if in.port != port || in.seen > 0 || in.from > 0 {
+		if in.port != port || in.seen > 0 || in.from > 0 || m.isTwin(i) != m.isTwin(first) {
 			continue
 		}
-		for _, it := range in.recv.Waiting() {
+		waiting := in.recv.Waiting()
+		if m.isTwin(i) {
+			waiting = waiting[:min(len(waiting), twinItems)]
+		}
+		for _, it := range waiting {
 			if it.Kind == channel.Rows {
 				next, from = append(next, it.Batch), append(from, i)
 			}
@@ -209,6 +242,9 @@ type ahead struct {
 	next []spi.Batch
 	from []int
 }
+
+// twinItems is how many items of a twin are looked at, which no credit bounds.
+const twinItems = 256
 
 // foreseePart is the part of the memory for clean rows that rows to come may take. The
 // other half was there before and is evicted first.
@@ -255,11 +291,17 @@ func (m *Machine) grant() {
 	}
 	timer, slowest := m.nextTimer(), m.slowest()
 	for i, in := range m.ins {
-		if !in.touched && timer == m.timer && slowest == m.slow {
+		if m.isTwin(i) || !in.touched && timer == m.timer && slowest == m.slow {
 			continue
 		}
-		in.touched = false
-		in.recv.Resize(m.window)
+		if in.touched = m.withholds(in); in.touched {
+			continue
+		}
+		window := m.window
+		if in.twin != nil {
+			window.Rows = max(window.Rows, m.aside.window.Rows)
+		}
+		in.recv.Resize(window)
 		in.recv.Announce(timer, slowest)
 		if c, ok := in.recv.Due(m.ops[0].reached); ok {
 			m.fx.Grant(i, c)

@@ -47,8 +47,11 @@ type Machine struct {
 	returned   bool // calls of some operator came back
 	stalled    bool // dirty memory is over the budget while a file is being written
 
+	aside *aside // nil: no input has a twin
+
 	tracing
 	handover
+	moving
 	epochState
 	memoryState
 	speedState
@@ -87,9 +90,9 @@ func New(cfg Config) (*Machine, error) {
 		if c.Runner == nil && c.Source == nil && c.Writer == nil {
 			c.Writer = unopened{}
 		}
-		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finite: dataflow.MinTime, firing: dataflow.MinTime, timer: dataflow.MaxTime}
-		if c.Target != 0 {
-			o.mark(c.Target)
+		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finite: dataflow.MinTime, firing: dataflow.MinTime, passed: dataflow.MinTime, timer: dataflow.MaxTime}
+		if cfg.Awaited == nil || i > 0 {
+			o.aim()
 		}
 		o.host.o = o
 		o.told = c.Watermark
@@ -125,8 +128,12 @@ func New(cfg Config) (*Machine, error) {
 			m.src.pace, m.src.drift = newPace(p.Rate(), cfg.Ops[0].Parallelism), p.Drift()
 		}
 	}
+	if cfg.Awaited != nil {
+		m.await(cfg.Awaited)
+		m.cfg.Awaited = nil
+	}
 	for _, o := range m.ops {
-		if o.cfg.Runner == nil {
+		if o.cfg.Runner == nil || o.i == 0 && m.coming != nil {
 			continue
 		}
 		was := m.enter(o.i)
@@ -238,13 +245,16 @@ func (m *Machine) Turn(now int64, more func() bool) Status {
 	}
 	m.untrace(false)
 	moved := true
-	for moved && m.err == nil {
+	for moved && m.err == nil && !m.left {
 		moved = m.work()
 		if moved && !more() {
 			break
 		}
 	}
-	if m.err != nil {
+	if m.left {
+		m.linger()
+	}
+	if m.err != nil || m.left {
 		return Idle
 	}
 	m.finishTurn(!moved)
@@ -285,6 +295,9 @@ func (m *Machine) work() bool {
 	}
 	if done, moved := m.settle(); !done || moved {
 		return moved
+	}
+	if m.coming != nil {
+		return m.welcome()
 	}
 	if m.sources.untold && m.phase == running && m.tell() {
 		return true
@@ -335,7 +348,7 @@ func (m *Machine) blocked() bool {
 		return true
 	}
 	for i, in := range m.ins {
-		if m.phase == running && in.recv.Len() > 0 && !m.align.Blocked(i) {
+		if m.phase == running && in.recv.Len() > 0 && m.readable(i) {
 			return true
 		}
 	}
@@ -370,6 +383,7 @@ func (m *Machine) finishTurn(quiet bool) {
 	} else if quiet && m.src != nil {
 		again = m.src.quiet()
 	}
+	again = min(again, m.shed())
 	for _, e := range m.outs {
 		again = min(again, e.tend(quiet))
 	}

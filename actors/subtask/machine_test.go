@@ -27,6 +27,8 @@ type bench struct {
 	write func() // the write in progress
 	done  []func()
 	given map[int]int64 // rows of credit by input
+
+	passage subtask.Passage
 }
 
 func (b *bench) say(format string, args ...any) {
@@ -66,6 +68,13 @@ func (b *bench) Acked(e dataflow.Epoch, p dataflow.Part, fresh []dataflow.FileRe
 }
 
 func (b *bench) Cut(e dataflow.Epoch, p dataflow.Part) { b.say("cut %d files %d", e, len(p.Files)) }
+
+func (b *bench) Passed(e dataflow.Epoch, p subtask.Passage) {
+	b.say("passed %d", e)
+	b.passage = p
+}
+
+func (b *bench) CaughtUp() { b.say("caught up") }
 
 func (b *bench) Declined(e dataflow.Epoch, err error) { b.say("decline %d: %v", e, err) }
 

@@ -3,8 +3,14 @@ package subtask
 // memoryState is what a machine knows of its memory.
 type memoryState struct{ total, dirty int64 }
 
-// SetMemoryBudget changes Config.MemoryBudget from the next turn on.
-func (m *Machine) SetMemoryBudget(bytes int64) { m.cfg.MemoryBudget = bytes }
+// SetMemoryBudget changes Config.MemoryBudget from the next turn on. An heir keeps that of its legacy
+// until it has shed what went, and then gives it up little by little: rows wait while memory is evicted.
+func (m *Machine) SetMemoryBudget(bytes int64) {
+	if m.coming == nil && m.sheds == nil && m.inherited > 0 {
+		m.inherited = min(m.inherited, m.total) - m.inherited/evictMore - 1
+	}
+	m.cfg.MemoryBudget = max(bytes, m.inherited)
+}
 
 // evictMore is the part of the budget that is evicted beyond what must be, so that the
 // next rows find room. It is small: a million keys take Evict 0.4 s, a turn has 1 ms.
@@ -31,10 +37,10 @@ func (m *Machine) tendMemory() {
 		m.leave(was)
 	}
 	m.total, m.dirty = total, dirty
-	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.cfg.Store != nil && (m.due == 0 || m.defers()) && !m.paused() {
+	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.coming == nil && m.cfg.Store != nil && (m.due == 0 || m.defers()) && !m.paused() {
 		m.spill()
 	}
-	m.stalled = m.open != nil && dirty > m.cfg.MemoryBudget
+	m.stalled = (m.open != nil || m.coming != nil) && dirty > m.cfg.MemoryBudget
 }
 
 // spill freezes without a barrier. The file is numbered after the last cut, thus

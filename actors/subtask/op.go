@@ -36,6 +36,7 @@ type op struct {
 	reached int64 // its timers have fired
 	finite  int64 // watermark to reach before the end of time
 	firing  int64 // the one that Advance is told until it is done
+	passed  int64 // that its rows are behind while key groups are on their way, and time stands still
 	timer   int64 // NextTimer, as of the last call
 	ended   bool  // End is done
 
@@ -144,6 +145,13 @@ func (o *op) mark(wm int64) {
 	o.target = max(o.target, wm)
 	if wm < dataflow.MaxTime {
 		o.finite = max(o.finite, wm)
+	}
+}
+
+// aim lets it reach what former subtasks had, before its first row.
+func (o *op) aim() {
+	if o.cfg.Target != 0 {
+		o.mark(o.cfg.Target)
 	}
 }
 

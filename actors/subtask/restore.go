@@ -35,7 +35,7 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 		if plan.Chain(edge.From).Parallelism > 1 {
 			from = fmt.Sprintf("%s/%d", from, ch.From)
 		}
-		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: ear})
+		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: ear, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
 	}
 	for _, ch := range plan.Outputs(s) {
 		if n := len(c.Outs); n > 0 && c.Outs[n-1].Edge == ch.Edge {

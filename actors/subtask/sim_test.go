@@ -117,6 +117,10 @@ func (n *node) Declined(e dataflow.Epoch, err error) {
 
 func (n *node) Cut(dataflow.Epoch, dataflow.Part) {}
 
+func (n *node) Passed(dataflow.Epoch, subtask.Passage) {}
+
+func (n *node) CaughtUp() {}
+
 func (n *node) Ended(waits bool) {
 	if !waits {
 		n.s.done[n.id] = true

@@ -1,6 +1,8 @@
 package subtask
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -92,10 +94,12 @@ func (m *Machine) Stats() Stats {
 		s.Outs = append(s.Outs, x)
 	}
 	for i, in := range m.ins {
-		if edge := m.cfg.Ins[i].Channel.Edge; len(s.Ins) == 0 || s.Ins[len(s.Ins)-1].Edge != edge {
-			s.Ins = append(s.Ins, InStats{Edge: edge})
+		edge := m.cfg.Ins[i].Channel.Edge
+		k := slices.IndexFunc(s.Ins, func(e InStats) bool { return e.Edge == edge })
+		if k < 0 {
+			k, s.Ins = len(s.Ins), append(s.Ins, InStats{Edge: edge})
 		}
-		s.Ins[len(s.Ins)-1].Waiting += in.recv.Queued()
+		s.Ins[k].Waiting += in.recv.Queued()
 	}
 	return s
 }

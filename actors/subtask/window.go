@@ -10,13 +10,14 @@ import (
 // speedState is what a machine knows of its speed, and how much it lets wait for it.
 type speedState struct {
 	window   channel.Window
-	busy     int64 // ns measured and not yet turned into a window
-	busyRows int64 // rows the head had consumed or foreseen when busy was 0
-	patience int64 // ns that are left of patienceNanos
-	eased    bool  // it had a head start lately, and has not run out of patience since
-	easedAt  int64 // its first turn, µs
-	recalled int64 // when it let state be read ahead last, µs
-	worked   int64 // ns of its turns since
+	speed    float64 // rows a nanosecond, lately
+	busy     int64   // ns measured and not yet turned into a window
+	busyRows int64   // rows the head had consumed or foreseen when busy was 0
+	patience int64   // ns that are left of patienceNanos
+	eased    bool    // it had a head start lately, and has not run out of patience since
+	easedAt  int64   // its first turn, µs
+	recalled int64   // when it let state be read ahead last, µs
+	worked   int64   // ns of its turns since
 }
 
 // The windows of all inputs hold about 100 ms of work together.
@@ -87,6 +88,7 @@ func (m *Machine) Measure(nanos int64) {
 	if rows > 0 {
 		live := int64(max(1, m.align.Live()))
 		// Move half the way: one slow turn is not a slow operator.
+		m.speed = (cmp.Or(m.speed, float64(rows)/float64(m.busy)) + float64(rows)/float64(m.busy)) / 2
 		m.window.Rows = min(maxRows, max(1, (m.window.Rows+m.wanted(float64(rows)/float64(m.busy))/live)/2))
 		m.window.Bytes = max(minBytes, min(maxBytes/live, 4<<20))
 	}

@@ -419,7 +419,7 @@ func (c *client) stopCommand() *cobra.Command {
 func (c *client) rescaleCommand() *cobra.Command {
 	var parallelism int
 	cmd := &cobra.Command{
-		Use: "rescale JOB | PIPELINE -p N", Short: "Give a job another parallelism, from a checkpoint taken for it", Args: cobra.ExactArgs(1),
+		Use: "rescale JOB | PIPELINE -p N", Short: "Give a job another parallelism while it runs", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if parallelism < 1 {
 				return fmt.Errorf("weir rescale: --parallelism %d: say how many subtasks operators are to have, at least 1", parallelism)

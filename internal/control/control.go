@@ -39,6 +39,7 @@ import (
 //	Resumed       TM    Start               Resume is repeated
 //	Prepared      TM    none                Prepare is repeated
 //	Ready         TM    Start               attempt fails at its deadline
+//	CaughtUp      TM    none                the first epoch is put off for longer
 //	Acked         TM    none                epoch times out
 //	Declined      TM    none                epoch times out
 //	Committed     TM    Finished            Commit is repeated
@@ -85,6 +86,13 @@ type Beside struct {
 	Attempt dataflow.Attempt `json:"attempt"`
 	Plan    dataflow.Plan    `json:"plan"`
 	Epoch   dataflow.Epoch   `json:"epoch,omitempty"` // its checkpoint that the parts of the Deploy are of
+	Heirs   []Heir           `json:"heirs,omitempty"` // of all nodes; none: no key group stays
+}
+
+// An Heir is a keyed subtask that goes on with the memory of one of the attempt before, on the same node.
+type Heir struct {
+	Subtask dataflow.SubtaskID `json:"subtask"`
+	Of      dataflow.SubtaskID `json:"of"`
 }
 
 // Regions are the subtasks of a plan that restart together. There are none where all do, and from
@@ -126,6 +134,10 @@ type (
 		Epoch dataflow.Epoch `json:"epoch"`
 		Part  dataflow.Part  `json:"part"`
 		Kept  Kept           `json:"kept,omitzero"` // files before those of Part
+		// Passed says that the barrier of a Trigger that Moves has, and no more: Part has no files yet.
+		// Speed is how many rows a second the subtask could take.
+		Passed bool    `json:"passed,omitempty"`
+		Speed  float64 `json:"speed,omitempty"`
 	}
 	// Prepare names an attempt that may be deployed soon, while another one runs: its code is
 	// loaded, and files of Parts, which are those of the newest checkpoint, are fetched that
@@ -134,6 +146,7 @@ type (
 	Prepare struct {
 		Deploy
 		Probe bool `json:"probe,omitempty"` // its code is new: also what it reads and writes is looked at
+		Stays bool `json:"stays,omitempty"` // it has an Heir here, and so is to run in the process that the job has
 	}
 	// Start lets sources run. With Sample, which workers of older builds do not know, it asks for
 	// rows of an attempt that runs; a Report has them.
@@ -149,6 +162,7 @@ type (
 		Epoch    dataflow.Epoch `json:"epoch"`
 		Complete dataflow.Epoch `json:"complete,omitempty"`
 		Last     bool           `json:"last,omitempty"`     // an attempt with a head start waits for its parts
+		Moves    bool           `json:"moves,omitempty"`    // and has heirs, so that this one cannot go on behind the epoch
 		Followed bool           `json:"followed,omitempty"` // one may follow: until the next Trigger files are only added to
 		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
 	}
@@ -217,6 +231,7 @@ type (
 		Refused string `json:"refused,omitempty"`
 		Unfit   bool   `json:"unfit,omitempty"` // that is so of this node, and may not be of another one
 		Ahead   bool   `json:"ahead,omitempty"` // it can have a head start here
+		Moves   bool   `json:"moves,omitempty"` // and one with heirs
 	}
 	// Ready says that all subtasks of a Deploy are restored. States has the numbers
 	// and schemas as this job version compiled them, Notes what connectors found otherwise
@@ -226,7 +241,11 @@ type (
 		States  []dataflow.StateInfo `json:"states,omitempty"`
 		Notes   []string             `json:"notes,omitempty"`
 		Regions Regions              `json:"regions,omitempty"`
+		Moves   bool                 `json:"moves,omitempty"`  // its subtasks can have heirs
+		Behind  bool                 `json:"behind,omitempty"` // rows of key groups that moved wait still: CaughtUp follows
 	}
+	// CaughtUp says that none does any more.
+	CaughtUp struct{ To }
 	// Acked brings a durable part.
 	Acked struct {
 		To
@@ -266,6 +285,7 @@ type (
 		Unfit   bool               `json:"unfit,omitempty"`   // the node could not start the job's code, which another one may
 		Apart   string             `json:"apart,omitempty"`   // the node to which the connection for rows is lost
 		Gone    bool               `json:"gone,omitempty"`    // the job's process on the node has ended
+		Moved   bool               `json:"moved,omitempty"`   // it was to go on behind a Trigger that Moves, which is no fault of the job's
 		// Region, if there is one, are the subtasks of all nodes that have to restart; the others can go on.
 		// As is the number of the Resume that opened them, 0 if none did.
 		Region []dataflow.SubtaskID `json:"region,omitempty"`
@@ -326,7 +346,7 @@ type (
 )
 
 // Local reports whether a failure is of its subtask or its connections, so that it may go away when its region restarts.
-func (f Failed) Local() bool { return !f.Stop && !f.Unfit && f.Corrupt == "" }
+func (f Failed) Local() bool { return !f.Stop && !f.Unfit && !f.Moved && f.Corrupt == "" }
 
 // PreparedFor is how long a node stays prepared for an attempt after it was asked last.
 const PreparedFor = 30 * time.Second

@@ -51,5 +51,8 @@ func TestHandover(t *testing.T) {
 	if !strings.Contains(c.workers["a"].said(), "worker started") {
 		t.Error("a task manager with limits ran the job in its own process")
 	}
+	if n := strings.Count(c.workers["a"].said(), "goes on with the memory"); n < 3 {
+		t.Errorf("%d subtasks in its worker processes kept their memory, want one for each rescale", n)
+	}
 	c.finish()
 }

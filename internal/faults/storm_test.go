@@ -60,7 +60,7 @@ func TestStorm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d attempts had a head start", strings.Count(string(whole), "gets a head start"))
+	t.Logf("%d attempts had a head start, in which %d subtasks kept their memory", strings.Count(string(whole), "gets a head start"), strings.Count(string(whole), "goes on with the memory"))
 	s.finish()
 }
 

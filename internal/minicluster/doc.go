@@ -17,6 +17,7 @@
 //	                           on, starts from older checkpoints and from other pipelines' ones
 //	worker.go                  taskmanager: attempts, uploads, committers
 //	headstart.go               attempts that run beside the one that they take over from
+//	move.go                    their subtasks that go on with the runners of those before
 //	region.go                  jobs without an exchange, whose subtasks fail and restart alone
 //	plant.go                   bugs on purpose, between what is decided and what is done
 //	node.go                    actors: one subtask's mail and background work

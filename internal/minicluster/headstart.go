@@ -36,16 +36,22 @@ func (a *attempt) found(ev *decide.Event) {
 // runAhead opens a subtask without its sinks and lets it run.
 func (a *attempt) runAhead(e decide.RunAhead) {
 	n := a.nodes[slices.IndexFunc(a.nodes, func(n *node) bool { return n.id == e.Subtask })]
+	if !n.bring(e.Epoch, e.Parts) {
+		a.openAhead(n, e.Epoch, e.Parts)
+	}
+}
+
+func (a *attempt) openAhead(n *node, from dataflow.Epoch, parts []dataflow.Part) {
 	n.ahead = true
 	n.opens(func() error {
-		if err := n.open(e.Epoch, e.Parts); err != nil {
+		if err := n.open(from, parts); err != nil {
 			return err
 		}
 		a.s.stats.RanAhead++
 		n.running, n.ready = true, true
 		n.m.RunAhead()
 		if a.s.without == SinksWait {
-			n.order(func() { n.attach(e.Parts, n.start) })
+			n.whole(func() { n.attach(parts, n.start) })
 		}
 		return nil
 	})
@@ -56,7 +62,7 @@ func (a *attempt) confirm(d control.Deploy) {
 	a.deploy.Restored = d.Restored
 	for _, n := range a.nodes {
 		ready := func() { a.inbox = append(a.inbox, decide.Ready{Subtask: n.id}) }
-		switch {
+		switch n.bring(d.Restored, d.Parts); {
 		case !n.ahead:
 			n.opens(func() error {
 				err := n.open(d.Restored, d.Parts)
@@ -66,9 +72,9 @@ func (a *attempt) confirm(d control.Deploy) {
 				return err
 			})
 		case a.s.without == SinksWait:
-			n.order(ready)
+			n.whole(ready)
 		default:
-			n.order(func() { n.attach(d.Parts, ready) })
+			n.whole(func() { n.attach(d.Parts, ready) })
 		}
 	}
 }

@@ -29,6 +29,12 @@ type node struct {
 	out   []*pipe
 	speed []int // weight of input channels
 
+	legacy  *subtask.Legacy // that it has left
+	leftAt  dataflow.Epoch
+	awaited *subtask.Awaited // until its store has come
+	awaits  bool             // nobody opens that yet
+	later   []func()         // orders that wait for it
+
 	orders  []func() // of the attempt, in order
 	answers []func() // of background work, in order
 	work    []work   // background work, in any order
@@ -184,12 +190,8 @@ func (n *node) open(from dataflow.Epoch, parts []dataflow.Part) error {
 	}
 	cfg.Attempt, cfg.Effects, cfg.LastEpoch = n.as, n, max(d.LastEpoch, from)
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Window = n.at.batch, n.at.budget, n.at.window
-	if d.Plan.Chain(n.id.Chain).Keyed {
-		if name := fmt.Sprintf("%s/%d", d.Pipeline, from); n.s.damaged[name] {
-			return corruptError(name)
-		}
-		n.store = &store{n: n, dir: fmt.Sprintf("%d/%s", n.as, n.id), groups: cfg.Groups}
-		if err := n.store.restore(checkpoint.Files(parts, &d.Plan, n.id)); err != nil {
+	if cfg.Awaited = n.awaited; d.Plan.Chain(n.id.Chain).Keyed && n.awaited == nil {
+		if err := n.openStore(from, parts); err != nil {
 			return err
 		}
 		cfg.Store = n.store
@@ -215,6 +217,15 @@ func (n *node) open(from dataflow.Epoch, parts []dataflow.Part) error {
 	n.m, err = subtask.New(cfg)
 	n.s.tracef("%s opened", n.id)
 	return err
+}
+
+func (n *node) openStore(from dataflow.Epoch, parts []dataflow.Part) error {
+	d := &n.at.deploy
+	if name := fmt.Sprintf("%s/%d", d.Pipeline, from); n.s.damaged[name] {
+		return corruptError(name)
+	}
+	n.store = &store{n: n, dir: fmt.Sprintf("%d/%s", n.as, n.id), groups: d.Plan.Groups(n.id)}
+	return n.store.restore(checkpoint.Files(parts, &d.Plan, n.id))
 }
 
 func (n *node) openOp(c *subtask.Op, finished bool) (err error) {

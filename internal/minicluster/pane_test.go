@@ -164,6 +164,8 @@ func (n *paneNode) Declined(e dataflow.Epoch, _ error) {
 }
 
 func (n *paneNode) Cut(dataflow.Epoch, dataflow.Part)                 {}
+func (n *paneNode) Passed(dataflow.Epoch, subtask.Passage)            {}
+func (n *paneNode) CaughtUp()                                         {}
 func (n *paneNode) Ended(bool)                                        {}
 func (n *paneNode) WakeAt(int64)                                      {}
 func (n *paneNode) Prepared(int, dataflow.Epoch, spi.Prepared, error) {}

@@ -36,6 +36,7 @@ var planted = []struct {
 	{aim: Options{Without: TermFence, Unrest: 5}},
 	{aim: Options{Without: HandoverWaits, User: true, Hurry: 3}},
 	{aim: Options{Without: MovedWaits, Restless: true, Peace: true, Unrest: 1}},
+	{aim: Options{Without: MovedWaits, Moving: true, Peace: true, Unrest: 1}},
 	{aim: Options{Without: SinksWait, Restless: true}},
 	{aim: Options{Without: WholeRegion, Brittle: true}},
 	{aim: Options{Without: RegionWaits, Brittle: true}},

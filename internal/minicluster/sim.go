@@ -32,6 +32,7 @@ type Stats struct {
 	Submits, Restores, Adoptions, Refused, Cancels, Suspends, Rescales, Disposed int
 
 	HeadStarts, RanAhead int // nodes on which one was confirmed; subtasks that ran before that
+	Heirs, Stayed        int // of these, those that went on with a runner; that took rows before their store had come
 	Moved                int // subtasks that another worker took over within their attempt
 	Followed             int // later checkpoints that they were given
 
@@ -149,6 +150,10 @@ type Options struct {
 	// Restless hands the job over to another plan again and again, as every fourth seed does anyway.
 	Restless bool
 
+	// Moving hands a job of real actors over again and again, with little else going wrong, so that their runners
+	// move with the key groups that stay. Every 23rd seed does anyway, unless other options say what it is for.
+	Moving bool
+
 	// Brittle gives the job regions, and lets subtasks fail often, as every fifth seed does anyway.
 	Brittle bool
 
@@ -200,7 +205,11 @@ func Run(o Options) (Stats, error) {
 	seed := o.Seed
 	s := &sim{seed: seed, r: rand.New(rand.NewPCG(seed, 0x5eed)), ctx: context.Background(), tracing: o.Trace, without: o.Without, eager: o.Eager, drowsy: o.Drowsy, now: 1_000_000}
 	s.shape = drawShape(s.r)
-	if s.brittle = o.Brittle || seed%5 == 0; s.brittle {
+	moving := o.Moving || seed%23 == 0 && o == Options{Seed: seed, Trace: o.Trace}
+	if moving {
+		s.shape.move(s.r)
+	}
+	if s.brittle = o.Brittle || seed%5 == 0 && !moving; s.brittle {
 		s.shape.slice(2 + s.r.IntN(2))
 	}
 	s.shape.retain, s.shape.lease = 2, leaseMax
@@ -234,6 +243,9 @@ func Run(o Options) (Stats, error) {
 	s.calm = 1000 + s.r.IntN(2500)
 	if s.shape.restless { // a handover takes many steps
 		s.calm, s.shape.killWorker, s.shape.killJM = 2*s.calm, max(s.shape.killWorker, 1000), max(s.shape.killJM, 1000)
+	}
+	if moving {
+		s.calm *= 3
 	}
 	s.faults = true
 	for range s.shape.workers {
@@ -353,6 +365,17 @@ func drawShape(r *rand.Rand) shape {
 		}
 	}
 	return sh
+}
+
+// move makes it a shape for Options.Moving.
+func (sh *shape) move(r *rand.Rand) {
+	job, err := buildActors()
+	if err != nil {
+		panic(err)
+	}
+	sh.job, sh.two, sh.early, sh.hasty, sh.drain, sh.plain = job, false, false, false, false, false
+	sh.restless, sh.rescale, sh.records, sh.keys = true, true, 3*sh.records, 6+r.IntN(30)
+	sh.killWorker, sh.killJM, sh.loss, sh.storeFaults = 8000, 8000, sh.loss/8, sh.storeFaults/8
 }
 
 func (sh *shape) odds() map[objstore.Fault]float64 {

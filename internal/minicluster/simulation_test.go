@@ -116,6 +116,8 @@ func (s *Stats) add(o Stats) {
 	s.HeadStarts += o.HeadStarts
 	s.RanAhead += o.RanAhead
 	s.Followed += o.Followed
+	s.Heirs += o.Heirs
+	s.Stayed += o.Stayed
 	s.Moved += o.Moved
 	s.Mended += o.Mended
 	s.WentOn += o.WentOn
@@ -136,6 +138,13 @@ func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
 func TestSimulationRestless(t *testing.T) {
 	if sum := runSome(t, Options{Restless: true}); sum.Followed == 0 {
 		t.Error("no head start was given a later checkpoint")
+	}
+}
+
+// TestSimulationMoving lets key groups stay with their runners all the time.
+func TestSimulationMoving(t *testing.T) {
+	if sum := runAll(t, Options{Moving: true}, 1, 30); sum.Stayed < 10 {
+		t.Errorf("%d subtasks went on with a runner, and only %d took rows before their store had come", sum.Heirs, sum.Stayed)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/actors/channel"
+	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
@@ -51,7 +52,7 @@ func (w *worker) receive(m control.Message) {
 	}
 	to := m.Target()
 	if _, ok := m.(control.Prepare); ok {
-		answer := control.Prepared{To: to, Ahead: !w.s.shape.plain}
+		answer := control.Prepared{To: to, Ahead: !w.s.shape.plain, Moves: w.s.seed%8 != 0}
 		if w.s.faults && w.s.user.r.IntN(16) == 0 {
 			answer.Refused = "the code does not load"
 		}
@@ -199,6 +200,8 @@ func (a *attempt) handle(ev decide.Event) {
 		case decide.Follow:
 			a.s.stats.Followed++
 			a.poise()
+		case decide.Await:
+			a.await(e)
 		case decide.RunAhead:
 			a.runAhead(e)
 		case decide.Confirm:
@@ -242,7 +245,9 @@ func (a *attempt) order(m control.Message) {
 		a.started = true
 		a.each(func(n *node) { n.start() })
 	case control.Trigger:
-		if m.Last {
+		if m.Moves {
+			a.each(func(n *node) { n.m.Move(m.Epoch) })
+		} else if m.Last {
 			a.each(func(n *node) { n.m.Leave(m.Epoch) })
 		}
 		a.each(func(n *node) { n.m.Trigger(m.Epoch) })
@@ -287,7 +292,7 @@ func (a *attempt) declined(e dataflow.Epoch, s dataflow.SubtaskID, reason string
 
 func (a *attempt) fail(s dataflow.SubtaskID, err error) {
 	a.s.tracef("%s failed: %v", s, err)
-	failed := control.Failed{Subtask: s, Reason: err.Error(), Stop: errors.Is(err, spi.ErrStop)}
+	failed := control.Failed{Subtask: s, Reason: err.Error(), Stop: errors.Is(err, spi.ErrStop), Moved: errors.Is(err, subtask.ErrMoved)}
 	if corrupt, ok := errors.AsType[corruptError](err); ok {
 		failed.Stop, failed.Corrupt = true, string(corrupt)
 	}

@@ -75,7 +75,7 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	j := d.job
 	msg := d.deployOf()
 	msg.Restored, msg.Parts = d.origin(m)
-	d.restored, d.regions, d.left = msg.Restored, nil, nil
+	d.restored, d.regions, d.left, d.lagging = msg.Restored, nil, nil, nil
 	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
 		var err error
 		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
@@ -198,7 +198,9 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 				d.set(fsm.Stopping, "draining", nil)
 				d.sayDrain()
 			}
-			d.step(deployed)
+			if d.step(deployed); len(d.lagging) > 0 {
+				d.step(checkpoint.PutOff{For: d.opts.Times.CatchUp})
+			}
 		}
 	}
 	if d.job.Phase == fsm.Running { // it is taken over

@@ -40,6 +40,7 @@ type Times struct {
 	BackoffReset time.Duration // an attempt that ran so long starts the back-off anew; 10m
 	Mend         time.Duration // regions that restart may put off a checkpoint; 30s
 	Follow       time.Duration // a head start that takes longer to open a checkpoint is given the next one; 100ms
+	CatchUp      time.Duration // key groups that moved may put off the first checkpoint; 10s
 	Sweep        time.Duration // between two sweeps; 1m
 }
 
@@ -56,6 +57,7 @@ func (o Options) withDefaults() Options {
 	t.BackoffReset = cmp.Or(t.BackoffReset, 10*time.Minute)
 	t.Mend = cmp.Or(t.Mend, 30*time.Second)
 	t.Follow = cmp.Or(t.Follow, 100*time.Millisecond)
+	t.CatchUp = cmp.Or(t.CatchUp, 10*time.Second)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	return o
 }
@@ -143,6 +145,7 @@ type Driver struct {
 	next     *handover                               // what is being prepared beside the attempt that runs; nil: nothing
 	early    *headStart                              // of that; nil: it has none
 	confirms bool                                    // the attempt had one, and is not running yet
+	lagging  []string                                // nodes of such a one whose key groups have yet to catch up
 	behind   *ending                                 // what follows when the output of its epoch is committed
 	ending   *ending                                 // what follows when the attempt has stopped
 	draining []int                                   // questions that wait for the job to drain
@@ -320,10 +323,15 @@ func (d *Driver) pause() time.Duration {
 func (d *Driver) message(m control.Message) {
 	switch m := m.(type) {
 	case control.Ready:
+		if d.stage == deploying && m.Behind && !d.heard[m.Node] {
+			d.lagging = append(d.lagging, m.Node)
+		}
 		if d.stage == deploying && d.all(m.To) {
 			d.regions = m.Regions
 			d.ready(m.States)
 		}
+	case control.CaughtUp:
+		d.caughtUp(m.Node)
 	case control.Cut:
 		d.pass(m)
 	case control.Acked:

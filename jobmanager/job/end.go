@@ -124,6 +124,10 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		d.mendRegion(msg, reason, mv)
 		return
 	}
+	if msg.Moved {
+		d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
+		return
+	}
 	if d.confirms { // one without a head start tells whose fault it is
 		d.note(Warn, FromCheckpoint, "reason", reason)
 		d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})

@@ -38,6 +38,7 @@ type handover struct {
 	warming bool   // its head start is about to be deployed
 	stale   bool   // nodes are to be prepared anew if the last checkpoint is not taken
 	plain   string // why it has none
+	whole   bool   // some node cannot give it heirs
 }
 
 // handoverAgain is how long it is waited after a last checkpoint that was not taken.
@@ -110,9 +111,10 @@ func (d *Driver) prepare(m *checkpoint.Manifest) {
 	if m != nil {
 		msg.Restored, msg.Parts = m.Committed(), m.Parts
 	}
+	heirs, _, _ := d.heirsOf(d.next)
 	for _, p := range d.next.placed {
 		msg.To, msg.Subtasks = control.To{Job: d.job.ID, Attempt: d.nextAttempt(), Node: p.Node}, p.Subtasks
-		d.do(Send{control.Prepare{Deploy: msg, Probe: d.next.code}})
+		d.do(Send{control.Prepare{Deploy: msg, Probe: d.next.code, Stays: inherits(p, heirs)}})
 	}
 }
 
@@ -131,6 +133,7 @@ func (d *Driver) heardPrepared(m control.Prepared) {
 		if n.heard[m.Node] = true; !m.Ahead {
 			n.plain = otherWeir(m.Node)
 		}
+		n.whole = n.whole || !m.Moves
 		d.tend()
 	}
 }

@@ -22,6 +22,7 @@ import (
 type headStart struct {
 	deploy control.Deploy // but for whom it is
 	placed []Placement
+	heirs  []control.Heir
 	poised map[string]bool // nodes that are ready for rows
 	since  time.Time       // when it was given the checkpoint of deploy
 	told   time.Time       // when Deploy was said last
@@ -136,7 +137,11 @@ func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Man
 		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan,
 		States: d.pipe.StatesWith(&j.Plan.Graph),
 	}}
+	heirs, stay, all := d.heirsOf(n)
 	d.note(Info, "the next attempt gets a head start", "attempt", attempt)
+	if d.early.heirs = heirs; len(heirs) > 0 {
+		d.note(Info, "only key groups that move will wait", "move", all-stay, "stay", stay)
+	}
 	d.give(n, m)
 }
 
@@ -144,7 +149,7 @@ func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Man
 func (d *Driver) give(n *handover, m *checkpoint.Manifest) {
 	e := d.early
 	n.warming, e.poised, e.since = false, map[string]bool{}, d.now
-	e.deploy.Parts, e.deploy.Beside = m.Parts, &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan, Epoch: m.Epoch}
+	e.deploy.Parts, e.deploy.Beside = m.Parts, &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan, Epoch: m.Epoch, Heirs: e.heirs}
 	d.sayBeside()
 }
 
@@ -180,7 +185,7 @@ func (d *Driver) triggerOf(t checkpoint.Trigger) control.Trigger {
 	e := d.early
 	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: d.next != nil && !d.next.trial && d.next.plain == ""}
 	if e != nil && t.Last && e.epoch == 0 && len(e.poised) == len(e.placed) {
-		if e.epoch, m.Last = t.Epoch, true; !e.fixed {
+		if e.epoch, m.Last, m.Moves = t.Epoch, true, len(e.heirs) > 0; !e.fixed {
 			m.Since = e.deploy.Beside.Epoch
 		}
 	}
@@ -197,7 +202,7 @@ func (d *Driver) pass(c control.Cut) {
 		return // its ack follows
 	}
 	c.Part.Commits = nil
-	e.passed[c.Part.Subtask] = !slices.ContainsFunc(c.Part.Files, func(f dataflow.FileRef) bool { return f.Object == "" })
+	e.passed[c.Part.Subtask] = !c.Passed && !slices.ContainsFunc(c.Part.Files, func(f dataflow.FileRef) bool { return f.Object == "" })
 	d.tellEarly(func(to control.To) control.Message { c.To = to; return c })
 }
 

@@ -37,6 +37,7 @@ type world struct {
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes can give an attempt a head start
 	follows bool            // and that can follow checkpoints
+	moves   bool            // and have heirs
 	regions control.Regions // as nodes say them
 	placed  map[string][]dataflow.SubtaskID
 	beside  control.To // the newest head start
@@ -53,7 +54,11 @@ func graph() dataflow.Graph {
 }
 
 func (w *world) planOf(parallelism int) dataflow.Plan {
-	p, err := dataflow.MakePlan(graph(), parallelism, 16)
+	g := graph()
+	if w.moves {
+		g.Operators[1].States = []dataflow.StateInfo{{Operator: "count", Name: "n"}}
+	}
+	p, err := dataflow.MakePlan(g, parallelism, 16)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -165,10 +170,15 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	}
 	switch m := m.(type) {
 	case control.Prepare:
-		w.printf("%s: prepare attempt %d%s from epoch %d", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored)
+		w.printf("%s: prepare attempt %d%s from epoch %d%s", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored, map[bool]string{true: ", in the job's process"}[m.Stays])
 	case control.Deploy:
 		if m.Beside != nil {
 			w.printf("%s: attempt %d of %v beside %d%s", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt, map[bool]string{true: fmt.Sprint(" with epoch ", m.Beside.Epoch)}[w.follows])
+			for _, h := range m.Beside.Heirs {
+				if slices.Contains(m.Subtasks, h.Subtask) {
+					w.printf("   %s is the heir of %s", h.Subtask, h.Of)
+				}
+			}
 			w.beside = to
 			break
 		}
@@ -198,7 +208,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 			w.printf("%s: parts of %d for attempt %d", to.Node, m.Epoch, to.Attempt)
 		}
 	case control.Trigger:
-		w.printf("%s: trigger%s%s", to.Node, map[bool]string{true: ", the last"}[m.Last], map[bool]string{true: fmt.Sprint(" since ", m.Since)}[m.Since != 0])
+		w.printf("%s: trigger%s%s%s", to.Node, map[bool]string{true: ", the last"}[m.Last], map[bool]string{true: " that moves"}[m.Moves], map[bool]string{true: fmt.Sprint(" since ", m.Since)}[m.Since != 0])
 	case control.Cancel:
 		w.printf("%s: cancel%s", to.Node, map[bool]string{true: fmt.Sprint(" attempt ", to.Attempt)}[w.ahead])
 	default:
@@ -216,7 +226,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		if len(w.unfit) > 0 && !slices.Contains(w.unfit, to.Node) {
 			refused = ""
 		}
-		say(control.Prepared{To: to, Refused: refused, Unfit: refused != "" && len(w.unfit) > 0, Ahead: w.ahead})
+		say(control.Prepared{To: to, Refused: refused, Unfit: refused != "" && len(w.unfit) > 0, Ahead: w.ahead, Moves: w.moves && !w.lost["moves"]})
 	case control.Deploy:
 		switch {
 		case m.Beside != nil && w.follows:
@@ -226,7 +236,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		case m.Takes != nil:
 			say(control.Halted{To: to, As: m.Takes.As})
 		default:
-			say(control.Ready{To: to, Regions: w.regions})
+			say(control.Ready{To: to, Regions: w.regions, Behind: m.Confirms && w.lost["time"]})
 		}
 	case control.Trigger:
 		if m.Last && w.lost["last"] {
@@ -295,6 +305,7 @@ func (w *world) command(d *datadriven.TestData) {
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
 		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
+		w.moves = d.HasArg("moves")
 		if plan := w.planOf(2); d.HasArg("regions") { // the subtasks of each index are one
 			w.regions = make(control.Regions, 2)
 			for _, s := range plan.Subtasks() {
@@ -342,7 +353,7 @@ func (w *world) command(d *datadriven.TestData) {
 				w.step(job.Tick{})
 			}
 		}
-	case "lose": // messages of these kinds, from now on; log: entries; last: the trigger that a head start waits for
+	case "lose": // messages of these kinds, from now on; log: entries; last: the trigger that a head start waits for; moves: that nodes can; time: heirs are behind
 		w.lost = map[string]bool{}
 		for _, a := range d.CmdArgs {
 			w.lost[a.Key] = true
@@ -364,7 +375,7 @@ func (w *world) command(d *datadriven.TestData) {
 	case "fail": // node: the first; apart: from another one; region: the subtasks of that index, opened under the number as
 		node := slices.Sorted(maps.Keys(w.placed))[0]
 		d.MaybeScanArgs(w.t, "node", &node)
-		m := control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text, Stop: d.HasArg("stop"), Code: d.HasArg("code"), Unfit: d.HasArg("unfit"), Gone: d.HasArg("gone")}
+		m := control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text, Stop: d.HasArg("stop"), Code: d.HasArg("code"), Unfit: d.HasArg("unfit"), Gone: d.HasArg("gone"), Moved: d.HasArg("moved")}
 		d.MaybeScanArgs(w.t, "apart", &m.Apart)
 		if d.MaybeScanArgs(w.t, "region", &n) {
 			m.Region = slices.DeleteFunc(w.plan.Subtasks(), func(s dataflow.SubtaskID) bool { return s.Index != n })
@@ -382,6 +393,10 @@ func (w *world) command(d *datadriven.TestData) {
 		w.step(job.Message{Message: control.Failed{To: w.beside, Reason: text, Stop: true}})
 	case "poised": // a node of the head start says so again; n: with that epoch
 		w.step(job.Message{Message: control.Running{To: w.beside, Poised: true, Holds: dataflow.Epoch(n)}})
+	case "caught-up":
+		for _, node := range names {
+			w.step(job.Message{Message: control.CaughtUp{To: control.To{Job: w.job().ID, Attempt: w.d.Attempt(), Node: node}}})
+		}
 	case "cancel":
 		w.step(job.Cancel{ID: id})
 	case "stop":

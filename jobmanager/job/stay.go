@@ -5,12 +5,43 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 )
 
 // A Layout is a plan as it runs.
 type Layout struct {
 	Plan   *dataflow.Plan
 	Placed []Placement
+}
+
+// heirs pairs keyed subtasks of next with those of l on their node, the most key groups in common first.
+// It returns how many of its groups stay so, of all.
+func (l Layout) heirs(next Layout) (heirs []control.Heir, stay, all int) {
+	common := func(h control.Heir) int { return l.Plan.Groups(h.Of).Intersect(next.Plan.Groups(h.Subtask)).Len() }
+	for _, on := range next.Placed {
+		var pairs []control.Heir
+		i := slices.IndexFunc(l.Placed, func(p Placement) bool { return p.Node == on.Node })
+		for _, s := range on.Subtasks {
+			if len(next.Plan.Graph.Operator(s.Chain).States) == 0 {
+				continue
+			}
+			if all += next.Plan.Groups(s).Len(); i < 0 {
+				continue
+			}
+			for _, was := range l.Placed[i].Subtasks {
+				if h := (control.Heir{Subtask: s, Of: was}); was.Chain == s.Chain && common(h) > 0 {
+					pairs = append(pairs, h)
+				}
+			}
+		}
+		slices.SortStableFunc(pairs, func(a, b control.Heir) int { return cmp.Compare(common(b), common(a)) })
+		for _, h := range pairs {
+			if !slices.ContainsFunc(heirs, func(o control.Heir) bool { return o.Subtask == h.Subtask || o.Of == h.Of }) {
+				heirs, stay = append(heirs, h), stay+common(h)
+			}
+		}
+	}
+	return heirs, stay, all
 }
 
 // first returns nodes with those in front that run something of it. That they are busy may be its own doing.

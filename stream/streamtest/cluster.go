@@ -13,7 +13,7 @@ import (
 
 // A cluster is the engine's own subtasks, channels and barriers on one goroutine. A seed decides
 // whose turn is next, how long items, credit, files and calls are under way, when a checkpoint
-// begins and when everything is killed. Sinks commit when a checkpoint is complete.
+// begins, when the job is rescaled and when everything is killed. Sinks commit when a checkpoint is complete.
 //
 // A checkpoint begins and ends within one beat of the tape, anywhere in it.
 type cluster struct {
@@ -30,6 +30,7 @@ type cluster struct {
 	epoch    dataflow.Epoch
 	open     *checkpoint // nil: none is being made
 	complete *checkpoint
+	moving   *rescale                            // nil: none is under way
 	prepared []spi.Batch                         // what commit handles stand for
 	sunk     map[dataflow.OperatorID][]spi.Batch // committed
 }
@@ -42,6 +43,7 @@ type checkpoint struct {
 	epoch dataflow.Epoch
 	at    place
 	parts []dataflow.Part
+	of    int // subtasks
 	rows  map[string][]byte
 }
 
@@ -58,18 +60,25 @@ type pipe struct {
 // job is taken to be in a loop.
 const mostMoves = 10_000_000
 
-// simulate plays a tape with so many kills, and returns what the sinks have committed in the end.
+// simulate plays a tape with so many kills and as many rescales, and returns what the sinks have committed in the end.
 func (h *Harness) simulate(tp *tape, seed uint64, kills int) map[dataflow.OperatorID][]spi.Batch {
 	h.t.Helper()
 	c := &cluster{h: h, tape: tp, rng: rand.New(rand.NewPCG(seed, 3)), complete: &checkpoint{}, sunk: map[dataflow.OperatorID][]spi.Batch{}}
 	var deaths []int // beats
+	rescales := map[int]bool{}
 	for range kills {
 		deaths = append(deaths, c.rng.IntN(len(tp.beats)))
+		rescales[c.rng.IntN(len(tp.beats))] = true
 	}
 	slices.Sort(deaths)
 	c.deploy()
 	for {
 		dies := len(deaths) > 0 && deaths[0] == c.at.beat
+		if rescales[c.at.beat] {
+			delete(rescales, c.at.beat)
+			c.run(c.while())
+			c.rescale()
+		}
 		if dies && c.rng.IntN(3) > 0 || c.rng.IntN(4) == 0 {
 			c.run(c.while())
 			c.trigger()
@@ -109,12 +118,19 @@ func (c *cluster) deploy() {
 	for _, w := range c.workers {
 		w.m.GiveUp()
 	}
+	c.at, c.open, c.chores = c.complete.at, nil, nil
+	c.begin(c.complete.parts)
+}
+
+// begin replaces the subtasks by those of another attempt, which go on from parts.
+func (c *cluster) begin(parts []dataflow.Part) {
+	c.h.t.Helper()
 	plan, err := dataflow.MakePlan(c.h.job.Graph(), 1+c.rng.IntN(4), c.h.o.keyGroups)
 	if err != nil {
 		c.h.t.Fatalf("streamtest: %v", err)
 	}
 	c.attempt++
-	c.at, c.open, c.workers, c.pipes, c.chores = c.complete.at, nil, nil, nil, nil
+	c.workers, c.pipes = nil, nil
 	least := 1 + c.tape.rows/500 // so that a long tape does not take long
 	how := limits{
 		batch:  []int{least, 3 * least, 1024}[c.rng.IntN(3)],
@@ -140,7 +156,7 @@ func (c *cluster) deploy() {
 				w.out = append(w.out, end(id))
 				end(id).from, end(id).out = w, k
 			}
-			if err := w.open(&plan, how); err != nil {
+			if err := w.open(&plan, parts, how); err != nil {
 				c.h.t.Fatalf("streamtest: subtask %s cannot be opened: %v", w.id, err)
 			}
 			c.workers = append(c.workers, w)
@@ -151,9 +167,15 @@ func (c *cluster) deploy() {
 // trigger begins a checkpoint. The word comes to each subtask when it comes.
 func (c *cluster) trigger() {
 	c.epoch++
-	c.open = &checkpoint{epoch: c.epoch, at: place{beat: c.at.beat}, rows: map[string][]byte{}}
+	c.open = &checkpoint{epoch: c.epoch, at: place{beat: c.at.beat}, rows: map[string][]byte{}, of: len(c.workers)}
+	e, moves := c.epoch, c.moving != nil
 	for _, w := range c.workers {
-		w.later(func() { w.m.Trigger(c.epoch) })
+		w.later(func() {
+			if moves {
+				w.m.Move(e)
+			}
+			w.m.Trigger(e)
+		})
 	}
 }
 
@@ -161,10 +183,12 @@ func (c *cluster) trigger() {
 func (c *cluster) acked(w *worker, part dataflow.Part) {
 	cp := c.open
 	cp.parts = append(cp.parts, part)
-	if maps.Copy(cp.rows, w.table.rows); len(cp.parts) < len(c.workers) {
+	if maps.Copy(cp.rows, w.table.rows); len(cp.parts) < cp.of {
 		return
 	}
-	c.open, c.complete = nil, cp
+	if c.open, c.complete = nil, cp; c.moving != nil {
+		c.moving.arrive(cp)
+	}
 	for _, p := range cp.parts {
 		for _, handle := range p.Commits {
 			c.sunk[handle.Sink] = append(c.sunk[handle.Sink], c.prepared[handleNumber(handle.Data)])
@@ -185,7 +209,7 @@ func (c *cluster) run(n int) { c.until(func() bool { n--; return n < 0 }) }
 func (c *cluster) settle() {
 	c.h.t.Helper()
 	if c.until(func() bool { return false }); c.open != nil {
-		c.h.t.Fatalf("streamtest: checkpoint %d does not end: %d of %d subtasks have answered", c.epoch, len(c.open.parts), len(c.workers))
+		c.h.t.Fatalf("streamtest: checkpoint %d does not end: %d of %d subtasks have answered", c.epoch, len(c.open.parts), c.open.of)
 	}
 }
 
@@ -263,7 +287,7 @@ func (p *pipe) grant() {
 //
 // The cluster is the engine's own subtasks, with channels that delay, checkpoints between any two rows or
 // timers, and state that has to leave memory. It is killed faults times, and restored at a parallelism from
-// 1 to 4. The seed decides all of that: a run that fails does so again.
+// 1 to 4; about as often it gets another while it runs. The seed decides all of that: a run that fails does so again.
 func (h *Harness) Stress(seed uint64, faults int) {
 	h.t.Helper()
 	tp := h.record()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/actors/subtask"
@@ -19,6 +20,8 @@ type worker struct {
 	c       *cluster
 	id      dataflow.SubtaskID
 	m       *subtask.Machine
+	groups  dataflow.KeyGroups
+	states  map[dataflow.StateID]bool
 	in, out []*pipe
 	ready   bool  // a turn may do something
 	wakeAt  int64 // when it has asked for one; 0: it has not
@@ -31,29 +34,30 @@ type limits struct {
 	memory int64
 }
 
-// open restores the subtask from the last complete checkpoint, and starts it.
-func (w *worker) open(plan *dataflow.Plan, how limits) error {
+// open restores the subtask from parts, and starts it.
+func (w *worker) open(plan *dataflow.Plan, parts []dataflow.Part, how limits) error {
 	c := w.c
-	cfg, err := subtask.Restore(plan, w.id, c.complete.parts)
+	cfg, err := subtask.Restore(plan, w.id, parts)
 	if err != nil {
 		return err
 	}
 	cfg.Attempt, cfg.LastEpoch, cfg.Effects, cfg.Store = c.attempt, c.epoch, w, w
 	cfg.BatchRows, cfg.Window, cfg.MemoryBudget = how.batch, how.window, how.memory
-	states := map[dataflow.StateID]bool{}
+	w.groups, w.states = cfg.Groups, map[dataflow.StateID]bool{}
 	for i := range cfg.Ops {
 		op := &cfg.Ops[i]
 		for _, s := range c.h.job.States(op.Name) {
-			states[c.h.stateID(op.Name, s.Name)] = true
+			w.states[c.h.stateID(op.Name, s.Name)] = true
 		}
 		if err := w.openOp(op, plan.Graph.Operator(op.Name), cfg.Finished); err != nil {
 			return fmt.Errorf("operator %q: %w", op.Name, err)
 		}
 	}
-	for key, row := range c.complete.rows {
-		if k, _ := dataflow.ParseRowKey([]byte(key), false); states[k.State] && cfg.Groups.Contains(k.Group) {
-			w.rows[key] = row
-		}
+	switch {
+	case c.moving == nil:
+		maps.Copy(w.rows, w.rowsOf(c.complete))
+	case cfg.Groups.Len() > 0 && !cfg.Finished:
+		c.moving.await(w, &cfg)
 	}
 	for i := range cfg.Outs {
 		if out := &cfg.Outs[i]; out.Exchange == dataflow.Hash {
@@ -66,6 +70,16 @@ func (w *worker) open(plan *dataflow.Plan, how limits) error {
 		w.m.Start()
 	}
 	return err
+}
+
+// rowsOf returns its rows of a checkpoint.
+func (w *worker) rowsOf(cp *checkpoint) map[string][]byte {
+	rows := maps.Clone(cp.rows)
+	maps.DeleteFunc(rows, func(key string, _ []byte) bool {
+		k, _ := dataflow.ParseRowKey([]byte(key), false)
+		return !w.states[k.State] || !w.groups.Contains(k.Group)
+	})
+	return rows
 }
 
 func (w *worker) openOp(c *subtask.Op, op *dataflow.Operator, finished bool) (err error) {
@@ -113,21 +127,29 @@ func (w *worker) Grant(in int, c channel.Credit) { w.in[in].credit = append(w.in
 
 // Write puts what is frozen into the table, while the subtask goes on.
 func (w *worker) Write(_ dataflow.Epoch, _ int, frozen []spi.Frozen) {
-	w.later(func() {
+	write := func() {
 		for _, f := range frozen {
 			if err := w.apply(f); err != nil {
-				w.m.Kill(err)
+				w.c.h.t.Fatalf("streamtest: subtask %s: %v", w.id, err)
 			}
 		}
 		w.later(func() { w.m.Written(nil) })
+	}
+	w.later(func() {
+		if !w.c.moving.putsOff(w, write) {
+			write()
+		}
 	})
 }
 
 // Acked tells the cluster.
 func (w *worker) Acked(_ dataflow.Epoch, p dataflow.Part, _ []dataflow.FileRef) { w.c.acked(w, p) }
 
-// Cut is for attempts that hand over; these are killed.
+// Cut says nothing that the ack does not, which comes as soon.
 func (*worker) Cut(dataflow.Epoch, dataflow.Part) {}
+
+// CaughtUp is of no interest: the next barrier may come before.
+func (*worker) CaughtUp() {}
 
 // Declined fails the run, in which nothing gives a reason for it.
 func (w *worker) Declined(_ dataflow.Epoch, err error) { w.m.Kill(err) }

@@ -36,6 +36,14 @@ type (
 		Epoch dataflow.Epoch
 		Part  dataflow.Part
 	}
+	// Passed says, before that, that the barrier at which key groups move has passed a subtask.
+	Passed struct {
+		Epoch dataflow.Epoch
+		Part  dataflow.Part
+		Speed float64
+	}
+	// CaughtUp answers Await.
+	CaughtUp struct{ Subtask dataflow.SubtaskID }
 	// Acked brings the part that a subtask gives to an epoch. Its files are local.
 	Acked struct {
 		Epoch dataflow.Epoch
@@ -66,6 +74,8 @@ func (Message) event()   {}
 func (Ready) event()     {}
 func (Poised) event()    {}
 func (Cut) event()       {}
+func (Passed) event()    {}
+func (CaughtUp) event()  {}
 func (Acked) event()     {}
 func (Uploaded) event()  {}
 func (Ended) event()     {}
@@ -86,7 +96,15 @@ type (
 	Order struct{ Message control.Message }
 	// Follow brings the stores of a head start on to a later checkpoint; Poised answers.
 	Follow struct{ Parts []dataflow.Part }
-	// RunAhead opens a subtask of a head start, without sinks, and lets it run.
+	// Await opens a keyed subtask of a head start without its store, and lets it run.
+	Await struct {
+		Subtask dataflow.SubtaskID
+		Epoch   dataflow.Epoch
+		Parts   []dataflow.Part
+		Speed   float64             // the most of those before it
+		Of      *dataflow.SubtaskID // whose heir it is; nil: nobody's
+	}
+	// RunAhead opens a subtask of a head start, without sinks, and lets it run; or the store of one that awaits it.
 	RunAhead struct {
 		Subtask dataflow.SubtaskID
 		Epoch   dataflow.Epoch
@@ -117,6 +135,7 @@ type (
 func (Send) effect()     {}
 func (Order) effect()    {}
 func (Follow) effect()   {}
+func (Await) effect()    {}
 func (RunAhead) effect() {}
 func (Confirm) effect()  {}
 func (Own) effect()      {}
@@ -147,10 +166,11 @@ type Machine struct {
 	ready    map[dataflow.SubtaskID]bool
 	started  bool
 	failed   bool
-	ahead    *headStart        // nil: it has none, or is confirmed
-	last     control.Trigger   // that another attempt goes on behind
-	ends     []Ended           // came before the start, when the job manager would not have heard them
-	again    []control.Message // Failed and Ended: one may be lost
+	ahead    *headStart           // nil: it has none, or is confirmed
+	last     control.Trigger      // that another attempt goes on behind
+	behind   []dataflow.SubtaskID // have rows that waited for their key groups
+	ends     []Ended              // came before the start, when the job manager would not have heard them
+	again    []control.Message    // Failed and Ended: one may be lost
 	out      []Effect
 	mending
 }
@@ -165,7 +185,7 @@ func New(d control.Deploy, node string) *Machine {
 		m.subtasks, m.started = nil, true
 	}
 	if d.Beside != nil {
-		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
+		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, heirs: d.Beside.Heirs, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
 	}
 	return m
 }
@@ -183,12 +203,16 @@ func (m *Machine) Step(ev Event) []Effect {
 		if m.halt.As != 0 {
 			m.regionReady(ev.Subtask)
 		} else if m.ready[ev.Subtask] = true; len(m.ready) == len(m.subtasks) {
-			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions})
+			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions, Moves: true, Behind: len(m.behind) > 0})
 		}
 	case Poised:
 		m.poised(ev)
 	case Cut:
 		m.tellCut(ev.Epoch, ev.Part)
+	case Passed:
+		m.send(control.Cut{To: m.to, Epoch: ev.Epoch, Part: ev.Part, Passed: true, Speed: ev.Speed})
+	case CaughtUp:
+		m.caughtUp(ev.Subtask)
 	case Acked:
 		m.upload(m.gather.Add(ev.Epoch, ev.Part))
 	case Uploaded:

@@ -21,6 +21,10 @@ type headStart struct {
 	held         []dataflow.Part // of the checkpoint that its stores have, or are brought on to
 	epoch        dataflow.Epoch  // the last one of the attempt before; 0: no part of it has come
 	parts        []dataflow.Part
+
+	heirs    []control.Heir
+	passed   []control.Cut        // that say no more than that
+	awaiting []dataflow.SubtaskID // were opened for these
 }
 
 // poised lets the job manager know that rows may come, and which subtasks run as soon as they can.
@@ -60,13 +64,16 @@ func (m *Machine) cut(msg control.Cut) {
 		return // the Deploy that confirms has it
 	}
 	h.epoch = msg.Epoch
-	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask }); i < 0 {
+	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask }); msg.Passed {
+		m.passed(msg)
+	} else if i < 0 {
 		h.parts = append(h.parts, part)
 	} else if !within(part.Files) { // what was said before is no worse
 		return
 	} else {
 		h.parts[i] = part
 	}
+	m.await()
 	h.waiting = slices.DeleteFunc(h.waiting, func(s dataflow.SubtaskID) bool {
 		if !h.has(s) {
 			return false
@@ -79,14 +86,23 @@ func (m *Machine) cut(msg control.Cut) {
 // has reports whether all is here that s would take from the whole checkpoint: what each former
 // subtask of its operators left, and the files of its key groups.
 func (h *headStart) has(s dataflow.SubtaskID) bool {
+	return h.knows(s, h.parts) && within(checkpoint.Files(h.parts, h.plan, s))
+}
+
+// knows reports whether parts have one of each former subtask of the operators of s.
+func (h *headStart) knows(s dataflow.SubtaskID, parts []dataflow.Part) bool {
 	mine := h.plan.Chain(s.Chain).Operators
 	for _, was := range h.former.Subtasks() {
 		shares := slices.ContainsFunc(h.former.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool { return slices.Contains(mine, op) })
-		if shares && !slices.ContainsFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == was }) {
+		if shares && !hasPart(parts, was) {
 			return false
 		}
 	}
-	return within(checkpoint.Files(h.parts, h.plan, s))
+	return true
+}
+
+func hasPart(parts []dataflow.Part, s dataflow.SubtaskID) bool {
+	return slices.ContainsFunc(parts, func(p dataflow.Part) bool { return p.Subtask == s })
 }
 
 // within reports whether files are within reach: on this disk, or in the checkpoint store.

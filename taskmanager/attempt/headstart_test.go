@@ -131,3 +131,55 @@ func TestHeadStartFollows(t *testing.T) {
 		t.Errorf("after the upload it does %+v, want a run with three files", got)
 	}
 }
+
+// Keyed subtasks are opened as soon as the barrier has passed all those before them, and get their stores
+// as they come. The job manager hears that they are behind, and when they have caught up.
+func TestAwait(t *testing.T) {
+	before, plan := planOf(t, 2), planOf(t, 3)
+	count := func(i int) dataflow.SubtaskID { return dataflow.SubtaskID{Chain: "count", Index: i} }
+	here := []dataflow.SubtaskID{count(0), count(1)}
+	m := New(control.Deploy{Plan: plan, Subtasks: here, Beside: &control.Beside{Plan: before, Heirs: []control.Heir{{Subtask: count(0), Of: count(0)}}}}, "w")
+	cut := func(i int, speed float64, files ...dataflow.FileRef) Event {
+		p := dataflow.Part{Subtask: count(i), Groups: before.Groups(count(i)), Files: files, Operators: map[dataflow.OperatorID]dataflow.OpState{"count": {}}}
+		for k := range files {
+			files[k].Groups = p.Groups
+		}
+		return Message{control.Cut{Epoch: 7, Part: p, Passed: speed > 0, Speed: speed}}
+	}
+	m.Step(Poised{Eager: here})
+	for _, tt := range []struct {
+		name string
+		ev   Event
+		want string
+	}{
+		{"the other one may have come further in time", cut(0, 5), ""},
+		{"all have passed", cut(1, 9), "count/0 awaits at 9 with count/0, count/1 awaits at 9 with <nil>"},
+		{"doubled, which is no part without files", cut(1, 9), ""},
+		{"one is written", cut(0, 0, dataflow.FileRef{Local: "here"}), ""},
+		{"the other one too, elsewhere", cut(1, 0, dataflow.FileRef{}), "count/0 runs"},
+		{"before it is ready nobody asks", CaughtUp{count(0)}, ""},
+		{"confirmed", Message{control.Deploy{Confirms: true, Restored: 7}}, "attempt.Confirm"},
+		{"one is ready", Ready{count(0)}, ""},
+		{"both are", Ready{count(1)}, "ready, behind: true"},
+		{"the last one has caught up", CaughtUp{count(1)}, "caught_up"},
+	} {
+		var got []string
+		for _, e := range m.Step(tt.ev) {
+			text := fmt.Sprintf("%T", e)
+			switch e := e.(type) {
+			case Await:
+				text = fmt.Sprintf("%s awaits at %v with %v", e.Subtask, e.Speed, e.Of)
+			case RunAhead:
+				text = e.Subtask.String() + " runs"
+			case Send:
+				if text = control.Name(e.Message); text == "ready" {
+					text += fmt.Sprint(", behind: ", e.Message.(control.Ready).Behind)
+				}
+			}
+			got = append(got, text)
+		}
+		if strings.Join(got, ", ") != tt.want {
+			t.Fatalf("%s: %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}

@@ -64,7 +64,7 @@ func (w *Workers) divide() {
 func (w *Workers) stopped(to control.To) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.shares.end(to)
+	w.outlives(to, nil)
 	w.divide()
 }
 

@@ -3,26 +3,32 @@ package process
 import (
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 )
 
 // A worker that is prepared is a process of its own beside the one that runs the job: it may
 // be for other code, which no process can load beside the first. The Deploy that it waits for
 // makes it the job's; until then it is told nothing but what a head start takes.
+//
+// An attempt that goes on with the memory of the one before is a guest in that one's process instead. With
+// a head start the process outlives its own attempt until the guest is claimed or forgotten.
 
 // prepared is what a worker was asked to prepare for.
 type prepared struct {
 	control.Prepare
 	heard  bool        // it can be told: its process runs and knows how
 	here   bool        // it needs no process
+	host   *worker     // whose process it runs in; nil: its own, or none
 	begun  bool        // it has a head start, which the job manager ends
+	heirs  bool        // and other processes have rows that come before its own
 	forget *time.Timer // unless it is asked again
 }
 
 // prepare passes a Prepare to the process that is to run the attempt. w.mu is held.
 func (w *Workers) prepare(m control.Prepare) {
 	p := w.next[m.Job]
-	if p != nil && p.to == m.To && p.pack == m.Pack {
+	if p != nil && p.to == m.To && p.pack == m.Pack && (p.asked.begun || p.asked.Stays || !m.Stays) {
 		if !p.asked.begun {
 			p.asked.Prepare = m
 			p.asked.forget.Reset(control.PreparedFor)
@@ -42,6 +48,12 @@ func (w *Workers) prepare(m control.Prepare) {
 		w.forget(p)
 	})}
 	w.next[m.Job] = p
+	if host := w.byJob[m.Job]; m.Stays && host != nil && host.moves && host.pack == m.Pack {
+		p.asked.host = host
+		p.end()
+		w.tell(p, m)
+		return
+	}
 	w.wg.Go(func() {
 		command, err := w.opts.Command(m.Pack)
 		if err == nil && command != nil {
@@ -63,12 +75,37 @@ func (w *Workers) prepare(m control.Prepare) {
 
 // tell passes a message on to whoever is prepared, and reports whether somebody is. w.mu is held.
 func (w *Workers) tell(p *worker, m control.Message) bool {
-	if p.asked.here {
+	switch {
+	case p.asked.here:
 		w.here.Send(m)
-	} else if p.asked.heard {
+	case p.asked.host != nil:
+		p.asked.host.out.Put(m)
+	case p.asked.heard:
 		p.out.Put(m)
+	default:
+		return false
 	}
-	return p.asked.here || p.asked.heard
+	return true
+}
+
+// guest returns what is prepared in the process of p, or in this one for nil. w.mu is held.
+func (w *Workers) guest(job dataflow.JobID, p *worker) *worker {
+	if g := w.next[job]; g != nil && g.asked.host == p && (p != nil || g.asked.here) {
+		return g
+	}
+	return nil
+}
+
+// outlives is told that an attempt has stopped in the process of p, or in this one for nil. It reports whether a head start
+// goes on there, which keeps a share of the state budget. w.mu is held.
+func (w *Workers) outlives(to control.To, p *worker) bool {
+	w.shares.end(to)
+	g := w.guest(to.Job, p)
+	if g == nil || !g.asked.begun || to.Attempt >= g.to.Attempt {
+		return false
+	}
+	w.shares.begin(g.asked.Deploy)
+	return true
 }
 
 // beside takes the messages of a head start, and reports whether m needs no more. w.mu is held.
@@ -81,7 +118,7 @@ func (w *Workers) beside(m control.Message) bool {
 			return false
 		}
 		if prepared && w.tell(p, m) {
-			p.asked.begun = true
+			p.asked.begun, p.asked.heirs = true, len(m.Beside.Heirs) > 0
 			p.asked.forget.Stop()
 		} else {
 			go w.opts.Up.Send(control.Failed{To: m.To, Reason: "no process is prepared for it"})
@@ -89,7 +126,11 @@ func (w *Workers) beside(m control.Message) bool {
 		return true
 	case control.Cut:
 		if prepared {
-			w.rank(p, beginning)
+			if p.asked.heirs {
+				w.rank(p, ordinary)
+			} else {
+				w.rank(p, beginning)
+			}
 			w.tell(p, m)
 		}
 		return true
@@ -129,8 +170,13 @@ func (w *Workers) claim(d control.Deploy) {
 	if p == nil || d.Attempt < p.to.Attempt {
 		return
 	}
-	if p.asked.here && p.to == d.To && w.byJob[d.Job] == nil {
-		p.asked.begun = false // it goes on
+	if (p.asked.here || p.asked.host != nil) && p.to == d.To && p.pack == d.Pack && w.byJob[d.Job] == p.asked.host {
+		p.asked.forget.Stop()
+		delete(w.next, d.Job)
+		if p.asked.host != nil {
+			p.asked.host.lingers = false
+		}
+		return
 	}
 	if p.cmd == nil || w.byJob[d.Job] != nil || p.to != d.To || p.pack != d.Pack { // what runs still ends the former attempt before it begins this one
 		w.forget(p)
@@ -150,8 +196,13 @@ func (w *Workers) forget(p *worker) {
 		p.asked.forget.Stop()
 		delete(w.next, p.job)
 		p.leave()
-		if p.asked.here && p.asked.begun {
-			w.here.Send(control.Cancel{To: p.to})
+		if (p.asked.here || p.asked.host != nil) && p.asked.begun {
+			w.tell(p, control.Cancel{To: p.to})
+			w.shares.end(p.to)
 		}
+		if host := p.asked.host; host != nil && host.lingers {
+			w.retire(host)
+		}
+		w.divide()
 	}
 }

@@ -88,6 +88,9 @@ type worker struct {
 	asked prepared   // while it is in Workers.next
 	ahead bool       // it was prepared, and got no Deploy yet
 	rank  rank
+
+	moves   bool // it can have a guest
+	lingers bool // for one, though its own attempts are over
 }
 
 // linger is how long what a worker wrote is read after its death. Children of its
@@ -333,17 +336,20 @@ func (w *Workers) hear(p *worker, m control.Message) {
 	switch m := m.(type) {
 	case control.Stopped:
 		w.mu.Lock()
-		w.shares.end(m.To)
-		if m.To == p.to { // its last attempt: the next one gets a process of its own
-			if w.byJob[m.Job] == p {
-				delete(w.byJob, m.Job)
+		if guest := w.outlives(m.To, p); m.To == p.to {
+			if p.lingers = guest; !guest { // its last attempt: the next one gets a process of its own
+				w.forget(w.guest(m.Job, p))
+				w.retire(p)
 			}
-			_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, leaving) // it ends without that, too
-			p.leave()
 		}
 		w.divide()
 		w.mu.Unlock()
-	case control.Ready, control.Resumed:
+	case control.Ready:
+		w.mu.Lock()
+		p.moves = m.Moves
+		w.mu.Unlock()
+		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
+	case control.Resumed:
 		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
 	case control.Failed:
 		if m.Unfit && !w.waits(p) { // the job goes on elsewhere, and the disk may be full
@@ -351,6 +357,17 @@ func (w *Workers) hear(p *worker, m control.Message) {
 		}
 	}
 	w.opts.Up.Send(m)
+}
+
+// retire ends a worker that has run its last attempt. w.mu is held.
+func (w *Workers) retire(p *worker) {
+	if w.byJob[p.job] == p {
+		delete(w.byJob, p.job)
+	}
+	if p.ctx.Err() == nil {
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, leaving) // it ends without that, too
+	}
+	p.leave()
 }
 
 // leave ends the worker's input, and soon the worker.
@@ -380,6 +397,11 @@ func (w *Workers) over(p *worker, fault string) {
 		delete(w.byJob, p.job)
 		w.shares.endJob(p.job)
 		w.divide()
+	}
+	if g := w.guest(p.job, p); g != nil {
+		if w.forget(g); g.asked.begun && p.lingers {
+			to = g.to
+		}
 	}
 	if w.next[p.job] == p {
 		delete(w.next, p.job)
