@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,13 +28,15 @@ type clusterRow struct {
 type clusterKey struct {
 	V     [12]int64
 	first func() `state:"-"`
+	since int64  `state:"-"` // the first probe since it came into this memory
 }
 
 // Receive changes all of it.
 func (k *clusterKey) Receive(ctx stream.Context[probe], r clusterRow) {
 	k.first()
 	if r.Nth > 0 {
-		ctx.Emit(newProbe(r))
+		k.since = cmp.Or(k.since, r.Nth)
+		ctx.Emit(newProbe(r, k.since))
 	}
 	for i := range k.V {
 		k.V[i] = uniform(r.Key+k.V[0]+int64(i), 1<<32)

@@ -22,7 +22,7 @@ import (
 // ClusterPauses are how long rows of one key waited at most while the job ran at half its full
 // rate: the worst gap in its output, beyond that of its input.
 type ClusterPauses struct {
-	Moved      float64 `json:"moved_key_pause_ms"`  // when the parallelism changed, of keys that went to another task manager
+	Moved      float64 `json:"moved_key_pause_ms"`  // when the parallelism changed, of keys that went to another subtask
 	Other      float64 `json:"other_key_pause_ms"`  // of those that stayed
 	Checkpoint float64 `json:"checkpoint_pause_ms"` // when nothing happened but checkpoints
 	Upgrade    float64 `json:"upgrade_pause_ms"`    // when another version took over
@@ -30,23 +30,25 @@ type ClusterPauses struct {
 }
 
 const (
-	probedKeys  = 64
-	probeEvery  = 10 * time.Millisecond // a row of each
-	probesAt    = float64(probedKeys) * float64(time.Second/probeEvery)
-	fullFor     = 5 * time.Second  // how long the full rate is measured
-	steadyFor   = 10 * time.Second // a job runs before anything is measured, and is watched after each change
-	ordinaryFor = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
-	unbounded   = 1e9              // rows a second
-	idling      = 1000
-	compactsFor = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
+	probedKeys   = 64
+	probeEvery   = 10 * time.Millisecond // a row of each
+	probesAt     = float64(probedKeys) * float64(time.Second/probeEvery)
+	fullFor      = 5 * time.Second  // how long the full rate is measured
+	steadyFor    = 10 * time.Second // a job runs before anything is measured, and is watched after each change
+	ordinaryFor  = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
+	movedPercent = 60               // of the probed keys, at most: half of all have to move from 2 to 4, a third from 4 to 3
+	unbounded    = 1e9              // rows a second
+	idling       = 1000
+	compactsFor  = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
 )
 
 // A probe is a row of a probed key, when it met its actor.
 type probe struct {
-	Key  int64
-	At   int64 // Unix nanoseconds
-	Node int64 // process id of the task manager
-	Nth  int64 // row of the key
+	Key   int64
+	At    int64 // Unix nanoseconds
+	Node  int64 // process id of the task manager
+	Nth   int64 // row of the key
+	Since int64 // the first one that met its state in this memory
 }
 
 // probes adds rows of the probed keys to those of ClusterJob.
@@ -60,8 +62,8 @@ func probes(g *stream.Graph, rows stream.Stream[clusterRow], keys int64) stream.
 // writeProbes lets their actors' answers appear in a folder, exactly once.
 func writeProbes(s stream.Stream[probe], dir string) { stream.Write(s, "seen", files.Sink(dir, "csv")) }
 
-func newProbe(r clusterRow) probe {
-	return probe{r.Key, clock.Wall().Now().UnixNano(), int64(os.Getppid()), r.Nth}
+func newProbe(r clusterRow, since int64) probe {
+	return probe{r.Key, clock.Wall().Now().UnixNano(), int64(os.Getppid()), r.Nth, since}
 }
 
 // handOvers changes the parallelism and the version of the job while it runs.
@@ -111,7 +113,8 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	}
 	do("checkpoint")
 	rescaled := c.now()
-	for _, parallelism := range []string{"4", "3"} {
+	rescales := []string{"4", "3"}
+	for _, parallelism := range rescales {
 		do("rescale", "-p", parallelism)
 		rest()
 	}
@@ -126,12 +129,14 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	if err != nil {
 		return r, err
 	}
-	moved, other := worstGaps(rows, began, rescaled)
-	r.Checkpoint = max(moved, other)
-	r.Moved, r.Other = worstGaps(rows, rescaled, upgraded)
+	r.Checkpoint = worstGaps(rows, began, rescaled).worst()
+	g := worstGaps(rows, rescaled, upgraded)
+	if r.Moved, r.Other = g.moved, g.other; g.moves > len(rescales)*probedKeys*movedPercent/100 {
+		return r, fmt.Errorf("bench: %d rescales moved %d times one of %d keys: hardly any stayed with its subtask", len(rescales), g.moves, probedKeys)
+	}
+	o.Tell(fmt.Sprintf("%d rescales moved %d times one of %d keys; rows of those that moved within a task manager waited %.0f ms at most", len(rescales), g.moves, probedKeys, g.near))
 	o.Tell(fmt.Sprintf("ordinary checkpoints were watched for %.0f s, the rescales for %.0f s", rescaled.Sub(began).Seconds(), upgraded.Sub(rescaled).Seconds()))
-	moved, other = worstGaps(rows, upgraded, c.now())
-	r.Upgrade = max(moved, other)
+	r.Upgrade = worstGaps(rows, upgraded, c.now()).worst()
 	o.Tell(fmt.Sprintf("rows of a key waited %.0f ms at most for another parallelism, %.0f ms for another version", max(r.Moved, r.Other), r.Upgrade))
 	return r, nil
 }
@@ -177,13 +182,13 @@ func readProbes(dir string) (all []probe, err error) {
 		defer f.Close()
 		rows, err := csv.NewReader(f).ReadAll()
 		for _, row := range rows {
-			var n [4]int64
+			var n [5]int64
 			for i := range n {
 				if n[i], err = strconv.ParseInt(row[i], 10, 64); err != nil {
 					return err
 				}
 			}
-			all = append(all, probe{n[0], n[1], n[2], n[3]})
+			all = append(all, probe{n[0], n[1], n[2], n[3], n[4]})
 		}
 		return err
 	})
@@ -203,9 +208,18 @@ func eachOnce(rows []probe) error {
 	return nil
 }
 
-// worstGaps returns the longest time between two rows of a key that ended between two moments,
-// in milliseconds beyond what the input had: of keys whose rows came from two task managers, and of the others.
-func worstGaps(rows []probe, from, to time.Time) (moved, other float64) {
+// gaps are the longest times between two rows of a key, in milliseconds beyond what the input had.
+type gaps struct {
+	moved float64 // where the second met its state in another memory
+	near  float64 // of those, on the same task manager
+	other float64
+	moves int // how often the first was so
+}
+
+func (g gaps) worst() float64 { return max(g.moved, g.other) }
+
+// worstGaps returns those that ended between two moments.
+func worstGaps(rows []probe, from, to time.Time) (g gaps) {
 	slices.SortFunc(rows, func(a, b probe) int { return int(a.At - b.At) })
 	last := map[int64]probe{}
 	for _, row := range rows {
@@ -215,11 +229,13 @@ func worstGaps(rows []probe, from, to time.Time) (moved, other float64) {
 			continue
 		}
 		gap := float64(time.Duration(row.At-before.At)-probeEvery) / float64(time.Millisecond)
-		if before.Node != row.Node {
-			moved = max(moved, gap)
-		} else {
-			other = max(other, gap)
+		if before.Since == row.Since {
+			g.other = max(g.other, gap)
+			continue
+		}
+		if g.moved, g.moves = max(g.moved, gap), g.moves+1; before.Node == row.Node {
+			g.near = max(g.near, gap)
 		}
 	}
-	return moved, other
+	return g
 }

@@ -7,12 +7,12 @@ import (
 
 // A gap counts where it ends, beyond what the input had, and for the key that it is of.
 func TestWorstGaps(t *testing.T) {
-	at := func(key int64, ms int, node int64) probe {
-		return probe{key, int64(time.Duration(ms) * time.Millisecond), node, 0}
+	at := func(key int64, ms int, node, since int64) probe {
+		return probe{Key: key, At: int64(time.Duration(ms) * time.Millisecond), Node: node, Since: since}
 	}
-	rows := []probe{at(1, 0, 7), at(1, 500, 7), at(2, 500, 7), at(1, 600, 7), at(2, 800, 8), at(1, 5000, 7)}
-	if moved, other := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)); moved != 290 || other != 90 {
-		t.Errorf("gaps of %v ms for keys that moved, %v for others, want 290 and 90", moved, other)
+	rows := []probe{at(1, 0, 7, 1), at(1, 500, 7, 1), at(2, 500, 7, 1), at(3, 500, 7, 1), at(1, 600, 7, 1), at(3, 700, 7, 2), at(2, 800, 8, 2), at(1, 5000, 7, 1)}
+	if got, want := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)), (gaps{moved: 290, near: 190, other: 90, moves: 2}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
