@@ -36,7 +36,7 @@ const (
 	fullFor      = 5 * time.Second  // how long the full rate is measured
 	steadyFor    = 10 * time.Second // a job runs before anything is measured, and is watched after each change
 	ordinaryFor  = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
-	movedPercent = 60               // of the probed keys, at most: half of all have to move from 2 to 4, a third from 4 to 3
+	movedPercent = 70               // of the probed keys, at most: half of all have to move from 2 to 4, a third from 4 to 3
 	unbounded    = 1e9              // rows a second
 	idling       = 1000
 	compactsFor  = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
@@ -113,10 +113,11 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	}
 	do("checkpoint")
 	rescaled := c.now()
-	rescales := []string{"4", "3"}
+	rescales, ends := []string{"4", "3"}, []time.Time{rescaled}
 	for _, parallelism := range rescales {
 		do("rescale", "-p", parallelism)
 		rest()
+		ends = append(ends, c.now())
 	}
 	upgraded := c.now()
 	if do("upgrade", newer); err != nil {
@@ -130,11 +131,14 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 		return r, err
 	}
 	r.Checkpoint = worstGaps(rows, began, rescaled).worst()
-	g := worstGaps(rows, rescaled, upgraded)
-	if r.Moved, r.Other = g.moved, g.other; g.moves > len(rescales)*probedKeys*movedPercent/100 {
-		return r, fmt.Errorf("bench: %d rescales moved %d times one of %d keys: hardly any stayed with its subtask", len(rescales), g.moves, probedKeys)
+	for i, parallelism := range rescales {
+		g := worstGaps(rows, ends[i], ends[i+1])
+		if g.moves > probedKeys*movedPercent/100 {
+			return r, fmt.Errorf("bench: %d of %d keys moved for parallelism %s: hardly any stayed with its subtask", g.moves, probedKeys, parallelism)
+		}
+		r.Moved, r.Other = max(r.Moved, g.moved), max(r.Other, g.other)
+		o.Tell(fmt.Sprintf("for parallelism %s, %d of %d keys moved and waited %.0f ms at most, %.0f ms within a task manager; the others %.0f ms", parallelism, g.moves, probedKeys, g.moved, g.near, g.other))
 	}
-	o.Tell(fmt.Sprintf("%d rescales moved %d times one of %d keys; rows of those that moved within a task manager waited %.0f ms at most", len(rescales), g.moves, probedKeys, g.near))
 	o.Tell(fmt.Sprintf("ordinary checkpoints were watched for %.0f s, the rescales for %.0f s", rescaled.Sub(began).Seconds(), upgraded.Sub(rescaled).Seconds()))
 	r.Upgrade = worstGaps(rows, upgraded, c.now()).worst()
 	o.Tell(fmt.Sprintf("rows of a key waited %.0f ms at most for another parallelism, %.0f ms for another version", max(r.Moved, r.Other), r.Upgrade))
@@ -210,31 +214,37 @@ func eachOnce(rows []probe) error {
 
 // gaps are the longest times between two rows of a key, in milliseconds beyond what the input had.
 type gaps struct {
-	moved float64 // where the second met its state in another memory
+	moved float64 // of keys whose state came into another memory
 	near  float64 // of those, on the same task manager
 	other float64
-	moves int // how often the first was so
+	moves int // keys of the first kind
 }
 
 func (g gaps) worst() float64 { return max(g.moved, g.other) }
 
 // worstGaps returns those that ended between two moments.
 func worstGaps(rows []probe, from, to time.Time) (g gaps) {
+	type key struct {
+		last       probe
+		gap        float64
+		moved, far bool
+	}
 	slices.SortFunc(rows, func(a, b probe) int { return int(a.At - b.At) })
-	last := map[int64]probe{}
+	keys := map[int64]key{}
 	for _, row := range rows {
-		before, ok := last[row.Key]
-		last[row.Key] = row
-		if at := time.Unix(0, row.At); !ok || at.Before(from) || at.After(to) {
-			continue
+		k, ok := keys[row.Key]
+		if at := time.Unix(0, row.At); ok && !at.Before(from) && !at.After(to) {
+			k.gap = max(k.gap, float64(time.Duration(row.At-k.last.At)-probeEvery)/float64(time.Millisecond))
+			k.moved, k.far = k.moved || row.Since != k.last.Since, k.far || row.Node != k.last.Node
 		}
-		gap := float64(time.Duration(row.At-before.At)-probeEvery) / float64(time.Millisecond)
-		if before.Since == row.Since {
-			g.other = max(g.other, gap)
-			continue
-		}
-		if g.moved, g.moves = max(g.moved, gap), g.moves+1; before.Node == row.Node {
-			g.near = max(g.near, gap)
+		k.last = row
+		keys[row.Key] = k
+	}
+	for _, k := range keys {
+		if !k.moved {
+			g.other = max(g.other, k.gap)
+		} else if g.moved, g.moves = max(g.moved, k.gap), g.moves+1; !k.far {
+			g.near = max(g.near, k.gap)
 		}
 	}
 	return g

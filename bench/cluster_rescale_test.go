@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// A gap counts where it ends, beyond what the input had, and for the key that it is of.
+// A gap counts where it ends, beyond what the input had, and for the key that it is of: all of one that moves.
 func TestWorstGaps(t *testing.T) {
 	at := func(key int64, ms int, node, since int64) probe {
 		return probe{Key: key, At: int64(time.Duration(ms) * time.Millisecond), Node: node, Since: since}
 	}
-	rows := []probe{at(1, 0, 7, 1), at(1, 500, 7, 1), at(2, 500, 7, 1), at(3, 500, 7, 1), at(1, 600, 7, 1), at(3, 700, 7, 2), at(2, 800, 8, 2), at(1, 5000, 7, 1)}
+	rows := []probe{at(1, 0, 7, 1), at(1, 500, 7, 1), at(2, 500, 7, 1), at(3, 500, 7, 1), at(1, 600, 7, 1), at(3, 560, 7, 2), at(3, 760, 7, 2), at(2, 800, 8, 2), at(1, 5000, 7, 1)}
 	if got, want := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)), (gaps{moved: 290, near: 190, other: 90, moves: 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

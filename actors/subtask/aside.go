@@ -35,7 +35,7 @@ type aside struct {
 func (m *Machine) setAside(stays dataflow.KeyGroups, speed float64) {
 	n := len(m.ins)
 	m.aside = &aside{n: n, stays: stays, window: m.window}
-	m.aside.most = channel.Window{Rows: max(aheadRows, int64(speed*asideSeconds)), Bytes: max(aheadBytes, m.cfg.MemoryBudget/2)}
+	m.aside.most = channel.Window{Rows: max(aheadRows, int64(speed*asideSeconds)), Bytes: max(aheadBytes, m.cfg.MemoryBudget/4)}
 	m.aside.window.Rows = max(m.window.Rows, min(maxRows, int64(speed*windowNanos/1e9)/int64(n)))
 	var ears []dataflow.Ear
 	for _, in := range m.cfg.Ins {

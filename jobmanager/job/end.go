@@ -125,7 +125,7 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		return
 	}
 	if msg.Moved {
-		d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
+		d.afterMove()
 		return
 	}
 	if d.confirms { // one without a head start tells whose fault it is

@@ -261,7 +261,7 @@ func (d *Driver) follow(e *ending) {
 // succeed records what the next attempt is, now that nothing of the last one is left.
 func (d *Driver) succeed(e *ending) {
 	n := e.next
-	d.planned = e.reason == ""
+	d.planned = e.reason == "" || e.atOnce
 	d.set(fsm.Restarting, e.reason, nil)
 	c := fsm.Command{Rescale: &fsm.Rescale{Job: d.job.ID, Plan: n.job.Plan}}
 	if n.code {

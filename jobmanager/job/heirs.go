@@ -1,10 +1,12 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // Where the code of a job stays, keyed subtasks of the head start are heirs of those on their node that had
@@ -34,4 +36,14 @@ func (d *Driver) caughtUp(node string) {
 	if d.lagging = slices.DeleteFunc(d.lagging, func(o string) bool { return o == node }); was > 0 && len(d.lagging) == 0 {
 		d.step(checkpoint.PutOff{})
 	}
+}
+
+// afterMove ends an attempt that was to go on without its state. A handover that is still known is carried out all the same.
+func (d *Driver) afterMove() {
+	e, why := ending{phase: fsm.Restarting, atOnce: true}, "another job manager leads"
+	if n := d.next; n != nil && !n.code {
+		e.next, why = n, cmp.Or(n.reason, why)
+	}
+	e.reason = "state had moved to the next attempt, which came to nothing (" + why + "): the job goes on from its newest checkpoint"
+	d.end(e)
 }
