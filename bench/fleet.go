@@ -65,7 +65,7 @@ func (f *fleet) start(lease time.Duration) error {
 	joins := ""
 	for i := range f.size.managers {
 		name := fmt.Sprint("jm-", i+1)
-		p := &process{name: name, joins: "127.0.0.1:0", args: []string{"jobmanager", "--dir", filepath.Join(f.dir, name), "--listen", "127.0.0.1:0", "--lease", lease.String(),
+		p := &process{name: name, joins: "127.0.0.1:0", args: []string{"jobmanager", "--dir", filepath.Join(f.dir, name), "--listen", "127.0.0.1:0", "--lease", lease.String(), "--stay-put",
 			"--checkpoints", filepath.Join(f.dir, "checkpoints"), "--lake", filepath.Join(f.dir, "lake")}}
 		if i > 0 {
 			p.args = append(p.args, "--join", f.managers[0].joins)

@@ -35,9 +35,10 @@ type Log interface {
 // Options configures a Manager. A zero field means its default; those without
 // one are required.
 type Options struct {
-	Store objstore.Store // checkpoints; required
-	Slots int            // of the task manager behind Down; 6
-	Lease time.Duration  // objects of given-up epochs live twice as long; 8s
+	Store   objstore.Store // checkpoints; required
+	Slots   int            // of the task manager behind Down; 6
+	Lease   time.Duration  // objects of given-up epochs live twice as long; 8s
+	StayPut bool           // running jobs do not spread over task managers that join
 	// KeepJobs is how many jobs that are over are remembered, the newest; 50; negative: all.
 	KeepJobs int
 	// Outlived says that task managers go on for a lease when their job manager is gone: jobs

@@ -61,6 +61,7 @@ type Options struct {
 	// (RunTaskManager); empty: none do.
 	TaskManagers string
 	Lease        time.Duration // after which one that is silent is lost, and stops what it runs; 8s
+	StayPut      bool          // running jobs do not spread over those that join
 	Build        string        // checksum of this binary
 	Version      string        // of this binary, for people
 
@@ -214,7 +215,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if others == nil {
 		c.level = decided.level.Known
 	}
-	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, Pack: c.packPath, Log: opts.Log, Outlived: joined, Busy: c.loads.busy, Level: c.level}, decided.jobs, log, down); err != nil {
+	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Busy: c.loads.busy, Level: c.level}, decided.jobs, log, down); err != nil {
 		return err
 	}
 	var jm control.Link = splitLink{c.Jobs, c.runner.Load}

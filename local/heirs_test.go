@@ -63,7 +63,7 @@ func (a *arrivals) since(t *testing.T, keys int) (moved int) {
 	return moved
 }
 
-// When a job is rescaled or leaves a task manager, about as many keys change their memory as have to change their
+// When a job is rescaled, leaves a task manager or spreads over one, about as many keys change their memory as have to change their
 // subtask. Each row is counted once, and nothing restarts.
 func TestKeysThatStayKeepTheirMemory(t *testing.T) {
 	t.Parallel()
@@ -80,16 +80,21 @@ func TestKeysThatStayKeepTheirMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	to := func(parallelism int) func() error {
+		return func() error { _, err := c.Jobs.Rescale(t.Context(), id, parallelism); return err }
+	}
 	book.since(t, keys)
 	for _, tt := range []struct {
-		name        string
-		parallelism int
-		moves       float64 // of all key groups
-	}{{"2 to 4", 4, 0.5}, {"4 to 3", 3, 0.33}, {"3 to 2", 2, 0.33}, {"a leaves", 0, 0.5}} {
+		name  string
+		do    func() error
+		moves float64 // of all key groups
+	}{
+		{"2 to 4", to(4), 0.5}, {"4 to 3", to(3), 0.33}, {"3 to 2", to(2), 0.33},
+		{"a leaves", func() error { return c.Jobs.DrainNode("a", false) }, 0.5},
+		{"c joins", func() error { taskManager(t, c, "c", 2); return nil }, 0.5},
+	} {
 		before := c.Jobs.Jobs()[0].Attempt
-		if tt.parallelism > 0 {
-			rescale(t.Context(), t, c, id, tt.parallelism)
-		} else if err := c.Jobs.DrainNode("a", false); err != nil {
+		if err := tt.do(); err != nil {
 			t.Fatal(err)
 		}
 		waitFor(t, "the next attempt", func() bool { i := c.Jobs.Jobs()[0]; return i.Attempt > before && i.Phase == fsm.Running })

@@ -31,6 +31,7 @@ type managerOptions struct {
 	metricsKeys                                              bool
 	keepDropped                                              cli.Span
 	lease                                                    time.Duration
+	stayPut                                                  bool
 	join, settings, signers                                  []string
 	keys                                                     cluster.KeyFiles
 }
@@ -68,6 +69,7 @@ beyond the loopback interface it listens only with the keys that weir ca makes.`
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "jobs that are over to remember, the newest; negative: all")
 	f.Var(&o.keepDropped, "keep-dropped", "how long files of dropped tables stay in the lake's folder _trash (default 30d)")
 	f.DurationVar(&o.lease, "lease", 8*time.Second, "how long a task manager may be silent until its jobs go on elsewhere; at least 2s")
+	f.BoolVar(&o.stayPut, "stay-put", false, "running jobs do not spread over task managers that join")
 	f.StringArrayVar(&o.settings, "set", nil, "KEY=VALUE setting, such as a named connection; may be repeated")
 	f.StringSliceVar(&o.signers, "signers", nil, "keys, as weir key new prints them, one of which must have signed a pack that is to run; none: any pack runs")
 	addSecrets(f, &o.secrets)
@@ -195,7 +197,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	local.TuneMemory(budget)
 	var jm *local.JobManager
 	jm, err = local.StartJobManager(ctx, local.JobManagerOptions{
-		Options: local.Options{TaskManagers: o.taskManagers, Lease: o.lease, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
+		Options: local.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
 			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys,
 		API: func(c *local.Cluster) http.Handler {

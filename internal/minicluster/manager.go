@@ -82,7 +82,7 @@ func (m *manager) begin(j *fsm.Job) {
 	m.there = m.nodes()
 	m.drv = job.New(job.Options{Nodes: m.there, Term: m.term, Claim: claim, KeepJobs: 2, DropAtOnce: 4, Lease: time.Duration(max(m.s.shape.lease, 1)) * time.Microsecond, Times: job.Times{
 		Tick: 400 * time.Microsecond, Ready: 20 * time.Millisecond, Stopped: 8 * time.Millisecond, Repeat: time.Millisecond,
-		BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, CatchUp: 3 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
+		BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, Wary: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
 	}}, clock(m.s.now), j, m.machine.Pipeline(j.Pipeline))
 	m.tickAt = m.s.now
 }

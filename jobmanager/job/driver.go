@@ -25,8 +25,9 @@ type Options struct {
 	Jitter     func() float64 // in [0, 1): spreads restarts of many jobs; nil: none
 	// Claim is how long a job that was running waits for its nodes to say that they run it
 	// still; 0: none outlives its job manager.
-	Claim time.Duration
-	Times Times
+	Claim   time.Duration
+	StayPut bool // a running job does not spread over nodes that join
+	Times   Times
 }
 
 // Times are how long a Driver waits for what.
@@ -41,6 +42,8 @@ type Times struct {
 	Mend         time.Duration // regions that restart may put off a checkpoint; 30s
 	Follow       time.Duration // a head start that takes longer to open a checkpoint is given the next one; 100ms
 	CatchUp      time.Duration // key groups that moved may put off the first checkpoint; 10s
+	Join         time.Duration // after a node has joined, until jobs spread over it; 2s
+	Wary         time.Duration // in its place for a job that has lost one lately; 1m
 	Sweep        time.Duration // between two sweeps; 1m
 }
 
@@ -58,6 +61,8 @@ func (o Options) withDefaults() Options {
 	t.Mend = cmp.Or(t.Mend, 30*time.Second)
 	t.Follow = cmp.Or(t.Follow, 100*time.Millisecond)
 	t.CatchUp = cmp.Or(t.CatchUp, 10*time.Second)
+	t.Join = cmp.Or(t.Join, 2*time.Second)
+	t.Wary = cmp.Or(t.Wary, time.Minute)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	return o
 }
@@ -116,6 +121,9 @@ type Driver struct {
 	gather  time.Time   // until then nodes are still coming to a new job manager
 	apart   []fsm.Apart // nodes that the job avoids, the newest failure at the end; replaced, never written
 	swept   time.Time
+
+	balanceAt time.Time // when it is looked whether nodes that joined are of use; zero: none did
+	lostAt    time.Time // when the job lost a node last
 
 	from     *checkpoint.Ref         // what the attempt was restored from
 	prepared bool                    // that names output that may be committed
@@ -292,6 +300,7 @@ func (d *Driver) tick() {
 		d.step(checkpoint.Tick{})
 		d.tendMend()
 		d.vacate()
+		d.rebalance()
 		d.tend()
 	case halting:
 		if d.now.Sub(d.since) > t.Stopped {
@@ -393,8 +402,10 @@ func silent(placed []Placement, heard map[string]bool) (names string) {
 func (d *Driver) nodes(now []Node) {
 	shut := d.stage == idle && len(d.apart) > 0 && !d.hasRoom()
 	joined := len(now) > len(d.opts.Nodes)
+	before := d.opts.Nodes
 	d.opts.Nodes = now
 	defer d.moved()
+	defer d.offered(before)
 	if shut && d.hasRoom() { // it has not failed of itself
 		d.retryAt = d.now
 	}
@@ -405,7 +416,7 @@ func (d *Driver) nodes(now []Node) {
 		if slices.ContainsFunc(now, func(n Node) bool { return n.Name == p.Node }) {
 			continue
 		}
-		d.lost = p.Node
+		d.lost, d.lostAt = p.Node, d.now
 		lost := fmt.Sprintf("task manager %s is lost", p.Node)
 		if e := d.ending; e != nil && e.phase == fsm.Restarting && e.apart != "" && e.apart == p.Node { // the connection was the first sign of it
 			e.reason = lost

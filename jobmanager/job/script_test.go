@@ -37,6 +37,7 @@ type world struct {
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes can give an attempt a head start
 	follows bool            // and that can follow checkpoints
+	spreads bool            // over nodes that join
 	moves   bool            // and have heirs
 	regions control.Regions // as nodes say them
 	placed  map[string][]dataflow.SubtaskID
@@ -81,7 +82,7 @@ func (w *world) job() *fsm.Job {
 func (w *world) lead(claim time.Duration) {
 	w.term++
 	j := w.job()
-	w.d = job.New(job.Options{Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim}, w.now, j, w.machine.Pipeline(j.Pipeline))
+	w.d = job.New(job.Options{Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim, StayPut: !w.spreads}, w.now, j, w.machine.Pipeline(j.Pipeline))
 }
 
 // step takes an event and everything that follows from it at once.
@@ -305,7 +306,13 @@ func (w *world) command(d *datadriven.TestData) {
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
 		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
-		w.moves = d.HasArg("moves")
+		w.moves, w.spreads = d.HasArg("moves"), d.HasArg("spreads")
+		interval := time.Second
+		if d.HasArg("seldom") { // checkpoints do not fill the script
+			interval = time.Hour
+		} else if d.HasArg("on-demand") {
+			interval = -1
+		}
 		if plan := w.planOf(2); d.HasArg("regions") { // the subtasks of each index are one
 			w.regions = make(control.Regions, 2)
 			for _, s := range plan.Subtasks() {
@@ -321,7 +328,7 @@ func (w *world) command(d *datadriven.TestData) {
 			w.regions = control.Regions{all[:len(all)-1], all[len(all)-1:]}
 		}
 		w.apply(fsm.Command{Submit: &fsm.Submit{Job: fsm.Job{Pipeline: "p", Graph: graph(), Plan: w.planOf(2),
-			Options: fsm.Options{MaxRestarts: restarts, Restart: fsm.Restart{Strategy: fsm.Strategy(strategy), Delay: time.Second, Failures: 2}, Checkpoint: checkpoint.Options{Interval: time.Second}}}}})
+			Options: fsm.Options{MaxRestarts: restarts, Restart: fsm.Restart{Strategy: fsm.Strategy(strategy), Delay: time.Second, Failures: 2}, Checkpoint: checkpoint.Options{Interval: interval}}}}})
 		w.lead(0)
 		w.step(job.Tick{})
 	case "again": // another job, from the savepoint n
