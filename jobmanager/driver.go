@@ -105,6 +105,9 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.view.message(msg.Message, now)
 	}
+	if u, ok := ev.(job.Upgrade); ok && !u.Trial {
+		d.view.forgetNotes()
+	}
 	for _, e := range d.Step(now, ev) {
 		switch e := e.(type) {
 		case job.Wake:

@@ -121,6 +121,13 @@ func (v *view) note(text string) {
 	}
 }
 
+// forgetNotes is for an upgrade, which is shown with its own.
+func (v *view) forgetNotes() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.notes = nil
+}
+
 func (v *view) copying(text string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -188,6 +195,7 @@ type Info struct {
 	Slowest     []dataflow.OperatorID          `json:"slowest,omitempty"` // the chain that the others wait for
 	Edges       []EdgeInfo                     `json:"edges,omitempty"`
 	Failures    []Failure                      `json:"failures,omitempty"`  // the last ones, newest last
+	Handovers   []fsm.Handover                 `json:"handovers,omitempty"` // likewise
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
 	nodes    []string // that told of its rows
@@ -290,6 +298,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	if p := m.machine.pipeline(j.Pipeline); p != nil {
 		i.Epochs = slices.DeleteFunc(p.Epochs, func(e fsm.EpochRecord) bool { return j.Ended > 0 && e.Epoch > j.Last })
+		i.Handovers = slices.DeleteFunc(slices.Clone(p.Handovers), func(h fsm.Handover) bool { return h.Job != j.ID })
 	}
 	m.mu.Lock()
 	v := m.mu.views[j.ID]

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -67,12 +68,22 @@ func TestFlowChanges(t *testing.T) {
 	give(100)
 	run("", "rescale", "shops", "-p", "3")
 	give(40)
+	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); !strings.Contains(notes, "attempt 2: ") {
+		t.Errorf("that rows of the folder waited is not noted: %q", notes)
+	}
 	version("[shop, till]", "sales: count()")
 	run("operator \"hours\"", "upgrade", "shops", file)
 	version("shop", "sales: count(), last: max(till)")
 	run("", "upgrade", "shops", file)
 	give(60)
+	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); strings.Contains(notes, "attempt 2: ") {
+		t.Errorf("the upgrade is shown with notes of before: %q", notes)
+	}
 	run("", "stop", "shops", "--drain")
+	told, _, err := weir(t, "history", "shops", "--job-manager", api.URL)
+	if !regexp.MustCompile(`(?s)submitted.*rescaled +from parallelism 1 to 3.*upgraded.*finished`).MatchString(told) || strings.Count(told, "upgraded") != 1 {
+		t.Errorf("%v: the history is\n%s", err, told)
+	}
 	rows := linesIn(t, out)
 	const hour = `"start":"2026-03-01T12:00:00Z","end":"2026-03-01T13:00:00Z"`
 	if want := []string{`{"shop":"a",` + hour + `,"sales":100,"last":58}`, `{"shop":"b",` + hour + `,"sales":100,"last":59}`}; !slices.Equal(rows, want) {

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -193,6 +194,9 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return nil, nil, fmt.Errorf("the certificate of %s is not accepted: give --tls-ca the ca.pem of its cluster, and --job-manager a name that it has: %w", c.addr, bad.Err)
 	}
+	if method != http.MethodGet && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
+		return nil, nil, fmt.Errorf("the job manager at %s went away before it answered, and may or may not have done it: weir list and weir history tell: %w", c.addr, errors.Unwrap(err))
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("no job manager answers at %s: start one with weir dev, or name it with --job-manager: %w", c.addr, errors.Unwrap(err))
 	}
@@ -317,6 +321,10 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	}
 	if j.Resumed != nil {
 		fmt.Fprintf(w, "%v\n", j.Resumed)
+	}
+	if n := len(j.Handovers); n > 0 {
+		h := j.Handovers[n-1]
+		fmt.Fprintf(w, "%s at %s\n", strings.TrimSuffix(h.What+": "+h.Text, ": "), time.UnixMicro(h.At).UTC().Format(time.RFC3339))
 	}
 	for _, n := range j.Notes {
 		fmt.Fprintf(w, "%s\n", n)

@@ -94,8 +94,9 @@ func (c *client) historyCommand() *cobra.Command {
 	limit := 50
 	cmd := &cobra.Command{
 		Use: "history [NAME]", Short: "Show what jobs, DAGs and tables did, the newest last", Args: cobra.MaximumNArgs(1),
-		Long: `History shows when jobs began, failed and ended, runs of DAGs with their tasks, and the versions
-of tables with who wrote them. With the name of a job, a DAG or a table it shows only its own.`,
+		Long: `History shows when jobs began and ended, the last 5 failures of each and its last 20 rescales,
+moves and upgrades; runs of DAGs with their tasks; and the versions of tables with who wrote them.
+With the name of a job, a DAG or a table it shows only its own.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := url.Values{"limit": {strconv.Itoa(limit)}}
 			if len(args) > 0 {

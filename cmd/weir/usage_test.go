@@ -69,10 +69,17 @@ func TestClientRefusals(t *testing.T) {
 		"page":   func(w http.ResponseWriter) { _, _ = w.Write([]byte("<html>")) },
 		"error":  func(w http.ResponseWriter) { w.WriteHeader(502) },
 		"broken": func(w http.ResponseWriter) { w.Header().Set("Content-Length", "100"); _, _ = w.Write([]byte("{")) },
+		"gone":   func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
 		"any":    func(w http.ResponseWriter) { _, _ = w.Write([]byte("{}")) },
 	}
 	now := ""
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { answers[now](w) }))
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if now == "gone" && r.Method == http.MethodGet {
+			answers["any"](w)
+		} else {
+			answers[now](w)
+		}
+	}))
 	defer s.Close()
 	addr := strings.TrimPrefix(s.URL, "http://")
 	for what, want := range map[string]string{"refusal": "no such job", "page": "does not answer as a job manager does", "error": "answers 502 Bad Gateway: is a job manager there?", "broken": "broke off its answer"} {
@@ -83,6 +90,10 @@ func TestClientRefusals(t *testing.T) {
 				t.Errorf("%s, %v: error %v, printed %q, want one sentence with %q", what, verb, err, out, want)
 			}
 		}
+	}
+	now = "gone"
+	if _, _, err := weir(t, "rescale", "x", "-p", "2", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "may or may not have done it") {
+		t.Errorf("a job manager that dies meanwhile: error %v", err)
 	}
 	now = "any"
 	if _, _, err := weir(t, "rescale", "x", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: say how many") {

@@ -70,6 +70,9 @@ func Jobs(all []jobmanager.Info) (out []Event) {
 				add(f.Last, "restarted", f.Reason)
 			}
 		}
+		for _, h := range j.Handovers {
+			add(time.UnixMicro(h.At).UTC(), h.What, h.Text)
+		}
 		if j.Phase == fsm.Running || j.Phase == fsm.Finished {
 			j.Reason = "" // it is of a failure that has its own time
 		}

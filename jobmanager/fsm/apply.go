@@ -216,7 +216,7 @@ func (m *Machine) apply(c Command) Result {
 	case c.Forget != nil:
 		return m.forget(c.Forget)
 	case c.Rescale != nil:
-		return m.rescale(c.Rescale)
+		return m.rescale(c.At, c.Rescale)
 	case c.Replace != nil:
 		return m.replace(c.At, c.Replace)
 	case c.Drain != nil:
@@ -481,11 +481,12 @@ func (m *Machine) stopped(id dataflow.JobID, plan *dataflow.Plan) (*Job, error) 
 	return j, nil
 }
 
-func (m *Machine) rescale(c *Rescale) Result {
+func (m *Machine) rescale(at int64, c *Rescale) Result {
 	j, err := m.stopped(c.Job, &c.Plan)
 	if err != nil {
 		return Result{Err: err}
 	}
+	m.s.Pipelines[j.Pipeline].handedOver(j, at, &c.Plan, false)
 	j.Plan = c.Plan
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)
 	return Result{Job: j.ID}
@@ -497,6 +498,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 		return Result{Err: err}
 	}
 	n := c.Job
+	m.s.Pipelines[j.Pipeline].handedOver(j, at, &n.Plan, true)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Together, j.Apart = n.Together, nil // what nodes failed of was the code before
 	j.Reason, j.Restarts, j.Changed = "", 0, at

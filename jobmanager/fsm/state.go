@@ -175,8 +175,9 @@ type Pipeline struct {
 	Job       dataflow.JobID       `json:"job,omitempty"`    // the live one; "" when none
 	States    []dataflow.StateInfo `json:"states,omitempty"`
 	NextState dataflow.StateID     `json:"next_state"`
-	Orphans   []dataflow.Epoch     `json:"orphans,omitempty"` // epochs whose objects a sweep may delete
-	Foreign   []Epochs             `json:"foreign,omitempty"` // epochs of another cluster, whose objects no sweep may touch
+	Orphans   []dataflow.Epoch     `json:"orphans,omitempty"`   // epochs whose objects a sweep may delete
+	Foreign   []Epochs             `json:"foreign,omitempty"`   // epochs of another cluster, whose objects no sweep may touch
+	Handovers []Handover           `json:"handovers,omitempty"` // the last keptHandovers of its jobs, newest last; replaced, never written
 }
 
 // Recorded reports whether e was opened here, so that what lies under it is ours.

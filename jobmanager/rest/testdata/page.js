@@ -99,7 +99,8 @@ async function use() {
   await sees("Nothing has happened yet");
   location.hash = "";
   await until("the page of jobs", () => main.markup.includes("No jobs yet"));
-  jobs.push(job);
+  jobs.push({...job, handovers: [{at_us: 6e7, what: "rescaled", text: "from parallelism 2 to 4"}]});
+  await until("a rescale", () => main.markup.includes("1970-01-01 00:01:00 rescaled from parallelism 2 to 4"));
   await until("an edge", () => ["7/s", "1024 wait", "held 100%"].every(x => main.markup.includes(">" + x + "<")));
   document.onclick({preventDefault() {}, target: {closest: () => ({dataset: {edge: JSON.stringify(["job-1", nasty, "sink"])}})}});
   await until("a row", () => main.markup.includes("{&quot;name&quot;:&quot;&lt;img"));

@@ -1,0 +1,36 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Handover is a time at which a job got another plan, other code or other nodes, for people.
+// Nothing is decided by it: a voter with an older weir does not keep it.
+type Handover struct {
+	Job  dataflow.JobID `json:"job"`
+	At   int64          `json:"at_us"`
+	What string         `json:"what"` // rescaled, moved or upgraded
+	Text string         `json:"text,omitempty"`
+}
+
+const keptHandovers = 20
+
+// handedOver remembers that j is to go on with a plan, before it has that.
+func (p *Pipeline) handedOver(j *Job, at int64, plan *dataflow.Plan, code bool) {
+	h := Handover{Job: j.ID, At: at, What: "moved", Text: "its subtasks were placed anew"}
+	if code {
+		h.What, h.Text = "upgraded", ""
+	}
+	for _, op := range plan.Graph.Operators {
+		if was := j.Plan.Graph.Operator(op.Name); was != nil && was.Parallelism != op.Parallelism {
+			if h.Text = fmt.Sprintf("from parallelism %d to %d", was.Parallelism, op.Parallelism); !code {
+				h.What = "rescaled"
+			}
+			break
+		}
+	}
+	p.Handovers = slices.Concat(p.Handovers[max(0, len(p.Handovers)-keptHandovers+1):], []Handover{h})
+}
