@@ -49,6 +49,9 @@ for more in jobManagers.count=1 "jobManagers.storageClass=fast,nodeSelector.disk
 done
 if said=$("$bin/helm" template shop "$chart" 2>&1); then die "the chart takes no bucket for an answer"; fi
 grep -q "checkpoints is missing" <<<"$said" || die "$said"
+plain=$root/deploy/kubernetes
+HELM=$bin/helm "$plain/render.sh" | diff "$plain/weir.yaml" - || die "deploy/kubernetes/weir.yaml is not what the chart gives: write it anew with render.sh"
+"$here/py/bin/kubernetes-validate" --strict --quiet "$plain/weir.yaml"
 echo "kubernetes: $(grep -c ^kind: "$tmp/chart.yaml") objects by the schemas"
 
 "$bin/docker-compose" -f "$root/deploy/compose.yaml" config --quiet
