@@ -56,12 +56,30 @@ func TestStorm(t *testing.T) {
 	}
 	s.asking.Wait()
 	s.progress("the last fault")
-	whole, err := os.ReadFile(filepath.Join(s.w.dir, "weir.log"))
+	managers, workers := filepath.Join(s.w.dir, "weir.log"), filepath.Join(filepath.Dir(s.w.dir), "out-*.txt")
+	ahead, kept := mentions(t, managers, "gets a head start"), mentions(t, workers, "goes on with the memory")
+	t.Logf("%d attempts had a head start, in which %d subtasks kept their memory", ahead, kept)
+	if ahead >= 10 && kept == 0 {
+		t.Error("no fault met key groups that stay")
+	}
+	s.finish()
+}
+
+// mentions counts a text in the files that match a pattern.
+func mentions(t *testing.T, pattern, text string) (n int) {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d attempts had a head start, in which %d subtasks kept their memory", strings.Count(string(whole), "gets a head start"), strings.Count(string(whole), "goes on with the memory"))
-	s.finish()
+	for _, f := range files {
+		b, err := os.ReadFile(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n += strings.Count(string(b), text)
+	}
+	return n
 }
 
 // seeded is by WEIR_FAULTS_SEED, if that is set.
