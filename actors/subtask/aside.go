@@ -11,7 +11,7 @@ import (
 
 // Rows of key groups that are on their way wait aside: each input has a twin, which gets these rows and a
 // copy of all that is no row. So time, idleness, barriers and the end wait for a twin as for any input.
-// It is read when the groups have come and no other rows wait, and goes once it is empty.
+// It is read when the groups have come, in time that other rows leave or in a share of its own, and goes once it is empty.
 //
 // Such rows count as consumed, or their senders would stop for all receivers. That has a limit, beyond which an input
 // gets no credit until its twin is empty. The next barrier has to wait for all of them, so the limit is one of time.
@@ -19,6 +19,8 @@ import (
 const (
 	asideSeconds = 3         // of work may wait aside
 	asideMicros  = 8_000_000 // after the groups have come the limit has sunk to nothing: there is no time to spare
+	shareEvery   = 100_000   // µs; a subtask whose senders are behind is never out of other rows
+	shareMicros  = 20_000    // of these, twins come first
 )
 
 // aside is what a machine knows of twins. Those of n inputs are inputs n to 2n-1.
@@ -30,6 +32,9 @@ type aside struct {
 	window      channel.Window // the least of an input with a twin
 	since       int64          // µs at which the groups came
 }
+
+// first reports whether twins are read before other inputs now.
+func (a *aside) first(now int64) bool { return (now-a.since)%shareEvery >= shareEvery-shareMicros }
 
 // setAside gives the inputs their twins. speed is as in Passage.
 func (m *Machine) setAside(stays dataflow.KeyGroups, speed float64) {

@@ -44,7 +44,7 @@ func (m *Machine) before(i, k int) bool {
 	case i == m.half || k == m.half:
 		return i == m.half
 	case m.isTwin(i) != m.isTwin(k):
-		return m.isTwin(k)
+		return m.isTwin(i) == m.aside.first(m.now)
 	}
 	return max(m.ins[i].dues, m.served) < max(m.ins[k].dues, m.served)
 }

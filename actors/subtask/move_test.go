@@ -194,6 +194,28 @@ func TestRowsAsideAreBounded(t *testing.T) {
 	}
 }
 
+// Rows that stay come first, but a subtask that is never out of them reads those that moved, too.
+func TestRowsAsideDoNotStarve(t *testing.T) {
+	w, old := halves(t)
+	heir := w.subtask(2, 6, 1, &subtask.Awaited{Legacy: old[0].passage.Legacy})
+	w.give(heir, 0, 2, 6)
+	heir.run(0)
+	w.arrive(heir, 2, 6, old)
+	flood := func(ms int) {
+		for range ms {
+			for heir.m.Queued() < 3*moveKeys {
+				w.give(heir, 0, 2, 4)
+			}
+			heir.now += 1000
+			heir.m.Turn(heir.now, func() bool { return false })
+		}
+	}
+	flood(50)
+	w.want(4, 6, 1)
+	flood(50)
+	w.want(4, 6, 2)
+}
+
 // A subtask whose runner has left takes no more rows. It completes its part, and fails if it is to go on.
 func TestNothingGoesOnWithoutItsRunner(t *testing.T) {
 	for name, goOn := range map[string]func(b *bench){
