@@ -19,8 +19,12 @@ import (
 const (
 	asideSeconds = 3         // of work may wait aside
 	asideMicros  = 8_000_000 // after the groups have come the limit has sunk to nothing: there is no time to spare
-	shareEvery   = 100_000   // µs; a subtask whose senders are behind is never out of other rows
-	shareMicros  = 20_000    // of these, twins come first
+
+	// A subtask whose senders are behind is never out of other rows. When these have had the time to
+	// make up for the barrier, twins come first for a part of each period. All in µs.
+	shareAfter = 250_000
+	shareEvery = 100_000
+	shareFor   = 20_000
 )
 
 // aside is what a machine knows of twins. Those of n inputs are inputs n to 2n-1.
@@ -34,7 +38,10 @@ type aside struct {
 }
 
 // first reports whether twins are read before other inputs now.
-func (a *aside) first(now int64) bool { return (now-a.since)%shareEvery >= shareEvery-shareMicros }
+func (a *aside) first(now int64) bool {
+	late := now - a.since - shareAfter
+	return late >= 0 && late%shareEvery < shareFor
+}
 
 // setAside gives the inputs their twins. speed is as in Passage.
 func (m *Machine) setAside(stays dataflow.KeyGroups, speed float64) {

@@ -210,9 +210,9 @@ func TestRowsAsideDoNotStarve(t *testing.T) {
 			heir.m.Turn(heir.now, func() bool { return false })
 		}
 	}
-	flood(50)
+	flood(200)
 	w.want(4, 6, 1)
-	flood(50)
+	flood(100)
 	w.want(4, 6, 2)
 }
 
