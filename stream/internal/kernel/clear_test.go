@@ -100,3 +100,36 @@ func TestClearedKeysLeaveInSlices(t *testing.T) {
 		t.Fatalf("%d keys are there, want %d", tab.alive, keys)
 	}
 }
+
+// The writer reads the heads of frozen entries off the turn. One that came back after it was cleared
+// is left as it is until the freeze has ended.
+func TestRevivedKeysAreLeftToTheWriter(t *testing.T) {
+	const keys = 4 * reapSlice
+	e := openClearing(t)
+	tab := &e.r.(*actors[int64, *benchFlat, int64]).table.table
+	e.feed(keys, 1, 0)
+	e.cut(nil)
+	e.feed(keys-1, 0, 0)
+	e.cut(nil)
+	for id := uint32(1); id <= tab.n; id++ {
+		tab.touch(tab.at(id), id)
+		tab.revive(tab.head(id))
+	}
+	listed := func() (n int) {
+		for id := uint32(1); id <= tab.n; id++ {
+			if tab.head(id).flags&flagTomb != 0 {
+				n++
+			}
+		}
+		return n
+	}
+	tab.freeze(false)
+	before := listed()
+	if tab.bury(keys); before == 0 || listed() != before {
+		t.Fatalf("of %d frozen entries that were listed as cleared, %d are still", before, listed())
+	}
+	tab.thaw(nil)
+	if tab.bury(keys); listed() != 0 || tab.live() != keys {
+		t.Errorf("%d of %d entries are listed after the freeze, want none of %d", listed(), tab.live(), keys)
+	}
+}

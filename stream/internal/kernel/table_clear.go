@@ -61,12 +61,12 @@ func (t *table) bury(n int) (removed int) {
 		t.dead = t.dead[:len(t.dead)-1]
 		h := t.head(id)
 		switch {
+		case t.frozen != nil && h.gen == t.frozen.gen: // the writer reads its head
+			t.frozen.tombs = append(t.frozen.tombs, id)
 		case h.flags&flagAbsent == 0:
 			h.flags &^= flagTomb // it was revived after its death
 		case h.gen == t.gen && h.flags&flagStored != 0:
 			t.tombs = append(t.tombs, id)
-		case t.frozen != nil && h.gen == t.frozen.gen:
-			t.frozen.tombs = append(t.frozen.tombs, id)
 		default:
 			if h.gen == t.gen {
 				t.dirty[h.pos].id = 0
