@@ -22,7 +22,6 @@ import (
 type columnPlan struct {
 	numbers []numberField
 	strings []uintptr // offsets
-	whole   *encoder  // of all fields
 	others  encoder
 	read    program // of others
 }
@@ -35,7 +34,7 @@ type numberField struct {
 
 // planColumns divides the instructions of a type, which are one for each field in both lists.
 func planColumns(enc *encoder, dec *program) *columnPlan {
-	p := &columnPlan{whole: enc, others: encoder{max: enc.max}}
+	p := &columnPlan{others: encoder{max: enc.max}}
 	for i, op := range enc.ops {
 		switch {
 		case op.code <= kFloat64:
@@ -63,7 +62,6 @@ func (p *columnPlan) append(dst []byte, rows strided) (_ []byte, err error) {
 			dst = appendNumbers[int64](dst, column, 0)
 		}
 	}
-	p.whole.warm(rows.base, rows.rows, rows.stride)
 	lengths := slices.Grow(make([]numbers, 0, 8), len(p.strings))
 	for _, off := range p.strings {
 		at := len(dst)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -120,6 +121,30 @@ func TestColumnsBytes(t *testing.T) {
 		}
 		if err := DecodeBatch(src, newSliceBatch(in.Elem()), c, nil); err == nil {
 			t.Errorf("%s: no error", name)
+		}
+	}
+}
+
+// Strings are one if their text is, at whatever address. Those that begin at one address are not if their lengths differ.
+func TestColumnsOfSharedText(t *testing.T) {
+	type row struct{ Shared, Cut, Copied, Empty string }
+	const text = "a text that is long enough to be worth looking for"
+	rng := rand.New(rand.NewPCG(1, 2))
+	in, out := newSliceBatch(reflect.TypeFor[row]()), newSliceBatch(reflect.TypeFor[row]())
+	in.Extend(1000)
+	for i := range in.Len() {
+		in.rows.Index(i).Set(reflect.ValueOf(row{text[rng.IntN(4):], text[:40+rng.IntN(4)], strings.Clone(text[rng.IntN(4):]), text[:rng.IntN(2)]}))
+	}
+	sent, _ := travel(t, in, out)
+	if !reflect.DeepEqual(in.rows.Interface(), out.rows.Interface()) {
+		t.Error("the strings differ")
+	}
+	if len(sent) > 70*in.Len() { // of 140
+		t.Errorf("%d bytes for %d rows", len(sent), in.Len())
+	}
+	for _, r := range out.rows.Interface().([]row) {
+		if r.Empty == "" && unsafe.StringData(r.Empty) != nil {
+			t.Fatal("an empty string holds on to text")
 		}
 	}
 }
