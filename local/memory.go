@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -76,8 +77,15 @@ func SmallStateBudget(b ByteSize, parallelism int) string {
 // is for processes that are all Weir's.
 func TuneMemory(stateBudget int64) { tune(stateBudget, containerMemory()) }
 
+var advised sync.Once
+
 // tune is TuneMemory for a process that may have so many bytes; 0: any.
 func tune(stateBudget, most int64) {
+	advised.Do(func() {
+		if size := memoryLimit(stateBudget, most); hugeOnRequest() {
+			adviseHeap(min(size, cmp.Or(most/2, size))) // the system may fill up a huge page that the collector counts as half free
+		}
+	})
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit(stateBudget, most))
 	}
