@@ -239,7 +239,7 @@ func (r *run) claim(g int) {
 			// A string and a slice both begin with the pointer to their bytes and their
 			// length.
 			if s := *(*string)(unsafe.Add(r.stateOf(p), off)); len(s) > 0 {
-				r.warmed += uint32(s[0])
+				r.warmed += uint32(s[0]) + uint32(s[len(s)-1])
 			}
 		}
 	}
