@@ -49,6 +49,15 @@ type QueryDistance struct {
 // Distance runs Nexmark queries in one process, and with a subtask of each operator in either of two task managers.
 func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err error) {
 	r = DistanceResult{Bench: "distance", Events: o.Events, Repeat: o.Repeat, Machine: ThisMachine(), Commit: Commit()}
+	// A virtual machine may give memory that has been free for some seconds back to its host, and pay ten times as
+	// much to touch it again. So one process rests for as long as it takes to start a cluster, or it alone had it cheap.
+	var starting time.Duration
+	alone := func(name string) (float64, error) {
+		if err := clock.Sleep(ctx, clock.Wall(), starting); err != nil {
+			return 0, err
+		}
+		return o.Alone(ctx, name)
+	}
 	for _, name := range o.Queries {
 		q := QueryDistance{Query: name}
 		ways := []struct {
@@ -56,9 +65,9 @@ func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err err
 			run  func() (float64, error)
 			all  *float64
 		}{
-			{"in one process", func() (float64, error) { return o.Alone(ctx, name) }, &q.Alone},
-			{"in two processes over a unix socket", func() (float64, error) { return o.apart(ctx, name, true) }, &q.Unix},
-			{"in two processes over TCP", func() (float64, error) { return o.apart(ctx, name, false) }, &q.TCP},
+			{"in one process", func() (float64, error) { return alone(name) }, &q.Alone},
+			{"in two processes over a unix socket", func() (float64, error) { return o.apart(ctx, name, true, &starting) }, &q.Unix},
+			{"in two processes over TCP", func() (float64, error) { return o.apart(ctx, name, false, &starting) }, &q.TCP},
 		}
 		seconds := make([]float64, len(ways))
 		for round := range o.Repeat {
@@ -79,8 +88,8 @@ func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err err
 	return r, nil
 }
 
-// apart returns the events per CPU second of a query in two task managers.
-func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool) (perCPU float64, err error) {
+// apart returns the events per CPU second of a query in two task managers, and sets how long it took to start them.
+func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool, starting *time.Duration) (perCPU float64, err error) {
 	dir, err := os.MkdirTemp("", "weir-bench-*")
 	if err != nil {
 		return 0, err
@@ -88,9 +97,11 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool) 
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget / 2}}
 	defer f.close()
+	began := f.now()
 	if err := f.start(8 * time.Second); err != nil {
 		return 0, err
 	}
+	*starting = f.now().Sub(began)
 	packed, err := f.wrap(query, o.Job(query))
 	if err != nil {
 		return 0, err
