@@ -79,7 +79,9 @@ func TestFlowChanges(t *testing.T) {
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)
 	}
-	run("", "stop", "shops", "--drain")
+	if printed, said, err := weir(t, "stop", "shops", "--drain", "--job-manager", api.URL); err != nil || printed != "" || !strings.Contains(said, "has finished") {
+		t.Fatalf("stop --drain printed %q and said %q: %v", printed, said, err)
+	}
 	told, _, err := weir(t, "history", "shops", "--job-manager", api.URL)
 	if !regexp.MustCompile(`(?s)submitted.*rescaled +from parallelism 1 to 3.*upgraded.*finished`).MatchString(told) || strings.Count(told, "upgraded") != 1 {
 		t.Errorf("%v: the history is\n%s", err, told)

@@ -417,7 +417,15 @@ func (c *client) stopCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.epoch(cmd.Context(), "stopping "+args[0]+" with a savepoint", "/jobs/"+url.PathEscape(args[0])+"/stop", bytes.NewReader(b))
+			what := "stopping " + args[0] + " with a savepoint"
+			if drain {
+				what = "draining " + args[0]
+			}
+			err = c.epoch(cmd.Context(), what, "/jobs/"+url.PathEscape(args[0])+"/stop", bytes.NewReader(b))
+			if err == nil && drain {
+				c.said.Linef("%s has finished: its timers and windows have fired, and all is committed", args[0])
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&drain, "drain", false, "end all input first: timers and windows fire, the job finishes")
