@@ -63,7 +63,7 @@ func TestColumnsOfLongText(t *testing.T) {
 	in, out := newSliceBatch(reflect.TypeFor[string]()), newSliceBatch(reflect.TypeFor[string]())
 	in.Extend(300)
 	for i := range in.Len() {
-		in.rows.Index(i).SetString(strings.Repeat(string(rune('a'+i%26)), r.IntN(2*textRun>>r.IntN(14))))
+		in.rows.Index(i).SetString(strings.Repeat(string(rune('a'+i%26)), r.IntN(2*textRun>>r.IntN(9))))
 	}
 	if travel(t, in, out); !reflect.DeepEqual(in.rows.Interface(), out.rows.Interface()) {
 		t.Error("the strings differ")

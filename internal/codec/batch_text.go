@@ -132,7 +132,7 @@ func appendAll(dst []byte, all []string) []byte {
 }
 
 // textRun is how much text is copied at once, and so what a string that is kept may hold on to, as in a spi.Arena.
-const textRun = 32 << 10
+const textRun = 512
 
 // setStrings cuts all of text into the strings at these offsets of rows.
 func setStrings(text []byte, offsets []uintptr, lengths []numbers, rows strided) error {

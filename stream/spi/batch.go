@@ -92,7 +92,9 @@ type Arena struct {
 	free []byte
 }
 
-const arenaChunk = 32 << 10
+// arenaChunk is small because a string that a state keeps holds on to its whole chunk, while the state budget counts
+// only the string.
+const arenaChunk = 512
 
 // Bytes returns an immutable copy of b.
 func (a *Arena) Bytes(b []byte) []byte {

@@ -23,7 +23,7 @@ import (
 // which runs concurrently, never looks at an entry that the actor writes.
 //
 // Strings and slices inside states are kept as the user stored them, so they pin
-// the arena of the batch they came from until the entry is loaded anew.
+// the chunk of a spi.Arena that they were cut from until the entry is loaded anew.
 type table struct {
 	view
 	id     dataflow.StateID
