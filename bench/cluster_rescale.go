@@ -33,13 +33,13 @@ const (
 	probedKeys   = 64
 	probeEvery   = 10 * time.Millisecond // a row of each
 	probesAt     = float64(probedKeys) * float64(time.Second/probeEvery)
-	fullFor      = 5 * time.Second  // how long the full rate is measured
+	fullFor      = 10 * time.Second // how long the full rate is measured
 	steadyFor    = 10 * time.Second // a job runs before anything is measured, and is watched after each change
 	ordinaryFor  = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
 	movedPercent = 70               // of the probed keys, at most: half of all have to move from 2 to 4, a third from 4 to 3
 	unbounded    = 1e9              // rows a second
 	idling       = 1000
-	compactsFor  = 70 * time.Second // for each GiB it idles before all that, so that what the load has left to compact is not measured
+	settlesFor   = 60 * time.Second // for each GiB after each start: what the load has left to compact, and a job that still fetches its state, are not measured
 )
 
 // A probe is a row of a probed key, when it met its actor.
@@ -88,15 +88,18 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 		}
 	}
 	run := func(rate float64) {
-		if err = c.command("stop", clusterJob); err == nil {
+		if err == nil {
+			err = c.command("stop", clusterJob)
+		}
+		if err == nil {
 			err = c.runJob(o, "-p", "2", "--param", "probes="+dir, "--param", fmt.Sprint("rate=", rate))
 		}
 		do("checkpoint")
-		rest()
+		if rest(); err == nil {
+			err = clock.Sleep(c.ctx, clock.Wall(), time.Duration(float64(settlesFor)*float64(o.State)/(1<<30)))
+		}
 	}
-	if run(idling); err == nil {
-		err = clock.Sleep(c.ctx, clock.Wall(), time.Duration(float64(compactsFor)*float64(o.State)/(1<<30)))
-	}
+	run(idling)
 	if run(unbounded); err != nil {
 		return r, err
 	}
