@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -72,9 +70,9 @@ func SmallStateBudget(b ByteSize, parallelism int) string {
 
 // TuneMemory lets the collector use what the state budget leaves: it works little
 // while memory is there and hard before the budget plus 512 MiB is reached, or nine
-// tenths of what the container may have. Pebble's block cache, an eighth of the budget,
-// is C memory that the collector does not see. GOGC and GOMEMLIMIT, where set, rule. It
-// is for processes that are all Weir's.
+// tenths of what the container may have. The former gives way to what lives. Pebble's block
+// cache, an eighth of the budget, is C memory that the collector does not see. GOGC and
+// GOMEMLIMIT, where set, rule. It is for processes that are all Weir's.
 func TuneMemory(stateBudget int64) { tune(stateBudget, containerMemory()) }
 
 var advised sync.Once
@@ -87,7 +85,7 @@ func tune(stateBudget, most int64) {
 		}
 	})
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memoryLimit(stateBudget, most))
+		heap.between(memoryLimit(stateBudget, most), memoryCeiling(stateBudget, most))
 	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
@@ -97,35 +95,20 @@ func tune(stateBudget, most int64) {
 // TuneSmall is TuneMemory for a process that is to be small: its limit follows what lives. GOMEMLIMIT, where set, rules.
 func TuneSmall() {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		r := &round{limit: smallLimit(0)}
-		debug.SetMemoryLimit(r.limit)
-		runtime.SetFinalizer(r, (*round).over)
+		heap.between(32<<20, math.MaxInt64)
 	}
 }
-
-// A round of the collector is over when it has found this, which nobody uses.
-type round struct{ limit int64 }
-
-func (r *round) over() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	if limit := smallLimit(int64(live[0].Value.Uint64())); limit > r.limit || limit < r.limit/8*7 {
-		r.limit = limit
-		debug.SetMemoryLimit(limit)
-	}
-	runtime.SetFinalizer(r, (*round).over)
-}
-
-// smallLimit lets what lives grow by a quarter and some at least until the collector works again.
-func smallLimit(live int64) int64 { return max(32<<20, live/4*5+10<<20) }
 
 func memoryLimit(stateBudget, container int64) int64 {
-	blocks := stateBudget / 8
-	limit := stateBudget - blocks + working
-	if container > 0 {
-		limit = min(limit, max(container/10*9-blocks, container/2))
+	return min(stateBudget-stateBudget/8+working, memoryCeiling(stateBudget, container))
+}
+
+// memoryCeiling is what the collector must keep to however much lives.
+func memoryCeiling(stateBudget, container int64) int64 {
+	if container == 0 {
+		return math.MaxInt64
 	}
-	return limit
+	return max(container/10*9-stateBudget/8, container/2)
 }
 
 // tuneWorker is TuneMemory for a worker with a share of the budget: a small share is
