@@ -97,7 +97,7 @@ test-interop: tools ## 200 random histories written in turn by Weir, delta-rs an
 	WEIR_NO_SKIP=1 WEIR_SPARK=$(CURDIR)/.real/spark WEIR_INTEROP_HISTORIES=$${WEIR_INTEROP_HISTORIES:-200} \
 		$(GO) test -timeout 300m -count=1 -v -run '$(INTEROP)' ./deltalake
 
-bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 15 min)
+bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 20 min)
 	@mkdir -p $(BENCH_DIR)
 	bin/weir bench nexmark -q all -o json | tee $(BENCH_DIR)/nexmark.json
 	bin/weir bench mainjob -o json | tee $(BENCH_DIR)/mainjob.json
