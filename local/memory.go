@@ -69,10 +69,11 @@ func SmallStateBudget(b ByteSize, parallelism int) string {
 }
 
 // TuneMemory lets the collector use what the state budget leaves: it works little
-// while memory is there and hard before the budget plus 512 MiB is reached, or nine
-// tenths of what the container may have. The former gives way to what lives. Pebble's block
-// cache, an eighth of the budget, is C memory that the collector does not see. GOGC and
-// GOMEMLIMIT, where set, rule. It is for processes that are all Weir's.
+// while memory is there and hard before the budget plus 240 MiB is reached, or a
+// quarter more than lives if that is more, and always before nine tenths of what the
+// container may have. Pebble's block cache, an eighth of the budget, is C memory that the
+// collector does not see. GOGC and GOMEMLIMIT, where set, rule. It is for processes that
+// are all Weir's.
 func TuneMemory(stateBudget int64) { tune(stateBudget, containerMemory()) }
 
 var advised sync.Once
