@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"syscall"
+	"unsafe"
 )
 
 // smallHeap is how much of a heap stays in small pages, so that a job with little state takes no more memory than it uses.
@@ -32,6 +33,10 @@ func adviseHeap(size int64) {
 	if err != nil || syscall.Munmap(trial) != nil {
 		return
 	}
-	_ = syscall.Madvise(make([]byte, size)[smallHeap:], syscall.MADV_HUGEPAGE) // small pages work as well
+	// make would clear, and so touch, all of them if the first had been used before. A Builder clears nothing.
+	var room strings.Builder
+	room.Grow(int(size))
+	room.WriteByte(0)
+	_ = syscall.Madvise(unsafe.Slice(unsafe.StringData(room.String()), size)[smallHeap:], syscall.MADV_HUGEPAGE) // small pages work as well
 	debug.FreeOSMemory()
 }

@@ -25,7 +25,14 @@ func TestHeapIsAdvised(t *testing.T) {
 		return
 	}
 	adviseHeap(1 << 60) // is refused, and not fatal
+	used = make([]byte, smallHeap/8) // and free again: the addresses that are advised begin with these
+	used = nil
+	runtime.GC()
+	before := peakMemory(t)
 	adviseHeap(4 * smallHeap)
+	if grown := peakMemory(t) - before; grown > smallHeap/2 {
+		t.Errorf("the advice touched %d bytes", grown)
+	}
 	var m runtime.MemStats
 	if runtime.ReadMemStats(&m); m.HeapSys-m.HeapReleased > smallHeap/2 {
 		t.Errorf("the heap holds %d bytes", m.HeapSys-m.HeapReleased)
@@ -38,6 +45,23 @@ func TestHeapIsAdvised(t *testing.T) {
 		t.Errorf("huge pages are asked for the first MiB: %v, for the last: %v", first, last)
 	}
 	runtime.KeepAlive(&heap)
+}
+
+var used []byte
+
+// peakMemory returns the most bytes that this process has had resident.
+func peakMemory(t *testing.T) int64 {
+	t.Helper()
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var kib int64
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	if _, err := fmt.Sscan(peak, &kib); err != nil {
+		t.Fatal(err)
+	}
+	return kib << 10
 }
 
 // isAdvised asks the system whether b may have huge pages.

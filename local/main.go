@@ -215,6 +215,7 @@ func outcome(jobs []jobmanager.Info, id dataflow.JobID, out io.Writer) error {
 
 // startWorker starts the task manager of a worker process.
 func startWorker(job func(map[string]string) (spi.Job, error), c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
+	tuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
 	store, err := builtin.Openers().Open(context.Background(), c.Checkpoints)
 	if err != nil {
 		return nil, err
