@@ -15,7 +15,7 @@ import (
 // tables are on disk. What Pebble notes for its next start (manifest, catalog of external
 // files, options, markers) has a name and no content, so that no disk can be too full for
 // it. Pebble would take that for the end of the process, with its locks held. Tables can
-// no longer be written once ctx is over.
+// no longer be written or read once ctx is over.
 type notesFS struct {
 	vfs.FS
 	notes vfs.FS // in memory
@@ -39,7 +39,8 @@ func (note) Write(p []byte) (int, error)            { return len(p), nil }
 func (note) WriteAt(p []byte, _ int64) (int, error) { return len(p), nil }
 func (note) Preallocate(int64, int64) error         { return nil }
 
-// A table is written by a compaction, for whose end a DB waits that is closed.
+// A table is written or read by a compaction, for whose end a DB waits that is closed. That learns of a write
+// that failed only at the end of its file.
 type table struct {
 	vfs.File
 	ctx context.Context
@@ -50,6 +51,13 @@ func (t table) Write(p []byte) (int, error) {
 		return 0, pebble.ErrCancelledCompaction
 	}
 	return t.File.Write(p)
+}
+
+func (t table) ReadAt(p []byte, off int64) (int, error) {
+	if t.ctx.Err() != nil {
+		return 0, pebble.ErrCancelledCompaction
+	}
+	return t.File.ReadAt(p, off)
 }
 
 func (fs notesFS) noted(name string, f vfs.File, err error) (vfs.File, error) {
@@ -78,7 +86,11 @@ func (fs notesFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.F
 }
 
 func (fs notesFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
-	return fs.of(name).Open(name, o...)
+	f, err := fs.of(name).Open(name, o...)
+	if err != nil || fs.of(name) == fs.notes {
+		return f, err
+	}
+	return table{f, fs.ctx}, nil
 }
 
 func (fs notesFS) Link(from, to string) error             { return fs.of(to).Link(from, to) }

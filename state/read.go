@@ -62,7 +62,7 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 		return cmp.Compare(a, b)
 	})
 	if s.Sparse(len(ask)) {
-		ask = apart(ask)
+		slices.Reverse(ask) // Pebble takes look-ups that go forward for a scan, and reads up to a MiB of a file ahead of each
 	}
 	done := 0
 	if s.singly <= 0 && (len(ask) >= fewRows || s.Settled()) {
@@ -95,20 +95,6 @@ func (s *Store) Sparse(rows int) bool {
 	return all/int64(rows) > 4*blockBytes
 }
 
-// apart orders sorted look-ups so that each is far from the one before. Pebble takes those that
-// come near each other for a scan, and reads up to a MiB of a file ahead of each.
-func apart(ask []int) []int {
-	half := (len(ask) + 1) / 2
-	out := make([]int, 0, len(ask))
-	for i := range half {
-		out = append(out, ask[i])
-		if half+i < len(ask) {
-			out = append(out, ask[half+i])
-		}
-	}
-	return out
-}
-
 // fewRows is the number below which it does not matter how rows lie. They are got one by one while files are
 // not here yet: an iterator reads a block of every file that has a row, a get only that of the newest.
 const fewRows = 4
@@ -127,12 +113,15 @@ const (
 // those before a read that failed or before it became too dear. doubt tells that absence is likely: the filters of
 // level 6, where most rows are, are worth asking then.
 func (s *Store) loadSorted(ask []int, keys [][]byte, doubt bool, got func(i int, row []byte) error) (done int, err error) {
-	it, err := s.shelf.take(s.db, doubt)
-	if err != nil {
-		return 0, nil
-	}
-	defer s.shelf.put(it)
+	var it *cursor
+	defer func() { s.shelf.put(it) }()
 	for n, i := range ask {
+		if g := keyGroup(keys[i]); it == nil || !it.groups.Contains(g) {
+			s.shelf.put(it)
+			if it, err = s.shelf.take(s.db, g, doubt); err != nil {
+				return n, nil
+			}
+		}
 		var row []byte
 		if it.SeekPrefixGE(keys[i]) && bytes.Equal(it.Key(), keys[i]) {
 			if row, err = it.ValueAndErr(); row == nil {
@@ -203,6 +192,9 @@ func (s *Store) readFailed() error {
 }
 
 func (s *Store) readError(doing string, err error) error {
+	if errors.Is(err, pebble.ErrCancelledCompaction) { // what files answer when the store is closed
+		return ErrClosed
+	}
 	if errors.Is(err, ErrClosed) || errors.As(err, new(*CorruptError)) {
 		return err
 	}

@@ -93,7 +93,9 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 		refs[i].Local = ""
 	}
 	s.chain, s.tangled = append(s.chain, refs...), s.tangled || isTangled(runs)
+	chain := slices.Clone(s.chain)
 	s.mu.Unlock()
+	s.shelf.divide(chain, owned)
 	if s.opts.NoBackground {
 		s.buildFilter()
 	}

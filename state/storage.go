@@ -8,6 +8,7 @@ import (
 	iofs "io/fs"
 	"sync"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/remote"
 
 	"github.com/weirstream/weir/dataflow"
@@ -93,6 +94,9 @@ type sourceReader struct{ src *source }
 
 // ReadAt is part of remote.ObjectReader.
 func (r *sourceReader) ReadAt(ctx context.Context, p []byte, off int64) error {
+	if r.src.ctx.Err() != nil {
+		return pebble.ErrCancelledCompaction // as of a table
+	}
 	return r.src.readAt(ctx, p, off)
 }
 
