@@ -10,20 +10,33 @@ import (
 // more than ever, for none of their state is in memory. That is seconds of work for each GiB, which nobody
 // waits for while the subtasks keep up. A store that is at ease does it with rests.
 const (
-	easeRun   = time.Millisecond // of work, before a rest
-	easeRest  = 7                // times as long
-	aheadRest = 3                // where the handover waits for the work
+	easeRun = time.Millisecond // of work, before a rest
 
 	easeFor       = time.Minute          // in which memory has filled, as a rule
 	easeSubLevels = 2 * compactSubLevels // sorted runs that may be added meanwhile: each makes every read dearer
 )
 
-// aheadFor is how long each kind of work goes on that a handover waits for, and could do without.
-const aheadFor = 5 * time.Second
+// A rest lasts so many times as long as the work before it: least, and up to most while threads wait for a processor.
+type rest struct{ least, most time.Duration }
 
-// inTime returns what tells whether that time is not over yet.
-func (s *Store) inTime() func() bool {
-	until := s.opts.Clock.Monotonic() + aheadFor
+var (
+	easeRest  = rest{7, 31}
+	aheadRest = rest{1, 5} // where the handover waits for the work
+)
+
+// lookEvery is how often a rest asks whether they still do.
+const lookEvery = 2 * time.Millisecond
+
+// How long work goes on that a handover waits for, and could do without. Together it is well within the half
+// minute that a head start has to be ready.
+const (
+	foldFor = 14 * time.Second // each file that is left makes every read dearer, for a minute
+	warmFor = 4 * time.Second  // twice
+)
+
+// inTime returns what tells whether so much time is not over yet.
+func (s *Store) inTime(d time.Duration) func() bool {
+	until := s.opts.Clock.Monotonic() + d
 	return func() bool { return s.opts.Clock.Monotonic() < until }
 }
 
@@ -42,8 +55,13 @@ func (s *Store) Ahead(on bool) {
 
 func (s *Store) beginEase() { s.ease.Store(&ease{until: s.opts.Clock.Monotonic() + easeFor}) }
 
-// Hurry ends the ease: rows would be faster with the work done. Any goroutine.
-func (s *Store) Hurry() { s.ease.Store(nil) }
+// Hurry ends the ease: rows would be faster with the work done. Those of a store that is held would not live to see it.
+// Any goroutine.
+func (s *Store) Hurry() {
+	if !s.Held() {
+		s.ease.Store(nil)
+	}
+}
 
 func (s *Store) atEase() bool {
 	e := s.ease.Load()
@@ -53,7 +71,7 @@ func (s *Store) atEase() bool {
 // tendEase is called after each epoch. s.write is held.
 func (s *Store) tendEase() {
 	switch e := s.ease.Load(); {
-	case e == nil:
+	case e == nil || s.Held():
 	case e.subLevels == 0:
 		e.subLevels = s.SubLevels() + easeSubLevels
 	case !s.atEase() || s.SubLevels() > e.subLevels:
@@ -73,16 +91,26 @@ func (p *pace) step() {
 		p.since = 0
 		return
 	}
-	c, rest := p.s.opts.Clock, time.Duration(easeRest)
-	if p.s.ahead.Load() {
-		rest = aheadRest
-	}
+	c := p.s.opts.Clock
 	switch ran := c.Monotonic() - p.since; {
 	case p.since == 0:
 	case ran < easeRun:
 		return
 	default:
-		_ = clock.Sleep(p.s.ctx, c, rest*min(ran, 4*easeRun)) // the work finds the store closed
+		p.rest(min(ran, 4*easeRun))
 	}
 	p.since = c.Monotonic()
+}
+
+// rest ends early where the store is closed, which the work then finds.
+func (p *pace) rest(ran time.Duration) {
+	c, r, crowded := p.s.opts.Clock, easeRest, p.s.opts.Shared.opts.Crowded
+	if p.s.ahead.Load() {
+		r = aheadRest
+	}
+	until := c.Monotonic() + r.most*ran
+	err := clock.Sleep(p.s.ctx, c, r.least*ran)
+	for err == nil && c.Monotonic() < until && crowded() {
+		err = clock.Sleep(p.s.ctx, c, lookEvery)
+	}
 }

@@ -26,28 +26,60 @@ func (c *hasty) NewTimer(d time.Duration) clock.Timer {
 // Work rests for most of the time around a handover, for less while that waits for it, and else not at all.
 func TestPace(t *testing.T) {
 	c := &hasty{Clock: clock.Wall(), now: time.Hour}
-	s := openStore(t, Options{Shared: newShared(t), Clock: c})
+	shared, crowded := newShared(t), false
+	shared.opts.Crowded = func() bool { return crowded }
+	s := openStore(t, Options{Shared: shared, Clock: c})
 	for _, tt := range []struct {
 		name  string
 		begin func()
-		rests int // for each unit of work
+		rests rest
 	}{
-		{"as a rule", func() {}, 0},
+		{"as a rule", func() {}, rest{}},
 		{"ahead", func() { s.Ahead(true) }, aheadRest},
 		{"with rows", func() { s.Ahead(false) }, easeRest},
-		{"a minute later", func() { c.now += easeFor }, 0},
+		{"a minute later", func() { c.now += easeFor }, rest{}},
 		{"held", func() { s.Hold(true) }, easeRest},
-		{"hurried", s.Hurry, 0},
+		{"hurried while it is held", s.Hurry, easeRest},
+		{"hurried", func() { s.Hold(false); s.Hurry() }, rest{}},
 	} {
 		tt.begin()
-		p := pace{s: s}
-		c.waited = 0
-		for range 1001 {
-			c.now += 100 * time.Microsecond
-			p.step()
+		for _, times := range []time.Duration{tt.rests.least, tt.rests.most} {
+			p := pace{s: s}
+			c.waited = 0
+			for range 1001 {
+				c.now += 100 * time.Microsecond
+				p.step()
+			}
+			if want := times * 100 * time.Millisecond; c.waited != want {
+				t.Errorf("%s, crowded: %v: 100 ms of work had %v of rest, want %v", tt.name, crowded, c.waited, want)
+			}
+			crowded = !crowded
 		}
-		if want := time.Duration(tt.rests) * 100 * time.Millisecond; c.waited != want {
-			t.Errorf("%s: 100 ms of work had %v of rest, want %v", tt.name, c.waited, want)
+	}
+}
+
+// A store that is about to be left compacts nothing, however many runs it gets. It does again when it is not.
+func TestHeldStoreDoesNotCompact(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 1)), openStore(t, Options{Shared: newShared(t), Total: 128, RebaseBytes: 1 << 40})
+	e := dataflow.Epoch(0)
+	write := func() {
+		t.Helper()
+		e++
+		if _, err := s.WriteEpoch(t.Context(), e, []spi.Frozen{sample(r, 100, 100, 16)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Hold(true)
+	for range 2 * easeSubLevels {
+		write()
+	}
+	if m := s.db.Metrics().Compact; m.Count+m.NumInProgress > 0 || !s.atEase() {
+		t.Errorf("%d compactions have begun, at ease: %v", m.Count+m.NumInProgress, s.atEase())
+	}
+	s.Hold(false)
+	for write(); s.SubLevels() > compactSubLevels; {
+		if err := clock.Sleep(t.Context(), clock.Wall(), time.Millisecond); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

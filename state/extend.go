@@ -43,7 +43,7 @@ func (s *Store) Hold(on bool) {
 	if !on {
 		s.holdsTo = 0
 	} else if s.holdsTo == 0 {
-		s.holdsTo = len(s.chain) + s.opts.MergeFiles
+		s.holdsTo = len(s.chain) + 2*s.opts.MergeFiles
 		s.beginEase()
 	}
 }
@@ -66,7 +66,7 @@ func (s *Store) Warm(ctx context.Context) {
 		return
 	}
 	defer it.Close()
-	p, inTime := pace{s: s}, s.inTime()
+	p, inTime := pace{s: s}, s.inTime(warmFor)
 	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
 		if n&1023 == 0 {
 			if p.step(); ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull() {
@@ -74,7 +74,7 @@ func (s *Store) Warm(ctx context.Context) {
 			}
 		}
 	}
-	inTime = s.inTime()
+	inTime = s.inTime(warmFor)
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
 		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))

@@ -13,7 +13,7 @@ import (
 // FindLocal finds them there. Of o it needs Dir, Shared and Objects, and heeds FS and Clock. It
 // returns when they are all there or one cannot be had; what was brought by then is good.
 //
-// Nobody waits for the files yet, and rows flow beside: it takes a quarter of a processor.
+// Nobody waits for the files yet, and rows flow beside: it takes half of a processor, and less while others wait for one.
 func Fetch(ctx context.Context, o Options, files []dataflow.FileRef) error {
 	o = o.withDefaults()
 	s := &Store{opts: o, dir: o.FS.PathJoin(o.Dir, filesDir), ctx: ctx}

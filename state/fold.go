@@ -18,7 +18,7 @@ const (
 
 // fold returns files with the same rows as refs, and fewer of them. Where that fails they stay as they are.
 func (s *Store) fold(ctx context.Context, refs []dataflow.FileRef) (folded []dataflow.FileRef) {
-	inTime := s.inTime()
+	inTime := s.inTime(foldFor)
 	for end := len(refs); end > 0; {
 		from := end - 1
 		for size := uint64(0); from >= 0 && refs[from].Level < 0; from-- {

@@ -241,13 +241,17 @@ func (s *Store) localized(err error, left *int) {
 // restFor is how many times as long as a read for a comparison took nothing is read for it: the
 // first rows of an attempt wait for the same disk, and Pebble checks each block that it reads.
 const (
-	restFor   = 19
-	leastRead = 100 * time.Microsecond // is taken for the time of a shorter one
+	restFor     = 19
+	crowdedRest = 4                      // times that, where a handover has left no processor free
+	leastRead   = 100 * time.Microsecond // is taken for the time of a shorter one
 )
 
 // rest is called after each read of a comparison, until somebody wants to know what comes of it.
 func (s *Store) rest(took time.Duration) {
-	t := s.opts.Clock.NewTimer(restFor * max(took, leastRead))
+	if took = max(took, leastRead); s.atEase() && s.opts.Shared.opts.Crowded() {
+		took *= crowdedRest
+	}
+	t := s.opts.Clock.NewTimer(restFor * took)
 	defer t.Stop()
 	select {
 	case <-t.C():

@@ -58,7 +58,7 @@ func (q *queue) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 func (q *queue) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
 
 func (q *queue) mayRun() bool {
-	return q.ready && !q.closed && *q.lane() < q.shared.opts.Compactions
+	return q.ready && !q.closed && !q.store.leaving.Load() && *q.lane() < q.shared.opts.Compactions
 }
 
 // lane returns the count that the next compaction belongs to. Those with rests take long, and must

@@ -17,6 +17,8 @@ type SharedOptions struct {
 	OpenFiles   int   // files that Pebble keeps open; 4,096
 	Compactions int   // compactions that run at a time; half the CPUs, at least 1
 	Fetches     int   // objects fetched at a time, by all stores; 16
+
+	Crowded func() bool // whether threads wait for a processor now; they never do
 }
 
 func (o SharedOptions) withDefaults() SharedOptions {
@@ -24,6 +26,9 @@ func (o SharedOptions) withDefaults() SharedOptions {
 	o.OpenFiles = cmp.Or(o.OpenFiles, 4096)
 	o.Compactions = cmp.Or(o.Compactions, max(1, runtime.GOMAXPROCS(0)/2))
 	o.Fetches = cmp.Or(o.Fetches, 16)
+	if o.Crowded == nil {
+		o.Crowded = func() bool { return false }
+	}
 	return o
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/bits"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -313,6 +314,9 @@ func (s *sumFile) Finish() error {
 // Abort is part of objstorage.Writable.
 func (s *sumFile) Abort() { s.f.Close() }
 
+// sumBuffers are those of sumOf: a restore has hundreds of files, most of them smaller than one.
+var sumBuffers = sync.Pool{New: func() any { return new([sumFileBuffer]byte) }}
+
 // sumOf returns the length and checksum of a file on disk. After each read it calls read with
 // the time that it took.
 func sumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, read func(took time.Duration)) (length int64, sum uint32, err error) {
@@ -321,7 +325,9 @@ func sumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, read func
 		return 0, 0, err
 	}
 	defer f.Close()
-	buf := make([]byte, sumFileBuffer)
+	kept := sumBuffers.Get().(*[sumFileBuffer]byte)
+	defer sumBuffers.Put(kept)
+	buf := kept[:]
 	for ctx.Err() == nil {
 		begin := c.Monotonic()
 		n, err := f.Read(buf)

@@ -113,6 +113,7 @@ type Store struct {
 	filter  atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
 	ease    atomic.Pointer[ease]   // nil: it is not at ease
 	ahead   atomic.Bool            // no row waits for it yet
+	leaving atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
 	misses  atomic.Int64           // look-ups without it that found nothing
 	present presence
 	failure atomic.Pointer[error] // first error that makes the store useless

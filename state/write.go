@@ -40,6 +40,9 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		return nil, fmt.Errorf("state: epoch %d after epoch %d", epoch, s.epoch)
 	}
 	s.epoch = epoch
+	if leaving := s.held() && s.atEase(); s.leaving.Swap(leaving) && !leaving {
+		s.opts.Shared.wake() // Pebble does not ask twice
+	}
 	run := s.newRun(epoch)
 	owned := s.groups
 	s.mu.Unlock()
