@@ -131,6 +131,9 @@ type Options struct {
 	// Ahead says that the attempt has a head start: no subtask is opened before RunAhead or
 	// Confirm, which say from what.
 	Ahead bool
+	// Gathers is asked whenever a source has rows again, by any goroutine. If it says so, the source is read a few
+	// milliseconds later, for more rows at once. Never.
+	Gathers func() bool
 
 	// OpenStore opens the store of a subtask, restored from parts. It is called in the
 	// background for chains that have states. nil is allowed for jobs without state.

@@ -39,6 +39,7 @@ type driver struct {
 	done chan struct{} // closed when the actor has stopped
 
 	woken     atomic.Bool  // a wake is on its way
+	gathering atomic.Bool  // one is put off
 	turnStart atomic.Int64 // monotonic ns at which the turn in progress began; 0: none
 	warned    atomic.Int64 // turnStart of the turn that the watchdog named
 	machine   atomic.Pointer[subtask.Machine]
@@ -333,6 +334,21 @@ func (d *driver) fail(op dataflow.OperatorID, err error) {
 func (d *driver) wakeUp() {
 	if d.a.ctx.Err() == nil && d.woken.CompareAndSwap(false, true) {
 		d.a.send(d, wake{})
+	}
+}
+
+// gatherTime is how long a source lets rows gather where processors are scarce.
+const gatherTime = 5 * time.Millisecond
+
+// wakeSoon is wakeUp for a connector. Any goroutine.
+func (d *driver) wakeSoon() {
+	if gathers := d.a.opts.Gathers; gathers == nil || len(d.froms) > 0 || !gathers() {
+		d.wakeUp()
+	} else if d.gathering.CompareAndSwap(false, true) {
+		d.a.rt.clock.AfterFunc(gatherTime, func() {
+			d.gathering.Store(false)
+			d.wakeUp()
+		})
 	}
 }
 

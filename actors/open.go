@@ -169,7 +169,7 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 		Elem: a.opts.Job.Elem(op.Name, 0), Schema: op.Schema, Hooks: a.opts.Job.Hooks(op.Name),
 		Log:   d.log.With("operator", string(op.Name)),
 		Now:   func() int64 { return a.rt.clock.Now().UnixMicro() },
-		Wake:  d.wakeUp,
+		Wake:  d.wakeSoon,
 		Count: d.counts[i].add,
 	}
 	if a.opts.Note != nil {

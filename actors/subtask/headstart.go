@@ -85,7 +85,7 @@ func (m *Machine) RunAhead() {
 func (m *Machine) farthest(next []spi.Batch) int {
 	rows, most := 0, math.MaxInt
 	if m.easedSparse() {
-		most = m.cfg.BatchRows / smallPart // more would not make a row cheaper
+		most = m.cfg.BatchRows / smallPart / 2 // more would not make a row cheaper
 	} else if m.young {
 		most = m.cfg.BatchRows
 	}

@@ -171,7 +171,7 @@ func (m *Machine) welcome() (moved bool) {
 // shed frees memory of key groups that went, and returns when it wants to go on.
 func (m *Machine) shed() (again int64) {
 	if m.sheds != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
-		if m.shedAt = m.now + shedMicros; !m.paused() && m.sheds.Shed() {
+		if m.shedAt = m.now + shedMicros; !m.paused() && !(m.easedSparse() && m.crowded()) && m.sheds.Shed() {
 			m.sheds = nil
 		}
 	}

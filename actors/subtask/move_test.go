@@ -135,6 +135,36 @@ func (w *moveWorld) arrive(next *bench, from, to int, old [2]*bench) {
 	next.m.Arrive(next.store)
 }
 
+// Behind a large store a subtask that keeps keys lets few rows in, however wide its first window was: those of these keys
+// would wait behind them. One that keeps none holds no sender up.
+func TestWindowOfHeir(t *testing.T) {
+	const first = 1000
+	for _, keeps := range []bool{true, false} {
+		w := &moveWorld{t: t, counts: map[int64]int{}}
+		build := func(a *subtask.Awaited) *bench {
+			return newBench(t, 1, runnerOf(t, w.build), func(c *subtask.Config) {
+				c.Ops[0].State, c.Groups, c.Window = statesOf(t, w.build), dataflow.KeyGroups{To: 8}, channel.Window{Rows: first, Bytes: 1 << 20}
+				c.Ins[0].Keyed, c.Store = true, large{w.files.Open(c.Groups, nil)}
+				if c.Awaited = a; a != nil {
+					c.Store, c.LastEpoch = nil, 1
+				}
+			})
+		}
+		old, a := build(nil), &subtask.Awaited{Speed: 10_000}
+		old.give(0, channel.Item{Kind: channel.Barrier, Epoch: 1, Moves: true})
+		if old.run(0); keeps {
+			a.Legacy = old.passage.Legacy
+		}
+		next := build(a)
+		next.m.RunAhead()
+		sent := w.give(next, 0, 0, 8) + w.give(next, 0, 0, 8)
+		next.run(0)
+		if may := first + next.given[0] - sent; keeps != (may <= 256) {
+			t.Errorf("it keeps keys: %v; %d rows may come", keeps, may)
+		}
+	}
+}
+
 // Keys that stay count on while the files of the last barrier are not even written. Those that come wait
 // without holding their sender, and with them time and the next barrier. Of those that went nothing is left.
 func TestOnlyWhatMovesWaits(t *testing.T) {

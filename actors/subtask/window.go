@@ -15,6 +15,7 @@ type speedState struct {
 	busyRows int64   // rows the head had consumed or foreseen when busy was 0
 	patience int64   // ns that are left of patienceNanos
 	eased    bool    // it had a head start lately, and has not run out of patience since
+	newcomer bool    // all its keys have moved: a barrier may wait behind its rows, but senders have others to serve
 	easedAt  int64   // its first turn, µs
 	recalled int64   // when it let state be read ahead last, µs
 	worked   int64   // ns of its turns since
@@ -42,6 +43,10 @@ const (
 	// what it could do in that time takes thrice as long when others want the processor.
 	easedNanos  = 12_000_000
 	easedMicros = 60_000_000 // for so long
+
+	// sparseMicros is how long it lasts at least. What a large store compacts or reads ahead takes that long to pay
+	// for itself: to hurry with it would only take the processors from rows that are behind.
+	sparseMicros = 30_000_000
 
 	// patienceNanos is for how long rows that crowd come before state that is read ahead. A subtask that
 	// has fallen behind catches up sooner so; one that does not needs its state in memory first.
@@ -73,7 +78,7 @@ func (m *Machine) Measure(nanos int64) {
 	} else {
 		m.patience = min(patienceNanos, m.patience+nanos)
 	}
-	if m.easedAt = cmp.Or(m.easedAt, m.now); m.eased && (m.patience == 0 || m.now-m.easedAt > easedMicros) {
+	if m.easedAt = cmp.Or(m.easedAt, m.now); m.eased && m.easeIsOver() {
 		m.eased = false
 		if s, ok := m.cfg.Store.(easedStore); ok {
 			s.Hurry()
@@ -95,13 +100,21 @@ func (m *Machine) Measure(nanos int64) {
 	m.busy, m.busyRows = 0, done
 }
 
+// easeIsOver reports whether rows gain more from a hurry than they lose.
+func (m *Machine) easeIsOver() bool {
+	since := m.now - m.easedAt
+	return since > easedMicros || m.patience == 0 && (since > sparseMicros || !m.sparse())
+}
+
 // wanted returns how many rows may wait in all inputs if so many take a nanosecond.
 func (m *Machine) wanted(speed float64) int64 {
 	if f, ok := m.ops[0].cfg.Runner.(spi.Foreseer); !ok || !f.Foresees() {
 		return int64(speed * windowNanos)
 	}
-	if m.easedSparse() {
-		return max(int64(speed*easedNanos), sparseRows/2)
+	if m.easedSparse() && m.newcomer && !m.held() {
+		return max(int64(speed*windowNanos), coldRows)
+	} else if m.easedSparse() {
+		return max(int64(speed*easedNanos), sparseRows)
 	}
 	cold := max(int64(speed*coldNanos), coldRows)
 	if s, ok := m.cfg.Store.(sparseStore); ok && s.Sparse(int(cold)) {
@@ -110,11 +123,18 @@ func (m *Machine) wanted(speed float64) int64 {
 	return cold
 }
 
-// easedSparse reports whether it has kept up since a head start, with a store that even a full batch
+// easedSparse reports whether a handover comes soon or it has kept up since one, with a store that even a full batch
 // finds sparse.
-func (m *Machine) easedSparse() bool {
+func (m *Machine) easedSparse() bool { return (m.eased || m.held()) && m.sparse() }
+
+func (m *Machine) sparse() bool {
 	s, ok := m.cfg.Store.(sparseStore)
-	return ok && m.eased && s.Sparse(m.cfg.BatchRows)
+	return ok && s.Sparse(m.cfg.BatchRows)
+}
+
+func (m *Machine) held() bool {
+	s, ok := m.cfg.Store.(easedStore)
+	return ok && s.Held()
 }
 
 // mayRecall reports whether it is time for the next slice of state that is read ahead.
@@ -126,8 +146,7 @@ func (m *Machine) mayRecall() bool {
 		return false
 	}
 	m.recalled, m.worked = m.now, 0
-	s, ok := m.cfg.Store.(easedStore)
-	return !ok || !s.Held()
+	return !m.held()
 }
 
 // foreseen returns how many of the rows that wait the head has seen.

@@ -163,6 +163,33 @@ func TestEase(t *testing.T) {
 	}
 }
 
+// handedLarge is both.
+type handedLarge struct{ *handed }
+
+func (handedLarge) Sparse(int) bool { return true }
+
+// A large store is not hurried in its first half minute, though rows crowd. Before a handover few rows are loaded at once again.
+func TestEaseOfLargeStore(t *testing.T) {
+	var h spi.Host
+	store, quiet := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
+	b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) {
+		store.Store, c.Store, c.Window = c.Store, handedLarge{store}, channel.Window{Rows: 100, Bytes: 1 << 20}
+	})
+	b.m.RunAhead()
+	for _, tt := range []struct {
+		passed       time.Duration
+		held, atEase bool
+	}{{time.Second, false, true}, {20 * time.Second, false, true}, {20 * time.Second, false, false}, {time.Second, true, true}} {
+		store.held = tt.held
+		b.turn(tt.passed.Microseconds(), 1000)
+		b.give(0, rows(make([]int64, 50)...))
+		b.m.Measure(int64(4 * time.Second))
+		if atEase := h.(spi.Easy).AtEase(); atEase != tt.atEase || store.hurried != (tt.held || !atEase) {
+			t.Errorf("%+v: at ease: %v, the store was hurried: %v", tt, atEase, store.hurried)
+		}
+	}
+}
+
 // An input of single rows gets as many of them read as one of full batches, and cannot save its share up.
 func TestInputsShareRows(t *testing.T) {
 	var read [2]int64
