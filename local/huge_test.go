@@ -24,7 +24,7 @@ func TestHeapIsAdvised(t *testing.T) {
 		}
 		return
 	}
-	adviseHeap(1 << 60) // is refused, and not fatal
+	adviseHeap(1 << 60)              // is refused, and not fatal
 	used = make([]byte, smallHeap/8) // and free again: the addresses that are advised begin with these
 	used = nil
 	runtime.GC()

@@ -44,6 +44,7 @@ type attempt struct {
 	former []string // store folders of earlier attempts; written with m.mu held
 	keyed  int64    // subtasks that it counts with in m.keyed
 	early  headStart
+	thrift thrift
 	ahead  *ahead        // more files for its stores, until they are open; nil: none
 	final  bool          // no attempt of the job follows
 	over   chan struct{} // closed when nothing of it is left that others see
@@ -117,6 +118,7 @@ func (a *attempt) open() error {
 		LastEpoch: d.LastEpoch, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: a.m.opts.Settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
+		Gathers: func() bool { return a.thrift.gathers(&a.m.opts) },
 	}
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
@@ -263,6 +265,7 @@ func (a *attempt) step(ev decide.Event) {
 			a.await(e)
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
+			a.thrift.begin(&a.m.opts)
 			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
 		case decide.Confirm:
 			a.confirm(e.Deploy)
@@ -300,6 +303,9 @@ func (a *attempt) order(m control.Message) {
 	if t, ok := m.(control.Trigger); ok {
 		for _, st := range a.states.all() {
 			st.Hold(t.Followed)
+		}
+		if t.Followed {
+			a.thrift.begin(&a.m.opts)
 		}
 	}
 	for _, live := range a.live.Live() {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/dataflow"
@@ -52,8 +53,12 @@ type Options struct {
 	// Exchange carries rows to and from other task managers; nil where this one runs all
 	// subtasks.
 	Exchange *exchange.Hub
-	Clock    clock.Clock  // the wall clock
-	Log      *slog.Logger // discards
+	// Crowded tells whether threads wait for a processor now. Around a handover what can wait does so then. They never do.
+	Crowded func() bool
+	// Scarce is told that it is such a time, for so long from now. It must not block.
+	Scarce func(time.Duration)
+	Clock  clock.Clock  // the wall clock
+	Log    *slog.Logger // discards
 }
 
 func (o *Options) validate() error {
@@ -114,7 +119,7 @@ func New(opts Options) (*Manager, error) {
 	if err := opts.FS.MkdirAll(opts.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("taskmanager: local state folder: %w", err)
 	}
-	shared, err := state.NewShared(state.SharedOptions{CacheBytes: blockCache(opts.StateBudget)})
+	shared, err := state.NewShared(state.SharedOptions{CacheBytes: blockCache(opts.StateBudget), Crowded: opts.Crowded})
 	if err != nil {
 		return nil, err
 	}

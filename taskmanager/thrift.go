@@ -1,0 +1,28 @@
+package taskmanager
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// thriftFor is how long processors are scarce behind a handover: until memory has filled, as a rule.
+const thriftFor = time.Minute
+
+// A thrift lets the sources of an attempt gather their rows around a handover, while threads wait for a processor. Rows
+// that travel a few at a time take a third of two processors for their messages alone.
+type thrift struct {
+	until atomic.Int64 // monotonic; 0: there was no handover
+}
+
+// begin is called when a handover is near, or has just been.
+func (t *thrift) begin(o *Options) {
+	if t.until.Store(int64(o.Clock.Monotonic() + thriftFor)); o.Scarce != nil {
+		o.Scarce(thriftFor)
+	}
+}
+
+// gathers is actors.Options.Gathers.
+func (t *thrift) gathers(o *Options) bool {
+	until := t.until.Load()
+	return until != 0 && o.Crowded != nil && int64(o.Clock.Monotonic()) < until && o.Crowded()
+}
