@@ -27,7 +27,7 @@ var (
 // lookEvery is how often a rest asks whether they still do.
 const lookEvery = 2 * time.Millisecond
 
-// How long work goes on that a handover waits for, and could do without. Together it is well within the half
+// How long work goes on that a handover waits for, and could do without. Together it is well within the
 // minute that a head start has to be ready.
 const (
 	foldFor = 14 * time.Second // each file that is left makes every read dearer, for a minute

@@ -2,6 +2,8 @@ package state
 
 import (
 	"math/rand/v2"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -98,3 +100,31 @@ func TestEaseEndsWhenBehind(t *testing.T) {
 		t.Errorf("it is hurried with %d runs", s.SubLevels())
 	}
 }
+
+// A fold that has no time for all merges the smallest files, though larger ones are newer.
+func TestFoldBeginsWithTheSmallest(t *testing.T) {
+	r, sh := rand.New(rand.NewPCG(1, 1)), newShared(t)
+	from := openStore(t, Options{Shared: sh, Total: 128, RebaseBytes: 1 << 40})
+	for e, rows := range []int{200, 200, 200, 200, 10_000, 900, 900, 900, 900} {
+		if _, err := from.WriteEpoch(t.Context(), dataflow.Epoch(e+1), []spi.Frozen{sample(r, 10_000, rows, 512)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := from.Files()
+	s := openStore(t, Options{Shared: sh, Total: 128, Clock: &racing{Clock: clock.Wall(), step: foldFor * 2 / 3}})
+	if _, err := s.attach(files); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.fold(t.Context(), files); len(got) != 6 || !slices.EqualFunc(got[1:], files[4:], sameFile) {
+		t.Errorf("of four small files, a large one and four between them %d are left, the first with %d rows", len(got), got[0].Rows)
+	}
+}
+
+// racing is a clock that is a step further whenever it is asked.
+type racing struct {
+	clock.Clock
+	step  time.Duration
+	asked atomic.Int64
+}
+
+func (c *racing) Monotonic() time.Duration { return time.Duration(c.asked.Add(1)) * c.step }

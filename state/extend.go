@@ -44,6 +44,8 @@ func (s *Store) Hold(on bool) {
 		s.holdsTo = 0
 	} else if s.holdsTo == 0 {
 		s.holdsTo = len(s.chain) + 2*s.opts.MergeFiles
+	}
+	if s.held() {
 		s.beginEase()
 	}
 }

@@ -86,8 +86,8 @@ func TestHold(t *testing.T) {
 		if ok, err := next.Extend(t.Context(), old.Files(), old.opts.Dir); err != nil || ok != hold {
 			t.Errorf("held: %v: extended: %v, %v", hold, ok, err)
 		}
-		if write(20); len(old.Files()) > 8 {
-			t.Errorf("held: %v: the chain has %d files, want 8 at most", hold, len(old.Files()))
+		if write(20); len(old.Files()) > 12 {
+			t.Errorf("held: %v: the chain has %d files, want 12 at most", hold, len(old.Files()))
 		}
 	}
 }

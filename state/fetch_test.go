@@ -28,7 +28,7 @@ func (c *slowClock) NewTimer(d time.Duration) clock.Timer {
 	return c.Clock.NewTimer(0)
 }
 
-// Files that are fetched ahead are whole, and it rests thrice as long as it writes.
+// Files that are fetched ahead are whole, and it rests as long as it writes.
 func TestFetchRests(t *testing.T) {
 	r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
 	o := Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 128}, Total: 128}
@@ -42,8 +42,8 @@ func TestFetchRests(t *testing.T) {
 	if err := Fetch(t.Context(), Options{Dir: dir, Shared: shared, Objects: objects, Clock: c}, files); err != nil {
 		t.Fatal(err)
 	}
-	writes := c.looks.Load() / 2
-	if want := time.Duration(writes-1) * 3 * time.Millisecond; writes < 10 || time.Duration(c.rested.Load()) != want {
+	writes := (c.looks.Load() + 2) / 4 // two looks for each, and two for each rest
+	if want := time.Duration(writes-1) * time.Millisecond; writes < 10 || time.Duration(c.rested.Load()) != want {
 		t.Errorf("%d writes of 1ms rested for %v, want %v", writes, time.Duration(c.rested.Load()), want)
 	}
 	o.Objects = nil

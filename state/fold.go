@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,26 +17,47 @@ const (
 	foldBytes = 48 << 20 // of one run
 )
 
+// A foldRun are files of a chain that follow each other.
+type foldRun struct {
+	files []dataflow.FileRef
+	bytes uint64
+}
+
+// foldRuns divides refs into runs that may be merged, and single files between them.
+func foldRuns(refs []dataflow.FileRef) (runs []*foldRun) {
+	var run *foldRun // that may grow
+	for end := len(refs); end > 0; end-- {
+		size := clippedSize(refs[end-1])
+		small := refs[end-1].Level < 0 && size <= foldFile
+		if run == nil || !small || run.bytes+size > foldBytes {
+			run = &foldRun{}
+			runs = append(runs, run)
+		}
+		if run.files, run.bytes = refs[end-1:end+len(run.files)], run.bytes+size; !small {
+			run = nil
+		}
+	}
+	slices.Reverse(runs)
+	return runs
+}
+
 // fold returns files with the same rows as refs, and fewer of them. Where that fails they stay as they are.
+// The smallest files come first, wherever they lie: each saves a read as much, and the time may not do for all.
 func (s *Store) fold(ctx context.Context, refs []dataflow.FileRef) (folded []dataflow.FileRef) {
-	inTime := s.inTime(foldFor)
-	for end := len(refs); end > 0; {
-		from := end - 1
-		for size := uint64(0); from >= 0 && refs[from].Level < 0; from-- {
-			if size += clippedSize(refs[from]); size > foldBytes || clippedSize(refs[from]) > foldFile {
-				break
-			}
+	inTime, runs := s.inTime(foldFor), foldRuns(refs)
+	each := func(r *foldRun) uint64 { return r.bytes / uint64(len(r.files)) }
+	for _, run := range slices.SortedStableFunc(slices.Values(runs), func(a, b *foldRun) int { return cmp.Compare(each(a), each(b)) }) {
+		if len(run.files) < foldFiles || !inTime() {
+			continue
 		}
-		from = min(from+1, end-1)
-		run := refs[from:end]
-		if len(run) >= foldFiles && inTime() {
-			if merged, err := s.merged(ctx, run); err == nil {
-				run = merged
-			} else if ctx.Err() == nil {
-				s.opts.Log.Info("restored files not merged", "dir", s.opts.Dir, "error", err)
-			}
+		if merged, err := s.merged(ctx, run.files); err == nil {
+			run.files = merged
+		} else if ctx.Err() == nil {
+			s.opts.Log.Info("restored files not merged", "dir", s.opts.Dir, "error", err)
 		}
-		folded, end = slices.Concat(run, folded), from
+	}
+	for _, run := range runs {
+		folded = append(folded, run.files...)
 	}
 	return folded
 }

@@ -47,7 +47,8 @@ var ErrMoved = errors.New("its state had gone on in the next attempt, which came
 
 const (
 	goneMicros = 1_000_000 // an attempt is left to be ended, once the epoch at which its state moved is finished
-	shedMicros = 2_000     // from one slice to the next: nothing waits for that memory, and much for the processor
+	shedAfter  = 3_000_000
+	shedMicros = 2_000 // from one slice to the next: nothing waits for that memory, and much for the processor
 )
 
 // moving is what a machine knows of either side of a move.
@@ -168,10 +169,16 @@ func (m *Machine) welcome() (moved bool) {
 	return true
 }
 
+// rowsFirst reports whether rows crowd in the first seconds behind a head start. Later they do not put off the
+// shedding: a runner that has not ended it cannot move.
+func (m *Machine) rowsFirst() bool {
+	return m.now-m.easedAt < shedAfter && m.easedSparse() && m.crowded()
+}
+
 // shed frees memory of key groups that went, and returns when it wants to go on.
 func (m *Machine) shed() (again int64) {
 	if m.sheds != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
-		if m.shedAt = m.now + shedMicros; !m.paused() && !(m.easedSparse() && m.crowded()) && m.sheds.Shed() {
+		if m.shedAt = m.now + shedMicros; !m.paused() && !m.rowsFirst() && m.sheds.Shed() {
 			m.sheds = nil
 		}
 	}

@@ -33,7 +33,7 @@ type Options struct {
 // Times are how long a Driver waits for what.
 type Times struct {
 	Tick         time.Duration // between two ticks at most, while there is something to wait for; 20ms
-	Ready        time.Duration // for an attempt to be restored; 2m
+	Ready        time.Duration // for an attempt to be restored, and half of it for a head start; 2m
 	Stopped      time.Duration // for an attempt to stop; 30s
 	Repeat       time.Duration // until Cancel or Drain is said again; 2s
 	BackoffMin   time.Duration // before the first restart, doubled with each; 1s

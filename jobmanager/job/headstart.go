@@ -50,7 +50,7 @@ func (d *Driver) leads(n *handover) bool {
 			return false
 		}
 		d.warm(n)
-	case e != nil && d.now.Sub(e.since) > d.opts.Times.Stopped:
+	case e != nil && d.now.Sub(e.since) > d.opts.Times.Ready/2:
 		d.forgo("it was not ready in time" + silent(e.placed, e.poised))
 	case e != nil && d.now.Sub(e.told) > d.opts.Times.Repeat:
 		d.sayBeside()
