@@ -44,6 +44,7 @@ type source struct {
 	clock   clock.Clock
 	mended  *atomic.Bool // set when a bad local copy is given up
 
+	swept atomic.Bool   // nobody needs it any more: its local copy goes, and its object may
 	bring chan struct{} // has a token of whoever brings the local copy, which may take long; taken before mu
 
 	mu      sync.RWMutex // guards what follows
@@ -259,6 +260,9 @@ func (s *source) compare(ctx context.Context, read func(took time.Duration)) err
 	length, sum, err := sumOf(ctx, s.fs, s.path, s.clock, read)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if s.swept.Load() {
+		return nil
 	}
 	s.mu.Lock()
 	if err == nil && length == s.length && sum == s.sum {

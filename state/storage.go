@@ -112,5 +112,8 @@ func (s *storage) put(src *source) {
 func (s *storage) remove(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if src := s.sources[name]; src != nil {
+		src.swept.Store(true)
+	}
 	delete(s.sources, name)
 }

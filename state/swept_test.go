@@ -1,68 +1,53 @@
 package state
 
 import (
-	"context"
-	"fmt"
+	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A file that was merged away is named by no later checkpoint, so a sweep deletes its
-// object, while Pebble reads the file still. A rebase, which lists what Pebble reads,
-// brings it back into the chain: to be uploaded again, not as the object that is gone.
-func TestRebaseNamesNoSweptObject(t *testing.T) {
-	sh, objs := newShared(t), newMemObjects()
-	s := openStore(t, Options{Shared: sh, Objects: objs, MergeFiles: 2, MergeFanIn: 2, NoBackground: true, RebaseBytes: 1 << 40})
-	const epochs = 8
-	for e := dataflow.Epoch(1); e <= epochs; e++ {
-		k, _ := rowKey(plainState, 0, int(e), 16) // every file holds a row that no other has
-		if _, err := s.WriteEpoch(context.Background(), e, []spi.Frozen{&dirty{rows: map[string][]byte{string(k): {byte(e)}}}}); err != nil {
+// Restored files are compared with their checksums little by little. One that the store is done with by then is
+// neither here nor in the checkpoint store, and that is no fault.
+func TestSweptFilesAreNotCompared(t *testing.T) {
+	r, objects, shared := rand.New(rand.NewPCG(1, 1)), newMemObjects(), newShared(t)
+	old := openStore(t, Options{Shared: shared, Objects: objects, Total: 128, RebaseBytes: 1 << 40})
+	for e := range dataflow.Epoch(3) {
+		if _, err := old.WriteEpoch(t.Context(), e+1, []spi.Frozen{sample(r, 600, 600, 16)}); err != nil {
 			t.Fatal(err)
 		}
-		files := upload(t, s, objs, fmt.Sprint("e", e))
+	}
+	files := FindLocal(Disk(), upload(t, old, objects, "all"), old.opts.Dir)
+	still := clock.NewFake(time.Unix(0, 0)) // the first rest of the comparison lasts
+	s := openStore(t, Options{Shared: shared, Objects: newMemObjects(), Total: 128, Clock: &unpaced{still}})
+	if err := s.Restore(t.Context(), files); err != nil {
+		t.Fatal(err)
+	}
+	last := s.pathOf(files[2])
+	for e := dataflow.Epoch(4); ; e++ {
+		if _, err := s.WriteEpoch(t.Context(), e, []spi.Frozen{sample(r, 600, 600, 1000)}); err != nil || e > 1000 {
+			t.Fatalf("epoch %d, and the restored files are still there: %v", e, err)
+		}
+		s.Files()
 		s.SetComplete(e)
-		named := map[string]bool{}
-		for _, f := range files {
-			named[f.Object] = true
-		}
-		for object := range objs.objects { // the sweep of the job manager: nothing but what the newest names
-			if !named[object] {
-				delete(objs.objects, object)
-			}
+		if _, err := s.fs.Stat(last); err != nil {
+			break
 		}
 	}
-	if s.Written().Merges == 0 {
-		t.Fatal("nothing was merged: the test is void")
+	if <-s.Local(); s.Err() != nil {
+		t.Error(s.Err())
 	}
-	s.write.Lock()
-	err := s.rebase()
-	s.write.Unlock()
-	if err != nil {
-		t.Fatal(err)
+}
+
+// unpaced is a clock on which only the rests of a comparison last.
+type unpaced struct{ clock.Clock }
+
+func (c *unpaced) NewTimer(d time.Duration) clock.Timer {
+	if d%restFor != 0 {
+		return clock.Wall().NewTimer(0)
 	}
-	again := 0
-	for _, f := range s.Files() {
-		if _, ok := objs.objects[f.Object]; f.Object != "" && !ok {
-			t.Errorf("the part names object %q, which is gone", f.Object)
-		}
-		if f.Object == "" && f.Epoch < epochs {
-			again++
-		}
-	}
-	if again == 0 {
-		t.Error("no file is uploaded again: the test is void")
-	}
-	files := upload(t, s, objs, "rebased")
-	b := openStore(t, Options{Shared: sh, Objects: objs})
-	if err := b.Restore(context.Background(), files); err != nil {
-		t.Fatal(err)
-	}
-	for e := 1; e <= epochs; e++ {
-		k, h := rowKey(plainState, 0, e, 16)
-		if got := loadAll(t, b, []uint64{h}, [][]byte{k})[0]; string(got) != string([]byte{byte(e)}) {
-			t.Errorf("row %d is %v", e, got)
-		}
-	}
+	return c.Clock.NewTimer(d)
 }
