@@ -138,8 +138,8 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 		g := worstGaps(rows, ends[i], ends[i+1])
 		if g.moves > probedKeys*movedPercent/100 {
 			j, err := c.job()
-			return r, errors.Join(fmt.Errorf("bench: %d of %d keys moved for parallelism %s: hardly any stayed with its subtask; the job's handovers: %+v, its failures: %+v",
-				g.moves, probedKeys, parallelism, j.Handovers, j.Failures), err)
+			return r, errors.Join(fmt.Errorf("bench: %d of %d keys moved for parallelism %s: hardly any stayed with its subtask; the job's handovers: %+v, its failures: %+v, its notes: %q",
+				g.moves, probedKeys, parallelism, j.Handovers, j.Failures, j.Notes), err)
 		}
 		r.Moved, r.Other = max(r.Moved, g.moved), max(r.Other, g.other)
 		o.Tell(fmt.Sprintf("for parallelism %s, %d of %d keys moved and waited %.0f ms at most, %.0f ms within a task manager; the others %.0f ms", parallelism, g.moves, probedKeys, g.moved, g.near, g.other))

@@ -50,7 +50,7 @@ func (d *Driver) leads(n *handover) bool {
 			return false
 		}
 		d.warm(n)
-	case e != nil && d.now.Sub(e.since) > d.opts.Times.Ready/2:
+	case e != nil && (d.now.Sub(e.since) > d.opts.Times.Ready/2 || n.until.Sub(d.now) < d.opts.Times.Ready/8): // or the handover is given up
 		d.forgo("it was not ready in time" + silent(e.placed, e.poised))
 	case e != nil && d.now.Sub(e.told) > d.opts.Times.Repeat:
 		d.sayBeside()
