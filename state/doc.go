@@ -16,7 +16,7 @@
 //	store.go     Open, Close
 //	notes.go     what Pebble writes down and nobody reads
 //	read.go      Load, Scan, Empty
-//	cursor.go    the iterator that Load keeps
+//	cursor.go    the iterators that Load keeps
 //	filter.go    the absence filter
 //	write.go     WriteEpoch
 //	sst.go       writing and reading sorted files

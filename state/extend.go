@@ -36,7 +36,7 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 }
 
 // Hold lets the store only add to its files, or ends that: others that are restored from them meanwhile
-// can be extended. It is at ease then. A chain that grows far too long is shortened all the same. Any goroutine.
+// can be extended. It is at ease then, and compacts nothing. A chain that grows far too long is shortened all the same. Any goroutine.
 func (s *Store) Hold(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
