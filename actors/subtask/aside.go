@@ -49,7 +49,7 @@ func (m *Machine) setAside(stays dataflow.KeyGroups, speed float64) {
 	m.aside = &aside{n: n, stays: stays, window: m.window}
 	m.aside.most = channel.Window{Rows: max(aheadRows, int64(speed*asideSeconds)), Bytes: max(aheadBytes, m.cfg.MemoryBudget/4)}
 	m.aside.window.Rows = max(m.window.Rows, min(maxRows, int64(speed*windowNanos/1e9)/int64(n)))
-	if m.newcomer = stays.Len() == 0; !m.newcomer && m.sparse() { // rows of keys that stay wait behind what is let in
+	if m.newcomer, m.swift = stays.Len() == 0, speed >= swiftSpeed; !m.newcomer && !m.swift && m.sparse() { // rows of keys that stay wait behind what is let in
 		m.window.Rows = max(1, max(int64(speed*easedNanos/1e9), sparseRows)/int64(n))
 		m.aside.window.Rows = m.window.Rows
 	}

@@ -136,10 +136,13 @@ func (w *moveWorld) arrive(next *bench, from, to int, old [2]*bench) {
 }
 
 // Behind a large store a subtask that keeps keys lets few rows in, however wide its first window was: those of these keys
-// would wait behind them. One that keeps none holds no sender up.
+// would wait behind them. One that keeps none holds no sender up, and one that was swift has no large store.
 func TestWindowOfHeir(t *testing.T) {
 	const first = 1000
-	for _, keeps := range []bool{true, false} {
+	for _, tt := range []struct {
+		speed      float64
+		keeps, few bool
+	}{{10_000, true, true}, {10_000, false, false}, {1e6, true, false}} {
 		w := &moveWorld{t: t, counts: map[int64]int{}}
 		build := func(a *subtask.Awaited) *bench {
 			return newBench(t, 1, runnerOf(t, w.build), func(c *subtask.Config) {
@@ -150,17 +153,17 @@ func TestWindowOfHeir(t *testing.T) {
 				}
 			})
 		}
-		old, a := build(nil), &subtask.Awaited{Speed: 10_000}
+		old, a := build(nil), &subtask.Awaited{Speed: tt.speed}
 		old.give(0, channel.Item{Kind: channel.Barrier, Epoch: 1, Moves: true})
-		if old.run(0); keeps {
+		if old.run(0); tt.keeps {
 			a.Legacy = old.passage.Legacy
 		}
 		next := build(a)
 		next.m.RunAhead()
 		sent := w.give(next, 0, 0, 8) + w.give(next, 0, 0, 8)
 		next.run(0)
-		if may := first + next.given[0] - sent; keeps != (may <= 256) {
-			t.Errorf("it keeps keys: %v; %d rows may come", keeps, may)
+		if may := first + next.given[0] - sent; tt.few != (may <= 256) {
+			t.Errorf("%+v: %d rows may come", tt, may)
 		}
 	}
 }

@@ -16,6 +16,7 @@ type speedState struct {
 	patience int64   // ns that are left of patienceNanos
 	eased    bool    // it had a head start lately, and has not run out of patience since
 	newcomer bool    // all its keys have moved: a barrier may wait behind its rows, but senders have others to serve
+	swift    bool    // the former subtasks had swiftSpeed
 	easedAt  int64   // its first turn, µs
 	recalled int64   // when it let state be read ahead last, µs
 	worked   int64   // ns of its turns since
@@ -47,6 +48,9 @@ const (
 	// sparseMicros is how long it lasts at least. What a large store compacts or reads ahead takes that long to pay
 	// for itself: to hurry with it would only take the processors from rows that are behind.
 	sparseMicros = 30_000_000
+
+	// swiftSpeed is in rows a second. Only state in memory allows it: a store that looks large then has the same rows many times.
+	swiftSpeed = 200_000
 
 	// patienceNanos is for how long rows that crowd come before state that is read ahead. A subtask that
 	// has fallen behind catches up sooner so; one that does not needs its state in memory first.
@@ -103,7 +107,7 @@ func (m *Machine) Measure(nanos int64) {
 // easeIsOver reports whether rows gain more from a hurry than they lose.
 func (m *Machine) easeIsOver() bool {
 	since := m.now - m.easedAt
-	return since > easedMicros || m.patience == 0 && (since > sparseMicros || !m.sparse())
+	return since > easedMicros || m.patience == 0 && (since > sparseMicros || m.swift || !m.sparse())
 }
 
 // wanted returns how many rows may wait in all inputs if so many take a nanosecond.
