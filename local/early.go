@@ -30,6 +30,15 @@ const (
 // early is that of this process.
 var early = earlyCollector{clock: clock.Wall(), heap: heapNow, collect: runtime.GC}
 
+// collectEarly is told of a handover. It leaves the collector alone where that is not Weir's to tune, as in a program that embeds it.
+func collectEarly(d time.Duration) {
+	heap.mu.Lock()
+	defer heap.mu.Unlock()
+	if heap.now != 0 {
+		early.watchFor(d)
+	}
+}
+
 // A heapState is what the runtime tells of its heap.
 type heapState struct {
 	used, live, goal uint64 // bytes: now, after the last round, at the end of the next

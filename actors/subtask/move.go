@@ -47,8 +47,8 @@ var ErrMoved = errors.New("its state had gone on in the next attempt, which came
 
 const (
 	goneMicros = 1_000_000 // an attempt is left to be ended, once the epoch at which its state moved is finished
-	shedAfter  = 3_000_000
-	shedMicros = 2_000 // from one slice to the next: nothing waits for that memory, and much for the processor
+	shedAfter  = 3_000_000 // from its first turn, in which rows that crowd come before it frees any
+	shedMicros = 2_000     // from one slice to the next: nothing waits for that memory, and much for the processor
 )
 
 // moving is what a machine knows of either side of a move.
