@@ -47,6 +47,8 @@ func (c *cursor) dear() bool {
 // A store that was restored from several has the files of each side by side in its sorted runs. It has a
 // cursor for each side, for one that crosses a seam opens another table of every run.
 type shelf struct {
+	open func(*pebble.IterOptions) (*pebble.Iterator, error)
+
 	mu    sync.Mutex
 	seams []int // key groups at which another side begins, ascending
 	kept  [mostSeams + 1]*cursor
@@ -58,8 +60,8 @@ const (
 	seamFiles = 4 // begin at a group that is one, at least
 )
 
-// take returns a cursor for the side of a key group. It sees all rows of db.
-func (s *shelf) take(db *pebble.DB, group int, doubt bool) (*cursor, error) {
+// take returns a cursor for the side of a key group.
+func (s *shelf) take(group int, doubt bool) (*cursor, error) {
 	s.mu.Lock()
 	side, _ := slices.BinarySearch(s.seams, group+1)
 	groups := dataflow.KeyGroups{To: math.MaxInt}
@@ -76,7 +78,7 @@ func (s *shelf) take(db *pebble.DB, group int, doubt bool) (*cursor, error) {
 		return c, nil
 	}
 	c.close()
-	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: doubt})
+	it, err := s.open(&pebble.IterOptions{UseL6Filters: doubt})
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +108,13 @@ func (s *shelf) drop() {
 		s.kept[i] = nil
 	}
 	s.age++
+}
+
+// sides returns the seams, which nobody changes.
+func (s *shelf) sides() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.seams
 }
 
 // divide finds the seams of a restored chain.

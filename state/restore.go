@@ -58,6 +58,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.mu.Lock()
 	s.next = nil // what is being built does not know these rows
 	s.mu.Unlock()
+	s.endPast()
 	s.setFilter(nil)
 	s.misses.Store(0)
 	for _, r := range refs {

@@ -96,7 +96,8 @@ func (o Options) validate() error {
 // Invariants:
 //   - the files of chain, linked in order, yield exactly the rows that Pebble holds
 //     within the owned groups;
-//   - a row that Pebble holds is in the filter, or the filter is not asked.
+//   - a row that Pebble holds is in the filter, or the filter is not asked;
+//   - a row that differs from what the past holds is in the filter of that.
 type Store struct {
 	opts    Options
 	fs      vfs.FS
@@ -112,6 +113,8 @@ type Store struct {
 
 	filter  atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
 	ease    atomic.Pointer[ease]   // nil: it is not at ease
+	past    atomic.Pointer[past]   // nil: all rows are read where they are now
+	loaded  atomic.Bool            // Pebble was asked for a row since the last epoch
 	ahead   atomic.Bool            // no row waits for it yet
 	leaving atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
 	misses  atomic.Int64           // look-ups without it that found nothing
@@ -212,7 +215,7 @@ func Open(o Options) (*Store, error) {
 		s.cancel(ErrClosed)
 		return nil, fmt.Errorf("state: opening Pebble in %s: %w", dbDir, err)
 	}
-	s.db = db
+	s.db, s.shelf.open = db, db.NewIter
 	s.setFilter(newFilter(0))
 	return s, nil
 }
@@ -363,6 +366,7 @@ func (s *Store) Close() error {
 	s.work.Wait()
 	s.write.Lock() // a WriteEpoch that is under way ends first
 	defer s.write.Unlock()
+	s.endPast()
 	s.shelf.clear()
 	err := s.db.Close()
 	s.setFilter(nil)

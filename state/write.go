@@ -91,8 +91,8 @@ type runStats struct{ bytes int64 }
 
 const hashBatch = 4096
 
-// writeRun writes the frozen rows and tells the filter and the presence map. Those
-// may then know rows that never become visible, which is harmless.
+// writeRun writes the frozen rows and tells the filter, the past and the presence map.
+// Those may then know rows that never become visible, which is harmless.
 func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (st runStats, err error) {
 	for _, f := range frozen {
 		for _, d := range f.Drops() {
@@ -100,6 +100,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 		}
 	}
 	run.drops = normalize(run.drops)
+	past := s.tendPast(len(run.drops) > 0)
 	hashes := make([]uint64, 0, hashBatch)
 	var places []place
 	var prefix [4]byte
@@ -137,6 +138,9 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 				hashes = hashes[:0]
 			}
 		}
+		if past != nil {
+			past = s.note(past, key)
+		}
 		st.bytes += int64(len(key) + len(value))
 		failed = run.add(key, value)
 		return failed == nil
@@ -148,6 +152,9 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 		return st, err
 	}
 	s.addHashes(hashes)
+	if past != nil {
+		s.noted(past)
+	}
 	s.mu.Lock()
 	s.present.add(places)
 	if s.next != nil {
