@@ -31,7 +31,7 @@ const lookEvery = 2 * time.Millisecond
 // minute that a head start has to be ready.
 const (
 	foldFor = 14 * time.Second // each file that is left makes every read dearer, for a minute
-	warmFor = 4 * time.Second  // twice
+	warmFor = 4 * time.Second  // three times
 )
 
 // inTime returns what tells whether so much time is not over yet.

@@ -60,9 +60,10 @@ func (s *Store) Held() bool {
 // held reports whether the chain is to stay as it is. s.mu is held.
 func (s *Store) held() bool { return len(s.chain) < s.holdsTo }
 
-// Warm does what the first rows would wait for: it fills the block cache, whose memory a new process has to be
-// given page by page, and reads the index and the filter of every file. What fails here fails for them, too.
+// Warm does what the first rows would wait for: it has the kernel read its files, fills the block cache, whose memory a new
+// process has to be given page by page, and reads the index and the filter of every file. What fails here fails for them, too.
 func (s *Store) Warm(ctx context.Context) {
+	s.prefetch(ctx, freeMemory())
 	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return
