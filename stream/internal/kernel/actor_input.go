@@ -82,7 +82,11 @@ func (p *actorInput[K, A, Out, In]) resolve(x *actors[K, A, Out], in *Rows[In], 
 	}
 	x.ids = x.ids[:n]
 	x.miss.reset()
-	p.find(x, in, i, x.ids)
+	if p.find(x, in, i, x.ids); len(x.miss.keys) >= loadMisses {
+		x.miss.worth = true
+	} else if !x.miss.worth { // else they were counted when they were foreseen
+		x.miss.count(n)
+	}
 	if n <= blockRows && len(in.Meta.Hashes) == len(in.Values) {
 		for _, b := range x.handles {
 			if w, ok := b.impl.(interface{ warm(hashes []uint32) }); ok {
@@ -135,9 +139,6 @@ func (p *actorInput[K, A, Out, In]) foresee(x *actors[K, A, Out], next spi.Batch
 // fetch loads what x.miss lists.
 func (x *actors[K, A, Out]) fetch() error {
 	t := &x.table
-	if len(x.miss.keys) >= loadMisses {
-		x.miss.worth = true
-	}
 	popped := int64(noBucket) // a key that is loaded with a timer of such a bucket has a reminder
 	if x.queue != nil && len(x.miss.keys) > 0 && x.index.earliest() > x.index.floor {
 		popped = x.index.floor
@@ -179,7 +180,7 @@ func (x *actors[K, A, Out]) Foresee(p int, next []spi.Batch, bytes int64) (seen 
 		rows += n
 		seen++
 	}
-	x.miss.worth = len(x.miss.keys)*loadWorth >= rows
+	x.miss.count(rows)
 	return seen, x.fetch()
 }
 

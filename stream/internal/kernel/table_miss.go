@@ -13,6 +13,8 @@ type misses struct {
 	buf    []byte
 	tmp    []byte
 	worth  bool // many rows have to be loaded: it is worth to look ahead
+
+	rows, missed int // that were counted since worth was decided
 }
 
 const (
@@ -61,4 +63,13 @@ func (m *misses) load(h spi.Host, got func(i int, row []byte) error) error {
 		return nil
 	}
 	return h.Load(m.probes, m.keys, got)
+}
+
+// count is told among how many rows those were found that are listed. A few rows decide nothing: a job
+// that keeps up gets no more at a time, and some of them are all of keys that it has.
+func (m *misses) count(rows int) {
+	m.rows, m.missed = m.rows+rows, m.missed+len(m.keys)
+	if m.missed >= loadMisses || m.rows >= loadMisses*loadWorth {
+		m.worth, m.rows, m.missed = m.missed*loadWorth >= m.rows, 0, 0
+	}
 }
