@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -33,6 +34,7 @@ func newPatience(r *raft.Raft, base time.Duration) *patience {
 	leader, _ := r.LeaderWithID()
 	p.found(leader != "")
 	go p.run(ctx)
+	go p.listen(ctx)
 	return p
 }
 
@@ -84,5 +86,22 @@ func (p *patience) run(ctx context.Context) {
 				break
 			}
 		}
+	}
+}
+
+// listen lets a follower give up a leader that is silent for half as long again as it may be. Raft looks only every one
+// to two time-outs, so one follower may refuse its vote to the other for three, and that one asks again after up to two.
+func (p *patience) listen(ctx context.Context) {
+	for left := p.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
+		due := p.base*3/2 + rand.N(p.base/4) // two that stand at once would both lose
+		if left = due - clock.Wall().Now().Sub(p.raft.LastContact()); left > 0 {
+			continue
+		}
+		p.mu.Lock()
+		if left = p.base; p.leader && p.raft.State() == raft.Follower {
+			p.wait(p.base + 1)
+			p.wait(p.base) // Raft looks at once when its time-out gets shorter
+		}
+		p.mu.Unlock()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -53,4 +54,23 @@ func TestVotesTakeLong(t *testing.T) {
 		}
 		defer v.close(t)
 	}
+}
+
+// Followers give up a dead leader though Raft's own next look is an hour away.
+func TestSilenceIsNoticed(t *testing.T) {
+	all := openThree(t, func(s logStore) logStore { return s })
+	for _, v := range all[1:] {
+		defer v.close(t)
+		await(t, "it knows who leads", func() bool { return v.Leader() != "" })
+		v.patience.mu.Lock()
+		v.patience.wait(2 * time.Hour)
+		v.patience.wait(time.Hour)
+		v.patience.mu.Unlock()
+	}
+	all[0].close(t)
+	await(t, "another one leads", func() bool {
+		_, one := all[1].Leads()
+		_, other := all[2].Leads()
+		return one || other
+	})
 }
