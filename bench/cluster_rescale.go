@@ -35,7 +35,7 @@ const (
 	probesAt     = float64(probedKeys) * float64(time.Second/probeEvery)
 	fullFor      = 10 * time.Second // how long the full rate is measured
 	steadyFor    = 10 * time.Second // a job runs before anything is measured, and is watched after each change
-	ordinaryFor  = 4                // times that its ordinary checkpoints are watched: about as long as both rescales, for the worst of more is worse
+	ordinaryFor  = 9                // times that its ordinary checkpoints are watched; no more of it counts than both rescales take, for the worst of more is worse
 	movedPercent = 70               // of the probed keys, at most: half of all have to move from 2 to 4, a third from 4 to 3
 	unbounded    = 1e9              // rows a second
 	idling       = 1000
@@ -133,6 +133,7 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 	if err != nil {
 		return r, err
 	}
+	began = rescaled.Add(-min(rescaled.Sub(began), upgraded.Sub(rescaled)))
 	r.Checkpoint = worstGaps(rows, began, rescaled).worst()
 	for i, parallelism := range rescales {
 		g := worstGaps(rows, ends[i], ends[i+1])

@@ -21,7 +21,7 @@ func benchClusterCommand() *cobra.Command {
 		Long: `Cluster starts three job managers, three task managers and a job with keyed state as processes
 on this machine, kills them in turn, and prints the worst of all repetitions. Then it changes the
 parallelism and the version of the running job, and prints how long rows waited. That takes
-9 minutes and 7 GB of disk; less with a smaller --state.`,
+10 minutes and 7 GB of disk; less with a smaller --state.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 0 || state < 1 || o.Interval <= 0 {
 				return fmt.Errorf("--repeat %d, --state %v, --checkpoint-interval %v: want more than 0 of each, or --repeat 0", o.Repeat, &state, o.Interval)
