@@ -92,8 +92,9 @@ func (p *patience) run(ctx context.Context) {
 // listen lets a follower give up a leader that is silent for half as long again as it may be. Raft looks only every one
 // to two time-outs, so one follower may refuse its vote to the other for three, and that one asks again after up to two.
 func (p *patience) listen(ctx context.Context) {
+	r := rand.New(rand.NewPCG(uint64(clock.Wall().Now().UnixNano()), 0))
 	for left := p.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
-		due := p.base*3/2 + rand.N(p.base/4) // two that stand at once would both lose
+		due := p.base*3/2 + time.Duration(r.Int64N(int64(p.base/4))) // two that stand at once would both lose
 		if left = due - clock.Wall().Now().Sub(p.raft.LastContact()); left > 0 {
 			continue
 		}
