@@ -1,16 +1,13 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -125,12 +122,13 @@ func (f *benchMainJob) runAll(cmd *cobra.Command) (err error) {
 	kind := "given"
 	needs := f.workload != bench.MadeActor
 	if needs && f.brokers == "" {
-		stop, err1 := f.startBroker(cmd.Context(), self)
+		b, err1 := startChildBroker(cmd.Context(), self)
 		if err1 != nil {
 			return err1
 		}
-		defer func() { err = errors.Join(err, stop()) }()
-		kind = "embedded"
+		defer func() { err = b.stop(err) }()
+		cmd.SetContext(b.lives)
+		f.brokers, kind = b.address, "embedded"
 	}
 	if needs && !f.loaded {
 		if err := f.load(cmd.Context(), int64(f.events)); err != nil {
@@ -245,32 +243,4 @@ func (f *benchMainJob) print(out io.Writer, results ...bench.MainJobResult) erro
 		fmt.Fprintf(out, "the flow takes %.2f times the CPU time\n", results[1].CPUSeconds/results[0].CPUSeconds)
 	}
 	return err
-}
-
-// startBroker starts the embedded broker in a child process, with its records in
-// memory.
-func (f *benchMainJob) startBroker(ctx context.Context, self string) (stop func() error, err error) {
-	child := exec.CommandContext(ctx, self, "broker", "--listen", "127.0.0.1:0")
-	child.Stderr = os.Stderr
-	child.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	out, err := child.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := child.Start(); err != nil {
-		return nil, fmt.Errorf("embedded broker: %w", err)
-	}
-	stop = func() error {
-		err := child.Process.Signal(syscall.SIGTERM)
-		if werr := child.Wait(); werr != nil && !errors.As(werr, new(*exec.ExitError)) { // it was told to
-			return errors.Join(err, werr)
-		}
-		return err
-	}
-	s := bufio.NewScanner(out)
-	if !s.Scan() {
-		return nil, errors.Join(errors.New("the embedded broker did not start"), s.Err(), stop())
-	}
-	f.brokers = s.Text()
-	return stop, nil
 }
