@@ -126,8 +126,14 @@ func (c *client) reach(ctx context.Context) error {
 func (c *client) answers(ctx context.Context, several int) error {
 	ctx, cancel := context.WithTimeout(ctx, c.patience/time.Duration(2*several-1))
 	defer cancel()
-	return c.call(ctx, "GET", "/overview", nil, new(any))
+	if err := c.call(ctx, "GET", "/overview", nil, new(any)); !errors.As(err, new(unknownUser)) {
+		return err
+	}
+	return nil // it is there, and tells which role the command itself needs
 }
+
+// An unknownUser is the answer of a job manager that does not accept the token.
+type unknownUser struct{ error }
 
 // errElecting is the answer of a job manager that knows of none that leads.
 var errElecting = errors.New("no job manager leads")
@@ -213,6 +219,8 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 			err := errors.New(strings.Join(refusal.Errors, "; "))
 			if resp.StatusCode == http.StatusServiceUnavailable {
 				err = electing{err}
+			} else if resp.StatusCode == http.StatusUnauthorized {
+				err = unknownUser{err}
 			}
 			return nil, nil, err
 		}

@@ -154,6 +154,8 @@ func TestTokenCommand(t *testing.T) {
 	run("want viewer|operator|submitter|admin", "token", "create", "--role", "boss", "--name", "ben")
 	run("revoked", "token", "revoke", "anna", "--secret-file", secret)
 	run("was revoked", "list")
+	run("this needs the role operator", "cancel", "x")
+	run("this needs the role admin", "token", "list")
 
 	for mode, want := range map[string]string{"": "Basic", "navigate": "Basic", "cors": "Bearer"} {
 		r := httptest.NewRequest("GET", "/jobs", nil)
