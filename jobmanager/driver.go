@@ -96,6 +96,7 @@ func (d *driver) run() {
 			}
 			d.step(ev.(job.Event), tick)
 		}
+		d.view.shared(d.Shares()) // not for each event: it takes as long as the job is wide
 	}
 }
 

@@ -32,6 +32,7 @@ type view struct {
 	held    histogram
 	banked  map[dataflow.OperatorID]sums
 	placed  []job.Placement
+	shares  []job.Share
 	stays   string // why it does not leave a drained node
 
 	questions int64 // asked for rows
@@ -47,6 +48,12 @@ func (v *view) runsOn(p []job.Placement, stays string) {
 			v.bank(node)
 		}
 	}
+}
+
+func (v *view) shared(all []job.Share) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.shares = all
 }
 
 func (v *view) where() []job.Placement {
@@ -68,7 +75,7 @@ func (v *view) reset() {
 func (v *view) end() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.mending, v.resting, v.copies, v.stays, v.placed = "", "", "", "", "", nil
+	v.trouble, v.mending, v.resting, v.copies, v.stays, v.placed, v.shares = "", "", "", "", "", nil, nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -191,6 +198,7 @@ type Info struct {
 	Checkpoints []checkpoint.Stat              `json:"checkpoints,omitempty"`
 	Sinks       map[dataflow.OperatorID]string `json:"sinks,omitempty"` // newest commit of each
 	Held        Histogram                      `json:"held"`            // times that epochs kept subtasks from their rows
+	Shares      []job.Share                    `json:"task_managers,omitempty"`
 	Operators   []OperatorInfo                 `json:"operators,omitempty"`
 	Slowest     []dataflow.OperatorID          `json:"slowest,omitempty"` // the chain that the others wait for
 	Edges       []EdgeInfo                     `json:"edges,omitempty"`
@@ -312,7 +320,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if halted == "" && (j.Phase == fsm.Running || j.Phase == fsm.Stopping) {
 		halted = v.quiet(at)
 	}
-	i.Stays, i.outdated = v.stays, halted != ""
+	i.Stays, i.Shares, i.outdated = v.stays, v.shares, halted != ""
 	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))

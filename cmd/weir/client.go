@@ -358,6 +358,12 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", o.Operator, eventTime(o.Watermark), cmp.Or(o.HeldBy, "-"), cmp.Or(strings.Join(counts, ", "), "-"))
 	}
+	if len(j.Shares) > 0 {
+		fmt.Fprintln(w, "\nTASK MANAGER\tSLOTS\tSUBTASKS\tWHY NONE")
+	}
+	for _, s := range j.Shares {
+		fmt.Fprintf(w, "%s\t%d\t%d\t%s\n", s.Node, s.Slots, s.Subtasks, cmp.Or(s.Why, "-"))
+	}
 	fmt.Fprintln(w, "\nCHECKPOINT\tKIND\tSTATUS\tMS\tHELD MS\tBYTES\tNEW BYTES\tREASON")
 	for _, s := range j.Checkpoints[max(0, len(j.Checkpoints)-infoCheckpoints):] {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%.2f\t%d\t%d\t%s\n", s.Epoch, s.Kind, s.Status, s.Duration.Milliseconds(), s.Held.Seconds()*1000, s.Bytes, s.NewBytes, s.Reason)

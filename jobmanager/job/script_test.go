@@ -283,6 +283,11 @@ func TestScripts(t *testing.T) {
 			if d.HasArg("why") {
 				w.printf("why: %s", cmp.Or(w.job().Reason, "no reason"))
 			}
+			if d.HasArg("shares") {
+				for _, s := range w.d.Shares() {
+					w.printf("%s", strings.TrimSpace(fmt.Sprintf("%s has %d slots, %d subtasks. %s", s.Node, s.Slots, s.Subtasks, s.Why)))
+				}
+			}
 			if why := w.d.Stays(); why != "" {
 				w.printf("stays: %s", why)
 			}

@@ -99,7 +99,9 @@ async function use() {
   await sees("Nothing has happened yet");
   location.hash = "";
   await until("the page of jobs", () => main.markup.includes("No jobs yet"));
-  jobs.push({...job, handovers: [{at_us: 6e7, what: "rescaled", text: "from parallelism 2 to 4"}]});
+  jobs.push({...job, handovers: [{at_us: 6e7, what: "rescaled", text: "from parallelism 2 to 4"}],
+    task_managers: [{node: "a", slots: 1, subtasks: 3}, {node: nasty, slots: 0, subtasks: 0, why_none: "it is drained" + nasty}]});
+  await until("where it runs", () => main.markup.includes("<b>a</b> has 3 subtasks in 1 slot<") && main.markup.includes("has none of it: it is drained"));
   await until("a rescale", () => main.markup.includes("1970-01-01 00:01:00 rescaled from parallelism 2 to 4"));
   await until("an edge", () => ["7/s", "1024 wait", "held 100%"].every(x => main.markup.includes(">" + x + "<")));
   document.onclick({preventDefault() {}, target: {closest: () => ({dataset: {edge: JSON.stringify(["job-1", nasty, "sink"])}})}});
