@@ -14,6 +14,7 @@ import (
 type reports struct {
 	now, before control.Report
 	heard       time.Time // now, by the clock of the job manager; zero when the job is over
+	ended       bool      // it has said why it reports no more
 }
 
 // quietFor is how long a node may leave out its reports, which come each second, until users are told.
@@ -27,13 +28,14 @@ func (v *view) quiet(now time.Time) string {
 	if len(nodes) == 0 {
 		return ""
 	}
+	slices.SortStableFunc(nodes, func(a, b string) int { return v.reports[a].heard.Compare(v.reports[b].heard) }) // others may wait for it
 	return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", nodes[0], v.reports[nodes[0]].heard.UTC().Format(time.RFC3339))
 }
 
 // quietNodes returns all such. v.mu is held.
 func (v *view) quietNodes(now time.Time) (nodes []string) {
 	for _, p := range v.placed {
-		if p.Node != "" && v.reports[p.Node].stale(now) {
+		if r := v.reports[p.Node]; p.Node != "" && r.stale(now) && !r.ended {
 			nodes = append(nodes, p.Node)
 		}
 	}

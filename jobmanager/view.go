@@ -101,6 +101,13 @@ func (v *view) message(m control.Message, now time.Time) {
 		m.Samples = nil
 		last := v.reports[m.Node].now
 		v.reports[m.Node] = reports{now: stuck(m, last), before: last, heard: now}
+	case control.Failed, control.Stopped:
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		if r, ok := v.reports[m.Target().Node]; ok {
+			r.ended = true
+			v.reports[m.Target().Node] = r
+		}
 	case control.Ready:
 		for _, n := range m.Notes {
 			v.note(fmt.Sprintf("attempt %d: %s", m.Attempt, n))

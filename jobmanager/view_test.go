@@ -35,6 +35,21 @@ func TestQuietNode(t *testing.T) {
 	}
 }
 
+// Those that have stopped for a node that stands still are not blamed beside it, or in its place.
+func TestQuietNodeIsTheCause(t *testing.T) {
+	v, began := new(view), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	v.runsOn([]job.Placement{{Node: "stopped"}, {Node: "failed"}, {Node: "later"}, {Node: "first"}}, "")
+	for node, second := range map[string]time.Duration{"stopped": 0, "failed": 0, "later": 3, "first": 1} {
+		v.message(control.Report{To: control.To{Node: node}}, began.Add(second*time.Second))
+	}
+	v.message(control.Stopped{To: control.To{Node: "stopped"}}, began)
+	v.message(control.Failed{To: control.To{Node: "failed"}}, began)
+	now := began.Add(time.Minute)
+	if all, said := v.quietNodes(now), v.quiet(now); strings.Join(all, " ") != "later first" || !strings.HasPrefix(said, "task manager first ") {
+		t.Errorf("quiet are %q, and users are told: %s", all, said)
+	}
+}
+
 // A subtask without a partition does not hold back the watermark that is shown, as it does not that of the job.
 func TestIdleWatermark(t *testing.T) {
 	plan := dataflow.Plan{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "out", Kind: dataflow.KindSink}}}}
