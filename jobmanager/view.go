@@ -26,7 +26,7 @@ type view struct {
 	results map[dataflow.OperatorID]string
 	trouble string
 	resting string   // until when the whole job waits to restart
-	mending string   // which region restarts
+	mending string   // which region restarts, or that its nodes are awaited
 	notes   []string // of restores, the last ones
 	copies  string   // progress of adopting
 	held    histogram
@@ -149,7 +149,7 @@ func (v *view) copying(text string) {
 }
 
 func (v *view) checkpoints(d *job.Driver, now time.Time) {
-	s, trouble, mending := d.Coordinator().Stats(), d.Coordinator().Trouble(now), d.Mending()
+	s, trouble, mending := d.Coordinator().Stats(), d.Coordinator().Trouble(now), cmp.Or(d.Mending(), d.Claiming())
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()

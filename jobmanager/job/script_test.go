@@ -278,7 +278,7 @@ func TestScripts(t *testing.T) {
 			w.out.Reset()
 			w.command(d)
 			if d.HasArg("trouble") {
-				w.printf("trouble: %s", cmp.Or(w.d.Mending(), w.d.Resting(), w.d.Coordinator().Trouble(w.now), "none"))
+				w.printf("trouble: %s", cmp.Or(w.d.Mending(), w.d.Claiming(), w.d.Resting(), w.d.Coordinator().Trouble(w.now), "none"))
 			}
 			if d.HasArg("why") {
 				w.printf("why: %s", cmp.Or(w.job().Reason, "no reason"))

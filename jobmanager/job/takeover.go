@@ -51,11 +51,18 @@ func (d *Driver) whole() bool {
 	})
 }
 
+// Claiming says for people what a job waits for that the log has as running; "" if it is not that.
+func (d *Driver) Claiming() string {
+	if d.stage != claiming {
+		return ""
+	}
+	return "a new job manager leads, and waits until " + stamp(d.gather) + " for the task managers that ran the job; without them it restarts"
+}
+
 // unclaimed gives up waiting: who has not come has stopped what it ran.
 func (d *Driver) unclaimed() {
 	if len(d.placed) == 0 {
-		d.taken = nil
-		d.enter(idle)
+		d.end(ending{phase: fsm.Restarting, reason: "no task manager ran it any more when a job manager led again", atOnce: true})
 		return
 	}
 	d.end(ending{phase: fsm.Restarting, reason: "not all task managers of the job came back to its new job manager"})
