@@ -392,6 +392,9 @@ func (m *Manager) restorePoint(ctx context.Context, s Submission) (*checkpoint.M
 	}
 	if s.Restore != "" {
 		man, ref, err := m.objects().LoadPath(ctx, s.Restore)
+		if errors.Is(err, objstore.ErrNotFound) {
+			return nil, nil, fmt.Errorf("there is no savepoint %q: give --restore the path that weir savepoint or weir stop printed, as weir info %s has it: %w", s.Restore, s.Pipeline, err)
+		}
 		if err != nil {
 			return nil, nil, err
 		}

@@ -64,6 +64,7 @@ func TestFlowChanges(t *testing.T) {
 		}
 	}
 	version("shop", "sales: count()")
+	run(`there is no savepoint "23": give --restore the path`, "run", file, "-s", "23")
 	run("", "run", file)
 	give(100)
 	run("", "rescale", "shops", "-p", "3")
@@ -79,11 +80,15 @@ func TestFlowChanges(t *testing.T) {
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)
 	}
+	version("[shop]", "sales: count(), last: max(till)")
+	if _, said, err := weir(t, "run", file, "-p", "2", "--job-manager", api.URL); err != nil || !strings.Contains(said, "goes on with this version, and keeps its state") {
+		t.Errorf("weir run of a job that runs said %q: %v", said, err)
+	}
 	if printed, said, err := weir(t, "stop", "shops", "--drain", "--job-manager", api.URL); err != nil || printed != "" || !strings.Contains(said, "has finished") {
 		t.Fatalf("stop --drain printed %q and said %q: %v", printed, said, err)
 	}
 	told, _, err := weir(t, "history", "shops", "--job-manager", api.URL)
-	if !regexp.MustCompile(`(?s)submitted.*rescaled +from parallelism 1 to 3.*upgraded.*finished`).MatchString(told) || strings.Count(told, "upgraded") != 1 {
+	if !regexp.MustCompile(`(?s)submitted.*rescaled +from parallelism 1 to 3.*upgraded.*finished`).MatchString(told) || strings.Count(told, "upgraded") != 2 {
 		t.Errorf("%v: the history is\n%s", err, told)
 	}
 	rows := linesIn(t, out)

@@ -98,6 +98,7 @@ func (c *client) reach(ctx context.Context) error {
 	soon, cancel := context.WithTimeout(ctx, c.patience)
 	defer cancel()
 	all := strings.Split(c.addr, ",")
+	var leaderless error // says more than that others are away
 	for {
 		var err error
 		again := false
@@ -109,10 +110,16 @@ func (c *client) reach(ctx context.Context) error {
 			if err = c.answers(soon, len(all)); err == nil {
 				return nil
 			}
+			if errors.Is(err, errElecting) {
+				leaderless = err
+			}
 			again = again || errors.Is(err, errElecting) || errors.Is(err, context.DeadlineExceeded)
 		}
 		if again && clock.Sleep(soon, clock.Wall(), 200*time.Millisecond) == nil {
 			continue
+		}
+		if leaderless != nil && ctx.Err() == nil {
+			return leaderless
 		}
 		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 			return fmt.Errorf("%s says nothing for %v: is a job manager there? --job-manager names it", c.addr, c.patience)
@@ -202,6 +209,9 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 	}
 	if method != http.MethodGet && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		return nil, nil, fmt.Errorf("the job manager at %s went away before it answered, and may or may not have done it: weir list and weir history tell: %w", c.addr, errors.Unwrap(err))
+	}
+	if err != nil && strings.Contains(err.Error(), "malformed HTTP") { // as Go's client says it
+		return nil, nil, fmt.Errorf("%s speaks no HTTP: give --job-manager the address of page and REST, not the one at which members join", c.addr)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("no job manager answers at %s: start one with weir dev, or name it with --job-manager: %w", c.addr, errors.Unwrap(err))
@@ -451,6 +461,9 @@ func (c *client) rescaleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rescale JOB | PIPELINE -p N", Short: "Give a job another parallelism while it runs", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("parallelism") && parallelism == 0 {
+				return fmt.Errorf("weir rescale: say how many subtasks operators are to have: weir rescale %s -p 4", args[0])
+			}
 			if parallelism < 1 {
 				return fmt.Errorf("weir rescale: --parallelism %d: say how many subtasks operators are to have, at least 1", parallelism)
 			}

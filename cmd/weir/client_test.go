@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -12,9 +13,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // A job that fails before it has run, or at its first records, is cancelled; one with a
@@ -67,6 +70,33 @@ func TestSilentJobManager(t *testing.T) {
 	defer l.Close()
 	c := &client{addr: l.Addr().String(), patience: 50 * time.Millisecond}
 	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "says nothing for 50ms: is a job manager there?") {
+		t.Errorf("error %v", err)
+	}
+}
+
+// One that answers, and knows of no leader, says more than those that are away, wherever it stands in the list.
+func TestNoMajority(t *testing.T) {
+	left := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		rest.Refuse(w, http.StatusServiceUnavailable, errElecting)
+	}))
+	defer left.Close()
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	c := &client{addr: left.URL + "," + gone.URL, patience: 2 * time.Second}
+	if err := c.reach(t.Context()); !errors.Is(err, errElecting) {
+		t.Errorf("error %v", err)
+	}
+}
+
+// The port of members is told from that of users.
+func TestPortOfMembers(t *testing.T) {
+	p, err := cluster.OpenPort(cluster.PortOptions{Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	c := &client{addr: p.Address(), patience: time.Minute}
+	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "not the one at which members join") {
 		t.Errorf("error %v", err)
 	}
 }

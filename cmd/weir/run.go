@@ -53,7 +53,9 @@ func (c *client) runCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if j.Resumed != nil {
+				if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
+					c.said.Linef("%s goes on with this version, and keeps its state", j.ID)
+				} else if j.Resumed != nil {
 					c.said.Linef("%s %v", j.ID, j.Resumed)
 				}
 				for _, n := range j.Notes {

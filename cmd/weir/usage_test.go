@@ -96,7 +96,10 @@ func TestClientRefusals(t *testing.T) {
 		t.Errorf("a job manager that dies meanwhile: error %v", err)
 	}
 	now = "any"
-	if _, _, err := weir(t, "rescale", "x", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: say how many") {
+	if _, _, err := weir(t, "rescale", "x", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "are to have: weir rescale x -p 4") {
+		t.Errorf("rescale without a number: %v", err)
+	}
+	if _, _, err := weir(t, "rescale", "x", "-p", "0", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: say how many") {
 		t.Errorf("rescale without a parallelism: error %v", err)
 	}
 }
