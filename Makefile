@@ -68,7 +68,7 @@ sim: tools ## 20,000 seeds of the tier-1 simulation, how soon it finds planted b
 	WEIR_STRESS_SEEDS=500 $(GO) test -timeout 60m -run 'SimulatedCluster' ./stream
 	WEIR_WAYS=50 $(GO) test -timeout 60m -run 'EveryWay' -v ./local
 
-faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a read_committed consumer (25 min)
+faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a read_committed consumer (an hour)
 	deploy/real/py.sh
 	WEIR_NO_SKIP=1 WEIR_FAULTS=full $(GO) test -timeout 120m -count=1 -v ./internal/faults/...
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/failpoint"
 )
 
 // A flow with a step that keeps state is killed again and again, and yet every number is in
@@ -12,6 +14,7 @@ import (
 func TestFlowExactlyOnce(t *testing.T) {
 	python(t)
 	w := newWorld(t, 997)
+	w.env = []string{failpoint.EnvSpoil + "=3"}
 	w.flow = filepath.Join("testdata", "numbers.yaml")
 	p := plan{kills: 4, rate: 2000, seed: uint64(time.Now().UnixNano())}
 	if os.Getenv("WEIR_FAULTS") == "full" {
