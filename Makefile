@@ -44,7 +44,7 @@ lakehouse: build ## a whole retail lakehouse with known answers, to look at; als
 cluster: tools bin/weir ## three job managers, three task managers and a broker as processes on loopback, running a job
 	@deploy/cluster.sh start
 
-test: tools ## all tests of the tree (14 min on 2 cores; the outside readers join in if python3 is there)
+test: tools ## all tests of the tree (18 min on 2 cores; the outside readers join in if python3 is there)
 	@deploy/real/py.sh || echo "SKIPPED: the checks by delta-rs and DuckDB: python3 with venv is missing"
 	$(GO) test -timeout 30m ./...
 	WEIR_STORM=6,2,1 WEIR_HISTORIES=1 $(GO) test -timeout 20m -count=1 -run 'Storm|Zombie|Linearizable' ./internal/faults # by itself: it has leases to keep
