@@ -2,6 +2,7 @@ package process
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -28,11 +29,18 @@ const beatLine = `{"alive":true}` + "\n"
 
 // environ returns the environment of a worker.
 func (l Limits) environ() []string {
-	if l.CPUs == 0 {
-		return nil
+	cpus := min(cmp.Or(l.CPUs, runtime.NumCPU()), runtime.NumCPU()) // more would only take memory
+	// Of two of a name the later counts.
+	env := append([]string{"MALLOC_ARENA_MAX=" + strconv.Itoa(1+cpus/cpusPerArena)}, os.Environ()...)
+	if l.CPUs != 0 {
+		env = append(env, "GOMAXPROCS="+strconv.Itoa(cpus))
 	}
-	return append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(min(l.CPUs, runtime.NumCPU()))) // more would only take memory
+	return env
 }
+
+// cpusPerArena share an arena of glibc's malloc, in which Pebble has its block cache. By itself glibc has eight for each. Goroutines go
+// from thread to thread, and so the cache from arena to arena: it takes three times its size, and rows wait for ever new pages.
+const cpusPerArena = 8
 
 // stateBudget returns what a worker may have of its share: the collector and the rows under way
 // need the rest.

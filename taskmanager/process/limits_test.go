@@ -2,6 +2,7 @@ package process
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -29,6 +30,30 @@ func TestWatch(t *testing.T) {
 		if !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+// malloc has few arenas in a worker, unless the user says how many.
+func TestArenas(t *testing.T) {
+	arenas := func(l Limits) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", "printf %s $MALLOC_ARENA_MAX")
+		cmd.Env = l.environ()
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(out)
+	}
+	t.Setenv("MALLOC_ARENA_MAX", "5")
+	if got := arenas(Limits{}); got != "5" {
+		t.Errorf("the user asks for 5, and it has %q", got)
+	}
+	if err := os.Unsetenv("MALLOC_ARENA_MAX"); err != nil {
+		t.Fatal(err)
+	}
+	if got := arenas(Limits{CPUs: 2}); got != "1" {
+		t.Errorf("it has %q for two processors", got)
 	}
 }
 
