@@ -71,7 +71,7 @@ func TestNoFileIsReadOnceClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	linked, _, err := s.storage.ReadObject(t.Context(), fileName(files[0]))
-	own, oerr := newNotesFS(s.ctx, s.fs).Open(files[0].Local)
+	own, oerr := newNotesFS(s).Open(files[0].Local)
 	if err = errors.Join(err, oerr); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"context"
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
@@ -66,6 +67,19 @@ func (s *Store) Hurry() {
 func (s *Store) atEase() bool {
 	e := s.ease.Load()
 	return s.ahead.Load() || e != nil && s.opts.Clock.Monotonic() < e.until
+}
+
+// The first rows behind a handover have no time to spare. A store of lingerBytes or more that was left lets them come before it gives back
+// its blocks and files.
+const (
+	lingerFor   = time.Second
+	lingerBytes = 16 << 20
+)
+
+func (s *Store) linger() {
+	if s.Held() && !s.opts.NoBackground && s.fileBytes() >= lingerBytes {
+		_ = clock.Sleep(context.Background(), s.opts.Clock, lingerFor) // nothing ends it
+	}
 }
 
 // tendEase is called after each epoch. s.write is held.

@@ -1,11 +1,17 @@
 package state
 
 import (
+	"errors"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -82,6 +88,50 @@ func TestHeldStoreDoesNotCompact(t *testing.T) {
 	for write(); s.SubLevels() > compactSubLevels; {
 		if err := clock.Sleep(t.Context(), clock.Wall(), time.Millisecond); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+// A merge or a compaction that is under way is given up then, long before the store is closed.
+func TestHeldStoreGivesUpItsWork(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 1)), openStore(t, Options{Shared: newShared(t), Total: 128, RebaseBytes: 1 << 40})
+	table, err := newNotesFS(s).Create(s.fs.PathJoin(s.opts.Dir, "some.sst"), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	for e, held := range []bool{false, true, false} {
+		s.Hold(held)
+		if _, err := s.WriteEpoch(t.Context(), dataflow.Epoch(e+1), []spi.Frozen{sample(r, 1000, 1000, 16)}); err != nil {
+			t.Fatal(err)
+		}
+		w := s.newRun(s.epoch)
+		merged := s.mergeInto(t.Context(), w, s.Files(), true)
+		w.abort()
+		_, compacted := table.Write([]byte("rows"))
+		if errors.Is(merged, errLeaving) != held || errors.Is(compacted, pebble.ErrCancelledCompaction) != held {
+			t.Errorf("held: %v; a merge comes to %v, a compaction to %v", held, merged, compacted)
+		}
+	}
+}
+
+// Only a large store that was left is in no hurry to be closed. None keeps a table.
+func TestStoreLingers(t *testing.T) {
+	for _, tt := range []struct {
+		held  bool
+		bytes int64
+		want  time.Duration
+	}{{true, lingerBytes, lingerFor}, {true, lingerBytes - 1, 0}, {false, lingerBytes, 0}} {
+		c := &hasty{Clock: clock.Wall()}
+		s := openStore(t, Options{Shared: newShared(t), Clock: c})
+		s.chain = []dataflow.FileRef{{Length: tt.bytes}}
+		s.Hold(tt.held)
+		dir := filepath.Join(s.opts.Dir, "pebble")
+		if err := errors.Join(os.WriteFile(filepath.Join(dir, "999999.sst"), nil, 0o644), s.Close()); err != nil || c.waited != tt.want {
+			t.Errorf("%+v: it waits for %v (%v)", tt, c.waited, err)
+		}
+		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%+v: its tables are there still (%v)", tt, err)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"container/heap"
 	"context"
+	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -91,6 +92,9 @@ func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef
 	return slices.Clone(chain[at : at+fanIn]), at == 0
 }
 
+// errLeaving ends a merge whose outcome would be thrown away.
+var errLeaving = errors.New("another store is about to take over")
+
 // mergeRun merges files and puts the outcome in their place. It reports whether it
 // did; a failure is logged, for the chain is good without it.
 func (s *Store) mergeRun(run []dataflow.FileRef, bottom bool) bool {
@@ -100,7 +104,7 @@ func (s *Store) mergeRun(run []dataflow.FileRef, bottom bool) bool {
 	err := s.mergeInto(s.ctx, w, run, bottom)
 	if err != nil {
 		w.abort()
-		if s.ctx.Err() == nil {
+		if s.ctx.Err() == nil && !errors.Is(err, errLeaving) {
 			s.opts.Log.Warn("epoch files not merged", "dir", s.opts.Dir, "error", err)
 		}
 		return false
@@ -151,6 +155,8 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 		if n&127 == 0 {
 			if p.step(); ctx.Err() != nil {
 				return context.Cause(ctx)
+			} else if s.leaving.Load() {
+				return errLeaving
 			}
 		}
 		r := next[0]

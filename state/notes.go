@@ -1,7 +1,6 @@
 package state
 
 import (
-	"context"
 	"io"
 	"os"
 	"slices"
@@ -15,14 +14,14 @@ import (
 // tables are on disk. What Pebble notes for its next start (manifest, catalog of external
 // files, options, markers) has a name and no content, so that no disk can be too full for
 // it. Pebble would take that for the end of the process, with its locks held. Tables can
-// no longer be written or read once ctx is over.
+// no longer be written or read once the store is closed, nor written while it is leaving.
 type notesFS struct {
 	vfs.FS
 	notes vfs.FS // in memory
-	ctx   context.Context
+	store *Store
 }
 
-func newNotesFS(ctx context.Context, fs vfs.FS) notesFS { return notesFS{fs, vfs.NewMem(), ctx} }
+func newNotesFS(s *Store) notesFS { return notesFS{s.fs, vfs.NewMem(), s} }
 
 // of returns where a file is.
 func (fs notesFS) of(name string) vfs.FS {
@@ -40,21 +39,21 @@ func (note) WriteAt(p []byte, _ int64) (int, error) { return len(p), nil }
 func (note) Preallocate(int64, int64) error         { return nil }
 
 // A table is written or read by a compaction, for whose end a DB waits that is closed. That learns of a write
-// that failed only at the end of its file.
+// that failed only at the end of its file: so one that comes to nothing is told before the handover, which has no time for that.
 type table struct {
 	vfs.File
-	ctx context.Context
+	store *Store
 }
 
 func (t table) Write(p []byte) (int, error) {
-	if t.ctx.Err() != nil {
+	if t.store.ctx.Err() != nil || t.store.leaving.Load() {
 		return 0, pebble.ErrCancelledCompaction
 	}
 	return t.File.Write(p)
 }
 
 func (t table) ReadAt(p []byte, off int64) (int, error) {
-	if t.ctx.Err() != nil {
+	if t.store.ctx.Err() != nil {
 		return 0, pebble.ErrCancelledCompaction
 	}
 	return t.File.ReadAt(p, off)
@@ -65,7 +64,7 @@ func (fs notesFS) noted(name string, f vfs.File, err error) (vfs.File, error) {
 	case err != nil:
 		return nil, err
 	case fs.of(name) != fs.notes:
-		return table{f, fs.ctx}, nil
+		return table{f, fs.store}, nil
 	}
 	return note{f}, nil
 }
@@ -90,12 +89,19 @@ func (fs notesFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if err != nil || fs.of(name) == fs.notes {
 		return f, err
 	}
-	return table{f, fs.ctx}, nil
+	return table{f, fs.store}, nil
+}
+
+// Remove leaves the tables of a closed store to Close, which knows whether there is a hurry.
+func (fs notesFS) Remove(name string) error {
+	if fs.of(name) != fs.notes && fs.store.ctx.Err() != nil {
+		return nil
+	}
+	return fs.of(name).Remove(name)
 }
 
 func (fs notesFS) Link(from, to string) error             { return fs.of(to).Link(from, to) }
 func (fs notesFS) Rename(from, to string) error           { return fs.of(to).Rename(from, to) }
-func (fs notesFS) Remove(name string) error               { return fs.of(name).Remove(name) }
 func (fs notesFS) Stat(name string) (vfs.FileInfo, error) { return fs.of(name).Stat(name) }
 func (fs notesFS) Lock(name string) (io.Closer, error)    { return fs.notes.Lock(name) }
 func (fs notesFS) OpenDir(name string) (vfs.File, error)  { return fs.notes.OpenDir(name) }

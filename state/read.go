@@ -96,16 +96,17 @@ func (s *Store) loadFrom(from *shelf, ask []int, keys [][]byte, sparse, doubt bo
 // Sparse reports whether so many rows lie so far from each other, in files of this disk, that
 // most blocks are not asked for.
 func (s *Store) Sparse(rows int) bool {
-	if rows < fewRows || !s.Settled() {
-		return false
-	}
+	return rows >= fewRows && s.Settled() && s.fileBytes()/int64(rows) > 4*blockBytes
+}
+
+// fileBytes returns the size of the files that the chain names, with the rows of other key groups.
+func (s *Store) fileBytes() (all int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var all int64
 	for i := range s.chain {
 		all += s.chain[i].Length
 	}
-	return all/int64(rows) > 4*blockBytes
+	return all
 }
 
 // fewRows is the number below which it does not matter how rows lie. They are got one by one while files are

@@ -229,7 +229,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
 		Cache:                 s.opts.Shared.cache,
 		FileCache:             s.opts.Shared.files,
-		FS:                    newNotesFS(s.ctx, s.fs),
+		FS:                    newNotesFS(s),
 		FormatMajorVersion:    storeFormat,
 		DisableWAL:            true,
 		MemTableSize:          256 << 10,            // never used
@@ -364,6 +364,7 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	s.cancel(ErrClosed)
 	s.work.Wait()
+	s.linger()
 	s.write.Lock() // a WriteEpoch that is under way ends first
 	defer s.write.Unlock()
 	s.endPast()
