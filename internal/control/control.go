@@ -121,6 +121,7 @@ type (
 		// No sink is opened until a Deploy Confirms.
 		Beside   *Beside `json:"beside,omitempty"`
 		Confirms bool    `json:"confirms,omitempty"` // the attempt is here already
+		Kept     []Kept  `json:"kept,omitempty"`     // files before those of each of Parts, which the head start holds
 		// Takes gives the node subtasks of an attempt that runs, whose process is gone. Subtasks are all that
 		// it has from now on. It stands for this Halt, which names the new ones among others.
 		Takes   *Halt   `json:"takes,omitempty"`
@@ -309,6 +310,7 @@ type (
 		Started  bool                 `json:"started,omitempty"`  // rows flow
 		Poised   bool                 `json:"poised,omitempty"`   // it has a head start and is ready for rows; said until it is confirmed
 		Holds    dataflow.Epoch       `json:"holds,omitempty"`    // with the state of this checkpoint; workers of older builds do not say
+		Keeps    bool                 `json:"keeps,omitempty"`    // it and all who pass this on know Deploy.Kept
 		Regions  Regions              `json:"regions,omitempty"`  // as Ready said
 	}
 	// Report is the attempt's metrics, for people.

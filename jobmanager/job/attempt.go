@@ -46,7 +46,7 @@ func (d *Driver) deploy() {
 			return
 		}
 		if d.confirms = reserved != 0; d.confirms {
-			d.placed, d.early = d.early.placed, nil
+			d.placed, d.holds, d.early = d.early.placed, d.early.held(), nil
 		}
 		d.planned = false
 		d.enter(deploying)
@@ -82,6 +82,8 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 			d.failed(control.Failed{Reason: err.Error()})
 			return
 		}
+	} else {
+		msg, d.holds = msg.Without(d.holds), nil
 	}
 	d.note(Info, "deploying", "attempt", j.Attempt, "restored", msg.Restored)
 	d.sayDeploy(msg, d.placed)

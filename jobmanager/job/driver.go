@@ -153,6 +153,7 @@ type Driver struct {
 	next     *handover                               // what is being prepared beside the attempt that runs; nil: nothing
 	early    *headStart                              // of that; nil: it has none
 	confirms bool                                    // the attempt had one, and is not running yet
+	holds    []dataflow.Part                         // by that one, until it is told
 	lagging  []string                                // nodes of such a one whose key groups have yet to catch up
 	behind   *ending                                 // what follows when the output of its epoch is committed
 	ending   *ending                                 // what follows when the attempt has stopped

@@ -28,6 +28,8 @@ type headStart struct {
 	told   time.Time       // when Deploy was said last
 	rounds int             // later checkpoints that it was given
 	fixed  bool            // some node cannot follow them
+	wordy  bool            // some node has to be told all files each time
+	had    []dataflow.Part // what all held before that of deploy, and are not told again
 
 	epoch  dataflow.Epoch              // whose parts it is passed; 0: none is triggered yet
 	passed map[dataflow.SubtaskID]bool // with all files in the checkpoint store
@@ -148,6 +150,7 @@ func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Man
 // give lets the head start open the state of a checkpoint.
 func (d *Driver) give(n *handover, m *checkpoint.Manifest) {
 	e := d.early
+	e.had = e.held()
 	n.warming, e.poised, e.since = false, map[string]bool{}, d.now
 	e.deploy.Parts, e.deploy.Beside = m.Parts, &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan, Epoch: m.Epoch, Heirs: e.heirs}
 	d.sayBeside()
@@ -155,7 +158,15 @@ func (d *Driver) give(n *handover, m *checkpoint.Manifest) {
 
 func (d *Driver) sayBeside() {
 	d.early.told = d.now
-	d.sayDeploy(d.early.deploy, d.early.placed)
+	d.sayDeploy(d.early.deploy.Without(d.early.had), d.early.placed)
+}
+
+// held returns the parts that all its nodes have, and need not be told again.
+func (e *headStart) held() []dataflow.Part {
+	if e.wordy || e.fixed || len(e.poised) < len(e.placed) {
+		return nil
+	}
+	return e.deploy.Parts
 }
 
 // tellEarly sends a message to every node of the head start.
@@ -172,7 +183,7 @@ func (d *Driver) heardEarly(m control.Message) {
 	switch m := m.(type) {
 	case control.Running:
 		if e := d.early; m.Poised && runsOn(e.placed, m.Node) && (m.Holds == 0 || m.Holds == e.deploy.Beside.Epoch) {
-			e.poised[m.Node], e.fixed = true, e.fixed || m.Holds == 0
+			e.poised[m.Node], e.fixed, e.wordy = true, e.fixed || m.Holds == 0, e.wordy || !m.Keeps
 			d.tend()
 		}
 	case control.Failed:

@@ -37,6 +37,7 @@ type world struct {
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes can give an attempt a head start
 	follows bool            // and that can follow checkpoints
+	keeps   []string        // nodes that say so; with any, each epoch adds a file to the state
 	spreads bool            // over nodes that join
 	moves   bool            // and have heirs
 	regions control.Regions // as nodes say them
@@ -173,6 +174,9 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	case control.Prepare:
 		w.printf("%s: prepare attempt %d%s from epoch %d%s", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored, map[bool]string{true: ", in the job's process"}[m.Stays])
 	case control.Deploy:
+		if len(m.Kept) > 0 {
+			w.printf("%s: is not told again %d files of one part", to.Node, slices.MaxFunc(m.Kept, func(a, b control.Kept) int { return a.Files - b.Files }).Files)
+		}
 		if m.Beside != nil {
 			w.printf("%s: attempt %d of %v beside %d%s", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt, map[bool]string{true: fmt.Sprint(" with epoch ", m.Beside.Epoch)}[w.follows])
 			for _, h := range m.Beside.Heirs {
@@ -231,7 +235,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	case control.Deploy:
 		switch {
 		case m.Beside != nil && w.follows:
-			say(control.Running{To: to, Poised: true, Holds: m.Beside.Epoch})
+			say(control.Running{To: to, Poised: true, Holds: m.Beside.Epoch, Keeps: slices.Contains(w.keeps, to.Node)})
 		case m.Beside != nil:
 			say(control.Running{To: to, Poised: true})
 		case m.Takes != nil:
@@ -247,6 +251,9 @@ func (w *world) told(m control.Message) (says []job.Event) {
 			p := dataflow.Part{Subtask: s, Operators: map[dataflow.OperatorID]dataflow.OpState{}}
 			if w.output && s.Chain == "count" {
 				p.Commits = []dataflow.CommitHandle{{Sink: "out", Subtask: s.Index, Epoch: m.Epoch}}
+			}
+			for e := dataflow.Epoch(1); e <= m.Epoch && len(w.keeps) > 0 && s.Chain == "count"; e++ {
+				p.Files = append(p.Files, dataflow.FileRef{Epoch: e, Object: fmt.Sprint(s, e), Length: 1})
 			}
 			say(control.Acked{To: to, Epoch: m.Epoch, Part: p})
 		}
@@ -312,6 +319,7 @@ func (w *world) command(d *datadriven.TestData) {
 		w.nodesAre(names, n)
 		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
 		w.moves, w.spreads = d.HasArg("moves"), d.HasArg("spreads")
+		d.MaybeScanArgs(w.t, "keeps", &w.keeps)
 		interval := time.Second
 		if d.HasArg("seldom") { // checkpoints do not fill the script
 			interval = time.Hour

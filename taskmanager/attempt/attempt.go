@@ -185,7 +185,7 @@ func New(d control.Deploy, node string) *Machine {
 		m.subtasks, m.started = nil, true
 	}
 	if d.Beside != nil {
-		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, heirs: d.Beside.Heirs, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
+		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, heirs: d.Beside.Heirs, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
 	}
 	return m
 }

@@ -37,11 +37,20 @@ func (m *Machine) poised(ev Poised) {
 
 // follow brings a head start on to a later checkpoint. A Deploy that finds it busy comes again.
 func (m *Machine) follow(d control.Deploy) {
-	if h := m.ahead; h != nil && h.poised.Poised && h.epoch == 0 && d.Beside.Epoch > h.poised.Holds {
-		h.held, h.waiting, h.poised.Poised, h.poised.Holds = d.Parts, nil, false, d.Beside.Epoch
-		m.do(Follow{d.Parts})
+	h := m.ahead
+	if h == nil || !h.poised.Poised || h.epoch != 0 || d.Beside.Epoch <= h.poised.Holds {
+		return
 	}
+	d, ok := d.Whole(h.held)
+	if !ok {
+		m.fail(control.Failed{Reason: otherCheckpoint})
+		return
+	}
+	h.held, h.waiting, h.poised.Poised, h.poised.Holds = d.Parts, nil, false, d.Beside.Epoch
+	m.do(Follow{d.Parts})
 }
+
+const otherCheckpoint = "its head start was from another checkpoint"
 
 // tellCut passes a part of the last epoch on towards the next attempt.
 func (m *Machine) tellCut(e dataflow.Epoch, p dataflow.Part) {
@@ -117,8 +126,9 @@ func (m *Machine) confirm(d control.Deploy) {
 	if h == nil { // doubled
 		return
 	}
-	if h.epoch != 0 && h.epoch != d.Restored {
-		m.fail(control.Failed{Reason: "its head start was from another checkpoint"})
+	d, ok := d.Whole(h.held)
+	if !ok || h.epoch != 0 && h.epoch != d.Restored {
+		m.fail(control.Failed{Reason: otherCheckpoint})
 		return
 	}
 	m.ahead = nil

@@ -2,6 +2,7 @@ package attempt
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -129,6 +130,43 @@ func TestHeadStartFollows(t *testing.T) {
 	got := next.Step(Message{uploaded[1].(Send).Message})
 	if len(got) != 1 || len(got[0].(RunAhead).Parts[0].Files) != 3 {
 		t.Errorf("after the upload it does %+v, want a run with three files", got)
+	}
+}
+
+// A head start is told only the files that it lacks, and goes on from all of them or not at all.
+func TestHeadStartKeepsFiles(t *testing.T) {
+	plan := planOf(t, 1)
+	parts := func(objects ...string) []dataflow.Part {
+		p := dataflow.Part{Subtask: dataflow.SubtaskID{Chain: "count"}}
+		for _, o := range objects {
+			p.Files = append(p.Files, dataflow.FileRef{Object: o})
+		}
+		return []dataflow.Part{p}
+	}
+	later := control.Deploy{Parts: parts("a", "b"), Beside: &control.Beside{Epoch: 2}}.Without(parts("a"))
+	last := control.Deploy{Parts: parts("a", "b", "c"), Confirms: true}.Without(parts("a", "b"))
+	begin := func(held []dataflow.Part) *Machine {
+		m := New(control.Deploy{Plan: plan, Parts: held, Beside: &control.Beside{Plan: plan, Epoch: 1}}, "w")
+		if !m.Step(Poised{})[0].(Send).Message.(control.Running).Keeps {
+			t.Fatal("it does not say that it keeps them")
+		}
+		return m
+	}
+	m := begin(parts("a"))
+	if got := m.Step(Message{later})[0].(Follow).Parts; !reflect.DeepEqual(got, parts("a", "b")) {
+		t.Errorf("it follows to %+v", got)
+	}
+	if got := m.Step(Message{last})[0].(Confirm).Parts; !reflect.DeepEqual(got, parts("a", "b", "c")) {
+		t.Errorf("it is confirmed with %+v", got)
+	}
+	for _, d := range []control.Deploy{later, last} {
+		if got := fmt.Sprint(begin(parts("other")).Step(Message{d})); !strings.Contains(got, otherCheckpoint) {
+			t.Errorf("with other files it does %s, want a failure", got)
+		}
+		d.Attempt = 2
+		if v, _ := new(Roster).Judge(d); v != Missed {
+			t.Errorf("a node without the head start has the verdict %d", v)
+		}
 	}
 }
 

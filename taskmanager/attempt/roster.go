@@ -23,7 +23,7 @@ const (
 	Begin                   // an attempt begins, when those before it, of the same job, are over
 	Deliver                 // it is for an attempt that is here
 	Confirms                // it is for one that is here with a head start, when those before it are over
-	Missed                  // the head start that it confirms is not here: answer Failed
+	Missed                  // the head start that it confirms or adds to is not here: answer Failed
 	Gone                    // nothing of the attempt is here: answer Stopped
 )
 
@@ -42,7 +42,7 @@ func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	switch here := slices.Contains(r.live, to); {
 	case d.Confirms && here:
 		return Confirms, before
-	case d.Confirms:
+	case d.Confirms || d.Kept != nil && !here:
 		return Missed, nil
 	case here:
 		if deploys {
