@@ -66,7 +66,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	a.keep = keep
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: jobs, Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
-		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Log: opts.Log,
+		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: opts.Log,
 	}); err != nil {
 		a.Workers.Close()
 		return nil, err

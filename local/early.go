@@ -17,18 +17,24 @@ type earlyCollector struct {
 	clock   clock.Clock
 	heap    func() heapState
 	collect func()
+	lend    func(bytes int64) // makes the room larger until the next round is over
 
 	mu    sync.Mutex
 	until time.Duration // monotonic; 0: it does not watch
+	idle  heapState     // when it saw last that a round had ended
 }
 
 const (
 	earlyEvery = 100 * time.Millisecond
 	earlyLive  = 64 << 20 // a round over less is short
+
+	calmBytes  = 48 << 20 // are allocated from a head start's last word until the rows behind it have caught up, as a rule
+	calmEvery  = 10 * time.Millisecond
+	calmWithin = time.Second
 )
 
 // early is that of this process.
-var early = earlyCollector{clock: clock.Wall(), heap: heapNow, collect: runtime.GC}
+var early = earlyCollector{clock: clock.Wall(), heap: heapNow, collect: runtime.GC, lend: heap.lend}
 
 // collectEarly is told of a handover. It leaves the collector alone where that is not Weir's to tune, as in a program that embeds it.
 func collectEarly(d time.Duration) {
@@ -68,19 +74,41 @@ func (e *earlyCollector) watchFor(d time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.until == 0 {
+		e.idle = e.heap()
 		go e.watch()
 	}
 	e.until = e.clock.Monotonic() + d
 }
 
 func (e *earlyCollector) watch() {
-	for idle := e.heap(); e.watches(); {
-		if h := e.heap(); h.rounds != idle.rounds {
-			idle = h
-		} else if h.pauses == idle.pauses && h.due() { // one that is under way would be followed by another
+	for e.watches() {
+		if h, collects := e.look(); !collects && h.due() { // one that is under way would be followed by another
 			e.collect()
 		}
 		_ = clock.Sleep(context.Background(), e.clock, earlyEvery) // nothing ends it
+	}
+}
+
+// look returns how the heap is, and whether a round is under way. That is known only while it watches.
+func (e *earlyCollector) look() (h heapState, collects bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if h = e.heap(); h.rounds != e.idle.rounds {
+		e.idle = h
+	}
+	return h, e.until != 0 && h.pauses != e.idle.pauses
+}
+
+// calm keeps rounds away from the last barrier: it waits for one that is under way, and makes room so that the next is not due soon.
+func (e *earlyCollector) calm(ctx context.Context) {
+	h, collects := e.look()
+	for until := e.clock.Monotonic() + calmWithin; collects && h.live >= earlyLive; h, collects = e.look() {
+		if e.clock.Monotonic() >= until || clock.Sleep(ctx, e.clock, calmEvery) != nil {
+			return
+		}
+	}
+	if h.used += calmBytes; h.due() {
+		e.lend(int64((h.used-h.live)/2*3 - (h.goal - h.live)))
 	}
 }
 

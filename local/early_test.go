@@ -56,6 +56,54 @@ func TestEarlyCollector(t *testing.T) {
 	}
 }
 
+// Before the last barrier a round that is under way is waited for, and the next is put off.
+func TestCalm(t *testing.T) {
+	const mib = 1 << 20
+	idle := heapState{used: 300 * mib, live: 300 * mib, goal: 390 * mib, rounds: 1, pauses: 2}
+	for _, tt := range []struct {
+		name   string
+		used   uint64
+		lasts  int // looks, for which a round is under way
+		waited time.Duration
+		lent   int64
+	}{
+		{"there is room", 305, 0, 0, 0},
+		{"a round is due soon", 352, 0, 0, 60 * mib},
+		{"one is under way", 380, 3, 3 * calmEvery, 0},
+		{"it does not end", 380, 1 << 30, calmWithin, 0},
+	} {
+		c, looks, lent := &hasty{Clock: clock.Wall()}, 0, int64(0)
+		e := &earlyCollector{clock: c, until: time.Minute, idle: idle, lend: func(n int64) { lent += n }}
+		e.heap = func() heapState {
+			h := idle
+			if looks++; looks <= tt.lasts {
+				h.used, h.pauses = tt.used*mib, 3
+			} else if tt.lasts > 0 {
+				h.rounds, h.pauses = 2, 4
+			} else {
+				h.used = tt.used * mib
+			}
+			return h
+		}
+		if e.calm(t.Context()); c.now != tt.waited || lent != tt.lent {
+			t.Errorf("%s: it waits for %v and lends %d MiB, want %v and %d", tt.name, c.now, lent/mib, tt.waited, tt.lent/mib)
+		}
+	}
+}
+
+// hasty is a clock whose time passes at once for who would wait.
+type hasty struct {
+	clock.Clock
+	now time.Duration
+}
+
+func (c *hasty) Monotonic() time.Duration { return c.now }
+
+func (c *hasty) NewTimer(d time.Duration) clock.Timer {
+	c.now += d
+	return c.Clock.NewTimer(0)
+}
+
 // The names are those of this Go's metrics, and a round has its pauses.
 func TestHeapNow(t *testing.T) {
 	before := heapNow()

@@ -15,6 +15,7 @@ type heapLimit struct {
 
 	mu               sync.Mutex
 	least, most, now int64 // now is 0 until it is first set
+	lent             int64 // beyond now, until the next round is over
 }
 
 // heap is that of this process.
@@ -28,8 +29,18 @@ func (h *heapLimit) between(least, most int64) {
 		runtime.SetFinalizer(&round{h}, (*round).over)
 	}
 	h.least, h.most = least, most
-	h.now = h.wanted()
+	h.now, h.lent = h.wanted(), 0
 	h.set(h.now)
+}
+
+// lend raises the limit until the next round is over, by a quarter in all at most.
+func (h *heapLimit) lend(bytes int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.now != 0 {
+		h.lent = min(h.lent+bytes, h.now/4, h.most-h.now)
+		h.set(h.now + h.lent)
+	}
 }
 
 // wanted lets what lives grow by a quarter and some until the collector works again.
@@ -45,8 +56,8 @@ type round struct{ *heapLimit }
 func (r *round) over() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if limit := r.wanted(); limit > r.now || limit < r.now/8*7 {
-		r.now = limit
+	if limit := r.wanted(); limit > r.now || limit < r.now/8*7 || r.lent != 0 {
+		r.now, r.lent = limit, 0
 		r.set(limit)
 	}
 	runtime.SetFinalizer(r, (*round).over)

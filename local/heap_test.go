@@ -38,4 +38,18 @@ func TestHeapLimitFollowsWhatLives(t *testing.T) {
 	await("less lives", func(n int64) bool { return n < before+lives/2 })
 	h.between(1<<39, 1<<40)
 	await("the budget is large", func(n int64) bool { return n == 1<<39 })
+	h.lend(1 << 20)
+	await("what was lent is taken back", func(n int64) bool { return n == 1<<39 })
+}
+
+// What is lent adds up to a quarter of the limit, and keeps to what the process may have.
+func TestHeapLimitLends(t *testing.T) {
+	for _, tt := range []struct{ now, most, want int64 }{{1000, 9000, 1200}, {400, 9000, 500}, {1000, 1050, 1050}, {0, 0, 0}} {
+		var limit atomic.Int64
+		h := &heapLimit{set: limit.Swap, now: tt.now, most: tt.most}
+		h.lend(100)
+		if h.lend(100); limit.Load() != tt.want {
+			t.Errorf("twice 100 beyond %d, of %d at most: the limit is %d, want %d", tt.now, tt.most, limit.Load(), tt.want)
+		}
+	}
 }

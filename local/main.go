@@ -228,7 +228,7 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
 		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: up, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
-		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Log: log,
+		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: log,
 	}); err != nil {
 		return nil, errors.Join(err, a.end())
 	}

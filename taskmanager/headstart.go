@@ -67,6 +67,9 @@ func (a *attempt) follow(parts []dataflow.Part) {
 			a.inbox.Put(failure(dataflow.SubtaskID{}, err, false))
 			return
 		}
+		if calm := a.m.opts.Calm; calm != nil {
+			calm(h.ctx)
+		}
 		a.inbox.Put(decide.Poised{Eager: slices.Clone(h.eager)})
 	})
 }

@@ -2,6 +2,7 @@ package taskmanager
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -57,8 +58,10 @@ type Options struct {
 	Crowded func() bool
 	// Scarce is told that it is such a time, for so long from now. It must not block.
 	Scarce func(time.Duration)
-	Clock  clock.Clock  // the wall clock
-	Log    *slog.Logger // discards
+	// Calm is called before a head start says that it is ready for rows. It returns when the process has nothing else on its hands.
+	Calm  func(context.Context)
+	Clock clock.Clock  // the wall clock
+	Log   *slog.Logger // discards
 }
 
 func (o *Options) validate() error {
