@@ -143,7 +143,8 @@ func (c *clusterRun) handOvers(o ClusterOptions) (r ClusterPauses, err error) {
 				g.moves, probedKeys, parallelism, j.Handovers, j.Failures, j.Notes), err)
 		}
 		r.Moved, r.Other = max(r.Moved, g.moved), max(r.Other, g.other)
-		o.Tell(fmt.Sprintf("for parallelism %s, %d of %d keys moved and waited %.0f ms at most, %.0f ms within a task manager; the others %.0f ms", parallelism, g.moves, probedKeys, g.moved, g.near, g.other))
+		o.Tell(fmt.Sprintf("for parallelism %s, %d of %d keys moved and waited %.0f ms at most, %.0f ms within a task manager; the others %.0f ms, until %+.1f s from the move",
+			parallelism, g.moves, probedKeys, g.moved, g.near, g.other, g.late.Seconds()))
 	}
 	o.Tell(fmt.Sprintf("ordinary checkpoints were watched for %.0f s, the rescales for %.0f s", rescaled.Sub(began).Seconds(), upgraded.Sub(rescaled).Seconds()))
 	r.Upgrade = worstGaps(rows, upgraded, c.now()).worst()
@@ -223,7 +224,8 @@ type gaps struct {
 	moved float64 // of keys whose state came into another memory
 	near  float64 // of those, on the same task manager
 	other float64
-	moves int // keys of the first kind
+	moves int           // keys of the first kind
+	late  time.Duration // from the first row of such a key in its new memory to the end of the longest gap of the others
 }
 
 func (g gaps) worst() float64 { return max(g.moved, g.other) }
@@ -233,14 +235,21 @@ func worstGaps(rows []probe, from, to time.Time) (g gaps) {
 	type key struct {
 		last       probe
 		gap        float64
+		ended      int64
 		moved, far bool
 	}
 	slices.SortFunc(rows, func(a, b probe) int { return int(a.At - b.At) })
 	keys := map[int64]key{}
+	var moved, ended int64
 	for _, row := range rows {
 		k, ok := keys[row.Key]
 		if at := time.Unix(0, row.At); ok && !at.Before(from) && !at.After(to) {
-			k.gap = max(k.gap, float64(time.Duration(row.At-k.last.At)-probeEvery)/float64(time.Millisecond))
+			if gap := float64(time.Duration(row.At-k.last.At)-probeEvery) / float64(time.Millisecond); gap > k.gap {
+				k.gap, k.ended = gap, row.At
+			}
+			if row.Since != k.last.Since {
+				moved = cmp.Or(moved, row.At)
+			}
 			k.moved, k.far = k.moved || row.Since != k.last.Since, k.far || row.Node != k.last.Node
 		}
 		k.last = row
@@ -248,10 +257,15 @@ func worstGaps(rows []probe, from, to time.Time) (g gaps) {
 	}
 	for _, k := range keys {
 		if !k.moved {
-			g.other = max(g.other, k.gap)
+			if k.gap > g.other {
+				g.other, ended = k.gap, k.ended
+			}
 		} else if g.moved, g.moves = max(g.moved, k.gap), g.moves+1; !k.far {
 			g.near = max(g.near, k.gap)
 		}
+	}
+	if moved != 0 && ended != 0 {
+		g.late = time.Duration(ended - moved)
 	}
 	return g
 }

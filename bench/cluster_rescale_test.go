@@ -11,7 +11,7 @@ func TestWorstGaps(t *testing.T) {
 		return probe{Key: key, At: int64(time.Duration(ms) * time.Millisecond), Node: node, Since: since}
 	}
 	rows := []probe{at(1, 0, 7, 1), at(1, 500, 7, 1), at(2, 500, 7, 1), at(3, 500, 7, 1), at(1, 600, 7, 1), at(3, 560, 7, 2), at(3, 760, 7, 2), at(2, 800, 8, 2), at(1, 5000, 7, 1)}
-	if got, want := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)), (gaps{moved: 290, near: 190, other: 90, moves: 2}); got != want {
+	if got, want := worstGaps(rows, time.UnixMilli(550), time.UnixMilli(900)), (gaps{moved: 290, near: 190, other: 90, moves: 2, late: 40 * time.Millisecond}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
