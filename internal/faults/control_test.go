@@ -43,15 +43,13 @@ func TestWithoutAckChainStateIsLost(t *testing.T) {
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.AckChain), failpoint.EnvSpoil + "=2"}
 	w.startFeed(2000, 0)
 	for range 2 {
-		r := w.start()
-		r.until("an epoch is complete after an aborted one", func() bool {
-			log := r.logged()
-			at := abortedLine.FindStringIndex(log)
-			return at != nil && completeLine.MatchString(log[at[1]:])
-		})
-		r.kill()
+		// Death comes when an epoch is complete after an aborted one, and no later: a Kafka
+		// writer that hears of it commits the forgotten transaction too, as it frees its ids.
+		w.start(failpoint.EnvPoints + "=" + string(failpoint.RaftAfter) + ":2").untilDead()
 	}
 	last := w.start(failpoint.EnvSpoil + "=")
+	sent := w.feed.sent.Load()
+	last.until("each key has a number that no aborted epoch had", func() bool { return w.feed.sent.Load() > sent+2*w.keys })
 	n := w.finishFeed(true)
 	last.until("the last numbers are in the topic", func() bool { return w.sink.has(n-1, n-w.keys) })
 	last.drain()
