@@ -66,6 +66,71 @@ func TestPace(t *testing.T) {
 	}
 }
 
+// readsFS notes the longest read of any file.
+type readsFS struct {
+	vfs.FS
+	longest atomic.Int64
+}
+
+type readsFile struct {
+	vfs.File
+	fs *readsFS
+}
+
+func (f *readsFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	file, err := f.FS.Open(name, o...)
+	return readsFile{file, f}, err
+}
+
+func (f readsFile) ReadAt(p []byte, offset int64) (int, error) {
+	for n := f.fs.longest.Load(); int64(len(p)) > n && !f.fs.longest.CompareAndSwap(n, int64(len(p))); {
+		n = f.fs.longest.Load()
+	}
+	return f.File.ReadAt(p, offset)
+}
+
+// At ease a compaction reads its files in slices, with rests between them. A row is read at once, however large.
+func TestCompactionReadsAtEase(t *testing.T) {
+	const rowBytes = 3 * rowsAhead / 2
+	for _, tt := range []struct {
+		atEase bool
+		rows   int
+	}{{false, 3}, {true, 3}, {true, 6}} { // files below and above compactionAhead
+		atEase := tt.atEase
+		r, fs := rand.New(rand.NewPCG(1, 1)), &readsFS{FS: vfs.NewMem()}
+		s := openStore(t, Options{Shared: newShared(t), FS: fs, Dir: "/s", Total: 128, RebaseBytes: 1 << 40})
+		s.queue.setReady(false)
+		var rows *sorted
+		for e := range dataflow.Epoch(2) {
+			rows = sample(r, tt.rows, tt.rows, rowBytes)
+			if _, err := s.WriteEpoch(t.Context(), e+1, []spi.Frozen{rows}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if atEase {
+			s.Ahead(false)
+		}
+		isRight := func(_ int, row []byte) error {
+			if !slices.Equal(row, rows.rows[1]) {
+				return errors.New("another row was read")
+			}
+			return nil
+		}
+		fs.longest.Store(0)
+		if err := s.get(rows.keys[1], 0, isRight); err != nil || fs.longest.Load() < rowBytes {
+			t.Errorf("at ease: %v; a row is read %d bytes at a time (%v)", atEase, fs.longest.Load(), err)
+		}
+		fs.longest.Store(0)
+		s.queue.setReady(true)
+		if err := s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil || (fs.longest.Load() < rowBytes) != atEase {
+			t.Errorf("at ease: %v; a compaction reads %d bytes at a time (%v)", atEase, fs.longest.Load(), err)
+		}
+		if err := s.get(rows.keys[1], 0, isRight); err != nil {
+			t.Errorf("at ease: %v; after the compaction: %v", atEase, err)
+		}
+	}
+}
+
 // A store that is about to be left compacts nothing, however many runs it gets. It does again when it is not.
 func TestHeldStoreDoesNotCompact(t *testing.T) {
 	r, s := rand.New(rand.NewPCG(1, 1)), openStore(t, Options{Shared: newShared(t), Total: 128, RebaseBytes: 1 << 40})

@@ -182,12 +182,12 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: o, groups: o.Groups,
-		storage: &storage{sources: map[string]*source{}},
-		panes:   map[dataflow.StateID]bool{},
-		pins:    map[uint64]*pin{},
-		owned:   map[string]struct{}{},
-		local:   make(chan struct{}),
+		panes: map[dataflow.StateID]bool{},
+		pins:  map[uint64]*pin{},
+		owned: map[string]struct{}{},
+		local: make(chan struct{}),
 	}
+	s.storage = &storage{store: s, sources: map[string]*source{}}
 	s.fs = lazyFS{o.FS, s.atEase}
 	s.queue = &queue{shared: o.Shared, store: s, ready: true}
 	close(s.local)
