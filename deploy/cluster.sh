@@ -93,7 +93,7 @@ start() {
 
 		  export WEIR_JOB_MANAGER=$rest
 		  $weir nodes
-		  deploy/cluster.sh kill jm-1     # the job goes on under another job manager
+		  deploy/cluster.sh kill jm-1     # the first in that list; the job goes on under another
 		  deploy/cluster.sh kill tm-1     # it restarts from its last checkpoint on the others
 		  deploy/cluster.sh add tm-1      # or jm-1, or a new one: tm-4
 		  $weir nodes drain tm-2          # the job leaves it
