@@ -35,6 +35,11 @@ func ByFile(cmd *cobra.Command) {
 
 // ByVariable lets flags of cmd be WEIR_ variables: those named, or all.
 func ByVariable(cmd *cobra.Command, names ...string) {
+	for _, name := range names {
+		if f := cmd.Flag(name); f != nil && !strings.Contains(f.Usage, Variable(name)) {
+			f.Usage += " ($" + Variable(name) + ")"
+		}
+	}
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var errs []error

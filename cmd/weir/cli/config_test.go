@@ -89,3 +89,17 @@ func TestByFileRefuses(t *testing.T) {
 		t.Errorf("a wrong variable: %v", err)
 	}
 }
+
+// The help of a flag names its variable, once.
+func TestHelpNamesVariables(t *testing.T) {
+	cmd := &cobra.Command{}
+	cmd.Flags().String("job-manager", "", "where")
+	cmd.Flags().String("lake", "", "tables; else WEIR_LAKE")
+	cmd.Flags().String("limit", "", "rows")
+	ByVariable(cmd, "job-manager", "lake")
+	for name, want := range map[string]string{"job-manager": "where ($WEIR_JOB_MANAGER)", "lake": "tables; else WEIR_LAKE", "limit": "rows"} {
+		if got := cmd.Flag(name).Usage; got != want {
+			t.Errorf("--%s: %q, want %q", name, got, want)
+		}
+	}
+}
