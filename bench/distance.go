@@ -23,6 +23,7 @@ type DistanceOptions struct {
 	Events      int64
 	Repeat      int                                                      // runs of each way, in turn
 	StateBudget int64                                                    // bytes, of all processes together
+	CPUs        int                                                      // of each of two processes; 0: all
 	Alone       func(ctx context.Context, query string) (float64, error) // events per CPU second of the query in one process
 	Tell        func(string)                                             // hears what is done
 }
@@ -32,6 +33,7 @@ type DistanceResult struct {
 	Bench   string          `json:"bench"`
 	Events  int64           `json:"events"`
 	Repeat  int             `json:"repetitions"`
+	CPUs    int             `json:"job_cpus"`
 	Queries []QueryDistance `json:"queries"`
 	Machine Machine         `json:"machine"`
 	Commit  string          `json:"commit"`
@@ -48,7 +50,7 @@ type QueryDistance struct {
 
 // Distance runs Nexmark queries in one process, and with a subtask of each operator in either of two task managers.
 func Distance(ctx context.Context, o DistanceOptions) (r DistanceResult, err error) {
-	r = DistanceResult{Bench: "distance", Events: o.Events, Repeat: o.Repeat, Machine: ThisMachine(), Commit: Commit()}
+	r = DistanceResult{Bench: "distance", Events: o.Events, Repeat: o.Repeat, CPUs: o.CPUs, Machine: ThisMachine(), Commit: Commit()}
 	// A virtual machine may give memory that has been free for some seconds back to its host, and pay ten times as
 	// much to touch it again. So one process rests for as long as it takes to start a cluster, or it alone had it cheap.
 	var starting time.Duration
@@ -95,7 +97,7 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool, 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget / 2}}
+	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget / 2, cpus: o.CPUs}}
 	defer f.close()
 	began := f.now()
 	if err := f.start(8 * time.Second); err != nil {

@@ -41,6 +41,7 @@ type fleetSize struct {
 	slots             int   // of each task manager
 	sockets           bool  // rows go over unix sockets
 	budget            int64 // for state, bytes; 0: as by default
+	cpus              int   // of a job on each task manager; 0: all
 }
 
 // A process is one of them, in all its lives.
@@ -84,6 +85,9 @@ func (f *fleet) start(lease time.Duration) error {
 		}
 		if f.size.budget > 0 {
 			p.args = append(p.args, "--state-budget", strconv.FormatInt(f.size.budget, 10))
+		}
+		if f.size.cpus > 0 {
+			p.args = append(p.args, "--job-cpus", strconv.Itoa(f.size.cpus))
 		}
 		f.workers = append(f.workers, p)
 		if err := f.run(p); err != nil {

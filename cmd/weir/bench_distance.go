@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"text/tabwriter"
 
@@ -22,10 +23,14 @@ func benchDistanceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "distance", Short: "Measure what it costs that rows go to another process", Args: cobra.NoArgs,
 		Long: `Distance runs Nexmark queries in one process, and then in two task managers on this machine, with half of
-the subtasks in each. It prints events per CPU second, of all processes and all runs of each way together.`,
+the subtasks, memory and processors in each. It prints events per CPU second, of all processes and all runs of
+each way together.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 1 {
 				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
+			}
+			if err := local.CheckJobLimits(0, o.CPUs); err != nil {
+				return err
 			}
 			if o.Weir, err = os.Executable(); err != nil {
 				return err
@@ -59,6 +64,7 @@ the subtasks in each. It prints events per CPU second, of all processes and all 
 	cli.AddFormat(cmd, &output)
 	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries")
 	cmd.Flags().IntVar(&o.Repeat, "repeat", 5, "runs of each way, in turn")
+	cmd.Flags().IntVar(&o.CPUs, "job-cpus", max(1, runtime.GOMAXPROCS(0)/2), "processors of either task manager's job, by default half of this machine's; 0: both contend for all")
 	cmd.Flags().Var(&events, "events", "events to make")
 	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of the one process or of both together")
 	return cmd
