@@ -41,7 +41,7 @@ demo: packs ## run the retail jobs on real records in one process (90 s after th
 lakehouse: build ## a whole retail lakehouse with known answers, to look at; also read by Spark after deploy/real/spark.sh (20 s after the build)
 	@$(GO) run ./examples/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)
 
-cluster: tools bin/weir ## three job managers, three task managers and a broker as processes on loopback, running a job
+cluster: tools bin/weir ## three job managers, three task managers, a broker and an S3 server on loopback, running a job (3 min the first time)
 	@deploy/cluster.sh start
 
 test: tools ## all tests of the tree (18 min on 2 cores; the outside readers join in if python3 is there)
@@ -127,5 +127,5 @@ tidy: tools ## go.mod, go.sum and formatting as they must be (seconds; fetches m
 clean: ## remove what the build made
 	rm -rf bin demo-data cluster-data
 
-ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (35 min)
+ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (45 min)
 	.ci/run

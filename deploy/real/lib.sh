@@ -14,12 +14,12 @@
 #	ready           exit 0 when it answers, having made what tests find there
 #	environment     print what tests read
 #
-# then calls serve.
+# then calls serve. WEIR_SERVER_DIR names another folder for the server's data and log.
 set -euo pipefail
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 real=$root/.real
-dir=$real/$name/s-$port
+dir=${WEIR_SERVER_DIR:-$real/$name/s-$port}
 endpoint=http://127.0.0.1:$port
 
 die() { echo "$(basename "$0"): $*" >&2; exit 1; }

@@ -86,6 +86,7 @@ type register struct {
 	times  map[string]int
 	rows   atomic.Int64
 	closed atomic.Int64 // distinct
+	paid   atomic.Int64 // rows that a checkout made
 }
 
 func watchBaskets(t *testing.T, brokers string) *register {
@@ -105,6 +106,7 @@ func watchBaskets(t *testing.T, brokers string) *register {
 				var b struct {
 					Household int64 `json:"household_id"`
 					Basket    int64 `json:"basket_id"`
+					Reason    string
 				}
 				if err := json.Unmarshal(r.Value, &b); err != nil {
 					t.Errorf("closed basket %s: %v", r.Value, err)
@@ -114,6 +116,9 @@ func watchBaskets(t *testing.T, brokers string) *register {
 				id := fmt.Sprint(b.Household, "/", b.Basket)
 				if g.times[id]++; g.times[id] == 1 {
 					g.closed.Add(1)
+				}
+				if b.Reason == retail.Checkout {
+					g.paid.Add(1)
 				}
 				g.rows.Add(1)
 			})
