@@ -18,7 +18,9 @@ func Match(m *Manifest, g *dataflow.Graph) (removed []dataflow.OperatorID) {
 		}
 	}
 	for _, s := range m.States {
-		removed = append(removed, s.Operator)
+		if m.Plan.Graph.Operator(s.Operator) != nil { // else it is listed only to keep its number taken
+			removed = append(removed, s.Operator)
+		}
 	}
 	slices.Sort(removed)
 	removed = slices.Compact(removed)
@@ -34,13 +36,17 @@ func holds(op *dataflow.Operator, st dataflow.OpState) bool {
 
 // A RemovedError lists operators of a checkpoint that the new graph lacks.
 type RemovedError struct {
-	Epoch     dataflow.Epoch
+	Epoch     dataflow.Epoch // 0: the one that a running job will take
 	Operators []dataflow.OperatorID
 }
 
 // Error names them and the cure.
 func (e *RemovedError) Error() string {
-	return fmt.Sprintf("epoch %d holds state of operators that the job no longer has: %v; give them back their names, or drop their state with --allow-non-restored-state", e.Epoch, e.Operators)
+	holder := fmt.Sprint("epoch ", e.Epoch)
+	if e.Epoch == 0 {
+		holder = "the version that runs"
+	}
+	return fmt.Sprintf("%s holds state of operators that the job no longer has: %v; give them back their names, or drop their state with --allow-non-restored-state", holder, e.Operators)
 }
 
 // Files returns the files that subtask s of a new plan restores from parts,

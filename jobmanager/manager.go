@@ -340,16 +340,12 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 		return "", err
 	}
 	if from != nil {
-		if err := job.CheckRestore(from, &plan, s.SkipState); err != nil {
+		j.SkipState = s.SkipState || forgone(m.machine.job(s.Replaces), from)
+		if err := s.check(from, &plan, j.SkipState); err != nil {
 			return "", err
 		}
 		if s.Restore != "" && !s.LoseOutput {
 			if err := m.checkOutput(ctx, from, *ref); err != nil {
-				return "", err
-			}
-		}
-		if s.CheckStates != nil {
-			if err := s.CheckStates(from.States); err != nil {
 				return "", err
 			}
 		}
@@ -367,7 +363,12 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	}
 	if s.Replaces != "" {
 		j.ID = s.Replaces
-		return j.ID, m.replace(j)
+		if coming := m.nextOf(m.machine.job(j.ID)); coming != nil {
+			if err := s.check(coming, &plan, s.SkipState); err != nil {
+				return "", err
+			}
+		}
+		return j.ID, m.replace(j, !s.SkipState)
 	}
 	r := m.append(ctx, fsm.Command{Submit: submit})
 	if r.Err != nil {

@@ -42,10 +42,10 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	} else {
 		from = &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: m.machine.pipeline(j.Pipeline).States}
 	}
-	p.States = job.Fates(from, &plan.Graph)
-	err = job.CheckRestore(from, &plan, s.SkipState)
-	if s.CheckStates != nil {
-		err = errors.Join(err, s.CheckStates(from.States))
+	taken := cmp.Or(m.nextOf(j), from)
+	p.States = job.Fates(taken, &plan.Graph)
+	if err = s.check(from, &plan, s.SkipState || forgone(j, from)); err == nil && taken != from {
+		err = s.check(taken, &plan, s.SkipState)
 	}
 	if now := s.job(plan); err == nil && j.Phase == fsm.Running {
 		now.ID = id

@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"errors"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -17,10 +18,32 @@ func (m *Manager) Live(name dataflow.Pipeline) *fsm.Job {
 	return m.machine.job(p.Job)
 }
 
+// check refuses a checkpoint that a submission cannot go on from, or not without a loss, unless skip.
+func (s *Submission) check(from *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
+	if err := job.CheckRestore(from, plan, skip); err != nil || s.CheckStates == nil {
+		return err
+	}
+	return s.CheckStates(from.States)
+}
+
+// nextOf returns what is known of the next checkpoint of a job, nil unless that runs.
+func (m *Manager) nextOf(j *fsm.Job) *checkpoint.Manifest {
+	if j == nil || j.Phase != fsm.Running {
+		return nil
+	}
+	return job.Coming(j, m.machine.pipeline(j.Pipeline))
+}
+
+// forgone reports whether from has state that the user let the running version of a job drop. The next version
+// begins there if this one fails first, and is not asked again.
+func forgone(j *fsm.Job, from *checkpoint.Manifest) bool {
+	return j != nil && j.Phase == fsm.Running && j.SkipState && job.CheckRestore(from, &j.Plan, false) != nil
+}
+
 // replace lets the job of j.ID go on as j says: by a handover, unless it is about to end. Else it
 // is stopped as a shutdown of the cluster does, and whatever fails, a driver has it again: nobody's
-// patience may cut this short. One that is held begins with what j says.
-func (m *Manager) replace(j fsm.Job) error {
+// patience may cut this short. One that is held begins with what j says. strict is that of job.Upgrade.
+func (m *Manager) replace(j fsm.Job, strict bool) error {
 	d, err := m.driver(j.ID)
 	if err != nil {
 		if now := m.machine.job(j.ID); now == nil || now.Phase != fsm.Suspended {
@@ -33,7 +56,7 @@ func (m *Manager) replace(j fsm.Job) error {
 		return r.Err
 	}
 	if p := m.machine.job(j.ID).Phase; p != fsm.Stopping && p != fsm.Cancelling {
-		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { return job.Upgrade{ID: id, Job: j} })
+		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { return job.Upgrade{ID: id, Job: j, Strict: strict} })
 		if !errors.Is(err, job.ErrFailed) { // else the old code may never run long enough
 			return err
 		}

@@ -131,3 +131,71 @@ func TestUpgradeHasSecrets(t *testing.T) {
 		t.Errorf("with one that is: %v", err)
 	}
 }
+
+type tally struct{ N int64 }
+
+func (a *tally) Receive(stream.Context[number], number) { a.N++ }
+
+// tallying is a version of a job with one keyed operator of that name.
+func tallying(name string) Build {
+	return func(g *stream.Graph) error {
+		in := stream.Read(g, "in", gen.Sequence(gen.Forever, func(i int64) number { return number{i % 10} }, gen.Rate(1000)))
+		stream.Discard(stream.Actors(stream.KeyBy(in, func(n number) int64 { return n.ID }), name, func() *tally { return new(tally) }), "out")
+		return nil
+	}
+}
+
+// The next version takes over what the running one holds, whichever made the newest checkpoint. What was
+// given up once is no loss any more.
+func TestUpgradeIsJudgedByWhatRuns(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"a": tallying("a"), "b": tallying("b")}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	seldom := fsm.Options{Checkpoint: checkpoint.Options{Interval: time.Hour}}
+	id, err := c.Run(ctx, RunRequest{Pack: "a", Name: "job", Options: seldom})
+	if err != nil {
+		t.Fatal(err)
+	}
+	runs := func() {
+		t.Helper()
+		for {
+			j, err := c.Jobs.Job(string(id))
+			if err != nil || j.Phase.Terminal() {
+				t.Fatalf("the job is %s: %s: %v", j.Phase, j.Reason, err)
+			} else if j.Phase == fsm.Running {
+				return
+			} else if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, step := range []struct {
+		when, pack, lost string
+		agreed, atOnce   bool
+	}{
+		{when: "before the first checkpoint", pack: "b", lost: "[a]"},
+		{when: "with the user's word", pack: "b", agreed: true},
+		{when: "back, while the next attempt starts", pack: "a", lost: "[b]", atOnce: true},
+		{when: "back, before a checkpoint of b", pack: "a", lost: "[b]"},
+		{when: "to the same, before a checkpoint of b", pack: "b"},
+		{when: "to the same, behind one", pack: "b"},
+		{when: "back, behind one", pack: "a", lost: "[b]"},
+		{when: "back, with the user's word", pack: "a", agreed: true},
+	} {
+		r := RunRequest{Pack: step.pack, Options: seldom, SkipState: step.agreed}
+		if !step.atOnce {
+			runs()
+			if p, err := c.Preview(ctx, r, "job"); err != nil || (p.Refused == "") != (step.lost == "") || !strings.Contains(p.Refused, step.lost) {
+				t.Fatalf("the plan %s: %+v, %v; want the loss of %q", step.when, p, err, step.lost)
+			}
+		}
+		if _, err := c.Upgrade(ctx, r, "job"); (err == nil) != (step.lost == "") || err != nil && !strings.Contains(err.Error(), step.lost) {
+			t.Fatalf("the upgrade %s: %v; want the loss of %q", step.when, err, step.lost)
+		}
+	}
+	runs()
+}

@@ -9,7 +9,18 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
+
+// Coming returns what is known of the next checkpoint of a running job. A new version goes on from that,
+// and the newest that there is may be of the version before.
+func Coming(j *fsm.Job, p *fsm.Pipeline) *checkpoint.Manifest {
+	all := dataflow.Part{Operators: map[dataflow.OperatorID]dataflow.OpState{}}
+	for _, op := range j.Plan.Graph.Operators {
+		all.Operators[op.Name] = dataflow.OpState{}
+	}
+	return &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: p.States, Parts: []dataflow.Part{all}}
+}
 
 // CheckRestore refuses a plan that cannot take over the state of m. skip: the user agreed
 // that what is gone from the job is dropped.

@@ -252,7 +252,7 @@ func (d *Driver) handle(ev Event) {
 		}
 	case Upgrade:
 		if !d.hold(ev) {
-			d.handOver(&handover{asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial})
+			d.upgrade(ev)
 		}
 	case Take:
 		if d.hold(ev) {

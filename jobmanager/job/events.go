@@ -46,9 +46,10 @@ type (
 	// Upgrade hands the job over to other code and settings, those of Job, or with Trial tells
 	// whether the nodes could run them.
 	Upgrade struct {
-		ID    int
-		Job   fsm.Job
-		Trial bool
+		ID     int
+		Job    fsm.Job
+		Trial  bool
+		Strict bool // it may lose nothing of what runs, whatever Job.SkipState says of older checkpoints
 	}
 	// Take takes a checkpoint or a savepoint now.
 	Take struct {

@@ -47,6 +47,18 @@ const handoverAgain = time.Second
 // ErrFailed is why a handover came to nothing whose next attempt was not prepared yet.
 var ErrFailed = errors.New("the job failed meanwhile and restarts as it was")
 
+// upgrade refuses code that could not go on from the last checkpoint of the attempt that runs. That need
+// not be the one that ran, or failed, when it was asked for.
+func (d *Driver) upgrade(ev Upgrade) {
+	if d.stage == running {
+		if err := CheckRestore(Coming(d.job, d.pipe), &ev.Job.Plan, !ev.Strict); err != nil {
+			d.reply(ev.ID, checkpoint.Ref{}, err)
+			return
+		}
+	}
+	d.handOver(&handover{asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial})
+}
+
 // handOver lets a running job go on as n says.
 func (d *Driver) handOver(n *handover) {
 	n.heard, n.until = map[string]bool{}, d.now.Add(d.opts.Times.Ready)
