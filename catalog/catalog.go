@@ -126,6 +126,18 @@ func (c *Catalog) Location(database, name string) string {
 	return strings.TrimSuffix(c.uri+"/"+where(database, name), "/")
 }
 
+// Reach returns the URI by which a place that the catalog of a lake names is opened. Places are kept without the
+// lake's options, its server and keys among them, which hold for all of its bucket.
+func Reach(lake, place string) string {
+	root, options, _ := strings.Cut(lake, "?")
+	parts := func(s string) []string { return strings.SplitN(strings.Replace(s, "s3a://", "s3://", 1), "/", 4) }
+	theirs, ours := parts(place), parts(root)
+	if options == "" || !strings.Contains(root, "://") || strings.Contains(place, "?") || len(theirs) < 4 || !slices.Equal(theirs[:3], ours[:3]) {
+		return place
+	}
+	return place + "?" + options
+}
+
 func (c *Catalog) read(ctx context.Context, file string) (*Entry, error) {
 	text, err := c.store.Get(ctx, file)
 	if errors.Is(err, deltalake.ErrNotFound) {

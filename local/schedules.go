@@ -261,7 +261,7 @@ func (l lakeLook) Table(ctx context.Context, name string) (int64, time.Time, err
 	if err != nil {
 		return 0, time.Time{}, err
 	}
-	store, err := cloud.Open(ctx, e.Location)
+	store, err := cloud.Open(ctx, catalog.Reach(l.c.opts.Lake, e.Location))
 	if err != nil {
 		return 0, time.Time{}, err
 	}

@@ -88,7 +88,8 @@ func (l *lake) head(ctx context.Context, name string) (t Table, schema *deltalak
 	case l.alone:
 		return t, nil, errors.New("it lies outside of the lake")
 	}
-	return t, schema, read(e.Location)
+	at, _ = l.reached(e.Location)
+	return t, schema, read(at)
 }
 
 // information is DuckDB's schema for what the lake has to say in information_schema.

@@ -200,19 +200,14 @@ func (l *lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 }
 
 // reached returns the URI by which a place that the catalog names is opened, and whether it is inside
-// of the lake: Trino gives a table's folder another name than the table. Whoever wrote the place
-// knew nothing of the lake's options, which hold for all of its bucket.
+// of the lake: Trino gives a table's folder another name than the table.
 func (l *lake) reached(place string) (uri string, inside bool) {
 	if l.local {
 		folder := filepath.Clean(strings.TrimPrefix(strings.TrimPrefix(place, "file:"), "//"))
 		return place, strings.HasPrefix(folder, l.root+string(filepath.Separator))
 	}
-	parts := func(s string) []string { return strings.SplitN(strings.Replace(s, "s3a://", "s3://", 1), "/", 4) }
-	theirs, ours := parts(place), parts(l.root)
-	if strings.Contains(place, "?") || len(theirs) < 4 || !slices.Equal(theirs[:3], ours[:3]) {
-		return place, false
-	}
-	return place + l.query, len(ours) < 4 || strings.HasPrefix(theirs[3], ours[3]+"/")
+	plain := func(s string) string { return strings.Replace(s, "s3a://", "s3://", 1) }
+	return catalog.Reach(l.root+l.query, place), !strings.Contains(place, "?") && strings.HasPrefix(plain(place), plain(l.root)+"/")
 }
 
 // snapshot returns the version of a table that a statement asks for.

@@ -107,7 +107,7 @@ func (t *Tables) list(ctx context.Context) error {
 			}
 			if old := t.tables[e.Location]; old != nil && old.name == name {
 				found[e.Location] = old
-			} else if store, err := cloud.Open(ctx, e.Location); err == nil {
+			} else if store, err := cloud.Open(ctx, catalog.Reach(t.Lake, e.Location)); err == nil {
 				found[e.Location] = &table{name: name, store: store}
 			}
 		}
