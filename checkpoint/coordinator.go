@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -113,7 +114,7 @@ type Coordinator struct {
 	end      time.Time     // when the last one ended
 	putOff   time.Time     // none is due before
 	failures int           // consecutive aborts
-	aborted  string        // why the last of them was
+	aborted  string        // why the last of them was that had a cause of its own
 	took     time.Duration // by the newest complete one
 	covered  time.Time     // when that was opened: what ended before is in it
 
@@ -536,7 +537,7 @@ func (c *Coordinator) subtaskEnded(now time.Time, ev Ended) []Effect {
 func (c *Coordinator) abort(now time.Time, reason string) []Effect {
 	p := c.pending
 	c.pending, c.end = nil, now
-	if c.failures++; !c.mending {
+	if c.failures++; !c.mending && (c.aborted == "" || !strings.Contains(reason, dataflow.StillOpen)) {
 		c.aborted = reason
 	}
 	c.record(p, now, "aborted", reason, 0, 0)

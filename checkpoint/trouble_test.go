@@ -233,12 +233,15 @@ func TestTroubleOfCheckpoints(t *testing.T) {
 	s, now := dataflow.SubtaskID{Chain: "in"}, time.Unix(1000, 0)
 	c := NewCoordinator(Options{Interval: time.Second})
 	c.Step(now, Deployed{Attempt: 1, Subtasks: []dataflow.SubtaskID{s}})
-	for i, want := range []string{"the last checkpoint failed: in/0 declined: the disk of b is full", "the last 2 checkpoints failed: in/0 declined: the disk of b is full", ""} {
+	for i, want := range []string{"the last checkpoint failed: in/0 declined: the disk of b is full", "the last 2 checkpoints failed: in/0 declined: the disk of b is full",
+		"the last 3 checkpoints failed: in/0 declined: the disk of b is full", ""} {
 		e := dataflow.Epoch(i + 1)
 		now = now.Add(time.Minute)
 		c.Step(now, Tick{})
 		c.Step(now, Opened{Attempt: 1, Epoch: e})
-		if want != "" {
+		if e == 3 { // what follows from the cause does not hide it
+			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: dataflow.StillOpen + ": epoch 2"})
+		} else if want != "" {
 			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: "the disk of b is full"})
 		} else {
 			c.Step(now, Acked{Epoch: e, Part: dataflow.Part{Subtask: s}})

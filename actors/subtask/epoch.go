@@ -168,7 +168,7 @@ func (m *Machine) decline(e dataflow.Epoch, why error) {
 	m.fx.Declined(e, why)
 }
 
-var errOpen = errors.New("the part of an earlier epoch is still being made")
+var errOpen = errors.New(dataflow.StillOpen)
 
 // barrier cuts the epoch that is due: no row waits in the chain.
 func (m *Machine) barrier() {
