@@ -41,6 +41,9 @@ func inspectCommand() *cobra.Command {
 func inspector(use, short string, f func(w io.Writer, path string, asJSON bool) error) *cobra.Command {
 	var output cli.Format
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
+		if place, _, _ := strings.Cut(args[0], "?"); strings.Contains(place, "://") && cmd.Name() != "delta" { // its options may be keys
+			return fmt.Errorf("%s is in a store, and weir inspect %s reads files: copy it to this machine first", place, cmd.Name())
+		}
 		return f(cmd.OutOrStdout(), args[0], output == "json")
 	}}
 	cli.AddFormat(cmd, &output)

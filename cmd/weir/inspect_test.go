@@ -224,6 +224,14 @@ func TestInspectFrames(t *testing.T) {
 	}
 }
 
+// A URL is no file, and its keys are not said again.
+func TestInspectURL(t *testing.T) {
+	_, err := inspect(t, "manifest", "s3://b/cp/manifest.json?secret_key=canary")
+	if want := "s3://b/cp/manifest.json is in a store, and weir inspect manifest reads files: copy it to this machine first"; err == nil || err.Error() != want {
+		t.Errorf("%v, want %s", err, want)
+	}
+}
+
 // The newest version of a table prints in an order that depends on its content
 // alone.
 func TestInspectDelta(t *testing.T) {
