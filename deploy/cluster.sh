@@ -2,7 +2,7 @@
 # cluster.sh runs a cluster of processes on 127.0.0.1: a Kafka broker, an S3 server for checkpoints,
 # packs and tables, three job managers and three task managers, with the retail example's baskets job.
 #
-#	cluster.sh start       start all, load the records, run the job
+#	cluster.sh start       start all that does not run; the first time, load the records and run the job
 #	cluster.sh kill NAME   kill -9 one of them, as a crash does: jm-1 to jm-3, tm-1 to tm-3
 #	cluster.sh add NAME    start it (again); tm-4 is a new one
 #	cluster.sh stop        stop all; the next start resumes the job
@@ -20,6 +20,7 @@ kafka=127.0.0.1:$port
 rest=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
 join=127.0.0.1:$((port + 4)),127.0.0.1:$((port + 5)),127.0.0.1:$((port + 6))
 export WEIR_JOB_MANAGER=$rest
+export AWS_EC2_METADATA_DISABLED=true # nobody asks this machine's cloud for keys
 
 die() { echo "cluster.sh: $*" >&2; exit 1; }
 
@@ -77,8 +78,8 @@ there() {
 add() {
 	local n=${1#*-}
 	case $1 in
-	jm-[123]) up "$1" jobmanager --dir "$dir/$1" --listen "$(at "$rest" "$n")" --task-managers "$(at "$join" "$n")" --join "$join" \
-		--checkpoints "$(place checkpoints)" --lake "$(place lake)" --kafka "$kafka" ;;
+	jm-[123]) WEIR_CHECKPOINTS=$(place checkpoints) WEIR_LAKE=$(place lake) up "$1" jobmanager --dir "$dir/$1" --listen "$(at "$rest" "$n")" --task-managers "$(at "$join" "$n")" \
+		--join "$join" --kafka "$kafka" ;;
 	tm-*) up "$1" taskmanager --job-manager "$join" --name "$1" --dir "$dir/$1" --slots 2 ;;
 	*) die "there is no $1: want jm-1 to jm-3, or tm- and a number" ;;
 	esac
@@ -92,7 +93,7 @@ start() {
 	fi
 	up broker broker --listen "$kafka" --dir "$dir/broker"
 	await broker grep -q . "$dir/broker.log"
-	echo "loading the example's records"
+	echo "loading the example's records, unless the topics have them"
 	up load dev --dir "$dir/load" --kafka "$kafka" --listen "" --retail --retail-limit "${WEIR_CLUSTER_RECORDS:-0}"
 	await load grep -qE "all input is in its topics|nothing is loaded" "$dir/load.log"
 	down load
@@ -102,9 +103,10 @@ start() {
 	if ! "$weir" list | grep baskets >/dev/null; then
 		"$weir" run -p 4 "$root/examples/retail/baskets"
 	fi
+	"$weir" list
 	cat <<-END
 
-		The job runs on three task managers under three job managers. The page is http://$(at "$rest" 1), and at the others. Try:
+		Three task managers run under three job managers. The page is http://$(at "$rest" 1), and at the others. Try:
 
 		  export WEIR_JOB_MANAGER=$rest
 		  $weir nodes

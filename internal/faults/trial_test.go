@@ -84,6 +84,9 @@ func TestTrialCluster(t *testing.T) {
 	if shown := do(weir, "table", "show", table, "--limit", "5"); !strings.Contains(shown, "household_id") {
 		t.Errorf("table show says %q", shown)
 	}
+	if versions := do(weir, "history", "gold.baskets"); !strings.Contains(versions, " rows") {
+		t.Errorf("the history of the table is %q", versions)
+	}
 	var got map[string]int64
 	if err := json.Unmarshal([]byte(do(judge, "testdata/trial.py", table)), &got); err != nil {
 		t.Fatal(err)
