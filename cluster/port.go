@@ -13,7 +13,10 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/internal/conns"
 )
 
 // A connection between two processes begins with one line, what it is for and the proof
@@ -48,14 +51,14 @@ type PortOptions struct {
 // A Port is where a process is reached by the others of its cluster, at one address for
 // all that they have to say.
 type Port struct {
-	opts    PortOptions
-	l       net.Listener
-	address string
-	wg      sync.WaitGroup
+	opts     PortOptions
+	l        net.Listener
+	address  string
+	wg       sync.WaitGroup
+	greeting *conns.Lobby // connections that have not proved yet that they belong
 
 	mu     sync.Mutex
 	kinds  map[string]*kind
-	open   map[net.Conn]bool // not yet handed over
 	closed bool
 	said   string // of the last refusal
 }
@@ -73,7 +76,7 @@ func OpenPort(o PortOptions) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w: another weir may be running there; choose another address", err)
 	}
-	p := &Port{opts: o, l: l, kinds: map[string]*kind{}, open: map[net.Conn]bool{}}
+	p := &Port{opts: o, l: l, kinds: map[string]*kind{}, greeting: conns.NewLobby(conns.MostWaiting)}
 	if p.address, err = advertised(o.Advertise, network, l.Addr().String()); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -140,10 +143,8 @@ func (p *Port) Close() error {
 		close(k.done)
 		delete(p.kinds, name)
 	}
-	for c := range p.open {
-		c.Close()
-	}
 	p.mu.Unlock()
+	p.greeting.Close()
 	err := p.l.Close()
 	p.wg.Wait()
 	return err
@@ -151,34 +152,31 @@ func (p *Port) Close() error {
 
 func (p *Port) accept() {
 	for {
-		c, err := p.l.Accept()
+		c, err := conns.Accept(p.l)
 		if err != nil {
 			return // closed
 		}
-		p.mu.Lock()
-		p.open[c] = true
-		closed := p.closed
-		p.mu.Unlock()
-		if closed {
-			c.Close()
-			return
-		}
+		p.greeting.Enter(c)
 		p.wg.Go(func() {
+			defer p.greeting.Leave(c)
 			if err := p.greet(c); err != nil {
 				p.refused(c, err)
 				c.Close()
 			}
-			p.mu.Lock()
-			delete(p.open, c)
-			p.mu.Unlock()
 		})
 	}
 }
 
 // refused tells who could not connect; the log hears of one who tries again once.
 func (p *Port) refused(c net.Conn, err error) {
+	if errors.Is(err, io.EOF) {
+		return // it has only looked whether somebody listens
+	}
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	name, reason := "a process at "+host, err.Error()
+	if errors.Is(err, net.ErrClosed) {
+		reason = "it did not say in time what it wants"
+	}
 	var known *strangerError
 	if errors.As(err, &known) && known.name != "" {
 		name = known.name
@@ -227,6 +225,7 @@ func (p *Port) greet(raw net.Conn) error {
 		return err
 	}
 	late.Stop()
+	p.greeting.Leave(raw)
 	select {
 	case k.conns <- c:
 	case <-k.done:
@@ -317,6 +316,16 @@ func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Co
 		return nil, err
 	}
 	return c, nil
+}
+
+// Vacant reports whether a machine says that nobody listens at the address of a Port. Silence says nothing.
+func Vacant(ctx context.Context, address string) bool {
+	network, rest := splitAddress(address)
+	c, err := new(net.Dialer).DialContext(ctx, network, rest)
+	if err == nil {
+		c.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
 // kind is the net.Listener of one kind.

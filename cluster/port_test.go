@@ -1,13 +1,17 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/conns"
 )
 
 // keysOf loads the keys of a process that an authority in dir knows.
@@ -185,5 +189,36 @@ func TestRefusedIsNamed(t *testing.T) {
 		if err := p.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// Callers who say nothing keep no member out, and do not pile up. A port is vacant when it is closed.
+func TestPortBesideSilentCallers(t *testing.T) {
+	p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Take("x")
+	var first net.Conn
+	for range conns.MostWaiting {
+		c, err := net.Dial("tcp", p.Address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		first = cmp.Or(first, c)
+	}
+	member, err := Dial(t.Context(), nil, p.Address(), "x")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer member.Close()
+	io.WriteString(first, "hello\n")
+	if line, err := readLine(first); err == nil {
+		t.Errorf("the first is still heard: %s", line)
+	}
+	open := Vacant(t.Context(), p.Address())
+	if err := p.Close(); err != nil || open || !Vacant(t.Context(), p.Address()) {
+		t.Errorf("vacant while open: %v, or not when closed: %v", open, err)
 	}
 }

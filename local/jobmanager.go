@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/jobmanager"
@@ -100,7 +101,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, err
 	}
 	close(j.begun)
-	j.inner = &http.Server{Handler: j.innerAPI(), ReadHeaderTimeout: 10 * time.Second}
+	j.inner = conns.HTTP(j.innerAPI())
 	j.wg.Go(func() { _ = j.inner.Serve(j.port.Take(apiKind)) }) // until it is closed
 	j.wg.Go(func() { welcome(j.port, j.takeTaskManager) })
 	j.wg.Go(j.announce)

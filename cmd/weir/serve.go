@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/local"
@@ -50,7 +51,7 @@ func serveAPI(listen string, keys *cluster.Keys, h http.Handler) (stop func(), a
 	if t := keys.API(); t != nil {
 		l, at = tls.NewListener(l, t), "https://"+l.Addr().String()
 	}
-	s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}
+	s := conns.HTTP(h)
 	go s.Serve(l)
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -1,5 +1,4 @@
-// Package conns answers the connections of a listener, for servers whose protocol is not
-// HTTP.
+// Package conns answers the connections of a listener, and bounds what callers can take of a server.
 //
 // Concurrency: each connection has a goroutine of its own. Durability: none.
 package conns
@@ -20,7 +19,7 @@ func Serve(ctx context.Context, l net.Listener, answer func(ctx context.Context,
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for {
-		c, err := l.Accept()
+		c, err := Accept(l)
 		if ctx.Err() != nil {
 			return nil
 		}

@@ -42,7 +42,7 @@ var houses = []house{
 	{row: 0, path: "internal/cell", never: io},
 	{row: 0, path: "internal/child", only: []string{}},
 	{row: 0, path: "internal/clock", only: []string{}},
-	{row: 0, path: "internal/conns", only: []string{}},
+	{row: 0, path: "internal/conns", also: []string{"internal/clock"}, only: within("internal/clock")},
 	{row: 0, path: "internal/failpoint", only: []string{}},
 	{row: 0, path: "internal/inbox", only: []string{}},
 	{row: 0, path: "internal/lint", only: []string{}},

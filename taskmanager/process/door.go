@@ -4,7 +4,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"time"
+
+	"github.com/weirstream/weir/internal/conns"
 )
 
 // A door lets the processes of tasks ask the cluster, each with its own token. It opens on the
@@ -22,7 +23,7 @@ func newDoor(api http.Handler) *door {
 		if err != nil {
 			return "", err
 		}
-		s := &http.Server{Handler: api, ReadHeaderTimeout: 10 * time.Second}
+		s := conns.HTTP(api)
 		d.stop = func() { s.Close() }
 		go s.Serve(l)
 		return "http://" + l.Addr().String(), nil
