@@ -60,6 +60,7 @@ type Log struct {
 
 	missing  missing
 	patience *patience
+	heeded   *heeded
 }
 
 // lockWait is how long the log of a process that is just ending is waited for.
@@ -129,14 +130,15 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.Logger = id, quiet
 	var transport raft.Transport
+	heeds := &heeded{newest: map[raft.ServerID]uint64{}}
 	wait := cmp.Or(opts.ElectionAfter, 50*time.Millisecond)
 	if opts.Port == nil {
 		_, transport = raft.NewInmemTransport(raft.ServerAddress(id))
 	} else {
 		// One request in flight to each: the library's pipeline of several waits for itself when
 		// the leader loses its office meanwhile, and the log could never be closed.
-		transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: opts.Port.raft(self.Cluster), MaxPool: 3, MaxRPCsInFlight: 1, Timeout: greetWithin, Logger: quiet, MsgpackUseNewTimeFormat: true})
-		wait = cmp.Or(opts.ElectionAfter, time.Second)
+		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: opts.Port.raft(self.Cluster), MaxPool: 3, MaxRPCsInFlight: 1, Timeout: greetWithin, Logger: quiet, MsgpackUseNewTimeFormat: true})
+		transport, wait = heeding{network, heeds}, cmp.Or(opts.ElectionAfter, time.Second)
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = wait, wait, wait
 	conf.CommitTimeout = 5 * time.Millisecond
@@ -155,7 +157,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
-	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, missing: missing{nodes: map[raft.ServerID]bool{}}}
+	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, heeded: heeds, missing: missing{nodes: map[raft.ServerID]bool{}}}
 	r.RegisterObserver(raft.NewObserver(nil, false, l.missing.observe))
 	l.patience = newPatience(r, wait)
 	return l, nil

@@ -128,9 +128,6 @@ func (l *Log) Leads() (term uint64, ok bool) {
 	return l.raft.CurrentTerm(), l.raft.State() == raft.Leader
 }
 
-// Verify asks the others whether this node still leads.
-func (l *Log) Verify() error { return l.raft.VerifyLeader().Error() }
-
 // LeaderChanges may tell that Leads has another answer than before.
 func (l *Log) LeaderChanges() <-chan bool { return l.raft.LeaderCh() }
 

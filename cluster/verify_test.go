@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leader that only a standby still hears does not take itself for one.
+func TestStandbyVerifiesNothing(t *testing.T) {
+	all := openThree(t, func(s logStore) logStore { return s })
+	leader, standby := all[0], openVoter(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster)
+	defer leader.close(t)
+	defer standby.close(t)
+	if err := leader.Admit(standby.Self().Node, standby.port.Address()); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "it keeps up", standby.KeepsUp)
+	await(t, "one is verified", func() bool { return all[0].Verify() == nil || all[1].Verify() == nil || all[2].Verify() == nil })
+	all[1].close(t)
+	all[2].close(t)
+	if leader.Verify() == nil && leader.Verify() == nil && leader.Verify() == nil && leader.Verify() == nil { // a connection that is closing may answer once more
+		t.Error("it leads without the other voters")
+	}
+}
+
+// An answer counts by when its request was sent, not by when it comes.
+func TestLateAnswerVerifiesNothing(t *testing.T) {
+	h, all := heeded{newest: map[raft.ServerID]uint64{}}, []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}}
+	before, asked, after := h.mark(), h.mark(), h.mark()
+	if h.took("b", before); h.byMost(all, "a", asked) {
+		t.Error("the answer to an earlier heartbeat counts")
+	}
+	h.took("c", after)
+	if h.took("c", before); !h.byMost(all, "a", asked) {
+		t.Error("two of three are not enough")
+	}
+}
