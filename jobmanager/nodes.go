@@ -2,6 +2,7 @@ package jobmanager
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -131,6 +132,12 @@ func (m *Manager) Quiet() (nodes []string) {
 	return nodes
 }
 
+// ErrNoNode reports a task manager that has not joined this job manager.
+var ErrNoNode = errors.New("there is no task manager")
+
+// goneKept is how many drained task managers that are not there are remembered: they may be cut off, and come back.
+const goneKept = 64
+
 // DrainNode lets jobs leave a task manager, each behind a checkpoint, and gives it no more.
 // With undo it takes subtasks again. It is refused where the others have no room for a job.
 func (m *Manager) DrainNode(name string, undo bool) error {
@@ -139,7 +146,7 @@ func (m *Manager) DrainNode(name string, undo bool) error {
 	nodes := m.Nodes()
 	i := slices.IndexFunc(nodes, func(n job.Node) bool { return n.Name != "" && (n.Name == name || strings.HasPrefix(n.Name, name+".")) })
 	if i < 0 {
-		return fmt.Errorf("there is no task manager %q: weir nodes lists them", name)
+		return fmt.Errorf("%w %q: weir nodes lists them", ErrNoNode, name)
 	}
 	now := slices.Clone(nodes)
 	if undo {
@@ -153,9 +160,11 @@ func (m *Manager) DrainNode(name string, undo bool) error {
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}
 	}
-	drained := slices.DeleteFunc(m.machine.drained(), func(d string) bool {
+	drained := m.machine.drained()
+	old := slices.Clone(drained[:max(0, len(drained)-goneKept)])
+	drained = slices.DeleteFunc(drained, func(d string) bool {
 		gone := !slices.ContainsFunc(nodes, func(n job.Node) bool { return n.Process() == d })
-		return d == nodes[i].Process() || gone && !m.coming()
+		return d == nodes[i].Process() || gone && !m.coming() && slices.Contains(old, d)
 	})
 	if !undo {
 		drained = append(drained, nodes[i].Process())

@@ -66,6 +66,10 @@ func TestDrainIsRemembered(t *testing.T) {
 		}
 		both.Wait()
 		drained("a.1.1 c.1.2 ")
+		b.SetNodes([]job.Node{c}) // a is cut off
+		if err := b.DrainNode("c", false); err != nil {
+			t.Error(err)
+		}
 		b.SetNodes([]job.Node{{Name: "a.2.3", First: "a.1.1", Slots: 1}, {Name: "c.2.4", First: "c.2.4", Slots: 1}})
 		drained("a.2.3 ")
 		if err := b.DrainNode("a", true); err != nil {
