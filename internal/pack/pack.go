@@ -75,6 +75,9 @@ func Open(path string) (*Manifest, error) {
 	if m.Version != 1 {
 		return nil, fmt.Errorf("pack %s has version %d, this weir reads 1: build it again with this weir", path, m.Version)
 	}
+	if !checksum.MatchString(m.Sum + m.Host) {
+		return nil, fmt.Errorf("pack %s: its manifest is damaged: a checksum is none: build it again", path)
+	}
 	return m, nil
 }
 
@@ -171,6 +174,8 @@ type Loader struct {
 	mu     sync.Mutex
 	opened map[string]func(map[string]string) (spi.Job, error)
 	code   map[string]string // Manifest.Code of all that was opened
+
+	verified sync.Map // by path, how a pack was when Verify read it
 
 	once   sync.Once // sum: checksum of this process's executable
 	sum    string
