@@ -38,7 +38,7 @@ func (o Openers) Open(ctx context.Context, location string) (Store, error) {
 		if ue, ok := errors.AsType[*url.Error](err); ok {
 			err = ue.Err // without the URL, which may hold a secret
 		}
-		return nil, fmt.Errorf("objstore: open %s: %w", redact(location), err)
+		return nil, fmt.Errorf("objstore: open %s: %w", Redact(location), err)
 	}
 	switch u.Scheme {
 	case "file":
@@ -50,7 +50,7 @@ func (o Openers) Open(ctx context.Context, location string) (Store, error) {
 	if open == nil {
 		known := append([]string{"file", "mem"}, slices.Collect(maps.Keys(o))...)
 		slices.Sort(known)
-		return nil, fmt.Errorf("objstore: open %s: no driver for %s://: want one of %s, or a path", redact(location), u.Scheme, strings.Join(known, ", "))
+		return nil, fmt.Errorf("objstore: open %s: no driver for %s://: want one of %s, or a path", Redact(location), u.Scheme, strings.Join(known, ", "))
 	}
 	return open(ctx, u)
 }
@@ -92,7 +92,7 @@ func KeyOf(root, object string) (string, error) {
 	}
 	key, ok := strings.CutPrefix(at, strings.TrimRight(dir, "/")+"/")
 	if !ok {
-		return "", fmt.Errorf("%s does not lie in %s", redact(object), redact(root))
+		return "", fmt.Errorf("%s does not lie in %s", Redact(object), Redact(root))
 	}
 	return key, nil
 }
@@ -107,8 +107,8 @@ func place(location string) (at string, isURL bool) {
 	return path, !isFile
 }
 
-// redact keeps what may be a secret, the query and the user, out of an error.
-func redact(location string) string {
+// Redact keeps what may be a secret, the query and the user, out of an error.
+func Redact(location string) string {
 	location, _, _ = strings.Cut(location, "?")
 	if scheme, rest, ok := strings.Cut(location, "://"); ok {
 		if _, after, ok := strings.Cut(rest, "@"); ok {

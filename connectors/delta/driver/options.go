@@ -152,7 +152,7 @@ func Locate(path, root string) (string, error) {
 	case root == "":
 		return "", fmt.Errorf("path %q is relative but lake.root is not set: set lake.root, or give an absolute path or URL", path)
 	case !filepath.IsLocal(filepath.FromSlash(path)):
-		return "", fmt.Errorf("path %q leaves the lake: give a path below lake.root %s", path, root)
+		return "", fmt.Errorf("path %q leaves the lake: give a path below lake.root %s", path, tablePath(root))
 	case strings.Contains(root, "://"):
 		at, query, ok := strings.Cut(root, "?")
 		if ok {
