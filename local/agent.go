@@ -29,6 +29,7 @@ type agent struct {
 
 	mu     sync.Mutex
 	ledger attempt.Ledger // guarded by mu
+	closed bool           // likewise
 
 	secrets *secret.Store
 	dir     string // of all that it keeps
@@ -45,6 +46,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	if err != nil {
 		return nil, err
 	}
+	if opts.Checkpoints, err = opts.Secrets.Reveal(opts.Checkpoints); err != nil {
+		return nil, err
+	}
 	if settings["node.dir"], err = filepath.Abs(opts.Dir); err != nil {
 		return nil, err
 	}
@@ -54,7 +58,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		lend = func(to control.To, c *net.UnixConn) { rows.Lend(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
 	}
 	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Direct: rows != nil && rows.Direct(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
-		StateBudget: opts.StateBudget, Limits: opts.limits, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
+		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.leased, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
 		return nil, err
 	}
 	state := filepath.Join(opts.Dir, "state")
@@ -72,7 +76,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		return nil, err
 	}
 	a.Attach(a.tm)
-	lake := opts.Settings["lake.root"]
+	lake := settings["lake.root"]
 	if err := absolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
 	}
@@ -127,11 +131,17 @@ func (u upward) Send(m control.Message) {
 func (a *agent) Running() []control.Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.closed {
+		return nil
+	}
 	return a.ledger.Running()
 }
 
 // Close stops all attempts and waits for them.
 func (a *agent) Close() error {
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
 	if a.tasks != nil {
 		a.tasks.Close()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -33,13 +34,12 @@ func (c *Cluster) asked(w http.ResponseWriter, r *http.Request) {
 
 // answerTasks answers those of task managers that joined, until the port is closed.
 func (c *Cluster) answerTasks() {
-	s := &http.Server{Handler: http.HandlerFunc(c.asked), ReadHeaderTimeout: 10 * time.Second}
+	s := conns.HTTP(http.HandlerFunc(c.asked))
 	_ = s.Serve(c.port.Take(apiKind))
 }
 
-// ask is what the processes of a task manager reach the cluster by: through any job manager that
-// is known.
-func (o TaskManagerOptions) ask(known []string, others *gossip.Gossip) http.Handler {
+// toAPI is how a task manager reaches what users ask: through any job manager that is known.
+func (o TaskManagerOptions) toAPI(known []string, others *gossip.Gossip) http.RoundTripper {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var errs []error
 		for _, address := range append(others.JobManagers(), known...) {
@@ -51,8 +51,13 @@ func (o TaskManagerOptions) ask(known []string, others *gossip.Gossip) http.Hand
 		}
 		return nil, errors.Join(errs...)
 	}
+	return &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
+}
+
+// ask is what the processes of a task manager reach the cluster by.
+func ask(api http.RoundTripper) http.Handler {
 	return &httputil.ReverseProxy{
-		Transport: &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute},
+		Transport: api,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "cluster"
 			r.Out.Header.Set(fromUser, r.In.RemoteAddr) // it may ask what users may

@@ -73,6 +73,7 @@ type Options struct {
 	batchRows int                                 // for tests; 0: as taskmanager.Options has it
 	speaks    control.Versions                    // for tests; 0: as control.Speaks has it
 	limits    process.Limits                      // likewise
+	leased    time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
 	taskUser  string                              // as TaskManagerOptions has it
 	asked     http.Handler                        // answers the processes of tasks
 }
@@ -177,11 +178,14 @@ func (o Options) withDefaults() (_ Options, err error) {
 	settings := map[string]string{"lake.root": o.Lake}
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
+	if o.Lake, err = o.Secrets.Reveal(o.Lake); err != nil { // others are told the setting, which keeps the names
+		return o, fmt.Errorf("lake: %w", err)
+	}
 	return o, nil
 }
 
 func newCluster(opts Options) *Cluster {
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Flow: flow.Job(opts.Settings)}}}
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Flow: flow.Job(flowSettings(opts.Secrets, opts.Settings))}}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
@@ -194,7 +198,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if c.alerts, err = channels(opts); err != nil {
 		return err
 	}
-	if c.store, err = builtin.Openers().Open(ctx, opts.Checkpoints); err != nil {
+	if c.store, err = openStore(ctx, opts.Secrets, opts.Checkpoints); err != nil {
 		return err
 	}
 	up, down := new(link), new(link)
@@ -222,7 +226,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	up.to.Store(&jm)
 	var tms control.Link = c.agent
 	if joined {
-		if err := c.openMembers(ctx, up, others); err != nil {
+		if err := c.openMembers(ctx, up, markOf(log), others); err != nil {
 			return err
 		}
 		tms = c.members
@@ -274,6 +278,9 @@ func (c *Cluster) Close() error {
 
 // Settings are the named connections and where the lake is; secrets have their names.
 func (c *Cluster) Settings() map[string]string { return c.opts.Settings }
+
+// Lake returns where the tables are, with the values of secrets: it is to be opened, not shown.
+func (c *Cluster) Lake() (string, error) { return c.opts.Secrets.Reveal(c.opts.Settings["lake.root"]) }
 
 // Suspend stops every job with a checkpoint, from which the next Start resumes it;
 // retention gives it up when the job has newer ones.
@@ -387,31 +394,6 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	return s, c.mayTouch(ctx, &s)
 }
 
-// packPath returns where a pack lies that keepPack kept, though the data folder may have
-// another path now.
-func (c *Cluster) packPath(kept string) string {
-	here := filepath.Join(c.opts.Dir, "packs", filepath.Base(kept))
-	if _, err := os.Stat(here); err != nil {
-		return kept
-	}
-	return here
-}
-
-// keepPack copies a pack to where restarts find it.
-func (c *Cluster) keepPack(path, sum string) (string, error) {
-	dir := c.loader.kept
-	kept := filepath.Join(dir, sum+pack.Suffix)
-	if _, err := os.Stat(kept); err == nil {
-		return kept, nil
-	}
-	src, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer src.Close()
-	return kept, pack.WriteWhole(kept, src, 0o600)
-}
-
 // check asks the drivers whether they take the connectors of a graph, in a job with a
 // checkpoint every so often.
 func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) error {
@@ -490,15 +472,15 @@ type loader struct {
 	jobs  map[string]Build
 	kept  string // folder of the packs that jobs name
 	packs pack.Loader
-	fetch func(pack string) (string, error) // brings a pack of another process here; nil: it is here
+	bring func(pack string) (string, error) // fetches a pack of another process; nil: it is here
 }
 
 // find returns the path of a pack.
 func (l *loader) find(name string) (string, error) {
-	if l.fetch == nil {
+	if l.bring == nil {
 		return l.at(name), nil
 	}
-	return l.fetch(name)
+	return l.bring(name)
 }
 
 // at returns where a pack lies that may have been recorded before its folder was moved.

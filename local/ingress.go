@@ -114,7 +114,7 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 }
 
 func (c *Cluster) publishDoors(ctx context.Context, doors []http.Door, had map[string]string) (map[string]string, error) {
-	lake, err := c.opts.Secrets.Reveal(c.opts.Settings["lake.root"])
+	lake, err := c.Lake()
 	if err != nil {
 		return had, err
 	}

@@ -3,6 +3,7 @@ package local
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"syscall"
@@ -44,6 +45,15 @@ func reveal(s *secret.Store, d control.Deploy) (_ control.Deploy, err error) {
 	return d, nil
 }
 
+// flowSettings returns a copy of the settings for flows, whose steps open the lake by themselves.
+func flowSettings(s *secret.Store, all map[string]string) map[string]string {
+	all = maps.Clone(all)
+	if lake, err := s.Reveal(all["lake.root"]); err == nil { // else no agent starts
+		all["lake.root"] = lake
+	}
+	return all
+}
+
 // reword passes what a message has for people to read through say.
 func reword(m control.Message, say func(string) string) control.Message {
 	switch m := m.(type) {
@@ -72,7 +82,7 @@ func reword(m control.Message, say func(string) string) control.Message {
 		m.Operators = slices.Clone(m.Operators)
 		for i := range m.Operators {
 			op := &m.Operators[i]
-			op.HeldBy, op.HotKey = say(op.HeldBy), say(op.HotKey)
+			op.HeldBy, op.HotKey, op.Outside = say(op.HeldBy), say(op.HotKey), say(op.Outside)
 			counts := make(map[string]int64, len(op.Counts))
 			for name, n := range op.Counts {
 				counts[say(name)] += n

@@ -49,3 +49,11 @@ func TestRowsHaveNoSecrets(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// What a source waits for is told without secrets.
+func TestOutsideHasNoSecrets(t *testing.T) {
+	got := reword(control.Report{Operators: []control.OperatorReport{{Outside: "sesame"}}}, strings.ToUpper).(control.Report)
+	if got.Operators[0].Outside != "SESAME" {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -69,7 +69,7 @@ func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
 			}
 			continue
 		}
-		kept, err := fetchPack(ctx, c.store, path.Base(info.Key), c.loader.kept)
+		kept, err := c.loader.fetch(ctx, c.store, info.Key)
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -24,23 +23,13 @@ func TestTidy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	file, gone := filepath.Join(dir, "job"+pack.Suffix), strings.Repeat("b", 64)
-	if err := pack.Wrap(file, "shop", self); err != nil {
-		t.Fatal(err)
-	}
-	m, err := pack.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file, sum := packOf(t, "code")
+	other, gone := packOf(t, "other code")
 	if err := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Job: &schedule.Job{Pack: file}}}}, "anna"); err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range []string{sharedPacks + gone + pack.Suffix, sharedWeirs + gone} {
-		f, err := os.Open(file)
+		f, err := os.Open(other)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +61,7 @@ func TestTidy(t *testing.T) {
 		t.Errorf("beside a submission some went: %v are left", got)
 	}
 	c.sharing.RUnlock()
-	if got, want := left(later), []string{sharedMark, sharedPacks + m.Sum + pack.Suffix}; !slices.Equal(got, want) {
+	if got, want := left(later), []string{sharedMark, sharedPacks + sum + pack.Suffix}; !slices.Equal(got, want) {
 		t.Errorf("%v are left, want %v", got, want)
 	}
 }

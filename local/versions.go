@@ -9,7 +9,6 @@ import (
 	"os"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/internal/builtin"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
@@ -109,10 +108,7 @@ func shareWeirs(ctx context.Context, store objstore.Store, dir string) error {
 
 // shareKept shares what this job manager kept for the jobs that it took when it was older.
 func (j *JobManager) shareKept() {
-	store, err := builtin.Openers().Open(j.ctx, j.opts.Checkpoints)
-	if err == nil {
-		err = errors.Join(shareWeirs(j.ctx, store, j.opts.plugins()), store.Close())
-	}
+	err := j.withStore(j.ctx, func(s objstore.Store) error { return shareWeirs(j.ctx, s, j.opts.plugins()) })
 	if err != nil && j.ctx.Err() == nil {
 		j.opts.Log.Warn("jobs that an older weir runs may find no task manager that has it", "err", err)
 	}

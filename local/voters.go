@@ -21,6 +21,8 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
 )
@@ -79,7 +81,7 @@ func (j *JobManager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 	o := j.office.Load()
-	if o != nil && j.log.Verify() != nil {
+	if o != nil && !failpoint.Off(failpoint.Verify) && (j.log.Verify() != nil || j.log.Term() != uint64(o.Jobs.Term())) {
 		o = nil // another one was elected while this process stood still
 	}
 	leader := j.log.Leader()
@@ -162,6 +164,7 @@ func (j *JobManager) agreement() agreement {
 func (j *JobManager) innerAPI() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /cluster", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(j.agreement()) })
+	mux.HandleFunc("PUT /cluster/mark", j.serveMark)
 	mux.HandleFunc("POST /cluster/jobmanagers", func(w http.ResponseWriter, r *http.Request) {
 		if j.Leads() == nil {
 			j.answer(w, r)
@@ -295,7 +298,10 @@ func (j *JobManager) agree(ctx context.Context) (cluster string, err error) {
 		for _, address := range j.opts.Join {
 			no := j.ahead.ask(ctx, "GET", address, "/cluster", nil, &theirs)
 			if no == nil {
-				if err = j.differs(address, theirs); err != nil {
+				if err = j.differs(address, theirs); err == nil {
+					err = j.sharesStore(ctx, address)
+				}
+				if err != nil {
 					j.tell(cmp.Or(theirs.Leader, address), err)
 				}
 				return theirs.Cluster, err
@@ -326,9 +332,9 @@ func (j *JobManager) differs(address string, theirs agreement) error {
 	case j.meets(address, theirs) != nil:
 		return j.meets(address, theirs)
 	case theirs.Checkpoints != o.Checkpoints:
-		return fmt.Errorf("the cluster keeps its checkpoints in %s, this job manager would in %s: give all of them the same --checkpoints, a place that every node reaches", theirs.Checkpoints, o.Checkpoints)
+		return fmt.Errorf("the cluster keeps its checkpoints %s: give all of them the same --checkpoints, a place that every node reaches", elsewhere(theirs.Checkpoints, o.Checkpoints))
 	case theirs.Settings["lake.root"] != o.Settings["lake.root"]:
-		return fmt.Errorf("the cluster has its tables in %s, this job manager would in %s: give all of them the same --lake", theirs.Settings["lake.root"], o.Settings["lake.root"])
+		return fmt.Errorf("the cluster has its tables %s: give all of them the same --lake", elsewhere(theirs.Settings["lake.root"], o.Settings["lake.root"]))
 	case theirs.Lease != o.Lease:
 		return fmt.Errorf("the cluster has leases of %v, this job manager would have %v: give all of them the same --lease", theirs.Lease, o.Lease)
 	}
@@ -343,6 +349,14 @@ func (j *JobManager) differs(address string, theirs agreement) error {
 		}
 	}
 	return nil
+}
+
+// elsewhere says how two locations differ, without the keys that they may have.
+func elsewhere(theirs, ours string) string {
+	if theirs, ours = objstore.Redact(theirs), objstore.Redact(ours); theirs == ours {
+		return "in " + theirs + " with other options or keys than this job manager would"
+	}
+	return "in " + theirs + ", this job manager would in " + ours
 }
 
 // announce tells the cluster where this job manager is, at each start and until it has a vote

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -392,6 +393,9 @@ type events struct{ a *attempt }
 func (e events) Ready(s dataflow.SubtaskID) { e.a.inbox.Put(decide.Ready{Subtask: s}) }
 
 func (e events) Acked(_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, _ []dataflow.FileRef) {
+	if d := &e.a.deploy; failpoint.Armed() {
+		failpoint.Record(map[string]any{"job": d.Job, "epoch": epoch, "attempt": d.Attempt, "node": e.a.m.opts.Node, "pid": os.Getpid(), "subtask": part.Subtask, "groups": part.Groups})
+	}
 	e.a.inbox.Put(decide.Acked{Epoch: epoch, Part: part})
 }
 

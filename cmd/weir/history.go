@@ -34,7 +34,11 @@ const mostEvents = 10_000
 
 // serveHistory tells what jobs, tasks and tables did.
 func serveHistory(c *local.Cluster) http.HandlerFunc {
-	tables := &history.Tables{Lake: c.Settings()["lake.root"], Clock: clock.Wall()}
+	lake, err := c.Lake()
+	if err != nil {
+		return func(w http.ResponseWriter, _ *http.Request) { rest.Refuse(w, http.StatusInternalServerError, err) }
+	}
+	tables := &history.Tables{Lake: lake, Clock: clock.Wall()}
 	return func(w http.ResponseWriter, r *http.Request) {
 		limit, err := 100, error(nil)
 		if text := r.FormValue("limit"); text != "" {

@@ -16,6 +16,8 @@
 // there is a file in it removes that, writes its line, and stops itself (SIGSTOP) until
 // somebody lets it go on: a machine that stood still and knows nothing of it.
 //
+// WEIR_FAILPOINT_HISTORY names a file to which all processes append what Record is told.
+//
 // A guard is a safeguard that a negative control takes away to prove that the
 // checker would notice. All are on unless WEIR_GUARD_OFF=txn-check,ack-chain
 // names them.
@@ -52,10 +54,11 @@ import (
 
 // The environment variables that arm this package.
 const (
-	EnvPoints = "WEIR_FAILPOINT"       // name[:n],...: die at the n-th hit, 1 if not given
-	EnvLog    = "WEIR_FAILPOINT_LOG"   // path or fd:N: where the last line goes
-	EnvStops  = "WEIR_FAILPOINT_STOPS" // folder with a file for each point at which one process stands still
-	EnvGuards = "WEIR_GUARD_OFF"       // name,...: guards that are switched off
+	EnvPoints  = "WEIR_FAILPOINT"         // name[:n],...: die at the n-th hit, 1 if not given
+	EnvLog     = "WEIR_FAILPOINT_LOG"     // path or fd:N: where the last line goes
+	EnvStops   = "WEIR_FAILPOINT_STOPS"   // folder with a file for each point at which one process stands still
+	EnvHistory = "WEIR_FAILPOINT_HISTORY" // path: where Record writes
+	EnvGuards  = "WEIR_GUARD_OFF"         // name,...: guards that are switched off
 )
 
 // A Point names a moment at which the process can be killed.
@@ -98,10 +101,12 @@ const (
 	AckChain  Guard = "ack-chain" // an ack carries what aborted epochs made
 	Handover  Guard = "handover"  // a job manager that takes an attempt over commits what the one before may not have
 	Halt      Guard = "halt"      // a commit is cut short when its attempt ends, as at the end of a lease
+	Lease     Guard = "lease"     // a worker ends with its lease, and nobody else gets its key groups before
+	Verify    Guard = "verify"    // a job manager asks the others whether it still leads before it answers a user
 )
 
 // Guards returns every guard.
-func Guards() []Guard { return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt} }
+func Guards() []Guard { return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify} }
 
 // A Field is one key=value of the line that is logged before death.
 type Field struct {
@@ -126,14 +131,15 @@ var (
 )
 
 type armed struct {
-	err    error // what the environment got wrong
-	points map[Point]*target
-	off    map[Guard]bool
-	spoil  int64 // every how many epochs one is spoiled; 0: none
-	log    string
-	stops  string
-	speaks [2]int // least and newest version; 0: as it does
-	skew   time.Duration
+	err     error // what the environment got wrong
+	points  map[Point]*target
+	off     map[Guard]bool
+	spoil   int64 // every how many epochs one is spoiled; 0: none
+	log     string
+	stops   string
+	history *os.File // nil: none is recorded
+	speaks  [2]int   // least and newest version; 0: as it does
+	skew    time.Duration
 }
 
 type target struct {
@@ -173,7 +179,7 @@ func Armed() bool { return current() != &idle }
 // process. Calls must not overlap.
 func SwitchOff(guards ...Guard) (restore func()) {
 	before := current()
-	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, speaks: before.speaks, skew: before.skew, off: map[Guard]bool{}}
+	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, history: before.history, speaks: before.speaks, skew: before.skew, off: map[Guard]bool{}}
 	for g := range before.off {
 		s.off[g] = true
 	}
@@ -194,9 +200,9 @@ func current() *armed {
 		spoil, serr := parseSpoil(os.Getenv(EnvSpoil))
 		speaks, verr := parseSpeaks(os.Getenv(EnvSpeaks))
 		skew, kerr := parseSkew(os.Getenv(EnvSkew))
-		err = errors.Join(err, serr, verr, kerr)
+		err = errors.Join(err, serr, verr, kerr, s.openHistory())
 		s.spoil, s.speaks, s.skew, s.err = spoil, speaks, skew, err
-		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && speaks[1] == 0 && skew == 0 {
+		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && s.history == nil && speaks[1] == 0 && skew == 0 {
 			s = &idle
 		}
 		state.CompareAndSwap(nil, s)

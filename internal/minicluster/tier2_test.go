@@ -232,6 +232,9 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Handover || g == failpoint.Halt { // behind Halt stands TxnCheck: internal/faults takes both away
 			continue
 		}
+		if g == failpoint.Lease || g == failpoint.Verify { // between processes, and so in internal/faults
+			continue
+		}
 		t.Run(string(g), func(t *testing.T) {
 			defer failpoint.SwitchOff(g)()
 			for seed := uint64(1); seed <= 150; seed++ {

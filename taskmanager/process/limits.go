@@ -22,6 +22,8 @@ const (
 	// stillLooks is how many looks may find nothing new said. They are counted, not timed: where
 	// the whole machine stood still, so did this process.
 	stillLooks = 120
+	// leastStill is what a worker has though the lease is shorter.
+	leastStill = 5 * beatEvery
 )
 
 // beatLine is what a worker says when asked to, whatever its job does.
@@ -54,20 +56,22 @@ func (l Limits) stateBudget(share int64) int64 {
 // A watch decides, look by look, whether a worker is to be killed.
 type watch struct {
 	Limits
-	beats int64 // at the last look
-	still int   // looks since that changed
+	lease time.Duration // 0: there is none
+	beats int64         // at the last look
+	still int           // looks since that changed
 }
 
-// look returns why, "" if it is not. A worker of an older weir never beats.
-func (w *watch) look(resident, beats int64) string {
+// look returns why, "" if it is not. A worker of an older weir never beats. One that is urged holds up
+// its job's restart, and has no more time for that than a machine that stands still.
+func (w *watch) look(resident, beats int64, urged bool) string {
 	if w.still++; beats != w.beats || beats == 0 {
 		w.beats, w.still = beats, 0
 	}
-	switch {
+	switch still := time.Duration(w.still) * lookEvery; {
 	case w.Memory > 0 && resident > w.Memory:
 		return fmt.Sprintf("it took %d MiB of memory, where a job may have %d here: let it keep less outside its state, or raise --job-memory of the task manager", (resident+1<<20-1)>>20, w.Memory>>20)
-	case w.still >= stillLooks:
-		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", stillLooks*lookEvery)
+	case w.still >= stillLooks, urged && w.lease > 0 && still >= max(w.lease, leastStill):
+		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", still)
 	}
 	return ""
 }
@@ -76,7 +80,7 @@ func (w *watch) look(resident, beats int64) string {
 func (w *Workers) watch(p *worker, pid int) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	for by := (watch{Limits: w.opts.Limits}); ; {
+	for by := (watch{Limits: w.opts.Limits, lease: w.opts.Lease}); ; {
 		select {
 		case <-tick.C:
 		case <-p.ctx.Done():
@@ -86,7 +90,7 @@ func (w *Workers) watch(p *worker, pid int) {
 		if by.Memory > 0 {
 			has = resident(pid)
 		}
-		if why := by.look(has, p.beats.Load()); why != "" {
+		if why := by.look(has, p.beats.Load(), p.urged.Load()); why != "" {
 			w.opts.Log.Error("a worker process is killed", "job", p.job, "pid", pid, "reason", why)
 			p.kill(why)
 			return

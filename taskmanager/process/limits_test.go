@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/control"
 )
@@ -16,16 +17,18 @@ import (
 func TestWatch(t *testing.T) {
 	for name, tt := range map[string]struct {
 		beats func(look int64) int64
+		urged bool
 		want  string
 	}{
-		"it beats":        {func(look int64) int64 { return look / 4 }, ""},
-		"seldom":          {func(look int64) int64 { return 1 + look/stillLooks }, ""},
-		"of an older one": {func(int64) int64 { return 0 }, ""},
-		"no more":         {func(look int64) int64 { return min(look, 7) }, "it stood still for 30s"},
+		"it beats":          {func(look int64) int64 { return look / 4 }, true, ""},
+		"seldom":            {func(look int64) int64 { return 1 + look/stillLooks }, false, ""},
+		"of an older one":   {func(int64) int64 { return 0 }, true, ""},
+		"no more":           {func(look int64) int64 { return min(look, 7) }, false, "it stood still for 30s"},
+		"and its job waits": {func(look int64) int64 { return min(look, 7) }, true, "it stood still for 8s"},
 	} {
-		w, got := watch{}, ""
+		w, got := watch{lease: 8 * time.Second}, ""
 		for look := int64(0); look < 3*stillLooks && got == ""; look++ {
-			got = w.look(1<<40, tt.beats(look))
+			got = w.look(1<<40, tt.beats(look), tt.urged)
 		}
 		if !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)

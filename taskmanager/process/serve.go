@@ -46,6 +46,11 @@ func Serve(start func(c Config, rows *net.UnixConn, up control.Link) (Agent, err
 			return fmt.Errorf("worker: %w", err)
 		}
 	}
+	if config.Lease != 0 {
+		if err := heedLease(config.Lease); err != nil {
+			return fmt.Errorf("worker: %w", err)
+		}
+	}
 	var rows *net.UnixConn
 	if config.Rows {
 		if rows, err = connOf(os.NewFile(5, "rows")); err != nil {

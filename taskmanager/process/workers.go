@@ -39,6 +39,8 @@ type Options struct {
 	// process at the other end of the connection; nil where jobs run on one.
 	Rows   func(control.To, *net.UnixConn)
 	Direct bool // Rows can hand over connections to workers of other nodes
+	// Lease is that of the cluster: workers end by themselves unless Renew is called. 0: they have none.
+	Lease time.Duration
 }
 
 // Workers is the way down from the job manager: messages for jobs that need a process
@@ -53,6 +55,7 @@ type Workers struct {
 	here    Agent // this process's task manager
 	starter *child.Starter
 	folders *folders
+	lease   *lease // nil: Options.Lease is 0
 
 	mu     sync.Mutex
 	byJob  map[dataflow.JobID]*worker
@@ -79,6 +82,7 @@ type worker struct {
 
 	spoke  bool                   // so it could start the job's code; listen writes it
 	beats  atomic.Int64           // that it said
+	urged  atomic.Bool            // since the last of them it was told to stop subtasks, which its job waits for
 	killed atomic.Pointer[string] // why the host did; nil: it has not
 
 	to    control.To // newest attempt deployed; Workers.mu guards it and what follows
@@ -104,7 +108,14 @@ func New(opts Options) (*Workers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("workers: %w", err)
 	}
-	return &Workers{opts: opts, starter: child.NewStarter(), folders: left, byJob: map[dataflow.JobID]*worker{}, next: map[dataflow.JobID]*worker{}, shares: shares{budget: opts.StateBudget}}, nil
+	var shared *lease
+	if opts.Lease > 0 {
+		if shared, err = newLease(); err != nil {
+			left.close()
+			return nil, fmt.Errorf("workers: %w", err)
+		}
+	}
+	return &Workers{opts: opts, lease: shared, starter: child.NewStarter(), folders: left, byJob: map[dataflow.JobID]*worker{}, next: map[dataflow.JobID]*worker{}, shares: shares{budget: opts.StateBudget}}, nil
 }
 
 // Attach names the task manager of this process, before the first Send. Messages that
@@ -157,6 +168,10 @@ func (w *Workers) Send(m control.Message) {
 	}
 	if deploys && d.Attempt > p.to.Attempt {
 		p.to = to
+	}
+	switch m.(type) {
+	case control.Cancel, control.Halt:
+		p.urged.Store(true)
 	}
 	p.out.Put(m)
 }
@@ -228,6 +243,9 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		}
 		defer there.Close()
 		cmd.ExtraFiles = append(cmd.ExtraFiles, there)
+	}
+	if w.lease != nil {
+		config.Lease, cmd.ExtraFiles = 3+len(cmd.ExtraFiles), append(cmd.ExtraFiles, w.lease.file)
 	}
 	cmd.Stdout, cmd.Stderr = said, said
 	cmd.WaitDelay = linger
@@ -311,6 +329,7 @@ func (w *Workers) listen(p *worker, from io.Reader) {
 	err := readLines(bufio.NewReader(from), func(line []byte) error {
 		if p.spoke = true; string(line) == beatLine {
 			p.beats.Add(1)
+			p.urged.Store(false)
 			return nil
 		}
 		if version, err := versionOf(line); version != 0 {
@@ -429,4 +448,7 @@ func (w *Workers) Close() {
 	w.wg.Wait()
 	w.folders.close()
 	w.starter.Close()
+	if w.lease != nil {
+		_ = w.lease.close() // nobody looks at it any more
+	}
 }

@@ -26,8 +26,8 @@ type JoinOptions struct {
 	Dial        func(ctx context.Context, address string) (net.Conn, error)
 	Member      Member
 	// Begin starts what takes the job manager's messages, with the name that it gave this
-	// node and its MembersOptions.Config.
-	Begin func(node string, config []byte) (Worker, error)
+	// node and its MembersOptions.Config and Mark.
+	Begin func(node string, config []byte, mark string) (Worker, error)
 	Clock clock.Clock  // the wall clock
 	Log   *slog.Logger // discards
 }
@@ -50,6 +50,7 @@ type Membership struct {
 	node   string
 	config []byte // that worker began with
 	first  string // the first node it was given
+	hellos int    // that it has said
 	term   dataflow.Term
 	until  time.Duration // monotonic: when the lease of worker ends
 	taken  time.Duration // monotonic: until when it may be that only its own past has its name
@@ -99,20 +100,28 @@ func (m *Membership) Run(ctx context.Context) error {
 			said = err.Error()
 			m.opts.Log.Warn("no job manager takes this task manager yet, they are asked again", "reason", err)
 		}
-		if m.worker != nil {
-			if pause = min(pause, 4*firstPause); m.left() <= 0 {
-				m.opts.Log.Warn("no job manager was heard for a lease: what runs here is stopped")
-				m.end()
-			}
+		rest := pause
+		if m.expire(); m.worker != nil {
+			pause = min(pause, 4*firstPause)
+			rest = min(pause, m.left())
 		}
-		if clock.Sleep(ctx, m.opts.Clock, pause) != nil {
+		if clock.Sleep(ctx, m.opts.Clock, rest) != nil {
 			return nil
 		}
+		m.expire()
 	}
 }
 
 // left is how long what runs here may go on.
 func (m *Membership) left() time.Duration { return m.until - m.opts.Clock.Monotonic() }
+
+// expire stops what runs here if its lease is over.
+func (m *Membership) expire() {
+	if m.worker != nil && m.left() <= 0 {
+		m.opts.Log.Warn("no job manager was heard for a lease: what runs here is stopped")
+		m.end()
+	}
+}
 
 func (m *Membership) end() {
 	if m.worker != nil {
@@ -157,9 +166,15 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 		return false, "", err
 	}
 	defer s.Close()
+	asked := m.opts.Clock.Monotonic()
 	c, w, err := m.greet(s, address, within)
 	if err != nil || w.Leader != "" {
 		return false, w.Leader, err
+	}
+	if w.Stop {
+		m.opts.Log.Warn("the connection to the job manager broke, and messages may be lost: what runs here is stopped, and starts again")
+		m.end()
+		return true, "", nil
 	}
 	if w.Node == "" {
 		return false, "", errors.New("no job manager leads yet")
@@ -175,7 +190,7 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 	if w.Node != m.node {
 		m.end()
 		m.config = w.Config
-		if m.worker, err = m.opts.Begin(w.Node, w.Config); err != nil {
+		if m.worker, err = m.opts.Begin(w.Node, w.Config, w.Mark); err != nil {
 			if b, eerr := control.Encode(control.Failed{Reason: err.Error()}); eerr == nil {
 				_, _ = s.Write(append(b, '\n')) // for those who look there
 			}
@@ -188,6 +203,7 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 	if len(w.JobManagers) > 0 {
 		c.silence = c.lease / 2 // the rest is for finding the next one
 	}
+	m.hold(c, asked, w.Stamps)
 	for _, msg := range m.worker.Running() {
 		c.out.Put(msg)
 	}
@@ -195,7 +211,6 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 	m.opts.Log.Info("joined", "job_manager", address, "node", w.Node, "term", w.Term)
 	err = c.run(ctx, m.worker.Send)
 	m.to.Store(nil)
-	m.until = time.Duration(c.heard.Load()) + c.lease
 	if ctx.Err() == nil {
 		m.opts.Log.Warn("the job manager is gone", "address", address, "reason", err)
 	}
@@ -206,8 +221,9 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 func (m *Membership) greet(s net.Conn, address string, within time.Duration) (*conn, welcome, error) {
 	c, me := newConn(s, m.opts.Clock), m.opts.Member
 	me.Node, me.First = m.node, m.first
+	m.hellos++
 	var w welcome
-	if err := errors.Join(s.SetDeadline(m.opts.Clock.Now().Add(within)), c.write(hello{protocolVersion, me, m.term, m.opts.Clock.Now().Add(failpoint.Skew())})); err != nil {
+	if err := errors.Join(s.SetDeadline(m.opts.Clock.Now().Add(within)), c.write(hello{protocolVersion, me, m.term, m.opts.Clock.Now().Add(failpoint.Skew()), m.hellos})); err != nil {
 		return nil, w, err
 	}
 	line, err := c.line()
@@ -226,6 +242,5 @@ func (m *Membership) greet(s net.Conn, address string, within time.Duration) (*c
 		return nil, w, &RefusedError{w.Refused}
 	}
 	c.lease = w.Lease
-	c.heard.Store(int64(now))
 	return c, w, s.SetDeadline(time.Time{})
 }

@@ -27,6 +27,7 @@ type MembersOptions struct {
 	Lease  time.Duration    // 8s
 	Up     control.Link     // what task managers say; required
 	Config []byte           // JSON that every task manager begins with; may be nil
+	Mark   string           // the object by which they know the cluster's store
 	// Here is the task manager of this process, if it has one: a member whose node has no
 	// name.
 	Here     control.Link
@@ -35,6 +36,9 @@ type MembersOptions struct {
 	Others func() []string
 	// Changed is told who is there after each change, one call at a time.
 	Changed func([]Member)
+	// Ended reports whether the process of a member is known to be gone, so that its lease is not waited for. It
+	// returns when ctx is done; nil: that is never known.
+	Ended func(ctx context.Context, m Member) bool
 	// Refused is told of a task manager that cannot join, and why; may be nil.
 	Refused func(name, reason string)
 	Clock   clock.Clock  // the wall clock
@@ -58,7 +62,9 @@ type Members struct {
 
 type member struct {
 	Member
-	conn *conn
+	conn   *conn
+	nth    int         // of its hello
+	broken atomic.Bool // its connection
 }
 
 // NewMembers returns Members without any that has joined.
@@ -73,6 +79,9 @@ func NewMembers(opts MembersOptions) *Members {
 	}
 	if opts.Refused == nil {
 		opts.Refused = func(string, string) {}
+	}
+	if opts.Ended == nil {
+		opts.Ended = func(context.Context, Member) bool { return false }
 	}
 	m := &Members{opts: opts, all: map[string]*member{}}
 	m.ctx, m.stop = context.WithCancel(context.Background())
@@ -174,8 +183,15 @@ func (m *Members) serve(c *conn) {
 		m.opts.Log.Warn("somebody connected who is no task manager", "from", c.c.RemoteAddr())
 		return
 	}
+	c.heard.Store(int64(m.opts.Clock.Monotonic()))
 	x, err := m.join(h, c)
-	if err != nil {
+	switch {
+	case errors.Is(err, errOvertaken):
+		return
+	case errors.Is(err, errRuns):
+		_ = c.write(welcome{Stop: true}) // if it does not hear it, its lease runs out
+		return
+	case err != nil:
 		no := welcome{Refused: err.Error()}
 		if errors.Is(err, errTaken) {
 			no.Lease = c.lease
@@ -185,7 +201,7 @@ func (m *Members) serve(c *conn) {
 		return
 	}
 	m.opts.Log.Info("a task manager joined", "name", x.Name, "node", x.Node, "slots", x.Slots, "build", x.Build)
-	answer := welcome{Node: x.Node, Lease: c.lease, Config: m.opts.Config, Term: m.opts.Term}
+	answer := welcome{Node: x.Node, Lease: c.lease, Config: m.opts.Config, Term: m.opts.Term, Mark: m.opts.Mark, Stamps: h.Nth > 0}
 	if m.opts.Others != nil {
 		answer.JobManagers = m.opts.Others()
 	}
@@ -197,7 +213,9 @@ func (m *Members) serve(c *conn) {
 			m.opts.Up.Send(msg)
 		})
 	}
-	if m.ctx.Err() == nil {
+	x.broken.Store(true)
+	c.c.Close()
+	if m.outlast(x); m.ctx.Err() == nil {
 		m.opts.Log.Warn("a task manager is gone", "name", x.Name, "node", x.Node, "reason", err)
 	}
 	m.mu.Lock()
@@ -215,8 +233,14 @@ func (m *Members) refused(name, reason string) {
 	m.opts.Refused(name, reason)
 }
 
-// errTaken refuses a name that may be free when a lease is over.
-var errTaken = errors.New("give this one another name")
+var (
+	// errTaken refuses a name that may be free when a lease is over.
+	errTaken = errors.New("give this one another name")
+	// errRuns refuses one that still runs what it had on an earlier connection, whose last messages may be lost.
+	errRuns = errors.New("it has to stop first")
+	// errOvertaken is of a hello that the network held back: nobody waits for the answer.
+	errOvertaken = errors.New("a later hello came first")
+)
 
 // join gives a task manager its place, or says why not.
 func (m *Members) join(h hello, c *conn) (*member, error) {
@@ -231,15 +255,22 @@ func (m *Members) join(h hello, c *conn) (*member, error) {
 	if apart := ClocksApart(h.Now, m.opts.Clock.Now()); apart != "" {
 		return nil, fmt.Errorf("the clock of task manager %q is %s that of the job manager: set both by the same time server (NTP)", h.Name, apart)
 	}
+	if h.Nth > 0 && h.Node != "" && (h.Term == m.opts.Term || m.all[h.Node] != nil) {
+		return nil, errRuns
+	}
 	for _, x := range m.all {
-		if x.Name == h.Name && x.Node == h.Node { // its connection broke, which nobody has noticed here
+		switch {
+		case x.Name != h.Name:
+		case x.First == h.First && h.Nth < x.nth:
+			return nil, errOvertaken
+		case x.yieldsTo(h.Member):
 			x.conn.c.Close()
 			delete(m.all, x.Node)
-		} else if x.Name == h.Name {
+		default:
 			return nil, fmt.Errorf("there is a task manager %q already: %w, or wait %v if it was just stopped", h.Name, errTaken, m.opts.Lease)
 		}
 	}
-	x := &member{h.Member, c}
+	x := &member{Member: h.Member, conn: c, nth: h.Nth}
 	if h.Node == "" || h.Term >= m.opts.Term { // else it goes on with what another job manager gave it
 		m.runs++
 		x.Node = fmt.Sprintf("%s.%d.%d", h.Name, m.opts.Term, m.runs)
@@ -248,6 +279,11 @@ func (m *Members) join(h hello, c *conn) (*member, error) {
 	m.all[x.Node] = x
 	m.changed()
 	return x, nil
+}
+
+// yieldsTo reports whether one of the same name is the process of x again, or has the address of that since it ended.
+func (x *member) yieldsTo(next Member) bool {
+	return x.Node == next.Node || x.First == next.First || x.broken.Load() && x.Rows == next.Rows
 }
 
 // changed tells who is there before anybody else can see it: the lock is held.

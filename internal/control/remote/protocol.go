@@ -3,10 +3,10 @@
 //
 // A task manager connects and says who it is; the answer is its lease, the address of the
 // job manager that leads, or a sentence that says why it may not join. Then both send
-// control messages, a JSON object a line, and an empty line now and then so that the other
-// side knows them alive. A job manager that has lost a task manager runs its subtasks
-// elsewhere. A task manager that has lost its job manager goes on for the rest of its lease:
-// if another one leads by then, that takes them over, else they stop.
+// control messages, a JSON object a line, and a stamp or an empty line now and then so that the other
+// side knows them alive. A task manager that has lost its job manager goes on for the rest of its lease:
+// if another one leads by then, that takes its subtasks over, else they stop. A job manager that has lost
+// a task manager runs them elsewhere when they have stopped (lease.go).
 //
 // Concurrency: all methods may be called from any goroutine; none blocks but Close.
 //
@@ -20,7 +20,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync/atomic"
 	"time"
@@ -57,6 +56,8 @@ type Worker interface {
 	control.Link // what they say
 	// Running says what runs, to one that did not deploy it.
 	Running() []control.Message
+	// Renew says for how long it may run from now on, first before anything is sent to it.
+	Renew(left time.Duration)
 	// End stops all of it and returns when nothing is left.
 	End()
 }
@@ -67,6 +68,8 @@ type hello struct {
 	Member
 	Term dataflow.Term `json:"term,omitempty"` // of the job manager that gave it its node
 	Now  time.Time     `json:"now,omitzero"`
+
+	Nth int `json:"nth,omitempty"` // of its process; 0: that knows neither stamps nor welcome.Stop
 }
 
 type welcome struct {
@@ -78,6 +81,10 @@ type welcome struct {
 	Term        dataflow.Term `json:"term,omitempty"`
 	JobManagers []string      `json:"job_managers,omitempty"` // where else to ask when this one is gone
 	Leader      string        `json:"leader,omitempty"`       // it is to ask there; it did not join here
+
+	Mark   string `json:"mark,omitempty"`   // beside Config, for a task manager starts anew when that changes
+	Stamps bool   `json:"stamps,omitempty"` // they are sent back
+	Stop   bool   `json:"stop,omitempty"`   // it is to end what it runs, and ask again
 }
 
 // maxLine bounds a message: a Deploy carries the parts of a whole checkpoint.
@@ -93,10 +100,16 @@ type conn struct {
 
 	silence time.Duration // after which the other side is taken for gone; 0: lease
 	heard   atomic.Int64  // monotonic
+	echo    chan []byte   // a stamp that is to go back
+
+	// On a task manager's side, called by the goroutine of run; else zero.
+	stamps bool
+	renew  func(from time.Duration)
+	left   func() time.Duration
 }
 
 func newConn(c net.Conn, k clock.Clock) *conn {
-	return &conn{c: c, clock: k, r: bufio.NewReaderSize(c, 64<<10), out: queue.New[control.Message]()}
+	return &conn{c: c, clock: k, r: bufio.NewReaderSize(c, 64<<10), out: queue.New[control.Message](), echo: make(chan []byte, 1)}
 }
 
 func (c *conn) write(v any) error {
@@ -138,7 +151,7 @@ func (c *conn) run(ctx context.Context, got func(control.Message)) error {
 }
 
 func (c *conn) send(ctx context.Context) error {
-	alive := c.clock.NewTimer(c.lease / 4)
+	alive := c.clock.NewTimer(0)
 	defer alive.Stop()
 	for {
 		select {
@@ -153,8 +166,17 @@ func (c *conn) send(ctx context.Context) error {
 				}
 			}
 		case <-alive.C():
+			line, every := []byte("\n"), c.lease/4
+			if c.stamps {
+				line, every = stampLine(c.clock.Monotonic()), c.lease/8
+			}
+			alive.Reset(every)
+			if _, err := c.c.Write(line); err != nil {
+				return err
+			}
+		case line := <-c.echo:
 			alive.Reset(c.lease / 4)
-			if _, err := io.WriteString(c.c, "\n"); err != nil {
+			if _, err := c.c.Write(line); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -165,15 +187,21 @@ func (c *conn) send(ctx context.Context) error {
 
 func (c *conn) receive(got func(control.Message)) error {
 	for {
-		if err := c.c.SetReadDeadline(c.clock.Now().Add(cmp.Or(c.silence, c.lease))); err != nil {
+		within := cmp.Or(c.silence, c.lease)
+		if c.left != nil {
+			within = min(within, c.left())
+		}
+		if err := c.c.SetReadDeadline(c.clock.Now().Add(within)); err != nil {
 			return err
 		}
 		line, err := c.line()
 		if err != nil {
 			return err
 		}
-		c.heard.Store(int64(c.clock.Monotonic()))
-		if len(line) == 1 {
+		if err := c.hear(line); err != nil {
+			return err
+		}
+		if len(line) == 1 || line[0] == stampMark {
 			continue
 		}
 		m, err := control.Decode(line)

@@ -41,6 +41,7 @@ func open(t *testing.T, term dataflow.Term, lease time.Duration) office {
 	}
 	o := office{l: l, up: make(sink, 16), changes: make(chan []remote.Member, 16), refused: make(chan string, 64)}
 	o.Members = remote.NewMembers(remote.MembersOptions{Term: term, Lease: lease, Up: o.up, Config: []byte(`{"a":1}`), Changed: func(m []remote.Member) { o.changes <- m },
+		Ended:   func(context.Context, remote.Member) bool { return true },
 		Refused: func(name, reason string) { o.refused <- name + ": " + reason }})
 	accept(l, o.Take)
 	t.Cleanup(o.close)
@@ -121,6 +122,8 @@ func (r runs) Running() []control.Message {
 	return []control.Message{control.Running{To: control.To{Job: "j", Node: r.node}}}
 }
 
+func (runs) Renew(time.Duration) {}
+
 func (r runs) End() { r.lost <- struct{}{} }
 
 func join(t *testing.T, m remote.Member, addresses ...string) worker {
@@ -128,7 +131,7 @@ func join(t *testing.T, m remote.Member, addresses ...string) worker {
 	w := worker{down: make(sink, 16), began: make(chan string, 16), lost: make(chan struct{}, 16), ended: make(chan error, 1)}
 	var d net.Dialer
 	dial := func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }
-	w.Membership = remote.NewMembership(remote.JoinOptions{JobManagers: addresses, Dial: dial, Member: m, Begin: func(node string, config []byte) (remote.Worker, error) {
+	w.Membership = remote.NewMembership(remote.JoinOptions{JobManagers: addresses, Dial: dial, Member: m, Begin: func(node string, config []byte, _ string) (remote.Worker, error) {
 		if string(config) != `{"a":1}` && config != nil {
 			return nil, errors.New("what a config")
 		}
