@@ -1,17 +1,21 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/local"
 )
@@ -20,15 +24,21 @@ func taskManagerCommand() *cobra.Command {
 	o := local.TaskManagerOptions{}
 	var keys cluster.KeyFiles
 	var secrets string
+	var leaveWithin time.Duration
 	budget, memory := local.ByteSize(512<<20), local.ByteSize(0)
 	cmd := &cobra.Command{
 		Use: "taskmanager", Short: "Run jobs for a job manager", Args: cobra.NoArgs,
 		Long: `Taskmanager joins a job manager and runs what it is given. When the job manager is gone
-that goes on for 8 s: one that is back by then takes it over. What ran here when this
-process ends goes on elsewhere, from its last checkpoint.`,
+that goes on for 8 s: one that is back by then takes it over.
+
+At SIGTERM or Ctrl-C it hands its jobs over to the other task managers first; a second one ends it
+at once. What ran here when it ends goes on elsewhere, from its last checkpoint.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := local.CheckJobLimits(memory, o.JobCPUs); err != nil {
 				return err
+			}
+			if leaveWithin < 0 {
+				return fmt.Errorf("--leave-within %v: want 0s or more", leaveWithin)
 			}
 			if o.Apart, err = runPlugin(); err != nil {
 				return err
@@ -50,8 +60,11 @@ process ends goes on elsewhere, from its last checkpoint.`,
 			o.Secrets = secret.New(secrets)
 			o.Log = slog.New(o.Secrets.Handler(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 			slog.SetDefault(o.Log) // for the code of jobs
-			ctx, stop := untilEnd(cmd.Context())
+			told, stop := untilEnd(cmd.Context())
 			defer stop()
+			ctx, end := afterGrace(told, leaveWithin)
+			defer end(nil)
+			o.Leave = told.Done()
 			return local.RunTaskManager(ctx, o)
 		},
 	}
@@ -67,10 +80,26 @@ process ends goes on elsewhere, from its last checkpoint.`,
 	f.Var(&budget, "state-budget", "memory for keyed state")
 	f.Var(&memory, "job-memory", "memory that each job written in Go may have here, in a process of its own; one that takes more is restarted (default: no limit)")
 	f.IntVar(&o.JobCPUs, "job-cpus", 0, "processors that each such job may use at a time, in a process of its own (default: all)")
+	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "how long its jobs may take to leave it when it is told to end; 0s: they restart elsewhere")
 	addSecrets(f, &secrets)
 	addKeys(f, &keys)
 	cli.ByFile(cmd)
 	return cmd
+}
+
+// afterGrace returns a context that ends so long after another has, or at the next signal.
+func afterGrace(told context.Context, grace time.Duration) (context.Context, context.CancelCauseFunc) {
+	ctx, end := context.WithCancelCause(context.WithoutCancel(told))
+	context.AfterFunc(told, func() {
+		late, cancel := context.WithTimeoutCause(ctx, grace, fmt.Errorf("--leave-within %v is over", grace))
+		defer cancel()
+		_ = clock.Sleep(late, clock.Wall(), echo) // if it is cut short, so is the rest
+		again, stop := untilEnd(late)
+		defer stop()
+		<-again.Done()
+		end(context.Cause(again))
+	})
+	return ctx, end
 }
 
 // selfSum tells this binary from any other: a plugin loads in the one it was built for.

@@ -238,7 +238,7 @@ spec:
             - {name: WEIR_SECRET_FILE, value: /keys/secret}
           ports:
             - {name: rows, containerPort: 6124}
-          lifecycle: # its jobs leave it first; where the others have no room they restart elsewhere when it is gone
+          lifecycle: # tasks of schedules end first, too; where the others have no room its jobs restart elsewhere when it is gone
             preStop: {exec: {command: [sh, -c, "timeout 90 weir nodes drain $POD --job-manager weir:8081 || true"]}}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           resources:

@@ -55,7 +55,7 @@ spec:
           {{- end }}
           ports:
             - {name: rows, containerPort: 6124}
-          lifecycle: # its jobs leave it first; where the others have no room they restart elsewhere when it is gone
+          lifecycle: # tasks of schedules end first, too; where the others have no room its jobs restart elsewhere when it is gone
             preStop: {exec: {command: [sh, -c, "timeout 90 weir nodes drain $POD --job-manager {{ $n }}:8081 || true"]}}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           resources: {{- toYaml .Values.taskManagers.resources | nindent 12 }}
