@@ -93,6 +93,10 @@ type Dialer interface {
 	// Dial returns the link to the worker of s. It is called while the attempt is
 	// made, once per channel, and should answer with one link per worker.
 	Dial(s dataflow.SubtaskID) (Link, error)
+
+	// Ends names this worker and that of s for people, as "a and b". It is called on the
+	// turn of a subtask that fails of what s sent.
+	Ends(s dataflow.SubtaskID) string
 }
 
 // A Link is one direction of the connection between two workers.

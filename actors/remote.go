@@ -2,6 +2,7 @@ package actors
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 // remote is the far end of a channel in another worker.
 type remote struct {
 	ch    dataflow.ChannelID
+	far   dataflow.SubtaskID
 	link  Link
 	codec frame.Codec
 	out   []byte           // frames of this turn
@@ -39,7 +41,7 @@ func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remote, e
 	if err != nil {
 		return nil, fmt.Errorf("channel %s: %w", ch, err)
 	}
-	return &remote{ch: ch, link: link, codec: c, asm: frame.NewAssembler(c, 0)}, nil
+	return &remote{ch: ch, far: id, link: link, codec: c, asm: frame.NewAssembler(c, 0)}, nil
 }
 
 // sendAway encodes an item for another worker. Its container is free at once.
@@ -70,13 +72,48 @@ func (d *driver) sendAway(out int, r *remote, it channel.Item) {
 
 // unframe files an item from another worker.
 func (d *driver) unframe(msg *framed) {
-	it, ok, err := d.froms[msg.in].away.asm.Add(msg.f)
+	r := d.froms[msg.in].away
+	it, ok, err := r.asm.Add(msg.f)
 	frame.Free(msg.f.Payload)
 	if err != nil {
-		d.m.Kill(err)
+		d.m.Kill(d.a.between(r, err))
 	} else if ok {
 		d.m.Receive(msg.in, it)
+		if _, err := d.m.Err(); err != nil && errors.As(err, new(*channel.GapError)) {
+			d.fail("", d.a.between(r, err))
+		}
 	}
+}
+
+// between adds the workers at both ends of a channel to an error of it.
+func (a *Attempt) between(r *remote, err error) error {
+	return fmt.Errorf("rows between %s: %w", a.opts.Dialer.Ends(r.far), err)
+}
+
+// A DamagedError is what Deliver refuses a frame with whose header still names a sender.
+// The attempt must fail.
+type DamagedError struct {
+	From dataflow.SubtaskID // by the header, which may be what is damaged
+	Err  error              // what Unwrap returns
+}
+
+// Error is that of the cause.
+func (e *DamagedError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *DamagedError) Unwrap() error { return e.Err }
+
+// damaged adds to err who the first frame of b claims to be from.
+func (a *Attempt) damaged(b []byte, err error) error {
+	f, ok := frame.Claimed(b)
+	if !ok || f.Channel.Edge < 0 || f.Channel.Edge >= len(a.opts.Plan.Edges) {
+		return err
+	}
+	edge := a.opts.Plan.Edges[f.Channel.Edge]
+	if f.Type == frame.Credit {
+		return &DamagedError{dataflow.SubtaskID{Chain: edge.To, Index: f.Channel.To}, err}
+	}
+	return &DamagedError{dataflow.SubtaskID{Chain: edge.From, Index: f.Channel.From}, err}
 }
 
 // Deliver takes whole frames that the link of another worker sent, in the order in
@@ -92,10 +129,10 @@ func (a *Attempt) deliverTo(b []byte, of func(dataflow.SubtaskID) *Attempt) erro
 	for len(b) > 0 {
 		f, n, err := frame.Parse(b)
 		if err != nil {
-			return err
+			return a.damaged(b, err)
 		}
 		if n == 0 {
-			return fmt.Errorf("actors: %d bytes are left behind the last frame", len(b))
+			return a.damaged(b, fmt.Errorf("actors: %d bytes are left behind the last frame", len(b)))
 		}
 		b = b[n:]
 		to := a

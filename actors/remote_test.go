@@ -54,6 +54,8 @@ type wire struct {
 
 func (w wire) Dial(dataflow.SubtaskID) (actors.Link, error) { return w, nil }
 
+func (w wire) Ends(dataflow.SubtaskID) string { return "one and the other" }
+
 func (w wire) Send(b []byte) {
 	if err := w.to().Deliver(b); err != nil {
 		w.t.Errorf("deliver: %v", err)
@@ -95,6 +97,21 @@ func TestTwoWorkers(t *testing.T) {
 	}
 }
 
+// share fills in o for the worker that runs the subtasks of index i.
+func share(o actors.Options, i int, gen *fake.Gen, table *fake.Table, world *fake.World) actors.Options {
+	o.Attempt = 1
+	for _, s := range o.Plan.Subtasks() {
+		if s.Index == i {
+			o.Subtasks = append(o.Subtasks, s)
+		}
+	}
+	o.Sources, o.Sinks = map[string]spi.SourceDriver{"src": gen}, map[string]spi.SinkDriver{"out": table}
+	o.OpenStore = func(_ context.Context, id dataflow.SubtaskID, _ []dataflow.Part) (actors.Store, error) {
+		return world.Open(o.Plan.Groups(id), nil), nil
+	}
+	return o
+}
+
 func twoWorkers(t *testing.T, codecs ...frame.Codec) {
 	j := job(2)
 	pl := plan(t, j, 2)
@@ -105,21 +122,10 @@ func twoWorkers(t *testing.T, codecs ...frame.Codec) {
 	for i := range both {
 		rt := actors.New(actors.RuntimeOptions{})
 		rts = append(rts, rt)
-		var here []dataflow.SubtaskID
-		for _, s := range pl.Subtasks() {
-			if s.Index == i {
-				here = append(here, s)
-			}
-		}
-		a, err := rt.NewAttempt(actors.Options{
-			Job: j, Plan: &pl, Attempt: 1, Events: b, Subtasks: here,
-			Sources: map[string]spi.SourceDriver{"src": gen}, Sinks: map[string]spi.SinkDriver{"out": table},
-			OpenStore: func(_ context.Context, id dataflow.SubtaskID, _ []dataflow.Part) (actors.Store, error) {
-				return world.Open(pl.Groups(id), nil), nil
-			},
-			Dialer: wire{t, func() *actors.Attempt { return both[1-i] }},
-			Rows:   func(int) (frame.Codec, error) { return codecs[i], nil },
-		})
+		o := share(actors.Options{Job: j, Plan: &pl, Events: b}, i, gen, table, world)
+		o.Dialer = wire{t, func() *actors.Attempt { return both[1-i] }}
+		o.Rows = func(int) (frame.Codec, error) { return codecs[i], nil }
+		a, err := rt.NewAttempt(o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -127,11 +127,7 @@ func Parse(b []byte) (f Frame, n int, err error) {
 	}
 	f = Frame{
 		Type: Type(body[4]), More: body[5]&flagMore != 0,
-		Channel: dataflow.ChannelID{
-			Edge: int(int32(binary.LittleEndian.Uint32(body[6:]))),
-			From: int(int32(binary.LittleEndian.Uint32(body[10:]))),
-			To:   int(int32(binary.LittleEndian.Uint32(body[14:]))),
-		},
+		Channel: channelOf(body),
 		Attempt: dataflow.Attempt(binary.LittleEndian.Uint64(body[18:])),
 		Seq:     binary.LittleEndian.Uint64(body[26:]),
 		Part:    binary.LittleEndian.Uint32(body[34:]),
@@ -141,6 +137,23 @@ func Parse(b []byte) (f Frame, n int, err error) {
 		return Frame{}, 0, corrupt("channel %s", f.Channel)
 	}
 	return f, size, nil
+}
+
+func channelOf(header []byte) dataflow.ChannelID {
+	return dataflow.ChannelID{
+		Edge: int(int32(binary.LittleEndian.Uint32(header[6:]))),
+		From: int(int32(binary.LittleEndian.Uint32(header[10:]))),
+		To:   int(int32(binary.LittleEndian.Uint32(header[14:]))),
+	}
+}
+
+// Claimed returns the type and the channel that the first frame of b claims. Nothing is
+// checked: it is for telling of a frame that was refused.
+func Claimed(b []byte) (f Frame, ok bool) {
+	if len(b) < headerBytes {
+		return Frame{}, false
+	}
+	return Frame{Type: Type(b[4]), Channel: channelOf(b)}, true
 }
 
 // AppendItem appends an item as one frame, or as many as it takes.

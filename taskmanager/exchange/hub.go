@@ -232,6 +232,11 @@ func (w *Wire) Dial(s dataflow.SubtaskID) (actors.Link, error) {
 	return link{p, header(w.key)}, nil
 }
 
+// Ends implements actors.Dialer.
+func (w *Wire) Ends(s dataflow.SubtaskID) string {
+	return fmt.Sprintf("%s and %s", w.where[w.self], w.where[s])
+}
+
 // at returns who runs subtasks of the attempt at address.
 func (w *Wire) at(address string) (p Peer, ok bool) {
 	for _, p := range w.where {

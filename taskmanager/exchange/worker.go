@@ -10,7 +10,9 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/queue"
 )
@@ -144,7 +146,10 @@ func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 				h.lost(lost, errors.New(string(b)))
 				return nil
 			}
-			return h.deliver(b)
+			if err := h.deliver(b); err != nil {
+				return h.refuse(b, err)
+			}
+			return nil
 		})
 		h.mu.Lock()
 		all, closed := slices.Collect(maps.Values(h.wires)), h.closed
@@ -156,4 +161,36 @@ func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 		}
 	})
 	return h
+}
+
+// refuse fails the attempt that could not take a message which the host passed on. The way
+// through the host is sound, and other attempts go on using it.
+func (h *Hub) refuse(b []byte, why error) error {
+	key, _, err := keyOf(b)
+	if err != nil {
+		return err
+	}
+	h.mu.Lock()
+	w := h.wires[key]
+	h.mu.Unlock()
+	if w != nil { // not with a LostError, which spares the regions that have no use for one sender
+		w.fail(fmt.Errorf("rows between %s and %s: %w", w.where[w.self], w.sender(why), why))
+	}
+	return nil
+}
+
+// sender names who sent what was refused. A host does not say where a message came from, so
+// among several that is who the frame claims, or else any of them.
+func (w *Wire) sender(why error) string {
+	others := map[string]bool{}
+	for _, p := range w.where {
+		others[p.String()] = true
+	}
+	delete(others, w.where[w.self].String())
+	if damaged, ok := errors.AsType[*actors.DamagedError](why); ok && len(others) > 1 {
+		if claimed := w.where[damaged.From].String(); others[claimed] {
+			return claimed + ", by the frame's header"
+		}
+	}
+	return strings.Join(slices.Sorted(maps.Keys(others)), " or ")
 }
