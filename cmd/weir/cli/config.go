@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -18,7 +20,7 @@ import (
 const configFlag = "config"
 
 // ByFile lets every flag of cmd be a key of a YAML file and a WEIR_ variable as well. What
-// the command line says counts before the variable, and that before the file.
+// the command line says counts before the variable, and that before the file; of --set, key by key.
 func ByFile(cmd *cobra.Command) {
 	cmd.Flags().String(configFlag, "", "YAML file whose keys are the flags here; each is also a variable: WEIR_KEEP_JOBS is --keep-jobs")
 	run := cmd.RunE
@@ -46,10 +48,12 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			name := Variable(f.Name)
 			text, ok := os.LookupEnv(name)
-			if !ok || f.Changed || f.Name == "help" || len(names) > 0 && !slices.Contains(names, f.Name) {
+			if !ok || settled(f) || f.Name == "help" || len(names) > 0 && !slices.Contains(names, f.Name) {
 				return
 			}
-			if err := set(cmd.Flags(), f, strings.Split(text, "\n")); err != nil {
+			if isSettings(f) {
+				errs = append(errs, settingsByVariable(f, text))
+			} else if err := set(cmd.Flags(), f, strings.Split(text, "\n")); err != nil {
 				errs = append(errs, fmt.Errorf("%s=%s: %w", name, text, err))
 			}
 		})
@@ -64,6 +68,9 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 func Variable(flag string) string {
 	return "WEIR_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
+
+// settled reports whether f has all its value from what counts more.
+func settled(f *pflag.Flag) bool { return f.Changed && !isSettings(f) }
 
 // set gives a flag its value: one text, or more where it may be repeated.
 func set(flags *pflag.FlagSet, f *pflag.Flag, texts []string) error {
@@ -92,21 +99,17 @@ func readConfig(flags *pflag.FlagSet, path string) error {
 	if err != nil {
 		return fmt.Errorf("--%s: %w", configFlag, err)
 	}
-	var doc yaml.Node
-	if err := yaml.Unmarshal(b, &doc); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+	root, err := document(path, b)
+	if root == nil {
+		return err
 	}
-	if len(doc.Content) == 0 {
-		return nil // it is empty
-	}
-	root := doc.Content[0]
 	if root.Kind != yaml.MappingNode {
 		return fmt.Errorf("%s:%d: want keys with values, such as dir: ./data", path, root.Line)
 	}
 	var errs []error
 	said := map[string]int{}
 	for i := 0; i < len(root.Content); i += 2 {
-		key, value := root.Content[i], root.Content[i+1]
+		key, value := resolve(root.Content[i]), resolve(root.Content[i+1])
 		f := flags.Lookup(key.Value)
 		var err error
 		switch {
@@ -114,6 +117,8 @@ func readConfig(flags *pflag.FlagSet, path string) error {
 			err = fmt.Errorf("unknown key %q%s", key.Value, nearestKey(flags, key.Value))
 		case said[key.Value] > 0:
 			err = fmt.Errorf("%s is there twice, in line %d too", key.Value, said[key.Value])
+		case isSettings(f):
+			errs = append(errs, settingsByFile(f, path, value))
 		case !f.Changed:
 			err = setKey(flags, f, value)
 		}
@@ -125,22 +130,87 @@ func readConfig(flags *pflag.FlagSet, path string) error {
 	return errors.Join(errs...)
 }
 
+// document returns the one document of a file; nil if it is empty.
+func document(path string, b []byte) (root *yaml.Node, err error) {
+	for d := yaml.NewDecoder(bytes.NewReader(b)); ; {
+		var doc yaml.Node
+		switch err := d.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return root, nil
+		case err != nil && strings.Contains(err.Error(), "unknown anchor"): // whose name may be a password
+			return nil, fmt.Errorf("%s%s: an alias has no anchor: put a value that begins with * in quotes", path, aliasLine(b, err))
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", path, err)
+		case len(doc.Content) == 0 || isNull(doc.Content[0]):
+		case root != nil:
+			return nil, fmt.Errorf("%s:%d: a second document begins: take out the --- before its keys", path, doc.Line)
+		default:
+			root = doc.Content[0]
+		}
+	}
+}
+
+// aliasLine returns a colon and the line of the alias that err quotes, for the parser tells none.
+func aliasLine(b []byte, err error) string {
+	if quoted := strings.Split(err.Error(), "'"); len(quoted) > 1 {
+		if before, _, ok := strings.Cut(string(b), "*"+quoted[1]); ok {
+			return fmt.Sprintf(":%d", 1+strings.Count(before, "\n"))
+		}
+	}
+	return ""
+}
+
+// resolve returns what an alias stands for, at the line of the alias, and other nodes as they are.
+func resolve(n *yaml.Node) *yaml.Node {
+	if n.Kind != yaml.AliasNode {
+		return n
+	}
+	meant := *n.Alias
+	meant.Line = n.Line
+	return &meant
+}
+
+func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }
+
+// scalars returns the text of each node. Its errors repeat none.
+func scalars(nodes ...*yaml.Node) (texts []string, err error) {
+	for _, n := range nodes {
+		switch n = resolve(n); {
+		case n.Kind != yaml.ScalarNode:
+			return nil, errors.New("a list or a map stands where one value is due: write the value, in quotes if it begins with [ or {")
+		case isNull(n):
+			return nil, errors.New(`a value is missing: give one, "" for an empty one, or leave it out`)
+		case !strings.HasPrefix(n.ShortTag(), "!!"):
+			return nil, errors.New("tags are not read: put a value that begins with ! in quotes")
+		}
+		texts = append(texts, n.Value)
+	}
+	return texts, nil
+}
+
 func setKey(flags *pflag.FlagSet, f *pflag.Flag, value *yaml.Node) error {
 	_, many := f.Value.(pflag.SliceValue)
-	var texts []string
+	nodes := value.Content
 	switch {
+	case many && isNull(value): // a list of nothing
 	case value.Kind == yaml.ScalarNode:
-		texts = []string{value.Value}
-	case value.Kind == yaml.SequenceNode && many:
-		for _, v := range value.Content {
-			texts = append(texts, v.Value)
-		}
-	case value.Kind == yaml.MappingNode && many:
-		for i := 0; i < len(value.Content); i += 2 {
-			texts = append(texts, value.Content[i].Value+"="+value.Content[i+1].Value)
-		}
-	default:
+		nodes = []*yaml.Node{value}
+	case !many:
 		return fmt.Errorf("%s takes one value", f.Name)
+	}
+	if isNull(value) && f.DefValue == "" {
+		return nil // empty or as by default: here both are the same
+	}
+	texts, err := scalars(nodes...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.Name, err)
+	}
+	if value.Kind == yaml.MappingNode {
+		var pairs []string
+		for pair := range slices.Chunk(texts, 2) {
+			pairs = append(pairs, strings.Join(pair, "="))
+		}
+		texts = pairs
 	}
 	if err := set(flags, f, texts); err != nil {
 		return fmt.Errorf("%s: %s: %w", f.Name, strings.Join(texts, ", "), err)

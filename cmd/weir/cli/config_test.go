@@ -103,3 +103,62 @@ func TestHelpNamesVariables(t *testing.T) {
 		}
 	}
 }
+
+// No value of a file is lost, whichever way YAML has to say it.
+func TestByFileKeepsValues(t *testing.T) {
+	for file, want := range map[string]string{
+		"set: {a: {b: {c: 1}, d.e: 02}}":       "[] [a.b.c=1 a.d.e=02]",
+		"set: {a: [x, y], b: '', c: 'null'}":   "[] [a=x,y b= c=null]",
+		"set: {a: &m {k: &v x}, b: *m, c: *v}": "[] [a.k=x b.k=x c=x]",
+		"set: {a: &l [x, y]}\njoin: *l":        "[x y] [a=x,y]",
+		"set: {a: &v x}\njoin: [*v]":           "[x] [a=x]",
+		"set: [a=1, b=2]\njoin: {c: d}":        "[c=d] [a=1 b=2]",
+		"set:\njoin: null":                     "[] []",
+		"---\nset: a=1\n---\n":                 "[] [a=1]",
+	} {
+		if got, err := configured(t, file); err != nil || got != "here 6 1s "+want {
+			t.Errorf("%q: got %q, %v, want %q", file, got, err, want)
+		}
+	}
+}
+
+// Settings count key by key: a flag before the variable, and that before the file.
+func TestSettingsMerge(t *testing.T) {
+	t.Setenv("WEIR_SET", "b=variable\nc=variable\n")
+	want := "here 6 1s [] [a=file b=variable c=flag]"
+	if got, err := configured(t, "set: {a: file, b: file, c: file}", "--set", "c=flag"); err != nil || got != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+// What would be lost is refused with its line, and without the value of a setting.
+func TestByFileRefusesToLose(t *testing.T) {
+	refused := func(file, want string) {
+		t.Helper()
+		if _, err := configured(t, file, "--set", "z=1"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("%q: got %v, want %q", file, err, want)
+		}
+	}
+	refused("dir: a\n---\nslots: 2", ":2: a second document")
+	refused("dir: null", ":1: dir: a value is missing")
+	refused("join: [[a]]", ":1: join: a list or a map")
+	for setting, want := range map[string]string{
+		"a: ~":                     "set: a value is missing",
+		"a: {sesame}":              "set: a value is missing",
+		"a: {}":                    "set: a has no keys",
+		"a: [{b: sesame}]":         "set: a list or a map",
+		"a: ['open,sesame']":       "set: an item with a comma",
+		"a: !sesame":               "set: tags are not read",
+		"a: *sesame":               "an alias has no anchor",
+		"a: &x {b: *x}":            "set: an alias stands within",
+		"<<: {a: sesame}":          "set: << is not read",
+		"a=sesame: b":              "set: want KEY: VALUE",
+		"- sesame":                 "set: want KEY=VALUE",
+		"- a: sesame":              "set: want KEY=VALUE",
+		"{a.b: x, a: {b: sesame}}": "set: a.b is there twice",
+	} {
+		refused("set:\n  "+setting, "x.yaml:2: "+want)
+	}
+	t.Setenv("WEIR_SET", "a=1\nsesame")
+	refused("", "WEIR_SET: line 2: want KEY=VALUE")
+}
