@@ -49,13 +49,19 @@ func openVoterOn(t *testing.T, dir, listen, cluster string, disk func(logStore) 
 }
 
 // openThree opens three voters, of which the first leads.
-func openThree(t *testing.T, disk func(logStore) logStore) (all []voter) {
+func openThree(t *testing.T, disk func(logStore) logStore) []voter {
+	t.Helper()
+	return openVoters(t, 3, disk)
+}
+
+// openVoters opens n voters, of which the first leads.
+func openVoters(t *testing.T, n int, disk func(logStore) logStore) (all []voter) {
 	t.Helper()
 	all = []voter{openVoterOn(t, t.TempDir(), "127.0.0.1:0", "", disk)}
 	if err := all[0].Lead(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 {
+	for range n - 1 {
 		v := openVoterOn(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster, disk)
 		if err := all[0].Admit(v.Self().Node, v.port.Address()); err != nil {
 			t.Fatal(err)
@@ -183,6 +189,57 @@ func TestVoters(t *testing.T) {
 	}
 	if voters, err := last.Voters(); err != nil || len(voters) != 1 {
 		t.Errorf("the voters are %+v, %v", voters, err)
+	}
+}
+
+// Five voters lose two, the leader among them, and keep every entry. Without a third they append nothing.
+func TestFiveVoters(t *testing.T) {
+	left := openVoters(t, 5, func(s logStore) logStore { return s })
+	lose := func(i int) {
+		left[i].close(t)
+		left = slices.Delete(left, i, i+1)
+	}
+	defer func() {
+		for len(left) > 0 {
+			lose(0)
+		}
+	}()
+	var want []string
+	write := func() (leader int) {
+		for range 10 {
+			entry := fmt.Sprint("entry ", len(want))
+			await(t, entry+" is appended", func() bool {
+				leader = slices.IndexFunc(left, func(v voter) bool { _, err := v.Append([]byte(entry)); return err == nil })
+				return leader >= 0
+			})
+			want = append(want, entry)
+		}
+		return leader
+	}
+	// An entry that was tried again after an election may be there twice.
+	hasAll := func(v voter) bool { return slices.Equal(slices.Compact(slices.Clone(v.got.read())), want) }
+
+	leader := write()
+	if all, err := left[leader].Voters(); err != nil || len(all) != 5 || slices.ContainsFunc(all, func(v Voter) bool { return v.Standby }) {
+		t.Fatalf("the voters are %+v, %v, want five", all, err)
+	}
+	lose(leader)
+	lose(0)
+	leader = write()
+	for _, v := range left {
+		await(t, v.Self().Node+" has all entries", func() bool { return hasAll(v) })
+	}
+
+	lose((leader + 1) % len(left)) // the leader stays, and tries
+	for _, v := range left {
+		if _, err := v.Append([]byte("of two")); err != ErrNotLeader {
+			t.Errorf("two of five append: %v", err)
+		}
+	}
+	for _, v := range left {
+		if !hasAll(v) {
+			t.Errorf("%s has %q, want %q", v.Self().Node, v.got.read(), want)
+		}
 	}
 }
 
