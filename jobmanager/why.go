@@ -89,8 +89,12 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 			say("%s waits: %s", s.name(), s.Outside)
 		}
 	}
-	if j.Trouble != "" && (outside == "" || !strings.Contains(j.Trouble, outside)) {
+	switch {
+	case j.Trouble == "", outside != "" && strings.Contains(j.Trouble, outside):
+	case strings.HasPrefix(j.Trouble, ofCommits):
 		say("output waits to be committed: %s", j.Trouble)
+	default:
+		say("%s", j.Trouble)
 	}
 	if len(own) == 0 {
 		say("%s has not said anything since the job's last restart", operator)
@@ -130,6 +134,9 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 	}
 	return out
 }
+
+// ofCommits is how a Coordinator's Trouble begins where commits fail or take long.
+const ofCommits = `sink "`
 
 // mostly is the share of its time from which on a subtask is said to be slow, or held.
 const mostly = 0.5

@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
@@ -60,5 +61,30 @@ func TestWhy(t *testing.T) {
 	long := hotKeys([]SubtaskInfo{sub("sums", 1, func(r *control.OperatorReport) { r.HotKey, r.HotShare = strings.Repeat("ä", 300), 0.61 })}, "sums")
 	if want := "sums/1 gets 61 % of its rows with the key " + strings.Repeat("ä", 80) + "… (300 letters)"; len(long) != 1 || long[0] != want {
 		t.Errorf("got %q, want %q", long, want)
+	}
+}
+
+// Output is said to wait for its commit where a sink does not commit, and not where checkpoints fail.
+func TestWhyOfTrouble(t *testing.T) {
+	for want, hook := range map[string]func(*node, control.Message) bool{
+		`output waits to be committed: sink "out"`: func(_ *node, m control.Message) bool {
+			_, ok := m.(control.Commit)
+			return ok
+		},
+		"the last checkpoint failed": func(n *node, m control.Message) bool {
+			tr, ok := m.(control.Trigger)
+			if ok {
+				n.up.Send(control.Declined{To: tr.To, Epoch: tr.Epoch, Subtask: n.subtasks()[0], Reason: "no disk"})
+			}
+			return ok
+		},
+	} {
+		bubble(t, func(b *bench) {
+			b.node.hook = hook
+			i := b.until(b.submit(b.submission()), time.Minute, "it is in trouble", func(i Info) bool { return i.Trouble != "" })
+			if got := why(&i, nil, "count")[0]; !strings.HasPrefix(got, want) {
+				b.t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	}
 }
