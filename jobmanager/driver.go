@@ -109,11 +109,15 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	if u, ok := ev.(job.Upgrade); ok && !u.Trial {
 		d.view.forgetNotes()
 	}
+	if done, ok := ev.(job.Done); ok && done.Job != nil && done.Job.Phase == fsm.Running {
+		d.view.runs(done.Job.Attempt, now)
+	}
 	for _, e := range d.Step(now, ev) {
 		switch e := e.(type) {
 		case job.Wake:
 			tick.Reset(e.At.Sub(now))
 		case job.Send:
+			d.view.sent(e.Message, now)
 			d.m.say(d.m.located(e.Message))
 		case job.Append:
 			d.entries.Put(func() { d.append(e) })

@@ -35,6 +35,9 @@ type view struct {
 	shares  []job.Share
 	stays   string // why it does not leave a drained node
 
+	starting Start   // of the newest attempt that was deployed
+	starts   []Start // of the last ones that ran
+
 	questions int64 // asked for rows
 	samples   map[int64]chan []string
 }
@@ -121,6 +124,43 @@ func (v *view) message(m control.Message, now time.Time) {
 			v.results = map[dataflow.OperatorID]string{}
 		}
 		v.results[m.Sink] = m.Result
+	}
+}
+
+// A Start is how an attempt came to run.
+type Start struct {
+	Attempt  dataflow.Attempt
+	Began    time.Time      // when it was first deployed, be it as a head start
+	Ran      time.Time      // when the log had it as running
+	Restored dataflow.Epoch // 0: it began without state
+}
+
+// startsKept is how many of a job are remembered.
+const startsKept = 20
+
+// sent takes note of a message to a node that deploys an attempt.
+func (v *view) sent(m control.Message, now time.Time) {
+	d, ok := m.(control.Deploy)
+	if !ok || d.Takes != nil { // that attempt runs already
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.starting.Attempt != d.Attempt {
+		v.starting = Start{Attempt: d.Attempt, Began: now}
+	}
+	if len(d.Parts) > 0 { // else the epoch is only for sinks to count on from
+		v.starting.Restored = d.Restored
+	}
+}
+
+// runs takes note that the log has an attempt as running. One that was taken over has no Start.
+func (v *view) runs(attempt dataflow.Attempt, now time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if s := &v.starting; s.Attempt == attempt && s.Ran.IsZero() {
+		s.Ran = now
+		v.starts = append(v.starts[max(0, len(v.starts)-startsKept+1):], *s)
 	}
 }
 
@@ -211,6 +251,7 @@ type Info struct {
 	Edges       []EdgeInfo                     `json:"edges,omitempty"`
 	Failures    []Failure                      `json:"failures,omitempty"`  // the last ones, newest last
 	Handovers   []fsm.Handover                 `json:"handovers,omitempty"` // likewise
+	Starts      []Start                        `json:"-"`                   // likewise, of attempts that this job manager deployed
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
 	nodes    []string // that told of its rows
@@ -329,7 +370,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	i.Stays, i.Shares, i.outdated = v.stays, v.shares, halted != ""
 	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
-	i.Checkpoints, i.Sinks = slices.Clone(v.stats), maps.Clone(v.results)
+	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // Every checkpoint and every start of a job is a span for an OpenTelemetry collector, if
@@ -117,7 +116,7 @@ func (t *traces) look(jobs []jobmanager.Info) {
 			s = new(traced)
 			t.jobs[j.ID] = s
 		}
-		t.start(s, &j)
+		t.starts(s, &j)
 		for _, c := range j.Checkpoints {
 			if c.Epoch <= s.epoch || c.Status == "in_progress" {
 				continue
@@ -136,18 +135,20 @@ func (t *traces) look(jobs []jobmanager.Info) {
 	}
 }
 
-// start makes a span of each attempt that runs: from when the job was submitted, or the attempt
-// before it failed, to its rows.
-func (t *traces) start(s *traced, j *jobmanager.Info) {
-	if j.Phase != fsm.Running || s.attempt == j.Attempt {
-		return
+// starts makes a span of each attempt that this job manager brought to run: from when it was
+// deployed to its rows.
+func (t *traces) starts(s *traced, j *jobmanager.Info) {
+	for _, start := range j.Starts {
+		if start.Attempt <= s.attempt {
+			continue
+		}
+		s.attempt = start.Attempt
+		more := []attribute{numberOf("weir.attempt", start.Attempt)}
+		if start.Restored != 0 {
+			more = append(more, numberOf("weir.restored_epoch", start.Restored))
+		}
+		t.add(j, "start", start.Began, start.Ran, "", more...)
 	}
-	s.attempt = j.Attempt
-	from := j.Submitted
-	if n := len(j.Failures); n > 0 && j.Failures[n-1].Last.Before(j.Changed) {
-		from = j.Failures[n-1].Last
-	}
-	t.add(j, "start", from, j.Changed, "", numberOf("weir.attempt", j.Attempt))
 }
 
 func (t *traces) add(j *jobmanager.Info, name string, from, to time.Time, failed string, more ...attribute) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,9 +40,9 @@ func TestTraces(t *testing.T) {
 
 	tr := traces{jobs: map[dataflow.JobID]*traced{}}
 	began := time.Unix(1_800_000_000, 0)
-	job := jobmanager.Info{ID: "job-1", Pipeline: "shop", Phase: fsm.Initializing, Submitted: began.Add(-time.Hour), Attempt: 2, Failures: []jobmanager.Failure{{Last: began}}}
+	job := jobmanager.Info{ID: "job-1", Pipeline: "shop", Phase: fsm.Running, Submitted: began.Add(-time.Hour), Attempt: 1} // as it was taken over
 	tr.look([]jobmanager.Info{job})
-	job.Phase, job.Changed = fsm.Running, began.Add(3*time.Second)
+	job.Attempt, job.Starts = 2, []jobmanager.Start{{Attempt: 2, Began: began, Ran: began.Add(3 * time.Second), Restored: 7}}
 	for n := range 3 {
 		job.Checkpoints = append(job.Checkpoints, checkpoint.Stat{Epoch: dataflow.Epoch(n + 1), Kind: "checkpoint", Status: []string{"finished", "aborted", "in_progress"}[n], Reason: "a disk is full\nat once", Started: began, Duration: time.Second})
 		tr.look([]jobmanager.Info{job})
@@ -56,6 +57,9 @@ func TestTraces(t *testing.T) {
 		if s := spans[i]; s.Name != want.Name || s.Start != want.Start || s.End != want.End || s.Status != want.Status || len(s.TraceID) != 32 || len(s.SpanID) != 16 {
 			t.Errorf("span %d is %+v, want %+v", i, s, want)
 		}
+	}
+	if want := numberOf("weir.restored_epoch", int64(7)); !slices.Contains(spans[0].Attributes, want) {
+		t.Errorf("the start has %v, want %v", spans[0].Attributes, want)
 	}
 	if _, err := sendTraces(nil, nil); err != nil {
 		t.Error(err)
