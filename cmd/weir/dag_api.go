@@ -23,28 +23,33 @@ import (
 // dagAPI answers for schedules.
 type dagAPI struct{ c *local.Cluster }
 
+// maxDAGBytes is the largest body that it takes.
+const maxDAGBytes = 64 << 20
+
 func (a dagAPI) routes(mux *rest.Mux) {
-	mux.Route("GET /dags", token.Viewer, dagAnswer(a.list))
-	mux.Route("POST /dags", token.Submitter, dagAnswer(a.submit))
-	mux.Route("GET /dags/{dag}", token.Viewer, dagAnswer(a.show))
-	mux.Route("PATCH /dags/{dag}", token.Operator, dagAnswer(a.pause))
-	mux.Route("DELETE /dags/{dag}", token.Submitter, dagAnswer(a.remove))
-	mux.Route("GET /dags/{dag}/runs", token.Viewer, dagAnswer(a.runs))
-	mux.Route("POST /dags/{dag}/runs", token.Operator, dagAnswer(a.run))
-	mux.Route("GET /dags/{dag}/runs/{run}", token.Viewer, dagAnswer(a.oneRun))
-	mux.Route("POST /dags/{dag}/runs/{run}/clear", token.Operator, dagAnswer(a.clear))
-	mux.Route("POST /dags/{dag}/runs/{run}/cancel", token.Operator, dagAnswer(a.cancel))
+	route := func(pattern string, needs token.Role, f func(*http.Request) (any, error)) {
+		mux.RouteUpTo(pattern, needs, maxDAGBytes, dagAnswer(f))
+	}
+	route("GET /dags", token.Viewer, a.list)
+	route("POST /dags", token.Submitter, a.submit)
+	route("GET /dags/{dag}", token.Viewer, a.show)
+	route("PATCH /dags/{dag}", token.Operator, a.pause)
+	route("DELETE /dags/{dag}", token.Submitter, a.remove)
+	route("GET /dags/{dag}/runs", token.Viewer, a.runs)
+	route("POST /dags/{dag}/runs", token.Operator, a.run)
+	route("GET /dags/{dag}/runs/{run}", token.Viewer, a.oneRun)
+	route("POST /dags/{dag}/runs/{run}/clear", token.Operator, a.clear)
+	route("POST /dags/{dag}/runs/{run}/cancel", token.Operator, a.cancel)
 	mux.Route("GET /dags/{dag}/runs/{run}/tasks/{task}/log", token.Viewer, a.log)
-	mux.Route("PUT /dags/{dag}/backfill", token.Operator, dagAnswer(a.backfill))
-	mux.Route("DELETE /dags/{dag}/backfill", token.Operator, dagAnswer(a.noBackfill))
-	mux.Route("GET /pools", token.Viewer, dagAnswer(a.pools))
-	mux.Route("PUT /pools/{pool}", token.Operator, dagAnswer(a.pool))
+	route("PUT /dags/{dag}/backfill", token.Operator, a.backfill)
+	route("DELETE /dags/{dag}/backfill", token.Operator, a.noBackfill)
+	route("GET /pools", token.Viewer, a.pools)
+	route("PUT /pools/{pool}", token.Operator, a.pool)
 }
 
 // dagAnswer answers with what f returns, or refuses with its error.
 func dagAnswer(f func(*http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, 64<<20)
 		v, err := f(r)
 		if err != nil {
 			code := http.StatusBadRequest

@@ -20,8 +20,17 @@ type Mux struct {
 // NewMux returns a Mux without routes that asks keeper who somebody is. audit may be nil.
 func NewMux(keeper *token.Keeper, audit *Audit) *Mux { return &Mux{keeper: keeper, audit: audit} }
 
+// maxBodyBytes is the largest body that a route takes, unless it has a limit of its own.
+const maxBodyBytes = 8 << 20
+
 // Route registers what answers to a pattern, as http.ServeMux has them, and who may ask.
 func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
+	m.RouteUpTo(pattern, needs, maxBodyBytes, serve)
+}
+
+// RouteUpTo is Route for bodies of up to maxBytes, which are whole MiB. Reading a longer one fails
+// with an error that is for Refuse.
+func (m *Mux) RouteUpTo(pattern string, needs token.Role, maxBytes int64, serve http.HandlerFunc) {
 	m.routes = append(m.routes, pattern)
 	m.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if err := m.stray(r); err != nil {
@@ -37,7 +46,10 @@ func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
 			Refuse(w, code, err)
 			return
 		}
-		h := serve
+		if err == nil && r.ContentLength > maxBytes {
+			code, err = http.StatusRequestEntityTooLarge, &http.MaxBytesError{Limit: maxBytes}
+		}
+		h := http.MaxBytesHandler(serve, maxBytes).ServeHTTP
 		if err != nil {
 			h = func(w http.ResponseWriter, _ *http.Request) { Refuse(w, code, err) }
 		}

@@ -12,6 +12,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -77,7 +78,7 @@ func Serve(mux *Mux, jobs *jobmanager.Manager, runner Runner, metrics http.Handl
 	mux.Route("GET /taskmanagers", token.Viewer, a.taskManagers)
 	mux.Route("POST /taskmanagers/{id}/drain", token.Operator, a.drainNode(false))
 	mux.Route("DELETE /taskmanagers/{id}/drain", token.Operator, a.drainNode(true))
-	mux.Route("POST /packs", token.Submitter, a.upload)
+	mux.RouteUpTo("POST /packs", token.Submitter, MaxPackBytes, a.upload)
 	mux.Route("POST /jobs", token.Submitter, submitted(a.run))
 	mux.Route("PATCH /jobs/{id}", token.Operator, a.cancel)
 	mux.Route("POST /jobs/{id}/plan", token.Submitter, submitted(a.preview))
@@ -114,8 +115,12 @@ func answer(w http.ResponseWriter, v any, err error) {
 	}
 }
 
-// Refuse answers with the reason why not.
+// Refuse answers with the reason why not. A body that is too long has its own code.
 func Refuse(w http.ResponseWriter, code int, err error) {
+	var long *http.MaxBytesError
+	if errors.As(err, &long) {
+		code, err = http.StatusRequestEntityTooLarge, fmt.Errorf("the body of this request is longer than its limit of %d MiB", long.Limit>>20)
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(map[string][]string{"errors": {err.Error()}}) // who asked may be gone
@@ -165,7 +170,7 @@ func (a *api) hotKeys(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *api) upload(w http.ResponseWriter, r *http.Request) {
-	pack, err := a.runner.Upload(r.Context(), http.MaxBytesReader(w, r.Body, MaxPackBytes))
+	pack, err := a.runner.Upload(r.Context(), r.Body)
 	answer(w, map[string]string{"pack": pack}, err)
 }
 
