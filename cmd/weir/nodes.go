@@ -32,7 +32,7 @@ func (c *client) nodesCommand() *cobra.Command {
 				return err
 			}
 			return c.print(all, func(w io.Writer) {
-				fmt.Fprintln(w, "NODE\tROLE\tSLOTS\tSUBTASKS\tTASKS\tVERSION\tADDRESS")
+				fmt.Fprintln(w, "NODE\tROLE\tSLOTS\tSUBTASKS\tTASKS\tVERSION\tADDRESS\tLOAD")
 				for _, n := range all.jobManagers.JobManagers {
 					role := "job manager"
 					if n.Leads {
@@ -43,7 +43,7 @@ func (c *client) nodesCommand() *cobra.Command {
 					if n.Missing {
 						role += ", does not answer"
 					}
-					fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%s\t%s\n", n.Node, role, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"))
+					fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%s\t%s\t-\n", n.Node, role, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"))
 				}
 				for _, n := range all.TaskManagers.TaskManagers {
 					role := "task manager"
@@ -53,7 +53,11 @@ func (c *client) nodesCommand() *cobra.Command {
 					if n.Silent {
 						role += ", silent"
 					}
-					fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t-\n", n.ID, role, n.Slots, n.Subtasks, n.Tasks, cmp.Or(n.Version, "-"))
+					load := "-"
+					if n.Load != nil {
+						load = fmt.Sprintf("%.2f", *n.Load)
+					}
+					fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\n", n.ID, role, n.Slots, n.Subtasks, n.Tasks, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"), load)
 				}
 				printRefused(w, all.Refused)
 			})

@@ -20,7 +20,9 @@ type Node struct {
 	Drained bool // it is to be left: it takes no more
 	Busy    bool // others are better, if there are enough; hearsay
 	Version string
-	Foreign bool // it runs another weir than the job manager
+	Foreign bool    // it runs another weir than the job manager
+	Address string  // where other task managers reach it
+	Load    float64 // threads that run or wait for each processor of its machine; hearsay
 }
 
 // Process names the process of a node, which may lose its place and get another name.

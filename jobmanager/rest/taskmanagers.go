@@ -16,22 +16,33 @@ type TaskManagers struct {
 
 // A TaskManager is one process that runs subtasks.
 type TaskManager struct {
-	ID       string `json:"id"`
-	Slots    int    `json:"slotsNumber"`
-	Subtasks int    `json:"subtasks"`
-	Tasks    int    `json:"tasks"`             // processes of DAGs
-	Drained  bool   `json:"drained,omitempty"` // it is left, and takes no more
-	Version  string `json:"version,omitempty"`
-	Silent   bool   `json:"silent,omitempty"` // it reports no more of a job that it runs
+	ID       string   `json:"id"`
+	Slots    int      `json:"slotsNumber"`
+	Subtasks int      `json:"subtasks"`
+	Tasks    int      `json:"tasks"`             // processes of DAGs
+	Drained  bool     `json:"drained,omitempty"` // it is left, and takes no more
+	Version  string   `json:"version,omitempty"`
+	Silent   bool     `json:"silent,omitempty"`  // it reports no more of a job that it runs
+	Address  string   `json:"address,omitempty"` // where other task managers reach it
+	Load     *float64 `json:"load,omitempty"`    // threads that run or wait for each processor of its machine; nil: not known
 }
 
 func (a *api) taskManagers(w http.ResponseWriter, _ *http.Request) {
-	all, run := TaskManagers{[]TaskManager{}, a.jobs.Refusals()}, a.jobs.Subtasks()
-	tasks, quiet := a.runner.Processes(), a.jobs.Quiet()
+	answer(w, TaskManagers{a.nodes(), a.jobs.Refusals()}, nil)
+}
+
+func (a *api) nodes() []TaskManager {
+	all := []TaskManager{}
+	run, tasks, quiet := a.jobs.Subtasks(), a.runner.Processes(), a.jobs.Quiet()
 	for _, n := range a.jobs.Nodes() {
-		all.TaskManagers = append(all.TaskManagers, TaskManager{cmp.Or(n.Name, "job manager's own"), n.Slots, run[n.Name], tasks[n.Name], n.Drained, n.Version, slices.Contains(quiet, n.Name)})
+		t := TaskManager{ID: cmp.Or(n.Name, "job manager's own"), Slots: n.Slots, Subtasks: run[n.Name], Tasks: tasks[n.Name],
+			Drained: n.Drained, Version: n.Version, Silent: slices.Contains(quiet, n.Name), Address: n.Address}
+		if n.Address != "" || n.Load > 0 { // else nothing was heard of it
+			t.Load = &n.Load
+		}
+		all = append(all, t)
 	}
-	answer(w, all, nil)
+	return all
 }
 
 func (a *api) drainNode(undo bool) http.HandlerFunc {

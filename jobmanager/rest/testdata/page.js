@@ -43,6 +43,7 @@ function answer(path, {method = "GET", body, headers = {}} = {}) {
   const after = new URL(path, "http://weir").searchParams.get("after");
   switch (method + " " + path.split("?")[0]) {
     case "GET /jobs": return reply(200, {jobs});
+    case "GET /taskmanagers": return reply(200, {taskmanagers: [{id: "a", address: "a:6121", load: .5}, {id: nasty, address: nasty}]});
     case `POST /jobs/job-1/edges/${encodeURIComponent(nasty)}/sink/sample`: return reply(200, {rows: [`{"name":"${nasty}"}`]});
     case "GET /history": return reply(200, {events: new URL(path, "http://weir").searchParams.get("of") === "silver.orders" ? [{at: "2026-12-24T02:00:00Z", kind: "table", name: "silver.orders", id: "7", what: "WRITE", by: nasty, text: "5 rows"}] : []});
     case "GET /dags": return reply(200, {dags: [dag, {dag: "other", schedule: "when asked", paused: true}]});
@@ -99,6 +100,7 @@ async function use() {
   await sees("Nothing has happened yet");
   location.hash = "";
   await until("the page of jobs", () => main.markup.includes("No jobs yet"));
+  await until("a task manager", () => main.markup.includes("<td>a:6121</td><td>0.50</td>"));
   jobs.push({...job, handovers: [{at_us: 6e7, what: "rescaled", text: "from parallelism 2 to 4"}],
     task_managers: [{node: "a", slots: 1, subtasks: 3}, {node: nasty, slots: 0, subtasks: 0, why_none: "it is drained" + nasty}]});
   await until("where it runs", () => main.markup.includes("<b>a</b> has 3 subtasks in 1 slot<") && main.markup.includes("has none of it: it is drained"));
