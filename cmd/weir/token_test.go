@@ -97,7 +97,7 @@ func TestRoles(t *testing.T) {
 		if !slices.Contains(api.Routes(), pattern) || method != "GET" && !needs.Allows(token.Operator) {
 			t.Errorf("%s is in openapi.json for %s: nothing answers, or a viewer could change something", pattern, needs)
 		}
-		path = strings.NewReplacer("{$}", "", "{id}", "none", "{pipeline}", "none", "{epoch}", "1", "{name}", "none", "{dag}", "none", "{run}", "none", "{task}", "none", "{pool}", "none").Replace(path)
+		path = strings.NewReplacer("{$}", "", "{id}", "none", "{pipeline}", "none", "{epoch}", "1", "{request}", "none", "{name}", "none", "{dag}", "none", "{run}", "none", "{task}", "none", "{pool}", "none").Replace(path)
 		for name, secret := range said {
 			want := 0
 			switch {
@@ -108,6 +108,9 @@ func TestRoles(t *testing.T) {
 				want = http.StatusForbidden
 			}
 			got := ask(api, method, path, secret)
+			if v1 := ask(api, method, "/v1"+path, secret); v1.Code != got.Code {
+				t.Errorf("%s with %s: %d below /v1, want %d", pattern, name, v1.Code, got.Code)
+			}
 			refused := got.Code == http.StatusUnauthorized || got.Code == http.StatusForbidden
 			if refused != (want != 0) || refused && (got.Code != want || !strings.Contains(got.Body.String(), "this needs the role "+string(needs)+":")) {
 				t.Errorf("%s with %s: %d %s, want %d", pattern, name, got.Code, got.Body, want)

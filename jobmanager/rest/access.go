@@ -23,7 +23,8 @@ func NewMux(keeper *token.Keeper, audit *Audit) *Mux { return &Mux{keeper: keepe
 // maxBodyBytes is the largest body that a route takes, unless it has a limit of its own.
 const maxBodyBytes = 8 << 20
 
-// Route registers what answers to a pattern, as http.ServeMux has them, and who may ask.
+// Route registers what answers to a pattern, as http.ServeMux has them, and who may ask. It answers
+// below /v1, too.
 func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
 	m.RouteUpTo(pattern, needs, maxBodyBytes, serve)
 }
@@ -32,7 +33,7 @@ func (m *Mux) Route(pattern string, needs token.Role, serve http.HandlerFunc) {
 // with an error that is for Refuse.
 func (m *Mux) RouteUpTo(pattern string, needs token.Role, maxBytes int64, serve http.HandlerFunc) {
 	m.routes = append(m.routes, pattern)
-	m.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+	guarded := func(w http.ResponseWriter, r *http.Request) {
 		if err := m.stray(r); err != nil {
 			Refuse(w, http.StatusForbidden, err)
 			return
@@ -54,7 +55,9 @@ func (m *Mux) RouteUpTo(pattern string, needs token.Role, maxBytes int64, serve 
 			h = func(w http.ResponseWriter, _ *http.Request) { Refuse(w, code, err) }
 		}
 		m.change(w, r, who, h)
-	})
+	}
+	m.HandleFunc(pattern, guarded)
+	m.HandleFunc(versioned(pattern), guarded)
 }
 
 // stray refuses what a browser sends for a page of somebody else: it runs where a cluster that asks
@@ -78,7 +81,7 @@ func (m *Mux) stray(r *http.Request) error {
 
 var foreign = http.NewCrossOriginProtection()
 
-// Routes returns all patterns that are served.
+// Routes returns all patterns that are served, without /v1.
 func (m *Mux) Routes() []string { return m.routes }
 
 // admit returns who asks, or why he may not.

@@ -85,8 +85,8 @@ func Serve(mux *Mux, jobs *jobmanager.Manager, runner Runner, metrics http.Handl
 	mux.Route("POST /jobs/{id}/upgrade", token.Submitter, submitted(a.upgrade))
 	mux.Route("POST /jobs/{id}/stop", token.Operator, a.stop)
 	mux.Route("PATCH /jobs/{id}/rescaling", token.Operator, a.rescale)
-	mux.Route("POST /jobs/{id}/savepoints", token.Operator, a.epoch(true))
-	mux.Route("POST /jobs/{id}/checkpoints", token.Operator, a.epoch(false))
+	mux.Route("POST /jobs/{id}/savepoints", token.Operator, a.epoch(saving))
+	mux.Route("POST /jobs/{id}/checkpoints", token.Operator, a.epoch(checkpointing))
 	mux.Route("DELETE /pipelines/{pipeline}/savepoints/{epoch}", token.Operator, a.dispose)
 	mux.Route("GET /metrics", token.Viewer, metrics)
 	mux.Route("GET /audit", token.Admin, mux.changes)
@@ -94,6 +94,7 @@ func Serve(mux *Mux, jobs *jobmanager.Manager, runner Runner, metrics http.Handl
 	mux.Route("GET /tokens", token.Admin, mux.tokens)
 	mux.Route("POST /tokens", token.Admin, mux.createToken)
 	mux.Route("DELETE /tokens/{name}", token.Admin, mux.revokeToken)
+	a.flinkRoutes(mux)
 }
 
 func serve(kind string, body []byte) http.HandlerFunc {
@@ -131,20 +132,20 @@ func (a *api) overview(w http.ResponseWriter, _ *http.Request) {
 	for _, j := range a.jobs.Jobs() {
 		counts[j.Phase]++
 	}
-	answer(w, map[string]any{"jobs": counts}, nil)
+	answer(w, overviewOf(counts, a.jobs.Nodes()), nil)
 }
 
 func (a *api) list(w http.ResponseWriter, _ *http.Request) {
-	jobs := a.jobs.Jobs()
-	if jobs == nil {
-		jobs = []jobmanager.Info{}
+	jobs := []flinkJob{}
+	for _, i := range a.jobs.Jobs() {
+		jobs = append(jobs, jobOf(i))
 	}
 	answer(w, map[string]any{"jobs": jobs, "refused": a.jobs.Refusals()}, nil)
 }
 
 func (a *api) info(w http.ResponseWriter, r *http.Request) {
 	i, err := a.jobs.Job(r.PathValue("id"))
-	answer(w, i, err)
+	answer(w, jobOf(i), err)
 }
 
 func (a *api) checkpoints(w http.ResponseWriter, r *http.Request) {
@@ -232,24 +233,18 @@ type Savepoint struct {
 	Location string         `json:"location"` // object key of the manifest
 }
 
-func savepoint(id dataflow.JobID, ref checkpoint.Ref) Savepoint {
-	return Savepoint{id, ref.Epoch, ref.Key}
-}
-
 func (a *api) stop(w http.ResponseWriter, r *http.Request) {
-	var req struct {
-		Drain bool `json:"drain"`
-	}
+	var req savepointRequest
 	id, err := a.id(r)
 	if err == nil && r.ContentLength != 0 {
-		err = json.NewDecoder(r.Body).Decode(&req)
+		err = req.read(r.Body)
 	}
 	var ref checkpoint.Ref
 	if err == nil {
-		Note(r, "drain", strconv.FormatBool(req.Drain))
-		ref, err = a.jobs.Stop(r.Context(), id, req.Drain)
+		Note(r, "drain", strconv.FormatBool(bool(req.Drain)))
+		ref, err = a.jobs.Stop(r.Context(), id, bool(req.Drain))
 	}
-	answer(w, savepoint(id, ref), err)
+	answer(w, saving.done(id, ref), err)
 }
 
 func (a *api) rescale(w http.ResponseWriter, r *http.Request) {
@@ -264,19 +259,31 @@ func (a *api) rescale(w http.ResponseWriter, r *http.Request) {
 		Note(r, "parallelism", strconv.Itoa(p))
 		ref, err = a.jobs.Rescale(r.Context(), id, p)
 	}
-	answer(w, savepoint(id, ref), err)
+	answer(w, rescaling.done(id, ref), err)
 }
 
-func (a *api) epoch(save bool) http.HandlerFunc {
+// epochWithin is how long a checkpoint or savepoint is waited for.
+const epochWithin = 10 * time.Minute
+
+func (a *api) epoch(op operation) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		var req savepointRequest
 		id, err := a.id(r)
-		var ref checkpoint.Ref
-		if err == nil {
-			ctx, cancel := context.WithTimeout(r.Context(), 10*time.Minute)
-			defer cancel()
-			ref, err = a.jobs.Checkpoint(ctx, id, save)
+		if err == nil && op == saving {
+			err = req.readIfObject(r.Body)
 		}
-		answer(w, savepoint(id, ref), err)
+		ctx, cancel := context.WithTimeout(r.Context(), epochWithin)
+		defer cancel()
+		var ref checkpoint.Ref
+		switch {
+		case err != nil:
+		case bool(req.Cancel):
+			Note(r, "cancel-job", "true")
+			ref, err = a.jobs.Stop(ctx, id, false)
+		default:
+			ref, err = a.jobs.Checkpoint(ctx, id, op == saving)
+		}
+		answer(w, op.done(id, ref), err)
 	}
 }
 

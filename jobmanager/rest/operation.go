@@ -1,0 +1,96 @@
+package rest
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// An operation is what Flink's clients ask for and then poll. Here it is done when they get its id.
+type operation string
+
+const (
+	saving        operation = "savepoint" // of a stop, too
+	checkpointing operation = "checkpoint"
+	rescaling     operation = "rescaling"
+)
+
+// id is the epoch and a checksum, in 32 digits as Flink's. So every leader knows an id for one that
+// was given out, also when retention has taken the epoch, and nothing has to be kept.
+func (op operation) id(job dataflow.JobID, epoch dataflow.Epoch) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", op, job, epoch))
+	return fmt.Sprintf("%016x%x", uint64(epoch), sum[:8])
+}
+
+// done is the answer to who asked for it.
+func (op operation) done(job dataflow.JobID, ref checkpoint.Ref) any {
+	return struct {
+		Savepoint
+		Request string `json:"request-id"`
+	}{Savepoint{job, ref.Epoch, ref.Key}, op.id(job, ref.Epoch)}
+}
+
+func (op operation) poll(r *http.Request, i *jobmanager.Info) (object, error) {
+	var epoch dataflow.Epoch
+	id := r.PathValue("request")
+	if _, err := fmt.Sscanf(id, "%16x", &epoch); err != nil || id != op.id(i.ID, epoch) {
+		return nil, fmt.Errorf("%s has no %s %q: ask with the request-id that was answered", i.ID, op, id)
+	}
+	result := object{}
+	switch {
+	case op == checkpointing:
+		result["checkpointId"] = epoch
+	case op == saving && epoch != 0: // a job that is drained leaves none
+		at := slices.IndexFunc(i.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch == epoch })
+		if at < 0 {
+			return nil, fmt.Errorf("savepoint %d of %s is gone: weir info shows those that are kept", epoch, i.ID)
+		}
+		result["location"] = i.Epochs[at].Key
+	}
+	return object{"status": object{"id": "COMPLETED"}, "operation": result}, nil
+}
+
+// A savepointRequest is the body of a savepoint or a stop. Other fields change nothing.
+type savepointRequest struct {
+	Drain      truth  `json:"drain"`      // of a stop
+	Cancel     truth  `json:"cancel-job"` // of a savepoint
+	Target     string `json:"target-directory"`
+	StopTarget string `json:"targetDirectory"`
+}
+
+// read refuses what cannot be done.
+func (q *savepointRequest) read(body io.Reader) error {
+	if err := json.NewDecoder(body).Decode(q); err != nil {
+		return err
+	}
+	if q.Target != "" || q.StopTarget != "" { // not quoted: it may hold a secret, and the audit log has refusals
+		return errors.New("savepoints lie in the cluster's checkpoint store and nowhere else: leave out the target directory, and take the location from the answer")
+	}
+	return nil
+}
+
+// readIfObject passes over any other body, such as scripts send only to make a POST.
+func (q *savepointRequest) readIfObject(body io.Reader) error {
+	b, err := io.ReadAll(body)
+	if err != nil || !bytes.HasPrefix(bytes.TrimSpace(b), []byte("{")) {
+		return err
+	}
+	return q.read(bytes.NewReader(b))
+}
+
+// A truth is a bool that may be in quotes.
+type truth bool
+
+func (t *truth) UnmarshalJSON(b []byte) error {
+	return json.Unmarshal(bytes.ToLower(bytes.Trim(b, `"`)), (*bool)(t))
+}
