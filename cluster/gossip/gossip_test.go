@@ -1,7 +1,11 @@
 package gossip
 
 import (
+	"bytes"
+	"compress/lzw"
 	"context"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,9 +42,8 @@ func until(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// Who knows any one member finds the job managers that are there now, also when all of those
-// that it began with are gone; and hears how busy others are.
-func TestAnyMemberIsEnough(t *testing.T) {
+func secretKeys(t *testing.T) *cluster.Keys {
+	t.Helper()
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("the secret of this cluster"), 0o600); err != nil {
 		t.Fatal(err)
@@ -49,6 +52,13 @@ func TestAnyMemberIsEnough(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return keys
+}
+
+// Who knows any one member finds the job managers that are there now, also when all of those
+// that it began with are gone; and hears how busy others are.
+func TestAnyMemberIsEnough(t *testing.T) {
+	keys := secretKeys(t)
 	first, firstAt := start(t, keys, true, 0, "")
 	worker, workerAt := start(t, keys, false, 0.5, firstAt)
 	until(t, "the first job manager is known", func() bool { return slices.Equal(worker.JobManagers(), []string{firstAt}) })
@@ -65,5 +75,62 @@ func TestAnyMemberIsEnough(t *testing.T) {
 		if err := g.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// overhear carries the first connection of l to address, and returns what went each way.
+func overhear(t *testing.T, l net.Listener, address string) (asked, answered []byte) {
+	t.Helper()
+	caller, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer caller.Close()
+	l.Close()
+	called, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	back := make(chan []byte)
+	go func() {
+		b, _ := io.ReadAll(io.TeeReader(called, caller)) // however it ends
+		back <- b
+	}()
+	asked, _ = io.ReadAll(io.TeeReader(caller, called)) // likewise
+	called.Close()
+	return asked, <-back
+}
+
+// readable reports whether text is in b, as it is or compressed as by memberlist from any byte on.
+func readable(b []byte, text string) bool {
+	for i := range b {
+		plain, _ := io.ReadAll(lzw.NewReader(bytes.NewReader(b[i:]), lzw.LSB, 8)) // as far as it makes sense
+		if bytes.Contains(plain, []byte(text)) {
+			return true
+		}
+	}
+	return bytes.Contains(b, []byte(text))
+}
+
+// What members say of themselves can be read on the wire only if the cluster has no secret.
+func TestSecretHidesMembers(t *testing.T) {
+	for name, keys := range map[string]*cluster.Keys{"with a secret": secretKeys(t), "without": nil} {
+		t.Run(name, func(t *testing.T) {
+			tap, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			first, firstAt := start(t, keys, true, 0.125, "")
+			defer first.Close()
+			second, secondAt := start(t, keys, false, 0.375, tap.Addr().String())
+			defer second.Close()
+			asked, answered := overhear(t, tap, firstAt)
+			until(t, "each knows the other's load", func() bool { return first.Loads()[secondAt] == 0.375 && second.Loads()[firstAt] == 0.125 })
+			for text, wire := range map[string][]byte{`"load":0.375`: asked, `"load":0.125`: answered} {
+				if got, want := readable(wire, text), keys == nil; got != want {
+					t.Errorf("%s is readable in %d bytes: %v, want %v", text, len(wire), got, want)
+				}
+			}
+		})
 	}
 }
