@@ -68,8 +68,7 @@ func TestFlinkAPI(t *testing.T) {
 	call("GET", "/taskmanagers/job%20manager's%20own", "", 200, "slotsNumber")
 	call("GET", "/taskmanagers/none", "", 404)
 	call("GET", "/jobs/none/status", "", 404)
-	call("POST", job+"/savepoints", `{"target-directory": "elsewhere", "cancel-job": true}`, 400, "leave out the target directory")
-	call("POST", job+"/stop", `{"targetDirectory": "elsewhere"}`, 400, "leave out the target directory")
+	call("POST", job+"/savepoints", `{"target-directory": "elsewhere"}`, 200, "leave out the target directory")
 	call("POST", job+"/savepoints", `{"cancel-job": tru`, 400)
 
 	first := call("POST", job+"/checkpoints", "", 200)
@@ -86,7 +85,7 @@ func TestFlinkAPI(t *testing.T) {
 	run()
 	save("/stop", `{"drain": false}`, "FINISHED")
 	run()
-	drained := call("POST", job+"/stop", `{"drain": true}`, 200)
+	drained := call("POST", job+"/stop", `{"drain": true, "targetDirectory": "elsewhere"}`, 200, "leave out the target directory")
 	call("GET", job+"/savepoints/"+drained.ID, "", 200, completed)
 	run()
 	rescaled := call("PATCH", job+"/rescaling?parallelism=3", "", 200)

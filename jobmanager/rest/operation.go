@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,11 +32,12 @@ func (op operation) id(job dataflow.JobID, epoch dataflow.Epoch) string {
 }
 
 // done is the answer to who asked for it.
-func (op operation) done(job dataflow.JobID, ref checkpoint.Ref) any {
+func (op operation) done(job dataflow.JobID, ref checkpoint.Ref, warning string) any {
 	return struct {
 		Savepoint
 		Request string `json:"request-id"`
-	}{Savepoint{job, ref.Epoch, ref.Key}, op.id(job, ref.Epoch)}
+		Warning string `json:"warning,omitempty"`
+	}{Savepoint{job, ref.Epoch, ref.Key}, op.id(job, ref.Epoch), warning}
 }
 
 func (op operation) poll(r *http.Request, i *jobmanager.Info) (object, error) {
@@ -68,15 +68,14 @@ type savepointRequest struct {
 	StopTarget string `json:"targetDirectory"`
 }
 
-// read refuses what cannot be done.
-func (q *savepointRequest) read(body io.Reader) error {
-	if err := json.NewDecoder(body).Decode(q); err != nil {
-		return err
+func (q *savepointRequest) read(body io.Reader) error { return json.NewDecoder(body).Decode(q) }
+
+// warning says what is not done as it was asked for, "" if all is.
+func (q *savepointRequest) warning() string {
+	if q.Target == "" && q.StopTarget == "" {
+		return ""
 	}
-	if q.Target != "" || q.StopTarget != "" { // not quoted: it may hold a secret, and the audit log has refusals
-		return errors.New("savepoints lie in the cluster's checkpoint store and nowhere else: leave out the target directory, and take the location from the answer")
-	}
-	return nil
+	return "savepoints lie in the cluster's checkpoint store and nowhere else: leave out the target directory, and take the location from this answer"
 }
 
 // readIfObject passes over any other body, such as scripts send only to make a POST.

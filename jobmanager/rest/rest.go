@@ -244,7 +244,7 @@ func (a *api) stop(w http.ResponseWriter, r *http.Request) {
 		Note(r, "drain", strconv.FormatBool(bool(req.Drain)))
 		ref, err = a.jobs.Stop(r.Context(), id, bool(req.Drain))
 	}
-	answer(w, saving.done(id, ref), err)
+	answer(w, saving.done(id, ref, req.warning()), err)
 }
 
 func (a *api) rescale(w http.ResponseWriter, r *http.Request) {
@@ -259,7 +259,7 @@ func (a *api) rescale(w http.ResponseWriter, r *http.Request) {
 		Note(r, "parallelism", strconv.Itoa(p))
 		ref, err = a.jobs.Rescale(r.Context(), id, p)
 	}
-	answer(w, rescaling.done(id, ref), err)
+	answer(w, rescaling.done(id, ref, ""), err)
 }
 
 // epochWithin is how long a checkpoint or savepoint is waited for.
@@ -283,7 +283,7 @@ func (a *api) epoch(op operation) http.HandlerFunc {
 		default:
 			ref, err = a.jobs.Checkpoint(ctx, id, op == saving)
 		}
-		answer(w, op.done(id, ref), err)
+		answer(w, op.done(id, ref, req.warning()), err)
 	}
 }
 
