@@ -172,6 +172,9 @@ func resolve(n *yaml.Node) *yaml.Node {
 
 func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }
 
+// isBlank reports whether nothing stands behind a key, which is an empty text.
+func isBlank(n *yaml.Node) bool { return isNull(n) && n.Value == "" }
+
 // scalars returns the text of each node. Its errors repeat none.
 func scalars(nodes ...*yaml.Node) (texts []string, err error) {
 	for _, n := range nodes {
@@ -193,6 +196,8 @@ func setKey(flags *pflag.FlagSet, f *pflag.Flag, value *yaml.Node) error {
 	nodes := value.Content
 	switch {
 	case many && isNull(value): // a list of nothing
+	case isBlank(value) && f.Value.Type() == "string":
+		return flags.Set(f.Name, "")
 	case value.Kind == yaml.ScalarNode:
 		nodes = []*yaml.Node{value}
 	case !many:

@@ -98,6 +98,8 @@ func (s *fileSettings) readMap(prefix string, n *yaml.Node, within []*yaml.Node)
 			s.readMap(name+".", value, append(within, entry[1]))
 		case s.lines[name] > 0:
 			s.refuse(key, "%s is there twice, in line %d too: keep one", name, s.lines[name])
+		case isBlank(value) && n.Style&yaml.FlowStyle == 0:
+			s.pairs, s.lines[name] = append(s.pairs, name+"="), key.Line
 		default:
 			if text, err := settingText(value); err != nil {
 				s.refuse(key, "%v", err) // without the key, which is what YAML makes of a password in braces

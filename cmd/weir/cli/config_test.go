@@ -52,6 +52,7 @@ func TestByFile(t *testing.T) {
 	}{
 		{"nothing", "", "", nil, "here 6 1s [] []"},
 		{"a file", file, "", nil, "there 2 3s [a:1 b:1] [connections.kafka.default.bootstrap.servers=c:1]"},
+		{"keys with nothing behind them", "dir:\nset:\n  a:\n", "", nil, " 6 1s [] [a=]"},
 		{"an empty one", "# nothing\n", "", nil, "here 6 1s [] []"},
 		{"one value of many", "join: a:1,b:1", "", nil, "here 6 1s [a:1 b:1] []"},
 		{"a variable", file, "5s", nil, "there 2 5s [a:1 b:1] [connections.kafka.default.bootstrap.servers=c:1]"},
