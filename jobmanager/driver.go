@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/queue"
@@ -200,4 +201,17 @@ func (d *driver) append(e job.Append) {
 		failpoint.Hit(failpoint.RaftAfter, failpoint.Int("epoch", int64(complete.Ref.Epoch)))
 	}
 	d.inbox.Put(job.Done{ID: e.ID, Err: r.Err, Result: r, Job: d.m.machine.job(d.id), Pipeline: d.m.machine.pipeline(d.pipeline)})
+}
+
+// awaitDriver is Manager.driver, but waits for that of a job which was just submitted: users see it a moment before.
+func (m *Manager) awaitDriver(ctx context.Context, id dataflow.JobID) (*driver, error) {
+	for {
+		j := m.machine.job(id)
+		if d, err := m.driver(id); err == nil || j == nil || j.Phase != fsm.Created || m.ctx.Err() != nil {
+			return d, err
+		}
+		if err := clock.Sleep(ctx, m.opts.Clock, time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
 }

@@ -1,7 +1,9 @@
 package jobmanager
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -27,6 +29,23 @@ func TestStarts(t *testing.T) {
 			if s.Attempt <= i.Attempt {
 				b.t.Errorf("the next leader tells of %+v", s)
 			}
+		}
+	})
+}
+
+// A job that users can see can be cancelled, though its submission is not answered yet.
+func TestCancelBeforeDriver(t *testing.T) {
+	bubble(t, func(b *bench) {
+		cancelled := make(chan error, 1)
+		b.log.applied = func(c fsm.Command) {
+			if c.Submit != nil {
+				go func() { cancelled <- b.Cancel(context.Background(), b.Jobs()[0].ID) }()
+				synctest.Wait()
+			}
+		}
+		b.submit(b.submission())
+		if err := <-cancelled; err != nil {
+			t.Error(err)
 		}
 	})
 }

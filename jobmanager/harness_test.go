@@ -25,6 +25,7 @@ type memLog struct {
 	mu      sync.Mutex
 	term    uint64
 	entries []fsm.Command
+	applied func(fsm.Command) // called before the answer; may be nil
 }
 
 func (l *memLog) Append(entry []byte) (any, error) {
@@ -35,6 +36,9 @@ func (l *memLog) Append(entry []byte) (any, error) {
 	l.mu.Lock()
 	l.entries = append(l.entries, c)
 	l.mu.Unlock()
+	if l.applied != nil {
+		defer l.applied(c)
+	}
 	return l.replica.Apply(entry), nil
 }
 

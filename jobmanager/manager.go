@@ -50,8 +50,8 @@ type Options struct {
 	// Held reports whether Resume leaves the live job of a pipeline suspended, until Continue or a
 	// submission that replaces it; nil: none.
 	Held func(dataflow.Pipeline) bool
-	// Busy reports whether a node is said to have more to do than it can; nil: nobody says.
-	Busy func(node string) bool
+	// Loads returns what nodes are said to have as job.Node.Load, by address; nil: nobody says.
+	Loads func() map[string]float64
 	// Level returns the newest version whose entries all job managers know; nil: there is one.
 	Level func() int
 	Clock clock.Clock  // the wall clock
@@ -532,7 +532,7 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 }
 
 func (m *Manager) ask(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
-	d, err := m.driver(id)
+	d, err := m.awaitDriver(ctx, id)
 	if err != nil {
 		return checkpoint.Ref{}, err
 	}

@@ -14,16 +14,26 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
+// busyLoad is the load from which on others are given subtasks first.
+const busyLoad = 2
+
 // Nodes returns who runs subtasks.
 func (m *Manager) Nodes() []job.Node {
 	all := []job.Node{{Slots: m.opts.Slots}}
 	if n := m.members.Load(); n != nil {
 		all = slices.Clone(*n)
 	}
+	var loads map[string]float64
+	if m.opts.Loads != nil {
+		loads = m.opts.Loads()
+	}
 	drained := m.machine.drained()
 	for i := range all {
 		all[i].Drained = slices.Contains(drained, all[i].Process())
-		all[i].Busy = m.opts.Busy != nil && m.opts.Busy(all[i].Name)
+		if load, said := loads[all[i].Address]; said {
+			all[i].Load = load
+		}
+		all[i].Busy = all[i].Load >= busyLoad
 	}
 	return all
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
@@ -100,8 +101,8 @@ type Cluster struct {
 	book    *book.Book
 	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
 	alerts  *alert.Channels
-	idle    idleness // of the jobs of tasks
-	loads   loads
+	idle    idleness                     // of the jobs of tasks
+	gossip  *gossip.Gossip               // nil: there is none
 	api     atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
 	sharing sync.RWMutex                 // read-locked from where a pack is shared until the log names it
 	tidying func()                       // ends what tidies; nil: nothing does
@@ -219,7 +220,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if others == nil {
 		c.level = decided.level.Known
 	}
-	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Busy: c.loads.busy, Level: c.level}, decided.jobs, log, down); err != nil {
+	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Level: c.level}, decided.jobs, log, down); err != nil {
 		return err
 	}
 	var jm control.Link = splitLink{c.Jobs, c.runner.Load}

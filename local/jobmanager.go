@@ -248,7 +248,7 @@ func (j *JobManager) take() *Cluster {
 		j.opts.Log.Warn("the others are not told where this job manager is", "err", err)
 	}
 	c := newCluster(j.opts.Options)
-	c.loads.heard = j.gossip
+	c.gossip = j.gossip
 	if err := c.lead(ctx, j.state, j.log, j.others); err != nil {
 		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
 		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second)

@@ -6,10 +6,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"sync/atomic"
-
-	"github.com/weirstream/weir/cluster/gossip"
-	"github.com/weirstream/weir/internal/control/remote"
 )
 
 // machineLoad returns how many processes wait for each processor of this machine, in quarters;
@@ -27,24 +23,10 @@ func machineLoad() float64 {
 	return math.Round(4*load/float64(runtime.NumCPU())) / 4
 }
 
-// busyLoad is the load from which on others are given subtasks first.
-const busyLoad = 2
-
-// loads knows how busy the task managers of a cluster say they are.
-type loads struct {
-	heard *gossip.Gossip                    // nil: nobody says
-	at    atomic.Pointer[map[string]string] // addresses by node
-}
-
-func (l *loads) joined(all []remote.Member) {
-	at := map[string]string{}
-	for _, m := range all {
-		at[m.Node] = m.Rows
+// loads returns how busy task managers say that they are, by address.
+func (c *Cluster) loads() map[string]float64 {
+	if c.gossip == nil {
+		return nil
 	}
-	l.at.Store(&at)
-}
-
-func (l *loads) busy(node string) bool {
-	at := l.at.Load()
-	return l.heard != nil && at != nil && l.heard.Loads()[(*at)[node]] >= busyLoad
+	return c.gossip.Loads()
 }

@@ -43,7 +43,6 @@ func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string,
 	c.loader.bring = func(kept string) (string, error) { return c.loader.fetch(context.Background(), c.store, kept) }
 	c.loader.packs.Fetch = fetchWeir(c.store)
 	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: speaks(c.opts.speaks), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
-		c.loads.joined(all)
 		c.Jobs.SetNodes(c.nodesOf(all))
 	}}
 	o.Ended = func(ctx context.Context, m remote.Member) bool { return cluster.Vacant(ctx, m.Rows) } // its workers die with it
@@ -90,7 +89,7 @@ func absolute(location *string) (err error) {
 
 func (c *Cluster) nodesOf(all []remote.Member) (nodes []job.Node) {
 	for _, m := range all {
-		nodes = append(nodes, job.Node{Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Foreign: m.Build != "" && m.Build != c.opts.Build})
+		nodes = append(nodes, job.Node{Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Address: m.Rows, Foreign: m.Build != "" && m.Build != c.opts.Build})
 	}
 	return nodes
 }
