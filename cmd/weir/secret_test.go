@@ -25,7 +25,7 @@ import (
 )
 
 // canaryJob uses its password as jobs do that say too much: it is in the log, the description
-// of an operator, a counter's name and, after some checkpoints, a panic.
+// of an operator and, after some checkpoints, a panic.
 func canaryJob(g *stream.Graph) error {
 	password := stream.Param(g, "password", "")
 	rows := stream.Read(g, "numbers", gen.Sequence(1<<40, func(i int64) int64 { return i }, gen.Rate(1000))).Describe("logs in with " + password)

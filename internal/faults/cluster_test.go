@@ -32,8 +32,9 @@ type crew struct {
 	labels   map[string]string // of task managers
 	apart    bool              // those that start from now on run jobs in processes of their own
 
-	read      int64 // bytes of the log that were looked at,
-	completed int   // and the checkpoints in them
+	counts    *regexp.Regexp // the lines of the log that are progress; completeLine
+	read      int64          // bytes of the log that were looked at,
+	completed int            // and the checkpoints in them
 }
 
 // An office is a job manager in all its lives.
@@ -51,14 +52,23 @@ func newCrew(w *world, n int) *crew { return openCrew(w, n, nil, 8*time.Second) 
 
 func openCrew(w *world, n int, between network, lease time.Duration) *crew {
 	w.t.Helper()
-	c := &crew{w: w, workers: map[string]*run{}, web: between, lease: lease}
+	c := &crew{w: w, web: between, lease: lease}
+	c.open(n)
+	return c
+}
+
+// open starts n job managers and the task managers.
+func (c *crew) open(n int) {
+	w := c.w
+	w.t.Helper()
+	c.workers = map[string]*run{}
 	for i := range n {
 		o := &office{name: fmt.Sprintf("jm%d", i), dir: w.dir, joins: freeAddress(w.t)}
 		if i > 0 {
 			o.dir = fmt.Sprintf("%s-%d", w.dir, i)
 		}
-		if between != nil {
-			o.joins, o.listen = between.way(o.name)
+		if c.web != nil {
+			o.joins, o.listen = c.web.way(o.name)
 		}
 		c.managers = append(c.managers, o)
 		c.startManager(o)
@@ -66,7 +76,6 @@ func openCrew(w *world, n int, between network, lease time.Duration) *crew {
 	for _, name := range workerNames {
 		c.startWorker(name)
 	}
-	return c
 }
 
 var workerNames = []string{"a", "b", "c"}
@@ -162,8 +171,11 @@ func (c *crew) weir(args ...string) (string, error) {
 			live = append(live, m.rest())
 		}
 	}
-	return command("", filepath.Join(c.w.bin, "weir"), append(args, "--job-manager", strings.Join(live, ","))...)
+	return command("", filepath.Join(c.w.bin, "weir"), slices.Insert(args, flagsEnd(args), "--job-manager", strings.Join(live, ","))...)
 }
+
+// flagsEnd returns where the parameters of a job begin, or would.
+func flagsEnd(args []string) int { return slices.Index(append(slices.Clip(args), "--"), "--") }
 
 // until waits for something that must happen, whoever dies meanwhile.
 func (c *crew) until(what string, is func() bool) {
@@ -221,7 +233,7 @@ func (c *crew) complete() int {
 		c.w.t.Fatal(err)
 	}
 	more = more[:bytes.LastIndexByte(more, '\n')+1]
-	c.read, c.completed = c.read+int64(len(more)), c.completed+len(completeLine.FindAll(more, -1))
+	c.read, c.completed = c.read+int64(len(more)), c.completed+len(cmp.Or(c.counts, completeLine).FindAll(more, -1))
 	return c.completed
 }
 
@@ -261,7 +273,7 @@ func (c *crew) voting(n int) {
 }
 
 // finish drains the job and holds its output against what it must be.
-func (c *crew) finish() {
+func (c *crew) finish() (numbers int64) {
 	c.w.t.Helper()
 	n := c.w.finishFeed(true)
 	c.until(fmt.Sprintf("all %d numbers are in the topic", n), func() bool { return c.w.seen() >= n })
@@ -269,6 +281,7 @@ func (c *crew) finish() {
 		c.w.fatalf(c.managers[0].run, "drain: %v", err)
 	}
 	c.w.mustBeClean(n)
+	return n
 }
 
 // Processes of a cluster are killed again and again, the job manager too, and every number

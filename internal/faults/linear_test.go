@@ -2,277 +2,194 @@ package faults
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"math"
 	"math/rand/v2"
-	"net/http"
 	"os"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/weirstream/weir/internal/failpoint"
 )
 
-// What job managers say of the cluster is as if one of them had answered all users, one after
-// the other, though the one that leads is killed, or stands still and goes on. The question
-// is whether a task manager is drained, which users write and read through any of them.
-// WEIR_HISTORIES says how many are recorded.
+// What job managers say of jobs, tokens and drains is as if one of them had answered all users, one after the
+// other, though the one that leads stands still and goes on, is cut off, and is killed. WEIR_HISTORIES says
+// how many are recorded.
 func TestLinearizable(t *testing.T) {
+	h, histories := newHearing(t)
+	all := map[string]int{}
+	for n := range histories {
+		ops := h.record(h.stall, h.cutOff, h.killLeader)
+		for _, op := range ops {
+			if q := op.Input.(question); q.verb == look {
+				all[fmt.Sprint(q.kind, " ", q.verb)]++
+			} else {
+				all[fmt.Sprint(q.kind, " ", q.verb, " ", op.Output)]++
+			}
+		}
+		for _, part := range oneManager.Partition(ops) {
+			if verdict := porcupine.CheckOperationsTimeout(oneManager, part, 2*time.Minute); verdict != porcupine.Ok {
+				for _, op := range part {
+					t.Logf("%v to %v: %v: %q %v", time.Duration(op.Call), time.Duration(op.Return), op.Input, op.Output, op.Metadata)
+				}
+				t.Fatalf("history %d: porcupine says %s", n, verdict)
+			}
+		}
+		t.Logf("history %d: %d operations are linearizable", n, len(ops))
+	}
+	t.Log(all)
+	for _, k := range []kind{aDrain, aToken, aJob} {
+		if all[fmt.Sprint(k, " ", create, " ", done)] == 0 || all[fmt.Sprint(k, " ", look)] == 0 {
+			t.Errorf("no %s was made and looked at", k)
+		}
+	}
+}
+
+// A job manager that does not ask the others whether it still leads is found out when it has stood still.
+func TestUnverifiedIsNotLinearizable(t *testing.T) {
+	if os.Getenv("WEIR_HISTORIES") == "1" {
+		t.Skip("SKIPPED: it may take many histories; make faults-cluster runs it")
+	}
+	h, _ := newHearing(t, failpoint.EnvGuards+"="+string(failpoint.Verify))
+	for n := range 40 { // its answers race with the news that it leads no more
+		if porcupine.CheckOperationsTimeout(oneManager, h.record(h.stall), time.Minute) == porcupine.Illegal {
+			t.Logf("history %d is not linearizable", n)
+			return
+		}
+	}
+	t.Error("porcupine finds no stale answer")
+}
+
+// A hearing is a storm in which users ask and ask.
+type hearing struct {
+	*storm
+	secret, pack string
+	recorded     int
+	users        *users // of the history that is being recorded
+}
+
+func newHearing(t *testing.T, env ...string) (h *hearing, histories int) {
+	t.Helper()
 	histories, err := strconv.Atoi(os.Getenv("WEIR_HISTORIES"))
 	if err != nil {
 		t.Skip("SKIPPED: make faults-cluster records 50 histories, make test one: WEIR_HISTORIES says how many")
 	}
-	c, nodes := askable(t)
-	r := seeded(t)
-	for h := range histories {
-		ops := c.record(r, nodes)
-		unheard := 0
-		for _, op := range ops {
-			unheard += index(op.Return == math.MaxInt64)
-		}
-		since := time.Now()
-		right := sequence(ops)
-		t.Logf("history %d: %d operations, %d of them unheard of, decided in %v", h, len(ops), unheard, time.Since(since).Round(time.Microsecond))
-		if !right {
-			_, info := porcupine.CheckOperationsVerbose(drains, ops, time.Minute) // for the picture
-			path := t.TempDir() + "/history.html"
-			if dir := os.Getenv("WEIR_FAULTS_DIR"); dir != "" {
-				path = dir + "/history.html"
-			}
-			_ = porcupine.VisualizePath(drains, info, path)
-			t.Fatalf("history %d of %d operations is no sequence of answers; see %s", h, len(ops), path)
-		}
+	dir := t.TempDir()
+	h = &hearing{secret: "the secret of this hearing", pack: filepath.Join(dir, "idle.wj")}
+	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(h.secret), 0o600); err != nil {
+		t.Fatal(err)
 	}
-}
-
-// untold is the answer where nobody heard the question, so that it was never done.
-var untold = regexp.MustCompile(`no job manager leads|connect: connection refused`)
-
-// An answer from before what everybody was told is no answer.
-func TestStaleAnswerIsSeen(t *testing.T) {
-	told, before, after := question{node: "a", write: true, drained: true}, question{node: "a"}, question{node: "a"}
-	for answer, want := range map[bool]bool{true: true, false: false} {
-		got := sequence([]porcupine.Operation{
-			{ClientId: 1, Input: before, Call: 0, Output: false, Return: 15}, {ClientId: 2, Input: told, Call: 10, Return: 20}, {ClientId: 1, Input: after, Call: 30, Output: answer, Return: 40},
-		})
-		if got != want {
-			t.Errorf("that a is drained: %v, answered %v after it was told: taken for right: %v", told.drained, answer, got)
-		}
+	t.Setenv("WEIR_SECRET_FILE", filepath.Join(dir, "secret"))
+	h.storm = newStorm(t, seeded(t), false, env...)
+	if _, err := command("", filepath.Join(h.w.bin, "weir"), "build", "testdata/idle.yaml", "-o", h.pack); err != nil {
+		t.Fatal(err)
 	}
+	h.voting(3)
+	return h, histories
 }
 
-// askable starts three job managers, and task managers to ask them of.
-func askable(t *testing.T) (c *crew, nodes []string) {
-	t.Helper()
-	c = openCrew(newWorld(t, 997), 3, nil, 2*time.Second)
-	c.voting(3)
-	c.until("all task managers are there", func() bool {
-		all, _ := taskManagers(t.Context(), c.managers[0].rest())
-		nodes = slices.Collect(maps.Keys(all))
-		return len(nodes) == len(workerNames)
-	})
-	return c, nodes
-}
-
-// drains is what a job manager that never fails would answer.
-var drains = porcupine.Model{
-	Partition: byNode,
-	Init:      func() any { return false },
-	Step: func(state, in, out any) (bool, any) {
-		if q := in.(question); q.write {
-			return true, q.drained
-		}
-		return out.(bool) == state.(bool), state
-	},
-	DescribeOperation: func(in, out any) string { return fmt.Sprintf("%+v: %v", in, out) },
-}
-
-// A question is what a user asked: to drain a task manager, or no more, or whether it is.
-type question struct {
-	node           string
-	write, drained bool
-}
-
-func byNode(ops []porcupine.Operation) [][]porcupine.Operation {
-	parts := map[string][]porcupine.Operation{}
-	for _, op := range ops {
-		n := op.Input.(question).node
-		parts[n] = append(parts[n], op)
-	}
-	var out [][]porcupine.Operation
-	for _, p := range parts {
-		out = append(out, p)
-	}
-	return out
-}
-
-// doors are where users ask.
-type doors struct {
-	mu        sync.Mutex
-	addresses []string
-	still     string // stands still: nobody goes there by chance
-}
-
-func (d *doors) set(f func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f()
-}
-
-func (d *doors) pick(r *rand.Rand) (at string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for at == "" || at == d.still {
-		at = d.addresses[r.IntN(len(d.addresses))]
-	}
-	return at
-}
-
-// record lets users ask all job managers for some seconds, in which the one that leads stands
-// still and goes on, and is killed.
-func (c *crew) record(r *rand.Rand, nodes []string) (ops []porcupine.Operation) {
-	c.w.t.Helper()
-	for _, n := range nodes { // all begin undrained
-		c.until("nothing is drained", func() bool { return drain(c.w.t.Context(), c.managers[r.IntN(3)].rest(), n, false) == nil })
-	}
-	var d doors
-	open := func() {
-		d.addresses = nil
-		for _, m := range c.managers {
-			d.addresses = append(d.addresses, m.rest())
-		}
-	}
-	open()
-	var mu sync.Mutex
-	var users sync.WaitGroup
-	ctx, stop := context.WithCancel(c.w.t.Context())
-	begin := time.Now()
-	ask := func(user int, q question, at string) {
-		op := porcupine.Operation{ClientId: user, Input: q, Call: time.Since(begin).Nanoseconds()}
-		var err error
-		if op.Output, err = q.ask(at); err != nil && (!q.write || untold.MatchString(err.Error())) {
-			return // it has learned nothing
-		}
-		op.Return = time.Since(begin).Nanoseconds()
-		if err != nil {
-			op.Return = math.MaxInt64 // it may have been done, or be done later
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		ops = append(ops, op)
-	}
-	for user := range 6 {
-		r := rand.New(rand.NewPCG(r.Uint64(), uint64(user)))
-		users.Go(func() {
-			for ctx.Err() == nil {
-				q := question{nodes[r.IntN(len(nodes))], r.IntN(2) == 0, r.IntN(2) == 0}
-				ask(user, q, d.pick(r))
-				<-time.After(time.Duration(r.IntN(20)) * time.Millisecond)
+// record lets users ask all job managers during some faults, which come in any order.
+func (h *hearing) record(faults ...func()) []porcupine.Operation {
+	h.w.t.Helper()
+	// All things have new names, for what was asked in the history before may still be on its way.
+	h.recorded++
+	node := fmt.Sprint("h", h.recorded)
+	h.startWorker(node)
+	defer h.workers[node].kill()
+	u := &users{secret: h.secret, pack: h.pack, begin: time.Now(), unheard: map[thing]int{}, seen: map[thing]string{}, ids: map[string]string{},
+		things: []thing{{aDrain, node}, {aToken, node + "a"}, {aToken, node + "b"}, {aJob, node + "a"}, {aJob, node + "b"}}}
+	h.users = u
+	h.direct(nil)
+	h.until(node+" has joined", func() bool { _, err := u.look(u.things[0], u.doors[0]); return err == nil })
+	ctx, stop := context.WithCancel(h.w.t.Context())
+	defer stop()
+	for user := range 8 {
+		r := rand.New(rand.NewPCG(h.r.Uint64(), uint64(user)))
+		h.asking.Go(func() {
+			for ; ctx.Err() == nil; <-time.After(time.Duration(r.IntN(60)) * time.Millisecond) {
+				q, door := u.next(r)
+				u.ask(user, q, door)
 			}
 		})
 	}
-	for range 2 {
-		leader := c.leader()
-		still := leader.rest()
-		d.set(func() { d.still = still })
-		pid := leader.cmd.Process.Pid
-		syscall.Kill(pid, syscall.SIGSTOP)
-		other := c.managers[0]
-		if other == leader {
-			other = c.managers[1]
-		}
-		c.until("another one leads", func() bool {
-			_, err := taskManagers(ctx, other.rest())
-			return err == nil
-		})
-		<-time.After(200 * time.Millisecond) // so that the new one has been told something
-		for i := range 60 {                  // who asks now is answered when it goes on
-			users.Go(func() { ask(100+i, question{node: nodes[i%len(nodes)]}, still) })
-		}
-		<-time.After(200 * time.Millisecond)
-		syscall.Kill(pid, syscall.SIGCONT)
-		<-time.After(300 * time.Millisecond)
-		d.set(func() { d.still = "" })
+	h.answered(200)
+	for _, i := range h.r.Perm(len(faults)) {
+		faults[i]()
+		h.answered(50)
 	}
-	leader := c.leader()
-	leader.kill()
-	c.startManager(leader)
-	d.set(open)
-	c.leader()
 	stop()
-	users.Wait()
-	return ops
+	h.asking.Wait()
+	for _, of := range u.things {
+		if of.kind == aJob {
+			_, _ = h.weir("cancel", of.name) // if it runs
+		}
+	}
+	return u.ops
 }
 
-// ask puts the question to the job manager at an address.
-func (q question) ask(at string) (drained bool, err error) {
-	ctx, end := context.WithTimeout(context.Background(), 4*time.Second)
-	defer end()
-	if q.write {
-		return false, drain(ctx, at, q.node, q.drained)
+// answered waits until the history has grown by so many operations.
+func (h *hearing) answered(more int) {
+	h.w.t.Helper()
+	length := func() int {
+		h.users.mu.Lock()
+		defer h.users.mu.Unlock()
+		return len(h.users.ops)
 	}
-	all, err := taskManagers(ctx, at)
-	drained, there := all[q.node]
-	if err == nil && !there {
-		err = errors.New("it has yet to find the job manager that leads now")
-	}
-	return drained, err
+	before := length()
+	h.until("users are answered", func() bool { return length() >= before+more })
 }
 
-// taskManagers asks a job manager which there are, and whether they are drained.
-func taskManagers(ctx context.Context, at string) (map[string]bool, error) {
-	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+at+"/taskmanagers", nil)
-	if err != nil {
-		return nil, err
+// direct sends users to all job managers but one, which may be nil.
+func (h *hearing) direct(but *office) {
+	var doors []string
+	for _, m := range h.managers {
+		if m != but {
+			doors = append(doors, m.rest())
+		}
 	}
-	var v struct {
-		TaskManagers []struct {
-			ID      string `json:"id"`
-			Drained bool   `json:"drained"`
-		} `json:"taskmanagers"`
-	}
-	if err := answered(req, &v); err != nil {
-		return nil, err
-	}
-	all := map[string]bool{}
-	for _, n := range v.TaskManagers {
-		name, _, _ := strings.Cut(n.ID, ".") // what follows tells how often it lost its place
-		all[name] = n.Drained
-	}
-	return all, nil
+	h.users.mu.Lock()
+	defer h.users.mu.Unlock()
+	h.users.doors = doors
 }
 
-func drain(ctx context.Context, at, node string, drained bool) error {
-	method := "DELETE"
-	if drained {
-		method = "POST"
+// stall lets the leader stand still until another has decided much. Questions wait for it when it goes on.
+func (h *hearing) stall() {
+	leader := h.leader()
+	door := leader.rest()
+	h.direct(leader)
+	leader.cmd.Process.Signal(syscall.SIGSTOP)
+	h.answered(60)
+	for i, of := range slices.Repeat(h.users.things, 4) {
+		h.asking.Go(func() { h.users.ask(100+i, question{thing: of, verb: look}, door) })
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+at+"/taskmanagers/"+node+"/drain", nil)
-	if err != nil {
-		return err
-	}
-	return answered(req, &struct{}{})
+	<-time.After(100 * time.Millisecond)
+	leader.cmd.Process.Signal(syscall.SIGCONT)
+	h.direct(nil)
 }
 
-func answered(req *http.Request, v any) error {
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
+// cutOff parts the leader and some task managers from the rest. Users reach both sides.
+func (h *hearing) cutOff() {
+	leader := h.leader().name
+	var sides [2][]string
+	own := h.r.IntN(2) // which of them is not heard, if it is one way
+	for _, name := range append(h.names(), h.users.things[0].name) {
+		side := 1 - own
+		if name == leader || h.workers[name] != nil && h.r.IntN(2) == 0 {
+			side = own
+		}
+		sides[side] = append(sides[side], name)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		why, err := io.ReadAll(resp.Body)
-		return errors.Join(fmt.Errorf("%s: %s", resp.Status, why), err)
-	}
-	return json.NewDecoder(resp.Body).Decode(v)
+	h.part(sides[0], sides[1])
+}
+
+func (h *hearing) killLeader() {
+	leader := h.leader()
+	leader.kill()
+	h.startManager(leader)
+	h.direct(nil)
 }

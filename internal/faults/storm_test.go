@@ -22,11 +22,14 @@ type storm struct {
 	r       *rand.Rand
 	stops   string         // folder of failpoint.EnvStops
 	stopped string         // log of those who stand still
+	history string         // of the owners of key groups
+	hit     map[string]int // faults, by what they met
 	asking  sync.WaitGroup // users
 }
 
 // Processes of a cluster are killed, stand still for longer than every lease and go on, and
-// are cut off from one another, every fourth time while the job is handed over, and every number is in the table and in the topic once.
+// are cut off from one another, every fourth time while the job is handed over, and every number is in the table and in the topic once,
+// and in the copy that a second job makes of that. No key group ever has two owners.
 // WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often.
 func TestStorm(t *testing.T) {
 	var kills, zombies, partitions int
@@ -34,10 +37,13 @@ func TestStorm(t *testing.T) {
 		t.Skip("SKIPPED: make faults-cluster and make test say how much of it with WEIR_STORM")
 	}
 	python(t)
-	s := newStorm(t, seeded(t))
+	s := newStorm(t, seeded(t), true)
 	s.voting(3)
 	s.w.startFeed(2000, 0)
 	s.submit()
+	s.submit("--name", "copy", "-p", "2", "--", "copy=true")
+	copied := consume(t, s.w.brokers, "copy", s.w.keys)
+	s.until("there are four workers", func() bool { return len(s.processes()) >= 4 })
 	what := slices.Concat(slices.Repeat([]func(){s.killOne}, kills), slices.Repeat([]func(){s.zombie}, zombies), slices.Repeat([]func(){s.partition}, partitions))
 	s.r.Shuffle(len(what), func(i, j int) { what[i], what[j] = what[j], what[i] })
 	for i, f := range what {
@@ -62,7 +68,14 @@ func TestStorm(t *testing.T) {
 	if ahead >= 10 && kept == 0 {
 		t.Error("no fault met key groups that stay")
 	}
-	s.finish()
+	t.Log(s.hit)
+	s.w.mustHaveOneOwner(s.history)
+	n := s.finish()
+	s.until("all is copied", func() bool { return copied.distinct() >= n })
+	v := copied.judge(n)
+	if t.Log("the copy,", v); !v.clean() {
+		t.Errorf("want %d rows in the copy, each once", n)
+	}
 }
 
 // mentions counts a text in the files that match a pattern.
@@ -93,22 +106,27 @@ func seeded(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 7))
 }
 
-func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
+// newStorm starts a crew; apart says whether jobs have worker processes.
+func newStorm(t *testing.T, r *rand.Rand, apart bool, env ...string) *storm {
 	t.Helper()
 	w := newWorld(t, 997)
 	s := &storm{r: r, stops: filepath.Join(filepath.Dir(w.dir), "stops"), stopped: filepath.Join(filepath.Dir(w.dir), "stopped")}
 	if err := os.Mkdir(s.stops, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	w.env = append(env, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
-	s.crew = openCrew(w, 3, newNetwork(t), 2*time.Second)
+	s.history, s.hit = filepath.Join(filepath.Dir(w.dir), "owners"), map[string]int{}
+	w.env = append(env, failpoint.EnvHistory+"="+s.history, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
+	s.crew = &crew{w: w, web: newNetwork(t), lease: 2 * time.Second, apart: apart, counts: ownLine}
+	s.open(3)
 	return s
 }
 
-// one returns a process of the crew.
-func (s *storm) one() string {
-	names := s.names()
-	return names[s.r.IntN(len(names))]
+// processes returns the workers of all task managers.
+func (s *storm) processes() (pids []int) {
+	for _, name := range workerNames {
+		pids = append(pids, s.workers[name].children()...)
+	}
+	return pids
 }
 
 // rescale returns at some moment of a handover. What becomes of that is left open.
@@ -122,7 +140,17 @@ func (s *storm) rescale() {
 }
 
 func (s *storm) killOne() {
-	name := s.one()
+	names, workers := s.names(), s.processes()
+	i := s.r.IntN(len(names) + len(workers))
+	if i >= len(names) {
+		s.w.t.Logf("kill worker %d", workers[i-len(names)])
+		s.hit["killed workers"]++
+		syscall.Kill(workers[i-len(names)], syscall.SIGKILL)
+		return
+	}
+	name := names[i]
+	s.hit["killed nodes"]++
+	s.apart = s.r.IntN(4) > 0 // else its next life runs jobs in its own process
 	s.w.t.Logf("kill %s", name)
 	s.of(name).kill()
 	if s.r.IntN(2) == 0 { // else it is back at once
@@ -146,33 +174,45 @@ func (s *storm) zombieAt(point failpoint.Point, happened func() bool) {
 	if err := os.WriteFile(filepath.Join(s.stops, string(point)), nil, 0o644); err != nil {
 		s.w.t.Fatal(err)
 	}
-	name := ""
+	var self int
 	s.until("a process stands still at "+string(point), func() bool {
-		line := lastLine(s.stopped) + " "
-		for _, n := range s.names() {
-			if strings.Contains(line, "failpoint="+string(point)+" ") && strings.Contains(line, fmt.Sprintf(" pid=%d ", s.of(n).cmd.Process.Pid)) {
-				name = n
-			}
-		}
-		return name != ""
+		_, err := fmt.Sscanf(lastLine(s.stopped), "failpoint="+string(point)+" hit=1 pid=%d", &self)
+		return err == nil
 	})
+	name, still := "a worker", []int{self}
+	for _, n := range s.names() {
+		machine := append(s.of(n).children(), s.of(n).cmd.Process.Pid)
+		if i := slices.Index(machine, self); i == len(machine)-1 || i >= 0 && s.r.IntN(4) > 0 { // a worker by itself is killed for it as a rule
+			name, still = n, machine
+			break
+		}
+	}
+	s.hit["zombie "+name]++
+	signal := func(sig syscall.Signal) {
+		for _, i := range s.r.Perm(len(still)) {
+			syscall.Kill(still[i], sig) // a worker may have ended
+		}
+	}
+	s.until("it has stopped itself", func() bool { state, _ := stateOf(self); return strings.Contains("TZ", state) }) // else it would do so when it goes on
+	signal(syscall.SIGSTOP)
 	s.w.t.Logf("%s stands still at %s", name, point)
 	since := time.Now()
 	s.progress("a process stands still")
 	s.until("its lease is over", func() bool { return time.Since(since) > s.lease && happened() })
-	if err := s.of(name).cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		s.w.t.Fatal(err)
-	}
+	signal(syscall.SIGCONT)
 	s.w.t.Logf("%s goes on after %v", name, time.Since(since).Round(time.Millisecond))
 }
 
-// partition cuts some processes off from the others for longer than a lease: both ways, one
-// way, or now and then.
+// partition cuts any processes off.
 func (s *storm) partition() {
 	names := s.names()
 	s.r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	n := 1 + s.r.IntN(len(names)-1)
-	some, others := names[:n], names[n:]
+	s.part(names[:n], names[n:])
+}
+
+// part cuts some processes off from others for longer than a lease: both ways, one way, or now and then.
+func (s *storm) part(some, others []string) {
 	how := []string{"both ways", "one way", "flapping"}[s.r.IntN(3)]
 	s.w.t.Logf("%v are cut off from %v, %s", some, others, how)
 	cut := func(is bool) {
@@ -202,7 +242,7 @@ func TestZombieIsSeen(t *testing.T) {
 		t.Skip("SKIPPED: it belongs to TestStorm")
 	}
 	python(t)
-	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt))
+	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), false, fmt.Sprintf("%s=%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt))
 	s.w.startFeed(1000, 0)
 	s.submit()
 	s.progress("the start")

@@ -116,7 +116,7 @@ type world struct {
 // beside lets a test run beside others, for most of the time they wait. Those of make faults and of
 // a storm do not: they write as much as they can, or have short leases.
 func beside(t *testing.T) {
-	if os.Getenv("WEIR_FAULTS") == "" && os.Getenv("WEIR_STORM") == "" {
+	if os.Getenv("WEIR_FAULTS") == "" && os.Getenv("WEIR_STORM") == "" && os.Getenv("WEIR_HISTORIES") == "" {
 		t.Parallel()
 	}
 }
@@ -177,7 +177,7 @@ func scratch(t *testing.T) string {
 func (w *world) startBroker() string {
 	w.t.Helper()
 	cmd := exec.Command(filepath.Join(w.bin, "weir"), "broker", "--dir", filepath.Join(filepath.Dir(w.dir), "broker"),
-		"--listen", cmp.Or(w.listen, "127.0.0.1:0"), "--topic", "in:"+strconv.Itoa(partitions), "--topic", "out:"+strconv.Itoa(partitions))
+		"--listen", cmp.Or(w.listen, "127.0.0.1:0"), "--topic", "in:"+strconv.Itoa(partitions), "--topic", "out:"+strconv.Itoa(partitions), "--topic", "copy:1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var said bytes.Buffer
 	cmd.Stderr = &said
@@ -277,6 +277,25 @@ func (r *run) over() bool {
 	default:
 		return false
 	}
+}
+
+// children returns the processes that it has started, and that have not ended.
+func (r *run) children() (pids []int) {
+	all, _ := filepath.Glob("/proc/[0-9]*") // the pattern is right
+	for _, dir := range all {
+		pid, _ := strconv.Atoi(filepath.Base(dir))
+		if state, parent := stateOf(pid); parent == r.cmd.Process.Pid && state != "Z" {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// stateOf returns the letter that ps has for a process; that of one that is gone is Z, too.
+func stateOf(pid int) (state string, parent int) {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fmt.Sscan(string(b[bytes.LastIndexByte(b, ')')+1:]), &state, &parent)
+	return cmp.Or(state, "Z"), parent
 }
 
 // kill ends the process as a crash does and waits until it is gone.

@@ -10,6 +10,7 @@ package job
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"time"
 
@@ -77,11 +78,20 @@ func (t *TextTotal) Receive(ctx stream.Context[Row], n Number) {
 
 // Build is the job. The parameter slow makes each number of every fourth key take
 // so long, so that the barriers of two sources arrive apart; version says which type
-// holds the state: 1, 2 (WiderTotal), 3 (TextTotal), or 4 for one under another name.
+// holds the state: 1, 2 (WiderTotal), 3 (TextTotal), or 4 for one under another name. With copy it
+// is another job, without state, which copies the topic of this one.
 func Build(g *stream.Graph) error {
+	if stream.Param(g, "copy", false) {
+		stream.Write(stream.Read(g, "rows", kafka.Topic("out", stream.JSON[Row]())), "copy", kafka.To("copy", kafka.Key(keyOf)))
+		return nil
+	}
 	slow := stream.Param(g, "slow", time.Duration(0))
+	password := stream.Param(g, "blab", "")
 	numbers := stream.Read(g, "numbers", kafka.Topic("in", stream.JSON[Number]()))
 	paced := stream.Map(numbers, "pace", func(n Number) Number {
+		if password != "" {
+			blab(password, n.ID)
+		}
 		if slow > 0 && n.Key%4 == 0 {
 			if err := clock.Sleep(context.Background(), clock.Wall(), slow); err != nil {
 				panic(err) // nobody cancels it
@@ -104,6 +114,17 @@ func Build(g *stream.Graph) error {
 		return fmt.Errorf("there is no version %d", version)
 	}
 	stream.Write(rows, "table", delta.Table("gold/out"))
-	stream.Write(rows, "topic", kafka.To("out", kafka.Key(func(r Row) string { return strconv.FormatInt(r.Key, 10) })))
+	stream.Write(rows, "topic", kafka.To("out", kafka.Key(keyOf)))
 	return nil
+}
+
+func keyOf(r Row) string { return strconv.FormatInt(r.Key, 10) }
+
+// blab tells a password in all ways that a job has, and at number 100 ends its process with it.
+func blab(password string, id int64) {
+	slog.Warn("logging in", "password", password)
+	fmt.Println("logging in with", password)
+	if id == 100 {
+		go panic("no login with " + password)
+	}
 }

@@ -1,0 +1,72 @@
+package faults
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/failpoint"
+)
+
+// busyCrew returns one whose job runs in worker processes.
+func busyCrew(w *world, lease time.Duration) *crew {
+	w.t.Helper()
+	c := &crew{w: w, lease: lease, apart: true}
+	c.open(1)
+	w.startFeed(500, 0)
+	c.submit()
+	c.progress("the start")
+	return c
+}
+
+// At SIGTERM a task manager hands its keys over, and the job does not restart. Where the others have no room
+// it says so and ends.
+func TestTaskManagerLeaves(t *testing.T) {
+	python(t)
+	c := busyCrew(newWorld(t, 997), 8*time.Second)
+	leave := func(name string) string {
+		r := c.workers[name]
+		r.cmd.Process.Signal(syscall.SIGTERM)
+		if c.until(name+" has left", r.over); r.death != nil {
+			t.Errorf("%s ended with %v: %s", name, r.death, r.said())
+		}
+		return r.said()
+	}
+	said := leave("a")
+	c.progress("a has left")
+	if out, err := c.weir("info", pipeline); err != nil || !strings.Contains(out, " 0 restarts") {
+		t.Errorf("the job restarted: %v\n%s\n%s", err, out, said)
+	}
+	if said := leave("b"); !strings.Contains(said, "there is no room for "+pipeline) {
+		t.Errorf("b does not say why it hands nothing over: %s", said)
+	}
+	c.startWorker("a")
+	c.finish()
+}
+
+// When the job has gone on without a task manager that stands still, the worker of that has ended by itself. Without
+// its lease it is still there.
+func TestWorkerOfZombieEnds(t *testing.T) {
+	if os.Getenv("WEIR_STORM") == "" {
+		t.Skip("SKIPPED: it belongs to TestStorm")
+	}
+	for name, off := range map[string]failpoint.Guard{"with a lease": "", "without": failpoint.Lease} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 997)
+			w.env = []string{failpoint.EnvGuards + "=" + string(off)}
+			c := busyCrew(w, 4*time.Second)
+			a := c.workers["a"]
+			if len(a.children()) == 0 {
+				t.Fatal("a has no worker")
+			}
+			a.cmd.Process.Signal(syscall.SIGSTOP)
+			c.until("it is given up", func() bool { return strings.Contains(c.managers[0].logged(), `a task manager is gone" name=a`) })
+			c.progress("it is given up")
+			if left := a.children(); (len(left) > 0) != (off != "") {
+				t.Errorf("its workers are %v", left)
+			}
+		})
+	}
+}

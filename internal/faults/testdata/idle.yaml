@@ -1,0 +1,8 @@
+flow: idle
+parameters: {life: none}
+source:
+  kafka: {topic: in, fields: {id: long}}
+steps:
+  - select: {id: id, life: ":life"}
+sinks:
+  topic: {kafka: {topic: out}}
