@@ -35,6 +35,16 @@ func (d *Driver) keepApart(m control.Failed) {
 	d.apart = append(slices.DeleteFunc(slices.Clone(d.apart), between(p.A, p.B)), p)
 }
 
+// absolve forgets lost connections of those nodes of before that are lost themselves: that was the cause, and
+// nothing speaks against the other end.
+func (d *Driver) absolve(before []Node) {
+	for _, b := range before {
+		if !slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Name == b.Name }) {
+			d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return p.A != p.B && (p.A == b.Process() || p.B == b.Process()) })
+		}
+	}
+}
+
 // apartAgain reports whether a failure is of a connection that was lost a short while ago, too.
 func (d *Driver) apartAgain(m control.Failed) bool {
 	i := slices.IndexFunc(d.apart, between(d.node(m.Node).Process(), d.node(m.Apart).Process()))

@@ -405,6 +405,7 @@ func (d *Driver) nodes(now []Node) {
 	joined := len(now) > len(d.opts.Nodes)
 	before := d.opts.Nodes
 	d.opts.Nodes = now
+	d.absolve(before)
 	defer d.moved()
 	defer d.offered(before)
 	if shut && d.hasRoom() { // it has not failed of itself
