@@ -235,7 +235,9 @@ func (m *Membership) greet(s net.Conn, address string, within time.Duration) (*c
 	}
 	now := m.opts.Clock.Monotonic()
 	if w.Refused == "" {
-		m.taken = 0
+		if w.Node != "" { // to be referred to the leader is no yes
+			m.taken = 0
+		}
 	} else if m.taken = cmp.Or(m.taken, now+w.Lease+time.Second); w.Lease > 0 && now < m.taken {
 		return nil, w, errors.New(w.Refused)
 	} else {

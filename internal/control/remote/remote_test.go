@@ -291,12 +291,17 @@ func TestRefusals(t *testing.T) {
 	o := open(t, 1, 2*time.Second)
 	join(t, named("a"), o.address())
 	o.next(t, "a")
+	follower := listen(t)
+	accept(follower, func(c net.Conn) {
+		_, _ = bufio.NewReader(c).ReadString('\n')
+		_ = remote.Refer(c, o.address())
+	})
 	newer, none := named("b"), named("c")
 	newer.Speaks, none.Slots = control.Versions{Least: 8, Most: 9}, 0
 	upgrade := fmt.Sprintf(`task manager "b" speaks versions 8 to 9 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
 	for want, m := range map[string]remote.Member{"already: give this one another name": named("a"), upgrade: newer, "at least one slot": none} {
 		var refused *remote.RefusedError
-		if err := take(t, join(t, m, o.address()).ended); !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
+		if err := take(t, join(t, m, follower.Addr().String()).ended); !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
 			t.Errorf("%+v: got %v, want %q", m, err, want)
 		}
 		if told := take(t, o.refused); !strings.HasPrefix(told, m.Name+": ") || !strings.Contains(told, want) {
