@@ -217,7 +217,7 @@ func (p *Port) greet(raw net.Conn) error {
 	case subtle.ConstantTimeCompare([]byte(proof), []byte(p.opts.Keys.proof())) != 1:
 		reason := "it has another cluster secret: give every process the same --secret-file"
 		err := refuse(c, refusedStart, reason)
-		return &strangerError{cmp.Or(certified(c), called(c)), err.Error()}
+		return &strangerError{cmp.Or(called(c), certified(c)), err.Error()} // many may share a certificate
 	case k == nil:
 		return refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)) // yet, perhaps
 	}
