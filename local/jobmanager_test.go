@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,4 +203,33 @@ func TestJobManagerIsRefused(t *testing.T) {
 	if j, err := c.start("stranger", ""); err == nil || !strings.Contains(err.Error(), "--tls-ca") {
 		t.Errorf("it joins %v: %v", j, err)
 	}
+}
+
+// What the leader answers without reading a long body reaches who asked another job manager.
+func TestEarlyAnswerIsPassedOn(t *testing.T) {
+	c := newCouncil(t, 3, nil)
+	defer c.close()
+	for range 20 {
+		leader, _ := c.leader()
+		w, body := httptest.NewRecorder(), &upload{Reader: strings.NewReader(strings.Repeat("x", 16<<20))}
+		c.all[(leader+1)%3].ServeHTTP(w, httptest.NewRequest("POST", "/packs", body))
+		if c.all[leader].Leads() != nil && strings.Contains(w.Body.String(), "write tcp") {
+			t.Fatalf("got %d %s", w.Code, w.Body)
+		}
+		if w.Code == http.StatusOK && body.read.Load() < 16<<20 {
+			t.Fatalf("only %d bytes were taken: the connection of the user would be reset", body.read.Load())
+		}
+	}
+}
+
+// An upload counts what is read of it.
+type upload struct {
+	io.Reader
+	read atomic.Int64
+}
+
+func (u *upload) Read(p []byte) (int, error) {
+	n, err := u.Reader.Read(p)
+	u.read.Add(int64(n))
+	return n, err
 }

@@ -193,6 +193,8 @@ func (j *JobManager) innerAPI() http.Handler {
 		if user := r.Header.Get(fromUser); user != "" {
 			r.RemoteAddr = user
 			j.ServeHTTP(w, r)
+			// Who passed it on still sends what was refused unread, and would lose the answer with the connection.
+			_, _ = io.CopyN(io.Discard, r.Body, rest.MaxPackBytes)
 			return
 		}
 		mux.ServeHTTP(w, r)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
@@ -56,7 +57,11 @@ func (b bounded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case b.room <- struct{}{}:
 		defer func() { <-b.room }()
 		b.Handler.ServeHTTP(answer, r)
-		_ = r.Body.Close() // waits for the rest of a short one while the request still counts
+		if r.Header.Get("Expect") == "" { // else the caller may wait for a word before it sends its body
+			_ = r.Body.Close() // waits for the rest of a short one while the request still counts
+		} else if body, ok := r.Body.(*watchedBody); ok && !body.over.Load() {
+			_ = conn.SetReadDeadline(clock.Wall().Now()) // the server closes the connection behind its answer
+		}
 	default:
 		_ = conn.SetReadDeadline(clock.Wall().Now()) // nor is its body waited for
 		w.Header().Set("Connection", "close")
@@ -70,7 +75,7 @@ func (b bounded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type watchedBody struct {
 	io.ReadCloser
 	conn *http.ResponseController
-	over bool // the server has taken the deadline away, and another would cancel the request
+	over atomic.Bool // the server has taken the deadline away, and another would cancel the request
 }
 
 func (b *watchedBody) renew() {
@@ -78,11 +83,13 @@ func (b *watchedBody) renew() {
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {
-	if !b.over {
+	if !b.over.Load() {
 		b.renew()
 	}
 	n, err := b.ReadCloser.Read(p)
-	b.over = b.over || err != nil
+	if err != nil {
+		b.over.Store(true)
+	}
 	return n, err
 }
 

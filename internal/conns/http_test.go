@@ -147,3 +147,13 @@ func TestSlowIsNoStall(t *testing.T) {
 		}
 	})
 }
+
+// Who asks before sending a body hears a refusal without sending it.
+func TestRefusalBeforeBody(t *testing.T) {
+	served(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no", http.StatusForbidden) }, func(t *testing.T, l pipes) {
+		asked := time.Now()
+		if code, _ := answerOf(t, l.call(strings.Replace(post, "Host", "Expect: 100-continue\r\nHost", 1))); code != http.StatusForbidden || time.Since(asked) > 0 {
+			t.Errorf("got %d after %v", code, time.Since(asked))
+		}
+	})
+}
