@@ -2,6 +2,8 @@ package main
 
 import (
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -30,5 +32,17 @@ func TestBodyLimits(t *testing.T) {
 		if api.ServeHTTP(w, r); w.Code != tt.code || !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s with length %d: %d %.200s, want %d %s", tt.path, tt.length, w.Code, w.Body, tt.code, tt.want)
 		}
+	}
+}
+
+// A file that is no pack is named as the user knows it.
+func TestHalfAPack(t *testing.T) {
+	unguarded(t)
+	file := filepath.Join(t.TempDir(), "half.wj")
+	if err := os.WriteFile(file, []byte("PK"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := weir(t, "run", file); err == nil || !strings.Contains(err.Error(), file) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -67,6 +67,8 @@ func TestFlinkAPI(t *testing.T) {
 	}
 	call("GET", "/taskmanagers/job%20manager's%20own", "", 200, "slotsNumber")
 	call("GET", "/taskmanagers/none", "", 404)
+	call("GET", "/jars", "", 404, "no route GET /v1/jars")
+	call("PUT", "/jobs", "", 405, "/openapi.json")
 	call("GET", "/jobs/none/status", "", 404)
 	call("POST", job+"/savepoints", `{"target-directory": "elsewhere"}`, 200, "leave out the target directory")
 	call("POST", job+"/savepoints", `{"cancel-job": tru`, 400)

@@ -133,7 +133,11 @@ func (c *client) offer(ctx context.Context, said io.Writer, job string, req jobm
 	if err != nil {
 		return err
 	}
-	return c.call(ctx, "POST", to, bytes.NewReader(b), answer)
+	err = c.call(ctx, "POST", to, bytes.NewReader(b), answer)
+	if err != nil && up.Pack != "" && strings.Contains(err.Error(), up.Pack) { // the cluster knows only its own copy
+		return errors.New(strings.ReplaceAll(err.Error(), up.Pack, job))
+	}
+	return err
 }
 
 // firstOutput says when what a job writes is seen, "" where nothing waits.

@@ -101,7 +101,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	}
 	for _, pattern := range api.Routes() {
 		if path, ok := strings.CutPrefix(pattern, "GET "); ok {
-			path = strings.NewReplacer("{$}", "", "{id}", string(job().ID), "{operator}", "row").Replace(path)
+			path = strings.NewReplacer("{$}", "", "/jobs/{id}", "/jobs/"+string(job().ID), "{operator}", "row").Replace(path)
 			if got := ask(api, "GET", path, ""); got.Code != http.StatusOK && !strings.Contains(path, "{") { // of what is left in braces there is none here
 				t.Errorf("%s: %d %s", path, got.Code, got.Body)
 			} else if strings.Contains(got.Body.String(), canary) {

@@ -60,6 +60,26 @@ func (m *Mux) RouteUpTo(pattern string, needs token.Role, maxBytes int64, serve 
 	m.HandleFunc(versioned(pattern), guarded)
 }
 
+// ServeHTTP refuses what no route takes as all else is refused.
+func (m *Mux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if _, pattern := m.Handler(r); pattern == "" {
+		w = unrouted{w, r}
+	}
+	m.ServeMux.ServeHTTP(w, r)
+}
+
+// unrouted keeps the status of an answer, and gives it another text.
+type unrouted struct {
+	http.ResponseWriter
+	r *http.Request
+}
+
+func (u unrouted) WriteHeader(code int) {
+	Refuse(u.ResponseWriter, code, fmt.Errorf("there is no route %s %s: /openapi.json lists them", u.r.Method, u.r.URL.Path))
+}
+
+func (unrouted) Write(b []byte) (int, error) { return len(b), nil }
+
 // stray refuses what a browser sends for a page of somebody else: it runs where a cluster that asks
 // nobody who he is may be reached.
 func (m *Mux) stray(r *http.Request) error {
