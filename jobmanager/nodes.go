@@ -150,7 +150,12 @@ const goneKept = 64
 
 // DrainNode lets jobs leave a task manager, each behind a checkpoint, and gives it no more.
 // With undo it takes subtasks again. It is refused where the others have no room for a job.
-func (m *Manager) DrainNode(name string, undo bool) error {
+func (m *Manager) DrainNode(name string, undo bool) error { return m.drain(name, undo, false) }
+
+// LeaveNode drains a task manager that is going to end anyway: those jobs leave it that have room elsewhere.
+func (m *Manager) LeaveNode(name string) error { return m.drain(name, false, true) }
+
+func (m *Manager) drain(name string, undo, anyway bool) error {
 	m.drains.Lock() // the log gets the whole list
 	defer m.drains.Unlock()
 	nodes := m.Nodes()
@@ -166,7 +171,7 @@ func (m *Manager) DrainNode(name string, undo bool) error {
 	}
 	for _, j := range m.machine.jobs() {
 		_, waits := job.Place(j, &j.Plan, now)
-		if _, err := job.Place(j, &j.Plan, nodes); err != nil && waits == nil && !j.Phase.Terminal() {
+		if _, err := job.Place(j, &j.Plan, nodes); err != nil && waits == nil && !j.Phase.Terminal() && !anyway {
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}
 	}

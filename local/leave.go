@@ -25,7 +25,7 @@ type leaving struct {
 	secret string
 }
 
-// handOver returns when no job runs on a task manager any more, or one cannot leave it.
+// handOver returns when no job runs on a task manager any more, but those that cannot leave it.
 func (o TaskManagerOptions) handOver(ctx context.Context, a *agent, api http.RoundTripper) {
 	if a == nil || len(a.Running()) == 0 {
 		return
@@ -43,7 +43,7 @@ func (l leaving) run(ctx context.Context) error {
 		if drained {
 			err = l.stays(ctx)
 		} else {
-			drained, err = l.ask(ctx, "POST", "/taskmanagers/"+url.PathEscape(l.agent.ledger.Node)+"/drain", new(struct{}))
+			drained, err = l.ask(ctx, "POST", "/taskmanagers/"+url.PathEscape(l.agent.ledger.Node)+"/drain?anyway=true", new(struct{}))
 		}
 		if err == nil {
 			err = clock.Sleep(ctx, clock.Wall(), leaveEvery)

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,8 +22,8 @@ func busyCrew(w *world, lease time.Duration) *crew {
 	return c
 }
 
-// At SIGTERM a task manager hands its keys over, and the job does not restart. Where the others have no room
-// it says so and ends.
+// At SIGTERM a task manager hands its keys over, and the job does not restart. Of one for which the others have
+// no room it says so, and hands over the rest.
 func TestTaskManagerLeaves(t *testing.T) {
 	python(t)
 	c := busyCrew(newWorld(t, 997), 8*time.Second)
@@ -39,8 +40,14 @@ func TestTaskManagerLeaves(t *testing.T) {
 	if out, err := c.weir("info", pipeline); err != nil || !strings.Contains(out, " 0 restarts") {
 		t.Errorf("the job restarted: %v\n%s\n%s", err, out, said)
 	}
-	if said := leave("b"); !strings.Contains(said, "there is no room for "+pipeline) {
-		t.Errorf("b does not say why it hands nothing over: %s", said)
+	if _, err := c.weir("run", "--name", "copy", "-p", "2", filepath.Join(c.w.bin, pipeline+".wj"), "--", "copy=true"); err != nil {
+		t.Fatal(err)
+	}
+	if said = leave("b"); !strings.Contains(said, pipeline+": the job needs 4 slots") {
+		t.Errorf("b does not say why a job stays: %s", said)
+	}
+	if out, err := c.weir("history", "copy"); err != nil || !strings.Contains(out, "moved") || strings.Contains(out, "restarted") {
+		t.Errorf("the small job was not handed over: %v\n%s\n%s", err, out, said)
 	}
 	c.startWorker("a")
 	c.finish()

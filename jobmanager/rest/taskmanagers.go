@@ -47,6 +47,10 @@ func (a *api) nodes() []TaskManager {
 
 func (a *api) drainNode(undo bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if !undo && r.URL.Query().Get("anyway") == "true" {
+			answer(w, struct{}{}, a.jobs.LeaveNode(r.PathValue("id")))
+			return
+		}
 		answer(w, struct{}{}, a.jobs.DrainNode(r.PathValue("id"), undo))
 	}
 }
