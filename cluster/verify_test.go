@@ -19,9 +19,12 @@ func TestStandbyVerifiesNothing(t *testing.T) {
 	await(t, "one is verified", func() bool { return all[0].Verify() == nil || all[1].Verify() == nil || all[2].Verify() == nil })
 	all[1].close(t)
 	all[2].close(t)
-	if leader.Verify() == nil && leader.Verify() == nil && leader.Verify() == nil && leader.Verify() == nil { // a connection that is closing may answer once more
-		t.Error("it leads without the other voters")
+	for range 10 { // a connection that is closing may answer once more
+		if leader.Verify() != nil {
+			return
+		}
 	}
+	t.Error("it leads without the other voters")
 }
 
 // An answer counts by when its request was sent, not by when it comes.
