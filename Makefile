@@ -72,7 +72,7 @@ faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a
 	deploy/real/py.sh
 	WEIR_NO_SKIP=1 WEIR_FAULTS=full $(GO) test -timeout 120m -count=1 -v ./internal/faults/...
 
-faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster of six processes, judged by the same (16 min)
+faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster and its workers, judged by the same, and 50 histories of its API (27 min)
 	deploy/real/py.sh
 	$(GO) list -deps -test ./internal/faults/... ./cmd/weir >/dev/null # modules are fetched while there is a network
 	WEIR_NO_SKIP=1 WEIR_STORM=$(STORM) WEIR_HISTORIES=50 deploy/real/netns.sh $(GO) test -timeout 300m -count=1 -v -run 'Storm|Zombie|Linearizable' ./internal/faults
