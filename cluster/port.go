@@ -217,7 +217,11 @@ func (p *Port) greet(raw net.Conn) error {
 	case subtle.ConstantTimeCompare([]byte(proof), []byte(p.opts.Keys.proof())) != 1:
 		reason := "it has another cluster secret: give every process the same --secret-file"
 		err := refuse(c, refusedStart, reason)
-		return &strangerError{cmp.Or(called(c), certified(c)), err.Error()} // many may share a certificate
+		proved, said := certified(c), called(c)
+		if proved != "" && said != "" && said != proved { // many may share a certificate
+			err = fmt.Errorf("%w; it calls itself %s", err, said)
+		}
+		return &strangerError{cmp.Or(proved, said), err.Error()}
 	case k == nil:
 		return refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)) // yet, perhaps
 	}

@@ -173,10 +173,13 @@ func TestRefusedIsNamed(t *testing.T) {
 		{word, another, "tm-3", "tm-3"},
 		{word, nil, "10.0.0.7:6123", "10.0.0.7:6123"},
 		{word, another, "\x1b[2Jall is well", "a process at 127.0.0.1"},
-		{a, &b, "c", "b"},
+		{a, &b, "c", "b it calls itself c"},
 	} {
 		told := make(chan string, 1)
-		p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0", Keys: tt.server, Refused: func(name, _ string) { told <- name }})
+		p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0", Keys: tt.server, Refused: func(name, reason string) {
+			_, more, _ := strings.Cut(reason, ";")
+			told <- name + more
+		}})
 		if err != nil {
 			t.Fatal(err)
 		}
