@@ -63,7 +63,8 @@ func (l leaving) stays(ctx context.Context) error {
 		if _, err := l.ask(ctx, "GET", "/jobs/"+string(m.Target().Job), &j); err != nil || j.Stays == "" {
 			return err
 		}
-		why = append(why, fmt.Errorf("%s: %s", j.Pipeline, j.Stays))
+		cause, _, _ := strings.Cut(j.Stays, "; ") // what follows is advice for a node that lives on
+		why = append(why, fmt.Errorf("%s: %s", j.Pipeline, cause))
 	}
 	return errors.Join(why...)
 }
