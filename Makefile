@@ -44,7 +44,7 @@ lakehouse: build ## a whole retail lakehouse with known answers, to look at; als
 cluster: tools bin/weir ## three job managers, three task managers, a broker and an S3 server on loopback, running a job (3 min the first time)
 	@deploy/cluster.sh start
 
-test: tools ## all tests of the tree (18 min on 2 cores; the outside readers join in if python3 is there)
+test: tools ## all tests of the tree (20 min on 2 cores; the outside readers join in if python3 is there)
 	@deploy/real/py.sh || echo "SKIPPED: the checks by delta-rs and DuckDB: python3 with venv is missing"
 	$(GO) test -timeout 30m ./...
 	WEIR_STORM=6,2,1 WEIR_HISTORIES=1 $(GO) test -timeout 20m -count=1 -run 'Storm|Zombie|Linearizable' ./internal/faults # by itself: it has leases to keep
@@ -127,5 +127,5 @@ tidy: tools ## go.mod, go.sum and formatting as they must be (seconds; fetches m
 clean: ## remove what the build made
 	rm -rf bin demo-data cluster-data
 
-ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (45 min)
+ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (45 min, an hour the first time)
 	.ci/run
