@@ -21,13 +21,13 @@ type remote struct {
 	out   []byte           // frames of this turn
 	asm   *frame.Assembler // of an input
 
-	columns atomic.Bool // the receiver of an output has said that it reads batches by columns
+	reads atomic.Uint64 // frame.Encodings that the receiver of an output has named
 }
 
 // encoding returns the best codec that the receiver is known to read.
 func (r *remote) encoding() frame.Codec {
-	if c, ok := r.codec.(frame.ColumnCodec); ok && r.columns.Load() {
-		return c.Columns()
+	if c, ok := r.codec.(frame.ColumnCodec); ok {
+		return c.For(frame.Encodings(r.reads.Load()))
 	}
 	return r.codec
 }
@@ -169,7 +169,7 @@ func (a *Attempt) deliver(f frame.Frame) error {
 			return err
 		}
 		if i := d.channel(f.Channel, false); i >= 0 {
-			d.peers[i].away.columns.Store(f.ReadsColumns())
+			d.peers[i].away.reads.Store(uint64(f.Reads()))
 			a.send(d, &credit{out: i, Credit: c})
 			return nil
 		}

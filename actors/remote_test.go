@@ -70,7 +70,7 @@ type newer struct {
 	read   *atomic.Int64 // batches in the second one
 }
 
-func (c newer) Columns() frame.Codec { return newer{second: true} }
+func (c newer) For(e frame.Encodings) frame.Codec { return newer{second: e&frame.Columns != 0} }
 
 func (c newer) Append(dst []byte, b spi.Batch) ([]byte, error) {
 	dst, err := c.Codec.Append(dst, b)

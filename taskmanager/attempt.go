@@ -124,7 +124,9 @@ func (a *attempt) open() error {
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
 	}
-	opts.Rows = func(edge int) (frame.Codec, error) { return newRowsCodec(job, &d.Plan.Graph, edge) }
+	opts.Rows = func(edge int) (frame.Codec, error) {
+		return newRowsCodec(job, &d.Plan.Graph, edge, channelsOf(&d.Plan, edge))
+	}
 	a.regions.all, a.regions.opts = regionsOf(&d.Plan, sources, sinks), opts
 	if len(a.regions.all) > 1 {
 		a.Regions = a.regions.all

@@ -83,10 +83,15 @@ func (a *attempt) disconnect() {
 type rowsCodec struct {
 	row   spi.Codec
 	rows  spi.Router // makes batches of them
+	texts *codec.Channel
 	arena spi.Arena
 }
 
-func newRowsCodec(job spi.Job, g *dataflow.Graph, edge int) (*rowsCodec, error) {
+// edgeTexts is the most bytes that the dictionaries of all channels of an edge take at their senders, and again at their receivers.
+const edgeTexts = 32 << 20
+
+// newRowsCodec returns one for an edge of the graph that has so many channels at most.
+func newRowsCodec(job spi.Job, g *dataflow.Graph, edge, channels int) (*rowsCodec, error) {
 	e := g.Edges[edge]
 	r, err := job.NewRouter(edge)
 	if err != nil {
@@ -96,7 +101,13 @@ func newRowsCodec(job spi.Job, g *dataflow.Graph, edge int) (*rowsCodec, error) 
 	if err != nil {
 		return nil, fmt.Errorf("rows of %q: %w", e.From, err)
 	}
-	return &rowsCodec{row: row, rows: r}, nil
+	return &rowsCodec{row: row, rows: r, texts: codec.NewChannel(row, edgeTexts/channels)}, nil
+}
+
+// channelsOf returns how many channels an edge of a plan's graph has at most.
+func channelsOf(p *dataflow.Plan, edge int) int {
+	e := p.Edges[slices.IndexFunc(p.Edges, func(e dataflow.PlanEdge) bool { return e.Edge == edge })]
+	return p.Chain(e.From).Parallelism * p.Chain(e.To).Parallelism
 }
 
 // Append implements frame.Codec.
@@ -104,8 +115,24 @@ func (c *rowsCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
 	return codec.AppendBatch(dst, b, c.row)
 }
 
-// Columns implements frame.ColumnCodec.
-func (c *rowsCodec) Columns() frame.Codec { return columnsCodec{c} }
+// For implements frame.ColumnCodec.
+func (c *rowsCodec) For(reads frame.Encodings) frame.Codec {
+	switch {
+	case reads&frame.Dictionaries != 0:
+		return dictionaryCodec{c}
+	case reads&frame.Columns != 0:
+		return columnsCodec{c}
+	}
+	return c
+}
+
+// dictionaryCodec is a rowsCodec that appends by columns, with dictionaries.
+type dictionaryCodec struct{ *rowsCodec }
+
+// Append implements frame.Codec.
+func (c dictionaryCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
+	return c.texts.Append(dst, b)
+}
 
 // columnsCodec is a rowsCodec that appends by columns.
 type columnsCodec struct{ *rowsCodec }
@@ -120,5 +147,5 @@ func (c *rowsCodec) Decode(src []byte, b spi.Batch) (spi.Batch, error) {
 	if b == nil {
 		b = c.rows.NewBatch(0)
 	}
-	return b, codec.DecodeBatch(src, b, c.row, &c.arena)
+	return b, c.texts.Decode(src, b, &c.arena)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -26,7 +27,7 @@ func TestRowsAddedUpTravel(t *testing.T) {
 	}
 	g := job.Graph()
 	edge := g.In("all")[0]
-	c, err := newRowsCodec(job, &g, edge)
+	c, err := newRowsCodec(job, &g, edge, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,7 @@ func TestRowsAddedUpTravel(t *testing.T) {
 
 	out.Append(back, 0, 2) // enough for columns
 	rows, _ := c.Append(nil, out)
-	columns, err := c.Columns().Append(nil, out)
+	columns, err := c.For(frame.Columns).Append(nil, out)
 	if back, err1 := c.Decode(columns, nil); err != nil || err1 != nil || bytes.Equal(rows, columns) || !reflect.DeepEqual(parts(back), parts(out)) {
 		t.Errorf("by columns: got %+v, want %+v; %v, %v", parts(back), parts(out), err, err1)
 	}

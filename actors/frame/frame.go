@@ -42,7 +42,7 @@ type Frame struct {
 	More    bool // continued by the next frame of the channel
 	Channel dataflow.ChannelID
 	Attempt dataflow.Attempt
-	Seq     uint64 // of the item; of credit: what its sender reads (ReadsColumns)
+	Seq     uint64 // of the item; of credit: what its sender Reads
 	Part    uint32 // 0, 1, ... within the item
 	Payload []byte
 }
@@ -64,19 +64,30 @@ type Codec interface {
 	Decode(src []byte, free spi.Batch) (spi.Batch, error)
 }
 
-// A ColumnCodec has a second encoding, by columns, which its Decode reads too. A worker of an older
-// version does not: it is for channels whose credit says ReadsColumns.
+// A ColumnCodec has cheaper encodings, which its Decode reads too. A worker of an older version does
+// not: they are for channels whose credit names them. It is for one end of one channel.
 type ColumnCodec interface {
 	Codec
-	// Columns returns the codec that appends by columns.
-	Columns() Codec
+	// For returns the codec that appends best for a receiver that reads these.
+	For(Encodings) Codec
 }
 
-// readsColumns is a bit in the seq of credit. Readers pass over bits that they do not know.
-const readsColumns = 1
+// Encodings are bits in the seq of credit. Senders pass over those that they do not know.
+type Encodings uint64
 
-// ReadsColumns reports whether f is credit of a receiver that reads batches by columns.
-func (f Frame) ReadsColumns() bool { return f.Type == Credit && f.Seq&readsColumns != 0 }
+// The encodings of batches beside that by rows.
+const (
+	Columns      Encodings = 1 << iota
+	Dictionaries           // by columns, where texts of earlier batches are not sent again
+)
+
+// Reads returns what the receiver reads whose credit f is.
+func (f Frame) Reads() Encodings {
+	if f.Type != Credit {
+		return 0
+	}
+	return Encodings(f.Seq)
+}
 
 // appendFrame appends one frame.
 func appendFrame(dst []byte, f Frame) []byte {
@@ -214,7 +225,7 @@ func AppendCredit(dst []byte, ch dataflow.ChannelID, a dataflow.Attempt, c chann
 func (a *Assembler) AppendCredit(dst []byte, ch dataflow.ChannelID, attempt dataflow.Attempt, c channel.Credit) []byte {
 	f := Frame{Channel: ch, Attempt: attempt}
 	if _, ok := a.codec.(ColumnCodec); ok {
-		f.Seq = readsColumns
+		f.Seq = uint64(Columns | Dictionaries)
 	}
 	return appendCredit(dst, f, c)
 }

@@ -329,16 +329,16 @@ func FuzzItem(f *testing.F) {
 // twoWays is a codec that also has columns.
 type twoWays struct{ rowCodec }
 
-func (twoWays) Columns() Codec { return rowCodec{} }
+func (twoWays) For(Encodings) Codec { return rowCodec{} }
 
 // Credit says that columns are read only if they are, and by its seq alone, at which older versions do not look.
 func TestCreditTellsOfColumns(t *testing.T) {
 	ch, c := dataflow.ChannelID{Edge: 1}, channel.Credit{Rows: 5, Bytes: 6, Timer: 7}
 	old, _, _ := Parse(AppendCredit(nil, ch, 3, c))
-	for codec, want := range map[Codec]bool{rowCodec{}: false, twoWays{}: true} {
+	for codec, want := range map[Codec]Encodings{rowCodec{}: 0, twoWays{}: Columns | Dictionaries} {
 		f, _, err := Parse(NewAssembler(codec, 0).AppendCredit(nil, ch, 3, c))
-		if err != nil || f.ReadsColumns() != want || old.ReadsColumns() {
-			t.Errorf("%T: reads columns: %v, want %v; %v", codec, f.ReadsColumns(), want, err)
+		if err != nil || f.Reads() != want || old.Reads() != 0 {
+			t.Errorf("%T: reads %b, want %b; %v", codec, f.Reads(), want, err)
 		}
 		if f.Seq = 0; !reflect.DeepEqual(f, old) {
 			t.Errorf("%T: got %+v, want %+v", codec, f, old)

@@ -24,13 +24,14 @@ import (
 //
 // Rows of a flow stand there all at once, as record.AppendRows writes them. If flags has bit 3 the batch
 // is by columns: the times are a column of numbers (batch_numbers.go), one byte wide at least, and the
-// values are as batch_columns.go says. Nothing follows. The schema of the rows is not in it: both ends
-// have the same job version.
+// values are as batch_columns.go says; with bit 4 it has dictionaries, too (dictionary.go). Nothing
+// follows. The schema of the rows is not in it: both ends have the same job version.
 const (
 	batchHashes  = 1
 	batchChanges = 2
 	batchPlace   = 4
 	batchColumns = 8
+	batchTexts   = 16
 )
 
 // batchHeadMin is the fewest bytes of a batch.
@@ -46,12 +47,25 @@ const fewRows = 4
 
 // AppendColumns is AppendBatch for a reader that knows batches by columns, which cost both ends less.
 func AppendColumns(dst []byte, b spi.Batch, c spi.Codec) ([]byte, error) {
+	return appendColumns(dst, b, c, nil)
+}
+
+// appendColumns is given the dictionaries of all string fields, or none.
+func appendColumns(dst []byte, b spi.Batch, c spi.Codec, known []sentTexts) ([]byte, error) {
 	typ, ok := c.(*Type)
 	if !ok || typ.columns == nil || b.Len() < fewRows {
 		return AppendBatch(dst, b, c)
 	}
-	dst = appendHead(dst, b, 0, b.Len(), batchColumns)
-	return typ.columns.append(dst, strided{b.Base(), b.Elem().Size(), b.Len()})
+	rows, flags := strided{b.Base(), b.Elem().Size(), b.Len()}, byte(batchColumns)
+	for k := range known {
+		if known[k].find(rows.field(typ.columns.strings[k])) {
+			flags |= batchTexts
+		}
+	}
+	if flags&batchTexts == 0 {
+		known = nil
+	}
+	return typ.columns.append(appendHead(dst, b, 0, b.Len(), flags), rows, known)
 }
 
 // appendHead appends all of rows [from, to) but their values.
@@ -151,6 +165,11 @@ var errShortBatch = errors.New("codec: the batch ends too early")
 // are kept if src has them, and b has them or is empty. On an error b is as
 // before, but for its hashes.
 func DecodeBatch(src []byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
+	return decodeBatch(src, b, c, nil, a)
+}
+
+// decodeBatch is given the dictionaries of all string fields, or none.
+func decodeBatch(src []byte, b spi.Batch, c spi.Codec, known []readTexts, a *spi.Arena) error {
 	rows, n := binary.Uvarint(src)
 	if n <= 0 || len(src)-n < batchHeadMin-1 {
 		return errShortBatch
@@ -158,14 +177,18 @@ func DecodeBatch(src []byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
 	flags := src[n]
 	watermark := int64(binary.LittleEndian.Uint64(src[n+1:]))
 	src = src[n+9:]
-	if flags&^(batchHashes|batchChanges|batchPlace|batchColumns) != 0 {
+	may := byte(batchHashes | batchChanges | batchPlace | batchColumns)
+	if flags&batchColumns != 0 && len(known) > 0 {
+		may |= batchTexts
+	}
+	if flags&^may != 0 {
 		return fmt.Errorf("codec: the batch has unknown flags %#x: was it written by a newer version?", flags)
 	}
 	if rows > uint64(len(src)) { // each has a byte of time at least
 		return fmt.Errorf("codec: a batch of %d rows cannot fit in %d bytes", rows, len(src))
 	}
 	before := b.Len()
-	err := decodeRows(src, int(rows), flags, b, c, a)
+	err := decodeRows(src, int(rows), flags, b, c, known, a)
 	if err != nil {
 		b.Truncate(before)
 		return err
@@ -244,7 +267,7 @@ func decodeHead(src []byte, rows int, flags byte, b spi.Batch) ([]byte, error) {
 	return src, nil
 }
 
-func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *spi.Arena) error {
+func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, known []readTexts, a *spi.Arena) error {
 	before, size := b.Len(), b.Elem().Size()
 	src, err := decodeHead(src, rows, flags, b)
 	if err != nil {
@@ -255,7 +278,11 @@ func decodeRows(src []byte, rows int, flags byte, b spi.Batch, c spi.Codec, a *s
 		if !ok || typ.columns == nil || rows == 0 {
 			return fmt.Errorf("codec: %d rows of %s cannot have been sent by columns", rows, b.Elem())
 		}
-		return typ.columns.decode(src, strided{unsafe.Add(b.Base(), uintptr(before)*size), size, rows}, a)
+		if flags&batchTexts == 0 {
+			clear(known)
+			known = nil
+		}
+		return typ.columns.decode(src, strided{unsafe.Add(b.Base(), uintptr(before)*size), size, rows}, known, a)
 	}
 	if IsRow(b.Elem()) {
 		all, err := record.ReadRows(src, rows)

@@ -11,9 +11,10 @@ import (
 // In a batch by columns the values travel as
 //
 //	| a column of numbers for each field that is a number or a boolean |
-//	| one for the length of each string (batch_text.go)                |
+//	| with dictionaries: what each string has (dictionary.go)          |
+//	| one for the length of each other string (batch_text.go)          |
 //	| rows × the other fields, in Avro                                 |
-//	| rows × the text of its strings                                   |
+//	| rows × the text of these strings                                 |
 //
 // Fields are those of the row and of the structs in it, in their order. The type of a field is
 // looked at once for a batch and not for each row, and the text is copied in runs by who reads it.
@@ -49,7 +50,7 @@ func planColumns(enc *encoder, dec *program) *columnPlan {
 }
 
 // append appends the values of rows.
-func (p *columnPlan) append(dst []byte, rows strided) (_ []byte, err error) {
+func (p *columnPlan) append(dst []byte, rows strided, known []sentTexts) (_ []byte, err error) {
 	for _, f := range p.numbers {
 		switch column := rows.field(f.off); f.size {
 		case 1:
@@ -62,8 +63,17 @@ func (p *columnPlan) append(dst []byte, rows strided) (_ []byte, err error) {
 			dst = appendNumbers[int64](dst, column, 0)
 		}
 	}
-	lengths := slices.Grow(make([]numbers, 0, 8), len(p.strings))
-	for _, off := range p.strings {
+	plain := make([]uintptr, 0, 8)
+	for k, off := range p.strings {
+		if known == nil || known[k].list == nil {
+			plain = append(plain, off)
+		}
+		if known != nil {
+			dst = known[k].appendTo(dst)
+		}
+	}
+	lengths := slices.Grow(make([]numbers, 0, 8), len(plain))
+	for _, off := range plain {
 		at := len(dst)
 		dst = appendLengths(dst, rows.field(off))
 		c, _, _ := readNumbers(dst[at:cap(dst)], rows.rows)
@@ -74,13 +84,13 @@ func (p *columnPlan) append(dst []byte, rows strided) (_ []byte, err error) {
 			return nil, fmt.Errorf("codec: row %d of the batch: %w", i, err)
 		}
 	}
-	return appendStrings(dst, p.strings, lengths, rows), nil
+	return appendStrings(dst, plain, lengths, rows), nil
 }
 
 var errColumn = errors.New("codec: a column of the batch does not parse")
 
 // decode sets rows, which are zero, from all of src.
-func (p *columnPlan) decode(src []byte, rows strided, a *spi.Arena) (err error) {
+func (p *columnPlan) decode(src []byte, rows strided, known []readTexts, a *spi.Arena) (err error) {
 	for _, f := range p.numbers {
 		c, rest, ok := readNumbers(src, rows.rows)
 		if !ok {
@@ -91,8 +101,20 @@ func (p *columnPlan) decode(src []byte, rows strided, a *spi.Arena) (err error) 
 		}
 		src = rest
 	}
-	lengths := slices.Grow(make([]numbers, 0, 8), len(p.strings))
-	for range p.strings {
+	plain := make([]uintptr, 0, 8)
+	for k, off := range p.strings {
+		done := false
+		if known != nil {
+			if src, done, err = known[k].set(src, rows.field(off)); err != nil {
+				return err
+			}
+		}
+		if !done {
+			plain = append(plain, off)
+		}
+	}
+	lengths := slices.Grow(make([]numbers, 0, 8), len(plain))
+	for range plain {
 		c, rest, ok := readNumbers(src, rows.rows)
 		if !ok {
 			return errColumn
@@ -105,7 +127,7 @@ func (p *columnPlan) decode(src []byte, rows strided, a *spi.Arena) (err error) 
 			return fmt.Errorf("codec: row %d of the batch: %w", i, err)
 		}
 	}
-	return setStrings(src[at:], p.strings, lengths, rows)
+	return setStrings(src[at:], plain, lengths, rows)
 }
 
 func (f numberField) set(c numbers, column strided) error {

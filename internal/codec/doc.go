@@ -39,5 +39,5 @@
 // its length (batch.go).
 //
 // Concurrency: compiled types and codecs are immutable and may be used from
-// anywhere; an Arena is its user's alone. Durability: none.
+// anywhere; an Arena and a Channel are their user's alone. Durability: none.
 package codec
