@@ -214,6 +214,9 @@ func (r *run) claim(g int) {
 	for i, w := range words {
 		at[i] = r.at(r.idOf(w))
 	}
+	for _, p := range at[:len(words)] { // before the claims, each of which waits for all reads before it
+		r.warmed += (*head)(p).hash
+	}
 	for i, w := range words {
 		if r.isOver(w) {
 			at[i] = nil
@@ -227,22 +230,30 @@ func (r *run) claim(g int) {
 			}
 			runtime.Gosched() // the actor is encoding this very row
 		}
-		if at[i] != nil {
-			r.warmed += (*head)(at[i]).hash
-		}
 	}
-	for _, p := range at[:len(words)] {
-		for _, off := range r.lay.strs {
-			if p == nil {
-				break
-			}
-			// A string and a slice both begin with the pointer to their bytes and their
-			// length.
-			if s := *(*string)(unsafe.Add(r.stateOf(p), off)); len(s) > 0 {
-				r.warmed += uint32(s[0]) + uint32(s[len(s)-1])
+	var texts [blockLen * mostBytePointers]string
+	n := 0
+	for _, off := range r.lay.strs {
+		for _, p := range at[:len(words)] {
+			if p != nil { // a string and a slice both begin with the pointer to their bytes and their length
+				texts[n] = *(*string)(unsafe.Add(r.stateOf(p), off))
+				n++
 			}
 		}
 	}
+	r.warmed += warmTexts(texts[:n])
+}
+
+// warmTexts reads both ends of each.
+//
+//go:noinline
+func warmTexts(texts []string) (sum uint32) {
+	for _, s := range texts {
+		if len(s) > 0 {
+			sum += uint32(s[0]) + uint32(s[len(s)-1])
+		}
+	}
+	return sum
 }
 
 // release gives back rows that were claimed and not encoded, because writing

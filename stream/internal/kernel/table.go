@@ -143,11 +143,13 @@ func newLayout(k reflect.Type, shape keyShape, steps []keyStep, state reflect.Ty
 	}
 }
 
+const mostBytePointers = 8
+
 // bytePointers appends the offsets of the strings and byte slices in a value of
 // type t, a few at most.
 func bytePointers(offs []uintptr, t reflect.Type, at uintptr) []uintptr {
 	switch {
-	case len(offs) == 8:
+	case len(offs) == mostBytePointers:
 	case t.Kind() == reflect.String, t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return append(offs, at)
 	case t.Kind() == reflect.Struct:
