@@ -26,8 +26,9 @@ const (
 	greeting   = "weir-exchange 2 "
 	maxMessage = 128 << 20 // frames of one turn, of which one may be a row at its limit
 	maxAddress = 4 << 10
-	readBytes  = 512 << 10 // are read at once, at most
-	writeBytes = 1 << 20   // may wait in a unix socket, whose default of 208 KiB wakes the reader for each batch
+	readAhead  = 16 << 10 // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
+	readBytes  = 2 << 20  // of a buffer that is kept
+	writeBytes = 1 << 20  // may wait in a unix socket, whose default of 208 KiB wakes the reader for each batch
 )
 
 // peer is the way to another worker.
@@ -112,6 +113,7 @@ func (p *peer) speak(c ear) error {
 		gone <- cmp.Or(err, io.EOF)
 		c.Close() // which ends a Write that waits
 	}()
+	defer p.disconnected()
 	defer c.Close()
 	p.connected(c.Conn)
 	alive := time.NewTicker(c.silence / 4)
@@ -245,14 +247,14 @@ func messages(r io.Reader, f func(b []byte) error) error {
 			}
 			continue
 		}
-		if from+need > len(buf) { // the begin of a message goes to the front
-			old := buf
-			if size := max(need, min(2*len(old), readBytes), 32<<10); size != len(old) {
-				buf = make([]byte, size)
-			}
-			from, to = 0, copy(buf, old[from:to])
+		end := need + readAhead
+		if end > len(buf) {
+			buf = append(make([]byte, 0, end+end/4), buf[from:to]...)
+			from, to, buf = 0, len(buf), buf[:cap(buf)]
+		} else if from > 0 { // the begin of a message goes to the front
+			from, to = 0, copy(buf, buf[from:to])
 		}
-		n, err := r.Read(buf[to:])
+		n, err := r.Read(buf[to:end])
 		if to += n; n == 0 && err != nil {
 			return err
 		}
