@@ -141,7 +141,6 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		transport, wait = heeding{network, heeds}, cmp.Or(opts.ElectionAfter, time.Second)
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = wait, wait, wait
-	conf.CommitTimeout = 5 * time.Millisecond
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
 	conf.SnapshotInterval = 10 * time.Second
 	if !self.joined {
