@@ -138,6 +138,8 @@ type Options struct {
 	// Gathers is asked whenever a source has rows again, by any goroutine. If it says so, the source is read a few
 	// milliseconds later, for more rows at once. Never.
 	Gathers func() bool
+	// Crowded is that of subtask.Config. Any goroutine.
+	Crowded func() bool
 
 	// OpenStore opens the store of a subtask, restored from parts. It is called in the
 	// background for chains that have states. nil is allowed for jobs without state.

@@ -44,6 +44,7 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 		cfg.LastEpoch, cfg.Window = max(cfg.LastEpoch, was.Epoch), subtask.AheadWindow(a.opts.Plan)
 	}
 	cfg.Monotonic = func() int64 { return int64(a.rt.clock.Monotonic()) }
+	cfg.Crowded = a.opts.Crowded
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Trace = a.opts.BatchRows, a.opts.MemoryBudget(), a.opts.Trace
 	if cfg.Drift, err = a.drift(); err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// Rows gather only around a handover, and only while threads wait for a processor.
+// Rows gather only around a handover, and only while threads wait for a processor and shortly after.
 func TestThrift(t *testing.T) {
 	c, crowded, told := clock.NewFake(time.Unix(0, 0)), true, time.Duration(0)
 	o := &Options{Clock: c, Crowded: func() bool { return crowded }, Scarce: func(d time.Duration) { told = d }}
@@ -24,6 +24,10 @@ func TestThrift(t *testing.T) {
 	}
 	want(true, "at one")
 	crowded = false
+	if want(true, "just after threads waited"); th.crowded(o) {
+		t.Error("threads are said to wait still")
+	}
+	c.Advance(gatherFor)
 	want(false, "with a processor to spare")
 	crowded = true
 	c.Advance(thriftFor)

@@ -145,6 +145,9 @@ type Config struct {
 	// Monotonic returns nanoseconds, for figures only; nil: they stay 0.
 	Monotonic func() int64
 
+	// Crowded tells whether threads wait for a processor now. Behind a head start less state is read ahead then; nil: never.
+	Crowded func() bool
+
 	// Window is the first window of every channel, the same in all subtasks;
 	// channel.Initial.
 	Window channel.Window

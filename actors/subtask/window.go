@@ -20,6 +20,7 @@ type speedState struct {
 	easedAt  int64   // its first turn, µs
 	recalled int64   // when it let state be read ahead last, µs
 	worked   int64   // ns of its turns since
+	yielded  int64   // when it left its time for that to threads that waited, µs
 }
 
 // The windows of all inputs hold about 100 ms of work together.
@@ -57,7 +58,8 @@ const (
 	patienceNanos = 3_000_000_000
 
 	// Behind a head start all subtasks of a job have their memory to fill at once, and one that keeps up is in no
-	// hurry. Its slices of that are so far apart, and farther while its turns take over half of the time.
+	// hurry. Its slices of that are so far apart, and farther while its turns take over half of the time. A slice
+	// that finds threads waiting for a processor is left out: each of many subtasks has time to spare when the machine has none.
 	recallLeast = 25_000 // µs
 	recallMost  = 250_000
 )
@@ -146,8 +148,14 @@ func (m *Machine) mayRecall() bool {
 	if m.eased && m.recalled == 0 { // the first rows come before the first slice
 		m.recalled, m.worked = m.now, recallMost*1000
 	}
-	if since := m.now - m.recalled; m.eased && since >= 0 && since < min(max(recallLeast, 2*m.worked/1000), recallMost) {
-		return false
+	if since := m.now - m.recalled; m.eased && since >= 0 && since < recallMost {
+		if since < max(recallLeast, 2*m.worked/1000) || m.now >= m.yielded && m.now-m.yielded < 2*recallLeast {
+			return false
+		}
+		if m.cfg.Crowded != nil && m.cfg.Crowded() {
+			m.yielded = m.now
+			return false
+		}
 	}
 	m.recalled, m.worked = m.now, 0
 	return !m.held()

@@ -128,8 +128,9 @@ func (h *handed) Hurry()     { h.hurried = true }
 func TestEase(t *testing.T) {
 	for _, end := range []string{"minute", "patience"} {
 		var h spi.Host
-		store, quiet := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
+		store, quiet, crowded := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}, false
 		b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) {
+			c.Crowded = func() bool { return crowded }
 			store.Store, c.Store, c.Window = c.Store, store, channel.Window{Rows: 100, Bytes: 1 << 20}
 		})
 		b.m.RunAhead()
@@ -147,6 +148,14 @@ func TestEase(t *testing.T) {
 		after(20*time.Millisecond, time.Millisecond, true)
 		after(100*time.Millisecond, 90*time.Millisecond, false)
 		after(200*time.Millisecond, 190*time.Millisecond, true)
+		crowded = true
+		after(30*time.Millisecond, 0, false)
+		crowded = false
+		after(30*time.Millisecond, 0, false) // that slice was left out
+		after(30*time.Millisecond, 0, true)
+		crowded = true
+		after(200*time.Millisecond, 0, false)
+		after(60*time.Millisecond, 0, true) // it goes on however full the machine is
 		store.held = true
 		if after(time.Second, 0, false); store.hurried {
 			t.Error("the store is hurried while the subtask keeps up")
