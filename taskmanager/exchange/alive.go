@@ -31,7 +31,7 @@ func (e ear) Read(b []byte) (int, error) {
 	if err := e.SetReadDeadline(e.clock.Now().Add(e.silence)); err != nil {
 		return 0, err
 	}
-	n, err := e.Conn.Read(b)
+	n, err := read(e.Conn, b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = fmt.Errorf("nothing was heard for %v: the network between them drops packets, or one of them stands still", e.silence)
 	}

@@ -26,9 +26,9 @@ const (
 	greeting   = "weir-exchange 2 "
 	maxMessage = 128 << 20 // frames of one turn, of which one may be a row at its limit
 	maxAddress = 4 << 10
-	readAhead  = 16 << 10 // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
-	readBytes  = 2 << 20  // of a buffer that is kept
-	writeBytes = 1 << 20  // may wait in a unix socket, whose default of 208 KiB wakes the reader for each batch
+	readAhead  = 16 << 10  // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
+	readBytes  = 2 << 20   // of a buffer that is kept
+	writeBytes = 512 << 10 // may wait in a unix socket: its default of 208 KiB wakes the reader for each batch, more leaves the cache
 )
 
 // peer is the way to another worker.

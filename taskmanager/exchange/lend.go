@@ -52,7 +52,8 @@ func (l *lender) take(head, frames []byte) bool {
 		l.close()
 		return false
 	}
-	if _, err := unix.Write(l.pipe[1], head); err != nil { // an empty pipe takes so few bytes whole
+	// An empty pipe takes so few bytes whole.
+	if _, _, err := syscall.RawSyscall(unix.SYS_WRITE, uintptr(l.pipe[1]), uintptr(unsafe.Pointer(&head[0])), uintptr(len(head))); err != 0 {
 		l.close()
 		return false
 	}
