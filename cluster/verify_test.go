@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A leader that only a standby still hears does not take itself for one.
@@ -37,5 +40,22 @@ func TestLateAnswerVerifiesNothing(t *testing.T) {
 	h.took("c", after)
 	if h.took("c", before); !h.byMost(all, "a", asked) {
 		t.Error("two of three are not enough")
+	}
+}
+
+// A leader with nothing to decide sends heartbeats and little else. A slow machine only makes them fewer.
+func TestIdleLeaderSaysLittle(t *testing.T) {
+	all := openThree(t, func(s logStore) logStore { return s })
+	for _, v := range all {
+		defer v.close(t)
+	}
+	c := clock.Wall()
+	began, before := c.Monotonic(), all[0].heeded.mark()
+	if err := clock.Sleep(t.Context(), c, time.Second); err != nil {
+		t.Fatal(err)
+	}
+	sent, took := all[0].heeded.mark()-before, c.Monotonic()-began
+	if most := 2 * uint64(took/(electionAfter/10)+took/(50*time.Millisecond)+5); sent > most {
+		t.Errorf("%d requests to two followers in %v, want %d at most", sent, took, most)
 	}
 }
