@@ -32,6 +32,10 @@ const (
 	trialTexts = 1024 // that show whether texts come again at all
 	worthRows  = 5    // for each text, of a dictionary that was worth its price when it is full
 
+	// A string that is found by its address keeps alive what it lies in, such as a page of a file or a table that was
+	// replaced since. So no dictionary serves more rows.
+	mostRows = 1 << 20
+
 	// A field whose dictionary was not worth it goes without for so many rows: twice as many each time.
 	leastRest = 64 << 10
 	mostRest  = 16 << 20
@@ -43,6 +47,10 @@ var textSeed = maphash.MakeSeed()
 func (d *sentTexts) find(column strided) bool {
 	if d.rest > 0 {
 		d.rest -= column.rows
+		return false
+	}
+	if d.rows >= mostRows {
+		d.giveUp(d.rows)
 		return false
 	}
 	if d.texts == nil {
@@ -62,6 +70,7 @@ func (d *sentTexts) find(column strided) bool {
 			continue
 		}
 		if numbers[i] = d.number(*(*string)(column.at(i)), d.rows+i); numbers[i] < 0 {
+			lengthLists.Put(d.list)
 			d.giveUp(d.rows + i)
 			return false
 		}
@@ -169,7 +178,6 @@ func (d *sentTexts) grow() {
 
 // giveUp ends a dictionary that has served so many rows. The next one begins at once if it was worth it.
 func (d *sentTexts) giveUp(rows int) {
-	lengthLists.Put(d.list)
 	rest := 0
 	if rows < worthRows*len(d.texts) || rows < trialTexts {
 		rest = min(max(leastRest, 2*d.rested), mostRest)

@@ -142,6 +142,26 @@ func TestChannelCopiesPassingTexts(t *testing.T) {
 	}
 }
 
+// Nor does it keep a table alive for ever, whose strings it found by their addresses.
+func TestChannelLetsGoOfTables(t *testing.T) {
+	e, table := newEnds(t, reflect.TypeFor[string](), 1<<20), strings.Repeat("a table ", 1000)
+	holds := func() bool {
+		return slices.ContainsFunc(e.from.sent[0].texts, func(s string) bool { return unsafe.StringData(s) == unsafe.StringData(table) })
+	}
+	for range 2 {
+		e.carry(batchOf(10, func() string { return table[:7] }))
+	}
+	if !holds() {
+		t.Fatal("the string is not found by its address")
+	}
+	for range 3 {
+		e.carry(batchOf(mostRows/2, func() string { return "" }))
+	}
+	if e.carry(batchOf(10, func() string { return "another" })); holds() || len(e.to.read[0].texts) != 2 {
+		t.Errorf("the table is kept: %v; the receiver has %q", holds(), e.to.read[0].texts)
+	}
+}
+
 // The bytes are those of docs/format/frame.md, and what cannot have been written is refused.
 func TestChannelBytes(t *testing.T) {
 	type row struct{ Known, Long string }
