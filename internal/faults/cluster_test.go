@@ -364,15 +364,17 @@ func (c *crew) replace(o *office, env ...string) {
 
 // Without the commits that are repeated when a job manager takes an attempt over, the
 // rows of an epoch are missing from the table whose leader died as soon as it was complete.
+// That epoch must have rows, and the next leader must come within the lease, however slow the machine is.
 func TestWithoutHandoverRowsAreLost(t *testing.T) {
 	python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Handover)}
-	c := newCrew(w, 1)
-	c.managers[0].kill()
-	c.startManager(c.managers[0], failpoint.EnvPoints+"="+string(failpoint.RaftAfter)+":3")
+	c := openCrew(w, 1, nil, time.Minute)
 	w.startFeed(1000, 0)
 	c.submit()
+	c.until("rows flow", func() bool { return w.sink.has(0) })
+	c.managers[0].kill()
+	c.startManager(c.managers[0], failpoint.EnvPoints+"="+string(failpoint.RaftAfter)+":3")
 	c.managers[0].untilDead()
 	c.startManager(c.managers[0])
 	c.progress("the death")
@@ -384,7 +386,7 @@ func TestWithoutHandoverRowsAreLost(t *testing.T) {
 	for _, v := range w.judgeTable(n) { // a Kafka writer notices, and writes its rows again
 		t.Log(v)
 		if v.Lost == 0 {
-			t.Errorf("%s; want lost rows", v)
+			w.fatalf(c.managers[0].run, "%s; want lost rows", v)
 		}
 	}
 }
