@@ -60,8 +60,8 @@ func (s *Store) Held() bool {
 // held reports whether the chain is to stay as it is. s.mu is held.
 func (s *Store) held() bool { return len(s.chain) < s.holdsTo }
 
-// Warm does what the first rows would wait for: it has the kernel read its files, fills the block cache, whose memory a new
-// process has to be given page by page, and reads the index and the filter of every file. What fails here fails for them, too.
+// Warm does what the first rows would wait for: it has the kernel read its files, and fills the block cache, whose memory a new
+// process has to be given page by page. What fails here fails for them, too.
 func (s *Store) Warm(ctx context.Context) {
 	s.prefetch(ctx, freeMemory())
 	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
@@ -77,13 +77,30 @@ func (s *Store) Warm(ctx context.Context) {
 			}
 		}
 	}
-	inTime = s.inTime(warmFor)
+}
+
+// Touch brings the index and the filter of every file into the block cache, of which the first row would else read
+// megabytes. The store that still has the rows drives them out within seconds, so it is called just before they come.
+func (s *Store) Touch(ctx context.Context) {
+	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	if err != nil {
+		return
+	}
+	defer it.Close()
+	p, inTime := pace{s: s}, s.inTime(warmFor)
+	var read uint64
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
 		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))
-		p.step()
+		if did := it.Stats().InternalStats; did.BlockBytes-did.BlockBytesInCache > read+touchBytes {
+			read = did.BlockBytes - did.BlockBytesInCache
+			p.step()
+		}
 	}
 }
+
+// touchBytes are read between two rests. To find all in the cache takes none: changes pile up meanwhile.
+const touchBytes = 256 << 10
 
 // Placed tells where files lie in the checkpoint store that were restored from this disk before
 // they had an object. Any goroutine.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -116,5 +118,40 @@ func TestFollowTwo(t *testing.T) {
 		if _, got := scanAll(t, next, nil, nil); !slices.EqualFunc(got, want, bytes.Equal) || len(next.Files()) != len(files) || next.SubLevels() > round {
 			t.Fatalf("round %d: %d rows of %d, or other ones; %d files of %d are named, a read asks %d runs", round, len(got), len(want), len(next.Files()), len(files), next.SubLevels())
 		}
+	}
+}
+
+// Rows of another store have driven all of this one out of the block cache. Behind Touch its first row reads blocks
+// of rows alone.
+func TestTouch(t *testing.T) {
+	const rows = 100_000
+	shared, err := NewShared(SharedOptions{CacheBytes: 8 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(shared.Close)
+	objects := newMemObjects()
+	old, files := chainOf(t, shared, objects, 4, rows, rows/2)
+	probes, keys := spreadKeys(rows, rows)
+	firstRow := func(touch bool) uint64 {
+		next := openStore(t, Options{Shared: shared, Objects: objects, Groups: dataflow.KeyGroups{To: 8}, Total: 128})
+		if err := next.Restore(t.Context(), FindLocal(next.opts.FS, files, old.opts.Dir)); err != nil {
+			t.Fatal(err)
+		}
+		next.Warm(t.Context())
+		if loadAll(t, old, probes, keys); touch {
+			next.Touch(t.Context())
+		}
+		it, err := next.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer it.Close()
+		it.SeekPrefixGE(keys[rows/32])
+		did := it.Stats().InternalStats
+		return did.BlockBytes - did.BlockBytesInCache
+	}
+	if with, without := firstRow(true), firstRow(false); with > 5*blockBytes || without < 10*blockBytes { // four files, and a block to spare
+		t.Errorf("the first row read %d bytes, and %d of a store that was not touched", with, without)
 	}
 }

@@ -70,6 +70,7 @@ func (a *attempt) follow(parts []dataflow.Part) {
 		if calm := a.m.opts.Calm; calm != nil {
 			calm(h.ctx)
 		}
+		h.touch()
 		a.inbox.Put(decide.Poised{Eager: slices.Clone(h.eager)})
 	})
 }
@@ -104,6 +105,17 @@ func (a *attempt) extend(ctx context.Context, s dataflow.SubtaskID, files []data
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
+}
+
+// touch is the last that is done before rows may come. h.busy is held, so no store is taken or closed.
+func (h *headStart) touch() {
+	var all sync.WaitGroup
+	h.mu.Lock()
+	for _, st := range h.stores {
+		all.Go(func() { st.Touch(h.ctx) })
+	}
+	h.mu.Unlock()
+	all.Wait()
 }
 
 // take returns the store that was opened for a subtask, nil if there is none.
