@@ -79,6 +79,7 @@ faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster an
 
 SERVERS = kafka s3 gcs azure registry redis mqtt opensearch postgres mysql mariadb sftp
 test-real: tools bin/weir ## the kills and the connectors on real brokers, databases, stores and other servers, killed too (needs java, mvn, python3, npm, micromamba; an hour)
+	GOFLAGS= $(GO) test -timeout 60m -count=1 -run FirstScreen ./internal/pack # go install as most people have it
 	for what in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$what || exit 1; done
 	deploy/real/py.sh
 	deploy/real/spark.sh

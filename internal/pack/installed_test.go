@@ -94,12 +94,14 @@ func zipTree(t *testing.T, path, prefix string) {
 
 // The first screen of README works by copy and paste: go install makes a weir that says
 // its version, builds the job of a module that requires it and runs it.
+//
+// Most people have no GOFLAGS. With those of make test it shares the compiled dependencies with
+// all other tests; make test-real runs it without.
 func TestFirstScreen(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped: it builds weir anew; run go test ./internal/pack without -short")
 	}
 	version := release(t)
-	t.Setenv("GOFLAGS", "") // as most people have it
 	w := &weirCLI{t: t, dir: t.TempDir()}
 	w.bin = filepath.Join(w.dir, "bin", "weir")
 	t.Setenv("GOBIN", filepath.Dir(w.bin))
