@@ -23,14 +23,21 @@ const odd = 0x9e3779b97f4a7c15
 // lengthWord is where in a string its length is.
 const lengthWord = unsafe.Sizeof(uintptr(0))
 
-var lengthLists = sync.Pool{New: func() any { return new([]int64) }}
+var numberLists = sync.Pool{New: func() any { return new([]int64) }}
+
+// borrowNumbers returns a list of so many, with any values, which is to be put into numberLists again.
+func borrowNumbers(n int) *[]int64 {
+	list := numberLists.Get().(*[]int64)
+	*list = slices.Grow((*list)[:0], n)[:n]
+	return list
+}
 
 // appendLengths appends the numbers of a column of strings.
 func appendLengths(dst []byte, column strided) []byte {
 	if column.rows >= repeatLook {
-		list := lengthLists.Get().(*[]int64)
-		defer lengthLists.Put(list)
-		if *list = slices.Grow((*list)[:0], column.rows)[:column.rows]; findShared(*list, column) || findRepeats(*list, column) {
+		list := borrowNumbers(column.rows)
+		defer numberLists.Put(list)
+		if findShared(*list, column) || findRepeats(*list, column) {
 			return appendNumbers[int64](dst, stridedOf(*list), 0)
 		}
 	}

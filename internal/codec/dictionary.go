@@ -3,7 +3,6 @@ package codec
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -86,9 +85,8 @@ func (d *readTexts) set(src []byte, column strided) (rest []byte, done bool, err
 	if !ok {
 		return nil, false, errColumn
 	}
-	list := lengthLists.Get().(*[]int64)
-	defer lengthLists.Put(list)
-	*list = slices.Grow((*list)[:0], column.rows)[:column.rows]
+	list := borrowNumbers(column.rows)
+	defer numberLists.Put(list)
 	if setNumbers[int64](c, stridedOf(*list)); !setTexts(column, *list, d.texts) {
 		return nil, false, errDictionary
 	}

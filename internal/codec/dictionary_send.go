@@ -3,7 +3,6 @@ package codec
 import (
 	"encoding/binary"
 	"hash/maphash"
-	"slices"
 	"strings"
 	"unsafe"
 )
@@ -56,8 +55,7 @@ func (d *sentTexts) find(column strided) bool {
 	if d.texts == nil {
 		d.texts, d.first, d.byText, d.told = []string{""}, []uintptr{0}, make([]uint16, firstSlots), 1
 	}
-	d.list = lengthLists.Get().(*[]int64)
-	*d.list = slices.Grow((*d.list)[:0], column.rows)[:column.rows]
+	d.list = borrowNumbers(column.rows)
 	numbers := *d.list
 	looked := d.byAddress != nil
 	if looked {
@@ -70,7 +68,7 @@ func (d *sentTexts) find(column strided) bool {
 			continue
 		}
 		if numbers[i] = d.number(*(*string)(column.at(i)), d.rows+i); numbers[i] < 0 {
-			lengthLists.Put(d.list)
+			numberLists.Put(d.list)
 			d.giveUp(d.rows + i)
 			return false
 		}
@@ -195,7 +193,7 @@ func (d *sentTexts) appendTo(dst []byte) []byte {
 		dst = append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 	}
 	dst = appendNumbers[int64](dst, stridedOf(*d.list), 0)
-	lengthLists.Put(d.list)
+	numberLists.Put(d.list)
 	d.list, d.told = nil, len(d.texts)
 	return dst
 }

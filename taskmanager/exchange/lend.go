@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 )
 
-// Half of what a write to a unix socket costs is that the kernel clears pages and copies into them. So large frames
+// Much of what a write to a unix socket costs is that the kernel clears pages and copies into them. So large frames
 // are lent to it: their pages go through a pipe into the socket, and the receiver reads them from the sender's memory.
 // TCP cannot have them so, for on the loopback interface nothing tells its sender when they were read.
 const (

@@ -231,29 +231,30 @@ func (r *run) claim(g int) {
 			runtime.Gosched() // the actor is encoding this very row
 		}
 	}
+	if len(r.lay.strs) > 0 {
+		r.warmTexts(at[:len(words)])
+	}
+}
+
+// warmTexts reads both ends of each text of these entries, but for nil ones.
+func (r *run) warmTexts(entries []unsafe.Pointer) {
 	var texts [blockLen * mostBytePointers]string
 	n := 0
 	for _, off := range r.lay.strs {
-		for _, p := range at[:len(words)] {
+		for _, p := range entries {
 			if p != nil { // a string and a slice both begin with the pointer to their bytes and their length
 				texts[n] = *(*string)(unsafe.Add(r.stateOf(p), off))
 				n++
 			}
 		}
 	}
-	r.warmed += warmTexts(texts[:n])
-}
-
-// warmTexts reads both ends of each.
-//
-//go:noinline
-func warmTexts(texts []string) (sum uint32) {
-	for _, s := range texts {
+	var sum uint32
+	for _, s := range texts[:n] {
 		if len(s) > 0 {
 			sum += uint32(s[0]) + uint32(s[len(s)-1])
 		}
 	}
-	return sum
+	r.warmed += sum
 }
 
 // release gives back rows that were claimed and not encoded, because writing
