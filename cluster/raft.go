@@ -42,7 +42,7 @@ type LogOptions struct {
 	// Port is where other voters reach this one; nil: there are none.
 	Port *Port
 	// Join returns the cluster (Identity.Cluster) whose log a new one becomes a replica of. It
-	// is not called where there is a log; nil: a new one begins here.
+	// is not called where there is a log; nil, or "" for an answer: a new one begins here.
 	Join func() (string, error)
 }
 

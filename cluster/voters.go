@@ -54,11 +54,14 @@ func identify(opts LogOptions, store logStore) (id Identity, err error) {
 		return id, err
 	}
 	id.Cluster, id.Node = randomName(), "node-1"
+	theirs := ""
 	if last == 0 && opts.Join != nil {
-		if id.Cluster, err = opts.Join(); err != nil {
+		if theirs, err = opts.Join(); err != nil {
 			return id, err
 		}
-		id.joined, id.Node = true, "node-"+randomName()[:6]
+	}
+	if theirs != "" {
+		id.Cluster, id.joined, id.Node = theirs, true, "node-"+randomName()[:6]
 		err = store.Set(joinedKey, []byte("yes"))
 	}
 	return id, errors.Join(err, store.Set(nodeKey, []byte(id.Node)), store.Set(clusterKey, []byte(id.Cluster)))
@@ -184,7 +187,7 @@ func (l *Log) Promote(node, address string) error {
 	return voting(l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, changeWithin).Error())
 }
 
-// Remove takes a node out of the cluster for good.
+// Remove takes a node out of the cluster.
 func (l *Log) Remove(node string) error {
 	return voting(l.raft.RemoveServer(raft.ServerID(node), 0, changeWithin).Error())
 }

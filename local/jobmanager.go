@@ -87,9 +87,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	}
 	j.ahead = newForwarder(j)
 	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log}
-	if len(o.Join) > 0 && o.Join[0] != j.Address() { // who is first in the list that all have begins
-		log.Join = func() (string, error) { return j.agree(ctx) }
-	}
+	log.Join = func() (string, error) { return j.enter(ctx) }
 	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
 		return nil, err
 	}
@@ -105,6 +103,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	j.wg.Go(func() { _ = j.inner.Serve(j.port.Take(apiKind)) }) // until it is closed
 	j.wg.Go(func() { welcome(j.port, j.takeTaskManager) })
 	j.wg.Go(j.announce)
+	j.wg.Go(j.noteManagers)
 	j.wg.Go(j.raise)
 	j.wg.Go(j.shareKept)
 	j.wg.Go(func() {
@@ -154,7 +153,7 @@ func (j *JobManager) others() []string {
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(addresses(all), func(a string) bool { return a == j.Address() })
+	return j.without(addresses(all))
 }
 
 func addresses(all []cluster.Voter) (out []string) {

@@ -32,6 +32,7 @@ type council struct {
 	ctx  context.Context // of starts
 
 	listen string           // of the next one that starts; "": anywhere
+	join   []string         // of those that start from now on; nil: the first
 	speaks control.Versions // of those that start from now on; 0: as they do
 }
 
@@ -73,7 +74,7 @@ func (c *council) start(name, checkpoints string) (*JobManager, error) {
 	}}
 	o.Options = Options{Dir: filepath.Join(c.dir, "jm"+name), Checkpoints: cmp.Or(checkpoints, filepath.Join(c.dir, "checkpoints")), Lake: filepath.Join(c.dir, "lake"),
 		Slots: -1, TaskManagers: cmp.Or(c.listen, "127.0.0.1:0"), Jobs: c.jobs, Log: testLog(c.t).With("jm", name), speaks: c.speaks}
-	if len(c.all) > 0 {
+	if o.Join = c.join; c.join == nil && len(c.all) > 0 {
 		o.Join = []string{c.all[0].Address()}
 	}
 	return StartJobManager(c.ctx, o)

@@ -2,13 +2,11 @@ package local
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -20,9 +18,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/failpoint"
-	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
 )
@@ -88,7 +84,7 @@ func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 	if o != nil {
 		o.api.ServeHTTP(&answering{ResponseWriter: w, left: func() bool { return j.office.Load() != o }}, r)
 	} else if r.Header.Get(fromPeer) != "" || leader == "" || leader == j.Address() {
-		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads: one is elected within seconds if more than half of them run; ask again"))
+		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads: one is elected within seconds if more than half of them run"+j.whoElse()+"; ask again, or if they are lost see weir jobmanager recover --help"))
 	} else {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
@@ -101,6 +97,14 @@ func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 		}()
 		j.ahead.proxy.ServeHTTP(w, r.WithContext(ctx))
 	}
+}
+
+// whoElse names the other job managers for a sentence.
+func (j *JobManager) whoElse() string {
+	if others := j.others(); len(others) > 0 {
+		return " (the others are at " + strings.Join(others, ", ") + ")"
+	}
+	return ""
 }
 
 // An answering is the answer of a job manager while it leads. What it cannot do since it left
@@ -154,10 +158,17 @@ type agreement struct {
 
 	Signers []string `json:"signers,omitempty"`
 	Version string   `json:"version,omitempty"`
+
+	Members map[string]string `json:"members,omitempty"` // names of job managers, by address
 }
 
 func (j *JobManager) agreement() agreement {
-	return agreement{j.log.Self().Cluster, j.opts.Build, j.opts.Checkpoints, j.opts.Settings, j.opts.Lease, clock.Wall().Now(), j.log.Leader(), j.speaks, j.state.level.Now(), j.opts.Signers, j.opts.Version}
+	members := map[string]string{}
+	all, _ := j.log.Voters() // none if the log is closed
+	for _, v := range all {
+		members[v.Address] = v.Node
+	}
+	return agreement{j.log.Self().Cluster, j.opts.Build, j.opts.Checkpoints, j.opts.Settings, j.opts.Lease, clock.Wall().Now(), j.log.Leader(), j.speaks, j.state.level.Now(), j.opts.Signers, j.opts.Version, members}
 }
 
 // innerAPI is what other job managers ask.
@@ -286,81 +297,6 @@ func (f *forwarder) ask(ctx context.Context, method, address, path string, body,
 	return nil
 }
 
-// joinWithin is how long those who are to be joined may be starting still.
-const joinWithin = time.Minute
-
-// agree asks the cluster that is to be joined who it is, and refuses to join one that would
-// not go on in the same way when this job manager led it.
-func (j *JobManager) agree(ctx context.Context) (cluster string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, joinWithin)
-	defer cancel()
-	var theirs agreement
-	for {
-		var errs []error
-		for _, address := range j.opts.Join {
-			no := j.ahead.ask(ctx, "GET", address, "/cluster", nil, &theirs)
-			if no == nil {
-				if err = j.differs(address, theirs); err == nil {
-					err = j.sharesStore(ctx, address)
-				}
-				if err != nil {
-					j.tell(cmp.Or(theirs.Leader, address), err)
-				}
-				return theirs.Cluster, err
-			}
-			errs = append(errs, no)
-		}
-		if now := errors.Join(errs...); ctx.Err() == nil || err == nil {
-			err = now
-		}
-		if refused(err) || clock.Sleep(ctx, clock.Wall(), 200*time.Millisecond) != nil {
-			return "", fmt.Errorf("no job manager that --join names lets this one in; to begin a cluster, leave --join out, or put %s first there: %w", j.Address(), err)
-		}
-	}
-}
-
-func refused(err error) bool {
-	return errors.As(err, new(*cluster.RefusedError))
-}
-
-// differs names the first thing that is not as in the cluster. Values of settings may be
-// secrets and are not shown.
-func (j *JobManager) differs(address string, theirs agreement) error {
-	o := &j.opts
-	apart := remote.ClocksApart(theirs.Now, clock.Wall().Now())
-	switch {
-	case apart != "":
-		return fmt.Errorf("the clock of the job manager at %s is %s the one here: set both by the same time server (NTP)", address, apart)
-	case j.meets(address, theirs) != nil:
-		return j.meets(address, theirs)
-	case theirs.Checkpoints != o.Checkpoints:
-		return fmt.Errorf("the cluster keeps its checkpoints %s: give all of them the same --checkpoints, a place that every node reaches", elsewhere(theirs.Checkpoints, o.Checkpoints))
-	case theirs.Settings["lake.root"] != o.Settings["lake.root"]:
-		return fmt.Errorf("the cluster has its tables %s: give all of them the same --lake", elsewhere(theirs.Settings["lake.root"], o.Settings["lake.root"]))
-	case theirs.Lease != o.Lease:
-		return fmt.Errorf("the cluster has leases of %v, this job manager would have %v: give all of them the same --lease", theirs.Lease, o.Lease)
-	}
-	if !slices.Equal(slices.Sorted(slices.Values(theirs.Signers)), slices.Sorted(slices.Values(o.Signers))) {
-		return errors.New("the cluster trusts other keys than this job manager would: give all of them the same --signers")
-	}
-	all := maps.Clone(theirs.Settings)
-	maps.Copy(all, o.Settings)
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if theirs.Settings[key] != o.Settings[key] {
-			return fmt.Errorf("setting %s is not the same as in the cluster: give all job managers the same --kafka and --set", key)
-		}
-	}
-	return nil
-}
-
-// elsewhere says how two locations differ, without the keys that they may have.
-func elsewhere(theirs, ours string) string {
-	if theirs, ours = objstore.Redact(theirs), objstore.Redact(ours); theirs == ours {
-		return "in " + theirs + " with other options or keys than this job manager would"
-	}
-	return "in " + theirs + ", this job manager would in " + ours
-}
-
 // announce tells the cluster where this job manager is, at each start and until it has a vote
 // there. It goes on only if it can speak with the one that leads.
 func (j *JobManager) announce() {
@@ -427,7 +363,7 @@ func (j *JobManager) JobManagers() ([]cluster.Voter, error) {
 	return all, err
 }
 
-// RemoveJobManager takes one out of the cluster for good, by its name or address. Only the
+// RemoveJobManager takes one out of the cluster, by its name or address. Only the
 // one that leads can.
 func (j *JobManager) RemoveJobManager(name string) error {
 	all, err := j.log.Voters()
