@@ -8,10 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/jobmanager/rest"
@@ -38,11 +39,12 @@ func (c *Cluster) answerTasks() {
 	_ = s.Serve(c.port.Take(apiKind))
 }
 
-// toAPI is how a task manager reaches what users ask: through any job manager that is known.
-func (o TaskManagerOptions) toAPI(known []string, others *gossip.Gossip) http.RoundTripper {
+// toAPI is how a task manager reaches what users ask: through the job manager that it works for, else any that is known.
+// Another one may stand still, or be of another cluster by now.
+func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, known []string) http.RoundTripper {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var errs []error
-		for _, address := range append(others.JobManagers(), known...) {
+		for _, address := range slices.Concat(strings.Fields(leader()), others(), known) {
 			c, err := cluster.Dial(ctx, o.Keys, address, apiKind)
 			if err == nil {
 				return c, nil

@@ -69,3 +69,23 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 		})
 	}
 }
+
+// A task manager asks the job manager that it works for, though one of another cluster is known and answers.
+func TestOwnJobManagerIsAsked(t *testing.T) {
+	own := newCouncil(t, 1, nil)
+	defer own.close()
+	own.leader()
+	stray := &council{t: t, dir: t.TempDir(), keys: own.keys, ctx: t.Context()}
+	j, err := stray.start("stray", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	for leader, want := range map[string]*JobManager{own.all[0].Address(): own.all[0], "": j} {
+		api := TaskManagerOptions{Keys: own.keys}.toAPI(func() string { return leader }, func() []string { return []string{j.Address()} }, own.addresses())
+		f, said := forwarder{http: &http.Client{Transport: api}}, agreement{}
+		if err := f.ask(t.Context(), "GET", "cluster", "/cluster", nil, &said); err != nil || said.Cluster != want.log.Self().Cluster {
+			t.Errorf("working for %q it asked cluster %s: %v", leader, said.Cluster, err)
+		}
+	}
+}

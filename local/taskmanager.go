@@ -88,7 +88,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	ctx, end := context.WithCancel(ctx)
 	var m *remote.Membership
 	var now atomic.Pointer[agent]
-	api := o.toAPI(known, others)
+	api := o.toAPI(func() string { return m.Leader() }, others.JobManagers, known)
 	m = remote.NewMembership(remote.JoinOptions{
 		JobManagers: known, Discover: others.JobManagers, Log: o.Log,
 		Dial:   o.dial,

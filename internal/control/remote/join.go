@@ -43,6 +43,7 @@ func (e *RefusedError) Error() string { return e.Reason }
 type Membership struct {
 	opts JoinOptions
 	to   atomic.Pointer[conn]
+	at   atomic.Pointer[string] // address of to
 
 	// What follows belongs to Run.
 	known  []string // job managers, the one that was heard last at the end
@@ -65,6 +66,14 @@ func NewMembership(opts JoinOptions) *Membership {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	return &Membership{opts: opts, known: slices.Clone(opts.JobManagers)}
+}
+
+// Leader returns the address of the job manager that it is connected with, "" if there is none. Any goroutine.
+func (m *Membership) Leader() string {
+	if at := m.at.Load(); at != nil {
+		return *at
+	}
+	return ""
 }
 
 // Send implements control.Link.
@@ -208,9 +217,11 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 		c.out.Put(msg)
 	}
 	m.to.Store(c)
+	m.at.Store(&address)
 	m.opts.Log.Info("joined", "job_manager", address, "node", w.Node, "term", w.Term)
 	err = c.run(ctx, m.worker.Send)
 	m.to.Store(nil)
+	m.at.Store(nil)
 	if ctx.Err() == nil {
 		m.opts.Log.Warn("the job manager is gone", "address", address, "reason", err)
 	}
