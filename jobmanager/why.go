@@ -71,7 +71,11 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		return []string{"the job is finished"}
 	}
 	if j.Phase != fsm.Running && j.Phase != fsm.Stopping {
-		say("the job is %s%s%s", j.Phase, after(": ", j.Progress), after(": ", j.Reason))
+		line, stack, _ := strings.Cut(j.Reason, "\n")
+		if stack != "" {
+			line += "; weir info has the rest"
+		}
+		say("the job is %s%s%s", j.Phase, after(": ", j.Progress), after(": ", line))
 		return out
 	}
 	if j.outdated { // what its subtasks said last is of before

@@ -42,6 +42,7 @@ func TestWhy(t *testing.T) {
 		"a barrier":           {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Awaits = "events/1" })}, "reads on when events/1 brings it"},
 		"it is aligned":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Early = true })}, "until slower sources have caught up"},
 		"a region restarts":   {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", outdated: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
+		"it has failed":       {Info{Phase: fsm.Failed, Reason: "panic; its restart strategy is none\nits stack"}, nil, "the job is failed: panic; its restart strategy is none; weir info has the rest"},
 		"no more input":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Lag = 0 })}, "sums has read all that there is"},
 		"nothing":             {running, []SubtaskInfo{sub("sums", 0, none)}, "nothing holds sums back"},
 		"nothing was said":    {running, nil, "sums has not said anything"},

@@ -3,6 +3,7 @@ package job
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -152,7 +153,7 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 	}
 	if next == fsm.Restarting {
 		if why := d.again.refuse(d.now, d.restarted(), d.job.Options.MaxRestarts); why != "" {
-			next, reason = fsm.Failed, reason+"; "+why
+			next, reason = fsm.Failed, behindFirstLine(reason, "; "+why)
 		}
 	}
 	if next == fsm.Restarting && d.mendable(msg) && d.mendsSoon() {
@@ -291,4 +292,10 @@ func (d *Driver) leave(e *ending) {
 			}
 		}
 	})
+}
+
+// behindFirstLine adds to the sentence of a reason, which a stack may follow.
+func behindFirstLine(reason, more string) string {
+	line, _, _ := strings.Cut(reason, "\n")
+	return line + more + reason[len(line):]
 }
