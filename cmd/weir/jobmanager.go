@@ -61,7 +61,7 @@ beyond the loopback interface it listens only with the keys that weir ca makes.`
 	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the page")
 	f.StringVar(&o.taskManagers, "task-managers", "127.0.0.1:6123", "address where task managers and other job managers join")
 	f.StringVar(&o.advertise, "advertise", "", "HOST or HOST:PORT by which they reach it (default: as --task-managers, or the host's name)")
-	f.StringSliceVar(&o.join, "join", nil, "address of a job manager of the cluster to join; several may be given, and the first of them begins the cluster")
+	f.StringSliceVar(&o.join, "join", nil, "address of a job manager of the cluster to join; several may be given, and the first of them begins the cluster if there is none")
 	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of the default Kafka connection")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
@@ -228,7 +228,8 @@ func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <
 		case <-tick.C:
 			continue
 		case <-jm.Removed():
-			return errors.New("this job manager was removed from its cluster; started again, it joins again")
+			m.out.Linef("this job manager was removed from its cluster; started again, it joins again")
+			return nil // no failure, or a service manager would do just that
 		case err := <-jm.Failed():
 			return err
 		case <-interrupted:

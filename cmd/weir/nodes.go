@@ -135,7 +135,7 @@ func whyStays(j jobmanager.Info) string {
 
 func (c *client) removeNodeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NODE", Short: "Remove a job manager from the cluster for good", Args: cobra.ExactArgs(1),
+		Use: "remove NODE", Short: "Remove a job manager from the cluster, which ends its process", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.call(cmd.Context(), "DELETE", "/jobmanagers/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,7 @@ func taskManagerCommand() *cobra.Command {
 	o := local.TaskManagerOptions{}
 	var keys cluster.KeyFiles
 	var secrets string
+	var members []string
 	var leaveWithin time.Duration
 	budget, memory := local.ByteSize(512<<20), local.ByteSize(0)
 	cmd := &cobra.Command{
@@ -46,7 +48,7 @@ at once. What ran here when it ends goes on elsewhere, from its last checkpoint.
 			if o.Build, err = selfSum(); err != nil {
 				return err
 			}
-			o.Version = version()
+			o.JobManager, o.Version = strings.Join(members, ","), version()
 			if o.Keys, err = cluster.LoadKeys(keys); err != nil {
 				return err
 			}
@@ -69,7 +71,7 @@ at once. What ran here when it ends goes on elsewhere, from its last checkpoint.
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.JobManager, "job-manager", "127.0.0.1:6123", "address of any member of the cluster: where a job manager takes task managers, or --rows of another task manager; more behind commas")
+	f.StringSliceVar(&members, "job-manager", []string{"127.0.0.1:6123"}, "address of any member of the cluster: where a job manager takes task managers, or --rows of another task manager; more behind commas")
 	f.StringVar(&o.Name, "name", "", "name in the cluster (default tm- and the process id)")
 	f.StringVar(&o.Dir, "dir", "./weir-taskmanager", "folder for packs and local state, its own alone")
 	f.IntVar(&o.Slots, "slots", 6, "subtasks of each operator that it takes")

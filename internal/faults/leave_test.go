@@ -53,6 +53,23 @@ func TestTaskManagerLeaves(t *testing.T) {
 	c.finish()
 }
 
+// A job manager that is removed ends without an error, so that no service manager starts it again.
+func TestRemovedJobManagerEnds(t *testing.T) {
+	c := newCrew(newWorld(t, 991), 3)
+	o := c.managers[2]
+	c.until("it is removed", func() bool {
+		out, err := c.weir("nodes")
+		if err == nil && strings.Count(out, "job manager") == 3 && !strings.Contains(out, "standby") {
+			_, err = c.weir("nodes", "remove", o.joins)
+			return err == nil
+		}
+		return o.over()
+	})
+	if c.until("it has ended", o.over); o.death != nil || !strings.Contains(o.said(), "was removed from its cluster") {
+		t.Errorf("it ended with %v: %s", o.death, o.said())
+	}
+}
+
 // When the job has gone on without a task manager that stands still, the worker of that has ended by itself. Without
 // its lease it is still there.
 func TestWorkerOfZombieEnds(t *testing.T) {

@@ -19,6 +19,9 @@ import (
 // configFlag names the file that ByFile reads.
 const configFlag = "config"
 
+// byVariable is the annotation of a flag that has its value from a variable.
+const byVariable = "weir-by-variable"
+
 // ByFile lets every flag of cmd be a key of a YAML file and a WEIR_ variable as well. What
 // the command line says counts before the variable, and that before the file; of --set, key by key.
 func ByFile(cmd *cobra.Command) {
@@ -26,7 +29,7 @@ func ByFile(cmd *cobra.Command) {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if path := cmd.Flags().Lookup(configFlag).Value.String(); path != "" {
-			if err := readConfig(cmd.Flags(), path); err != nil {
+			if err := readConfig(cmd.Flags(), path, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 		}
@@ -55,6 +58,8 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 				errs = append(errs, settingsByVariable(f, text))
 			} else if err := set(cmd.Flags(), f, strings.Split(text, "\n")); err != nil {
 				errs = append(errs, fmt.Errorf("%s=%s: %w", name, text, err))
+			} else {
+				errs = append(errs, cmd.Flags().SetAnnotation(f.Name, byVariable, []string{name}))
 			}
 		})
 		if err := errors.Join(errs...); err != nil {
@@ -93,8 +98,9 @@ func reason(err error) error {
 	return err
 }
 
-// readConfig sets the flags that nothing else did. All mistakes are told at once.
-func readConfig(flags *pflag.FlagSet, path string) error {
+// readConfig sets the flags that nothing else did. All mistakes are told at once. notes hears of keys that a variable
+// overrules, for that may have been set for other commands.
+func readConfig(flags *pflag.FlagSet, path string, notes io.Writer) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("--%s: %w", configFlag, err)
@@ -121,6 +127,8 @@ func readConfig(flags *pflag.FlagSet, path string) error {
 			errs = append(errs, settingsByFile(f, path, value))
 		case !f.Changed:
 			err = setKey(flags, f, value)
+		case f.Annotations[byVariable] != nil:
+			fmt.Fprintf(notes, "weir: %s:%d: %s is not used, for the variable %s is set\n", path, key.Line, f.Name, Variable(f.Name))
 		}
 		said[key.Value] = key.Line
 		if err != nil {
