@@ -85,7 +85,7 @@ func (c *client) runCommand() *cobra.Command {
 	f.DurationVar(&o.Checkpoint.MinPause, "checkpoint-min-pause", 0, "least time between two checkpoints")
 	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "the job fails when sinks that cannot commit hold checkpoints back for longer; negative, and for flows by default: never")
 	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "aborted checkpoints in a row that do not fail the job (0: any number)")
-	f.IntVar(&o.Retain, "retained-checkpoints", 2, "completed checkpoints kept")
+	f.IntVar(&o.Retain, "retained-checkpoints", 2, "completed checkpoints kept; older ones are deleted once a minute")
 	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep checkpoints when the job is cancelled")
 	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "restarts after failures (0: no limit, -1: none)")
 	f.StringVar((*string)(&o.Restart.Strategy), "restart-strategy", "", "exponential-delay, fixed-delay, failure-rate or none (default exponential-delay)")
