@@ -84,7 +84,7 @@ func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 	if o != nil {
 		o.api.ServeHTTP(&answering{ResponseWriter: w, left: func() bool { return j.office.Load() != o }}, r)
 	} else if r.Header.Get(fromPeer) != "" || leader == "" || leader == j.Address() {
-		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads: one is elected within seconds if more than half of them run"+j.whoElse()+"; ask again, or if they are lost see weir jobmanager recover --help"))
+		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads: one is elected within seconds if more than half of them run; ask again, or if they are lost see weir jobmanager recover --help"))
 	} else {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
@@ -97,14 +97,6 @@ func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 		}()
 		j.ahead.proxy.ServeHTTP(w, r.WithContext(ctx))
 	}
-}
-
-// whoElse names the other job managers for a sentence.
-func (j *JobManager) whoElse() string {
-	if others := j.others(); len(others) > 0 {
-		return " (the others are at " + strings.Join(others, ", ") + ")"
-	}
-	return ""
 }
 
 // An answering is the answer of a job manager while it leads. What it cannot do since it left
