@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/actors/internal/fake"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -409,9 +411,19 @@ func TestCommitRetry(t *testing.T) {
 	}
 }
 
-// Rows pass through the actors, and not one by one.
+// stepper is a clock whose time passes with each look at it, whatever the machine does meanwhile.
+type stepper struct {
+	clock.Clock
+	now atomic.Int64
+}
+
+func (s *stepper) Monotonic() time.Duration {
+	return time.Duration(s.now.Add(int64(10 * time.Microsecond)))
+}
+
+// Rows pass through the actors, and not one by one. Turns end by the clock, so by the wall's a slow machine has more.
 func TestMessages(t *testing.T) {
-	rt := actors.New(actors.RuntimeOptions{})
+	rt := actors.New(actors.RuntimeOptions{Clock: &stepper{Clock: clock.Wall()}})
 	defer rt.Close()
 	j := job(2)
 	s := &setup{job: j, gen: &fake.Gen{Splits: 4, Rows: 250_000, Keys: 100}, table: &fake.Table{}, world: &fake.World{}, plan: plan(t, j, 2)}
