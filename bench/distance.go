@@ -97,7 +97,7 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool, 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, sockets: sockets, budget: o.StateBudget / 2, cpus: o.CPUs}}
+	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, tcp: !sockets, budget: o.StateBudget / 2, cpus: o.CPUs}}
 	defer f.close()
 	began := f.now()
 	if err := f.start(8 * time.Second); err != nil {

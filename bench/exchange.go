@@ -65,7 +65,7 @@ func Exchange(ctx context.Context, o ExchangeOptions) (r ExchangeResult, err err
 	if r.Unix, err = o.way(ctx, frames, "unix:"+filepath.Join(dir, "near"), "unix:"+filepath.Join(dir, "far")); err != nil {
 		return r, fmt.Errorf("over a unix socket: %w", err)
 	}
-	if r.TCP, err = o.way(ctx, frames, "127.0.0.1:0", "127.0.0.1:0"); err != nil {
+	if r.TCP, err = o.way(ctx, frames, "tcp:127.0.0.1:0", "tcp:127.0.0.1:0"); err != nil {
 		return r, fmt.Errorf("over TCP: %w", err)
 	}
 	return r, nil

@@ -39,7 +39,7 @@ type fleet struct {
 type fleetSize struct {
 	managers, workers int
 	slots             int   // of each task manager
-	sockets           bool  // rows go over unix sockets
+	tcp               bool  // rows go by TCP, not over unix sockets
 	budget            int64 // for state, bytes; 0: as by default
 	cpus              int   // of a job on each task manager; 0: all
 }
@@ -80,8 +80,8 @@ func (f *fleet) start(lease time.Duration) error {
 	for i := range f.size.workers {
 		name := fmt.Sprint("tm-", i+1)
 		p := &process{name: name, args: []string{"taskmanager", "--job-manager", joins[1:], "--name", name, "--dir", filepath.Join(f.dir, name), "--slots", strconv.Itoa(f.size.slots)}}
-		if f.size.sockets {
-			p.args = append(p.args, "--rows", "unix:"+filepath.Join(f.dir, name+".sock"))
+		if f.size.tcp {
+			p.args = append(p.args, "--rows", "tcp:127.0.0.1:0")
 		}
 		if f.size.budget > 0 {
 			p.args = append(p.args, "--state-budget", strconv.FormatInt(f.size.budget, 10))

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/internal/conns"
@@ -31,6 +30,7 @@ const (
 	maxGreeting  = 256
 	greetWithin  = 5 * time.Second
 	unixPrefix   = "unix:"
+	tcpPrefix    = "tcp:"
 	accepted     = "ok"
 	refusedStart = "no "
 	waitStart    = "wait "
@@ -40,6 +40,7 @@ const (
 type PortOptions struct {
 	Flag      string       // by which Listen was given, for refusals
 	Listen    string       // host:port, or unix: and the path of a socket
+	Near      bool         // DialNear reaches it by a unix socket, unless Listen is tcp:host:port
 	Advertise string       // host or host:port by which others reach it; as it listens
 	Name      string       // of the process, for those who refuse it; its address
 	Keys      *Keys        // nil: nobody is asked for anything, on the loopback interface only
@@ -51,11 +52,11 @@ type PortOptions struct {
 // A Port is where a process is reached by the others of its cluster, at one address for
 // all that they have to say.
 type Port struct {
-	opts     PortOptions
-	l        net.Listener
-	address  string
-	wg       sync.WaitGroup
-	greeting *conns.Lobby // connections that have not proved yet that they belong
+	opts      PortOptions
+	listeners []net.Listener
+	address   string
+	wg        sync.WaitGroup
+	greeting  *conns.Lobby // connections that have not proved yet that they belong
 
 	mu     sync.Mutex
 	kinds  map[string]*kind
@@ -76,11 +77,16 @@ func OpenPort(o PortOptions) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w: another weir may be running there; choose another address", err)
 	}
-	p := &Port{opts: o, l: l, kinds: map[string]*kind{}, greeting: conns.NewLobby(conns.MostWaiting)}
+	p := &Port{opts: o, listeners: []net.Listener{l}, kinds: map[string]*kind{}, greeting: conns.NewLobby(conns.MostWaiting)}
 	if p.address, err = advertised(o.Advertise, network, l.Addr().String()); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	p.wg.Go(p.accept)
+	if o.Near && address == o.Listen { // it names no network
+		p.listenNear()
+	}
+	for _, l := range p.listeners {
+		p.wg.Go(func() { p.accept(l) })
+	}
 	return p, nil
 }
 
@@ -110,6 +116,9 @@ func advertised(as, network, address string) (string, error) {
 func splitAddress(address string) (network, rest string) {
 	if path, ok := strings.CutPrefix(address, unixPrefix); ok {
 		return "unix", path
+	}
+	if rest, ok := strings.CutPrefix(address, tcpPrefix); ok && strings.Contains(rest, ":") { // else a host is called so
+		return "tcp", rest
 	}
 	return "tcp", address
 }
@@ -145,14 +154,17 @@ func (p *Port) Close() error {
 	}
 	p.mu.Unlock()
 	p.greeting.Close()
-	err := p.l.Close()
+	var err error
+	for _, l := range p.listeners {
+		err = errors.Join(err, l.Close())
+	}
 	p.wg.Wait()
 	return err
 }
 
-func (p *Port) accept() {
+func (p *Port) accept(l net.Listener) {
 	for {
-		c, err := conns.Accept(p.l)
+		c, err := conns.Accept(l)
 		if err != nil {
 			return // closed
 		}
@@ -173,7 +185,7 @@ func (p *Port) refused(c net.Conn, err error) {
 		return // it has only looked whether somebody listens
 	}
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
-	name, reason := "a process at "+host, err.Error()
+	name, reason := "a process at "+cmp.Or(host, "this machine"), err.Error()
 	if errors.Is(err, net.ErrClosed) {
 		reason = "it did not say in time what it wants"
 	}
@@ -266,70 +278,6 @@ func readLine(c net.Conn) (string, error) {
 			return "", errors.New("no greeting")
 		}
 	}
-}
-
-// A RefusedError is the no of a process that was asked; to ask again is of no use.
-type RefusedError struct{ Address, Reason string }
-
-// Error names the address and the reason.
-func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s refuses this process: %s", e.Address, e.Reason)
-}
-
-// Dial connects to the Port at address.
-func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, error) {
-	return DialAs(ctx, keys, "", address, kind)
-}
-
-// DialAs is Dial for a member of a cluster, which a refusal is to name.
-func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, greetWithin)
-	defer cancel()
-	network, rest := splitAddress(address)
-	var d net.Dialer
-	raw, err := d.DialContext(ctx, network, rest)
-	if err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	c := keys.client(raw)
-	line := ""
-	_, err = io.WriteString(c, greeting+kind+" "+keys.proof()+"\n")
-	if err == nil {
-		line, err = readLine(c)
-	}
-	if strings.HasPrefix(line, refusedStart) {
-		_, _ = io.WriteString(c, name+"\n") // an older weir has closed already
-	}
-	if !stop() {
-		if err = ctx.Err(); errors.Is(err, context.DeadlineExceeded) {
-			err = errors.New("it does not answer")
-		}
-	}
-	if reason, ok := strings.CutPrefix(line, refusedStart); ok && err == nil {
-		err = &RefusedError{address, reason}
-	} else if err != nil {
-		err = fmt.Errorf("%s: %w", address, keys.explain(err))
-	} else if reason, ok := strings.CutPrefix(line, waitStart); ok {
-		err = fmt.Errorf("%s: %s", address, reason)
-	} else if line != accepted {
-		err = fmt.Errorf("%s is no process of a Weir cluster: job managers are joined at their --task-managers, 6123 if not given, and the port of their REST API and page is another", address)
-	}
-	if err != nil {
-		raw.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
-// Vacant reports whether a machine says that nobody listens at the address of a Port. Silence says nothing.
-func Vacant(ctx context.Context, address string) bool {
-	network, rest := splitAddress(address)
-	c, err := new(net.Dialer).DialContext(ctx, network, rest)
-	if err == nil {
-		c.Close()
-	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
 // kind is the net.Listener of one kind.

@@ -57,7 +57,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	if rows != nil {
 		lend = func(to control.To, c *net.UnixConn) { rows.Lend(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
 	}
-	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Direct: rows != nil && rows.Direct(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
+	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
 		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.leased, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
 		return nil, err
 	}

@@ -224,7 +224,7 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	a := workerAgent{store: store, memory: c.Memory}
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	if rows != nil {
-		a.rows = exchange.Through(rows, c.Direct, log)
+		a.rows = exchange.Through(rows, c.Direct || c.Sealed, log)
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
 		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: up, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,

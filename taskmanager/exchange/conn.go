@@ -85,7 +85,7 @@ func (h *Hub) peer(address string) (*peer, error) {
 
 // dial connects to the port of another worker.
 func (h *Hub) dial(ctx context.Context, address, kind string) (net.Conn, error) {
-	c, err := h.port.Dial(ctx, address, kind)
+	c, err := h.port.DialNear(ctx, address, kind)
 	if unix, ok := c.(*net.UnixConn); ok {
 		_ = unix.SetWriteBuffer(writeBytes) // with less it works as well
 	}

@@ -13,18 +13,19 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/queue"
 )
 
-// Where connections are not encrypted, worker processes of two nodes have connections of their own, one each
-// way for each Key. The hosts make them, for whom a port is open and the cluster's secret is known, and
+// Worker processes of two nodes have connections of their own, one each way for each Key.
+// The hosts make them, for whom a port is open and the cluster's secret is known, and
 // hand them over as files:
 //
 //	worker → host            the worker's address, and a message without frames: a request
 //	host → the other's port  | length of the rest (2) | message without frames | address of the host |
-//	host → worker            granted, incoming or refused and an address, and the message with the silence (8)
-//	                         as its frames; the connection comes as a file with the first byte
+//	host → worker            granted, incoming or refused and an address, and the message with the silence (8) and,
+//	                         with TLS, the seal (cluster.Unseal) as its frames; the connection comes as a file with the first byte
 //
 // A host of an older version refuses, and the rows pass through the hosts.
 const (
@@ -39,8 +40,8 @@ type way struct {
 	address string
 }
 
-// Direct reports whether worker processes can have connections of their own.
-func (h *Hub) Direct() bool { return h.direct }
+// Sealed reports whether the connections of worker processes are encrypted.
+func (h *Hub) Sealed() bool { return h.sealed }
 
 // way returns the connection of an attempt to the worker at address.
 func (w *Wire) way(address string) *peer {
@@ -98,14 +99,18 @@ func (h *Hub) hear(said string, b []byte, file func() (net.Conn, error)) (bool, 
 		return false, nil
 	}
 	key, rest, err := keyOf(b)
-	if err != nil || len(rest) != 8 {
+	if err != nil || len(rest) < 8 {
 		return true, errors.Join(errors.New("a connection for nobody"), err)
 	}
 	c, at := h.ear(nil), way{key, said[1:]}
 	c.silence = time.Duration(binary.LittleEndian.Uint64(rest))
 	if said[:1] != refused {
-		if c.Conn, err = file(); err != nil {
+		socket, err := file()
+		if err != nil {
 			return true, err
+		}
+		if c.Conn, err = cluster.Reseal(socket, rest[8:], said[:1] == granted); err != nil {
+			return true, errors.Join(err, socket.Close())
 		}
 	}
 	if said[:1] == incoming {
@@ -128,19 +133,33 @@ func (h *Hub) introduce(p *host, to string, head []byte) {
 	answer := message{to: refused + to, head: head, frames: binary.LittleEndian.AppendUint64(nil, uint64(h.silence.Load()))}
 	_, err := h.peer(to) // tells when the other host is gone
 	if err == nil && h.direct {
-		answer.conn, err = h.dial(h.ctx, to, workerRows)
-	}
-	if answer.conn != nil && err == nil {
-		hello := append(bytes.Clone(head), h.Address()...)
-		if _, err = answer.conn.Write(append(binary.LittleEndian.AppendUint16(nil, uint16(len(hello))), hello...)); err == nil {
-			answer.to = granted + to
+		var seal []byte
+		if answer.conn, seal, err = h.dialDirect(to, head); err == nil {
+			answer.to, answer.frames = granted+to, append(answer.frames, seal...)
 		}
 	}
 	if err != nil {
 		h.log.Info("rows to another worker process pass through the task managers", "address", to, "reason", err)
-		answer.conn = nil
 	}
 	p.out.Put(answer)
+}
+
+// dialDirect returns a socket to the host at an address, which knows whose it is.
+func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, err error) {
+	c, err := h.dial(h.ctx, to, workerRows)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer context.AfterFunc(h.ctx, func() { c.Close() })()
+	hello := append(bytes.Clone(head), h.Address()...)
+	if _, err = c.Write(append(binary.LittleEndian.AppendUint16(nil, uint16(len(hello))), hello...)); err == nil {
+		socket, seal, err = cluster.Unseal(c, true)
+	}
+	if err != nil {
+		c.Close()
+		return nil, nil, err
+	}
+	return socket, seal, nil
 }
 
 // receiveDirect hands a connection from another host to the worker process that it is for.
@@ -156,14 +175,23 @@ func (h *Hub) receiveDirect(c ear) {
 		c.Close()
 		return
 	}
+	socket, seal, err := cluster.Unseal(c.Conn, false)
+	if err != nil {
+		c.Close()
+		return
+	}
 	h.mu.Lock()
 	here, process := h.wires[key], h.process(key)
 	h.mu.Unlock()
-	if here != nil || process == nil {
-		h.take(way{key, string(from)}, c)
+	if here == nil && process != nil {
+		process.out.Put(message{to: incoming + string(from), head: header(key), frames: append(binary.LittleEndian.AppendUint64(nil, uint64(c.silence)), seal...), conn: socket})
 		return
 	}
-	process.out.Put(message{to: incoming + string(from), head: header(key), frames: binary.LittleEndian.AppendUint64(nil, uint64(c.silence)), conn: c.Conn})
+	if c.Conn, err = cluster.Reseal(socket, seal, false); err != nil {
+		socket.Close()
+		return
+	}
+	h.take(way{key, string(from)}, c)
 }
 
 // take delivers what an attempt of another worker sends until the connection ends.

@@ -27,7 +27,7 @@ import (
 // Options configures a Hub. A zero field means its default.
 type Options struct {
 	Name      string        // of the task manager, for those who refuse it
-	Listen    string        // host:port, or unix: and the path of a socket; a free port of the loopback interface
+	Listen    string        // host:port, and a unix socket for this machine; tcp:host:port or unix:path for just one; a free port of the loopback interface
 	Advertise string        // as in cluster.PortOptions
 	Keys      *cluster.Keys // likewise
 	Log       *slog.Logger  // discards
@@ -81,6 +81,7 @@ type Hub struct {
 	wg   sync.WaitGroup
 
 	direct bool // worker processes have connections of their own
+	sealed bool // which are encrypted
 
 	silence atomic.Int64 // time.Duration
 
@@ -95,18 +96,16 @@ type Hub struct {
 
 // Listen returns a Hub that others reach by its Address.
 func Listen(opts Options) (*Hub, error) {
-	port, err := cluster.OpenPort(cluster.PortOptions{Flag: "rows", Name: opts.Name, Listen: cmp.Or(opts.Listen, "127.0.0.1:0"), Advertise: opts.Advertise, Keys: opts.Keys, Log: opts.Log})
+	port, err := cluster.OpenPort(cluster.PortOptions{Flag: "rows", Name: opts.Name, Listen: cmp.Or(opts.Listen, "127.0.0.1:0"), Near: true, Advertise: opts.Advertise, Keys: opts.Keys, Log: opts.Log})
 	if err != nil {
 		return nil, err
 	}
 	h := newHub(opts.Log)
-	h.port, h.direct = port, opts.Keys.API() == nil
+	h.port, h.direct, h.sealed = port, true, opts.Keys.API() != nil
 	l := port.Take(rows)
 	h.wg.Go(func() { h.accept(l, h.receiveAll) })
-	if h.direct {
-		l := port.Take(workerRows)
-		h.wg.Go(func() { h.accept(l, h.receiveDirect) })
-	}
+	own := port.Take(workerRows)
+	h.wg.Go(func() { h.accept(own, h.receiveDirect) })
 	return h, nil
 }
 

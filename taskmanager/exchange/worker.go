@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/queue"
 )
 
-// A worker process has no connections of its own. Its rows pass through the task manager that
-// started it, for which others take it. Between the two every message begins with an address:
+// A worker process has no port. Rows for which it has no connection of its own (direct.go) pass through the task
+// manager that started it, for which others take it. Between the two every message begins with an address:
 //
 //	| length of the rest (4, little-endian) | address' length (2) | address | ...
 //
@@ -133,7 +133,7 @@ func (h *Hub) process(of Key) (p *host) {
 	return p
 }
 
-// Through returns the Hub of a worker process whose host is at the other end of c. direct is Direct of the host.
+// Through returns the Hub of a worker process whose host is at the other end of c. direct: the host hands over connections.
 func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 	h := newHub(log)
 	h.host, h.direct = newHost(c), direct

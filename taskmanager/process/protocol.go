@@ -55,6 +55,7 @@ type Config struct {
 	Node        string            `json:"node,omitempty"`
 	Rows        bool              `json:"rows,omitempty"`   // file descriptor 5 is a socket for those of other nodes
 	Direct      bool              `json:"direct,omitempty"` // and by it the host hands over connections to workers of other nodes
+	Sealed      bool              `json:"sealed,omitempty"` // in place of Direct where those are encrypted: an older worker would not
 	Lease       int               `json:"lease,omitempty"`  // file descriptor of its lease; 0: it has none
 }
 

@@ -38,7 +38,7 @@ type Options struct {
 	// Rows carries those of an attempt, and of those after it, to and from other nodes for the
 	// process at the other end of the connection; nil where jobs run on one.
 	Rows   func(control.To, *net.UnixConn)
-	Direct bool // Rows can hand over connections to workers of other nodes
+	Sealed bool // the connections to workers of other nodes that Rows hands over are to be encrypted
 	// Lease is that of the cluster: workers end by themselves unless Renew is called. 0: they have none.
 	Lease time.Duration
 }
@@ -223,7 +223,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		}
 	}()
 	config := Config{Dir: dir, Former: former, Checkpoints: w.opts.Checkpoints, Settings: w.opts.Settings, StateBudget: w.opts.Limits.stateBudget(w.opts.StateBudget), Memory: w.opts.Limits.Memory, Beat: true, Protocol: Version,
-		Node: w.opts.Node, Rows: w.opts.Rows != nil, Direct: w.opts.Direct}
+		Node: w.opts.Node, Rows: w.opts.Rows != nil, Direct: w.opts.Rows != nil && !w.opts.Sealed, Sealed: w.opts.Sealed}
 	in, toChild, err := os.Pipe()
 	if err != nil {
 		return fmt.Errorf("worker: %w", err)
