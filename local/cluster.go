@@ -186,7 +186,8 @@ func (o Options) withDefaults() (_ Options, err error) {
 }
 
 func newCluster(opts Options) *Cluster {
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Flow: flow.Job(flowSettings(opts.Secrets, opts.Settings))}}}
+	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Flow: flow.Job(flowSettings(opts.Secrets, opts.Settings))}}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }

@@ -35,15 +35,15 @@ type TaskManagerOptions struct {
 	Dir         string           // for packs and local state
 	Slots       int              // 6
 	StateBudget int64            // 512 MiB
-	JobMemory   int64            // bytes that the process of a job may have; no limit. With this or JobCPUs each plugin gets one
+	JobMemory   int64            // bytes that the process of a job may have; no limit
 	JobCPUs     int              // processors that it may use at a time; all
-	Rows        string           // where it takes the rows of others; a free port of 127.0.0.1
+	Rows        string           // where it takes the rows of others, as --rows says; a free port of 127.0.0.1
 	Advertise   string           // host or host:port by which they reach that; as it listens
 	Keys        *cluster.Keys    // of the cluster; nil: it has none
 	Build       string           // checksum of this binary
 	Version     string           // of this binary, for people
 	Jobs        map[string]Build // jobs linked into this process, by name
-	Apart       []string         // as in Options
+	Apart       []string         // as in Options; with it each plugin has a process of its own
 	TaskUser    string           // of the machine, as whom the processes of scheduled tasks run; this process's own
 	Log         *slog.Logger     // discards
 	Secrets     *secret.Store    // as in Options
@@ -146,7 +146,7 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	own := flowSettings(o.Secrets, s.Settings)
 	own[flow.UserSetting] = o.TaskUser
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
-	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: limits != process.Limits{}, Flow: flow.Job(own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
+	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Flow: flow.Job(own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
 	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
 	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, Secrets: o.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
 	if err != nil {

@@ -30,7 +30,7 @@ type crew struct {
 	web      network // between them; nil: nothing is
 	lease    time.Duration
 	labels   map[string]string // of task managers
-	apart    bool              // those that start from now on run jobs in processes of their own
+	limited  bool              // those that start from now on limit the processes of jobs
 
 	counts    *regexp.Regexp // the lines of the log that are progress; completeLine
 	read      int64          // bytes of the log that were looked at,
@@ -110,12 +110,12 @@ func (c *crew) startWorker(name string) {
 		"--dir", filepath.Join(filepath.Dir(c.w.dir), name), "--state-budget", "33554432"}
 	if c.web != nil {
 		address, listen := c.web.way(name)
-		args = append(args, "--rows", listen, "--advertise", address)
+		args = append(args, "--rows", "tcp:"+listen, "--advertise", address) // no web parts unix sockets
 	}
 	if c.labels[name] != "" {
 		args = append(args, "--label", c.labels[name])
 	}
-	if c.apart {
+	if c.limited {
 		args = append(args, "--job-memory", "1GiB", "--job-cpus", "2")
 	}
 	c.workers[name] = c.start(name, args)

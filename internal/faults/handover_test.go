@@ -7,14 +7,11 @@ import (
 )
 
 // A running job gets another parallelism, another version and other task managers while numbers
-// come, in the processes of two task managers and apart from the third, and each is counted once. What the next version would lose is refused with the words
+// come, and each is counted once. What the next version would lose is refused with the words
 // of weir plan.
 func TestHandover(t *testing.T) {
 	python(t)
 	c := newCrew(newWorld(t, 997), 1)
-	c.workers["a"].kill()
-	c.apart = true
-	c.startWorker("a")
 	c.w.startFeed(2000, 0)
 	c.submit()
 	c.progress("the start")

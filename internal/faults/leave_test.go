@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/internal/failpoint"
 )
 
-// busyCrew returns one whose job runs in worker processes.
+// busyCrew returns one whose job runs.
 func busyCrew(w *world, lease time.Duration) *crew {
 	w.t.Helper()
-	c := &crew{w: w, lease: lease, apart: true}
+	c := &crew{w: w, lease: lease}
 	c.open(1)
 	w.startFeed(500, 0)
 	c.submit()

@@ -85,7 +85,7 @@ func newHearing(t *testing.T, env ...string) (h *hearing, histories int) {
 		t.Fatal(err)
 	}
 	t.Setenv("WEIR_SECRET_FILE", filepath.Join(dir, "secret"))
-	h.storm = newStorm(t, seeded(t), false, env...)
+	h.storm = newStorm(t, seeded(t), env...)
 	if _, err := command("", filepath.Join(h.w.bin, "weir"), "build", "testdata/idle.yaml", "-o", h.pack); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestCanaryInWorkers(t *testing.T) {
 	const canary, plain = "canary-91d4e7", "sparrow-52ab"
 	w := newWorld(t, 997)
 	w.env = []string{"BIRD=" + canary}
-	c := &crew{w: w, lease: 8 * time.Second, apart: true}
+	c := &crew{w: w, lease: 8 * time.Second}
 	c.open(1)
 	c.submit("--", "blab=${env:BIRD} "+plain)
 	found := map[string][]string{}

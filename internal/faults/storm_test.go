@@ -37,7 +37,7 @@ func TestStorm(t *testing.T) {
 		t.Skip("SKIPPED: make faults-cluster and make test say how much of it with WEIR_STORM")
 	}
 	python(t)
-	s := newStorm(t, seeded(t), true)
+	s := newStorm(t, seeded(t))
 	s.voting(3)
 	s.w.startFeed(2000, 0)
 	s.submit()
@@ -106,8 +106,8 @@ func seeded(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 7))
 }
 
-// newStorm starts a crew; apart says whether jobs have worker processes.
-func newStorm(t *testing.T, r *rand.Rand, apart bool, env ...string) *storm {
+// newStorm starts a crew.
+func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
 	t.Helper()
 	w := newWorld(t, 997)
 	s := &storm{r: r, stops: filepath.Join(filepath.Dir(w.dir), "stops"), stopped: filepath.Join(filepath.Dir(w.dir), "stopped")}
@@ -116,7 +116,7 @@ func newStorm(t *testing.T, r *rand.Rand, apart bool, env ...string) *storm {
 	}
 	s.history, s.hit = filepath.Join(filepath.Dir(w.dir), "owners"), map[string]int{}
 	w.env = append(env, failpoint.EnvHistory+"="+s.history, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
-	s.crew = &crew{w: w, web: newNetwork(t), lease: 2 * time.Second, apart: apart, counts: ownLine}
+	s.crew = &crew{w: w, web: newNetwork(t), lease: 2 * time.Second, counts: ownLine}
 	s.open(3)
 	return s
 }
@@ -150,7 +150,7 @@ func (s *storm) killOne() {
 	}
 	name := names[i]
 	s.hit["killed nodes"]++
-	s.apart = s.r.IntN(4) > 0 // else its next life runs jobs in its own process
+	s.limited = s.r.IntN(2) == 0
 	s.w.t.Logf("kill %s", name)
 	s.of(name).kill()
 	if s.r.IntN(2) == 0 { // else it is back at once
@@ -242,7 +242,7 @@ func TestZombieIsSeen(t *testing.T) {
 		t.Skip("SKIPPED: it belongs to TestStorm")
 	}
 	python(t)
-	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), false, fmt.Sprintf("%s=%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt))
+	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt))
 	s.w.startFeed(1000, 0)
 	s.submit()
 	s.progress("the start")

@@ -80,9 +80,25 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 func (l *Loader) apart(sum string, m *Manifest) []string {
 	exe := filepath.Join(l.Dir, sum+weirSuffix)
 	if _, err := os.Stat(exe); err != nil {
-		exe = l.Apart[0]
+		exe = unreplaced(l.Apart[0])
 	}
 	return slices.Concat([]string{exe}, l.Apart[1:], []string{l.plugin(m)})
+}
+
+// startedAs is the name that the executable of this process had at its start, "" if that is not known.
+var startedAs, _ = os.Executable()
+
+// unreplaced returns exe, or what that was where it names this program and an upgrade has taken its place.
+func unreplaced(exe string) string {
+	if exe != startedAs {
+		return exe
+	}
+	now, err1 := os.Stat(exe)
+	own, err2 := os.Stat(ownExecutable)
+	if err2 != nil || err1 == nil && os.SameFile(now, own) {
+		return exe
+	}
+	return ownExecutable // which a child has in common with its parent until it runs another
 }
 
 // older returns the command that runs the plugin in the pack at path in a process of its

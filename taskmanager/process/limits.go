@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // Limits are what the process of each job may take of its machine. A zero field means no limit.
@@ -25,6 +27,12 @@ const (
 	// leastStill is what a worker has though the lease is shorter.
 	leastStill = 5 * beatEvery
 )
+
+// inStep returns about every, so that all workers of a machine beat, report and are looked at together: idle
+// processes spend most of their time on waking up.
+func inStep(every time.Duration) time.Duration {
+	return clock.Beat(clock.Wall().Now().Add(every/2), every) + every/2
+}
 
 // beatLine is what a worker says when asked to, whatever its job does.
 const beatLine = `{"alive":true}` + "\n"
@@ -78,11 +86,12 @@ func (w *watch) look(resident, beats int64, urged bool) string {
 
 // watch kills the process of p when it takes too much or stands still.
 func (w *Workers) watch(p *worker, pid int) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTimer(inStep(lookEvery))
 	defer tick.Stop()
 	for by := (watch{Limits: w.opts.Limits, lease: w.opts.Lease}); ; {
 		select {
 		case <-tick.C:
+			tick.Reset(inStep(lookEvery))
 		case <-p.ctx.Done():
 			return
 		}
@@ -115,7 +124,7 @@ func resident(pid int) int64 {
 
 // beat tells the host that this process runs, until done is closed.
 func (w *wire) beat(done <-chan struct{}) {
-	tick := time.NewTicker(beatEvery)
+	tick := time.NewTimer(inStep(beatEvery))
 	defer tick.Stop()
 	for {
 		w.mu.Lock()
@@ -123,6 +132,7 @@ func (w *wire) beat(done <-chan struct{}) {
 		w.mu.Unlock()
 		select {
 		case <-tick.C:
+			tick.Reset(inStep(beatEvery))
 		case <-done:
 			return
 		}
