@@ -28,6 +28,7 @@ func ByFile(cmd *cobra.Command) {
 	cmd.Flags().String(configFlag, "", "YAML file whose keys are the flags here; each is also a variable: WEIR_KEEP_JOBS is --keep-jobs")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		noteMistyped(cmd)
 		if path := cmd.Flags().Lookup(configFlag).Value.String(); path != "" {
 			if err := readConfig(cmd.Flags(), path, cmd.ErrOrStderr()); err != nil {
 				return err
@@ -36,6 +37,24 @@ func ByFile(cmd *cobra.Command) {
 		return run(cmd, args)
 	}
 	ByVariable(cmd)
+}
+
+// noteMistyped names variables that are nearly a flag of cmd. It refuses none: they may be meant for jobs, or be
+// Kubernetes' names for a service.
+func noteMistyped(cmd *cobra.Command) {
+	for _, pair := range os.Environ() {
+		name, _, _ := strings.Cut(pair, "=")
+		rest, ours := strings.CutPrefix(name, Variable(""))
+		key := strings.ToLower(strings.ReplaceAll(rest, "_", "-"))
+		takes := func(c *cobra.Command) bool { return c.Flag(key) != nil && Variable(key) == name }
+		if !ours || takes(cmd) || slices.ContainsFunc(cmd.Root().Commands(), takes) {
+			continue
+		}
+		const slips = 2 // letters more or fewer; a longer name that has a key in it is another one
+		if near := dataflow.Nearest(key, keysOf(cmd.Flags())); near != "" && max(len(near)-len(key), len(key)-len(near)) <= slips {
+			fmt.Fprintf(cmd.ErrOrStderr(), "weir: the variable %s is not used: did you mean %s?\n", name, Variable(near))
+		}
+	}
 }
 
 // ByVariable lets flags of cmd be WEIR_ variables: those named, or all.
@@ -231,14 +250,18 @@ func setKey(flags *pflag.FlagSet, f *pflag.Flag, value *yaml.Node) error {
 	return nil
 }
 
-func nearestKey(flags *pflag.FlagSet, key string) string {
-	var known []string
+// keysOf returns those that a file may have.
+func keysOf(flags *pflag.FlagSet) (known []string) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Name != configFlag && f.Name != "help" {
 			known = append(known, f.Name)
 		}
 	})
-	if near := dataflow.Nearest(key, known); near != "" {
+	return known
+}
+
+func nearestKey(flags *pflag.FlagSet, key string) string {
+	if near := dataflow.Nearest(key, keysOf(flags)); near != "" {
 		return fmt.Sprintf(": did you mean %s?", near)
 	}
 	return ": the flags of the command are the keys, --help lists them"

@@ -43,6 +43,8 @@ func configured(t *testing.T, file string, args ...string) (string, error) {
 	err := cmd.Execute()
 	if _, note, ok := strings.Cut(notes.String(), "x.yaml:"); ok {
 		said += " " + note
+	} else if _, note, ok := strings.Cut(notes.String(), "the variable "); ok {
+		said += " " + note
 	}
 	return said, err
 }
@@ -69,6 +71,22 @@ func TestByFile(t *testing.T) {
 			}
 			if got, err := configured(t, tt.file, tt.args...); err != nil || got != tt.want {
 				t.Errorf("got %q, %v, want %q", got, err, tt.want)
+			}
+		})
+	}
+}
+
+// A variable that is nearly a key is named, without its value. Others are left alone.
+func TestMistypedVariable(t *testing.T) {
+	for name, meant := range map[string]string{"WEIR_SLOT": "WEIR_SLOTS", "WEIR_WAITFOR": "WEIR_WAIT_FOR", "WEIR_dir": "WEIR_DIR", "WEIR_JOIN_SERVICE_PORT": "", "WEIR_TOKEN": "", "SLOT": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, "3")
+			want := "here 6 1s [] []"
+			if meant != "" {
+				want += " " + name + " is not used: did you mean " + meant + "?\n"
+			}
+			if got, err := configured(t, ""); err != nil || got != want {
+				t.Errorf("got %q, %v, want %q", got, err, want)
 			}
 		})
 	}
