@@ -67,7 +67,8 @@ func (d *Driver) moveOf(i int) *move {
 
 // bySlot divides subtasks by the slot that they take.
 func bySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
-	slotOf, need := slotsOf(plan)
+	slotOf, groups := slotsOf(plan)
+	need := len(groups)
 	slots := make([][]dataflow.SubtaskID, need)
 	for _, s := range subtasks {
 		slots[slotOf(s)] = append(slots[slotOf(s)], s)

@@ -44,16 +44,16 @@ func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) ([]Placement, error) {
 func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
 	all := nodes
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Drained || n.Slots < 1 })
-	slotOf, need := slotsOf(p)
+	slotOf, groups := slotsOf(p)
 	if len(nodes) > 0 { // jobs begin with different nodes: small ones would all meet on the first
 		at := turn(j.ID) % len(nodes)
 		nodes = l.first(calmFirst(slices.Concat(nodes[at:], nodes[:at])))
 	}
-	slots, err := spread(nodes, need, j.Together)
+	slots, err := spread(nodes, groups, j.Together)
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, undrain(all))
 	}
-	slots = l.stay(p, slots, slotOf)
+	slots = l.stay(p, slots, groups, slotOf)
 	for _, s := range p.Subtasks() {
 		node := slots[slotOf(s)]
 		i := slices.IndexFunc(out, func(o Placement) bool { return o.Node == node })
@@ -65,18 +65,21 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 	return out, nil
 }
 
+// slotGroups has the name of its group for each slot; those of a group are neighbours.
+type slotGroups []string
+
 // slotsOf numbers the slots that a plan needs.
-func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, need int) {
+func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, groups slotGroups) {
 	widest := map[string]int{}
 	for _, c := range p.Chains {
 		widest[c.SlotGroup] = max(widest[c.SlotGroup], c.Parallelism)
 	}
 	first := map[string]int{} // slot of each group
 	for _, group := range slices.Sorted(maps.Keys(widest)) {
-		first[group] = need
-		need += widest[group]
+		first[group] = len(groups)
+		groups = append(groups, slices.Repeat([]string{group}, widest[group])...)
 	}
-	return func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }, need
+	return func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }, groups
 }
 
 // undrain says which nodes would have room, but are drained.
@@ -98,10 +101,10 @@ func turn(id dataflow.JobID) int {
 	return max(n-1, 0)
 }
 
-// spread returns the nodes of so many slots, neighbours together. No node has two more than
-// another that has room.
-func spread(nodes []Node, need int, together bool) (slots []string, err error) {
-	all, most := 0, 0
+// spread returns the nodes of slots, neighbours together. No node has two more than another that
+// has room, of all and of each group.
+func spread(nodes []Node, groups slotGroups, together bool) (slots []string, err error) {
+	need, all, most := len(groups), 0, 0
 	for _, n := range nodes {
 		all, most = all+n.Slots, max(most, n.Slots)
 	}
@@ -116,17 +119,39 @@ func spread(nodes []Node, need int, together bool) (slots []string, err error) {
 		}
 		return nil, fmt.Errorf("the job was built with an older weir, whose process needs %d slots of one task manager, the largest has %d: build it again with this one, lower the parallelism, or start a task manager with more --slots", need, most)
 	}
-	taken := make([]int, len(nodes))
-	for given := 0; given < need; {
+	var dealt []int // in turn, and each group begins where the one before ended
+	for round := 0; len(dealt) < need; round++ {
 		for i, n := range nodes {
-			if taken[i] < n.Slots && given < need {
-				taken[i]++
-				given++
+			if round < n.Slots && len(dealt) < need {
+				dealt = append(dealt, i)
 			}
 		}
 	}
-	for i, n := range nodes {
-		slots = append(slots, slices.Repeat([]string{n.Name}, taken[i])...)
+	for from := 0; from < need; {
+		to := groups.end(from)
+		slices.Sort(dealt[from:to])
+		from = to
+	}
+	for _, i := range dealt {
+		slots = append(slots, nodes[i].Name)
 	}
 	return slots, nil
+}
+
+// end returns the first slot behind the group of a slot.
+func (g slotGroups) end(slot int) int {
+	for group := g[slot]; slot < len(g) && g[slot] == group; {
+		slot++
+	}
+	return slot
+}
+
+// crowding is least where each group is spread evenly over the nodes of slots.
+func (g slotGroups) crowding(slots []string) (pairs int) {
+	has := map[[2]string]int{}
+	for i, node := range slots {
+		pairs += has[[2]string{g[i], node}]
+		has[[2]string{g[i], node}]++
+	}
+	return pairs
 }

@@ -30,6 +30,8 @@ func TestPlace(t *testing.T) {
 		{"the widest counts", chains("a:2:", "b:3:"), []int{2, 2}, "[{n0 [a/0 a/1 b/0 b/1]} {n1 [b/2]}]"},
 		{"one slot too few", chains("a:2:", "b:5:", "c:1:"), []int{2, 2}, "needs 5 slots, the cluster has 4"},
 		{"groups add up", chains("a:1:", "b:1:x", "c:2:x"), []int{1, 1, 1}, "[{n0 [a/0]} {n1 [b/0 c/0]} {n2 [c/1]}]"},
+		{"each group is spread", chains("a:3:", "b:3:x"), []int{3, 3, 3}, "[{n0 [a/0 b/0]} {n1 [a/1 b/1]} {n2 [a/2 b/2]}]"},
+		{"and all of them together", chains("a:2:", "b:2:x"), []int{3, 3, 3}, "[{n0 [a/0 b/0]} {n1 [a/1]} {n2 [b/1]}]"},
 		{"groups that do not fit together", chains("a:2:", "b:3:x", "c:4:x"), []int{5}, "needs 6 slots"},
 	} {
 		var nodes []job.Node

@@ -51,13 +51,8 @@ func (l Layout) first(nodes []Node) []Node {
 }
 
 // stay deals the nodes of slots out again, so that most key groups of p are where they were. Each
-// node keeps its number of slots.
-func (l Layout) stay(p *dataflow.Plan, slots []string, slotOf func(dataflow.SubtaskID) int) []string {
-	type choice struct {
-		slot   int
-		node   string
-		groups int // that stay by it
-	}
+// node keeps its number of slots, and slot groups are spread as well as they were.
+func (l Layout) stay(p *dataflow.Plan, slots []string, groups slotGroups, slotOf func(dataflow.SubtaskID) int) []string {
 	var all []choice
 	for _, on := range l.Placed {
 		stays := make([]int, len(slots))
@@ -78,10 +73,29 @@ func (l Layout) stay(p *dataflow.Plan, slots []string, slotOf func(dataflow.Subt
 		}
 	}
 	slices.SortStableFunc(all, func(a, b choice) int { return cmp.Compare(b.groups, a.groups) })
+	out := deal(slots, 0, all)
+	if groups.crowding(out) > groups.crowding(slots) {
+		out = nil
+		for from := 0; from < len(slots); from = len(out) {
+			out = append(out, deal(slots[from:groups.end(from)], from, all)...)
+		}
+	}
+	return out
+}
+
+// A choice is a node for a slot.
+type choice struct {
+	slot   int
+	node   string
+	groups int // key groups that stay by it
+}
+
+// deal gives the slots from the first on their nodes in another order, by the earliest choices that can be had.
+func deal(slots []string, first int, all []choice) []string {
 	out, dealt, left := make([]string, len(slots)), make([]bool, len(slots)), slices.Clone(slots)
 	for _, c := range all {
-		if i := slices.Index(left, c.node); i >= 0 && !dealt[c.slot] {
-			out[c.slot], dealt[c.slot], left = c.node, true, slices.Delete(left, i, i+1)
+		if i, slot := slices.Index(left, c.node), c.slot-first; i >= 0 && slot >= 0 && slot < len(slots) && !dealt[slot] {
+			out[slot], dealt[slot], left = c.node, true, slices.Delete(left, i, i+1)
 		}
 	}
 	for slot := range out {

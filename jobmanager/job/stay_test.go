@@ -46,3 +46,26 @@ func TestKeyGroupsStay(t *testing.T) {
 		}
 	}
 }
+
+// To keep key groups where they are does not crowd a slot group on one node.
+func TestSlotGroupsStaySpread(t *testing.T) {
+	g := graph()
+	g.Operator("count").SlotGroup = "heavy"
+	plan, err := dataflow.MakePlan(g, 2, 120)
+	if err != nil {
+		t.Fatal(err)
+	}
+	was := job.Layout{Plan: &plan, Placed: []job.Placement{{Node: "b", Subtasks: []dataflow.SubtaskID{{Chain: "count", Index: 0}, {Chain: "count", Index: 1}}}}}
+	placed, err := was.Place(&fsm.Job{}, &plan, []job.Node{{Name: "a", Slots: 4}, {Name: "b", Slots: 4}})
+	got := make([]string, 2)
+	for _, p := range placed {
+		for _, s := range p.Subtasks {
+			if s.Chain == "count" {
+				got[s.Index] = p.Node
+			}
+		}
+	}
+	if strings.Join(got, "") != "ba" || err != nil {
+		t.Errorf("the keyed subtasks are on %q, want one that stays on b and one on a: %v", got, err)
+	}
+}
