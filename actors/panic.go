@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime/debug"
 	"strings"
 
@@ -30,6 +31,9 @@ func panicError(r any, doing string) error {
 // OfCode tells whether the job's own code failed.
 func OfCode(err error) bool { return errors.As(err, new(*subtask.CodeError)) }
 
+// ofEngine matches weir's own calls. Not all of its module are: people write their first jobs in its folder.
+var ofEngine = regexp.MustCompile(`^github\.com/(asynkron/protoactor-go/|weirstream/weir/(actors|checkpoint|connectors|dataflow|deltalake|flow|internal|local|state|stream|taskmanager)[./])`)
+
 // userFrame returns file, line and function of the innermost call below the first panic of
 // a stack that is neither the standard library's nor weir's, "" without one.
 func userFrame(stack string) string {
@@ -50,7 +54,7 @@ func userFrame(stack string) string {
 		if !strings.Contains(module, ".") || !strings.Contains(call, "/") && module != "main" {
 			continue // of the standard library
 		}
-		if own, ok := strings.CutPrefix(call, "github.com/weirstream/weir/"); ok && !strings.HasPrefix(own, "examples/") {
+		if ofEngine.MatchString(call) {
 			continue
 		}
 		file, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " ")

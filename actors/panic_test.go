@@ -17,7 +17,8 @@ func TestUserFrame(t *testing.T) {
 		{"in a library of Go", head + frame("runtime.panicIndex()", "runtime/panic.go:1") + frame("encoding/json.Unmarshal(...)", "encoding/json/decode.go:96") +
 			frame("example.com/shop.parse(...)", "example.com/shop/parse.go:7") + engine, "example.com/shop/parse.go:7 in example.com/shop.parse"},
 		{"an example", head + frame("github.com/weirstream/weir/examples/retail/baskets.Build(0x1)", "baskets.go:3"), "baskets.go:3 in github.com/weirstream/weir/examples/retail/baskets.Build"},
-		{"the engine's own", head + engine, ""},
+		{"in weir's folder", head + frame("github.com/weirstream/weir/myjob.Build(0x1)", "job.go:3"), "job.go:3 in github.com/weirstream/weir/myjob.Build"},
+		{"the engine's own", head + engine + frame("github.com/asynkron/protoactor-go/actor.(*actorContext).Receive(0x1)", "actor_context.go:372"), ""},
 		{"no panic", "goroutine 1 [running]:\n", ""},
 	} {
 		if got := userFrame(tt.stack); got != tt.want {
