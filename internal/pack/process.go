@@ -94,6 +94,9 @@ func DescribeApart(ctx context.Context, command []string, params map[string]stri
 	if err != nil {
 		return a, err
 	}
+	if len(b) == 0 {
+		return a, errors.New("the job's code ended its process before the graph was built: let Build return an error in place of os.Exit")
+	}
 	if err := json.Unmarshal(b, &a); err != nil {
 		return a, fmt.Errorf("the job's process answers nonsense: %w", err)
 	}
@@ -137,8 +140,10 @@ func ask(ctx context.Context, command []string, in []byte, args ...string) error
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if said = strings.TrimPrefix(said, "weir: "); said != "" {
-		return errors.New(said)
+	if own, ok := strings.CutPrefix(said, "weir: "); ok {
+		return errors.New(own)
+	} else if said != "" {
+		return fmt.Errorf("the job's process ended with %w: %s", err, said)
 	}
 	return fmt.Errorf("the job's process: %w", err)
 }

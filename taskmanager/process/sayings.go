@@ -13,6 +13,9 @@ import (
 // maxSaying is how much of one line of a worker is kept, bytes.
 const maxSaying = 64 << 10
 
+// maxQuoted is the longest line that a reason repeats. None is cut: half a secret would not be recognized.
+const maxQuoted = 500
+
 // sayings logs what a worker writes, and keeps the last line that may tell why it
 // died. Of a line longer than maxSaying it keeps the begin.
 type sayings struct {
@@ -21,6 +24,7 @@ type sayings struct {
 	mu   sync.Mutex
 	rest []byte // of a line without an end yet, at most maxSaying
 	why  string
+	said string // the last short line that is not of its log
 }
 
 func (s *sayings) Write(b []byte) (int, error) {
@@ -45,18 +49,21 @@ func (s *sayings) line(text string) {
 			s.why = text
 		}
 	}
+	if text != "" && len(text) <= maxQuoted && !strings.HasPrefix(text, "time=") {
+		s.said = text
+	}
 	s.log.Info("worker says", "line", text)
-}
-
-func (s *sayings) last() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.why
 }
 
 // fault says why a worker ended, by what it said last and what Wait returned. One
 // that was killed did not say why, but what it said may help.
-func fault(why string, err error) string {
+func (s *sayings) fault(err error) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	why, words := s.why, ""
+	if s.said != "" {
+		words = "; its last line, of those in the task manager's log: " + s.said
+	}
 	var exit *exec.ExitError
 	killed := false
 	if errors.As(err, &exit) {
@@ -68,8 +75,10 @@ func fault(why string, err error) string {
 		return err.Error() + "; it had said: " + why
 	case why != "":
 		return why
-	case err != nil:
+	case killed:
 		return err.Error()
+	case err != nil:
+		return err.Error() + words
 	}
-	return "it exited by itself"
+	return "it exited by itself" + words
 }

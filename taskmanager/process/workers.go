@@ -289,7 +289,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		unused := p.ahead
 		w.mu.Unlock()
 		w.folders.end(dir, unused) // first: who hears that it is over may start the next
-		why := fault(said.last(), err)
+		why := said.fault(err)
 		w.over(p, *cmp.Or(p.killed.Load(), &why))
 	})
 	return nil

@@ -150,10 +150,14 @@ func TestSayings(t *testing.T) {
 			t.Fatalf("Write: %d, %v", n, err)
 		}
 	}
+	say("no such shop\ntime=12:00 level=INFO\n\n")
+	if got := s.fault(errors.New("exit status 3")); !strings.HasPrefix(got, "exit status 3; ") || !strings.HasSuffix(got, ": no such shop") {
+		t.Errorf("after an exit: %q", got)
+	}
 	say("weir: a hiccup, long ago\nall is well\n\npan")
 	say("ic: at last\ngoroutine 1\n")
-	if s.last() != "panic: at last" {
-		t.Errorf("last is %q", s.last())
+	if s.fault(nil) != "panic: at last" {
+		t.Errorf("last is %q", s.fault(nil))
 	}
 	for range 64 {
 		say(strings.Repeat("x", 10_000))
@@ -165,8 +169,8 @@ func TestSayings(t *testing.T) {
 	if n := strings.Count(logged.String(), "x"); n < maxSaying || n > maxSaying+100 {
 		t.Errorf("%d bytes of a long line are logged", n)
 	}
-	if s.last() != "weir: after it" {
-		t.Errorf("last is %q", s.last())
+	if s.fault(nil) != "weir: after it" {
+		t.Errorf("last is %q", s.fault(nil))
 	}
 }
 
