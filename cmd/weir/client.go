@@ -300,7 +300,9 @@ func (c *client) infoCommand() *cobra.Command {
 
 func (c *client) logCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "log JOB | PIPELINE", Short: "Show what the log says of a job, and what its code wrote", Args: cobra.ExactArgs(1),
+		Use: "log JOB | PIPELINE", Short: "Show what the log says of a job", Args: cobra.ExactArgs(1),
+		Long: `Log shows what the job manager's log says of a job. With weir dev that has what the job's code
+wrote, too. What it writes on a task manager is in the standard error of that one, with the job's id.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			resp, err := c.send(cmd.Context(), "GET", "/jobs/"+url.PathEscape(args[0])+"/log", nil)
 			if err != nil {

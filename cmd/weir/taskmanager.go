@@ -80,7 +80,7 @@ at once. What ran here when it ends goes on elsewhere, from its last checkpoint.
 	f.StringVar(&o.Advertise, "advertise", "", "HOST or HOST:PORT by which other task managers reach --rows (default: as it listens, or the host's name)")
 	f.StringVar(&o.TaskUser, "task-user", "", "user of this machine as whom the processes of DAGs run (default: as this one)")
 	f.Var(&budget, "state-budget", "memory for keyed state")
-	f.Var(&memory, "job-memory", "memory that each job written in Go may have in its process here; one that takes more is restarted (default: no limit)")
+	f.Var(&memory, "job-memory", "memory that each job written in Go may have in its process here, 128MiB at least; one that takes more is restarted (default: no limit)")
 	f.IntVar(&o.JobCPUs, "job-cpus", 0, "processors that each such job may use at a time (default: all)")
 	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "how long its jobs may take to leave it when it is told to end; 0s: they restart elsewhere")
 	addSecrets(f, &secrets)

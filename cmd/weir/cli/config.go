@@ -34,9 +34,21 @@ func ByFile(cmd *cobra.Command) {
 				return err
 			}
 		}
+		cmd.Flags().VisitAll(trimList)
 		return run(cmd, args)
 	}
 	ByVariable(cmd)
+}
+
+// trimList takes out the spaces that people put behind the commas of a list.
+func trimList(f *pflag.Flag) {
+	if list, ok := f.Value.(pflag.SliceValue); ok && f.Value.Type() == "stringSlice" {
+		all := slices.Clone(list.GetSlice())
+		for i := range all {
+			all[i] = strings.TrimSpace(all[i])
+		}
+		_ = list.Replace(all) // texts are not parsed
+	}
 }
 
 // noteMistyped names variables that are nearly a flag of cmd. It refuses none: they may be meant for jobs, or be

@@ -62,6 +62,7 @@ func TestByFile(t *testing.T) {
 		{"keys with nothing behind them", "dir:\nset:\n  a:\n", "", nil, " 6 1s [] [a=]"},
 		{"an empty one", "# nothing\n", "", nil, "here 6 1s [] []"},
 		{"one value of many", "join: a:1,b:1", "", nil, "here 6 1s [a:1 b:1] []"},
+		{"spaces behind commas", "join: a:1, b:1", "", nil, "here 6 1s [a:1 b:1] []"},
 		{"a variable", file, "5s", nil, "there 2 5s [a:1 b:1] [connections.kafka.default.bootstrap.servers=c:1] 3: wait-for is not used, for the variable WEIR_WAIT_FOR is set\n"},
 		{"a flag", file, "5s", []string{"--wait-for", "7s", "--join", "d:1"}, "there 2 7s [d:1] [connections.kafka.default.bootstrap.servers=c:1]"},
 	} {
