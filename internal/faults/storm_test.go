@@ -19,12 +19,13 @@ import (
 // A storm is what a cluster has to live through.
 type storm struct {
 	*crew
-	r       *rand.Rand
-	stops   string         // folder of failpoint.EnvStops
-	stopped string         // log of those who stand still
-	history string         // of the owners of key groups
-	hit     map[string]int // faults, by what they met
-	asking  sync.WaitGroup // users
+	machines bool // no worker stands still without its task manager
+	r        *rand.Rand
+	stops    string         // folder of failpoint.EnvStops
+	stopped  string         // log of those who stand still
+	history  string         // of the owners of key groups
+	hit      map[string]int // faults, by what they met
+	asking   sync.WaitGroup // users
 }
 
 // Processes of a cluster are killed, stand still for longer than every lease and go on, and
@@ -182,7 +183,7 @@ func (s *storm) zombieAt(point failpoint.Point, happened func() bool) {
 	name, still := "a worker", []int{self}
 	for _, n := range s.names() {
 		machine := append(s.of(n).children(), s.of(n).cmd.Process.Pid)
-		if i := slices.Index(machine, self); i == len(machine)-1 || i >= 0 && s.r.IntN(4) > 0 { // a worker by itself is killed for it as a rule
+		if i := slices.Index(machine, self); i == len(machine)-1 || i >= 0 && (s.machines || s.r.IntN(4) > 0) { // a worker by itself is killed for it as a rule
 			name, still = n, machine
 			break
 		}
@@ -242,7 +243,8 @@ func TestZombieIsSeen(t *testing.T) {
 		t.Skip("SKIPPED: it belongs to TestStorm")
 	}
 	python(t)
-	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt))
+	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt, failpoint.Lease))
+	s.machines = true
 	s.w.startFeed(1000, 0)
 	s.submit()
 	s.progress("the start")
