@@ -138,7 +138,7 @@ func (j *JobManager) rival(ctx context.Context) error {
 
 // noteManagers keeps sharedManagers up to date while this job manager leads.
 func (j *JobManager) noteManagers() {
-	for noted := ""; clock.Sleep(j.ctx, clock.Wall(), announceEvery) == nil; {
+	for noted := ""; clock.Rest(j.ctx, announceEvery) == nil; {
 		all, err := j.log.Voters()
 		if j.Leads() == nil || err != nil {
 			noted = ""

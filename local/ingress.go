@@ -89,7 +89,7 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 		var had map[string]string
 		said, leave := "", func() {}
 		defer func() { leave() }()
-		for n := 1; clock.Sleep(ctx, clock.Wall(), doorsEvery) == nil; n++ {
+		for n := 1; clock.Rest(ctx, doorsEvery) == nil; n++ {
 			doors, any := c.doors()
 			if !any || !c.Jobs.Leads() {
 				continue // most lakes need not be asked

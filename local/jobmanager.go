@@ -193,7 +193,7 @@ func (j *JobManager) govern() {
 		}
 	}
 	defer leave()
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTimer(lookEvery)
 	defer tick.Stop()
 	for was := false; j.ctx.Err() == nil; { // in the cluster: before it is told so, the log of a new one says it is not
 		if all, err := j.log.Voters(); err == nil {
@@ -225,6 +225,9 @@ func (j *JobManager) govern() {
 		if c != nil && j.office.Load() == nil && c.Jobs.Leads() {
 			c.schedule()
 			j.office.Store(&office{c, j.opts.API(c)})
+		}
+		if tick.Reset(lookEvery); j.office.Load() != nil { // the log tells when that ends
+			tick.Reset(clock.InStep(clock.Wall(), announceEvery))
 		}
 		select {
 		case <-resumed:

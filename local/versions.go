@@ -49,7 +49,7 @@ func (j *JobManager) tell(address string, why error) {
 
 // raise lets the log have what is new as soon as every job manager knows it.
 func (j *JobManager) raise() {
-	for clock.Sleep(j.ctx, clock.Wall(), announceEvery) == nil {
+	for clock.Rest(j.ctx, announceEvery) == nil {
 		if j.Leads() != nil && j.state.level.Now() < j.speaks.Most {
 			_ = j.raiseOnce() // one that does not answer may come back as an older weir
 		}

@@ -325,7 +325,7 @@ func (j *JobManager) announce() {
 			said = err.Error()
 			j.opts.Log.Warn("this job manager is not let into the cluster yet", "err", err)
 		}
-		_ = clock.Sleep(j.ctx, clock.Wall(), announceEvery)
+		_ = clock.Rest(j.ctx, announceEvery)
 	}
 }
 

@@ -93,7 +93,7 @@ func (a *attempt) run() {
 		case <-tick.C():
 			a.report()
 			a.step(decide.Repeat{})
-			tick.Reset(clock.Beat(a.m.opts.Clock.Now().Add(reportEvery/2), reportEvery) + reportEvery/2) // rates are of half that time at least
+			tick.Reset(clock.InStep(a.m.opts.Clock, reportEvery)) // rates are of half that time at least
 		}
 	}
 	a.report() // what the job is shown with when it is over

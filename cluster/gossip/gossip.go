@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // Options configures a Gossip. Port is required.
@@ -71,7 +72,7 @@ func Start(o Options) (*Gossip, error) {
 
 // seek joins the others, also after a time in which they could not be reached.
 func (g *Gossip) seek() {
-	look, load := time.NewTicker(seekEvery), time.NewTicker(loadEvery)
+	look, load := time.NewTimer(seekEvery), time.NewTicker(loadEvery)
 	defer look.Stop()
 	defer load.Stop()
 	for {
@@ -80,6 +81,7 @@ func (g *Gossip) seek() {
 		}
 		select {
 		case <-look.C:
+			look.Reset(clock.InStep(clock.Wall(), seekEvery))
 		case <-load.C:
 			_ = g.list.UpdateNode(leaveWithin) // a hint that is late
 		case <-g.done:

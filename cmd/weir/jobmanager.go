@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
@@ -209,7 +210,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 
 // watch shows the status until the process is asked to end.
 func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <-chan os.Signal) error {
-	tick := time.NewTicker(time.Second)
+	tick := time.NewTimer(clock.InStep(clock.Wall(), time.Second))
 	defer tick.Stop()
 	for started, leader := time.Now(), ""; ; {
 		if now := jm.Leader(); now != leader && now != "" {
@@ -226,6 +227,7 @@ func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <
 		}
 		select {
 		case <-tick.C:
+			tick.Reset(clock.InStep(clock.Wall(), time.Second))
 			continue
 		case <-jm.Removed():
 			m.out.Linef("this job manager was removed from its cluster; started again, it joins again")

@@ -61,6 +61,16 @@ func Beat(now time.Time, every time.Duration) time.Duration {
 	return now.Truncate(every).Add(every).Sub(now)
 }
 
+// InStep is Beat for who does something again and again: it is half of every at least.
+func InStep(c Clock, every time.Duration) time.Duration {
+	return Beat(c.Now().Add(every/2), every) + every/2
+}
+
+// Rest is Sleep until the wall clock's next InStep.
+func Rest(ctx context.Context, every time.Duration) error {
+	return Sleep(ctx, Wall(), InStep(Wall(), every))
+}
+
 // Sleep waits for d on c, or until ctx is done, whose cause it then returns.
 func Sleep(ctx context.Context, c Clock, d time.Duration) error {
 	if ctx.Err() != nil {

@@ -268,3 +268,12 @@ func TestBeat(t *testing.T) {
 		}
 	}
 }
+
+// Who wakes a little early does not wake again at once.
+func TestInStep(t *testing.T) {
+	for ms, want := range map[int64]time.Duration{1010: 500, 1509: 501, 1200: 310} {
+		if got := InStep(NewFake(time.UnixMilli(ms)), 500*time.Millisecond); got != want*time.Millisecond {
+			t.Errorf("at %d ms the next step is in %v", ms, got)
+		}
+	}
+}

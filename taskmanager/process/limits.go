@@ -28,12 +28,6 @@ const (
 	leastStill = 5 * beatEvery
 )
 
-// inStep returns about every, so that all workers of a machine beat, report and are looked at together: idle
-// processes spend most of their time on waking up.
-func inStep(every time.Duration) time.Duration {
-	return clock.Beat(clock.Wall().Now().Add(every/2), every) + every/2
-}
-
 // beatLine is what a worker says when asked to, whatever its job does.
 const beatLine = `{"alive":true}` + "\n"
 
@@ -86,12 +80,12 @@ func (w *watch) look(resident, beats int64, urged bool) string {
 
 // watch kills the process of p when it takes too much or stands still.
 func (w *Workers) watch(p *worker, pid int) {
-	tick := time.NewTimer(inStep(lookEvery))
+	tick := time.NewTimer(clock.InStep(clock.Wall(), lookEvery))
 	defer tick.Stop()
 	for by := (watch{Limits: w.opts.Limits, lease: w.opts.Lease}); ; {
 		select {
 		case <-tick.C:
-			tick.Reset(inStep(lookEvery))
+			tick.Reset(clock.InStep(clock.Wall(), lookEvery))
 		case <-p.ctx.Done():
 			return
 		}
@@ -124,7 +118,7 @@ func resident(pid int) int64 {
 
 // beat tells the host that this process runs, until done is closed.
 func (w *wire) beat(done <-chan struct{}) {
-	tick := time.NewTimer(inStep(beatEvery))
+	tick := time.NewTimer(clock.InStep(clock.Wall(), beatEvery))
 	defer tick.Stop()
 	for {
 		w.mu.Lock()
@@ -132,7 +126,7 @@ func (w *wire) beat(done <-chan struct{}) {
 		w.mu.Unlock()
 		select {
 		case <-tick.C:
-			tick.Reset(inStep(beatEvery))
+			tick.Reset(clock.InStep(clock.Wall(), beatEvery))
 		case <-done:
 			return
 		}
