@@ -1,5 +1,5 @@
 // Package flow makes jobs of YAML files: records are read, cleaned and written without a line
-// of Go. docs/flows.md is the manual.
+// of Go. docs/reference/flows.md is the manual.
 //
 // Parse reads a file and finds its mistakes, each with its line and column; Build makes an
 // ordinary job of it with package stream. Rows are record.Rows, over whose columns the steps

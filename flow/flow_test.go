@@ -14,32 +14,37 @@ import (
 	"github.com/weirstream/weir/internal/pack"
 )
 
-// The manual names every source, step, sink and setting.
+// The manual names every source, step and sink, and the page of each names all its settings.
 func TestManualIsWhole(t *testing.T) {
-	page, err := os.ReadFile("../docs/flows.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var names []string
-	add := func(name string, settings []flow.Setting) {
-		names = append(names, "`"+name)
-		for _, s := range settings {
-			names = append(names, s.Name)
+	const flows = "reference/flows.md"
+	names := func(page, name string, settings []flow.Setting) {
+		text, err := os.ReadFile("../docs/" + page)
+		if err != nil {
+			t.Fatal(err)
 		}
+		wanted := []string{name}
+		for _, s := range settings {
+			wanted = append(wanted, s.Name)
+		}
+		for _, word := range wanted {
+			if !strings.Contains(string(text), "`"+word+"`") {
+				t.Errorf("docs/%s does not mention `%s`", page, word)
+			}
+		}
+	}
+	connector := func(name string, settings []flow.Setting) {
+		names(flows, name, nil)
+		names("connectors/README.md", name, nil)
+		names("connectors/"+name+".md", name, settings)
 	}
 	for _, s := range flow.Sources {
-		add(s.Name, s.Settings)
+		connector(s.Name, s.Settings)
 	}
 	for _, s := range flow.Sinks {
-		add(s.Name, s.Settings)
+		connector(s.Name, s.Settings)
 	}
 	for _, s := range flow.Steps() {
-		add(s.Name, s.Settings)
-	}
-	for _, name := range names {
-		if !strings.Contains(string(page), name) {
-			t.Errorf("docs/flows.md does not tell of %s", name)
-		}
+		names(flows, s.Name, s.Settings)
 	}
 }
 

@@ -43,7 +43,7 @@ func declare(path string) *declaration {
 // cluster was started. The codec is stream.JSON, stream.CSV or
 // stream.Text. Option path.
 //
-// Compression, encoding, separators and headers are found out (docs/files.md).
+// Compression, encoding, separators and headers are found out (docs/connectors/files.md).
 func Source[T any](path string, lines stream.Codec[T], options ...SourceOption) stream.Source[T] {
 	d := declare(path)
 	if lines.Format() == "" {
