@@ -9,7 +9,7 @@ import (
 
 // The page's list of what Spark answers otherwise says what is answered here.
 func TestOtherThanSpark(t *testing.T) {
-	page, err := os.ReadFile("../docs/sql.md")
+	page, err := os.ReadFile("../docs/reference/sql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

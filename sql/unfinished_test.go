@@ -44,7 +44,7 @@ func shown(t *testing.T) (out []string) {
 			return true
 		})
 	}
-	manual, err := os.ReadFile("../docs/sql.md")
+	manual, err := os.ReadFile("../docs/reference/sql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func (c *caller) person(ctx context.Context) (catalog.Person, error) {
 	case c.ask == nil:
 		return catalog.Person{}, nil
 	case !c.called:
-		return catalog.Person{}, errors.New("this metastore asks who you are: say a token of the cluster as docs/catalog.md has it")
+		return catalog.Person{}, errors.New("this metastore asks who you are: say a token of the cluster as docs/reference/catalog.md has it")
 	}
 	return c.ask(ctx, c.token)
 }

@@ -29,7 +29,7 @@ import (
 //	az://container/path, abfss://container@account.dfs.core.windows.net/path
 //
 // Options such as endpoint, region, anonymous, account or part_bytes stand in the
-// query, under delta-rs's names too; docs/deltalake.md lists them. Credentials come
+// query, under delta-rs's names too; docs/reference/delta-tables.md lists them. Credentials come
 // from the environment that AWS's, Google's and Azure's own tools read, where the
 // query has none. It makes no request. Other schemes are refused by name.
 func Open(ctx context.Context, uri string) (deltalake.Store, error) {

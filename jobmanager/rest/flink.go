@@ -16,7 +16,7 @@ import (
 )
 
 // What scripts for Flink ask for, in its words; times are in milliseconds. A field that has no
-// meaning here is left out. docs/rest.md has the differences.
+// meaning here is left out. docs/reference/rest.md has the differences.
 
 type object = map[string]any
 
