@@ -28,8 +28,12 @@ func TestNamesInDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	nested, err := filepath.Glob(filepath.Join(top, "docs", "*", "*.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	var faults []string
-	for _, page := range append(pages, filepath.Join(top, "README.md")) {
+	for _, page := range slices.Concat(pages, nested, []string{filepath.Join(top, "README.md")}) {
 		b, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
