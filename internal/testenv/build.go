@@ -1,0 +1,87 @@
+package testenv
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+// Weir returns the path of the weir that make build produces. weir-sql lies beside it.
+// All tests share these files and must not change them.
+//
+// With WEIR_RACE set, the programs and packs are built with the race detector.
+func Weir(t testing.TB) string {
+	t.Helper()
+	built(t, "weir-sql")
+	return built(t, "weir")
+}
+
+// Pack returns the path of a pack that the Makefile has a rule for, built for Weir.
+func Pack(t testing.TB, name string) string {
+	t.Helper()
+	return built(t, name+".wj")
+}
+
+var builds sync.Map // file name -> func() error
+
+// built asks make for a file, once per process. make does nothing if the file is up to
+// date, so a run of all tests builds each file once.
+func built(t testing.TB, name string) string {
+	t.Helper()
+	bin, flags := "bin", ""
+	if os.Getenv("WEIR_RACE") != "" {
+		bin, flags = "bin/race", "-race"
+	}
+	dir := filepath.Join(Root(t), bin)
+	build, _ := builds.LoadOrStore(name, sync.OnceValue(func() error {
+		return locked(dir, func() error {
+			_, err := inRoot("make", "-s", "BIN="+bin, "BUILDFLAGS="+flags, bin+"/"+name)
+			return err
+		})
+	}))
+	if err := build.(func() error)(); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, name)
+}
+
+// locked runs f while no other test process builds in dir.
+func locked(dir string, f func() error) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	lock, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return err
+	}
+	return f()
+}
+
+// OlderWeir returns the source tree of an earlier commit and the weir built from it. Both
+// are kept in bin, so each commit is built once.
+func OlderWeir(t testing.TB, commit string) (tree, weir string) {
+	t.Helper()
+	hash, err := inRoot("git", "rev-parse", "--verify", "--short=12", commit+"^{commit}")
+	if err != nil {
+		Missing(t, "this checkout does not have commit %s: run git fetch --unshallow", commit)
+	}
+	tree = filepath.Join(Root(t), "bin", "older", hash)
+	weir = filepath.Join(tree, "bin", "weir")
+	err = locked(tree, func() error {
+		// With a new Go the old weir has to be built again; otherwise go build does nothing.
+		const script = `{ [ -e "$2/bin/weir" ] || git archive "$1" | tar x -C "$2"; } &&
+			CGO_ENABLED=1 go build -C "$2" -trimpath -buildvcs=false -ldflags=-w -o bin/weir ./cmd/weir`
+		_, err := inRoot("bash", "-o", "pipefail", "-c", script, "bash", hash, tree)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tree, weir
+}
