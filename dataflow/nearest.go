@@ -19,6 +19,27 @@ func Nearest(name string, known []string) (best string) {
 	return best
 }
 
+// Misspelled is a strict Nearest, for names that may be correct in another system. It returns the known name of
+// which name is a likely typo, or "": the two begin alike and differ in one letter, or in two if they are long.
+// Names of fewer than four letters are never taken for typos.
+func Misspelled(name string, known []string) (best string) {
+	if len(name) < 4 {
+		return ""
+	}
+	name = strings.ToLower(name)
+	least := 2
+	if len(name) >= 10 {
+		least = 3
+	}
+	for _, k := range known {
+		other := strings.ToLower(k)
+		if d := slips(name, other); d < least && strings.HasPrefix(other, name[:1]) {
+			best, least = k, d
+		}
+	}
+	return best
+}
+
 // slips counts what makes b of a: letters that are missing, too many or others, and neighbours that changed places.
 func slips(a, b string) int {
 	before, row := make([]int, len(b)+1), make([]int, len(b)+1)

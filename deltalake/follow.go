@@ -29,6 +29,14 @@ const (
 	AppendsOnly                   // yield what the commit added, ignore what it removed
 )
 
+// A ChangedRowsError reports a commit that Follow refuses under RefuseChanges. A caller that has its own name for
+// OnChange should tell its user that name.
+type ChangedRowsError struct{ Version int64 }
+
+func (e *ChangedRowsError) Error() string {
+	return fmt.Sprintf("deltalake: version %d changes or removes rows, which a follower of appends cannot show; skip such commits (SkipChanges) or read the change feed (Changes)", e.Version)
+}
+
 // FollowOptions configures Follow. A zero field means its default.
 type FollowOptions struct {
 	MaxFiles int   // data files of one step; 1,000
@@ -140,7 +148,7 @@ func (t *Table) addedBy(ctx context.Context, version, newest int64, on OnChange)
 	if changed {
 		switch on {
 		case RefuseChanges:
-			return nil, fmt.Errorf("deltalake: version %d changes or removes rows, which a follower of appends cannot show; skip such commits (SkipChanges) or read the change feed (Changes)", version)
+			return nil, &ChangedRowsError{Version: version}
 		case SkipChanges:
 			return nil, nil
 		}

@@ -108,7 +108,7 @@ func (s *Settings) names(setting string) {
 // mqttSource reads what is published.
 var mqttSource = Source{
 	Name: "mqtt", Doc: "messages of an MQTT broker", Timed: true, Ticks: true, Refuses: true,
-	Once: true, Why: "the broker forgets a message when a checkpoint has it, and what it sends again is known",
+	Once: true, Why: "a message is acknowledged once it is in a checkpoint, and redelivered messages are recognized",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the broker, such as mqtt://127.0.0.1:1883; mqtts:// for TLS"},
 		{Name: "topics", Type: List, Required: true, Doc: "one or several, such as plant/+/temperature"},
@@ -133,8 +133,8 @@ var mqttSource = Source{
 
 // mqttSink publishes rows.
 var mqttSink = Sink{
-	Name: "mqtt", Doc: "a topic of an MQTT broker, a JSON object a row", Refuses: true, Sends: true,
-	Why: "what a broker did not answer for is published again",
+	Name: "mqtt", Doc: "a topic of an MQTT broker, one JSON object per row", Refuses: true, Sends: true,
+	Why: "a message that the broker did not acknowledge is published again",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the broker, such as mqtt://127.0.0.1:1883; mqtts:// for TLS"},
 		{Name: "topic", Type: Text, Required: true, Doc: "the topic; {column} in it stands for the value of that column"},

@@ -92,8 +92,8 @@ func databaseSink(kind, name string) Sink {
 }
 
 var postgresSource = Source{
-	Name: "postgres", Doc: "rows of PostgreSQL's tables, and what becomes of them", Timed: true, Tables: true,
-	Once: true, Why: "checkpoints hold the place in the database's log and never come within a transaction. The server keeps the log while the flow is stopped; when you remove the flow, drop its slot: SELECT pg_drop_replication_slot('weir_FLOW_SOURCE')",
+	Name: "postgres", Doc: "PostgreSQL tables and their changes (change data capture)", Timed: true, Tables: true,
+	Once: true, Why: "checkpoints hold the position in the database's log and never split a transaction. The server keeps the log while the flow is stopped; when you remove the flow, drop its slot: SELECT pg_drop_replication_slot('weir_FLOW_SOURCE')",
 	Settings: database("postgres",
 		Setting{Name: "slot", Type: Text, Doc: "name of the replication slot; weir_FLOW_SOURCE by default"},
 		Setting{Name: "publication", Type: Text, Doc: "one that has the tables already, for a user who may not make one"},
@@ -102,7 +102,7 @@ var postgresSource = Source{
 }
 
 var mysqlSource = Source{
-	Name: "mysql", Doc: "rows of tables of MySQL or MariaDB, and what becomes of them", Timed: true, Tables: true,
+	Name: "mysql", Doc: "MySQL or MariaDB tables and their changes (change data capture)", Timed: true, Tables: true,
 	Once: true, Why: "checkpoints hold the transactions of the database's log that were read, and never come within one. A flow may be stopped for as long as the server keeps its log (binlog_expire_logs_seconds)",
 	Settings: database("mysql"),
 	Open:     func(s *Settings) stream.Source[[]byte] { return s.rowsOf(mysql.Kind) },

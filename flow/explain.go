@@ -58,7 +58,7 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	for _, w := range p.sinks {
 		x := Part{Name: w.name, Kind: w.sink.Name, Does: "writes " + w.sink.Doc, Once: w.sink.Once, Why: w.sink.Why}
 		if p.mirror {
-			x.Does = "keeps a Delta table for each, as it is in the database"
+			x.Does = "mirrors each source table into a Delta table (change data capture)"
 			x.Why = "each checkpoint is a state that the database had, and one version of each table that changed since the last"
 		}
 		after := ""
@@ -71,7 +71,7 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 			x.Once, after = x.Once && p.refused.sink.sink.Once, "it does"
 		}
 		if after != "" {
-			x.Why += "; of each checkpoint's rows it is written down which sink has them before they appear, so that each is in one of them. What another may have taken when it failed waits for it"
+			x.Why += "; the sink of each checkpoint's rows is recorded before they become visible, so each row is in exactly one sink. A batch whose outcome is unknown stays queued for the failed sink"
 		}
 		out = append(out, x)
 	}
@@ -79,10 +79,10 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	case "fail":
 		out = append(out, Part{Name: "errors", Kind: "fail", Does: "a record that cannot be used stops the flow", Once: true})
 	case "drop":
-		out = append(out, Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted, and gone"})
+		out = append(out, Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"})
 	default:
 		w := p.refused.sink
-		out = append(out, Part{Name: "errors", Kind: w.sink.Name, Does: "gets records that cannot be used, which weir errors lists and puts back", Once: w.sink.Once, Why: w.sink.Why})
+		out = append(out, Part{Name: "errors", Kind: w.sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.sink.Once, Why: w.sink.Why})
 	}
 	return out, nil
 }
@@ -119,5 +119,5 @@ func Verdict(parts []Part) string {
 	if len(not) == 0 {
 		return "Each record counts exactly once, also after a failure."
 	}
-	return "Each record counts exactly once but for " + strings.Join(slices.Sorted(maps.Keys(not)), ", ") + "."
+	return "Each record counts exactly once, except at " + strings.Join(slices.Sorted(maps.Keys(not)), ", ") + "."
 }

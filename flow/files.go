@@ -11,7 +11,7 @@ import (
 // filesSource reads files of a folder.
 var filesSource = Source{
 	Name: "files", Doc: "records of files: lines of JSON, or CSV, Excel, XML and Parquet; or files as they are", Refuses: true, Plain: func(s *Settings) bool { return s.Text("format") == "text" },
-	Once: true, Why: "checkpoints hold the place in each file",
+	Once: true, Why: "checkpoints hold the position in each file",
 	Settings: append([]Setting{
 		{Name: "path", Type: Text, Required: true, Doc: "a file, a folder or a pattern such as data/*.jsonl, or data/**/*.jsonl with the folders below; objects of a store, such as s3://shop/landing/; or files of a server, such as sftp://user@host/in/*.csv"},
 		namesSetting, exceptSetting,
@@ -141,7 +141,7 @@ func (s *Settings) declared() string {
 
 // filesSink writes files of a folder.
 var filesSink = Sink{
-	Name: "files", Doc: "new files of a folder, a JSON object a line, exactly once", Refuses: true,
+	Name: "files", Doc: "new files in a folder, one JSON object per line, exactly once", Refuses: true,
 	Once: true, Why: "files appear when their checkpoint is complete",
 	Settings: append([]Setting{
 		{Name: "path", Type: Text, Required: true, Doc: "the folder, also one of a server, such as sftp://user@host/out"},

@@ -15,8 +15,8 @@ import (
 
 // httpSource reads an address again and again.
 var httpSource = Source{
-	Name: "http", Doc: "answers of a server, read again and again", Ticks: true, Asks: true, Refuses: true,
-	Once: true, Why: "checkpoints hold what of an answer was not handed on; what the server had between two readings is not seen",
+	Name: "http", Doc: "the responses of an HTTP API, by polling", Ticks: true, Asks: true, Refuses: true,
+	Once: true, Why: "checkpoints hold the part of a response that is not yet emitted; data that exists only between two polls is not seen",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the address; {tick} in it is the time for which it is read, {previous} the time before"},
 		{Name: "every", Type: Span, Doc: "how often it is read; without it once, and the flow ends"},
@@ -59,7 +59,7 @@ var httpSource = Source{
 // httpSink sends rows to an address.
 var httpSink = Sink{
 	Name: "http", Doc: "an address that gets rows by POST, in batches with an idempotency key", Refuses: true,
-	Why: "a batch is sent again when its answer is lost: a server that keeps to the header Idempotency-Key has each row once",
+	Why: "a batch is sent again when its response is lost: a server that honours the Idempotency-Key header stores each row once",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the address"},
 		{Name: "batch", Type: Whole, Doc: "rows that are sent at once, as a JSON array; 100 by default, and with 1 the row itself"},

@@ -1,7 +1,6 @@
 package flow
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -207,11 +206,7 @@ func (c *compiler) expressionFault(n *yaml.Node, err error) {
 	}
 	if m := noFunction.FindStringSubmatch(said); m != nil {
 		at = max(0, strings.Index(strings.ToLower(n.Value), m[1]))
-		if near := dataflow.Nearest(m[1], slices.Sorted(maps.Keys(functions.All))); near != "" {
-			c.within(n, at, "there is no function %q: did you mean %q?", m[1], near)
-		} else {
-			c.within(n, at, "there is no function %q: docs/functions.md lists them", m[1])
-		}
+		c.within(n, at, "there is no function %q: %s", m[1], unknownFunction(m[1]))
 		return
 	}
 	if m := noParameter.FindStringSubmatch(said); m != nil {

@@ -101,7 +101,7 @@ func (s *Settings) program() []string {
 // execSource reads what a command prints.
 var execSource = Source{
 	Name: "exec", Doc: "lines that a command prints", Plain: (*Settings).plain, Timed: true, Ticks: true, Refuses: true,
-	Why: "what was printed is read once, but a command that is stopped with the flow, or fails, begins anew",
+	Why: "output is read once, but a command that fails or is stopped with the flow starts from scratch",
 	Settings: []Setting{
 		{Name: "command", Type: List, Required: true, Doc: "the program and its arguments, such as [journalctl, -f, -o, json]. No shell reads them"},
 		{Name: "every", Type: Span, Doc: "how often it runs; without it once, and the flow ends when it ends well"},

@@ -89,7 +89,7 @@ type Sink struct {
 // Sinks are what flows write to.
 var Sinks = []Sink{
 	{
-		Name: "kafka", Doc: "a topic, a JSON object a record, exactly once", Refuses: true,
+		Name: "kafka", Doc: "a topic, one JSON object per record, exactly once", Refuses: true,
 		Once: true, Why: "rows are in transactions, which end with their checkpoint: readers need isolation.level=read_committed",
 		Settings: []Setting{
 			{Name: "topic", Type: Text, Required: true, Doc: "the topic"},
@@ -112,8 +112,8 @@ var Sinks = []Sink{
 		},
 	},
 	{
-		Name: "delta", Doc: "a Delta table, exactly once; it is made if there is none", Typed: true, Refuses: true,
-		Once: true, Why: "each checkpoint is one version of the table, which knows its number",
+		Name: "delta", Doc: "a Delta table, exactly once; it is created if it does not exist", Typed: true, Refuses: true,
+		Once: true, Why: "each checkpoint commits one table version, which records the checkpoint's number",
 		Settings: []Setting{
 			{Name: "table", Type: Text, Required: true, Doc: "its name as in SQL, such as bronze.orders, its path below the cluster's lake, or a URL. Rows that come from a database without a step between keep it as it is there; {table} is its name then"},
 			{Name: "key", Type: List, Doc: "keep one row for each value of these columns, the newest by newest_by; without it rows are appended"},
@@ -160,7 +160,7 @@ var Sinks = []Sink{
 	databaseSink(mysql.Kind, "MySQL or MariaDB"),
 	{
 		Name: "console", Doc: "the standard output of the process that runs the flow, to look at rows",
-		Why: "rows are printed when they come, and come again after a failure",
+		Why: "rows are printed as they arrive, and are printed again after a failure",
 		Open: func(*Settings) stream.Sink {
 			return stream.Sink{Kind: "console", Format: "json", Driver: console{}}
 		},

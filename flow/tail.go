@@ -13,8 +13,8 @@ import (
 
 // tailSource follows logs.
 var tailSource = Source{
-	Name: "tail", Doc: "lines of logs that are written on and rotated", Refuses: true,
-	Plain: (*Settings).plain, Once: true, Why: "checkpoints hold the place in each log, and the older parts that were not read to their end",
+	Name: "tail", Doc: "lines of log files as they grow and are rotated", Refuses: true,
+	Plain: (*Settings).plain, Once: true, Why: "checkpoints hold the position in each log, and in rotated files that are not fully read",
 	Settings: []Setting{
 		{Name: "path", Type: Text, Required: true, Doc: "a log, or a pattern such as /var/log/app/*.log"},
 		namesSetting, exceptSetting, formatSetting, matchSetting,

@@ -7,8 +7,8 @@ import (
 
 // webhookSource takes what others send.
 var webhookSource = Source{
-	Name: "webhook", Doc: "what others POST to this cluster, answered when it is on the disk", Plain: (*Settings).asText, Timed: true, Ticks: true, Refuses: true,
-	Why: "what was acknowledged is read once, but a sender that did not hear so sends again: a step dedupe by an id of the sender drops that",
+	Name: "webhook", Doc: "HTTP POST requests, which are acknowledged once they are on disk", Plain: (*Settings).asText, Timed: true, Ticks: true, Refuses: true,
+	Why: "an acknowledged request is read once, but a sender that misses the acknowledgement sends it again: a dedupe step on an id from the sender drops the duplicate",
 	Settings: []Setting{
 		{Name: "address", Type: Text, Required: true, Doc: "where to listen, such as 127.0.0.1:8090. Other machines reach only addresses with a certificate, and a token or an HMAC key"},
 		{Name: "path", Type: Text, Required: true, Doc: "the path of the address, such as /orders"},

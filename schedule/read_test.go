@@ -66,7 +66,7 @@ func TestParse(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	task := func(s string) string { return "dag: d\ntasks:\n  a: {shell: ls}\n  b: " + s }
 	for _, tt := range []struct{ name, text, want string }{
-		{"no YAML", "dag: [", "x.yaml:1:1: this is no YAML"},
+		{"no YAML", "dag: [", "x.yaml:1:1: this is not valid YAML"},
 		{"no DAG", "- a", "x.yaml:1:1: the file holds no DAG"},
 		{"no name", "tasks: {a: {shell: ls}}", "x.yaml:1:1: the DAG has no name"},
 		{"no tasks", "dag: d", "has no tasks"},

@@ -77,7 +77,7 @@ is one commit. Without statements and -f they are read from the standard input.`
 			}
 			if o.Once == "" { // a task of a DAG is given all that its run knows
 				for _, name := range sql.Unused(text, o.Params) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "weir sql: --param %[1]s is of no use: the statements have no :%[1]s\n", name)
+					fmt.Fprintf(cmd.ErrOrStderr(), "weir sql: --param %[1]s is unused: the statements have no :%[1]s\n", name)
 				}
 			}
 			if format == "parquet" {

@@ -75,7 +75,7 @@ their end, with 1 when a flow has a mistake or failed for good.`,
 // agentSettings are those by which rows wait on the disk.
 func (o *agentOptions) agentSettings(secrets *secret.Store) ([]string, error) {
 	if o.buffer < 1<<20 {
-		return nil, fmt.Errorf("--buffer %s: rows wait on the disk until their sink has them: give them 1MB or more", &o.buffer)
+		return nil, fmt.Errorf("--buffer %s: the disk buffer of a sink must be 1MB or more", &o.buffer)
 	}
 	all := []string{flow.BufferSetting + "=" + strconv.FormatInt(int64(o.buffer), 10), seal.DirSetting + "=" + o.dir}
 	if o.key == "" {
@@ -83,7 +83,7 @@ func (o *agentOptions) agentSettings(secrets *secret.Store) ([]string, error) {
 	}
 	text, err := secrets.Reveal(o.key)
 	if err == nil && text == o.key {
-		err = errors.New("name the secret, secret:NAME or env:NAME: what stands on a command line others can read")
+		err = errors.New("name the secret, secret:NAME or env:NAME: other users can read a command line")
 	}
 	if err == nil {
 		_, err = seal.New(text)
@@ -195,7 +195,7 @@ func findFlows(files []string, flume string) (*finding, error) {
 				x.notes = append(x.notes, n.Error())
 			}
 		default:
-			return nil, fmt.Errorf("%s is no flow (.yaml) and no file of Flume's (.conf, .properties)", file)
+			return nil, fmt.Errorf("%s is neither a flow (.yaml) nor a Flume configuration (.conf, .properties)", file)
 		}
 	}
 	return x, nil
@@ -204,7 +204,7 @@ func findFlows(files []string, flume string) (*finding, error) {
 // submit starts flows, or lets them go on, and puts others to rest.
 func (a *agent) submit(ctx context.Context, found *finding) error {
 	if !slices.Equal(found.settings, a.settings) {
-		return errors.New("the files name other servers now: start the agent anew")
+		return errors.New("the files now name different servers: restart the agent")
 	}
 	for _, n := range found.notes {
 		if a.out.Linef("%s", n); a.opts.logFile != "-" {
@@ -230,7 +230,7 @@ func (a *agent) submit(ctx context.Context, found *finding) error {
 		if a.aside[i.ID] = true; i.Phase.Terminal() {
 			continue
 		}
-		a.out.Linef("%s is not named any more: it rests, and goes on when it is", i.Pipeline)
+		a.out.Linef("%s is no longer listed: it is suspended, and resumes when it is listed again", i.Pipeline)
 		if err := a.cluster.Jobs.Hold(ctx, i.ID); err != nil {
 			return fmt.Errorf("%s: %w", i.Pipeline, err)
 		}

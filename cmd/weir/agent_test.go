@@ -74,7 +74,7 @@ func TestAgentStartsAnew(t *testing.T) {
 		}
 		return said
 	}
-	if said := agent(changed); !strings.Contains(said, "bad is not named any more: it rests") {
+	if said := agent(changed); !strings.Contains(said, "bad is no longer listed: it is suspended") {
 		t.Errorf("of the flow that is not named it said\n%s", said)
 	}
 	if got, want := written("changed"), `{"id":1}`+"\n"+`{"id":200}`+"\n"; got != want {

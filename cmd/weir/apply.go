@@ -143,7 +143,7 @@ Parameters go to the flows that have them; others are as the files say.`,
 				}
 			})
 			if err == nil && bad > 0 {
-				return fmt.Errorf("%d of %d flows do not go by their files: WHY tells what to mend", bad, len(all))
+				return fmt.Errorf("%d of %d flows were not applied: the column WHY gives the reasons", bad, len(all))
 			}
 			return err
 		},
@@ -186,13 +186,13 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	}
 	i := slices.IndexFunc(listed.Jobs, func(j jobmanager.Info) bool { return string(j.Pipeline) == x.Flow && !j.Phase.Terminal() })
 	if i < 0 {
-		x.Does, x.Why = "start", "it does not run"
+		x.Does, x.Why = "start", "it is not running"
 		return
 	}
 	j := &listed.Jobs[i]
 	sum := sha256.Sum256(x.flow.Text())
 	if j.Pack == hex.EncodeToString(sum[:]) && maps.Equal(x.flow.Given(j.Params), x.params) {
-		x.Does, x.Why = "nothing", "it runs as the file says"
+		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
 	x.Preview = new(jobmanager.Preview)

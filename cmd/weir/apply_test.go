@@ -67,7 +67,7 @@ func TestApply(t *testing.T) {
 			}
 		}
 	}
-	if said, note, err := weir(t, "check", dir); err != nil || strings.Count(said, " is right\n") != 3 || note != filepath.Join(dir, "other.yaml")+" is no flow: it does not say flow: NAME\n" {
+	if said, note, err := weir(t, "check", dir); err != nil || strings.Count(said, " is valid\n") != 3 || note != "skipped: "+filepath.Join(dir, "other.yaml")+" is not a flow: it has no key flow: NAME\n" {
 		t.Errorf("%v\n%s%s", err, said, note)
 	}
 	if said, _, err := weir(t, "explain", dir); err != nil || strings.Count(said, "Each record counts exactly once") != 3 {

@@ -81,7 +81,7 @@ func TestFlowChanges(t *testing.T) {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)
 	}
 	version("[shop]", "sales: count(), last: max(till)")
-	if _, said, err := weir(t, "run", file, "-p", "2", "--job-manager", api.URL); err != nil || !strings.Contains(said, "goes on with this version, and keeps its state") {
+	if _, said, err := weir(t, "run", file, "-p", "2", "--job-manager", api.URL); err != nil || !strings.Contains(said, "is upgraded to this version and keeps its state") {
 		t.Errorf("weir run of a job that runs said %q: %v", said, err)
 	}
 	if printed, said, err := weir(t, "stop", "shops", "--drain", "--job-manager", api.URL); err != nil || printed != "" || !strings.Contains(said, "has finished") {

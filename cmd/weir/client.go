@@ -211,7 +211,7 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 		return nil, nil, fmt.Errorf("the job manager at %s went away before it answered, and may or may not have done it: weir list and weir history tell: %w", c.addr, errors.Unwrap(err))
 	}
 	if err != nil && strings.Contains(err.Error(), "malformed HTTP") { // as Go's client says it
-		return nil, nil, fmt.Errorf("%s speaks no HTTP: give --job-manager the address of page and REST, not the one at which members join", c.addr)
+		return nil, nil, fmt.Errorf("%s speaks no HTTP: give --job-manager the address of the web console and REST API, not the one at which nodes join", c.addr)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("no job manager answers at %s: start one with weir dev, or name it with --job-manager: %w", c.addr, errors.Unwrap(err))
@@ -235,7 +235,7 @@ func (c *client) answer(ctx context.Context, method, path string, body io.Reader
 			return nil, nil, err
 		}
 		if strings.Contains(string(b), "HTTP request to an HTTPS server") { // as Go's server says it
-			return nil, nil, fmt.Errorf("%s speaks TLS: say --tls-ca, or WEIR_TLS_CA", c.addr)
+			return nil, nil, fmt.Errorf("%s speaks TLS: set --tls-ca or WEIR_TLS_CA", c.addr)
 		}
 		return nil, nil, fmt.Errorf("%s answers %s: is a job manager there? --job-manager names it", c.addr, resp.Status)
 	}
@@ -356,7 +356,7 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 		fmt.Fprintf(w, "trouble: %s\n", trouble)
 	}
 	if len(j.Slowest) > 0 {
-		fmt.Fprintf(w, "slowest: %s, which the others wait for\n", joined(j.Slowest))
+		fmt.Fprintf(w, "bottleneck: %s, which causes the backpressure\n", joined(j.Slowest))
 	}
 	fmt.Fprintln(w, "\nOPERATOR\tIN\tOUT\tIN/S\tOUT/S\tBUSY\tBACKPRESSURED\tLAG\tSTATE BYTES")
 	for _, o := range j.Operators {
@@ -449,7 +449,7 @@ func (c *client) stopCommand() *cobra.Command {
 			}
 			err = c.epoch(cmd.Context(), what, "/jobs/"+url.PathEscape(args[0])+"/stop", bytes.NewReader(b))
 			if err == nil && drain {
-				c.said.Linef("%s has finished: its timers and windows have fired, and all is committed", args[0])
+				c.said.Linef("%s has finished: its timers and windows have fired, and all output is committed", args[0])
 			}
 			return err
 		},
@@ -464,10 +464,10 @@ func (c *client) rescaleCommand() *cobra.Command {
 		Use: "rescale JOB | PIPELINE -p N", Short: "Give a job another parallelism while it runs", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("parallelism") && parallelism == 0 {
-				return fmt.Errorf("weir rescale: say how many subtasks operators are to have: weir rescale %s -p 4", args[0])
+				return fmt.Errorf("weir rescale: give the new parallelism, as in weir rescale %s -p 4", args[0])
 			}
 			if parallelism < 1 {
-				return fmt.Errorf("weir rescale: --parallelism %d: say how many subtasks operators are to have, at least 1", parallelism)
+				return fmt.Errorf("weir rescale: --parallelism %d: want at least 1", parallelism)
 			}
 			var s rest.Savepoint
 			path := fmt.Sprintf("/jobs/%s/rescaling?parallelism=%d", url.PathEscape(args[0]), parallelism)
@@ -479,7 +479,7 @@ func (c *client) rescaleCommand() *cobra.Command {
 				if s.Epoch != 0 {
 					from = fmt.Sprint("checkpoint ", s.Epoch)
 				}
-				fmt.Fprintf(w, "%s goes on at parallelism %d from %s\n", s.Job, parallelism, from)
+				fmt.Fprintf(w, "%s continues at parallelism %d from %s\n", s.Job, parallelism, from)
 			})
 		},
 	}
@@ -496,7 +496,7 @@ func (c *client) epochCommand(verb, path, short string) *cobra.Command {
 				if err := c.call(cmd.Context(), "DELETE", fmt.Sprintf("/pipelines/%s/savepoints/%d", url.PathEscape(args[0]), dispose), nil, new(struct{})); err != nil {
 					return err
 				}
-				return c.print(map[string]any{"pipeline": args[0], "disposed": dispose}, func(w io.Writer) { fmt.Fprintf(w, "savepoint %d of %s is gone\n", dispose, args[0]) })
+				return c.print(map[string]any{"pipeline": args[0], "disposed": dispose}, func(w io.Writer) { fmt.Fprintf(w, "savepoint %d of %s is deleted\n", dispose, args[0]) })
 			}
 			return c.epoch(cmd.Context(), "taking a "+verb+" of "+args[0], "/jobs/"+url.PathEscape(args[0])+"/"+path, nil)
 		},

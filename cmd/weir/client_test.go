@@ -96,7 +96,7 @@ func TestPortOfMembers(t *testing.T) {
 	}
 	defer p.Close()
 	c := &client{addr: p.Address(), patience: time.Minute}
-	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "not the one at which members join") {
+	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "not the one at which nodes join") {
 		t.Errorf("error %v", err)
 	}
 }

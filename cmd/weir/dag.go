@@ -82,7 +82,7 @@ func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, erro
 		return os.ReadFile(filepath.Join(filepath.Dir(path), name))
 	})
 	if err != nil {
-		return nil, err
+		return nil, orWrongKind(err, path, dagFile)
 	}
 	return []schedule.DAG{*d}, nil
 }
@@ -136,6 +136,9 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 // upload builds a pack where a folder or a flow is named, and uploads it.
 func (c *client) upload(ctx context.Context, said io.Writer, job string) (string, error) {
 	path, remove, err := packOf(ctx, said, job)
+	if errors.As(err, new(wrongKindError)) {
+		return "", err
+	}
 	if err != nil {
 		return "", fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (%s) or the folder of a job", job, err, pack.Suffix)
 	}
@@ -323,7 +326,7 @@ func (c *client) dagClearCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "clear DAG RUN [TASK...]", Short: "Let tasks and all behind them run again; without names, those that failed", Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "clear"), map[string][]string{"tasks": args[2:]}, new(struct{})), "run %s of %s goes on", args[1], args[0])
+			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "clear"), map[string][]string{"tasks": args[2:]}, new(struct{})), "run %s of %s is cleared and continues", args[1], args[0])
 		},
 	}
 }
@@ -356,7 +359,7 @@ days it changes the one under way: --pause holds it, no flag lets it go on, --st
 that began go on.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if stop {
-				return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0], "backfill"), nil, new(struct{})), "no more runs of %s begin for it", args[0])
+				return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0], "backfill"), nil, new(struct{})), "the backfill of %s is stopped", args[0])
 			}
 			if q.To = cmp.Or(q.To, q.From); !cmd.Flags().Changed("at-once") && q.From == "" {
 				q.AtOnce = 0
@@ -407,15 +410,15 @@ func (c *client) dagLogsCommand() *cobra.Command {
 
 func (c *client) dagPoolCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "pool [NAME PLACES]", Short: "Bound how many tasks of a pool run at once; 0 places: no bound", Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
+		Use: "pool [NAME SLOTS]", Short: "Bound how many tasks of a pool run at once; 0 places: no bound", Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return errors.New("say how many places the pool has")
+				return errors.New("give the number of slots of the pool")
 			}
 			return nil
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return c.done(c.call(cmd.Context(), "PUT", "/pools/"+url.PathEscape(args[0]), strings.NewReader(`{"places": `+args[1]+`}`), new(struct{})), "pool %s has %s places", args[0], args[1])
+				return c.done(c.call(cmd.Context(), "PUT", "/pools/"+url.PathEscape(args[0]), strings.NewReader(`{"places": `+args[1]+`}`), new(struct{})), "pool %s has %s slots", args[0], args[1])
 			}
 			var all struct {
 				Pools map[string]int `json:"pools"`
@@ -424,7 +427,7 @@ func (c *client) dagPoolCommand() *cobra.Command {
 				return err
 			}
 			return c.print(all, func(w io.Writer) {
-				fmt.Fprintln(w, "POOL\tPLACES\t")
+				fmt.Fprintln(w, "POOL\tSLOTS\t")
 				for name, places := range all.Pools {
 					fmt.Fprintf(w, "%s\t%d\t\n", name, places)
 				}

@@ -139,7 +139,7 @@ func (a dagAPI) look(name string, f func(*book.State, *book.DAG) error) (err err
 	a.c.Book().Look(func(s *book.State) {
 		d := s.DAGs[name]
 		if d == nil {
-			err = noSuch{fmt.Errorf("there is no DAG %q: weir dag list has them", name)}
+			err = noSuch{fmt.Errorf("there is no DAG %q: weir dag list shows all DAGs", name)}
 			return
 		}
 		err = f(s, d)
@@ -392,7 +392,7 @@ func (a dagAPI) find(r *http.Request, f func(*book.State, *book.Run) error) erro
 		}
 		switch len(of) {
 		case 0:
-			return noSuch{fmt.Errorf("%s has no run %q: weir dag runs %s has them", name, id, name)}
+			return noSuch{fmt.Errorf("%s has no run %q: weir dag runs %s shows its runs", name, id, name)}
 		case 1:
 			return f(s, of[0])
 		}
@@ -428,7 +428,7 @@ func (a dagAPI) clear(r *http.Request) (any, error) {
 			slices.Sort(c.Tasks)
 		}
 		if len(c.Tasks) == 0 {
-			return fmt.Errorf("nothing failed in run %s: name the tasks that are to run again", run.ID)
+			return fmt.Errorf("nothing failed in run %s: name the tasks to run again", run.ID)
 		}
 		return nil
 	})
@@ -569,7 +569,7 @@ func (a dagAPI) pool(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if q.Places < 0 {
-		return nil, fmt.Errorf("a pool has no %d places: 0 takes it away", q.Places)
+		return nil, fmt.Errorf("a pool cannot have %d slots: 0 removes the limit", q.Places)
 	}
 	return a.do(book.Command{Pool: &book.Pool{Name: r.PathValue("pool"), Places: q.Places}})
 }

@@ -103,7 +103,7 @@ type dev struct {
 	loaded   <-chan error            // its result; nil when there is none to wait for
 }
 
-var errKeepNone = errors.New("--keep-jobs 0: at least one job that is over is remembered; -1 keeps all")
+var errKeepNone = errors.New("--keep-jobs 0: at least one ended job is kept; -1 keeps all")
 
 func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (err error) {
 	if o.keepJobs == 0 {
@@ -338,7 +338,7 @@ func (d *dev) submit(ctx context.Context, jobs []packed) error {
 		case live != nil: // also to commit the end of its input
 			d.cluster.Jobs.Continue(live.ID)
 		case ended:
-			d.out.Linef("%s has finished, for all its sources ended: under another name it begins anew", job.Name)
+			d.out.Linef("%s has finished because all its sources ended: run it under another name to start from scratch", job.Name)
 		}
 	}
 	return nil
@@ -360,7 +360,7 @@ func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[s
 		case err != nil:
 			return err
 		case live != nil:
-			d.out.Linef("%s goes on with the new code as %s", job.Name, id)
+			d.out.Linef("%s continues with the new code as %s", job.Name, id)
 			return nil
 		default:
 			d.out.Linef("%s runs as %s", job.Name, id)
@@ -369,7 +369,7 @@ func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[s
 	}
 	renewed, err := d.cluster.Renew(ctx, req, job.Name)
 	if renewed && err == nil {
-		d.out.Linef("%s goes on with the parameters given", job.Name)
+		d.out.Linef("%s continues with the new parameters", job.Name)
 	}
 	return err
 }
@@ -397,7 +397,7 @@ func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 		return "", fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (.wj) or the folder of a job", job, err)
 	}
 	if !st.IsDir() && !isFlow(job) {
-		return job, nil
+		return job, checkPack(job)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err

@@ -62,7 +62,7 @@ func (c *brokerChild) keep(ctx context.Context) error {
 			<-ended // as it was told to
 			return err
 		case err := <-ended:
-			fmt.Fprintf(c.log, "the broker ended by itself (%v) and is started again\n", err)
+			fmt.Fprintf(c.log, "the broker exited (%v) and is restarting\n", err)
 		}
 		for {
 			_, err := c.start(ctx)

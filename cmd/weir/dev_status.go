@@ -29,7 +29,7 @@ func (s *status) show(started time.Time, infos []jobmanager.Info, feed *load.Fee
 	for _, i := range infos {
 		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != s.told[i.ID] {
 			s.told[i.ID] = i.Reason
-			s.Linef("%s failed and is tried again: %s", i.Pipeline, i.Reason)
+			s.Linef("%s failed and is restarting: %s", i.Pipeline, i.Reason)
 		}
 		if i.Phase == fsm.Running && i.Trouble != "" && i.Trouble != s.told[i.ID] {
 			s.told[i.ID] = i.Trouble

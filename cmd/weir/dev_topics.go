@@ -83,7 +83,7 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	for _, t := range made.Sorted() {
 		switch {
 		case t.Err == nil:
-			d.out.Linef("made the topic %s", t.Topic)
+			d.out.Linef("created topic %s", t.Topic)
 		case !errors.Is(t.Err, kerr.TopicAlreadyExists):
 			return fmt.Errorf("topic %s: %w", t.Topic, t.Err)
 		}

@@ -163,7 +163,7 @@ func (r *refusedOf) named(ids []string) (out []flow.Refusal, err error) {
 	for _, id := range ids {
 		i := slices.IndexFunc(r.open, func(x flow.Refusal) bool { return x.ID == id })
 		if i < 0 {
-			return nil, fmt.Errorf("no record %s waits: weir errors list shows those that do; it may have been put back or be done with", id)
+			return nil, fmt.Errorf("there is no pending dead letter %s: it may have been replayed or marked as done; weir errors list shows the pending ones", id)
 		}
 		if !slices.ContainsFunc(out, func(x flow.Refusal) bool { return x.ID == id }) {
 			out = append(out, r.open[i])
@@ -211,7 +211,7 @@ was put back waits no more, and what is refused again waits anew. What cannot go
 				}
 			}
 			return c.print(map[string]any{"put_back": len(some), "waiting": len(r.open), "stay": stay}, func(w io.Writer) {
-				fmt.Fprintf(w, "put back: %d, waiting now: %d\n", len(some), len(r.open))
+				fmt.Fprintf(w, "replayed: %d, pending: %d\n", len(some), len(r.open))
 				for _, why := range stay {
 					fmt.Fprintln(w, why)
 				}
@@ -238,7 +238,7 @@ func (c *client) errorsDone() *cobra.Command {
 				return err
 			}
 			if len(some) == 0 {
-				return errors.New("name the records that are done with: weir errors list shows them")
+				return errors.New("name the dead letters to mark as done: weir errors list shows their IDs")
 			}
 			for i := range some {
 				some[i].Reason = flow.Done
@@ -247,7 +247,7 @@ func (c *client) errorsDone() *cobra.Command {
 				return err
 			}
 			return c.print(map[string]int{"done": len(some), "waiting": len(r.open) - len(some)}, func(w io.Writer) {
-				fmt.Fprintf(w, "done with: %d, waiting now: %d\n", len(some), len(r.open)-len(some))
+				fmt.Fprintf(w, "marked as done: %d, pending: %d\n", len(some), len(r.open)-len(some))
 			})
 		},
 	}
@@ -280,9 +280,9 @@ func (c *client) putBack(cmd *cobra.Command, r *refusedOf, some []flow.Refusal) 
 		return err
 	}
 	if j.Resumed != nil {
-		return errors.New("other records were put back meanwhile: run it again")
+		return errors.New("another replay ran in the meantime: run the command again")
 	}
-	return c.during(fmt.Sprintf("working on %d refused records, as job %s", len(some), id), func() error { return c.awaitEnd(ctx, id) })
+	return c.during(fmt.Sprintf("processing %d dead letters as job %s", len(some), id), func() error { return c.awaitEnd(ctx, id) })
 }
 
 // awaitEnd waits until a job is finished.
@@ -294,13 +294,13 @@ func (c *client) awaitEnd(ctx context.Context, id string) error {
 		}
 		if j.Reason != "" && j.Reason != said && !j.Phase.Terminal() {
 			said = j.Reason
-			c.said.Linef("job %s failed and is tried again (weir cancel %s ends it): %s", id, id, firstLine(said))
+			c.said.Linef("job %s failed and is restarting (weir cancel %s ends it): %s", id, id, firstLine(said))
 		}
 		switch j.Phase {
 		case fsm.Finished:
 			return nil
 		case fsm.Failed, fsm.Canceled:
-			return fmt.Errorf("%s is %s: %s: what it did not put back still waits", id, j.Phase, j.Reason)
+			return fmt.Errorf("%s is %s: %s: the dead letters that it did not replay are still pending", id, j.Phase, j.Reason)
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
 			return err

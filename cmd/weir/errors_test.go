@@ -79,17 +79,17 @@ func putBack(t *testing.T, output, brokers string) {
 	}
 
 	write("prices.yaml", places.Replace(strings.Replace(mended, "PRICE", `replace(price, ',', '.')`, 1)))
-	if said := run("errors", "replay", file); said != "put back: 3, waiting now: 2\n" {
+	if said := run("errors", "replay", file); said != "replayed: 3, pending: 2\n" {
 		t.Error(said)
 	}
 	again := listed()
 	if len(again) != 2 || again[0].Offset != 3 || again[1].Offset != 4 || again[1].ID == all[2].ID || again[1].Split != all[2].Split {
 		t.Errorf("refused again: %+v", again)
 	}
-	if _, _, err := weir(t, "errors", "replay", file, all[0].ID, "--job-manager", c.api); err == nil || !strings.Contains(err.Error(), "may have been put back") {
+	if _, _, err := weir(t, "errors", "replay", file, all[0].ID, "--job-manager", c.api); err == nil || !strings.Contains(err.Error(), "may have been replayed") {
 		t.Errorf("put back twice: %v", err)
 	}
-	if said := run("errors", "done", file, again[0].ID); said != "done with: 1, waiting now: 1\n" || len(listed()) != 1 {
+	if said := run("errors", "done", file, again[0].ID); said != "marked as done: 1, pending: 1\n" || len(listed()) != 1 {
 		t.Error(said)
 	}
 	rows := linesIn(t, filepath.Join(dir, "out"))

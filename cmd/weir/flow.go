@@ -30,7 +30,8 @@ func readFlow(path string) (*flow.Flow, error) {
 	if err != nil {
 		return nil, err
 	}
-	return flow.Parse(path, text)
+	f, err := flow.Parse(path, text)
+	return f, orWrongKind(err, path, flowFile)
 }
 
 // flowFiles returns the files that are named, and those of the flows below folders that are. others are the YAML
@@ -56,7 +57,10 @@ func flowFiles(places ...string) (files, others []string, err error) {
 			return nil
 		})
 		if err == nil && len(files) == before {
-			err = fmt.Errorf("%s holds no flow: a YAML file that begins with flow: NAME", at)
+			err = fmt.Errorf("%s contains no flow: a flow is a YAML file that begins with flow: NAME", at)
+			if len(others) > 0 {
+				err = fmt.Errorf("%w; %w", err, notAFlow(others[len(others)-1]))
+			}
 		}
 		if err != nil {
 			return nil, nil, err
@@ -69,7 +73,7 @@ func flowFiles(places ...string) (files, others []string, err error) {
 func buildFlow(cmd *cobra.Command, file, out, sign string) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if f.Name != "output" && f.Name != "sign" && cmd.InheritedFlags().Lookup(f.Name) == nil {
-			err = fmt.Errorf("--%s is for jobs of Go, and %s is a flow", f.Name, file)
+			err = fmt.Errorf("--%s applies to Go jobs, and %s is a flow", f.Name, file)
 		}
 	})
 	if err != nil {
@@ -116,14 +120,14 @@ func checkCommand() *cobra.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return errors.New("weir check: name the files of flows, or a folder of them")
+				return errors.New("weir check: name flow files, or a folder that contains them")
 			}
 			files, others, err := flowFiles(args...)
 			if err != nil {
 				return err
 			}
 			for _, path := range others {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s is no flow: it does not say flow: NAME\n", path)
+				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", notAFlow(path))
 			}
 			all := flow.Faults{}
 			for _, path := range files {
@@ -132,12 +136,14 @@ func checkCommand() *cobra.Command {
 					_, err = f.Cases()
 				}
 				var faults flow.Faults
-				if err != nil && !errors.As(err, &faults) {
+				if errors.As(err, new(wrongKindError)) && (asJSON || len(files) > 1) { // one mistake among the others
+					faults = flow.Faults{{File: path, Line: 1, Column: 1, Text: err.Error()}}
+				} else if err != nil && !errors.As(err, &faults) {
 					return err
 				}
 				all = append(all, faults...)
 				if err == nil && !asJSON {
-					fmt.Fprintf(cmd.OutOrStdout(), "%s is right\n", path)
+					fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", path)
 				}
 			}
 			if asJSON {

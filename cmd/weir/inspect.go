@@ -153,7 +153,7 @@ func inspectRaft(w io.Writer, dir string, asJSON bool) error {
 func inspectPack(w io.Writer, path string, asJSON bool) error {
 	m, err := pack.Open(path)
 	if err != nil {
-		return err
+		return orWrongKind(err, path, packFile)
 	}
 	by, err := pack.SignedBy(path)
 	if err != nil {

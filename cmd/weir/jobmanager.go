@@ -99,7 +99,7 @@ two clusters would run the same jobs.`,
 			if err := errors.Join(local.RecoverJobManager(dir), unlock()); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the job manager in %s is the only one of its cluster now: start it\n", dir)
+			fmt.Fprintf(cmd.OutOrStdout(), "the job manager in %s is now the only member of its cluster: start it\n", dir)
 			return nil
 		},
 	}
@@ -155,7 +155,7 @@ func runJobManager(ctx context.Context, o managerOptions, out io.Writer) (err er
 		return err
 	}
 	defer stop()
-	m.out.Linef("page and REST %s   data %s", at, o.dir)
+	m.out.Linef("web console and REST %s   data %s", at, o.dir)
 	m.out.Linef("task managers join at %s", jm.Address())
 	return m.watch(ctx, jm, interrupted)
 }
@@ -230,7 +230,7 @@ func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <
 			tick.Reset(clock.InStep(clock.Wall(), time.Second))
 			continue
 		case <-jm.Removed():
-			m.out.Linef("this job manager was removed from its cluster; started again, it joins again")
+			m.out.Linef("this job manager was removed from its cluster; it rejoins if it is started again")
 			return nil // no failure, or a service manager would do just that
 		case err := <-jm.Failed():
 			return err
@@ -238,7 +238,7 @@ func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <
 		case <-ctx.Done():
 		}
 		if c == nil || !jm.Alone() {
-			m.out.Linef("stopped; the other job managers go on")
+			m.out.Linef("stopped; the other job managers keep running")
 			return nil
 		}
 		return suspend(context.WithoutCancel(ctx), c, m.out, interrupted, "weir jobmanager --dir "+m.opts.dir)

@@ -30,7 +30,7 @@ errors: {files: %q}
 		t.Errorf("refused: %s", said)
 	}
 	write(`(?P<sku>\w+) (?P<n>\w+)`)
-	if said := run("errors", "replay", file); said != "put back: 1, waiting now: 0\n" {
+	if said := run("errors", "replay", file); said != "replayed: 1, pending: 0\n" {
 		t.Error(said)
 	}
 	got := linesIn(t, out)

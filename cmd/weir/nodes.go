@@ -79,9 +79,9 @@ func (c *client) drainNodeCommand() *cobra.Command {
 			if err := c.call(cmd.Context(), method, path, nil, new(struct{})); err != nil {
 				return err
 			}
-			text := args[0] + " takes subtasks again"
+			text := args[0] + " accepts subtasks again"
 			if !undo {
-				text = args[0] + " is empty and takes no more: stop it, or say --undo"
+				text = args[0] + " is drained: stop it, or use --undo to return it to service"
 				if err := c.during("jobs are leaving "+args[0]+" and tasks end there", func() error { return c.empty(cmd.Context(), args[0]) }); err != nil {
 					return err
 				}
@@ -140,7 +140,7 @@ func (c *client) removeNodeCommand() *cobra.Command {
 			if err := c.call(cmd.Context(), "DELETE", "/jobmanagers/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
 				return err
 			}
-			return c.print(map[string]string{"removed": args[0]}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is no job manager of the cluster any more") })
+			return c.print(map[string]string{"removed": args[0]}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is no longer a job manager of the cluster") })
 		},
 	}
 }

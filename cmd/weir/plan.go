@@ -23,7 +23,7 @@ ran last, and starts nothing. It lists which state is kept, evolved, dropped and
 and ends with an error if the new version would lose any of it or could not go on.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if against == "" {
-				return errors.New("weir plan: say with --against which job or pipeline it is to go on from: weir list shows them")
+				return errors.New("weir plan: name the job or pipeline to compare with in --against: weir list shows them")
 			}
 			if err := parsePairs("parameter", args[1:], req.Params); err != nil {
 				return err

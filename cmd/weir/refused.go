@@ -28,7 +28,7 @@ func (c *client) readRefused(ctx context.Context, to stream.Sink) (all []flow.Re
 	add := func(line []byte) error {
 		var r flow.Refusal
 		if err := json.Unmarshal(line, &r); err != nil || r.Step == "" {
-			return fmt.Errorf("the error output holds %.80q, which no flow wrote", line)
+			return fmt.Errorf("the dead-letter queue holds %.80q, which no flow wrote", line)
 		}
 		all = append(all, r)
 		return nil
@@ -52,12 +52,12 @@ func (c *client) readRefused(ctx context.Context, to stream.Sink) (all []flow.Re
 	case delta.Kind:
 		return c.refusedRows(ctx, to.Options["path"])
 	}
-	return nil, errors.New("the error output is the console, which keeps nothing: name another, such as errors: {files: {path: refused}}")
+	return nil, errors.New("the dead-letter queue is the console, which keeps nothing: name another sink, such as errors: {files: {path: refused}}")
 }
 
 func refusedFiles(folder string, add func([]byte) error) error {
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there is no folder %s here: nothing was refused yet, or the flow runs on another machine or in another folder", folder)
+		return fmt.Errorf("there is no folder %s here: there are no dead letters yet, or the flow runs on another machine or in another folder", folder)
 	}
 	names, err := filepath.Glob(filepath.Join(folder, "part-*.jsonl"))
 	if err != nil {

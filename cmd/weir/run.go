@@ -54,7 +54,7 @@ func (c *client) runCommand() *cobra.Command {
 					return err
 				}
 				if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
-					c.said.Linef("%s goes on with this version, and keeps its state", j.ID)
+					c.said.Linef("%s is upgraded to this version and keeps its state", j.ID)
 				} else if j.Resumed != nil {
 					c.said.Linef("%s %v", j.ID, j.Resumed)
 				}
@@ -151,9 +151,9 @@ func firstOutput(j *jobmanager.Info) string {
 		}
 		every := j.Options.Checkpoint.Interval
 		if every < 0 {
-			return fmt.Sprintf("%s runs; what it writes is seen after weir checkpoint %s", j.ID, j.ID)
+			return fmt.Sprintf("%s is running; its output becomes visible after weir checkpoint %s", j.ID, j.ID)
 		}
-		return fmt.Sprintf("%s runs; what it writes is seen at each checkpoint, every %v", j.ID, every)
+		return fmt.Sprintf("%s is running; its output becomes visible at each checkpoint, every %v", j.ID, every)
 	}
 	return ""
 }
@@ -223,7 +223,7 @@ func packOf(ctx context.Context, said io.Writer, arg string) (path string, remov
 		return "", nil, err
 	}
 	if !st.IsDir() && !isFlow(arg) {
-		return arg, func() {}, nil
+		return arg, func() {}, checkPack(arg)
 	}
 	tmp, err := os.CreateTemp("", "*"+pack.Suffix)
 	if err != nil {

@@ -35,7 +35,7 @@ func (d *dev) serve(keys *cluster.Keys) (stop func(), err error) {
 	d.cluster.Serve(api)
 	stop, at, err := serveAPI(d.opts.listen, keys, api)
 	if err == nil {
-		d.out.Linef("page and REST %s   kafka %s   data %s", at, d.brokers, d.opts.dir)
+		d.out.Linef("web console and REST %s   kafka %s   data %s", at, d.brokers, d.opts.dir)
 	}
 	return stop, err
 }

@@ -60,7 +60,7 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 	mu.Lock()
 	mended = true
 	mu.Unlock()
-	if said := run("errors", "replay", file); said != "put back: 2, waiting now: 0\n" || got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
+	if said := run("errors", "replay", file); said != "replayed: 2, pending: 0\n" || got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
 		t.Errorf("%s, arrived: %v", said, got)
 	}
 	for _, row := range [][]string{{"sku=b"}, {"source " + in + ":2"}} {

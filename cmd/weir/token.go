@@ -46,7 +46,7 @@ func (c *client) createTokenCommand() *cobra.Command {
 			if err := c.call(cmd.Context(), "POST", "/tokens", bytes.NewReader(b), &t); err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "says it with --token or WEIR_TOKEN; it is not shown again")
+			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
 			return c.print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}

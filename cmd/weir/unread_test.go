@@ -63,11 +63,11 @@ errors: {retry: {times: 2, within: 30ms}, then: {files: %q}}
 		!strings.Contains(all[0].Reason, "503") || !strings.Contains(all[1].Reason, "503") || !strings.Contains(all[1].Reason, "tried 3 times") {
 		t.Fatalf("refused: %+v", all)
 	}
-	if said := run("errors", "replay", file); said != "put back: 2, waiting now: 2\n" {
+	if said := run("errors", "replay", file); said != "replayed: 2, pending: 2\n" {
 		t.Error(said)
 	}
 	well.Store(true)
-	if said := run("errors", "replay", file); said != "put back: 2, waiting now: 0\n" {
+	if said := run("errors", "replay", file); said != "replayed: 2, pending: 0\n" {
 		t.Error(said)
 	}
 	var names []string

@@ -40,7 +40,7 @@ the parallelism and parameters, stays as it was.`,
 			}); err != nil {
 				return err
 			}
-			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s goes on with the new version, of %s\n", made.ID, where(args[1])) })
+			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.ID, where(args[1])) })
 		},
 	}
 	f := cmd.Flags()

@@ -33,7 +33,7 @@ func TestUsage(t *testing.T) {
 		{"table optimise x", `weir table has no command "optimise": did you mean optimize?`},
 		{"inspect manifset x", `weir inspect has no command "manifset": did you mean manifest?`},
 		{"bench mainjobs", `weir bench has no command "mainjobs": did you mean mainjob?`},
-		{"build x.yaml --fix", "--fix is for jobs of Go, and x.yaml is a flow"},
+		{"build x.yaml --fix", "--fix applies to Go jobs, and x.yaml is a flow"},
 		{"run x --paralelism 2", "weir run has no flag --paralelism: did you mean --parallelism?"},
 		{"build --fixx x", "weir build has no flag --fixx: did you mean --fix?"},
 		{"--versoin", "weir has no flag --versoin"},
@@ -42,14 +42,14 @@ func TestUsage(t *testing.T) {
 		{"run x --checkpoint-interval 5", `weir run: --checkpoint-interval "5": want a time with its unit, such as 5s`},
 		{"run x --checkpoint-interval soon", `weir run: --checkpoint-interval "soon": want a time such as 10s`},
 		{"dev --state-budget 5GB", `weir dev: --state-budget "5GB": want a size such as 512MiB or 1GiB`},
-		{"dev --keep-jobs 0", "--keep-jobs 0: at least one job that is over is remembered; -1 keeps all"},
+		{"dev --keep-jobs 0", "--keep-jobs 0: at least one ended job is kept; -1 keeps all"},
 		{"cancel", "0 arguments for weir cancel: want weir cancel JOB | PIPELINE"},
 		{"list x y", "2 arguments for weir list: want weir list"},
 		{"list -o xml", `--output "xml": want table or json`},
 		{"version -o xml", `--output "xml": want table or json`},
 		{"run /nowhere/x", "job /nowhere/x: stat /nowhere/x: no such file or directory: name a flow (.yaml), a pack (.wj) or the folder of a job"},
 		{"list --job-manager 127.0.0.1:1", "no job manager answers at 127.0.0.1:1: start one with weir dev, or name it with --job-manager"},
-		{"plan x", "weir plan: say with --against which job"},
+		{"plan x", "weir plan: name the job or pipeline to compare with in --against"},
 		{"list --job-manager a b:1", "1 arguments for weir list"},
 	} {
 		_, _, err := weir(t, strings.Fields(tt.args)...)
@@ -96,10 +96,10 @@ func TestClientRefusals(t *testing.T) {
 		t.Errorf("a job manager that dies meanwhile: error %v", err)
 	}
 	now = "any"
-	if _, _, err := weir(t, "rescale", "x", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "are to have: weir rescale x -p 4") {
+	if _, _, err := weir(t, "rescale", "x", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "as in weir rescale x -p 4") {
 		t.Errorf("rescale without a number: %v", err)
 	}
-	if _, _, err := weir(t, "rescale", "x", "-p", "0", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: say how many") {
+	if _, _, err := weir(t, "rescale", "x", "-p", "0", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: want at least 1") {
 		t.Errorf("rescale without a parallelism: error %v", err)
 	}
 }

@@ -63,7 +63,7 @@ func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
 		} else if strings.Contains(said, "cannot start any token") {
 			said = "text that begins with @, % or ` needs quotes"
 		}
-		r.At(at, "this is no YAML: %s", said)
+		r.At(at, "this is not valid YAML: %s", said)
 		return nil
 	}
 	if len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {

@@ -110,7 +110,7 @@ func (m *Mux) admit(r *http.Request, needs token.Role) (who token.Caller, code i
 		return who, 0, nil
 	}
 	if who, err = m.keeper.Who(said(r)); err != nil {
-		return who, http.StatusUnauthorized, fmt.Errorf("%w, and this needs the role %s: say a token that has it with --token or WEIR_TOKEN, or the cluster's secret with --secret-file", err, needs)
+		return who, http.StatusUnauthorized, fmt.Errorf("%w, and this needs the role %s: pass a token that has it with --token or WEIR_TOKEN, or the cluster's secret with --secret-file", err, needs)
 	}
 	if !who.Role.Allows(needs) {
 		return who, http.StatusForbidden, fmt.Errorf("%s has the role %s, and this needs the role %s: ask an admin of the cluster for a token that has it", who.Name, who.Role, needs)

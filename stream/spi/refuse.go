@@ -52,5 +52,5 @@ func (e *Env) Refuse(b Batch, i int, r Refusal) error {
 		e.DeadLetter(Rejected{Source: r.Sink, Offset: -1, Error: r.Err.Error(), Key: r.Key, Value: r.Value}, b.Head().Times[i])
 		return nil
 	}
-	return fmt.Errorf("%w: the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them", r.Err)
+	return fmt.Errorf("%w: errors: drop in a flow drops such rows, and errors: {files: {path: ...}} keeps them; in Go the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them", r.Err)
 }

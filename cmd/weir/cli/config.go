@@ -159,7 +159,7 @@ func readConfig(flags *pflag.FlagSet, path string, notes io.Writer) error {
 		case !f.Changed:
 			err = setKey(flags, f, value)
 		case f.Annotations[byVariable] != nil:
-			fmt.Fprintf(notes, "weir: %s:%d: %s is not used, for the variable %s is set\n", path, key.Line, f.Name, Variable(f.Name))
+			fmt.Fprintf(notes, "weir: %s:%d: %s is ignored because the variable %s is set\n", path, key.Line, f.Name, Variable(f.Name))
 		}
 		said[key.Value] = key.Line
 		if err != nil {
@@ -219,7 +219,7 @@ func scalars(nodes ...*yaml.Node) (texts []string, err error) {
 	for _, n := range nodes {
 		switch n = resolve(n); {
 		case n.Kind != yaml.ScalarNode:
-			return nil, errors.New("a list or a map stands where one value is due: write the value, in quotes if it begins with [ or {")
+			return nil, errors.New("found a list or a map where one value is expected: write the value, in quotes if it begins with [ or {")
 		case isNull(n):
 			return nil, errors.New(`a value is missing: give one, "" for an empty one, or leave it out`)
 		case !strings.HasPrefix(n.ShortTag(), "!!"):

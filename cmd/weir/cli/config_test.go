@@ -63,7 +63,7 @@ func TestByFile(t *testing.T) {
 		{"an empty one", "# nothing\n", "", nil, "here 6 1s [] []"},
 		{"one value of many", "join: a:1,b:1", "", nil, "here 6 1s [a:1 b:1] []"},
 		{"spaces behind commas", "join: a:1, b:1", "", nil, "here 6 1s [a:1 b:1] []"},
-		{"a variable", file, "5s", nil, "there 2 5s [a:1 b:1] [connections.kafka.default.bootstrap.servers=c:1] 3: wait-for is not used, for the variable WEIR_WAIT_FOR is set\n"},
+		{"a variable", file, "5s", nil, "there 2 5s [a:1 b:1] [connections.kafka.default.bootstrap.servers=c:1] 3: wait-for is ignored because the variable WEIR_WAIT_FOR is set\n"},
 		{"a flag", file, "5s", []string{"--wait-for", "7s", "--join", "d:1"}, "there 2 7s [d:1] [connections.kafka.default.bootstrap.servers=c:1]"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -166,12 +166,12 @@ func TestByFileRefusesToLose(t *testing.T) {
 	}
 	refused("dir: a\n---\nslots: 2", ":2: a second document")
 	refused("dir: null", ":1: dir: a value is missing")
-	refused("join: [[a]]", ":1: join: a list or a map")
+	refused("join: [[a]]", ":1: join: found a list or a map")
 	for setting, want := range map[string]string{
 		"a: ~":                     "set: a value is missing",
 		"a: {sesame}":              "set: a value is missing",
 		"a: {}":                    "set: a has no keys",
-		"a: [{b: sesame}]":         "set: a list or a map",
+		"a: [{b: sesame}]":         "set: found a list or a map",
 		"a: ['open,sesame']":       "set: an item with a comma",
 		"a: !sesame":               "set: tags are not read",
 		"a: *sesame":               "an alias has no anchor",

@@ -36,7 +36,7 @@ func convertCommand() *cobra.Command {
 			return f.print(cmd.OutOrStdout(), info, func() error {
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "version %d with %d files\n", info.Version, info.Files)
 				if h, herr := t.History(cmd.Context(), 1); herr == nil && len(h) > 0 && h[0].Info.OperationParameters["columnsWithoutValues"] != "" {
-					_, err = fmt.Fprintf(cmd.OutOrStdout(), "left out, for no file has a value: %s\n", h[0].Info.OperationParameters["columnsWithoutValues"])
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "omitted because no file has a value: %s\n", h[0].Info.OperationParameters["columnsWithoutValues"])
 				}
 				return err
 			})

@@ -40,7 +40,7 @@ func createCommand() *cobra.Command {
 				return fmt.Errorf("table %s: %w", plain(args[0]), err)
 			}
 			if err := rows.append(cmd.Context(), t); err != nil {
-				return fmt.Errorf("table %s was made and is empty; when the files are right, weir table append takes them: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s was created but is empty; correct the files and load them with weir table append: %w", plain(args[0]), err)
 			}
 			return f.say(cmd.OutOrStdout(), t.Latest().Info(), fmt.Sprintf("table %s is at version %d", plain(args[0]), t.Latest().Version()))
 		},

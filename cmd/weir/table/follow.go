@@ -80,6 +80,9 @@ func (f *flags) follow(ctx context.Context, w io.Writer, t *deltalake.Table, at 
 	}
 	for {
 		step, err := t.Follow(ctx, at, o)
+		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok {
+			return fmt.Errorf("version %d changes or removes rows: use --on-change skip or --on-change appends, or read the changes with weir table cdf", changed.Version)
+		}
 		if err != nil {
 			return err
 		}

@@ -120,6 +120,11 @@ func (r *reader) appended(at place) error {
 	}
 	for at.Until == nil || at.Version <= *at.Until {
 		step, err := r.table.Follow(r.ctx, deltalake.Cursor{Version: at.Version, Table: at.Table}, opts)
+		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok {
+			return fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", changed.Version,
+				r.advice("set changes: skip to skip such commits, changes: added to read the rows that they add, or changes: feed to read the change data feed",
+					"use delta.SkipChanges(), delta.AddedOnly() or delta.Changes()"))
+		}
 		if err != nil {
 			return err
 		}

@@ -195,9 +195,19 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 		return fail(err)
 	}
 	if cfg.changes == feed && !cfg.once && !strings.EqualFold(t.Latest().Metadata().Configuration["delta.enableChangeDataFeed"], "true") {
-		return fail(errors.New("it keeps no change feed, which Changes reads: set its property delta.enableChangeDataFeed to true, or read it without Changes"))
+		return fail(fmt.Errorf("it keeps no change feed: set its property delta.enableChangeDataFeed to true, or %s",
+			r.advice("remove changes: feed from the source", "read it without delta.Changes()")))
 	}
 	return r, nil
+}
+
+// advice names the option that fixes an error. Rows of a Go type come from a Go job. Rows as JSON are what flows
+// read, though a Go job can read them too.
+func (r *reader) advice(inFlow, inGo string) string {
+	if r.json == nil {
+		return inGo
+	}
+	return inFlow + " (in a Go job, " + inGo + ")"
 }
 
 // fit refuses rows whose columns the table does not have.

@@ -187,7 +187,7 @@ func (p *poller) follow(at position, got *page, doc any, items int) (next string
 		return "", 0, fmt.Errorf("%s names itself as its next page: correct next, or set next_parameter if it is a cursor", at.Page)
 	}
 	if (to.Host != from.Host || to.Scheme != from.Scheme) && !p.Switch("other_hosts", false) {
-		return "", 0, fmt.Errorf("%s names a next page at %s://%s, which would get the same headers: http.OtherHosts() allows it", at.Page, to.Scheme, to.Host)
+		return "", 0, fmt.Errorf("%s names a next page at %s://%s, which would get the same headers: a flow stays on the host of its url; in Go http.OtherHosts() allows it", at.Page, to.Scheme, to.Host)
 	}
 	return to.String(), 0, nil
 }

@@ -132,7 +132,7 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 // Bound implements spi.Bounder.
 func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 	if c.Options["every"] != "" {
-		return nil, fmt.Errorf("%s: it is read every %s, so that a bounded run would never stop: an address without Every is read once", who, c.Options["every"])
+		return nil, fmt.Errorf("%s: it is read every %s, so that a bounded run would never stop: remove every from the source (in Go, http.Every) to read the address once", who, c.Options["every"])
 	}
 	return nil, nil
 }

@@ -1,0 +1,38 @@
+package flow
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/flow/functions"
+)
+
+// An unknown function gets a suggestion only if it is a likely typo.
+func TestUnknownFunction(t *testing.T) {
+	const list = "docs/reference/functions.md lists"
+	for call, want := range map[string]string{
+		"now()":               "cannot read the clock",
+		"NOW()":               "cannot read the clock",
+		"current_timestamp()": "cannot read the clock",
+		"uuid()":              "cannot generate random values",
+		"max(n)":              "in a window step",
+		"sin(n)":              list, // not sign
+		"len(n)":              list, // not ln
+		"from_json(n)":        list, // not to_json
+		"date_part('day', n)": list, // not date_add
+		"lenght(n)":           `did you mean "length"?`,
+		"regex_replac(n)":     `did you mean "regexp_replace"?`,
+	} {
+		_, err := Parse("f.yaml", []byte("flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps:\n  - select: {x: \""+call+"\"}\nsink: {kafka: b}\n"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error %v, want %q", call, err, want)
+		}
+	}
+	for _, f := range absentFunctions {
+		for _, name := range strings.Fields(f.names) {
+			if functions.All[name] != nil {
+				t.Errorf("%s exists: remove it from absentFunctions", name)
+			}
+		}
+	}
+}
