@@ -49,14 +49,18 @@ func command() *cobra.Command {
 	door := new(people.Door)
 	format, on := format("table"), engine("duckdb")
 	cmd := &cobra.Command{
-		Use: "weir sql [STATEMENTS]", Short: "Run SQL over the Delta tables of a lake", Args: cobra.MaximumNArgs(1),
+		Use: "weir sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", Args: cobra.MaximumNArgs(1),
 		SilenceUsage: true, SilenceErrors: true,
-		Long: `SQL reads and writes the Delta tables of a lake: silver.orders is the table in its folder
-silver/orders. Queries are DuckDB's SQL; statements that write are Delta Lake's, and each
-is one commit. Without statements and -f they are read from the standard input.`,
+		Long: `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
+silver/orders. Queries use DuckDB's dialect. Statements that write use Delta Lake's syntax, and each
+one is a single commit.
+
+Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
+command serves PostgreSQL clients instead.`,
 		Example: `  weir sql "select region, sum(price) from silver.orders version as of 100 group by region"
   weir sql -f nightly.sql --param day=2026-01-31
-  weir sql "select * from 'new/*.csv' limit 5" -o json`,
+  weir sql "select * from 'new/*.csv' limit 5" -o json
+  weir sql --listen 127.0.0.1:5433`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if o.Params, err = values(params); err != nil {
 				return err
@@ -103,20 +107,20 @@ is one commit. Without statements and -f they are read from the standard input.`
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVarP(&files, "file", "f", nil, "file of statements")
-	f.StringArrayVar(&params, "param", nil, "value of :NAME in the statements, as NAME=VALUE")
-	f.StringArrayVar(&allow, "allow", nil, "file or folder that views may read, beside what the statements name")
+	f.StringArrayVarP(&files, "file", "f", nil, "file of statements to run; may be repeated")
+	f.StringArrayVar(&params, "param", nil, "value of :NAME in the statements, as NAME=VALUE; may be repeated")
+	f.StringArrayVar(&allow, "allow", nil, "file or folder that views may read, in addition to those that the statements name; may be repeated")
 	f.StringVar(&o.Lake, "lake", "", "folder or URL of the tables (default ./weir-data/lake)")
-	f.VarP(&format, "output", "o", "table, json (an object per line), csv, parquet (the file, of one query) or chart (of two or three columns)")
-	f.Var(&on, "engine", "what runs the statements: duckdb, here, or spark, an existing one, in its own SQL")
+	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
+	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
-	f.StringVar(&o.Memory, "memory", "", "what queries may take before they use the disk (default 1GiB)")
-	f.IntVar(&o.Threads, "threads", 0, "threads of a query (default all)")
-	f.StringVar(&o.Temp, "temp", "", "folder for what does not fit into memory")
-	f.StringVar(&o.Once, "once", "", "name of this run of the statements: what one of them wrote before under it is not written again")
-	f.DurationVar(&o.Timeout, "timeout", 0, "end a statement that takes longer, such as 10m")
-	f.StringVar(&listen, "listen", "", "serve PostgreSQL's clients at this address, such as 127.0.0.1:5433")
-	f.IntVar(&connections, "connections", 8, "of clients at a time; each may take --memory")
+	f.StringVar(&o.Memory, "memory", "", "memory that queries may use before they spill to disk (default 1GiB)")
+	f.IntVar(&o.Threads, "threads", 0, "number of threads per query (default all)")
+	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
+	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
+	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
+	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
+	f.IntVar(&connections, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
 	cli.ByVariable(cmd, "lake")
 	door.AddFlags(cmd)
 	cli.SayUsage(cmd)

@@ -16,7 +16,10 @@ func tpchCommand() *cobra.Command {
 	var o tpch.Options
 	var output cli.Format
 	cmd := &cobra.Command{
-		Use: "tpch", Short: "Run the 22 queries of TPC-H over Delta tables and over bare Parquet files", Args: cobra.NoArgs, Hidden: true,
+		Use: "weir bench tpch", Short: "Run the 22 TPC-H queries on Delta tables and on plain Parquet files", Args: cobra.NoArgs, Hidden: true,
+		Long: `Generates the TPC-H tables and times each query on Delta tables and on plain Parquet files. With
+--remote, it also times the queries on Spark.`,
+		Example: `  weir bench tpch --scale 0.1`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out := cmd.OutOrStdout()
 			if output == "table" {
@@ -43,11 +46,11 @@ func tpchCommand() *cobra.Command {
 	}
 	cli.AddFormat(cmd, &output)
 	f := cmd.Flags()
-	f.Float64Var(&o.Scale, "scale", 1, "of the tables; 1 is 6 M lines of orders. The answers are checked at 0.01, 0.1 and 1")
-	f.IntVar(&o.Repeat, "repeat", 3, "runs of each query; the fastest counts")
-	f.StringVar(&o.Spark, "remote", "", "a Spark Connect server on this machine that runs them too, such as sc://127.0.0.1:15002")
-	f.StringVar(&o.SQL.Memory, "memory", "8GiB", "what a query takes before it uses the disk")
-	f.StringVar(&o.SQL.Temp, "temp", "", "folder for the tables")
+	f.Float64Var(&o.Scale, "scale", 1, "scale factor, where 1 is 6 million order lines; results are verified at 0.01, 0.1 and 1")
+	f.IntVar(&o.Repeat, "repeat", 3, "number of runs of each query; the fastest is reported")
+	f.StringVar(&o.Spark, "remote", "", "Spark Connect server on this machine that also runs the queries, such as sc://127.0.0.1:15002")
+	f.StringVar(&o.SQL.Memory, "memory", "8GiB", "memory that a query may use before it spills to disk")
+	f.StringVar(&o.SQL.Temp, "temp", "", "folder for the generated tables")
 	return cmd
 }
 

@@ -41,31 +41,36 @@ func agentCommand() *cobra.Command {
 	o := agentOptions{buffer: 1 << 30}
 	o.stateBudget = 16 << 20
 	cmd := &cobra.Command{
-		Use: "agent FLOW.yaml | FLUME.conf ...", Short: "Run flows on the machine where their records come up, and forward them", Args: cobra.MinimumNArgs(1),
-		Long: `Agent runs flows in one small process without a cluster: those named, and no others. The
-properties of a Flume agent (.conf, .properties) run as they are. Rows
-for Kafka, tables and servers wait on its disk until these take them. It stops with a
-checkpoint at SIGTERM and Ctrl-C, at once at the second, and reads the flows anew at SIGHUP;
-after a kill it goes on where it was. It ends with 0 when it was stopped or all flows are at
-their end, with 1 when a flow has a mistake or failed for good.`,
+		Use: "agent FLOW.yaml | FLUME.conf ...", Short: "Run flows on an edge machine and forward their records", Args: cobra.MinimumNArgs(1),
+		Long: `Runs the given flows in one small process, without a cluster. It also runs Flume agent
+configurations (.conf, .properties) directly. Rows for Kafka, tables and servers are buffered on the
+local disk until the destination accepts them.
+
+SIGTERM or Ctrl-C stops the agent with a checkpoint, and a second signal exits immediately. SIGHUP
+reloads the flows. After a crash the agent resumes from its last checkpoint.
+
+The exit code is 0 if the agent was stopped or all flows reached the end of their input. It is 1 if
+a flow is invalid or has failed permanently.`,
+		Example: `  weir agent logs.yaml --kafka kafka:9092 --state /var/lib/weir
+  weir agent flume.conf --agent a1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runAgent(context.WithoutCancel(cmd.Context()), o, args, cmd.ErrOrStderr())
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.dir, "state", "./weir-agent", "folder for checkpoints and for rows that wait, its own alone")
-	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of the Kafka that flows write to where they name no connection")
-	f.Var(&o.buffer, "buffer", "rows that may wait on the disk for each sink; then the flow reads no more")
-	f.StringVar(&o.key, "buffer-key", "", "secret:NAME or env:NAME, the secret that encrypts what waits on the disk (default: it is not encrypted)")
-	f.StringVar(&o.flume, "agent", "", "the Flume agent, where its file has several")
-	f.StringVar(&o.logFile, "log", "-", "log file; - is standard error; at 64 MiB it is renamed, and three of those are kept")
-	f.StringVar(&o.listen, "listen", "", "address of the REST API and the page (default: none)")
+	f.StringVar(&o.dir, "state", "./weir-agent", "folder for checkpoints and buffered rows; no other process may use it")
+	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of the default Kafka connection")
+	f.Var(&o.buffer, "buffer", "size of the disk buffer of each sink; when it is full, the flow stops reading")
+	f.StringVar(&o.key, "buffer-key", "", "secret that encrypts the disk buffers, as secret:NAME or env:NAME (default: no encryption)")
+	f.StringVar(&o.flume, "agent", "", "name of the Flume agent to run, if the file defines several")
+	f.StringVar(&o.logFile, "log", "-", "log file, or - for standard error; a file is rotated at 64 MiB and three old files are kept")
+	f.StringVar(&o.listen, "listen", "", "address of the REST API and the web console (default: none)")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default STATE/lake)")
-	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "time between checkpoints while rows come")
+	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "time between checkpoints while rows are arriving")
 	f.IntVarP(&o.parallelism, "parallelism", "p", 1, "parallelism of the flows")
-	f.Var(&o.stateBudget, "state-budget", "memory for windows and other state")
-	f.StringArrayVar(&o.settings, "set", nil, "KEY=VALUE setting, such as a named connection; may be repeated")
-	f.StringArrayVar(&o.params, "param", nil, "KEY=VALUE parameter of the flows; may be repeated")
+	f.Var(&o.stateBudget, "state-budget", "memory for windows and other keyed state")
+	f.StringArrayVar(&o.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
+	f.StringArrayVar(&o.params, "param", nil, "parameter of the flows, as KEY=VALUE; may be repeated")
 	addSecrets(f, &o.secrets)
 	addKeys(f, &o.keys)
 	cli.ByVariable(cmd)

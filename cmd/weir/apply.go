@@ -22,7 +22,10 @@ import (
 func explainCommand() *cobra.Command {
 	var format cli.Format
 	cmd := &cobra.Command{
-		Use: "explain FLOW.yaml | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow, what in it is exactly once and what is not, and why", Args: cobra.MinimumNArgs(1),
+		Use: "explain FLOW.yaml | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow and its delivery guarantees", Args: cobra.MinimumNArgs(1),
+		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
+reasons. It needs no cluster.`,
+		Example: `  weir explain orders.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			params := map[string]string{}
 			if err := parsePairs("parameter", args[1:], params); err != nil {
@@ -88,12 +91,15 @@ func (c *client) applyCommand() *cobra.Command {
 	var dry bool
 	req := jobmanager.Request{}
 	cmd := &cobra.Command{
-		Use: "apply DIR [-- KEY=VALUE ...]", Short: "Let the flows of a folder run as their files say", Args: cobra.MinimumNArgs(1),
-		Long: `Apply reads the flows in a folder and those below it, and starts those that do not run. Those
-that run as another version go on with the new one and keep their state. Each stands for itself: one
-that has a mistake, would lose state or does not start keeps no other back. Flows without a file go on:
-weir stop ends them.
-Parameters go to the flows that have them; others are as the files say.`,
+		Use: "apply DIR [-- KEY=VALUE ...]", Short: "Deploy all flows in a folder", Args: cobra.MinimumNArgs(1),
+		Long: `Reads the flows in a folder and its subfolders. It starts those that are not running, and upgrades
+those that have changed, keeping their state. A flow that is invalid, would lose state or fails to
+start does not affect the others.
+
+Running flows that have no file in the folder keep running; stop them with weir stop. Each parameter
+goes to the flows that declare it, and all other parameters take the values in the files.`,
+		Example: `  weir apply flows --dry-run
+  weir apply flows -- region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			params := map[string]string{}
 			if err := parsePairs("parameter", args[1:], params); err != nil {
@@ -148,8 +154,8 @@ Parameters go to the flows that have them; others are as the files say.`,
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would change")
-	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of operators of flows that start")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
 	return cmd
 }
 

@@ -14,7 +14,10 @@ import (
 
 func (c *client) auditCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "audit", Short: "Show who changed what, the newest last", Args: cobra.NoArgs,
+		Use: "audit", Short: "Show the audit log", Args: cobra.NoArgs,
+		Long: `Shows who changed what in the cluster, from which address and with which result. The newest entry
+comes last.`,
+		Example: `  weir audit`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all rest.Changes
 			if err := c.call(cmd.Context(), "GET", "/audit", nil, &all); err != nil {

@@ -22,7 +22,11 @@ import (
 
 // benchCommand runs the workloads of package bench.
 func benchCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "bench", Short: "Measure what jobs cost in CPU time, on this machine"}
+	cmd := &cobra.Command{
+		Use: "bench", Short: "Run benchmarks on this machine",
+		Long:    `Runs Weir's benchmarks of CPU cost, latency and recovery time. Use an otherwise idle machine.`,
+		Example: `  weir bench nexmark -q q5`,
+	}
 	cmd.AddCommand(benchNexmarkCommand(), benchMainJobCommand(), benchFlowCommand(), benchPaceCommand(), benchLatencyCommand(), benchHiccupsCommand(), benchStateCommand(), benchSoakCommand(), benchTPCHCommand(), benchClusterCommand(), benchClusterJobCommand(), benchDistanceCommand(), benchNexmarkJobCommand(), benchExchangeCommand(), benchExchangeFarCommand(), benchDAGsCommand(), benchPartsCommand())
 	return cmd
 }
@@ -38,7 +42,7 @@ type benchFlags struct {
 func (f *benchFlags) add(cmd *cobra.Command, format func(*cobra.Command, *cli.Format)) {
 	format(cmd, &f.output)
 	cmd.Flags().StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile of the run to this file")
-	cmd.Flags().StringVar(&f.memProfile, "memprofile", "", "write a profile of the heap at the end to this file")
+	cmd.Flags().StringVar(&f.memProfile, "memprofile", "", "write a heap profile to this file at the end")
 	cmd.Flags().StringVar(&f.log, "log", "", "append the engine's log to this file")
 	f.budget = 1 << 30
 	cmd.Flags().Var(&f.budget, "state-budget", "memory for keyed state")
@@ -84,7 +88,10 @@ func benchNexmarkCommand() *cobra.Command {
 	var beyond int64
 	var interval time.Duration
 	cmd := &cobra.Command{
-		Use: "nexmark", Short: "Run Nexmark queries in this process", Args: cobra.NoArgs,
+		Use: "nexmark", Short: "Run the Nexmark queries", Args: cobra.NoArgs,
+		Long: `Runs Nexmark queries as Go jobs on generated events, and reports their throughput and CPU cost.`,
+		Example: `  weir bench nexmark -q q5 --events 1M
+  weir bench nexmark -o html > nexmark.html`,
 		RunE: func(cmd *cobra.Command, _ []string) (err1 error) {
 			o := bench.NexmarkOptions{Query: query, Parallelism: parallelism, Interval: interval, Dump: dump}
 			if parallelism < 1 {
@@ -122,16 +129,16 @@ func benchNexmarkCommand() *cobra.Command {
 		},
 	}
 	f.add(cmd, cli.AddPageFormat)
-	cmd.Flags().StringVarP(&query, "query", "q", "all", "q0, q1, ... or all: each in a process of its own")
-	cmd.Flags().Var(&events, "events", "events to make")
+	cmd.Flags().StringVarP(&query, "query", "q", "all", "query to run, such as q5, or all to run each query in its own process")
+	cmd.Flags().Var(&events, "events", "number of events to generate")
 	cmd.Flags().Var(&density, "density", "events per second of event time")
-	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 2, "subtasks of each operator")
+	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	cmd.Flags().DurationVar(&interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
-	cmd.Flags().StringVar(&dump, "dump", "", "write events and answers as Parquet files to this folder")
-	cmd.Flags().StringVar(&beside, "beside", "", "duckdb: it answers the same queries over the same events, and the answers are compared")
-	cmd.Flags().Int64Var(&beyond, "beyond", 0, "run in memory, then with state of so many times the budget, and compare; by default q9 and q20 at density 2500k")
-	cmd.Flags().Duration("delays", 20*time.Second, "with -o html: take the delays of short windows for so long, as weir bench latency does; 0: leave them out")
-	cmd.Flags().StringVar(&python, "python", "", "a Python that has DuckDB; by default weir makes an environment for it")
+	cmd.Flags().StringVar(&dump, "dump", "", "write the events and results as Parquet files to this folder")
+	cmd.Flags().StringVar(&beside, "beside", "", "set to duckdb to run the same queries on DuckDB and compare the results")
+	cmd.Flags().Int64Var(&beyond, "beyond", 0, "compare a run in memory with one whose state is this many times the budget; uses q9 and q20 at density 2500k by default")
+	cmd.Flags().Duration("delays", 20*time.Second, "with -o html, also measure window latency for this long, as weir bench latency does; 0 skips it")
+	cmd.Flags().StringVar(&python, "python", "", "Python interpreter that has DuckDB (default: weir creates a virtual environment)")
 	return cmd
 }
 

@@ -17,11 +17,13 @@ func benchClusterCommand() *cobra.Command {
 	o := bench.ClusterOptions{}
 	state, output := local.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
-		Use: "cluster", Short: "Kill the processes of a cluster and measure how soon its job goes on", Args: cobra.NoArgs,
-		Long: `Cluster starts three job managers, three task managers and a job with keyed state as processes
-on this machine, kills them in turn, and prints the worst of all repetitions. Then it changes the
-parallelism and the version of the running job, and prints how long rows waited. That takes
-10 minutes and 7 GB of disk; less with a smaller --state.`,
+		Use: "cluster", Short: "Measure recovery time after killing the processes of a cluster", Args: cobra.NoArgs,
+		Long: `Starts three job managers, three task managers and a job with keyed state on this machine. It kills
+the processes in turn and prints the worst recovery time of all repetitions. It then rescales and
+upgrades the running job, and prints how long rows were delayed.
+
+With the defaults this takes 10 minutes and 7 GB of disk. A smaller --state needs less.`,
+		Example: `  weir bench cluster --state 128MiB --repeat 1`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 0 || state < 1 || o.Interval <= 0 {
 				return fmt.Errorf("--repeat %d, --state %v, --checkpoint-interval %v: want more than 0 of each, or --repeat 0", o.Repeat, &state, o.Interval)
@@ -64,8 +66,8 @@ parallelism and the version of the running job, and prints how long rows waited.
 	cli.AddFormat(cmd, &output)
 	f := cmd.Flags()
 	f.Var(&state, "state", "size of the job's keyed state")
-	f.IntVar(&o.Repeat, "repeat", 5, "how often each kind of process is killed; 0: only changes of the running job are measured")
-	f.DurationVar(&o.Lease, "lease", 8*time.Second, "as of weir jobmanager")
+	f.IntVar(&o.Repeat, "repeat", 5, "number of times each kind of process is killed; 0 measures only rescaling and upgrading")
+	f.DurationVar(&o.Lease, "lease", 8*time.Second, "heartbeat timeout, as in weir jobmanager")
 	f.DurationVar(&o.Interval, "checkpoint-interval", time.Second, "time between checkpoints")
 	return cmd
 }

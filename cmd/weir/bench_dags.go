@@ -35,9 +35,10 @@ func benchDAGsCommand() *cobra.Command {
 	var f dagFigures
 	var format cli.Format
 	cmd := &cobra.Command{
-		Use: "dags", Short: "Run tasks beside many DAGs and many runs that wait", Args: cobra.NoArgs,
-		Long: `Dags fills a cluster with DAGs that are due once a year and with runs that wait, runs others of
-five tasks that do nothing, and prints how long the next task waits for the one before.`,
+		Use: "dags", Short: "Measure the scheduler's latency with many DAGs and waiting runs", Args: cobra.NoArgs,
+		Long: `Fills a cluster with DAGs that are due once a year and with waiting runs. It then runs DAGs of five
+empty tasks, and prints the delay between the end of one task and the start of the next.`,
+		Example: `  weir bench dags --dags 1000 --waiting 100`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := benchDAGs(cmd.Context(), &f); err != nil {
 				return err
@@ -48,9 +49,9 @@ five tasks that do nothing, and prints how long the next task waits for the one 
 			})
 		},
 	}
-	cmd.Flags().IntVar(&f.DAGs, "dags", 10_000, "DAGs that are there")
-	cmd.Flags().IntVar(&f.Waiting, "waiting", 1000, "runs that wait meanwhile")
-	cmd.Flags().IntVar(&f.Runs, "runs", 20, "runs that are measured")
+	cmd.Flags().IntVar(&f.DAGs, "dags", 10_000, "number of DAGs in the cluster")
+	cmd.Flags().IntVar(&f.Waiting, "waiting", 1000, "number of runs that wait during the measurement")
+	cmd.Flags().IntVar(&f.Runs, "runs", 20, "number of runs to measure")
 	cli.AddFormat(cmd, &format)
 	return cmd
 }

@@ -21,10 +21,11 @@ func benchDistanceCommand() *cobra.Command {
 	o := bench.DistanceOptions{}
 	events, budget, output := cli.Count(10e6), local.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
-		Use: "distance", Short: "Measure what it costs that rows go to another process", Args: cobra.NoArgs,
-		Long: `Distance runs Nexmark queries in one process, and then in two task managers on this machine, with half of
-the subtasks, memory and processors in each. It prints events per CPU second, of all processes and all runs of
-each way together.`,
+		Use: "distance", Short: "Measure the cost of shuffling rows between processes", Args: cobra.NoArgs,
+		Long: `Runs Nexmark queries in one process, and then on two task managers on this machine, each with half
+of the subtasks, memory and processors. It prints the events per CPU second of each setup, over all
+its processes and runs.`,
+		Example: `  weir bench distance -q q3 --repeat 1`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Repeat < 1 {
 				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
@@ -62,11 +63,11 @@ each way together.`,
 		},
 	}
 	cli.AddFormat(cmd, &output)
-	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries")
-	cmd.Flags().IntVar(&o.Repeat, "repeat", 5, "runs of each way, in turn")
-	cmd.Flags().IntVar(&o.CPUs, "job-cpus", max(1, runtime.GOMAXPROCS(0)/2), "processors of either task manager's job, by default half of this machine's; 0: both contend for all")
-	cmd.Flags().Var(&events, "events", "events to make")
-	cmd.Flags().Var(&budget, "state-budget", "memory for keyed state, of the one process or of both together")
+	cmd.Flags().StringSliceVarP(&o.Queries, "query", "q", []string{"q0", "q3", "q17", "q18", "q20"}, "Nexmark queries to run")
+	cmd.Flags().IntVar(&o.Repeat, "repeat", 5, "number of runs of each setup, which alternate")
+	cmd.Flags().IntVar(&o.CPUs, "job-cpus", max(1, runtime.GOMAXPROCS(0)/2), "processors for the job on each task manager, by default half of this machine's; with 0 both compete for all")
+	cmd.Flags().Var(&events, "events", "number of events to generate")
+	cmd.Flags().Var(&budget, "state-budget", "total memory for keyed state in each setup")
 	return cmd
 }
 

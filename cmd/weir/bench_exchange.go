@@ -20,9 +20,10 @@ const exchangeFarName = "exchange-far"
 func benchExchangeCommand() *cobra.Command {
 	amount, output := local.ByteSize(8<<30), cli.Format("")
 	cmd := &cobra.Command{
-		Use: "exchange", Short: "Measure what the exchange of rows carries between two processes", Args: cobra.NoArgs,
-		Long: `Exchange sends frames of 64 KiB with checksums to another process on this machine, over a unix socket and over TCP.
-It prints bytes per second, and per CPU second of both processes together.`,
+		Use: "exchange", Short: "Measure the throughput of data exchange between two processes", Args: cobra.NoArgs,
+		Long: `Sends checksummed frames of 64 KiB to another process on this machine, over a Unix socket and over
+TCP. It prints the bytes per second, and the bytes per CPU second of both processes together.`,
+		Example: `  weir bench exchange --bytes 1GiB`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			self, err := os.Executable()
 			if err != nil {
@@ -47,7 +48,7 @@ It prints bytes per second, and per CPU second of both processes together.`,
 		},
 	}
 	cli.AddFormat(cmd, &output)
-	cmd.Flags().Var(&amount, "bytes", "how much to send")
+	cmd.Flags().Var(&amount, "bytes", "amount of data to send")
 	return cmd
 }
 

@@ -25,7 +25,10 @@ func benchLatencyCommand() *cobra.Command {
 	var o bench.LatencyOptions
 	var timers cli.Count
 	cmd := &cobra.Command{
-		Use: "latency", Short: "Take the time from the end of short windows to their results, beside the machine's own hiccups", Args: cobra.NoArgs,
+		Use: "latency", Short: "Measure the latency of window results", Args: cobra.NoArgs,
+		Long: `Measures the time from the end of short sliding windows to their results. It also measures the
+scheduling pauses of the machine itself, for comparison.`,
+		Example: `  weir bench latency --duration 30s`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			self, err := os.Executable()
 			if err != nil {
@@ -67,11 +70,11 @@ func benchLatencyCommand() *cobra.Command {
 	cmd.Flags().Int64Var(&o.Rate, "rate", 200_000, "events per second")
 	cmd.Flags().DurationVar(&o.Size, "window", time.Second, "length of the windows")
 	cmd.Flags().DurationVar(&o.Slide, "slide", 20*time.Millisecond, "time between two windows")
-	cmd.Flags().DurationVar(&o.Warm, "warm-up", 10*time.Second, "not counted")
-	cmd.Flags().DurationVar(&o.Run, "duration", 5*time.Minute, "counted")
-	cmd.Flags().DurationVar(&o.Delay, "delay", 0, "hold each result for so long, to see that it is measured")
-	cmd.Flags().Var(&timers, "timers", "instead of windows take so many timers that are due at once; by default with checkpoints every 50ms, for 2s")
-	cmd.Flags().IntVarP(&o.Parallelism, "parallelism", "p", 2, "subtasks of each operator")
+	cmd.Flags().DurationVar(&o.Warm, "warm-up", 10*time.Second, "warm-up time, which is not measured")
+	cmd.Flags().DurationVar(&o.Run, "duration", 5*time.Minute, "length of the measurement")
+	cmd.Flags().DurationVar(&o.Delay, "delay", 0, "delay each result by this long, to verify the measurement")
+	cmd.Flags().Var(&timers, "timers", "measure this many timers that are due at once instead of windows; by default for 2s with checkpoints every 50ms")
+	cmd.Flags().IntVarP(&o.Parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	cmd.Flags().DurationVar(&o.Interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
 	return cmd
 }

@@ -36,25 +36,29 @@ type benchMainJob struct {
 func benchMainJobCommand() *cobra.Command {
 	f := &benchMainJob{several: bench.Workloads()}
 	cmd := &cobra.Command{
-		Use: "mainjob", Short: "Run JSON records from Kafka through keyed actors into Delta, and parts of that, in this process", Args: cobra.NoArgs,
+		Use: "mainjob", Short: "Measure a job that reads JSON from Kafka, keeps keyed state and writes to Delta", Args: cobra.NoArgs,
+		Long: `Runs a job that reads JSON records from Kafka, processes them with keyed state and writes a Delta
+table. Further workloads measure parts of that job, and its end-to-end latency.`,
+		Example: `  weir bench mainjob --events 1M
+  weir bench mainjob -w latency --guarantee at_least_once`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.runAll(cmd) },
 	}
 	f.add(cmd, cli.AddPageFormat)
-	cmd.Flags().StringVarP(&f.workload, "workload", "w", "all", strings.Join(bench.Workloads(), ", ")+", latency or all but latency")
+	cmd.Flags().StringVarP(&f.workload, "workload", "w", "all", "workload to run: "+strings.Join(bench.Workloads(), ", ")+", latency, or all, which omits latency")
 	f.events = 5e6
-	cmd.Flags().Var(&f.events, "events", "records")
-	cmd.Flags().IntVar(&f.keys, "keys", 10_000, "users, by whom records are keyed")
-	cmd.Flags().StringVar(&f.brokers, "broker", "", "a Kafka to use (HOST:PORT,...); by default the embedded one, in a process of its own")
-	cmd.Flags().IntVarP(&f.parallelism, "parallelism", "p", 2, "subtasks of each operator")
+	cmd.Flags().Var(&f.events, "events", "number of records")
+	cmd.Flags().IntVar(&f.keys, "keys", 10_000, "number of distinct keys")
+	cmd.Flags().StringVar(&f.brokers, "broker", "", "Kafka bootstrap servers to use (default: the embedded broker, in a separate process)")
+	cmd.Flags().IntVarP(&f.parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	cmd.Flags().DurationVar(&f.interval, "checkpoint-interval", time.Second, "time between checkpoints")
-	cmd.Flags().Int64Var(&f.rate, "rate", 10_000, "records per second, for latency")
-	cmd.Flags().StringVar(&f.guarantee, "guarantee", "exactly_once", "of the sink, for latency: exactly_once (read committed), at_least_once or none")
-	cmd.Flags().DurationVar(&f.warm, "warm-up", 5*time.Second, "not counted, for latency")
-	cmd.Flags().DurationVar(&f.run, "duration", 20*time.Second, "counted, for latency")
-	cmd.Flags().DurationVar(&f.floor, "floor", 10*time.Second, "first send the records through a topic without a job for so long, for latency; 0: do not")
-	cmd.Flags().DurationVar(&f.idle, "idle", 30*time.Second, "in the end let the job wait for records for so long, for latency; 0: do not")
+	cmd.Flags().Int64Var(&f.rate, "rate", 10_000, "records per second in the latency workload")
+	cmd.Flags().StringVar(&f.guarantee, "guarantee", "exactly_once", "delivery guarantee of the sink in the latency workload: exactly_once (read committed), at_least_once or none")
+	cmd.Flags().DurationVar(&f.warm, "warm-up", 5*time.Second, "warm-up time of the latency workload, which is not measured")
+	cmd.Flags().DurationVar(&f.run, "duration", 20*time.Second, "length of the measurement in the latency workload")
+	cmd.Flags().DurationVar(&f.floor, "floor", 10*time.Second, "in the latency workload, first measure a topic without a job for this long; 0 skips it")
+	cmd.Flags().DurationVar(&f.idle, "idle", 30*time.Second, "in the latency workload, finally measure the idle job for this long; 0 skips it")
 	cmd.Flags().StringToStringVar(&f.properties, "property", nil, "Kafka client properties of the job's connectors, such as linger.ms=5")
-	cmd.Flags().BoolVar(&f.loaded, "loaded", false, "the topic holds the records already")
+	cmd.Flags().BoolVar(&f.loaded, "loaded", false, "do not load the records, because the topic already holds them")
 	return cmd
 }
 
@@ -62,14 +66,17 @@ func benchMainJobCommand() *cobra.Command {
 func benchFlowCommand() *cobra.Command {
 	f := &benchMainJob{several: []string{bench.KafkaClean, bench.KafkaFlow}}
 	cmd := &cobra.Command{
-		Use: "flow", Short: "Clean JSON records of Kafka into Delta by a job in Go and by the same flow, and compare their CPU time", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.runAll(cmd) },
+		Use: "flow", Short: "Compare the CPU cost of a flow and the equivalent Go job", Args: cobra.NoArgs,
+		Long: `Cleans JSON records from Kafka and writes them to a Delta table, once with a Go job and once with
+the equivalent flow, and compares their CPU time.`,
+		Example: `  weir bench flow --events 1M`,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return f.runAll(cmd) },
 	}
 	f.add(cmd, cli.AddPageFormat)
 	f.events, f.workload, f.keys, f.rate = 5e6, "all", 10_000, 1
-	cmd.Flags().Var(&f.events, "events", "records")
-	cmd.Flags().StringVar(&f.brokers, "broker", "", "a Kafka to use (HOST:PORT,...); by default the embedded one, in a process of its own")
-	cmd.Flags().IntVarP(&f.parallelism, "parallelism", "p", 2, "subtasks of each operator")
+	cmd.Flags().Var(&f.events, "events", "number of records")
+	cmd.Flags().StringVar(&f.brokers, "broker", "", "Kafka bootstrap servers to use (default: the embedded broker, in a separate process)")
+	cmd.Flags().IntVarP(&f.parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	cmd.Flags().DurationVar(&f.interval, "checkpoint-interval", time.Second, "time between checkpoints")
 	return cmd
 }

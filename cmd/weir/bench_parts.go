@@ -20,9 +20,11 @@ func benchPartsCommand() *cobra.Command {
 	o := bench.PartsOptions{StateBudget: 1 << 30}
 	events, output := cli.Count(5e6), cli.Format("")
 	cmd := &cobra.Command{
-		Use: "parts", Short: "Measure how much of a workload's CPU time no engine could save", Args: cobra.NoArgs,
-		Long: `Parts runs each workload, and then its irreducible steps alone over the same rows: generating or decoding them, hashing
-their keys, one update of a table, and encoding what is kept or written. It prints their sum beside the whole.`,
+		Use: "parts", Short: "Measure how much of a workload's CPU time is unavoidable", Args: cobra.NoArgs,
+		Long: `Runs each workload, and then only its unavoidable steps on the same rows: generating or decoding
+them, hashing their keys, one table update, and encoding what is stored or written. It prints the
+sum of those steps next to the total.`,
+		Example: `  weir bench parts -w q5 --events 1M`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			self, err := os.Executable()
 			if err != nil {
@@ -54,8 +56,8 @@ their keys, one update of a table, and encoding what is kept or written. It prin
 		},
 	}
 	cli.AddFormat(cmd, &output)
-	cmd.Flags().StringSliceVarP(&o.Workloads, "workload", "w", nil, "Nexmark queries, workloads of mainjob, or state; all of them by default")
-	cmd.Flags().Var(&events, "events", "events of each workload")
+	cmd.Flags().StringSliceVarP(&o.Workloads, "workload", "w", nil, "workloads to run: Nexmark queries, workloads of weir bench mainjob, or state (default: all)")
+	cmd.Flags().Var(&events, "events", "number of events per workload")
 	return cmd
 }
 

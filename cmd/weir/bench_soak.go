@@ -18,7 +18,10 @@ func benchSoakCommand() *cobra.Command {
 	var f benchFlags
 	o := bench.SoakOptions{}
 	cmd := &cobra.Command{
-		Use: "soak", Short: "Run a steady stream into Delta tables and print what grows", Args: cobra.NoArgs,
+		Use: "soak", Short: "Run a soak test and report resource growth", Args: cobra.NoArgs,
+		Long: `Streams rows into Delta tables at a steady rate for a long time, and periodically prints resource
+usage, to show what grows.`,
+		Example: `  weir bench soak --for 10m`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Budget = int64(f.budget)
 			local.TuneMemory(o.Budget)
@@ -54,9 +57,9 @@ func benchSoakCommand() *cobra.Command {
 	}
 	f.add(cmd, cli.AddFormat)
 	f.budget = 128 << 20
-	cmd.Flags().DurationVar(&o.For, "for", 2*time.Hour, "how long")
-	cmd.Flags().DurationVar(&o.Epochs, "checkpoint-interval", time.Second, "time between two checkpoints, and commits to each table")
-	cmd.Flags().DurationVar(&o.Every, "every", time.Minute, "time between two lines")
-	cmd.Flags().Float64Var(&o.Rate, "rate", 3100, "rows a second, of the three jobs together")
+	cmd.Flags().DurationVar(&o.For, "for", 2*time.Hour, "length of the run")
+	cmd.Flags().DurationVar(&o.Epochs, "checkpoint-interval", time.Second, "time between checkpoints, each of which commits to every table")
+	cmd.Flags().DurationVar(&o.Every, "every", time.Minute, "time between two lines of output")
+	cmd.Flags().Float64Var(&o.Rate, "rate", 3100, "total rows per second of the three jobs")
 	return cmd
 }

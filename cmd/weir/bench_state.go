@@ -18,7 +18,10 @@ func benchStateCommand() *cobra.Command {
 	keys, touched, cold := cli.Count(20e6), cli.Count(10e3), cli.Count(2e6)
 	o := bench.StateOptions{}
 	cmd := &cobra.Command{
-		Use: "state", Short: "Measure state far beyond memory: load, small epochs, restore", Args: cobra.NoArgs,
+		Use: "state", Short: "Measure keyed state that is much larger than memory", Args: cobra.NoArgs,
+		Long: `Loads keyed state far beyond the memory budget, takes incremental checkpoints while few keys change,
+and restores the state.`,
+		Example: `  weir bench state --keys 2M --epochs 20`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Keys, o.Touched, o.Budget = int64(keys), int64(touched), int64(f.budget)
 			local.TuneMemory(o.Budget)
@@ -67,11 +70,11 @@ restore to the first record %.0f ms
 		},
 	}
 	f.add(cmd, cli.AddFormat)
-	cmd.Flags().Var(&keys, "keys", "keys to load, 100 bytes of state each")
-	cmd.Flags().Var(&touched, "touched", "keys touched per epoch, drawn uniformly")
-	cmd.Flags().Var(&cold, "cold-keys", "keys whose rows are compared with Pebble alone, at budgets below their state")
-	cmd.Flags().IntVar(&o.Epochs, "epochs", 200, "epochs of touching")
-	cmd.Flags().DurationVar(&o.Interval, "checkpoint-interval", 500*time.Millisecond, "time between checkpoints while touching")
-	cmd.Flags().IntVarP(&o.Parallelism, "parallelism", "p", 2, "subtasks of each operator")
+	cmd.Flags().Var(&keys, "keys", "number of keys to load, each with 100 bytes of state")
+	cmd.Flags().Var(&touched, "touched", "number of keys updated per checkpoint, drawn uniformly")
+	cmd.Flags().Var(&cold, "cold-keys", "number of keys in the comparison with Pebble alone, at budgets smaller than their state")
+	cmd.Flags().IntVar(&o.Epochs, "epochs", 200, "number of checkpoints in the update phase")
+	cmd.Flags().DurationVar(&o.Interval, "checkpoint-interval", 500*time.Millisecond, "time between checkpoints in the update phase")
+	cmd.Flags().IntVarP(&o.Parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	return cmd
 }

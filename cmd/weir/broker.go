@@ -20,7 +20,10 @@ func brokerCommand() *cobra.Command {
 	var listen, dir string
 	var topics []string
 	cmd := &cobra.Command{
-		Use: "broker", Short: "Run the embedded Kafka broker (for development: one node, data in a folder)", Args: cobra.NoArgs,
+		Use: "broker", Short: "Run the embedded Kafka broker, a single node for development", Args: cobra.NoArgs,
+		Long: `Runs the embedded Kafka broker by itself and prints its address. The broker is a single node without
+replication and is meant for development and tests. Any Kafka client can connect to it.`,
+		Example: `  weir broker --dir broker-data --topic orders:4`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b, err := startBroker(listen, dir, topics)
 			if err != nil {
@@ -37,9 +40,9 @@ func brokerCommand() *cobra.Command {
 			}
 		},
 	}
-	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9092", "address; port 0 takes a free one, printed at the start")
-	cmd.Flags().StringVar(&dir, "dir", "", "folder that keeps the data; without it data is lost at the end")
-	cmd.Flags().StringArrayVar(&topics, "topic", nil, "NAME:PARTITIONS to create; may be repeated")
+	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9092", "address to listen on; port 0 picks a free port")
+	cmd.Flags().StringVar(&dir, "dir", "", "folder for the data; without it, the data is lost when the broker stops")
+	cmd.Flags().StringArrayVar(&topics, "topic", nil, "topic to create, as NAME:PARTITIONS; may be repeated")
 	return cmd
 }
 

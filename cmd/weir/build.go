@@ -20,20 +20,24 @@ func buildCommand() *cobra.Command {
 	var params []string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "build FOLDER | FLOW.yaml", Short: "Build the job in a folder, or a flow, into a pack (.wj)",
-		Long: `Build compiles the package in FOLDER, which must export Build(*stream.Graph) error,
-into a plugin for this very weir, loads it once in a scratch process, and packs it.
-The job may lie in a module of its own, with dependencies of its own.
-
-A module that the job and this weir would link in different versions is a clash,
-which Go refuses: each is printed in one line. --fix pins such modules to this
-weir's versions (the job's go.mod is not touched), and where that does not build
-makes a static pack and says so. --static makes one at once: job and worker as one
-executable, which depends on no build of weir. It is run as a worker process.
-
-A flow is packed as it is, for programs that send packs to the cluster, and for
-clusters that run signed packs only.`,
+		Use: "build FOLDER | FLOW.yaml", Short: "Build a Go job or a flow into a pack (.wj)",
 		Args: cobra.ExactArgs(1),
+		Long: `Compiles the Go package in FOLDER into a plugin for this weir executable, loads it once in a
+separate process as a check, and writes a pack. The package must export Build(*stream.Graph) error.
+It may be in its own module with its own dependencies.
+
+Go cannot load a plugin that links a different version of a module than weir does. Each such
+conflict is printed on one line. --fix pins those modules to weir's versions without changing the
+job's go.mod. If the job does not build with them, --fix makes a static pack and says so.
+
+A static pack holds the job and a worker as one executable. It runs as a separate process and does
+not depend on a particular build of weir.
+
+A flow is packed unchanged. That is useful for programs that upload packs, and for clusters that run
+only signed packs.`,
+		Example: `  weir build ./shop -o shop.wj
+  weir build ./shop --fix
+  weir build orders.yaml --sign release.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if isFlow(args[0]) {
 				return buildFlow(cmd, args[0], opts.Out, opts.Sign)
@@ -60,12 +64,12 @@ clusters that run signed packs only.`,
 	f := cmd.Flags()
 	f.StringVarP(&opts.Out, "output", "o", "", "file to write (default NAME.wj)")
 	f.StringVar(&opts.Name, "name", "", "default pipeline name (default: the package's name)")
-	f.BoolVar(&opts.Fix, "fix", false, "pin modules that clash to this weir's versions")
-	f.BoolVar(&opts.Static, "static", false, "make a static pack: job and worker as one executable")
-	f.StringVar(&opts.Sign, "sign", "", "file of the private key to sign the pack with, which weir key new made")
-	f.StringVar(&opts.WeirSource, "weir-source", "", "weir's source tree (default: where the job's go.mod leads, or the one around this executable)")
-	f.StringArrayVar(&params, "param", nil, "KEY=VALUE parameter that Build is called with once, for a job that demands some; may be repeated")
-	f.BoolVar(&asJSON, "json", false, "answer in JSON")
+	f.BoolVar(&opts.Fix, "fix", false, "pin conflicting modules to the versions in this weir executable")
+	f.BoolVar(&opts.Static, "static", false, "build a static pack, which holds the job and a worker as one executable")
+	f.StringVar(&opts.Sign, "sign", "", "sign the pack with the private key in this file, created by weir key new")
+	f.StringVar(&opts.WeirSource, "weir-source", "", "path of Weir's source tree (default: the one that the job's go.mod refers to, or the one that contains this executable)")
+	f.StringArrayVar(&params, "param", nil, "parameter for the trial call of Build, as KEY=VALUE, if the job requires one; may be repeated")
+	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }
 

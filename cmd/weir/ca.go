@@ -15,12 +15,13 @@ func caCommand() *cobra.Command {
 	var dir string
 	var hosts []string
 	cmd := &cobra.Command{
-		Use: "ca NAME...", Short: "Make the certificates and the secret of a cluster", Args: cobra.MinimumNArgs(1),
-		Long: `Ca makes a certificate for each process named, and before the first the authority that
-signs them and the cluster's secret. Run it again with the same --dir for more processes.
+		Use: "ca NAME...", Short: "Create the TLS certificates and the secret of a cluster", Args: cobra.MinimumNArgs(1),
+		Long: `Creates a certificate for each named process. The first call also creates the certificate authority
+and the cluster secret. Run it again with the same --dir to add processes.
 
-Each process needs ca.pem, secret, NAME.pem and NAME-key.pem, a user's machine ca.pem and
-secret. Keep ca-key.pem to yourself: who has it can let anything into the cluster.`,
+Each process needs ca.pem, secret, NAME.pem and NAME-key.pem. A user's machine needs ca.pem, and the
+secret or a token. Keep ca-key.pem private, because anyone who has it can add nodes to the cluster.`,
+		Example: `  weir ca jm1 tm1 tm2 --dir keys --host weir.example.com`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			now := time.Now()
 			a, err := cluster.OpenAuthority(dir, now)
@@ -36,8 +37,8 @@ secret. Keep ca-key.pem to yourself: who has it can let anything into the cluste
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "./weir-ca", "folder of the authority")
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "name or address by which browsers reach the processes; several may be given")
+	cmd.Flags().StringVar(&dir, "dir", "./weir-ca", "folder of the certificate authority")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil, "host names or addresses by which browsers reach the processes, separated by commas")
 	return cmd
 }
 

@@ -24,7 +24,13 @@ func lakeFlag(cmd *cobra.Command, lake *string) {
 }
 
 func catalogCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "catalog", Short: "Look at and change the names of a lake's tables, also for programs that ask a Hive Metastore"}
+	cmd := &cobra.Command{
+		Use: "catalog", Short: "Manage the databases, tables and views of a lake",
+		Long: `The catalog maps names such as silver.orders to the Delta tables and views of a lake. These commands
+show and change it, and share it with programs that use a Hive Metastore.`,
+		Example: `  weir catalog list
+  weir catalog describe silver.orders`,
+	}
 	cmd.AddCommand(catalogListCommand(), catalogCreateCommand(), catalogShowCommand(), catalogDescribeCommand(), catalogAlterCommand(), catalogDropCommand(), catalogHistoryCommand(),
 		catalogServeCommand(), catalogFollowCommand())
 	return cmd
@@ -34,7 +40,10 @@ func catalogListCommand() *cobra.Command {
 	var lake string
 	var output cli.Format
 	cmd := &cobra.Command{
-		Use: "list [DATABASE]", Short: "List tables and where they are", Args: cobra.MaximumNArgs(1),
+		Use: "list [DATABASE]", Short: "List tables and their locations", Args: cobra.MaximumNArgs(1),
+		Long: `Lists the tables of all databases, or of one, with the location of each.`,
+		Example: `  weir catalog list
+  weir catalog list silver -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := catalog.Open(cmd.Context(), lake, clock.Wall())
 			if err != nil {
@@ -80,8 +89,10 @@ func catalogServeCommand() *cobra.Command {
 	var lake, listen string
 	door := new(people.Door)
 	cmd := &cobra.Command{
-		Use: "serve", Short: "Answer Spark, Trino and others as a Hive Metastore", Args: cobra.NoArgs,
-		Example: "  weir catalog serve --lake /data/lake\n  spark-sql --conf spark.sql.catalogImplementation=hive --conf spark.hadoop.hive.metastore.uris=thrift://127.0.0.1:9083",
+		Use: "serve", Short: "Serve the catalog as a Hive Metastore for Spark, Trino and others", Args: cobra.NoArgs,
+		Long: `Serves the lake's catalog over the Thrift protocol of the Hive Metastore. For Spark, set
+spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift://127.0.0.1:9083.`,
+		Example: `  weir catalog serve --lake /data/lake`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := catalog.Open(cmd.Context(), lake, clock.Wall())
 			if err != nil {
@@ -100,7 +111,7 @@ func catalogServeCommand() *cobra.Command {
 		},
 	}
 	lakeFlag(cmd, &lake)
-	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9083", "address for clients; beyond this machine with --login, --tls-cert and --tls-key")
+	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9083", "address to listen on; an address other than loopback needs --login, --tls-cert and --tls-key")
 	door.AddFlags(cmd)
 	return cmd
 }
@@ -110,10 +121,13 @@ func catalogFollowCommand() *cobra.Command {
 	var every time.Duration
 	var once bool
 	cmd := &cobra.Command{
-		Use: "follow thrift://HOST:9083", Short: "Keep the lake's names and those of an existing Hive Metastore in step", Args: cobra.ExactArgs(1),
-		Long: `Each Delta table of the lake is registered in the metastore, as one whose files stay when it is
-dropped there, and each Delta table of the metastore gets its name in the lake. What is
-dropped on its own side goes from the other; a name that is dropped on the other alone comes back.`,
+		Use: "follow thrift://HOST:9083", Short: "Synchronize the catalog with an existing Hive Metastore", Args: cobra.ExactArgs(1),
+		Long: `Registers each Delta table of the lake in the metastore as an external table, and gives each Delta
+table of the metastore a name in the lake.
+
+A table that is dropped on the side that owns it is also removed from the other side. A name that is
+dropped only on the other side is registered again.`,
+		Example: `  weir catalog follow thrift://metastore:9083 --lake /data/lake`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := catalog.Open(cmd.Context(), lake, clock.Wall())
 			if err != nil {
@@ -129,7 +143,7 @@ dropped on its own side goes from the other; a name that is dropped on the other
 		},
 	}
 	lakeFlag(cmd, &lake)
-	cmd.Flags().DurationVar(&every, "every", 10*time.Second, "how often to look")
-	cmd.Flags().BoolVar(&once, "once", false, "end when they are in step")
+	cmd.Flags().DurationVar(&every, "every", 10*time.Second, "time between synchronizations")
+	cmd.Flags().BoolVar(&once, "once", false, "synchronize once and exit")
 	return cmd
 }

@@ -115,21 +115,23 @@ func catalogCreateCommand() *cobra.Command {
 	var at, comment, query, view string
 	var lenient, replace bool
 	cmd := &cobra.Command{
-		Use: "create " + nameArgument + " [COLUMNS]", Short: "Make a database, a table or a view", Args: cobra.RangeArgs(1, 2),
+		Use: "create " + nameArgument + " [COLUMNS]", Short: "Create a database, a table or a view", Args: cobra.RangeArgs(1, 2),
+		Long: `Creates a database if the name has no dot, and otherwise a table or a view. A table is defined by
+its columns, by a query (--as), or by the location of an existing Delta table.`,
 		Example: `  weir catalog create silver
   weir catalog create silver.orders "id bigint, day date, price decimal(12,2)" --partitioned-by day
   weir catalog create silver.theirs --location s3://bucket/orders
   weir catalog create gold.days --view "select day, sum(price) as total from silver.orders group by day"`,
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&by, "partitioned-by", nil, "columns whose values have folders of their own")
-	f.StringVar(&at, "location", "", "folder or URL of a table that does not lie in the lake")
-	f.StringVar(&comment, "comment", "", "what people should know of the table")
-	f.StringArrayVar(&properties, "property", nil, "property of the table, as KEY=VALUE")
-	f.StringVar(&query, "as", "", "query whose rows a new table has")
-	f.StringVar(&view, "view", "", "query that a view is")
-	f.BoolVar(&lenient, "if-not-exists", false, "leave what is there already")
-	f.BoolVar(&replace, "replace", false, "take the place of the table or view that is there")
+	f.StringSliceVar(&by, "partitioned-by", nil, "partition columns of the table")
+	f.StringVar(&at, "location", "", "folder or URL of an external table, which is outside the lake")
+	f.StringVar(&comment, "comment", "", "description of the table")
+	f.StringArrayVar(&properties, "property", nil, "table property as KEY=VALUE; may be repeated")
+	f.StringVar(&query, "as", "", "query whose result fills the new table")
+	f.StringVar(&view, "view", "", "create a view with this query")
+	f.BoolVar(&lenient, "if-not-exists", false, "do nothing if the name already exists")
+	f.BoolVar(&replace, "replace", false, "replace an existing table or view")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) (string, error) {
 		name, isTable := named(args[0])
 		text, what := "CREATE ", "DATABASE "
@@ -186,8 +188,12 @@ func catalogCreateCommand() *cobra.Command {
 func catalogShowCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
-		Use: "show [" + nameArgument + "]", Short: "List databases or the tables of one, or print the statement that makes a table", Args: cobra.MaximumNArgs(1),
-		Example: "  weir catalog show\n  weir catalog show silver\n  weir catalog show silver.orders",
+		Use: "show [" + nameArgument + "]", Short: "List databases or tables, or print a table's CREATE statement", Args: cobra.MaximumNArgs(1),
+		Long: `Without an argument, lists the databases. With a database, lists its tables. With a table, prints
+the statement that creates it.`,
+		Example: `  weir catalog show
+  weir catalog show silver
+  weir catalog show silver.orders`,
 	}
 	return s.command(cmd, func(_ *cobra.Command, args []string) (string, error) {
 		if len(args) == 0 {
@@ -204,8 +210,10 @@ func catalogShowCommand() *cobra.Command {
 func catalogDescribeCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
-		Use: "describe " + nameArgument, Short: "Tell the columns of a table and where it is, or the owner and rights of a database", Args: cobra.ExactArgs(1),
-		Example: "  weir catalog describe silver.orders\n  weir catalog describe silver",
+		Use: "describe " + nameArgument, Short: "Describe a table or a database", Args: cobra.ExactArgs(1),
+		Long: `Shows the columns and the location of a table, or the owner and the privileges of a database.`,
+		Example: `  weir catalog describe silver.orders
+  weir catalog describe silver`,
 	}
 	return s.command(cmd, func(_ *cobra.Command, args []string) (string, error) {
 		name, isTable := named(args[0])
@@ -220,7 +228,7 @@ func catalogAlterCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
 		Use: "alter " + nameArgument + " CHANGE", Short: "Change a table, a view or the owner of a database", Args: cobra.MinimumNArgs(2),
-		Long: "Alter takes the change as ALTER TABLE, ALTER VIEW and ALTER DATABASE do in SQL.",
+		Long: `Applies CHANGE, which is what follows the name in ALTER TABLE, ALTER VIEW or ALTER DATABASE in SQL.`,
 		Example: `  weir catalog alter silver.orders "add columns (shelf int comment 'from the left')"
   weir catalog alter silver.orders rename to silver.old_orders
   weir catalog alter silver.orders "set tblproperties ('delta.columnMapping.mode' = 'name')"
@@ -238,11 +246,13 @@ func catalogDropCommand() *cobra.Command {
 	var lenient, all bool
 	cmd := &cobra.Command{
 		Use: "drop " + nameArgument, Short: "Drop a table, a view or a database", Args: cobra.ExactArgs(1),
-		Long:    "Drop takes a name away. The files of a table in the lake go to its folder _trash; those elsewhere stay.",
-		Example: "  weir catalog drop silver.orders\n  weir catalog drop silver --cascade",
+		Long: `Removes a name from the catalog. The files of a table in the lake move to the lake's _trash folder.
+The files of an external table stay where they are.`,
+		Example: `  weir catalog drop silver.orders
+  weir catalog drop silver --cascade`,
 	}
-	cmd.Flags().BoolVar(&lenient, "if-exists", false, "do not mind if there is none")
-	cmd.Flags().BoolVar(&all, "cascade", false, "drop the tables and views of the database, too")
+	cmd.Flags().BoolVar(&lenient, "if-exists", false, "do nothing if the name does not exist")
+	cmd.Flags().BoolVar(&all, "cascade", false, "also drop the tables and views of the database")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) (string, error) {
 		name, isTable := named(args[0])
 		if all && isTable {
@@ -263,10 +273,11 @@ func catalogHistoryCommand() *cobra.Command {
 	var s saying
 	most := cli.Count(20)
 	cmd := &cobra.Command{
-		Use: "history DATABASE.TABLE", Short: "List the versions of a table, and what made them", Args: cobra.ExactArgs(1),
-		Example: "  weir catalog history silver.orders",
+		Use: "history DATABASE.TABLE", Short: "List the versions of a table", Args: cobra.ExactArgs(1),
+		Long:    `Lists the newest versions of a table, with the operation that created each one.`,
+		Example: `  weir catalog history silver.orders`,
 	}
-	cmd.Flags().Var(&most, "limit", "the newest so many")
+	cmd.Flags().Var(&most, "limit", "maximum number of versions to show")
 	return s.command(cmd, func(_ *cobra.Command, args []string) (string, error) {
 		name, isTable := named(args[0])
 		if !isTable {

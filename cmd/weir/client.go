@@ -49,8 +49,7 @@ func clientCommands() []*cobra.Command {
 	dag := c.dagCommand()
 	cmds := []*cobra.Command{
 		c.runCommand(), c.planCommand(), c.upgradeCommand(), c.listCommand(), c.nodesCommand(), c.infoCommand(), c.whyCommand(), c.logCommand(), c.cancelCommand(), c.stopCommand(), c.rescaleCommand(),
-		c.epochCommand("savepoint", "savepoints", "Take a savepoint, which is kept until it is disposed of"),
-		c.epochCommand("checkpoint", "checkpoints", "Take a checkpoint now"), c.tokenCommand(), c.auditCommand(), c.historyCommand(), c.errorsCommand(), c.originCommand(), c.applyCommand(), dag,
+		c.savepointCommand(), c.checkpointCommand(), c.tokenCommand(), c.auditCommand(), c.historyCommand(), c.errorsCommand(), c.originCommand(), c.applyCommand(), dag,
 	}
 	all := slices.Clone(cmds)
 	for _, cmd := range cmds {
@@ -60,10 +59,10 @@ func clientCommands() []*cobra.Command {
 		if cmd.RunE == nil { // those below it do something
 			continue
 		}
-		cmd.Flags().StringVar(&c.addr, "job-manager", "127.0.0.1:8081", "address of a job manager's REST API; any of the cluster, more behind commas")
-		cmd.Flags().StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's authority, if it has one")
-		cmd.Flags().StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster's secret, if it asks for one")
-		cmd.Flags().StringVar(&c.token, "token", "", "who you are, if the cluster asks; weir token makes one")
+		cmd.Flags().StringVar(&c.addr, "job-manager", "127.0.0.1:8081", "REST address of any job manager of the cluster; separate several with commas")
+		cmd.Flags().StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's certificate authority, if the cluster uses TLS")
+		cmd.Flags().StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster secret, which grants the admin role")
+		cmd.Flags().StringVar(&c.token, "token", "", "access token from weir token create, if the cluster requires authentication")
 		cli.AddFormat(cmd, &c.format)
 		run := cmd.RunE
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -250,6 +249,10 @@ func (c *client) print(v any, text func(w io.Writer)) error {
 func (c *client) listCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List jobs", Args: cobra.NoArgs,
+		Long: `Lists the running and recently ended jobs with their phase, restarts, newest checkpoint, watermark
+and number of late rows. The last column says why a job is failing or waiting.`,
+		Example: `  weir list
+  weir list -o json --job-manager jm1:8081`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var v struct {
 				Jobs    []jobmanager.Info    `json:"jobs"`
@@ -287,7 +290,10 @@ func firstLine(text string) string {
 
 func (c *client) infoCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "info JOB | PIPELINE", Short: "Show a job: operators, rates, back-pressure, checkpoints", Args: cobra.ExactArgs(1),
+		Use: "info JOB | PIPELINE", Short: "Show a job's operators, throughput, backpressure and checkpoints", Args: cobra.ExactArgs(1),
+		Long: `Shows the row counts, throughput, busy time, backpressure, source lag, state size and watermark of
+each operator. It also lists the job's recent checkpoints, failures and savepoints.`,
+		Example: `  weir info orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var j jobmanager.Info
 			if err := c.call(cmd.Context(), "GET", "/jobs/"+url.PathEscape(args[0]), nil, &j); err != nil {
@@ -300,9 +306,11 @@ func (c *client) infoCommand() *cobra.Command {
 
 func (c *client) logCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "log JOB | PIPELINE", Short: "Show what the log says of a job", Args: cobra.ExactArgs(1),
-		Long: `Log shows what the job manager's log says of a job. With weir dev that has what the job's code
-wrote, too. What it writes on a task manager is in the standard error of that one, with the job's id.`,
+		Use: "log JOB | PIPELINE", Short: "Show the log of a job", Args: cobra.ExactArgs(1),
+		Long: `Prints the lines of the job manager's log that concern a job. With weir dev, these include what the
+job's code logged. On a task manager, the job's code logs to that task manager's standard error,
+tagged with the job's id.`,
+		Example: `  weir log orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			resp, err := c.send(cmd.Context(), "GET", "/jobs/"+url.PathEscape(args[0])+"/log", nil)
 			if err != nil {
@@ -421,9 +429,10 @@ func eventTime(wm int64) string {
 
 func (c *client) cancelCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel JOB | PIPELINE", Short: "Stop a job at once, without a savepoint", Args: cobra.ExactArgs(1),
-		Long: `Cancel stops a job at once. Its checkpoints are deleted, unless it was run with
---retain-on-cancel: nothing can go on from where it was. weir stop leaves a savepoint.`,
+		Use: "cancel JOB | PIPELINE", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
+		Long: `Stops a job immediately and deletes its checkpoints, unless the job was run with --retain-on-cancel.
+Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.`,
+		Example: `  weir cancel orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var v map[string]string
 			if err := c.call(cmd.Context(), "PATCH", "/jobs/"+url.PathEscape(args[0])+"?mode=cancel", nil, &v); err != nil {
@@ -438,6 +447,10 @@ func (c *client) stopCommand() *cobra.Command {
 	var drain bool
 	cmd := &cobra.Command{
 		Use: "stop JOB | PIPELINE", Short: "Stop a job with a savepoint", Args: cobra.ExactArgs(1),
+		Long: `Takes a savepoint, stops the job and prints the location of the savepoint, which weir run --restore
+accepts. With --drain, the job finishes as if its input had ended and leaves no savepoint.`,
+		Example: `  weir stop orders
+  weir stop orders --drain`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b, err := json.Marshal(map[string]bool{"drain": drain})
 			if err != nil {
@@ -454,14 +467,17 @@ func (c *client) stopCommand() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&drain, "drain", false, "end all input first: timers and windows fire, the job finishes")
+	cmd.Flags().BoolVar(&drain, "drain", false, "end the input first, so that all timers and windows fire and the job finishes")
 	return cmd
 }
 
 func (c *client) rescaleCommand() *cobra.Command {
 	var parallelism int
 	cmd := &cobra.Command{
-		Use: "rescale JOB | PIPELINE -p N", Short: "Give a job another parallelism while it runs", Args: cobra.ExactArgs(1),
+		Use: "rescale JOB | PIPELINE -p N", Short: "Change the parallelism of a running job", Args: cobra.ExactArgs(1),
+		Long: `Changes the default parallelism of a job's operators. The job continues from a checkpoint, with its
+keyed state redistributed over the new subtasks.`,
+		Example: `  weir rescale orders -p 8`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("parallelism") && parallelism == 0 {
 				return fmt.Errorf("weir rescale: give the new parallelism, as in weir rescale %s -p 4", args[0])
@@ -483,7 +499,24 @@ func (c *client) rescaleCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 0, "default parallelism of operators from now on")
+	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 0, "new default parallelism of operators")
+	return cmd
+}
+
+func (c *client) savepointCommand() *cobra.Command {
+	cmd := c.epochCommand("savepoint", "savepoints", "Take a savepoint of a running job, or delete one")
+	cmd.Long = `Takes a savepoint while the job keeps running, and prints its location, which weir run --restore
+accepts. Unlike a checkpoint, a savepoint is kept until you delete it with --dispose.`
+	cmd.Example = `  weir savepoint orders
+  weir savepoint orders --dispose 42`
+	return cmd
+}
+
+func (c *client) checkpointCommand() *cobra.Command {
+	cmd := c.epochCommand("checkpoint", "checkpoints", "Trigger a checkpoint now")
+	cmd.Long = `Takes a checkpoint without waiting for the checkpoint interval. Exactly-once sinks commit their
+output when it completes.`
+	cmd.Example = `  weir checkpoint orders`
 	return cmd
 }
 
@@ -502,7 +535,7 @@ func (c *client) epochCommand(verb, path, short string) *cobra.Command {
 		},
 	}
 	if verb == "savepoint" {
-		cmd.Flags().Uint64Var(&dispose, "dispose", 0, "delete the savepoint of this epoch of the PIPELINE instead")
+		cmd.Flags().Uint64Var(&dispose, "dispose", 0, "delete the pipeline's savepoint with this number instead of taking one")
 	}
 	return cmd
 }

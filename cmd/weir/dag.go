@@ -24,8 +24,17 @@ import (
 )
 
 func (c *client) dagCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "dag", Short: "Run tasks in an order, at times or when something is there"}
-	cmd.AddCommand(c.dagSubmitCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand("pause", true), c.dagPauseCommand("resume", false),
+	cmd := &cobra.Command{
+		Use: "dag", Short: "Schedule and run DAGs of batch tasks",
+		Long: `A DAG is a set of tasks with dependencies, written in YAML or as an Airflow file in Python. It runs
+on a schedule, when new data arrives, or on demand.
+
+Where a command takes RUN, give the id of a run, the day of its data interval, or the word last.`,
+		Example: `  weir dag test nightly.yaml
+  weir dag submit nightly.yaml
+  weir dag runs nightly last`,
+	}
+	cmd.AddCommand(c.dagSubmitCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
 		c.dagClearCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand())
 	return cmd
 }
@@ -63,8 +72,8 @@ type dagReader struct {
 }
 
 func (r *dagReader) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.python, "python", "", "for Airflow's files: what reads them here and runs their tasks on task managers (default python3)")
-	cmd.Flags().StringVar(&r.older, "airflow", "3", "for Airflow's files: 2 gives dates and defaults the meaning they had there")
+	cmd.Flags().StringVar(&r.python, "python", "", "Python interpreter that reads Airflow files here and runs their tasks on task managers (default python3)")
+	cmd.Flags().StringVar(&r.older, "airflow", "3", "Airflow version, 2 or 3, whose dates and defaults apply to Airflow files")
 }
 
 func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, error) {
@@ -90,8 +99,11 @@ func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, erro
 func (c *client) dagSubmitCommand() *cobra.Command {
 	var r dagReader
 	cmd := &cobra.Command{
-		Use: "submit FILE...", Short: "Add DAGs, or replace those of the same names", Args: cobra.MinimumNArgs(1),
-		Long: `Submit adds the DAGs of files: YAML, or Python as Airflow has it.`,
+		Use: "submit FILE...", Short: "Add DAGs to the cluster, or replace them", Args: cobra.MinimumNArgs(1),
+		Long: `Submits the DAGs in YAML files or Airflow files (.py), together with the scripts, SQL files and jobs
+that they use. A DAG replaces an existing one of the same name.`,
+		Example: `  weir dag submit nightly.yaml
+  weir dag submit etl.py --airflow 2`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var names []string
 			for _, path := range args {
@@ -154,7 +166,9 @@ func (c *client) upload(ctx context.Context, said io.Writer, job string) (string
 
 func (c *client) dagListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List all DAGs, with their last run", Args: cobra.NoArgs,
+		Use: "list", Short: "List DAGs", Args: cobra.NoArgs,
+		Long:    `Lists each DAG with its schedule, the time of its next run and the state of its last run.`,
+		Example: `  weir dag list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all struct {
 				DAGs []dagView `json:"dags"`
@@ -184,9 +198,11 @@ func (c *client) dagListCommand() *cobra.Command {
 
 func (c *client) dagRunsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "runs DAG [RUN]", Short: "List the runs of a DAG, or the tasks of one", Args: cobra.RangeArgs(1, 2),
-		Long: `Runs lists the runs of a DAG, the newest first. RUN is its name, the day of its interval or
-"last", and shows its tasks.`,
+		Use: "runs DAG [RUN]", Short: "List the runs of a DAG, or the tasks of one run", Args: cobra.RangeArgs(1, 2),
+		Long: `Lists the runs of a DAG, newest first. With RUN, it lists the tasks of that run. RUN is the id of a
+run, the day of its data interval, or the word last.`,
+		Example: `  weir dag runs nightly
+  weir dag runs nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
 				var r runView
@@ -267,7 +283,10 @@ func (c *client) dagRunCommand() *cobra.Command {
 	var q newRun
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "run DAG [-- KEY=VALUE ...]", Short: "Begin a run now", Args: cobra.MinimumNArgs(1),
+		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
+		Long: `Starts a run now and prints its id. Arguments after -- override the DAG's parameters for this run.`,
+		Example: `  weir dag run nightly --wait
+  weir dag run nightly --day 2026-01-31 -- region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Parameters = map[string]string{}
 			if err := parsePairs("parameter", args[1:], q.Parameters); err != nil {
@@ -285,8 +304,8 @@ func (c *client) dagRunCommand() *cobra.Command {
 			return c.print(made, func(w io.Writer) { fmt.Fprintln(w, made.Run) })
 		},
 	}
-	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's interval (default: now)")
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until it has ended; fail if it does")
+	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, such as 2026-01-31 (default: now)")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the run has ended, and fail unless it succeeded")
 	return cmd
 }
 
@@ -313,9 +332,25 @@ func (c *client) awaitRun(ctx context.Context, dag, run string) error {
 	}
 }
 
-func (c *client) dagPauseCommand(verb string, paused bool) *cobra.Command {
+func (c *client) dagPauseCommand() *cobra.Command {
+	cmd := c.dagSetPausedCommand("pause", true)
+	cmd.Short = "Pause the schedule of a DAG"
+	cmd.Long = "Stops the schedule of a DAG from starting new runs. Runs that have already started continue."
+	cmd.Example = "  weir dag pause nightly"
+	return cmd
+}
+
+func (c *client) dagResumeCommand() *cobra.Command {
+	cmd := c.dagSetPausedCommand("resume", false)
+	cmd.Short = "Resume the schedule of a paused DAG"
+	cmd.Long = "Lets the schedule of a paused DAG start runs again."
+	cmd.Example = "  weir dag resume nightly"
+	return cmd
+}
+
+func (c *client) dagSetPausedCommand(verb string, paused bool) *cobra.Command {
 	return &cobra.Command{
-		Use: verb + " DAG", Short: map[bool]string{true: "Begin no runs by its schedule", false: "Begin runs by its schedule again"}[paused], Args: cobra.ExactArgs(1),
+		Use: verb + " DAG", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.done(c.put(cmd.Context(), "PATCH", dagPath(args[0]), map[string]bool{"paused": paused}, new(struct{})), "%s is %sd", args[0], verb)
 		},
@@ -324,7 +359,11 @@ func (c *client) dagPauseCommand(verb string, paused bool) *cobra.Command {
 
 func (c *client) dagClearCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "clear DAG RUN [TASK...]", Short: "Let tasks and all behind them run again; without names, those that failed", Args: cobra.MinimumNArgs(2),
+		Use: "clear DAG RUN [TASK...]", Short: "Run tasks again, together with their downstream tasks", Args: cobra.MinimumNArgs(2),
+		Long: `Clears the named tasks of a run and all tasks downstream of them, so that they run again. Without
+TASK, it clears the tasks that failed.`,
+		Example: `  weir dag clear nightly last
+  weir dag clear nightly 2026-01-31 load`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "clear"), map[string][]string{"tasks": args[2:]}, new(struct{})), "run %s of %s is cleared and continues", args[1], args[0])
 		},
@@ -333,7 +372,9 @@ func (c *client) dagClearCommand() *cobra.Command {
 
 func (c *client) dagCancelCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel DAG RUN", Short: "End a run and the tasks that run", Args: cobra.ExactArgs(2),
+		Use: "cancel DAG RUN", Short: "Cancel a run of a DAG", Args: cobra.ExactArgs(2),
+		Long:    `Cancels a run and stops its running tasks.`,
+		Example: `  weir dag cancel nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "cancel"), struct{}{}, new(struct{})), "run %s of %s is cancelled", args[1], args[0])
 		},
@@ -342,7 +383,10 @@ func (c *client) dagCancelCommand() *cobra.Command {
 
 func (c *client) dagRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove DAG", Short: "Remove a DAG with its history", Args: cobra.ExactArgs(1),
+		Use: "remove DAG", Short: "Remove a DAG and its history", Args: cobra.ExactArgs(1),
+		Long: `Removes a DAG from the cluster, together with the history of its runs. To keep the history, use weir
+dag pause instead.`,
+		Example: `  weir dag remove nightly`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0]), nil, new(struct{})), "%s is removed", args[0])
 		},
@@ -353,10 +397,13 @@ func (c *client) dagBackfillCommand() *cobra.Command {
 	var q newBackfill
 	var stop bool
 	cmd := &cobra.Command{
-		Use: "backfill DAG --from DAY --to DAY", Short: "Make the runs of past intervals that have none", Args: cobra.ExactArgs(1),
-		Long: `Backfill makes each interval's run that is missing once, the oldest first. Said again without
-days it changes the one under way: --pause holds it, no flag lets it go on, --stop ends it; runs
-that began go on.`,
+		Use: "backfill DAG --from DAY --to DAY", Short: "Create the missing runs of past intervals", Args: cobra.ExactArgs(1),
+		Long: `Creates one run for each data interval between two days that has none yet, oldest first.
+
+Without --from and --to, the command changes the backfill in progress: --pause pauses it, --stop
+ends it, and no flag resumes it. Runs that have already started continue.`,
+		Example: `  weir dag backfill nightly --from 2026-01-01 --to 2026-01-31 --at-once 4
+  weir dag backfill nightly --stop`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if stop {
 				return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0], "backfill"), nil, new(struct{})), "the backfill of %s is stopped", args[0])
@@ -368,10 +415,10 @@ that began go on.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&q.From, "from", "", "first day")
-	f.StringVar(&q.To, "to", "", "last day (default: the first)")
-	f.IntVar(&q.AtOnce, "at-once", 1, "runs at the same time")
-	f.BoolVar(&q.Paused, "pause", false, "begin no more for now")
+	f.StringVar(&q.From, "from", "", "first day to backfill")
+	f.StringVar(&q.To, "to", "", "last day to backfill (default: the day of --from)")
+	f.IntVar(&q.AtOnce, "at-once", 1, "maximum number of concurrent runs")
+	f.BoolVar(&q.Paused, "pause", false, "pause the backfill, so that it starts no more runs")
 	f.BoolVar(&stop, "stop", false, "end the backfill")
 	return cmd
 }
@@ -380,7 +427,10 @@ func (c *client) dagLogsCommand() *cobra.Command {
 	var follow bool
 	var item, try int
 	cmd := &cobra.Command{
-		Use: "logs DAG RUN TASK", Short: `Show what a task printed; RUN may be "last"`, Args: cobra.ExactArgs(3),
+		Use: "logs DAG RUN TASK", Short: "Show the output of a task", Args: cobra.ExactArgs(3),
+		Long: `Prints the standard output and standard error of a task. RUN is the id of a run, the day of its data
+interval, or the word last.`,
+		Example: `  weir dag logs nightly last load --follow`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for after := ""; ; {
 				path := dagPath(args[0], "runs", args[1], "tasks", args[2], "log") + "?" + url.Values{"after": {after}, "item": {fmt.Sprint(item)}, "try": {fmt.Sprint(try)}}.Encode()
@@ -402,20 +452,24 @@ func (c *client) dagLogsCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&follow, "follow", "f", false, "go on until the task has ended")
-	f.IntVar(&item, "item", 0, "element of a task that is mapped, from 1")
-	f.IntVar(&try, "try", 0, "which try (default: the last)")
+	f.BoolVarP(&follow, "follow", "f", false, "keep printing until the task has ended")
+	f.IntVar(&item, "item", 0, "element of a mapped task, counted from 1")
+	f.IntVar(&try, "try", 0, "number of the try to show (default: the last one)")
 	return cmd
 }
 
 func (c *client) dagPoolCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "pool [NAME SLOTS]", Short: "Bound how many tasks of a pool run at once; 0 places: no bound", Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
+		Use: "pool [NAME SLOTS]", Short: "List pools, or limit the concurrent tasks of a pool", Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return errors.New("give the number of slots of the pool")
 			}
 			return nil
 		}),
+		Long: `Sets how many tasks of a pool may run at the same time, across all DAGs. A size of 0 removes the
+limit. Without arguments, the command lists the pools.`,
+		Example: `  weir dag pool
+  weir dag pool warehouse 4`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
 				return c.done(c.call(cmd.Context(), "PUT", "/pools/"+url.PathEscape(args[0]), strings.NewReader(`{"places": `+args[1]+`}`), new(struct{})), "pool %s has %s slots", args[0], args[1])

@@ -26,7 +26,9 @@ import (
 func dagExplainCommand() *cobra.Command {
 	var r dagReader
 	cmd := &cobra.Command{
-		Use: "explain FILE...", Short: "Show what the DAGs of files do, and when they are due next", Args: cobra.MinimumNArgs(1),
+		Use: "explain FILE...", Short: "Validate DAG files and show their tasks and next runs", Args: cobra.MinimumNArgs(1),
+		Long:    `Validates DAG files, and shows when each DAG is due next and what its tasks do. It needs no cluster.`,
+		Example: `  weir dag explain nightly.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, path := range args {
 				all, err := r.read(cmd.Context(), path)
@@ -82,8 +84,11 @@ func dagTestCommand() *cobra.Command {
 	var day, lake, secrets string
 	cmd := &cobra.Command{
 		Use: "test FILE [-- KEY=VALUE ...]", Short: "Run a DAG once in this process, without a cluster", Args: cobra.MinimumNArgs(1),
-		Long: `Test runs every task of a DAG once, for real but for its lake, which is a new and empty one
-unless --lake names another. What tasks print comes as they end.`,
+		Long: `Runs a DAG once and prints the output of each task when it ends. The tasks really execute, including
+their shell commands and HTTP requests. They use a new, empty lake unless --lake names another one.
+No alerts are sent.`,
+		Example: `  weir dag test nightly.yaml --day 2026-01-31
+  weir dag test nightly.yaml --lake weir-data/lake -- region=north`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			params := map[string]string{}
 			if err := parsePairs("parameter", args[1:], params); err != nil {
@@ -111,8 +116,8 @@ unless --lake names another. What tasks print comes as they end.`,
 		},
 	}
 	r.flags(cmd)
-	cmd.Flags().StringVar(&day, "day", "", "day of the run's interval (default: now)")
-	cmd.Flags().StringVar(&lake, "lake", "", "folder or URL of the tables (default: a new one)")
+	cmd.Flags().StringVar(&day, "day", "", "day of the run's data interval, such as 2026-01-31 (default: now)")
+	cmd.Flags().StringVar(&lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
 	addSecrets(cmd.Flags(), &secrets)
 	cli.ByVariable(cmd, "secrets")
 	return cmd

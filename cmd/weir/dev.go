@@ -48,41 +48,47 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev [FLOW.yaml | PACK | FOLDER]...", Short: "Run a whole cluster in this process, with jobs and an embedded Kafka broker",
-		Long: `Dev runs a job manager and a task manager in this process, and the embedded
-broker in a child process, all data in one folder. Jobs are given as flows, packs or folders.
-The first Ctrl-C stops every job with a checkpoint, the second exits at once; the next start
-resumes the jobs there, those given as they are then.`,
+		Use: "dev [FLOW.yaml | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
+		Long: `Runs a job manager and a task manager in this process, and the embedded Kafka broker in a child
+process. All data is kept in one folder. The flows, packs and Go job folders on the command line are
+started as jobs.
+
+The first Ctrl-C stops every job with a checkpoint, and a second one exits immediately. The next
+start resumes the jobs from their checkpoints. Jobs on the command line resume with their current
+code.`,
+		Example: `  weir dev
+  weir dev orders.yaml --broker-listen 127.0.0.1:9092
+  weir dev ./shop --kafka kafka:9092 --lake s3://bucket/lake`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runDev(cmd.Context(), o, args, cmd.OutOrStdout())
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.dir, "dir", "./weir-data", "folder for everything: log, checkpoints, lake, broker")
-	f.BoolVar(&o.fresh, "fresh", false, "empty --dir first")
-	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the page; empty: none")
-	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of a Kafka to use instead of the embedded broker")
-	f.StringVar(&o.brokerListen, "broker-listen", "127.0.0.1:0", "address of the embedded broker; port 0 takes a free one")
+	f.StringVar(&o.dir, "dir", "./weir-data", "folder for all data: the log, checkpoints, the lake and the broker's topics")
+	f.BoolVar(&o.fresh, "fresh", false, "delete the contents of --dir before starting")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the web console; an empty value disables both")
+	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of a Kafka cluster to use instead of the embedded broker")
+	f.StringVar(&o.brokerListen, "broker-listen", "127.0.0.1:0", "address of the embedded broker; port 0 picks a free port")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
-	f.StringVar(&o.logFile, "log", "", "log file (default DIR/weir.log; - is standard error); at 64 MiB it is renamed, and three of those are kept")
+	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error; it is rotated at 64 MiB and three old files are kept (default: DIR/weir.log)")
 	addSecrets(f, &o.secrets)
-	f.BoolVar(&o.retail, "retail", false, "load the retail example's records into their topics")
-	f.IntVar(&o.limit, "retail-limit", 0, "load at most this many purchase lines (0: all)")
-	f.BoolVar(&o.untilDone, "until-done", false, "when all input is committed: drain the jobs, report, exit")
-	f.IntVar(&o.slots, "slots", 6, "slots of the task manager")
-	f.IntVarP(&o.parallelism, "parallelism", "p", 2, "parallelism of the jobs given")
-	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "time between checkpoints of jobs that do not say")
-	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "a checkpoint that takes longer is aborted")
-	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "a job fails when sinks that cannot commit hold checkpoints back for longer; negative: never (default 2m, flows: never)")
-	f.IntVar(&o.keepJobs, "keep-jobs", 50, "jobs that are over to remember, the newest; negative: all")
+	f.BoolVar(&o.retail, "retail", false, "load the records of the retail example into their topics")
+	f.IntVar(&o.limit, "retail-limit", 0, "maximum number of purchase lines that --retail loads; 0 loads all")
+	f.BoolVar(&o.untilDone, "until-done", false, "once all input is read, drain the jobs, print a report and exit")
+	f.IntVar(&o.slots, "slots", 6, "number of task slots; a slot runs one subtask of each operator")
+	f.IntVarP(&o.parallelism, "parallelism", "p", 2, "parallelism of the jobs on the command line")
+	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "checkpoint interval of jobs that do not set their own")
+	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
+	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows)")
+	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
 	addMetricsKeys(f, &o.metricsKeys)
-	f.Var(&o.keepDropped, "keep-dropped", "how long files of dropped tables stay in the lake's folder _trash (default 30d)")
+	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	o.stateBudget = local.DefaultStateBudget()
-	f.Var(&o.stateBudget, "state-budget", "memory for keyed state of all jobs, worker processes included")
-	f.StringArrayVar(&o.older, "older-weir", nil, "executable of a weir that jobs in --dir were built for, to run them; may be repeated")
-	f.StringArrayVar(&o.settings, "set", nil, "KEY=VALUE setting, such as a named connection; may be repeated")
-	f.StringArrayVar(&o.params, "param", nil, "KEY=VALUE parameter of the jobs given; may be repeated")
+	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
+	f.StringArrayVar(&o.older, "older-weir", nil, "older weir executable that runs the jobs in --dir that were built for it; may be repeated")
+	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
+	f.StringArrayVar(&o.params, "param", nil, "parameter of the jobs on the command line, as KEY=VALUE; may be repeated")
 	addKeys(f, &o.keys)
 	addFlinkConfig(f)
 	return cmd

@@ -34,12 +34,13 @@ type refusedOf struct {
 
 func (c *client) errorsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "errors", Short: "List the records that a flow refused, and put them back",
-		Long: `Errors reads the error output of a flow, the sink that its file names under errors.`,
+		Use: "errors", Short: "Inspect and replay the dead-letter queue of a flow",
+		Long: `Works on the dead-letter queue of a flow, which is the sink that its file names under errors. A dead
+letter is a record that a source, step or sink rejected. It is pending until it is replayed or
+marked as done.`,
 		Example: `  weir errors list prices.yaml
   weir errors show prices.yaml k3v5xq2m7pda
-  weir errors replay prices.yaml          # all of them, each at the step that refused it
-  weir errors done prices.yaml k3v5xq2m7pda`,
+  weir errors replay prices.yaml`,
 	}
 	cmd.AddCommand(c.errorsList(), c.errorsShow(), c.errorsReplay(), c.errorsDone())
 	return cmd
@@ -114,7 +115,10 @@ func place(r *flow.Refusal) string {
 func (c *client) errorsList() *cobra.Command {
 	var step string
 	cmd := &cobra.Command{
-		Use: "list FLOW.yaml [-- KEY=VALUE ...]", Short: "List the records that a flow refused and that wait", Args: cobra.MinimumNArgs(1),
+		Use: "list FLOW.yaml [-- KEY=VALUE ...]", Short: "List the pending dead letters of a flow", Args: cobra.MinimumNArgs(1),
+		Long: `Lists each pending dead letter with its id, the step that rejected it, its position in the source
+and the reason.`,
+		Example: `  weir errors list prices.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, _, err := c.refused(cmd, args)
 			if err != nil {
@@ -132,13 +136,15 @@ func (c *client) errorsList() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&step, "step", "", "only what this step refused")
+	cmd.Flags().StringVar(&step, "step", "", "list only the records that this step rejected")
 	return cmd
 }
 
 func (c *client) errorsShow() *cobra.Command {
 	return &cobra.Command{
-		Use: "show FLOW.yaml ID... [-- KEY=VALUE ...]", Short: "Show refused records whole", Args: cobra.MinimumNArgs(2),
+		Use: "show FLOW.yaml ID... [-- KEY=VALUE ...]", Short: "Show dead letters in full", Args: cobra.MinimumNArgs(2),
+		Long:    `Shows pending dead letters with the whole record and the full reason.`,
+		Example: `  weir errors show prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, ids, err := c.refused(cmd, args)
 			if err != nil {
@@ -176,10 +182,15 @@ func (c *client) errorsReplay() *cobra.Command {
 	var step, at string
 	var apart bool
 	cmd := &cobra.Command{
-		Use: "replay FLOW.yaml [ID...] [-- KEY=VALUE ...]", Short: "Put refused records back at the step that refused them, once", Args: cobra.MinimumNArgs(1),
-		Long: `Replay runs the steps of the file, as they are now, on refused records: all that wait, or those
-that are named. Each enters at the step that refused it, and goes on to the flow's sinks. It does so once: what
-was put back waits no more, and what is refused again waits anew. What cannot go back stays, and is told of. It is a job of its own, beside the flow.`,
+		Use: "replay FLOW.yaml [ID...] [-- KEY=VALUE ...]", Short: "Replay dead letters through the current version of a flow", Args: cobra.MinimumNArgs(1),
+		Long: `Runs the steps of the flow file, as it is now, on all pending dead letters or on those that you
+name. Each record enters at the step that rejected it and continues to the flow's sinks. The replay
+is a separate job that runs next to the flow.
+
+Each record is replayed once. A record that is rejected again becomes a new dead letter. A record
+that cannot be replayed stays pending, and the command says why.`,
+		Example: `  weir errors replay prices.yaml
+  weir errors replay prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, ids, err := c.refused(cmd, args)
 			if err != nil {
@@ -218,16 +229,18 @@ was put back waits no more, and what is refused again waits anew. What cannot go
 			})
 		},
 	}
-	cmd.Flags().StringVar(&step, "step", "", "only what this step refused")
-	cmd.Flags().StringVar(&at, "at", "", "put the records back at this step instead")
-	cmd.Flags().BoolVar(&apart, "apart", false, "let records pass steps that keep what they saw, which then know only what is put back now")
+	cmd.Flags().StringVar(&step, "step", "", "replay only the records that this step rejected")
+	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead")
+	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which start with empty state and see only the replayed records")
 	return cmd
 }
 
 func (c *client) errorsDone() *cobra.Command {
 	return &cobra.Command{
-		Use: "done FLOW.yaml ID... [-- KEY=VALUE ...]", Short: "Take refused records off the list that are done with", Args: cobra.MinimumNArgs(2),
-		Long: `Done lets refused records wait no more, without putting them back. The error output keeps them.`,
+		Use: "done FLOW.yaml ID... [-- KEY=VALUE ...]", Short: "Mark dead letters as done without replaying them", Args: cobra.MinimumNArgs(2),
+		Long: `Removes dead letters from the pending list without replaying them. The records stay in the
+dead-letter queue.`,
+		Example: `  weir errors done prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, ids, err := c.refused(cmd, args)
 			if err != nil {

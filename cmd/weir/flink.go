@@ -59,7 +59,7 @@ var flinkKeys = map[string]string{
 type flinkConfig struct{ flags *pflag.FlagSet }
 
 func addFlinkConfig(f *pflag.FlagSet) {
-	f.VarP(flinkConfig{f}, "flink", "D", "KEY=VALUE of Flink's configuration, for the flags here that say the same; may be repeated")
+	f.VarP(flinkConfig{f}, "flink", "D", "Flink configuration option as KEY=VALUE, which sets the equivalent flag; may be repeated")
 }
 
 func (c flinkConfig) Set(text string) error {

@@ -111,8 +111,12 @@ func packFlow(path, to, sign string) error {
 func checkCommand() *cobra.Command {
 	var asJSON, schema bool
 	cmd := &cobra.Command{
-		Use: "check FLOW.yaml | DIR...", Short: "Find the mistakes in flows",
-		Long: `Check reads flows and names each mistake with its line and column. It needs no cluster.`,
+		Use: "check FLOW.yaml | DIR...", Short: "Validate flow files",
+		Long: `Validates flows and reports each error with its line and column. It needs no cluster. To validate a
+DAG, use weir dag explain.`,
+		Example: `  weir check orders.yaml
+  weir check flows --json
+  weir check --schema > flow.schema.json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if schema {
 				text, err := flow.Schema()
@@ -160,14 +164,18 @@ func checkCommand() *cobra.Command {
 			return exitError{1}
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "answer in JSON")
-	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of flows, for editors")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the errors as JSON")
+	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of flow files, for use in editors")
 	return cmd
 }
 
 func testCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "test FLOW.yaml | DIR...", Short: "Run the tests that flows bring, without any server", Args: cobra.MinimumNArgs(1),
+		Use: "test FLOW.yaml | DIR...", Short: "Run the tests in flow files", Args: cobra.MinimumNArgs(1),
+		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
+and compares the output with the expected rows. It needs no cluster, broker or database.`,
+		Example: `  weir test orders.yaml
+  weir test flows`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			files, _, err := flowFiles(args...)
 			if err != nil {

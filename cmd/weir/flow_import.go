@@ -53,14 +53,22 @@ func importFlows(path, agent string) (*from.Result, error) {
 }
 
 func flowCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "flow", Short: "Make flows of the files of other programs"}
+	cmd := &cobra.Command{
+		Use: "flow", Short: "Convert NiFi and Flume configurations to flows",
+		Long: `Converts the configurations of other systems to flow files. To work with flows themselves, use weir
+check, weir test, weir explain and weir run.`,
+		Example: `  weir flow import flume.conf`,
+	}
 	var out, agent string
 	imports := &cobra.Command{
-		Use: "import FILE", Short: "Make flows of a NiFi flow definition or of a Flume agent", Args: cobra.ExactArgs(1),
-		Long: `Import reads a flow definition that NiFi downloaded (JSON), or the properties of a Flume
-agent (.conf, .properties), and prints the flows that do the same. What they cannot do it
-names with its line, and makes nothing. Settings that mean nothing here, or that nobody
-knows, are named and passed over.`,
+		Use: "import FILE", Short: "Convert a NiFi flow definition or a Flume agent to flows", Args: cobra.ExactArgs(1),
+		Long: `Reads a flow definition downloaded from NiFi (JSON) or the configuration of a Flume agent (.conf,
+.properties), and prints the equivalent flows.
+
+If the file uses something that flows cannot do, the command reports it with its line and writes
+nothing. Settings that are unknown or have no meaning in Weir are reported and ignored.`,
+		Example: `  weir flow import nifi-flow.json -o flows
+  weir flow import flume.conf --agent a1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			made, err := importFlows(args[0], agent)
 			if err != nil {
@@ -79,8 +87,8 @@ knows, are named and passed over.`,
 			return writeFlows(cmd.OutOrStdout(), made.Flows, out)
 		},
 	}
-	imports.Flags().StringVarP(&out, "output", "o", "", "folder for a file of each flow (default: they are printed)")
-	imports.Flags().StringVar(&agent, "agent", "", "the Flume agent, where the file has several")
+	imports.Flags().StringVarP(&out, "output", "o", "", "folder to write one file per flow to (default: print the flows)")
+	imports.Flags().StringVar(&agent, "agent", "", "name of the Flume agent to convert, if the file defines several")
 	cmd.AddCommand(imports)
 	return cmd
 }

@@ -97,10 +97,14 @@ func readable(ctx context.Context, lake string, who catalog.Person, events []his
 func (c *client) historyCommand() *cobra.Command {
 	limit := 50
 	cmd := &cobra.Command{
-		Use: "history [NAME]", Short: "Show what jobs, DAGs and tables did, the newest last", Args: cobra.MaximumNArgs(1),
-		Long: `History shows when jobs began and ended, the last 5 failures of each and its last 20 rescales,
-moves and upgrades; runs of DAGs with their tasks; and the versions of tables with who wrote them.
-With the name of a job, a DAG or a table it shows only its own.`,
+		Use: "history [NAME]", Short: "Show the history of jobs, DAGs and tables", Args: cobra.MaximumNArgs(1),
+		Long: `Shows when jobs started and ended, with the last 5 failures and the last 20 rescales, moves and
+upgrades of each. It also shows DAG runs with their tasks, and table versions with the job or task
+that wrote them. The newest event comes last.
+
+With the name of a job, a DAG or a table, it shows only the events of that one.`,
+		Example: `  weir history
+  weir history gold.carts --limit 10`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := url.Values{"limit": {strconv.Itoa(limit)}}
 			if len(args) > 0 {
@@ -125,6 +129,6 @@ With the name of a job, a DAG or a table it shows only its own.`,
 			})
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", limit, "how many to show")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of events to show")
 	return cmd
 }

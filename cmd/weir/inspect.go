@@ -25,27 +25,62 @@ import (
 )
 
 func inspectCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "inspect", Short: "Print Weir's own formats: manifest, state, frames, raft, delta, pack, inbox"}
+	cmd := &cobra.Command{
+		Use: "inspect", Short: "Print Weir's storage formats, for debugging",
+		Long: `Prints checkpoint manifests, keyed state, Raft logs and Weir's other stored files in a readable
+form. Except for Delta tables, the files must be on this machine.`,
+		Example: `  weir inspect pack shop.wj`,
+	}
 	cmd.AddCommand(
-		inspector("manifest FILE", "Print a checkpoint's manifest", inspectManifest),
-		inspector("raft DIR", "Print the entries of a Raft log (of a stopped weir)", inspectRaft),
-		inspector("state FILE | DIR", "Print the rows of a sorted file (.sst), or of the checkpoint in a folder", inspectState),
-		inspector("frames FILE", "Print the frames of a recorded connection", inspectFrames),
-		inspector("delta TABLE", "Print what a Delta table's log says of its newest version", table.Inspect),
-		inspector("pack FILE", "Print the manifest of a pack", inspectPack),
-		inspector("inbox DIR", "Print what a webhook brought and no checkpoint has for good", inspectInbox),
+		inspector(inspectManifest, &cobra.Command{
+			Use: "manifest FILE", Short: "Print the manifest of a checkpoint",
+			Long:    "Prints the manifest of a checkpoint or savepoint, which lists the files of its state.",
+			Example: "  weir inspect manifest manifest.json",
+		}),
+		inspector(inspectRaft, &cobra.Command{
+			Use: "raft DIR", Short: "Print the entries of a Raft log",
+			Long:    "Prints the entries of a job manager's Raft log. The job manager must be stopped.",
+			Example: "  weir inspect raft weir-data/raft",
+		}),
+		inspector(inspectState, &cobra.Command{
+			Use: "state FILE | DIR", Short: "Print the keyed state in a checkpoint",
+			Long:    "Prints the rows of one state file (.sst), or of the checkpoint whose manifest.json is in DIR.",
+			Example: "  weir inspect state ./checkpoint",
+		}),
+		inspector(inspectFrames, &cobra.Command{
+			Use: "frames FILE", Short: "Print the frames of a recorded connection",
+			Long:    "Prints the frames of a recorded connection between task managers, one per line.",
+			Example: "  weir inspect frames connection.bin",
+		}),
+		inspector(table.Inspect, &cobra.Command{
+			Use: "delta TABLE", Short: "Print the log state of a Delta table",
+			Long:    "Prints what the transaction log records about the newest version of a Delta table.",
+			Example: "  weir inspect delta weir-data/lake/silver/orders",
+		}),
+		inspector(inspectPack, &cobra.Command{
+			Use: "pack FILE", Short: "Print the manifest of a pack",
+			Long:    "Prints the manifest of a pack, including the key that signed it.",
+			Example: "  weir inspect pack shop.wj",
+		}),
+		inspector(inspectInbox, &cobra.Command{
+			Use: "inbox DIR", Short: "Print the write-ahead log of a webhook source",
+			Long:    "Prints the records that a webhook source has received and that no checkpoint covers permanently yet.",
+			Example: "  weir inspect inbox ./inbox",
+		}),
 	)
 	return cmd
 }
 
-func inspector(use, short string, f func(w io.Writer, path string, asJSON bool) error) *cobra.Command {
+// inspector completes cmd, which has its help, to a command that prints one file or folder with f.
+func inspector(f func(w io.Writer, path string, asJSON bool) error, cmd *cobra.Command) *cobra.Command {
 	var output cli.Format
-	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
+	cmd.Args = cobra.ExactArgs(1)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if place, _, _ := strings.Cut(args[0], "?"); strings.Contains(place, "://") && cmd.Name() != "delta" { // its options may be keys
 			return fmt.Errorf("%s is in a store, and weir inspect %s reads files: copy it to this machine first", place, cmd.Name())
 		}
 		return f(cmd.OutOrStdout(), args[0], output == "json")
-	}}
+	}
 	cli.AddFormat(cmd, &output)
 	return cmd
 }

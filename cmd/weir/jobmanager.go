@@ -40,39 +40,36 @@ type managerOptions struct {
 func jobManagerCommand() *cobra.Command {
 	var o managerOptions
 	cmd := &cobra.Command{
-		Use: "jobmanager", Short: "Run a job manager of a cluster of several processes", Args: cobra.NoArgs,
-		Long: `Jobmanager schedules jobs over the task managers that join it. It runs none itself.
-Start one, or for a cluster that survives the loss of one, three; five survive two:
+		Use: "jobmanager", Short: "Run a job manager of a multi-process cluster", Args: cobra.NoArgs,
+		Long: `Runs a job manager, which schedules jobs on the task managers that join it and runs none itself. One
+job manager is enough. Three tolerate the loss of one, and five tolerate the loss of two.
 
-  weir jobmanager --dir jm1 --checkpoints s3://bucket/cluster --lake s3://bucket/lake
-  weir jobmanager --dir jm2 --join FIRST:6123 ... (the rest as above)
+One job manager is the leader. If it fails, another takes over within seconds and the jobs keep
+running. Every command works against any job manager.
 
-One of them leads. When it dies another takes over within seconds, and jobs go on. Every
-command works against any of them. Then start any number of task managers:
-
-  weir taskmanager --job-manager ANY:6123
-  weir run -p 4 JOB
-
-All must see the same --checkpoints and --lake. Who reaches a cluster runs code in it, so
-beyond the loopback interface it listens only with the keys that weir ca makes.`,
+All nodes must be able to reach the same --checkpoints and --lake. Anyone who can reach a cluster
+can run code on it, so it listens beyond the loopback interface only with the certificates and the
+secret that weir ca creates.`,
+		Example: `  weir jobmanager --dir jm1 --checkpoints s3://bucket/cluster --lake s3://bucket/lake
+  weir jobmanager --config jm2.yaml --join jm1:6123`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runJobManager(cmd.Context(), o, cmd.OutOrStdout()) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.dir, "dir", "./weir-data", "folder for the log and packs, its own alone")
-	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the page")
-	f.StringVar(&o.taskManagers, "task-managers", "127.0.0.1:6123", "address where task managers and other job managers join")
-	f.StringVar(&o.advertise, "advertise", "", "HOST or HOST:PORT by which they reach it (default: as --task-managers, or the host's name)")
-	f.StringSliceVar(&o.join, "join", nil, "address of a job manager of the cluster to join; several may be given, and the first of them begins the cluster if there is none")
+	f.StringVar(&o.dir, "dir", "./weir-data", "folder for the log, the Raft log and packs; no other process may use it")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the web console")
+	f.StringVar(&o.taskManagers, "task-managers", "127.0.0.1:6123", "address at which task managers and other job managers join")
+	f.StringVar(&o.advertise, "advertise", "", "HOST or HOST:PORT by which other nodes reach this one (default: the address of --task-managers, or the host name)")
+	f.StringSliceVar(&o.join, "join", nil, "addresses of job managers of the cluster to join; if there is no cluster yet, the first of them creates it")
 	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of the default Kafka connection")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
-	f.StringVar(&o.logFile, "log", "", "log file (default DIR/weir.log; - is standard error)")
-	f.IntVar(&o.keepJobs, "keep-jobs", 50, "jobs that are over to remember, the newest; negative: all")
-	f.Var(&o.keepDropped, "keep-dropped", "how long files of dropped tables stay in the lake's folder _trash (default 30d)")
-	f.DurationVar(&o.lease, "lease", 8*time.Second, "how long a task manager may be silent until its jobs go on elsewhere; at least 2s")
-	f.BoolVar(&o.stayPut, "stay-put", false, "running jobs do not spread over task managers that join")
-	f.StringArrayVar(&o.settings, "set", nil, "KEY=VALUE setting, such as a named connection; may be repeated")
-	f.StringSliceVar(&o.signers, "signers", nil, "keys, as weir key new prints them, one of which must have signed a pack that is to run; none: any pack runs")
+	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error (default: DIR/weir.log)")
+	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
+	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
+	f.DurationVar(&o.lease, "lease", 8*time.Second, "heartbeat timeout after which the jobs of a silent task manager restart elsewhere; at least 2s")
+	f.BoolVar(&o.stayPut, "stay-put", false, "do not rebalance running jobs onto task managers that join")
+	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
+	f.StringSliceVar(&o.signers, "signers", nil, "public keys from weir key new; only packs signed by one of them may run (default: any pack may run)")
 	addSecrets(f, &o.secrets)
 	addKeys(f, &o.keys)
 	addMetricsKeys(f, &o.metricsKeys)
@@ -84,10 +81,13 @@ beyond the loopback interface it listens only with the keys that weir ca makes.`
 func recoverCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Go on with one job manager when more than half of them are lost for good", Args: cobra.NoArgs,
-		Long: `Recover makes the stopped job manager in --dir the only one of its cluster. Start it then,
-and others with an empty --dir and --join. Never do this while the others may come back:
-two clusters would run the same jobs.`,
+		Use: "recover", Short: "Recover a cluster that has permanently lost its majority of job managers", Args: cobra.NoArgs,
+		Long: `Makes the stopped job manager in --dir the only member of its cluster. Start it afterwards, and then
+start the others with an empty --dir and --join.
+
+Never do this while the lost job managers may come back, because two clusters would then run the
+same jobs.`,
+		Example: `  weir jobmanager recover --dir jm1`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
 				return fmt.Errorf("--dir %s has no job manager's data: %w", dir, err)
@@ -103,7 +103,7 @@ two clusters would run the same jobs.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "./weir-data", "its folder")
+	cmd.Flags().StringVar(&dir, "dir", "./weir-data", "data folder of the stopped job manager")
 	return cmd
 }
 

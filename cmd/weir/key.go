@@ -9,12 +9,16 @@ import (
 )
 
 func keyCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "key", Short: "Make keys that sign packs"}
+	cmd := &cobra.Command{
+		Use: "key", Short: "Manage the keys that sign packs",
+		Long:    `A cluster whose job managers have --signers runs only packs that were signed with one of those keys.`,
+		Example: `  weir key new release.key`,
+	}
 	cmd.AddCommand(&cobra.Command{
-		Use: "new FILE", Short: "Write a new private key to FILE, and print what it is called", Args: cobra.ExactArgs(1),
-		Long: `New makes a key for weir build --sign FILE. What it prints is the public key: give it to the
-job managers as --signers, and they run packs alone that such a key has signed. Keep FILE to
-yourself.`,
+		Use: "new FILE", Short: "Create a signing key and print its public key", Args: cobra.ExactArgs(1),
+		Long: `Writes a new private key to FILE, for use with weir build --sign, and prints the public key. Pass
+the public key to the job managers with --signers. Keep FILE private.`,
+		Example: `  weir key new release.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := pack.NewKey(args[0])
 			if err != nil {

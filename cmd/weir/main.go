@@ -42,8 +42,17 @@ func (e exitError) Error() string { return fmt.Sprintf("exit %d", e.code) }
 
 func root() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "weir", Short: "A stream-processing cluster: keyed actors, exactly-once checkpoints, Delta Lake tables",
+		Use: "weir", Short: "Stream processing, workflow scheduling and a Delta Lake lakehouse in one binary",
 		SilenceUsage: true, SilenceErrors: true, Version: version(),
+		Long: `Weir runs streaming jobs with exactly-once checkpoints, schedules DAGs of batch tasks, and reads and
+writes Delta Lake tables.
+
+A job is a flow (a YAML file), a folder with a Go package, or a pack (a .wj file that weir build
+makes of either). A pipeline is the name under which a job keeps its checkpoints across restarts and
+upgrades. Commands that take JOB | PIPELINE accept a job's id or its pipeline name.`,
+		Example: `  weir dev orders.yaml    # start a local cluster and run a flow
+  weir list               # in a second terminal: list its jobs
+  weir sql "select count(*) from bronze.orders"`,
 	}
 	cli.Group(cmd, "Clusters", devCommand(), agentCommand(), jobManagerCommand(), taskManagerCommand(), brokerCommand(), caCommand())
 	cli.Group(cmd, "Jobs", append(clientCommands(), buildCommand(), keyCommand(), checkCommand(), testCommand(), explainCommand(), flowCommand())...)

@@ -34,7 +34,7 @@ type jobCollector struct {
 
 // addMetricsKeys adds the flag that lets metrics name hot keys.
 func addMetricsKeys(f *pflag.FlagSet, keys *bool) {
-	f.BoolVar(keys, "metrics-keys", false, "name hot keys in /metrics, though they are data of users and every viewer reads them there")
+	f.BoolVar(keys, "metrics-keys", false, "add hot keys as a label to /metrics; keys are user data, and every viewer can read them there")
 }
 
 var (

@@ -20,6 +20,9 @@ import (
 func (c *client) nodesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "nodes", Short: "List the job managers and task managers of the cluster", Args: cobra.NoArgs,
+		Long: `Lists each node with its role, slots, running subtasks and DAG tasks, version, address and load. It
+also names the nodes that were refused, with the reason.`,
+		Example: `  weir nodes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all struct {
 				jobManagers
@@ -70,7 +73,11 @@ func (c *client) nodesCommand() *cobra.Command {
 func (c *client) drainNodeCommand() *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
-		Use: "drain NODE", Short: "Let all jobs leave a task manager, each behind a checkpoint, and tasks end, so that it can be stopped", Args: cobra.ExactArgs(1),
+		Use: "drain NODE", Short: "Move all jobs off a task manager so that it can be stopped", Args: cobra.ExactArgs(1),
+		Long: `Moves each job to other task managers at a checkpoint, and waits until the DAG tasks on the node
+have ended. The node accepts no new work until it is returned to service with --undo.`,
+		Example: `  weir nodes drain tm1
+  weir nodes drain tm1 --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, method := "/taskmanagers/"+url.PathEscape(args[0])+"/drain", "POST"
 			if undo {
@@ -89,7 +96,7 @@ func (c *client) drainNodeCommand() *cobra.Command {
 			return c.print(map[string]any{"node": args[0], "drained": !undo}, func(w io.Writer) { fmt.Fprintln(w, text) })
 		},
 	}
-	cmd.Flags().BoolVar(&undo, "undo", false, "let it take subtasks again")
+	cmd.Flags().BoolVar(&undo, "undo", false, "return the task manager to service")
 	return cmd
 }
 
@@ -135,7 +142,10 @@ func whyStays(j jobmanager.Info) string {
 
 func (c *client) removeNodeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NODE", Short: "Remove a job manager from the cluster, which ends its process", Args: cobra.ExactArgs(1),
+		Use: "remove NODE", Short: "Remove a job manager from the cluster", Args: cobra.ExactArgs(1),
+		Long: `Removes a job manager from the cluster, which ends its process. It rejoins if it is started again.
+NODE is a name that weir nodes shows.`,
+		Example: `  weir nodes remove "$NODE"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.call(cmd.Context(), "DELETE", "/jobmanagers/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
 				return err

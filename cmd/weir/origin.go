@@ -34,9 +34,9 @@ type origin struct {
 func (c *client) originCommand() *cobra.Command {
 	var sink string
 	cmd := &cobra.Command{
-		Use: "origin FLOW.yaml ORIGIN | COLUMN=VALUE... [-- KEY=VALUE ...]", Short: "Tell where a row of a flow's result comes from", Args: cobra.MinimumNArgs(2),
-		Long: `Origin tells where a row was read, which steps it went through and when it was written. The row is what
-its column origin() says, or those of the flow's table that have values in some columns.`,
+		Use: "origin FLOW.yaml ORIGIN | COLUMN=VALUE... [-- KEY=VALUE ...]", Short: "Show the provenance of a row that a flow wrote", Args: cobra.MinimumNArgs(2),
+		Long: `Shows where a row was read, which steps it passed and when it was written. Identify the row by the
+value of its origin() column, or by the values of columns in the flow's table.`,
 		Example: `  weir origin prices.yaml sku=A1
   weir origin prices.yaml 'prices orders/3:1207'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -97,7 +97,7 @@ its column origin() says, or those of the flow's table that have values in some 
 			})
 		},
 	}
-	cmd.Flags().StringVar(&sink, "sink", "", "the sink whose table has the row; the first by default")
+	cmd.Flags().StringVar(&sink, "sink", "", "sink whose table holds the row (default: the first sink)")
 	return cmd
 }
 

@@ -17,10 +17,12 @@ func (c *client) planCommand() *cobra.Command {
 	var against string
 	req := jobmanager.Request{Params: map[string]string{}}
 	cmd := &cobra.Command{
-		Use: "plan FLOW.yaml | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Show what becomes of a job's state if it goes on with another version", Args: cobra.MinimumNArgs(1),
-		Long: `Plan compares a new version of a job with the newest checkpoint of the one that runs, or
-ran last, and starts nothing. It lists which state is kept, evolved, dropped and added,
-and ends with an error if the new version would lose any of it or could not go on.`,
+		Use: "plan FLOW.yaml | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Check whether a new version of a job can restore its state", Args: cobra.MinimumNArgs(1),
+		Long: `Compares a new version of a job with the newest checkpoint of the version that is running or ran
+last. It lists the state that would be kept, evolved, dropped and added, and starts nothing.
+
+The command fails if the new version would lose state or could not resume.`,
+		Example: `  weir plan orders.yaml --against orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if against == "" {
 				return errors.New("weir plan: name the job or pipeline to compare with in --against: weir list shows them")
@@ -38,9 +40,9 @@ and ends with an error if the new version would lose any of it or could not go o
 			return errors.New(p.Refused)
 		},
 	}
-	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state it is to take over")
+	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state the new version would restore")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
-	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "the state of operators and fields that are gone is no loss")
+	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "accept the loss of the state of operators and fields that no longer exist")
 	return cmd
 }
 

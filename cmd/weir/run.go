@@ -28,7 +28,17 @@ func (c *client) runCommand() *cobra.Command {
 	var params []string
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "run FLOW.yaml | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Run a job", Args: cobra.MinimumNArgs(1),
+		Use: "run FLOW.yaml | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Submit a job to a cluster", Args: cobra.MinimumNArgs(1),
+		Long: `Submits a flow, a pack or the Go job in a folder, waits until it is running, and prints its id. A
+folder is built first. Arguments after -- are parameters of the job.
+
+If the pipeline has checkpoints, the job resumes from the newest one. If another version of the job
+is running, it is upgraded and keeps its state. A job that fails while starting is cancelled, unless
+--detached is given.`,
+		Example: `  weir run orders.yaml
+  weir run ./shop -p 4 -- region=north
+  weir run orders.yaml --bounded                # process the existing input, then finish
+  weir run shop.wj --restore "$SAVEPOINT"       # the location that weir stop printed`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Params = map[string]string{}
 			if err := parsePairs("parameter", append(params, args[1:]...), req.Params); err != nil {
@@ -69,30 +79,30 @@ func (c *client) runCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the job runs")
-	f.StringVar(&req.Name, "name", "", "pipeline (default: the pack's name)")
+	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the job is running")
+	f.StringVar(&req.Name, "name", "", "pipeline name (default: the name of the flow or pack)")
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of operators")
-	f.IntVar(&req.KeyGroups, "max-parallelism", 0, "key groups, fixed for the pipeline (default 128)")
-	f.StringVarP(&req.Restore, "restore", "s", "", "manifest of a savepoint, as weir savepoint printed it, or its path or URL")
-	f.BoolVar(&req.LoseOutput, "allow-lost-output", false, "restore an epoch of a cluster that is gone though nothing says that its output was committed")
-	f.BoolVar(&req.Bounded, "bounded", false, "read what there is in topics, tables and folders now, then end: all windows fire, and the job is finished")
-	f.BoolVar(&req.Fresh, "fresh", false, "begin without state and from the first row, whatever checkpoints the pipeline has; what it wrote before stays and is written again")
-	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that are gone")
-	f.StringArrayVar(&params, "param", nil, "KEY=VALUE parameter of the job; may be repeated")
+	f.IntVar(&req.KeyGroups, "max-parallelism", 0, "number of key groups, which limits the parallelism and is fixed for the pipeline (default 128)")
+	f.StringVarP(&req.Restore, "restore", "s", "", "savepoint to restore: the location that weir savepoint printed, or the path or URL of its manifest")
+	f.BoolVar(&req.LoseOutput, "allow-lost-output", false, "restore a checkpoint of a lost cluster even though there is no record that its output was committed")
+	f.BoolVar(&req.Bounded, "bounded", false, "run as a batch job: read what topics, tables and folders hold now, fire all windows, and finish")
+	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")
+	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
+	f.StringArrayVar(&params, "param", nil, "parameter of the job, as KEY=VALUE; may be repeated")
 	o := &req.Options
-	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative: only on demand (default: the cluster's, 1s in weir dev)")
-	f.DurationVar(&o.Checkpoint.Timeout, "checkpoint-timeout", 10*time.Minute, "a checkpoint that takes longer is aborted")
-	f.DurationVar(&o.Checkpoint.MinPause, "checkpoint-min-pause", 0, "least time between two checkpoints")
-	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "the job fails when sinks that cannot commit hold checkpoints back for longer; negative, and for flows by default: never")
-	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "aborted checkpoints in a row that do not fail the job (0: any number)")
-	f.IntVar(&o.Retain, "retained-checkpoints", 2, "completed checkpoints kept; older ones are deleted once a minute")
-	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep checkpoints when the job is cancelled")
-	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "restarts after failures (0: no limit, -1: none)")
-	f.StringVar((*string)(&o.Restart.Strategy), "restart-strategy", "", "exponential-delay, fixed-delay, failure-rate or none (default exponential-delay)")
-	f.DurationVar(&o.Restart.Delay, "restart-delay", 0, "time before a restart, the first in a row with exponential-delay (default 1s)")
-	f.DurationVar(&o.Restart.MaxDelay, "restart-max-delay", 0, "the longest with exponential-delay (default 1m)")
-	f.DurationVar(&o.Restart.Interval, "restart-interval", 0, "exponential-delay begins anew when the job ran so long (default 10m); failure-rate counts failures within it (default 1m)")
-	f.IntVar(&o.Restart.Failures, "restart-failures", 0, "failures within the interval that failure-rate bears (default 1)")
+	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative means only on demand (default: the cluster's interval, which is 1s in weir dev)")
+	f.DurationVar(&o.Checkpoint.Timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
+	f.DurationVar(&o.Checkpoint.MinPause, "checkpoint-min-pause", 0, "minimum pause between two checkpoints")
+	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "fail the job if sinks cannot commit and block checkpoints for this long; negative means never, which is the default for flows")
+	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "number of consecutive aborted checkpoints that do not fail the job; 0 means any number")
+	f.IntVar(&o.Retain, "retained-checkpoints", 2, "number of completed checkpoints to keep; older ones are deleted once a minute")
+	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep the checkpoints when the job is cancelled")
+	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "maximum number of restarts after failures; 0 means no limit and -1 means none")
+	f.StringVar((*string)(&o.Restart.Strategy), "restart-strategy", "", "restart strategy: exponential-delay, fixed-delay, failure-rate or none (default exponential-delay)")
+	f.DurationVar(&o.Restart.Delay, "restart-delay", 0, "delay before a restart; with exponential-delay, the initial delay (default 1s)")
+	f.DurationVar(&o.Restart.MaxDelay, "restart-max-delay", 0, "maximum delay of exponential-delay (default 1m)")
+	f.DurationVar(&o.Restart.Interval, "restart-interval", 0, "with exponential-delay, the run time after which the delay is reset (default 10m); with failure-rate, the period in which failures are counted (default 1m)")
+	f.IntVar(&o.Restart.Failures, "restart-failures", 0, "number of failures per --restart-interval that failure-rate tolerates (default 1)")
 	addFlinkConfig(f)
 	return cmd
 }

@@ -14,15 +14,20 @@ import (
 // sqlCommand starts weir-sql, which lies beside this executable or on the PATH.
 func sqlCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "sql [STATEMENTS]", Short: "Run SQL over the Delta tables of a lake", DisableFlagParsing: true,
-		RunE: func(cmd *cobra.Command, args []string) error { return runSQL(cmd, args) },
+		Use: "sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", DisableFlagParsing: true,
+		Long: `Runs SQL on the Delta tables of a lake. The statements run in the separate program weir-sql, which
+must be next to weir or on the PATH. weir sql --help lists its flags.`,
+		Example: `  weir sql "select count(*) from silver.orders"`,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runSQL(cmd, args) },
 	}
 }
 
 // benchTPCHCommand is a benchmark of weir-sql's.
 func benchTPCHCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "tpch", Short: "Run the 22 queries of TPC-H over Delta tables and over bare Parquet files", DisableFlagParsing: true,
+		Use: "tpch", Short: "Run the 22 TPC-H queries on Delta tables and on plain Parquet files", DisableFlagParsing: true,
+		Long:    `Runs the TPC-H benchmark in the separate program weir-sql. weir bench tpch --help lists its flags.`,
+		Example: `  weir bench tpch --scale 0.1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runSQL(cmd, append([]string{"bench-tpch"}, args...))
 		},

@@ -29,12 +29,16 @@ func taskManagerCommand() *cobra.Command {
 	var leaveWithin time.Duration
 	budget, memory := local.ByteSize(512<<20), local.ByteSize(0)
 	cmd := &cobra.Command{
-		Use: "taskmanager", Short: "Run jobs for a job manager", Args: cobra.NoArgs,
-		Long: `Taskmanager joins a job manager and runs what it is given. When the job manager is gone
-that goes on for 8 s: one that is back by then takes it over.
+		Use: "taskmanager", Short: "Run a task manager, which executes jobs and DAG tasks", Args: cobra.NoArgs,
+		Long: `Joins a cluster and runs the subtasks and DAG tasks that the job manager assigns to it. If the job
+manager is lost, the work continues for 8 seconds by default, and a job manager that is back by then
+takes it over.
 
-At SIGTERM or Ctrl-C it hands its jobs over to the other task managers first; a second one ends it
-at once. What ran here when it ends goes on elsewhere, from its last checkpoint.`,
+On SIGTERM or Ctrl-C the task manager first hands its jobs over to the other task managers. A second
+signal exits immediately. Jobs that still ran here then restart elsewhere from their last
+checkpoint.`,
+		Example: `  weir taskmanager --job-manager 127.0.0.1:6123 --slots 4
+  weir taskmanager --config taskmanager.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := local.CheckJobLimits(memory, o.JobCPUs); err != nil {
 				return err
@@ -71,18 +75,18 @@ at once. What ran here when it ends goes on elsewhere, from its last checkpoint.
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&members, "job-manager", []string{"127.0.0.1:6123"}, "address of any member of the cluster: where a job manager takes task managers, or --rows of another task manager; more behind commas")
-	f.StringVar(&o.Name, "name", "", "name in the cluster (default tm- and the process id)")
-	f.StringVar(&o.Dir, "dir", "./weir-taskmanager", "folder for packs and local state, its own alone")
-	f.IntVar(&o.Slots, "slots", 6, "subtasks of each operator that it takes")
-	f.StringSliceVar(&o.Labels, "label", nil, "ingress, or ingress=HOST:PORT: it takes webhooks of flows with nodes: ingress, also while they do not run")
-	f.StringVar(&o.Rows, "rows", "127.0.0.1:0", "address where it takes rows of other task managers; those of this machine take a unix socket instead, unless it is tcp:HOST:PORT; unix:PATH has no port")
-	f.StringVar(&o.Advertise, "advertise", "", "HOST or HOST:PORT by which other task managers reach --rows (default: as it listens, or the host's name)")
-	f.StringVar(&o.TaskUser, "task-user", "", "user of this machine as whom the processes of DAGs run (default: as this one)")
+	f.StringSliceVar(&members, "job-manager", []string{"127.0.0.1:6123"}, "comma-separated addresses of cluster members: the --task-managers address of a job manager, or the --rows address of a task manager")
+	f.StringVar(&o.Name, "name", "", "name of this node in the cluster (default: tm- followed by the process id)")
+	f.StringVar(&o.Dir, "dir", "./weir-taskmanager", "folder for packs and local state; no other process may use it")
+	f.IntVar(&o.Slots, "slots", 6, "number of task slots; a slot runs one subtask of each operator")
+	f.StringSliceVar(&o.Labels, "label", nil, "ingress or ingress=HOST:PORT makes this node accept webhooks for flows with nodes: ingress, even while they are not running")
+	f.StringVar(&o.Rows, "rows", "127.0.0.1:0", "address for data exchange with other task managers; local ones use a Unix socket unless this is tcp:HOST:PORT, and unix:PATH opens no port")
+	f.StringVar(&o.Advertise, "advertise", "", "HOST or HOST:PORT by which other task managers reach --rows (default: the listen address, or the host name)")
+	f.StringVar(&o.TaskUser, "task-user", "", "operating system user that runs the processes of DAG tasks (default: the user of this process)")
 	f.Var(&budget, "state-budget", "memory for keyed state")
-	f.Var(&memory, "job-memory", "memory that each job written in Go may have in its process here, 128MiB at least; one that takes more is restarted (default: no limit)")
-	f.IntVar(&o.JobCPUs, "job-cpus", 0, "processors that each such job may use at a time (default: all)")
-	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "how long its jobs may take to leave it when it is told to end; 0s: they restart elsewhere")
+	f.Var(&memory, "job-memory", "memory limit of each Go job's process, at least 128MiB; a job that exceeds it is restarted (default: no limit)")
+	f.IntVar(&o.JobCPUs, "job-cpus", 0, "number of processors that each Go job may use at a time (default: all)")
+	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "grace period for handing jobs over at shutdown; with 0s they restart elsewhere")
 	addSecrets(f, &secrets)
 	addKeys(f, &keys)
 	cli.ByFile(cmd)

@@ -16,12 +16,16 @@ import (
 
 func (c *client) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "token", Short: "Say who may do what in a cluster",
-		Long: `Token gives a user a role. A viewer sees everything, an operator also stops and rescales
-jobs and drains nodes, a submitter also runs jobs, and an admin may do all.`,
+		Use: "token", Short: "Manage access tokens and roles",
+		Long: `A token gives a user one of four roles. A viewer can see everything. An operator can also stop and
+rescale jobs and drain nodes. A submitter can also run jobs. An admin can do everything.`,
+		Example: `  weir token create --name anna --role operator
+  weir token list`,
 	}
 	cmd.AddCommand(c.createTokenCommand(), c.listTokensCommand(), &cobra.Command{
-		Use: "revoke NAME", Short: "End a token", Args: cobra.ExactArgs(1),
+		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
+		Long:    `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks.`,
+		Example: `  weir token revoke anna`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.call(cmd.Context(), "DELETE", "/tokens/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
 				return err
@@ -36,7 +40,10 @@ func (c *client) createTokenCommand() *cobra.Command {
 	var t rest.NewToken
 	var last cli.Span
 	cmd := &cobra.Command{
-		Use: "create --role ROLE --name NAME", Short: "Make a token and print it, this once", Args: cobra.NoArgs,
+		Use: "create --role ROLE --name NAME", Short: "Create an access token", Args: cobra.NoArgs,
+		Long: `Creates a token and prints it. It is shown only once. Its owner passes it with --token or
+WEIR_TOKEN.`,
+		Example: `  weir token create --name anna --role submitter --for 90d`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.For = time.Duration(last)
 			b, err := json.Marshal(t)
@@ -50,15 +57,17 @@ func (c *client) createTokenCommand() *cobra.Command {
 			return c.print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}
-	cmd.Flags().Var(&t.Role, "role", "what its owner may do")
-	cmd.Flags().StringVar(&t.Name, "name", "", "whose it is")
-	cmd.Flags().Var(&last, "for", "how long it counts, such as 90d (default for ever)")
+	cmd.Flags().Var(&t.Role, "role", "role of the token: viewer, operator, submitter or admin")
+	cmd.Flags().StringVar(&t.Name, "name", "", "name of the token's owner")
+	cmd.Flags().Var(&last, "for", "how long the token is valid, such as 90d (default: it never expires)")
 	return cmd
 }
 
 func (c *client) listTokensCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the tokens that were given out", Args: cobra.NoArgs,
+		Use: "list", Short: "List access tokens", Args: cobra.NoArgs,
+		Long:    `Lists the name, role, creation time and expiry of each token. The tokens themselves are not shown.`,
+		Example: `  weir token list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all rest.Tokens
 			if err := c.call(cmd.Context(), "GET", "/tokens", nil, &all); err != nil {

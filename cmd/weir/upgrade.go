@@ -19,15 +19,17 @@ func where(path string) string {
 	return path
 }
 
-const forgetUsage = "parameters given earlier that the new version does not get: it has its defaults, or has them no more"
+const forgetUsage = "names of parameters whose earlier values are discarded, so that the new version uses its defaults"
 
 func (c *client) upgradeCommand() *cobra.Command {
 	req := jobmanager.Request{Params: map[string]string{}}
 	cmd := &cobra.Command{
-		Use: "upgrade JOB | PIPELINE FLOW.yaml | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Let a running job go on with another version", Args: cobra.MinimumNArgs(2),
-		Long: `Upgrade loads the new version beside the one that runs, and lets it take over behind a
-checkpoint. It refuses what weir plan PACK --against JOB finds lost. What is not said, such as
-the parallelism and parameters, stays as it was.`,
+		Use: "upgrade JOB | PIPELINE FLOW.yaml | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Upgrade a running job to a new version and keep its state", Args: cobra.MinimumNArgs(2),
+		Long: `Loads the new version next to the running one and switches over at a checkpoint. It refuses an
+upgrade for which weir plan reports lost state. The parallelism and the parameters stay as they are
+unless you give new ones.`,
+		Example: `  weir upgrade orders orders.yaml
+  weir upgrade shop shop.wj -p 8 -- region=south`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := parsePairs("parameter", args[2:], req.Params); err != nil {
 				return err
@@ -44,8 +46,8 @@ the parallelism and parameters, stays as it was.`,
 		},
 	}
 	f := cmd.Flags()
-	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "default parallelism of operators from now on")
+	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "new default parallelism of operators")
 	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
-	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that are gone")
+	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
 	return cmd
 }

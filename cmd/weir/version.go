@@ -15,6 +15,8 @@ func versionCommand() *cobra.Command {
 	var output cli.Format
 	cmd := &cobra.Command{
 		Use: "version", Short: "Print the version, commit and toolchain", Args: cobra.NoArgs,
+		Long:    `Prints the version of this executable, the Go version that built it, and its platform.`,
+		Example: `  weir version`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "json" {
 				return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{"version": version(), "commit": commit(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH})

@@ -12,10 +12,14 @@ import (
 
 func (c *client) whyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "why JOB | PIPELINE [OPERATOR]", Short: "Say what an operator waits for", Args: cobra.RangeArgs(1, 2),
-		Long: `Why says what an operator waits for: an input that is slow, a split without news, a window
-that is not over yet, a checkpoint's barrier, room for its output. Without OPERATOR it says
-so of each. Where one key has most rows of a subtask, it is named to those with the role operator.`,
+		Use: "why JOB | PIPELINE [OPERATOR]", Short: "Explain what a job's operators are waiting for", Args: cobra.RangeArgs(1, 2),
+		Long: `Explains why an operator produces no output: a slow input, an idle split that holds back the
+watermark, a window that is still open, checkpoint alignment, or backpressure. Without OPERATOR, it
+reports on every operator.
+
+If one hot key accounts for most rows of a subtask, users with the operator role also see that key.`,
+		Example: `  weir why orders
+  weir why shop carts`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			type waits struct {
 				Operator string   `json:"operator,omitempty"`

@@ -25,7 +25,7 @@ const byVariable = "weir-by-variable"
 // ByFile lets every flag of cmd be a key of a YAML file and a WEIR_ variable as well. What
 // the command line says counts before the variable, and that before the file; of --set, key by key.
 func ByFile(cmd *cobra.Command) {
-	cmd.Flags().String(configFlag, "", "YAML file whose keys are the flags here; each is also a variable: WEIR_KEEP_JOBS is --keep-jobs")
+	cmd.Flags().String(configFlag, "", "YAML configuration file whose keys are the names of these flags; each flag is also an environment variable, such as WEIR_DIR for --dir")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		noteMistyped(cmd)

@@ -19,13 +19,13 @@ type Format string // "table" or "json"
 // AddFormat gives cmd the flag -o.
 func AddFormat(cmd *cobra.Command, f *Format) {
 	*f = "table"
-	cmd.Flags().VarP(f, "output", "o", "table or json")
+	cmd.Flags().VarP(f, "output", "o", "output format: table or json")
 }
 
 // AddPageFormat is AddFormat for a command that can also print a page.
 func AddPageFormat(cmd *cobra.Command, f *Format) {
 	*f = "table"
-	cmd.Flags().VarP(pageFormat{f}, "output", "o", "table, json or html: a page with charts")
+	cmd.Flags().VarP(pageFormat{f}, "output", "o", "output format: table, json, or html for a page with charts")
 }
 
 type pageFormat struct{ *Format }

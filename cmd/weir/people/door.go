@@ -24,9 +24,9 @@ type Door struct {
 func (d *Door) AddFlags(cmd *cobra.Command) {
 	d.Cluster.AddFlags(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&d.login, "login", false, "with --listen: let in who says a token of the cluster as his password")
-	f.StringVar(&d.cert, "tls-cert", "", "with --listen: certificate of this server; weir ca makes one")
-	f.StringVar(&d.key, "tls-key", "", "with --listen: key of the certificate")
+	f.BoolVar(&d.login, "login", false, "with --listen, require clients to log in with a token of the cluster as the password")
+	f.StringVar(&d.cert, "tls-cert", "", "with --listen, the TLS certificate of this server; weir ca creates one")
+	f.StringVar(&d.key, "tls-key", "", "with --listen, the private key of --tls-cert")
 }
 
 // Listen returns where clients connect, and how connections are encrypted; nil: not at all. Who can be

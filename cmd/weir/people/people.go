@@ -49,10 +49,10 @@ const (
 // AddFlags lets a command say where the cluster is, and who runs it.
 func (c *Cluster) AddFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&c.jobManagers, "job-manager", "127.0.0.1:8081", "address of a job manager, which knows who may do what; more behind commas")
-	f.StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's authority, if it has one")
-	f.StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster's secret, for an admin")
-	f.StringVar(&c.token, "token", "", "who you are, where a database is not open to all; weir token makes one")
+	f.StringVar(&c.jobManagers, "job-manager", "127.0.0.1:8081", "REST address of a job manager, which verifies tokens; separate several with commas")
+	f.StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's certificate authority, if the cluster uses TLS")
+	f.StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster secret, which grants the admin role")
+	f.StringVar(&c.token, "token", "", "access token from weir token create, needed for databases with restricted access")
 	cli.ByVariable(cmd, "job-manager", "tls-ca", "secret-file", "token")
 }
 

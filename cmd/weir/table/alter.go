@@ -60,14 +60,18 @@ func alterCommand() *cobra.Command {
 		}
 		return s.Info(), fmt.Sprintf("version %d", s.Version()), nil
 	})
-	cmd.Flags().StringSliceVar(&cluster, "cluster-by", nil, "columns that optimize clusters rows by, or none")
-	cmd.Flags().StringVar(&identity, "sync-identity", "", "identity column whose next value is to come after those that rows have")
-	cmd.Flags().StringArrayVar(&columns, "add", nil, "columns to add as 'name type [comment TEXT], ...'; rows that are there have null")
-	cmd.Flags().StringVar(&rename, "rename", "", "column=name (delta.columnMapping.mode)")
-	cmd.Flags().StringVar(&drop, "drop", "", "column to take away (delta.columnMapping.mode)")
-	cmd.Flags().StringVar(&add, "add-constraint", "", "name=condition that every row fulfils")
-	cmd.Flags().StringVar(&remove, "drop-constraint", "", "name of a constraint")
+	cmd.Flags().StringSliceVar(&cluster, "cluster-by", nil, "clustering columns for weir table optimize, or none to remove them")
+	cmd.Flags().StringVar(&identity, "sync-identity", "", "identity column whose next value is moved past the values in the table")
+	cmd.Flags().StringArrayVar(&columns, "add", nil, "columns to add, as 'name type [comment TEXT], ...'; they are null in existing rows")
+	cmd.Flags().StringVar(&rename, "rename", "", "column to rename, as OLD=NEW; requires column mapping")
+	cmd.Flags().StringVar(&drop, "drop", "", "column to drop; requires column mapping")
+	cmd.Flags().StringVar(&add, "add-constraint", "", "check constraint to add, as NAME=CONDITION")
+	cmd.Flags().StringVar(&remove, "drop-constraint", "", "name of the check constraint to drop")
 	cmd.MarkFlagsMutuallyExclusive("cluster-by", "sync-identity", "add", "rename", "drop", "add-constraint", "drop-constraint")
+	cmd.Long = `Adds, renames or drops columns, adds or drops check constraints, or changes the clustering columns.
+Renaming and dropping columns requires column mapping (the table property delta.columnMapping.mode).`
+	cmd.Example = `  weir table alter lake/orders --add 'note string'
+  weir table alter lake/orders --add-constraint 'positive=price > 0'`
 	return cmd
 }
 

@@ -16,6 +16,10 @@ func cdfCommand() *cobra.Command {
 	var since, till string
 	cmd := &cobra.Command{
 		Use: "cdf TABLE --from N [--until M]", Short: "Print the change data feed of a range of versions", Args: cobra.ExactArgs(1),
+		Long: `Prints the rows that were inserted, updated and deleted in a range of versions. The table needs the
+property delta.enableChangeDataFeed.`,
+		Example: `  weir table cdf lake/orders --from 3 --until 5
+  weir table cdf lake/orders --from-timestamp 2026-01-31T12:00:00Z -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if until >= 0 && until < from {
 				return fmt.Errorf("--until %d is before --from %d", until, from)
@@ -48,9 +52,8 @@ func cdfCommand() *cobra.Command {
 	f.addScan(cmd)
 	cmd.Flags().Int64Var(&from, "from", 0, "first version")
 	cmd.Flags().Int64Var(&until, "until", -1, "last version; -1 is the newest")
-	cmd.Flags().StringVar(&since, "from-timestamp", "", "instead of --from: the first version that was not committed before this time")
-	cmd.Flags().StringVar(&till, "until-timestamp", "", "instead of --until: the last version that was not committed after this time")
-	cmd.Example = "  weir table cdf T --from 3 --until 5\n  weir table cdf T --from-timestamp 2026-01-31T12:00:00Z -o json"
+	cmd.Flags().StringVar(&since, "from-timestamp", "", "instead of --from, start at the first version committed at or after this time")
+	cmd.Flags().StringVar(&till, "until-timestamp", "", "instead of --until, end at the last version committed at or before this time")
 	cmd.MarkFlagsMutuallyExclusive("from", "from-timestamp")
 	cmd.MarkFlagsMutuallyExclusive("until", "until-timestamp")
 	return cmd

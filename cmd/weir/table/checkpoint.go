@@ -14,6 +14,9 @@ func checkpointCommand() *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
 		Use: "checkpoint TABLE", Short: "Write a Delta checkpoint of the newest version", Args: cobra.ExactArgs(1),
+		Long: `Writes a checkpoint of the table's transaction log, so that readers need not replay all earlier
+commits. It is unrelated to the checkpoints of jobs.`,
+		Example: `  weir table checkpoint lake/orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.counted(cmd.Context(), args[0]); err != nil {
 				return err

@@ -14,7 +14,9 @@ func convertCommand() *cobra.Command {
 	var f flags
 	var partition []string
 	cmd := &cobra.Command{
-		Use: "convert FOLDER [--partition-by 'day date']", Short: "Make a Delta table of a folder of Parquet files", Args: cobra.ExactArgs(1),
+		Use: "convert FOLDER [--partition-by 'day date']", Short: "Convert a folder of Parquet files to a Delta table", Args: cobra.ExactArgs(1),
+		Long:    `Creates a Delta transaction log for the Parquet files in a folder. The files stay where they are.`,
+		Example: `  weir table convert exports/orders --partition-by 'day date'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			store, err := cloud.Open(cmd.Context(), args[0])
 			if err != nil {

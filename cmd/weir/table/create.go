@@ -17,7 +17,19 @@ func createCommand() *cobra.Command {
 	var from fromFlags
 	var columns, partition, cluster, props []string
 	cmd := &cobra.Command{
-		Use: "create TABLE {--columns 'id long not null, day date' | --from FILE}", Short: "Make a table, empty or with the rows of files", Args: cobra.ExactArgs(1),
+		Use: "create TABLE {--columns 'id long not null, day date' | --from FILE}", Short: "Create a table, empty or from files", Args: cobra.ExactArgs(1),
+		Long: `Creates a Delta table with the given columns, or with the columns and rows of Parquet, CSV, Excel or
+JSON Lines files.
+
+In --columns, each column is a name and a type, optionally followed by not null, default VALUE,
+comment TEXT, generated always as (EXPRESSION), or generated always|by default as identity [(start
+with N increment by N)].`,
+		Example: `  weir table create lake/orders --columns 'id bigint not null, amount decimal(12,2), tags array<string>'
+  weir table create lake/visits --partition-by day \
+    --columns 'at timestamp, day date generated always as (cast(at as date))'
+  weir table create lake/sales --from sales.csv
+  weir table create lake/users --columns 'id long, pos struct<x: double, y: double>' \
+    --property delta.columnMapping.mode=name --cluster-by id`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			schema, rows, err := newTable(cmd.Context(), columns, &from)
 			if err != nil {
@@ -47,14 +59,10 @@ func createCommand() *cobra.Command {
 	}
 	cli.AddFormat(cmd, &f.output)
 	from.add(cmd)
-	cmd.Flags().StringArrayVar(&columns, "columns", nil, "columns as 'name type [not null] [default VALUE] [comment TEXT] [generated always as (EXPRESSION)] [generated always|by default as identity [(start with N increment by N)]], ...', or one JSON schema")
-	cmd.Example = `  weir table create T --columns 'id bigint not null, amount decimal(12,2), tags array<string>, pos struct<x: double, y: double>'
-  weir table create T --columns 'at timestamp, day date generated always as (cast(at as date))' --partition-by day
-  weir table create T --from sales.csv
-  weir table create T --columns 'id long, name string' --property delta.columnMapping.mode=name --cluster-by id`
+	cmd.Flags().StringArrayVar(&columns, "columns", nil, "column definitions as 'name type, ...', or one JSON schema")
 	cmd.Flags().StringSliceVar(&partition, "partition-by", nil, "partition columns")
-	cmd.Flags().StringSliceVar(&cluster, "cluster-by", nil, "columns that optimize clusters rows by")
-	cmd.Flags().StringArrayVar(&props, "property", nil, "table property key=value")
+	cmd.Flags().StringSliceVar(&cluster, "cluster-by", nil, "clustering columns for weir table optimize")
+	cmd.Flags().StringArrayVar(&props, "property", nil, "table property as KEY=VALUE; may be repeated")
 	return cmd
 }
 

@@ -16,6 +16,9 @@ func diffCommand() *cobra.Command {
 	var from, until int64
 	cmd := &cobra.Command{
 		Use: "diff TABLE --from N [--until M]", Short: "Show what changed between two versions", Args: cobra.ExactArgs(1),
+		Long: `Shows how many data files were added and removed between two versions, and whether the schema or the
+protocol changed. For the changed rows, use weir table cdf.`,
+		Example: `  weir table diff lake/orders --from 3 --until 5`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := Open(cmd.Context(), args[0])
 			if err != nil {

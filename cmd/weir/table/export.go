@@ -17,7 +17,9 @@ func exportCommand() *cobra.Command {
 	var f flags
 	var to string
 	cmd := &cobra.Command{
-		Use: "export TABLE --to FILE.parquet", Short: "Write the rows of a table to one Parquet file", Args: cobra.ExactArgs(1),
+		Use: "export TABLE --to FILE.parquet", Short: "Export a table to one Parquet file", Args: cobra.ExactArgs(1),
+		Long:    `Writes the rows of the newest version of a table, or of an earlier one, to a single Parquet file.`,
+		Example: `  weir table export lake/orders --version 3 --to old.parquet`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if to == "" {
 				return errors.New("--to names the Parquet file to write")
@@ -46,7 +48,7 @@ func exportCommand() *cobra.Command {
 	cli.AddFormat(cmd, &f.output)
 	f.addVersion(cmd)
 	f.addScan(cmd)
-	cmd.Flags().StringVar(&to, "to", "", "file to write")
+	cmd.Flags().StringVar(&to, "to", "", "Parquet file to write")
 	return cmd
 }
 

@@ -11,7 +11,7 @@ import (
 
 func filesCommand() *cobra.Command {
 	var f flags
-	return read("files TABLE", "List the live data files of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
+	cmd := read("files TABLE", "List the data files of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
 		files := s.Files()
 		w := cmd.OutOrStdout()
 		return f.print(w, files, func() error {
@@ -29,4 +29,7 @@ func filesCommand() *cobra.Command {
 			return printGrid(w, rows, math.MaxInt) // paths are copied
 		})
 	})
+	cmd.Long = `Lists the data files that make up a version of a table.`
+	cmd.Example = `  weir table files lake/orders`
+	return cmd
 }

@@ -23,6 +23,10 @@ func followCommand() *cobra.Command {
 	var every time.Duration
 	cmd := &cobra.Command{
 		Use: "follow TABLE", Short: "Print rows as they are appended", Args: cobra.ExactArgs(1),
+		Long: `Prints the rows of a table and then the rows of each new commit. With --cursor, a later call
+continues where this one stopped.`,
+		Example: `  weir table follow lake/orders
+  weir table follow lake/orders --cursor orders.cursor --once`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := Open(cmd.Context(), args[0])
 			if err != nil {
@@ -47,11 +51,11 @@ func followCommand() *cobra.Command {
 	}
 	cli.AddFormat(cmd, &f.output)
 	f.addScan(cmd)
-	cmd.Flags().Int64Var(&f.version, "from", -1, "first version to read; the rows of the newest version first")
-	cmd.Flags().StringVar(&cursorFile, "cursor", "", "file that keeps the position between runs")
-	cmd.Flags().StringVar(&onChange, "on-change", "refuse", "commits that change rows: refuse, skip or appends")
-	cmd.Flags().BoolVar(&once, "once", false, "end when everything is read")
-	cmd.Flags().DurationVar(&every, "every", time.Second, "pause between looks at the table")
+	cmd.Flags().Int64Var(&f.version, "from", -1, "first version to read; -1 starts with all rows of the newest version")
+	cmd.Flags().StringVar(&cursorFile, "cursor", "", "file that stores the read position between runs")
+	cmd.Flags().StringVar(&onChange, "on-change", "refuse", "what to do with a commit that changes or deletes rows: refuse, skip, or appends to read only the rows that it adds")
+	cmd.Flags().BoolVar(&once, "once", false, "exit when all existing commits are read")
+	cmd.Flags().DurationVar(&every, "every", time.Second, "polling interval")
 	return cmd
 }
 

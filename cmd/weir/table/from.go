@@ -33,15 +33,15 @@ type fromFlags struct {
 
 func (f *fromFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.files, "from", nil, "Parquet, CSV, Excel or JSON Lines files, several with commas between them")
-	flags.StringVar(&f.zone, "time-zone", "", "of times in the files that have none, as UTC or Europe/Berlin")
-	flags.StringVar(&f.encoding, "encoding", "", "what text is in that has no byte-order mark, as windows-1252 (UTF-8)")
-	flags.StringVar(&f.separator, "separator", "", "what stands between the cells of CSV (found out)")
-	flags.StringVar(&f.decimal, "decimal", "", "the decimal sign of numbers in CSV, . or , (found out)")
-	flags.StringVar(&f.dates, "dates", "", "what 03/04/2026 is in CSV, day-first or month-first (found out)")
-	flags.StringVar(&f.sheet, "sheet", "", "the sheet of Excel workbooks (the only one with cells)")
-	flags.BoolVar(&f.noHeader, "no-header", false, "CSV does not name its columns: they are in the table's order")
-	flags.BoolVar(&f.ignoreExtra, "ignore-extra", false, "leave out columns of CSV and JSON Lines that the table lacks")
+	flags.StringArrayVar(&f.files, "from", nil, "Parquet, CSV, Excel or JSON Lines files to read, separated by commas; may be repeated")
+	flags.StringVar(&f.zone, "time-zone", "", "time zone of timestamps that have none, such as UTC or Europe/Berlin")
+	flags.StringVar(&f.encoding, "encoding", "", "encoding of text files without a byte-order mark, such as windows-1252 (default: UTF-8)")
+	flags.StringVar(&f.separator, "separator", "", "field separator of CSV files (default: detected)")
+	flags.StringVar(&f.decimal, "decimal", "", "decimal separator in CSV files, a point or a comma (default: detected)")
+	flags.StringVar(&f.dates, "dates", "", "order of dates such as 03/04/2026 in CSV files: day-first or month-first (default: detected)")
+	flags.StringVar(&f.sheet, "sheet", "", "sheet to read from Excel workbooks (default: the only sheet that has cells)")
+	flags.BoolVar(&f.noHeader, "no-header", false, "CSV files have no header row, and their columns are in the table's order")
+	flags.BoolVar(&f.ignoreExtra, "ignore-extra", false, "ignore columns of CSV and JSON Lines files that the table lacks")
 }
 
 // source returns the rows of the files for a table of this schema. With grow, columns

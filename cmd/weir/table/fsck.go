@@ -13,7 +13,7 @@ import (
 func fsckCommand() *cobra.Command {
 	var f flags
 	var repair bool
-	cmd := change("fsck TABLE", "Find missing files, orphans and damage of the log", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
+	cmd := change("fsck TABLE", "Check a table for missing files, orphans and log damage", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
 		if repair {
 			return measured(t.Repair(ctx))
 		}
@@ -27,6 +27,9 @@ func fsckCommand() *cobra.Command {
 		}
 		return append([]deltalake.Problem{}, found...), strings.Join(lines, "\n"), nil
 	})
-	cmd.Flags().BoolVar(&repair, "repair", false, "take missing files out of the table")
+	cmd.Flags().BoolVar(&repair, "repair", false, "remove missing files from the table")
+	cmd.Long = `Compares the transaction log with the files in storage, and lists missing data files, orphaned files
+and damage to the log. It changes nothing without --repair.`
+	cmd.Example = `  weir table fsck lake/orders`
 	return cmd
 }

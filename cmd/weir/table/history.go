@@ -13,7 +13,9 @@ import (
 func historyCommand() *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use: "history TABLE", Short: "List the commits of a table, newest first", Args: cobra.ExactArgs(1),
+		Use: "history TABLE", Short: "List the commits of a table", Args: cobra.ExactArgs(1),
+		Long:    `Lists the commits of a table with their version, time and operation, newest first.`,
+		Example: `  weir table history lake/orders --limit 5`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.counted(cmd.Context(), args[0]); err != nil {
 				return err
@@ -34,6 +36,6 @@ func historyCommand() *cobra.Command {
 		},
 	}
 	cli.AddFormat(cmd, &f.output)
-	cmd.Flags().IntVar(&f.limit, "limit", 20, "commits to show; 0 shows all")
+	cmd.Flags().IntVar(&f.limit, "limit", 20, "maximum number of commits to show; 0 shows all")
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 
 func infoCommand() *cobra.Command {
 	var f flags
-	return read("info TABLE", "Show version, protocol, size and properties of a table, without reading data", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
+	cmd := read("info TABLE", "Show the version, protocol, size and properties of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
 		info := s.Info()
 		w := cmd.OutOrStdout()
 		return f.print(w, info, func() error {
@@ -34,12 +34,19 @@ func infoCommand() *cobra.Command {
 			return nil
 		})
 	})
+	cmd.Long = `Shows the version, protocol, features, size, partition columns and properties of a table. It reads
+only the transaction log.`
+	cmd.Example = `  weir table info lake/orders`
+	return cmd
 }
 
 func schemaCommand() *cobra.Command {
 	var f flags
-	return read("schema TABLE", "Show the columns of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
+	cmd := read("schema TABLE", "Show the columns of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
 		w := cmd.OutOrStdout()
 		return f.print(w, s.Schema(), func() error { printSchema(w, s.Schema()); return nil })
 	})
+	cmd.Long = `Shows the names and types of a table's columns, at the newest version or an earlier one.`
+	cmd.Example = `  weir table schema lake/orders --version 3`
+	return cmd
 }

@@ -14,7 +14,7 @@ func mergeCommand() *cobra.Command {
 	var from fromFlags
 	var on string
 	var evolve, del bool
-	cmd := change("merge TABLE --from FILE --on CONDITION", "Update matching rows and insert the others", &f,
+	cmd := change("merge TABLE --from FILE --on CONDITION", "Upsert the rows of files into a table", &f,
 		func(ctx context.Context, t *deltalake.Table) (any, string, error) {
 			if on == "" {
 				return nil, "", errors.New("--on says which rows match, as in 'target.id = source.id'")
@@ -34,11 +34,12 @@ func mergeCommand() *cobra.Command {
 			return measured(t.Merge(ctx, deltalake.Merge{Source: f.meter.counted(source), On: e, EvolveSchema: evolve, Clauses: clauses, Options: opts}))
 		})
 	from.add(cmd)
-	cmd.Long = `Rows of the files that match rows of the table replace their values, the others are added. In --on the table is called target
-and the rows of the files source. A row of the table that several rows of the files match is an error.`
-	cmd.Example = "  weir table merge T --from changes.parquet --on 'target.id = source.id'"
-	cmd.Flags().StringVar(&on, "on", "", "which rows match, as in 'target.id = source.id'")
+	cmd.Flags().StringVar(&on, "on", "", "condition that matches rows, such as 'target.id = source.id'")
 	cmd.Flags().BoolVar(&evolve, "evolve-schema", false, "add columns that the table lacks")
-	cmd.Flags().BoolVar(&del, "delete-unmatched", false, "delete rows of the table that the source lacks")
+	cmd.Flags().BoolVar(&del, "delete-unmatched", false, "delete the rows of the table that match no source row")
+	cmd.Long = `Updates the rows of the table that match a row of the files, and inserts the other rows of the
+files. In --on, the table is called target and the files are called source. It is an error if
+several source rows match one target row.`
+	cmd.Example = `  weir table merge lake/orders --from changes.parquet --on 'target.id = source.id'`
 	return cmd
 }

@@ -36,8 +36,11 @@ func propertiesCommand() *cobra.Command {
 		}
 		return conf, strings.Join(lines, "\n"), nil
 	})
-	cmd.Flags().StringArrayVar(&set, "set", nil, "key=value")
-	cmd.Flags().StringArrayVar(&unset, "unset", nil, "key")
+	cmd.Flags().StringArrayVar(&set, "set", nil, "property to set, as KEY=VALUE; may be repeated")
+	cmd.Flags().StringArrayVar(&unset, "unset", nil, "property to remove; may be repeated")
+	cmd.Long = `Shows the properties of a table, or changes them with --set and --unset.`
+	cmd.Example = `  weir table properties lake/orders
+  weir table properties lake/orders --set delta.enableChangeDataFeed=true`
 	return cmd
 }
 

@@ -11,7 +11,7 @@ import (
 
 func restoreCommand() *cobra.Command {
 	var f flags
-	cmd := change("restore TABLE --version N", "Bring a table back to an older version, in a new commit", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
+	cmd := change("restore TABLE --version N", "Restore a table to an earlier version", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
 		version := f.version // -1 when not given
 		if f.timestamp != "" {
 			at, err := parseMoment(f.timestamp)
@@ -30,6 +30,9 @@ func restoreCommand() *cobra.Command {
 		return measured(t.Restore(ctx, version))
 	})
 	f.addVersion(cmd)
-	cmd.Example = "  weir table restore T --version 3\n  weir table restore T --timestamp 2026-01-31T12:00:00Z"
+	cmd.Long = `Makes a new commit that returns the table to the contents of an earlier version. The versions in
+between stay in the history.`
+	cmd.Example = `  weir table restore lake/orders --version 3
+  weir table restore lake/orders --timestamp 2026-01-31T12:00:00Z`
 	return cmd
 }

@@ -21,8 +21,11 @@ func showCommand() *cobra.Command {
 		return f.show(cmd.Context(), cmd.OutOrStdout(), s, o)
 	})
 	f.addScan(cmd)
-	cmd.Flags().IntVar(&f.limit, "limit", 20, "rows to show; 0 shows all")
-	cmd.Flags().BoolVar(&f.rowIDs, "row-ids", false, "show row ids and commit versions (delta.enableRowTracking)")
+	cmd.Flags().IntVar(&f.limit, "limit", 20, "maximum number of rows to show; 0 shows all")
+	cmd.Flags().BoolVar(&f.rowIDs, "row-ids", false, "show row ids and commit versions; requires the property delta.enableRowTracking")
+	cmd.Long = `Prints rows of a table. With --version or --timestamp, it reads an earlier version (time travel).`
+	cmd.Example = `  weir table show lake/orders --where "day = '2026-01-31'" --columns id,price
+  weir table show lake/orders --version 3 --limit 0 -o json`
 	return cmd
 }
 

@@ -43,18 +43,16 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "table",
 		Short: "Read, change and maintain Delta Lake tables",
-		Long: `Table works on the Delta table at a path or a URI: file://, s3://, gs://, az:// or
-abfss://.
+		Long: `Works on the Delta table at a path or a URI (file://, s3://, gs://, az:// or abfss://). It needs no
+cluster. To address tables by name, use weir sql or weir catalog.
 
-Conditions (--where, --on) are SQL as Spark has it: = <> < <= > >= <=>, and or not, in,
-between, like, is null, is distinct from, + - * / % ||, case, cast, coalesce, if, upper,
-lower, length, substring, concat, abs, year and more. Texts and times stand in single
-quotes, names with spaces or points in backticks, binary as X'00FF'.`,
-		Example: `  weir table create T --columns 'id long not null, day date, tags array<string>' --partition-by day
-  weir table append T --from rows.parquet
-  weir table show T --where "day = '2026-01-31'" --limit 5
-  weir table merge T --from changes.parquet --on 'target.id = source.id'
-  weir table export T --version 3 --to old.parquet`,
+Conditions (--where, --on) are Spark SQL expressions. They support comparisons, arithmetic, and, or,
+not, in, between, like, is null, is distinct from, case, cast, and functions such as coalesce,
+upper, substring and year. Write strings and times in single quotes, names with spaces or dots in
+backticks, and binary values as X'00FF'.`,
+		Example: `  weir table create lake/orders --columns 'id long not null, day date' --partition-by day
+  weir table append lake/orders --from rows.parquet
+  weir table show lake/orders --where "day = '2026-01-31'" --limit 5`,
 	}
 	cli.Group(cmd, "Read", infoCommand(), schemaCommand(), filesCommand(), historyCommand(), diffCommand(), showCommand(), exportCommand(), cdfCommand(), followCommand())
 	cli.Group(cmd, "Change", createCommand(), convertCommand(), appendCommand(), deleteCommand(), mergeCommand(), restoreCommand(), alterCommand(), propertiesCommand())
@@ -200,12 +198,12 @@ func checkFlags(cmd *cobra.Command) error {
 }
 
 func (f *flags) addVersion(cmd *cobra.Command) {
-	cmd.Flags().Int64Var(&f.version, "version", -1, "version of the table; -1 is the newest")
-	cmd.Flags().StringVar(&f.timestamp, "timestamp", "", "the newest version that is not younger than this time, such as 2026-01-31T12:00:00Z")
+	cmd.Flags().Int64Var(&f.version, "version", -1, "table version to use; -1 is the newest")
+	cmd.Flags().StringVar(&f.timestamp, "timestamp", "", "use the newest version committed at or before this time, such as 2026-01-31T12:00:00Z")
 }
 
 func (f *flags) addScan(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.where, "where", "", "condition that rows must fulfil")
+	cmd.Flags().StringVar(&f.where, "where", "", "condition that rows must satisfy")
 	cmd.Flags().StringSliceVar(&f.columns, "columns", nil, "columns to read (default all)")
 }
 

@@ -15,7 +15,7 @@ func vacuumCommand() *cobra.Command {
 	var f flags
 	var o deltalake.VacuumOptions
 	var hours float64
-	cmd := change("vacuum TABLE", "Delete files that no version within the retention names", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
+	cmd := change("vacuum TABLE", "Delete data files that are no longer needed", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
 		if hours >= 0 {
 			o.Retention, o.None = time.Duration(hours*float64(time.Hour)), hours == 0
 		}
@@ -33,9 +33,13 @@ func vacuumCommand() *cobra.Command {
 		}
 		return map[string]any{"files": append([]string{}, r.Files...), "bytes": r.Bytes, "dryRun": o.DryRun}, text, nil
 	})
-	cmd.Flags().Float64Var(&hours, "retention-hours", -1, "keep files removed later than this; the table's retention")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only tell what would be deleted")
-	cmd.Flags().BoolVar(&o.Lite, "lite", false, "only files that the log names as removed")
-	cmd.Flags().BoolVar(&o.Force, "force", false, "allow a retention below the table's")
+	cmd.Flags().Float64Var(&hours, "retention-hours", -1, "keep files that were removed within this many hours; -1 uses the table's retention period")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "list the files that would be deleted, and delete nothing")
+	cmd.Flags().BoolVar(&o.Lite, "lite", false, "delete only files that the log records as removed")
+	cmd.Flags().BoolVar(&o.Force, "force", false, "allow a retention period shorter than the table's")
+	cmd.Long = `Deletes the files that no version within the retention period refers to. Versions that need those
+files can no longer be read.`
+	cmd.Example = `  weir table vacuum lake/orders --dry-run
+  weir table vacuum lake/orders --retention-hours 720`
 	return cmd
 }

@@ -34,7 +34,10 @@ type partition struct {
 func describeCommand(w *where) *cobra.Command {
 	var format cli.Format
 	cmd := &cobra.Command{
-		Use: "describe TOPIC", Short: "Show the partitions of a topic, their offsets and newest times, and its settings", Args: cobra.ExactArgs(1),
+		Use: "describe TOPIC", Short: "Show the partitions, offsets and settings of a topic", Args: cobra.ExactArgs(1),
+		Long: `Shows each partition's leader, its start, end and committed offsets and the time of its newest
+record, followed by the topic's settings.`,
+		Example: `  weir topic describe orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, t, err := w.open(cmd.Context(), args[0])
 			if err != nil {

@@ -37,9 +37,11 @@ type readOptions struct {
 func readCommand(w *where) *cobra.Command {
 	var o readOptions
 	cmd := &cobra.Command{
-		Use: "read TOPIC", Aliases: []string{"consume"}, Short: "Print the committed records that a topic holds now, a line each", Args: cobra.ExactArgs(1),
-		Example: `  weir topic read orders --long              # partition, offset, time, key, value
-  weir topic read orders --follow --from end # what comes from now on
+		Use: "read TOPIC", Aliases: []string{"consume"}, Short: "Print the records of a topic", Args: cobra.ExactArgs(1),
+		Long: `Prints the committed records that a topic holds now, one per line, and exits. With --follow, it
+keeps printing new records.`,
+		Example: `  weir topic read orders --long                 # partition, offset, time, key and value
+  weir topic read orders --follow --from end    # only new records
   weir topic read orders --from 10m -n 5`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, t, err := w.open(cmd.Context(), args[0])
@@ -56,11 +58,11 @@ func readCommand(w *where) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&o.follow, "follow", "f", false, "go on with new records until interrupted")
-	f.BoolVarP(&o.long, "long", "l", false, "print partition, offset, time and key before each value, apart by tabs")
-	f.StringVar(&o.from, "from", "start", "start, end, an offset, a time such as 2026-12-18T15:04:05Z, or a duration before now such as 10m")
-	f.Int32SliceVar(&o.partitions, "partition", nil, "read these partitions only")
-	f.IntVarP(&o.limit, "limit", "n", 0, "end after so many records (0: do not)")
+	f.BoolVarP(&o.follow, "follow", "f", false, "keep printing new records until interrupted")
+	f.BoolVarP(&o.long, "long", "l", false, "print the partition, offset, time and key before each value, separated by tabs")
+	f.StringVar(&o.from, "from", "start", "where to start: start, end, an offset, a time such as 2026-12-18T15:04:05Z, or a duration before now such as 10m")
+	f.Int32SliceVar(&o.partitions, "partition", nil, "read only these partitions")
+	f.IntVarP(&o.limit, "limit", "n", 0, "stop after this many records; 0 means no limit")
 	cli.AddFormat(cmd, &o.format)
 	return cmd
 }

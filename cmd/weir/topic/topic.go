@@ -39,9 +39,9 @@ type where struct {
 // Command is weir topic.
 func Command(find Finder) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "topic", Short: "Create, write and read Kafka topics, to try a job",
-		Long: `Topic asks the cluster at --job-manager for its Kafka, the embedded broker of weir dev
-or another; --kafka names one directly.`,
+		Use: "topic", Short: "Create, write and read Kafka topics",
+		Long: `Works on the Kafka of the cluster at --job-manager, which with weir dev is the embedded broker by
+default. Use --kafka to name brokers directly.`,
 		Example: `  weir topic create orders --partitions 4
   weir topic write orders < orders.jsonl
   weir topic read orders --follow --long`,
@@ -50,7 +50,7 @@ or another; --kafka names one directly.`,
 	subs := []*cobra.Command{listCommand(w), describeCommand(w), createCommand(w), deleteCommand(w), writeCommand(w), readCommand(w)}
 	for _, c := range subs {
 		c.Flags().StringVar(&w.brokers, "kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
-		c.Flags().StringVar(&w.manager, "job-manager", defaultManager, "address of the cluster's REST API")
+		c.Flags().StringVar(&w.manager, "job-manager", defaultManager, "REST address of the cluster whose Kafka is used")
 		run := c.RunE
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			w.cmd = cmd
@@ -125,6 +125,8 @@ func createCommand(w *where) *cobra.Command {
 	var config map[string]string
 	cmd := &cobra.Command{
 		Use: "create TOPIC", Short: "Create a topic", Args: cobra.ExactArgs(1),
+		Long:    `Creates a Kafka topic with the given number of partitions and topic settings.`,
+		Example: `  weir topic create orders --partitions 8 --config retention.ms=86400000`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if partitions < 1 {
 				return fmt.Errorf("--partitions %d: want at least 1", partitions)
@@ -142,9 +144,9 @@ func createCommand(w *where) *cobra.Command {
 			return refusal(args[0], r.ErrMessage, err)
 		},
 	}
-	cmd.Flags().Int32Var(&partitions, "partitions", 4, "partitions of the topic")
-	cmd.Flags().Int16Var(&replicas, "replicas", -1, "replicas of each partition; -1: as the brokers say")
-	cmd.Flags().StringToStringVar(&config, "config", nil, "settings of the topic, such as retention.ms=86400000; may be repeated")
+	cmd.Flags().Int32Var(&partitions, "partitions", 4, "number of partitions")
+	cmd.Flags().Int16Var(&replicas, "replicas", -1, "replication factor; -1 uses the brokers' default")
+	cmd.Flags().StringToStringVar(&config, "config", nil, "topic setting as KEY=VALUE, such as retention.ms=86400000; may be repeated")
 	return cmd
 }
 
@@ -161,7 +163,9 @@ func refusal(topic, message string, err error) error {
 
 func deleteCommand(w *where) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete TOPIC...", Short: "Delete topics with all their records", Args: cobra.MinimumNArgs(1),
+		Use: "delete TOPIC...", Short: "Delete topics", Args: cobra.MinimumNArgs(1),
+		Long:    `Deletes topics with all their records. The command does not ask for confirmation.`,
+		Example: `  weir topic delete orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := w.connect(cmd.Context())
 			if err != nil {
@@ -186,6 +190,9 @@ func listCommand(w *where) *cobra.Command {
 	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "list", Short: "List topics", Args: cobra.NoArgs,
+		Long: `Lists the topics with their number of partitions.`,
+		Example: `  weir topic list
+  weir topic list --kafka kafka:9092`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cl, err := w.connect(cmd.Context())
 			if err != nil {

@@ -26,7 +26,9 @@ var patience = time.Minute
 func writeCommand(w *where) *cobra.Command {
 	var separator string
 	cmd := &cobra.Command{
-		Use: "write TOPIC", Aliases: []string{"produce"}, Short: "Write each line of standard input as a record", Args: cobra.ExactArgs(1),
+		Use: "write TOPIC", Aliases: []string{"produce"}, Short: "Write lines of standard input to a topic", Args: cobra.ExactArgs(1),
+		Long: `Writes each line of standard input to the topic as one record, and prints how many records were
+written.`,
 		Example: `  weir topic write orders < orders.jsonl
   printf 'eu:{"id":1}\n' | weir topic write orders --key-separator :`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,7 +53,7 @@ func writeCommand(w *where) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&separator, "key-separator", "", `ends the key at the start of each line, such as : or \t; without it records have no key`)
+	cmd.Flags().StringVar(&separator, "key-separator", "", `separator between the key and the value in each line, such as : or \t; without it, records have no key`)
 	return cmd
 }
 
