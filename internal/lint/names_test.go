@@ -15,7 +15,8 @@ import (
 // described are the packages that the docs speak of by their last name.
 var described = []string{"stream", "stream/agg", "stream/pattern", "stream/streamtest", "connectors/kafka", "connectors/delta", "connectors/files", "connectors/gen", "connectors/http", "deltalake", "local"}
 
-var describedName = regexp.MustCompile(`\b([a-z]+)\.([A-Z][A-Za-z0-9]*)`)
+// After a dot, the name is part of a longer one, such as that of a Java class.
+var describedName = regexp.MustCompile(`(?:^|[^.\w]|\.\.\.)([a-z]+)\.([A-Z][A-Za-z0-9]*)`)
 
 // What the docs call by a package's name is exported there.
 func TestNamesInDocs(t *testing.T) {
@@ -87,7 +88,7 @@ func nameFaults(page string, exported map[string][]string) (faults []string) {
 
 func TestNameFaults(t *testing.T) {
 	exported := map[string][]string{"stream": {"Map"}}
-	if got := nameFaults("`stream.Map`, `stream.Reduce(x)` and time.Now", exported); !slices.Equal(got, []string{"stream.Reduce"}) {
+	if got := nameFaults("`stream.Map`, `stream.Reduce(x)` and time.Now, org.example.stream.Source", exported); !slices.Equal(got, []string{"stream.Reduce"}) {
 		t.Errorf("got %v", got)
 	}
 }
