@@ -46,6 +46,7 @@ var houses = []house{
 	{row: 0, path: "internal/failpoint", only: []string{}},
 	{row: 0, path: "internal/inbox", only: []string{}},
 	{row: 0, path: "internal/lint", only: []string{}},
+	{row: 0, path: "internal/manual", only: []string{}},
 	{row: 0, path: "internal/objstore", also: []string{"internal/thin"}},
 	{row: 0, path: "internal/queue", only: []string{}, never: io},
 	{row: 0, path: "internal/secret", only: []string{}},

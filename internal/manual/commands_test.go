@@ -1,0 +1,147 @@
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+// Every weir command and flag that a shell block or a code span names exists.
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	c := newCommandLine(t)
+	for _, p := range readTree(t).pages {
+		report(t, c.faults(p))
+	}
+}
+
+// A commandLine learns the commands and flags of weir from its help.
+type commandLine struct {
+	t     *testing.T
+	weir  string
+	known map[string]*usage // by the words of the command
+}
+
+// A usage is what the help of one command lists.
+type usage struct {
+	subcommands []string
+	takesValue  map[string]bool // by flag, with its dashes
+}
+
+var (
+	flagLine       = regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)( \S)?`)
+	subcommandLine = regexp.MustCompile(`^  ([a-z][\w-]*) `)
+	commandWord    = regexp.MustCompile(`^[a-z][a-z-]*$`)
+	flagWord       = regexp.MustCompile(`^(--[A-Za-z][\w-]*|-[A-Za-z])(.*)`)
+)
+
+func newCommandLine(t *testing.T) *commandLine {
+	return &commandLine{t: t, weir: testenv.Weir(t), known: map[string]*usage{}}
+}
+
+func (c *commandLine) usage(words []string) *usage {
+	name := strings.Join(words, " ")
+	if u := c.known[name]; u != nil {
+		return u
+	}
+	help, err := run(c.t, "", c.weir, append(slices.Clone(words), "--help")...)
+	_, help, found := strings.Cut(help, "Usage:\n")
+	if err != nil || !found {
+		c.t.Fatalf("weir %s --help prints no usage: %v", name, err)
+	}
+	u := &usage{takesValue: map[string]bool{}}
+	section := "Usage:"
+	for text := range strings.SplitSeq(help, "\n") {
+		flag, subcommand := flagLine.FindStringSubmatch(text), subcommandLine.FindStringSubmatch(text)
+		switch {
+		case text != "" && text[0] != ' ':
+			section = text
+		case section == "Usage:" || section == "Examples:" || section == "Aliases:":
+		case flag != nil:
+			u.takesValue[flag[1]], u.takesValue[flag[2]] = flag[3] != "", flag[3] != ""
+		case subcommand != nil:
+			u.subcommands = append(u.subcommands, subcommand[1])
+		}
+	}
+	c.known[name] = u
+	return u
+}
+
+func (c *commandLine) faults(p *page) (faults []string) {
+	check := func(firstLine int, script string) {
+		for _, cmd := range splitScript(script) {
+			args, ok := cmd.weirArguments()
+			if !ok {
+				continue
+			}
+			if fault := c.fault(args); fault != "" {
+				faults = append(faults, p.at(firstLine+cmd.line-1)+fault)
+			}
+		}
+	}
+	for _, b := range p.blocks {
+		if b.language == "sh" {
+			check(b.line+1, b.text)
+		}
+	}
+	if p.isRecord() { // it may name a command that was considered and rejected
+		return faults
+	}
+	for _, l := range p.prose {
+		for _, span := range codeSpan.FindAllString(l.text, -1) {
+			if strings.HasPrefix(span, "`weir ") {
+				check(l.number, strings.Trim(span, "`"))
+			}
+		}
+	}
+	return faults
+}
+
+// fault returns the first command or flag among the arguments that weir does not have, or "".
+func (c *commandLine) fault(args []string) string {
+	var words []string
+	name := func() string { return strings.Join(append([]string{"weir"}, words...), " ") }
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		u := c.usage(words)
+		flag := flagWord.FindStringSubmatch(args[i])
+		switch {
+		case flag != nil:
+			takesValue, ok := u.takesValue[flag[1]]
+			if !ok {
+				return name() + " has no flag " + flag[1]
+			}
+			if takesValue && flag[2] == "" {
+				i++
+			}
+		case len(u.subcommands) == 0: // an argument
+		case slices.Contains(u.subcommands, args[i]):
+			words = append(words, args[i])
+		case commandWord.MatchString(args[i]):
+			return name() + " has no command " + args[i]
+		default: // a placeholder such as COMMAND, or a redirection
+			return ""
+		}
+	}
+	return ""
+}
+
+func TestCommandsFindMistakes(t *testing.T) {
+	t.Parallel()
+	expectFaults(t, newCommandLine(t).faults(sample(`~~~sh
+weir run a.yaml -p 4 --name=x --checkpoint-interval -1s -- --anything  # weir nonsense
+weir lsit
+echo 'weir nonsense' | weir topic write a \
+  --no-such-flag
+cat > notes <<'END'
+weir nonsense
+END
+id=$(WEIR_TOKEN=x bin/weir topic destroy a)
+weir sql "select 1 --not-a-flag" -Z
+~~~
+~weir COMMAND --help~ and ~weir list --al~`)),
+		":3: weir has no command lsit", ":4: weir topic write has no flag --no-such-flag", ":9: weir topic has no command destroy",
+		":10: weir sql has no flag -Z", ":12: weir list has no flag --al")
+}
