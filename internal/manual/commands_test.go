@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
@@ -12,17 +13,12 @@ import (
 // Every weir command and flag that a shell block or a code span names exists.
 func TestCommands(t *testing.T) {
 	t.Parallel()
-	c := newCommandLine(t)
 	for _, p := range readTree(t).pages {
-		report(t, c.faults(p))
+		t.Run(p.path, func(t *testing.T) {
+			t.Parallel()
+			report(t, commandFaults(t, p))
+		})
 	}
-}
-
-// A commandLine learns the commands and flags of weir from its help.
-type commandLine struct {
-	t     *testing.T
-	weir  string
-	known map[string]*usage // by the words of the command
 }
 
 // A usage is what the help of one command lists.
@@ -38,19 +34,18 @@ var (
 	flagWord       = regexp.MustCompile(`^(--[A-Za-z][\w-]*|-[A-Za-z])(.*)`)
 )
 
-func newCommandLine(t *testing.T) *commandLine {
-	return &commandLine{t: t, weir: testenv.Weir(t), known: map[string]*usage{}}
-}
+// usages holds the *usage of each command that was looked up, by the command's words.
+var usages sync.Map
 
-func (c *commandLine) usage(words []string) *usage {
+func usageOf(t *testing.T, words []string) *usage {
 	name := strings.Join(words, " ")
-	if u := c.known[name]; u != nil {
-		return u
+	if u, ok := usages.Load(name); ok {
+		return u.(*usage)
 	}
-	help, err := run(c.t, "", c.weir, append(slices.Clone(words), "--help")...)
+	help, err := run(t, "", testenv.Weir(t), append(slices.Clone(words), "--help")...)
 	_, help, found := strings.Cut(help, "Usage:\n")
 	if err != nil || !found {
-		c.t.Fatalf("weir %s --help prints no usage: %v", name, err)
+		t.Fatalf("weir %s --help prints no usage: %v", name, err)
 	}
 	u := &usage{takesValue: map[string]bool{}}
 	section := "Usage:"
@@ -66,18 +61,18 @@ func (c *commandLine) usage(words []string) *usage {
 			u.subcommands = append(u.subcommands, subcommand[1])
 		}
 	}
-	c.known[name] = u
+	usages.Store(name, u)
 	return u
 }
 
-func (c *commandLine) faults(p *page) (faults []string) {
+func commandFaults(t *testing.T, p *page) (faults []string) {
 	check := func(firstLine int, script string) {
 		for _, cmd := range splitScript(script) {
 			args, ok := cmd.weirArguments()
 			if !ok {
 				continue
 			}
-			if fault := c.fault(args); fault != "" {
+			if fault := argumentFault(t, args); fault != "" {
 				faults = append(faults, p.at(firstLine+cmd.line-1)+fault)
 			}
 		}
@@ -100,12 +95,12 @@ func (c *commandLine) faults(p *page) (faults []string) {
 	return faults
 }
 
-// fault returns the first command or flag among the arguments that weir does not have, or "".
-func (c *commandLine) fault(args []string) string {
+// argumentFault returns the first command or flag among the arguments that weir does not have, or "".
+func argumentFault(t *testing.T, args []string) string {
 	var words []string
 	name := func() string { return strings.Join(append([]string{"weir"}, words...), " ") }
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
-		u := c.usage(words)
+		u := usageOf(t, words)
 		flag := flagWord.FindStringSubmatch(args[i])
 		switch {
 		case flag != nil:
@@ -130,7 +125,7 @@ func (c *commandLine) fault(args []string) string {
 
 func TestCommandsFindMistakes(t *testing.T) {
 	t.Parallel()
-	expectFaults(t, newCommandLine(t).faults(sample(`~~~sh
+	expectFaults(t, commandFaults(t, sample(`~~~sh
 weir run a.yaml -p 4 --name=x --checkpoint-interval -1s -- --anything  # weir nonsense
 weir lsit
 echo 'weir nonsense' | weir topic write a \
