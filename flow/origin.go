@@ -56,7 +56,7 @@ func (x *step) marked() stage {
 		found := marks.FindString(n.Value)
 		asks = asks || found != ""
 		if strings.HasPrefix(found, "tick") && !slices.ContainsFunc(x.p.sources, func(r reading) bool { return r.source.Ticks }) {
-			x.c.at(n, "tick() is the time for which an address was read, and no source here reads one: take a field of the records")
+			x.c.at(n, "tick() is the time of a poll or of a record's arrival, and no source of this flow has one: use a field of the records")
 		}
 	}
 	if !asks || x.in.lost {

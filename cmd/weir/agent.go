@@ -50,7 +50,9 @@ SIGTERM or Ctrl-C stops the agent with a checkpoint, and a second signal exits i
 reloads the flows. After a crash the agent resumes from its last checkpoint.
 
 The exit code is 0 if the agent was stopped or all flows reached the end of their input. It is 1 if
-a flow is invalid or has failed permanently.`,
+a flow is invalid or has failed permanently.
+
+Each flag is also an environment variable, such as WEIR_STATE for --state.`,
 		Example: `  weir agent logs.yaml --kafka kafka:9092 --state /var/lib/weir
   weir agent flume.conf --agent a1`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -23,7 +23,7 @@ import (
 
 var fixed = time.UnixMilli(1_700_000_000_000)
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files of inspect anew")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files of inspect and the generated pages of docs/reference")
 
 // inspect runs weir inspect in a folder.
 func inspect(t *testing.T, args ...string) (string, error) {

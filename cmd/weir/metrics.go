@@ -37,37 +37,53 @@ func addMetricsKeys(f *pflag.FlagSet, keys *bool) {
 	f.BoolVar(keys, "metrics-keys", false, "add hot keys as a label to /metrics; keys are user data, and every viewer can read them there")
 }
 
+// A metric is a declaration that the generator of docs/reference/metrics.md can read; a prometheus.Desc is opaque.
+type metric struct {
+	name, help string
+	labels     []string
+	desc       *prometheus.Desc
+}
+
+// declaredMetrics does not change once the package's variables are initialized.
+var declaredMetrics []metric
+
+func declareMetric(name, help string, labels []string) *prometheus.Desc {
+	desc := prometheus.NewDesc(name, help, labels, nil)
+	declaredMetrics = append(declaredMetrics, metric{name, help, labels, desc})
+	return desc
+}
+
 var (
 	operatorLabels = []string{"pipeline", "operator"}
-	rowsIn         = prometheus.NewDesc("weir_operator_rows_in_total", "Rows that entered the operator.", operatorLabels, nil)
-	rowsOut        = prometheus.NewDesc("weir_operator_rows_out_total", "Rows that left the operator.", operatorLabels, nil)
-	lagRecords     = prometheus.NewDesc("weir_source_lag_records", "Records known to wait in the source.", operatorLabels, nil)
-	watermarkSecs  = prometheus.NewDesc("weir_operator_watermark_seconds", "Watermark reached, seconds since 1970.", operatorLabels, nil)
-	heldBackBy     = prometheus.NewDesc("weir_operator_watermark_held_back", "1 for the input, or split, that holds the operator's watermark back.", append(operatorLabels, "input"), nil)
-	stateBytes     = prometheus.NewDesc("weir_operator_state_bytes", "Bytes of state held in memory.", operatorLabels, nil)
-	busyRatio      = prometheus.NewDesc("weir_operator_busy_ratio", "Share of time the busiest subtask worked.", operatorLabels, nil)
-	heldRatio      = prometheus.NewDesc("weir_operator_backpressured_ratio", "Share of time the most held subtask had no room.", operatorLabels, nil)
-	hotKeyRatio    = prometheus.NewDesc("weir_operator_hot_key_ratio", "Share of the rows of a subtask that have one key, if that is most; weir why names the key.", operatorLabels, nil)
-	epochNumber    = prometheus.NewDesc("weir_checkpoint_last_epoch", "Newest complete epoch.", []string{"pipeline"}, nil)
-	epochSeconds   = prometheus.NewDesc("weir_checkpoint_last_duration_seconds", "Duration of the newest complete epoch.", []string{"pipeline"}, nil)
-	epochBytes     = prometheus.NewDesc("weir_checkpoint_last_new_bytes", "Bytes uploaded for the newest complete epoch.", []string{"pipeline"}, nil)
-	epochHeld      = prometheus.NewDesc("weir_checkpoint_held_seconds", "Time that an epoch kept a subtask from its rows.", []string{"pipeline"}, nil)
-	epochTaken     = prometheus.NewDesc("weir_checkpoint_last_completed_seconds", "When the newest complete epoch was complete, seconds since 1970.", []string{"pipeline"}, nil)
-	standby        = prometheus.NewDesc("weir_sink_standby", "Sinks that refuse rows, so that those go to the one behind them: 0 while the first takes them, 1 while its failover does, and so on.", operatorLabels, nil)
-	restarts       = prometheus.NewDesc("weir_job_restarts_total", "Restarts of the job.", []string{"pipeline"}, nil)
-	phase          = prometheus.NewDesc("weir_job_phase", "1 for the phase that the newest job of the pipeline is in.", []string{"pipeline", "phase"}, nil)
+	rowsIn         = declareMetric("weir_operator_rows_in_total", "Rows that entered the operator.", operatorLabels)
+	rowsOut        = declareMetric("weir_operator_rows_out_total", "Rows that left the operator.", operatorLabels)
+	lagRecords     = declareMetric("weir_source_lag_records", "Consumer lag: records that are known to be waiting in the source.", operatorLabels)
+	watermarkSecs  = declareMetric("weir_operator_watermark_seconds", "The operator's watermark, in seconds since 1970.", operatorLabels)
+	heldBackBy     = declareMetric("weir_operator_watermark_held_back", "1 for the input or split that holds back the operator's watermark.", append(operatorLabels, "input"))
+	stateBytes     = declareMetric("weir_operator_state_bytes", "Bytes of the operator's state that are in memory.", operatorLabels)
+	busyRatio      = declareMetric("weir_operator_busy_ratio", "Fraction of time that the operator's busiest subtask was working.", operatorLabels)
+	heldRatio      = declareMetric("weir_operator_backpressured_ratio", "Fraction of time that the operator's most backpressured subtask was blocked on its output.", operatorLabels)
+	hotKeyRatio    = declareMetric("weir_operator_hot_key_ratio", "Fraction of a subtask's rows that have one hot key, or 0 if no key has most rows. The command weir why names the key.", operatorLabels)
+	epochNumber    = declareMetric("weir_checkpoint_last_epoch", "Number of the newest completed checkpoint.", []string{"pipeline"})
+	epochSeconds   = declareMetric("weir_checkpoint_last_duration_seconds", "Duration of the newest completed checkpoint.", []string{"pipeline"})
+	epochBytes     = declareMetric("weir_checkpoint_last_new_bytes", "Bytes uploaded for the newest completed checkpoint.", []string{"pipeline"})
+	epochHeld      = declareMetric("weir_checkpoint_held_seconds", "Time for which a checkpoint paused a subtask's processing.", []string{"pipeline"})
+	epochTaken     = declareMetric("weir_checkpoint_last_completed_seconds", "Completion time of the newest completed checkpoint, in seconds since 1970.", []string{"pipeline"})
+	standby        = declareMetric("weir_sink_standby", "Which sink of a failover chain is active: 0 for the primary sink, 1 for its failover sink, and so on.", operatorLabels)
+	restarts       = declareMetric("weir_job_restarts_total", "Restarts of the job.", []string{"pipeline"})
+	phase          = declareMetric("weir_job_phase", "1 for the current phase of the pipeline's newest job.", []string{"pipeline", "phase"})
 
 	subtaskLabels = append(operatorLabels, "subtask", "node")
-	subtaskIn     = prometheus.NewDesc("weir_subtask_rows_in_total", "Rows that entered the operator in this subtask, since the job's last restart.", subtaskLabels, nil)
-	subtaskOut    = prometheus.NewDesc("weir_subtask_rows_out_total", "Rows that left the operator in this subtask, since the job's last restart.", subtaskLabels, nil)
-	subtaskState  = prometheus.NewDesc("weir_subtask_state_bytes", "Bytes of the operator's state that the subtask holds in memory.", subtaskLabels, nil)
-	subtaskBusy   = prometheus.NewDesc("weir_subtask_busy_ratio", "Share of time the subtask worked.", subtaskLabels, nil)
-	subtaskHeld   = prometheus.NewDesc("weir_subtask_backpressured_ratio", "Share of time the subtask had no room for its output.", subtaskLabels, nil)
-	subtaskHotKey = prometheus.NewDesc("weir_subtask_hot_key_ratio", "Share of the subtask's rows that have this key, if that is most.", append(slices.Clip(subtaskLabels), "key"), nil)
+	subtaskIn     = declareMetric("weir_subtask_rows_in_total", "Rows that entered the operator in this subtask, since the job's last restart.", subtaskLabels)
+	subtaskOut    = declareMetric("weir_subtask_rows_out_total", "Rows that left the operator in this subtask, since the job's last restart.", subtaskLabels)
+	subtaskState  = declareMetric("weir_subtask_state_bytes", "Bytes of the operator's state that this subtask has in memory.", subtaskLabels)
+	subtaskBusy   = declareMetric("weir_subtask_busy_ratio", "Fraction of time that the subtask was working.", subtaskLabels)
+	subtaskHeld   = declareMetric("weir_subtask_backpressured_ratio", "Fraction of time that the subtask was blocked on its output by backpressure.", subtaskLabels)
+	subtaskHotKey = declareMetric("weir_subtask_hot_key_ratio", "Fraction of the subtask's rows that have this hot key. It is reported only with --metrics-keys.", append(slices.Clip(subtaskLabels), "key"))
 
-	leads        = prometheus.NewDesc("weir_job_manager_leads", "1 for the job manager that leads; the others have no figures of jobs.", nil, nil)
-	nodeSlots    = prometheus.NewDesc("weir_task_manager_slots", "Slots of a task manager of the cluster.", []string{"node"}, nil)
-	nodeSubtasks = prometheus.NewDesc("weir_task_manager_subtasks", "Subtasks that run on it.", []string{"node"}, nil)
+	leads        = declareMetric("weir_job_manager_leads", "1 on the leading job manager and 0 on the others, which report no metrics of jobs.", nil)
+	nodeSlots    = declareMetric("weir_task_manager_slots", "Task slots of the task manager.", []string{"node"})
+	nodeSubtasks = declareMetric("weir_task_manager_subtasks", "Subtasks that are running on the task manager.", []string{"node"})
 )
 
 // counted describes what operators and connectors count by a name of their own, such as

@@ -2,11 +2,8 @@ package functions_test
 
 import (
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -68,25 +65,6 @@ func TestFunctionsAgainstSpark(t *testing.T) {
 		}
 		if fails := strings.HasPrefix(want, "!"); fails != (err != nil) || !fails && strings.NewReplacer("\r", "", "\n", `\n`).Replace(got) != want {
 			t.Errorf("%s\n\tis %s (%v)\n\twant %s", text, got, err, want)
-		}
-	}
-}
-
-// The manual names every function, and its examples have the values that it gives.
-func TestManualIsWhole(t *testing.T) {
-	page, err := os.ReadFile("../../docs/functions.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	words := strings.FieldsFunc(string(page), func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	for name := range functions.All {
-		if !slices.Contains(words, name) {
-			t.Errorf("docs/functions.md does not tell of %s", name)
-		}
-	}
-	for _, m := range regexp.MustCompile("(?m)^\\| `(.*?)` \\| `(.*?)`").FindAllStringSubmatch(string(page), -1) {
-		if got, err := value(m[1]); err != nil || got != m[2] {
-			t.Errorf("docs/functions.md: %s is %s (%v), not %s", m[1], got, err, m[2])
 		}
 	}
 }

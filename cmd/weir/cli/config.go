@@ -22,6 +22,9 @@ const configFlag = "config"
 // byVariable is the annotation of a flag that has its value from a variable.
 const byVariable = "weir-by-variable"
 
+// hasVariable is the annotation of a flag that a variable can set.
+const hasVariable = "weir-has-variable"
+
 // ByFile lets every flag of cmd be a key of a YAML file and a WEIR_ variable as well. What
 // the command line says counts before the variable, and that before the file; of --set, key by key.
 func ByFile(cmd *cobra.Command) {
@@ -76,6 +79,11 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 			f.Usage += " ($" + Variable(name) + ")"
 		}
 	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if len(names) == 0 || slices.Contains(names, f.Name) {
+			_ = cmd.Flags().SetAnnotation(f.Name, hasVariable, nil) // it fails for unknown flags only
+		}
+	})
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var errs []error
@@ -103,6 +111,14 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 // Variable returns the one that says what a flag says.
 func Variable(flag string) string {
 	return "WEIR_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// VariableOf returns the environment variable that can set f, or "" if there is none.
+func VariableOf(f *pflag.Flag) string {
+	if _, ok := f.Annotations[hasVariable]; !ok {
+		return ""
+	}
+	return Variable(f.Name)
 }
 
 // settled reports whether f has all its value from what counts more.

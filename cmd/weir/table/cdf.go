@@ -50,8 +50,8 @@ property delta.enableChangeDataFeed.`,
 	}
 	cli.AddFormat(cmd, &f.output)
 	f.addScan(cmd)
-	cmd.Flags().Int64Var(&from, "from", 0, "first version")
-	cmd.Flags().Int64Var(&until, "until", -1, "last version; -1 is the newest")
+	cmd.Flags().Int64Var(&from, "from", 0, "first version to print")
+	cmd.Flags().Int64Var(&until, "until", -1, "last version to print; -1 is the newest")
 	cmd.Flags().StringVar(&since, "from-timestamp", "", "instead of --from, start at the first version committed at or after this time")
 	cmd.Flags().StringVar(&till, "until-timestamp", "", "instead of --until, end at the last version committed at or before this time")
 	cmd.MarkFlagsMutuallyExclusive("from", "from-timestamp")

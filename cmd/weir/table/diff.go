@@ -53,7 +53,7 @@ protocol changed. For the changed rows, use weir table cdf.`,
 		},
 	}
 	cli.AddFormat(cmd, &f.output)
-	cmd.Flags().Int64Var(&from, "from", 0, "older version")
-	cmd.Flags().Int64Var(&until, "until", -1, "newer version; -1 is the newest")
+	cmd.Flags().Int64Var(&from, "from", 0, "older version of the comparison")
+	cmd.Flags().Int64Var(&until, "until", -1, "newer version of the comparison; -1 is the newest")
 	return cmd
 }

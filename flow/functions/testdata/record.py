@@ -1,4 +1,4 @@
-"""Writes what Spark answers to the expressions of spark.tsv and of docs/functions.md.
+"""Writes what Spark answers to the expressions of spark.tsv and of docs/reference/functions.md.
 
     deploy/real/spark.sh run flow/functions/testdata/record.py
 
@@ -16,7 +16,7 @@ from pyspark.sql import SparkSession
 
 here = pathlib.Path(__file__).parent
 table = here / "spark.tsv"
-page = here.parents[2] / "docs" / "functions.md"
+page = here.parents[2] / "docs" / "reference" / "functions.md"
 
 lines = table.read_text().splitlines()
 notes = [line for line in lines if line.startswith("#")]
@@ -26,7 +26,7 @@ for line in lines:
         text, tab, known = line.partition("\t")
         told[text] = known if tab else None
 if page.exists():
-    for text in re.findall(r"^\| `(.*?)` \| `", page.read_text(), re.M):
+    for text in re.findall(r"\. \| `([^`]*)` \| `[^`]*` \|$", page.read_text(), re.M):
         told.setdefault(text)
 
 spark = (
