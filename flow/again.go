@@ -30,7 +30,7 @@ func (f *Flow) cutAgain() ([]byte, error) {
 	for line := range bytes.Lines(records) {
 		var r Refusal
 		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, fmt.Errorf("%s: a record to put back is damaged: %w", f.file, err)
+			return nil, fmt.Errorf("%s: a record to replay is damaged: %w", f.file, err)
 		}
 		f.again = append(f.again, r)
 	}
@@ -50,7 +50,7 @@ func (f *Flow) Code() string {
 func (f *Flow) Errors(params map[string]string) (stream.Sink, error) {
 	p, err := f.compile(params)
 	if err == nil && p.refused.word != "" {
-		err = fmt.Errorf("%s keeps no refused records: name a sink for them, such as errors: {files: {path: refused}}", f.file)
+		err = fmt.Errorf("%s has no dead-letter queue: name a sink for it, such as errors: {files: {path: refused}}", f.file)
 	}
 	if err != nil {
 		return stream.Sink{}, err
@@ -90,15 +90,15 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 		at, ok := known[step]
 		n := len(by[step])
 		if lines[step] != "" {
-			stay = append(stay, fmt.Sprintf("%s that %q refused stay (%d), for they mean nothing without their file: put them, mended, into a new file for it, and weir errors done takes them off this list", lines[step], strings.TrimSuffix(step, " lines"), n))
+			stay = append(stay, fmt.Sprintf("%s that %q rejected stay pending (%d), because they cannot be read without their file: put the corrected rows into a new file for that source, then use weir errors done", lines[step], strings.TrimSuffix(step, " lines"), n))
 			continue
 		}
 		if !ok {
-			stay = append(stay, fmt.Sprintf("records that %q refused stay (%d), for the flow does not have it any more: say with --at where they go", step, n))
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the flow no longer has that step: choose another with --at", step, n))
 			continue
 		}
 		if i := slices.IndexFunc(p.steps[at:], func(s passage) bool { return s.counts }); i >= 0 && !apart {
-			stay = append(stay, fmt.Sprintf("records that %q refused stay (%d), for they would pass %q, which does not count them with those of the running flow: --apart lets it count them by themselves", step, n, p.steps[at+i].name))
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because they would pass the stateful step %q without the state of the running flow: --apart allows that", step, n, p.steps[at+i].name))
 			continue
 		}
 		can = append(can, by[step]...)

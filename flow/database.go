@@ -36,7 +36,7 @@ func (s *Settings) tablesOf() []string {
 	case len(named) > 1:
 		s.Fault(named[1], "%s and %s exclude each other", named[0], named[1])
 	case s.Has("growing") && len(s.List("tables")) > 1:
-		s.Fault("growing", "by a column that grows one table is read: name one, or leave growing out")
+		s.Fault("growing", "an incremental column (growing) applies to one table: name one, or remove growing")
 	case s.Has("table"):
 		return []string{s.Text("table")}
 	}

@@ -113,8 +113,8 @@ errors: {kafka: {topic: refused}}
 	}
 	for _, tt := range []struct{ step, want string }{
 		{"ids", ""}, {"sink", ""},
-		{"1 where", "\"1 where\" refused stay (1), for they would pass \"once\""}, {"once", "--apart"}, {"a", "--apart"},
-		{"a lines", "lines of CSV files that \"a\" refused stay"}, {"b lines", "rows of workbooks that \"b\""}, {"gone", "does not have it any more: say with --at"},
+		{"1 where", "\"1 where\" rejected stay pending (1), because they would pass the stateful step \"once\""}, {"once", "--apart"}, {"a", "--apart"},
+		{"a lines", "lines of CSV files that \"a\" rejected stay pending"}, {"b lines", "rows of workbooks that \"b\""}, {"gone", "no longer has that step: choose another with --at"},
 	} {
 		can, stay, err := f.Back(nil, []flow.Refusal{{Step: tt.step, Record: `{"id":1}`}, {Step: "sink"}}, false)
 		if len(can)+len(stay) != 2 {

@@ -60,7 +60,7 @@ func (s *Settings) columns(name string) (at []int) {
 func (x *step) timed(what string) {
 	for _, r := range x.p.sources {
 		if r.time == "" && !r.source.Timed {
-			r.set.Fault("", "%s counts by the time of records: say which field has it, time: FIELD", what)
+			r.set.Fault("", "%s needs event time: name the field that holds it, time: FIELD", what)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (c *compiler) mirror(p *plan, w *writing) {
 	from := p.sources[0].set
 	for _, name := range slices.Sorted(maps.Keys(w.set.nodes)) {
 		if name != "table" {
-			w.set.Fault(name, "the tables are kept as they are in the database, which knows columns and keys: leave %s out, or add steps", name)
+			w.set.Fault(name, "change data capture without steps takes columns and keys from the database: leave %s out, or add steps", name)
 		}
 	}
 	if len(from.tablesOf()) > 1 && !strings.Contains(w.set.Text("table"), "{table}") {

@@ -81,7 +81,7 @@ func (c *compiler) parts(root *yaml.Node) {
 	if n := seen["flow"]; n == nil {
 		c.at(root, "the flow has no name: begin with flow: NAME")
 	} else if f.Name = n.Value; !flowNames.MatchString(f.Name) {
-		c.at(n, "the flow is named %q: take letters, digits, _, - and dots", f.Name)
+		c.at(n, "the flow is named %q: use letters, digits, _, - and dots", f.Name)
 	}
 	one := func(single, several string) (*yaml.Node, bool) {
 		a, b := seen[single], seen[several]
@@ -100,7 +100,7 @@ func (c *compiler) parts(root *yaml.Node) {
 	f.params, f.steps, f.errors, f.tests = seen["parameters"], seen["steps"], seen["errors"], seen["tests"]
 	if n := seen["origin"]; n != nil {
 		if f.samples = n.Value == "full"; !f.samples {
-			c.at(n, "origin is full, by which a sample of what each step makes is kept, or it is left out")
+			c.at(n, "the only value of origin is full, which keeps a sample of each step's output")
 		}
 	}
 	if f.params != nil && f.params.Kind != yaml.MappingNode {

@@ -99,7 +99,7 @@ func (c *compiler) plan() *plan {
 // name takes the name of an operator, which others must not have.
 func (c *compiler) name(n *yaml.Node) string {
 	if c.names[n.Value] != nil {
-		c.at(n, "two are named %q: what is kept between runs is found by name", n.Value)
+		c.at(n, "two are named %q: names must be unique, because state is restored by name", n.Value)
 	}
 	if !flowNames.MatchString(n.Value) {
 		c.at(n, "the name %q has signs other than letters, digits, _, - and dots", n.Value)
@@ -374,7 +374,7 @@ func (c *compiler) refusals(p *plan) {
 	case n.Kind == yaml.ScalarNode && (n.Value == "fail" || n.Value == "drop"):
 		p.refused.word = n.Value
 	case n.Kind != yaml.MappingNode:
-		c.at(n, "errors are fail (the flow stops), drop (they are counted), or a sink for what was refused, such as {files: {path: refused}}")
+		c.at(n, "errors are fail (the flow stops), drop (they are counted), or a sink that is the dead-letter queue, such as {files: {path: refused}}")
 	default:
 		var to []writing
 		c.sink(new(plan), &to, "errors", n, &shape{schema: refusedSchema})
@@ -403,7 +403,7 @@ func (c *compiler) steps(p *plan, list *yaml.Node, in *shape) *shape {
 			case k.Value == "name":
 				name = v
 			case key != nil:
-				c.at(k, "one step after the other: begin %s with a dash of its own", k.Value)
+				c.at(k, "each step is a separate list item: begin %s with a dash of its own", k.Value)
 			default:
 				key, value = k, v
 			}
@@ -424,7 +424,7 @@ func (c *compiler) steps(p *plan, list *yaml.Node, in *shape) *shape {
 		case name != nil:
 			x.name = c.name(name)
 		case all[at].State:
-			c.at(key, "%s keeps state from run to run, which is found by a name: add name: beside it", key.Value)
+			c.at(key, "%s is stateful and needs a name, by which its state is restored: add name: next to it", key.Value)
 		}
 		out, stage := all[at].compile(&x)
 		if c.again { // what follows would ask for the wrong things

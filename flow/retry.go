@@ -42,7 +42,7 @@ func (c *compiler) errorsOf(n *yaml.Node) (r retry, then *yaml.Node) {
 			}
 			r.times = min(max(r.times, 1), 30)
 		case slices.ContainsFunc(Sinks, func(s Sink) bool { return s.Name == key.Value }):
-			c.at(key, "beside retry a sink stands behind then: write then: {%s: ...}", key.Value)
+			c.at(key, "with retry, the sink goes under then: write then: {%s: ...}", key.Value)
 		default:
 			c.Unknown(key, "part of errors", errorsParts)
 		}
@@ -55,7 +55,7 @@ func (c *compiler) retries(p *plan) {
 	can := slices.ContainsFunc(p.sources, func(r reading) bool { return r.source.Asks }) ||
 		slices.ContainsFunc(p.steps, func(s passage) bool { return s.asks }) || slices.ContainsFunc(p.sinks, func(w writing) bool { return w.keeps() })
 	if n, ok := find(c.flow.errors, "retry"); ok && !can && len(c.All) == 0 {
-		c.at(n, "nothing here asks another system that may answer the next time: an expression has the same result each time, so leave retry out")
+		c.at(n, "no step or sink here calls another system, and an expression has the same result on every try: remove retry")
 	}
 }
 

@@ -138,7 +138,7 @@ func (c *compiler) resolve(n *yaml.Node, e *expr.Expr, in *shape, maybe bool) *e
 	}
 	if name, ok := map[string]string{"fn:origin": originColumn, "fn:tick": tickColumn}[e.Op]; ok {
 		if in.schema.Index(name) < 0 {
-			c.at(n, "%s() stands in a select, which makes a column of it, such as {source: origin()}", e.Op[len("fn:"):])
+			c.at(n, "%s() is allowed only in a select, which makes a column of it, such as {source: origin()}", e.Op[len("fn:"):])
 		}
 		return &expr.Expr{Op: "col", Name: []string{name}}
 	}

@@ -101,17 +101,17 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		say("%s", j.Trouble)
 	}
 	if len(own) == 0 {
-		say("%s has not said anything since the job's last restart", operator)
+		say("%s has not reported since the job's last restart", operator)
 		return out
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) }); s.Busy >= mostly {
-		say("%s works %.0f %% of its time%s: more subtasks share its keys, as weir rescale gives them", s.name(), s.Busy*100, after(" on ", s.Node))
+		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", s.name(), s.Busy*100, after(" on ", s.Node))
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
-		say("%s gets %.0f %% of its rows with one key, which more subtasks do not share", s.name(), s.HotShare*100)
+		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", s.name(), s.HotShare*100)
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= mostly && !j.is(operator, dataflow.KindSink) {
-		say("%s has no room for its output %.0f %% of its time%s", s.name(), s.Held*100, after(": it waits for ", names(j.Slowest)))
+		say("%s is backpressured %.0f %% of the time%s", s.name(), s.Held*100, after(": it waits for ", names(j.Slowest)))
 	}
 	for _, e := range j.Edges {
 		if e.WaitsFor != "" {
@@ -119,22 +119,22 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		}
 	}
 	if i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early }); i >= 0 {
-		say("%s/%d leaves rows unread until slower sources have caught up in event time, as Align asks", own[i].Subtask.Chain, own[i].Subtask.Index)
+		say("%s/%d is paused by watermark alignment until slower sources have caught up in event time", own[i].Subtask.Chain, own[i].Subtask.Index)
 	}
 	for _, s := range own {
 		if s.Awaits != "" {
-			say("%s has the barrier of a checkpoint from some inputs and reads on when %s brings it, too", s.name(), s.Awaits)
+			say("%s is aligning a checkpoint and waits for the barrier from %s", s.name(), s.Awaits)
 			break
 		}
 	}
 	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
-		say("%s has the next window or timer due at %s or soon after, and event time is %s there%s", s.name(), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
+		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", s.name(), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
 	}
 	if outside == "" && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
 		say("%s has read all that there is", operator)
 	}
 	if len(out) == 0 {
-		say("nothing holds %s back: it takes rows as they come", operator)
+		say("nothing holds %s back: it processes rows as they arrive", operator)
 	}
 	return out
 }
@@ -163,7 +163,7 @@ func holding(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
 		}
 		s = all[i]
 	}
-	return strings.Join(path, ", there by ")
+	return strings.Join(path, ", which is held back by ")
 }
 
 func (i *Info) is(op dataflow.OperatorID, kind dataflow.OpKind) bool {

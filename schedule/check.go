@@ -29,13 +29,13 @@ func (e *TaskError) Error() string { return fmt.Sprintf("task %s: %s", e.Task, e
 // Check finds what cannot be in a DAG, and puts each task behind those that it waits for.
 func (d *DAG) Check() error {
 	if !goodName.MatchString(d.Name) {
-		return fmt.Errorf("the DAG is named %q: take letters, digits, _, - and dots", d.Name)
+		return fmt.Errorf("the DAG is named %q: use letters, digits, _, - and dots", d.Name)
 	}
 	if len(d.Tasks) == 0 {
 		return fmt.Errorf("%s has no tasks", d.Name)
 	}
 	if len(d.Tasks) > most {
-		return fmt.Errorf("%s has %d tasks, the most are %d: use several DAGs, or map", d.Name, len(d.Tasks), most)
+		return fmt.Errorf("%s has %d tasks, and the limit is %d: use several DAGs, or map", d.Name, len(d.Tasks), most)
 	}
 	names := make([]string, len(d.Tasks))
 	for i, t := range d.Tasks {
@@ -47,7 +47,7 @@ func (d *DAG) Check() error {
 		}
 		switch {
 		case !goodName.MatchString(t.Name):
-			return no("", "it is named %q: take letters, digits, _, - and dots", t.Name)
+			return no("", "it is named %q: use letters, digits, _, - and dots", t.Name)
 		case slices.Index(names, t.Name) != i:
 			return no("", "there are two of that name")
 		case t.When != "" && !slices.Contains(triggers, t.When):

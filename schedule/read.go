@@ -86,7 +86,7 @@ func (r *reader) root(root *yaml.Node) {
 	}
 	for _, name := range files {
 		if !r.along(name) {
-			r.At(root, "%s is no text file beside this one", name)
+			r.At(root, "%s is not a text file next to this one", name)
 		}
 	}
 	for key, value := range yamlfile.Pairs(tasks) {
@@ -137,7 +137,7 @@ func (r *reader) schedule(n *yaml.Node) {
 		s.After = after
 	}
 	if s.When != "" && s.After != nil {
-		r.At(n, "runs begin at times or by news, not both: use two DAGs, or a task that waits")
+		r.At(n, "a schedule is based on time or on new data, not both: use two DAGs, or a wait task")
 	}
 	r.rule(n)
 }
@@ -222,7 +222,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 			all["tasks"], all["earlier"] = r.list(&t.Wait.Tasks), r.span(&t.Wait.Earlier)
 			r.parts(n, "wait", all)
 			if t.Wait.DAG == "" && (len(t.Wait.Tasks) > 0 || t.Wait.Earlier != 0) {
-				r.At(n, "tasks and earlier are of another DAG: wait: {dag: NAME, tasks: [load]}")
+				r.At(n, "tasks and earlier refer to another DAG: wait: {dag: NAME, tasks: [load]}")
 			}
 			if _, err := clockTime(t.Wait.Until); err != nil {
 				r.At(n, "%s", err)
@@ -236,7 +236,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 	case len(does) > 1:
 		r.At(name, "task %s has %s: make a task of each", t.Name, strings.Join(does, " and "))
 	case t.Job == nil && (job.Parallelism != 0 || job.Fresh || job.Endless):
-		r.At(name, "parallelism, fresh and endless are of tasks with a job")
+		r.At(name, "parallelism, fresh and endless apply only to job tasks")
 	}
 	switch {
 	case t.Job != nil:
@@ -285,7 +285,7 @@ var airflows = regexp.MustCompile(`\{\{ *(ds|ts|logical_date|execution_date|data
 func (r *reader) code(n *yaml.Node, instead string) (text string) {
 	r.text(&text)(n)
 	if m := airflows.FindStringIndex(text); m != nil {
-		r.Within(n, m[0], "templates are Airflow's, and stay as they are here: use %s", instead)
+		r.Within(n, m[0], "Airflow templates are not expanded in YAML DAGs: use %s", instead)
 	}
 	if m := reference.FindStringSubmatchIndex(text); m != nil {
 		name := text[m[2]:m[3]]
@@ -366,7 +366,7 @@ func (r *reader) expect(n *yaml.Node) *Process {
 func (r *reader) text(to *string) func(*yaml.Node) {
 	return func(n *yaml.Node) {
 		if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-			r.At(n, "this wants a text")
+			r.At(n, "a string is expected here")
 			return
 		}
 		*to = n.Value
@@ -459,7 +459,7 @@ func Span(text string) (d time.Duration, err error) {
 		d += more
 	}
 	if err != nil || d <= 0 || d > 10*366*24*time.Hour {
-		return 0, fmt.Errorf("%q is no duration: write 90s, 15m, 2h or 1d", text)
+		return 0, fmt.Errorf("%q is not a duration: write 90s, 15m, 2h or 1d", text)
 	}
 	return d, nil
 }

@@ -81,14 +81,14 @@ func TestMistakes(t *testing.T) {
 		{"a wrong trigger", task("{shell: ls, after: a, when: all_good}"), `it begins when "all_good"`},
 		{"a value in SQL", task(`{sql: "select '${run:day}'"}`), "x.yaml:4:21: values are not put into commands and SQL: use :day"},
 		{"a value in a command", task(`{shell: "echo ${run:day}"}`), "use $WEIR_RUN_DAY"},
-		{"a template", task(`{shell: "echo {{ ds }}"}`), "templates are Airflow's"},
+		{"a template", task(`{shell: "echo {{ ds }}"}`), "Airflow templates are not expanded"},
 		{"no such file", task("{sql: none.sql}"), "file does not exist"},
 		{"no such parameter", task("{shell: ls, env: {A: '${region}'}}"), "${region} is not understood"},
-		{"no duration", task("{shell: ls, timeout: 5}"), `"5" is no duration: write 90s, 15m, 2h or 1d`},
+		{"no duration", task("{shell: ls, timeout: 5}"), `"5" is not a duration: write 90s, 15m, 2h or 1d`},
 		{"no number", task("{shell: ls, retries: many}"), `"many" is no whole number`},
 		{"no rules", task("{expect: {table: x}}"), "expect needs table and rules"},
 		{"no time of the day", task("{wait: {until: noon}}"), `"noon" is no time of the day`},
-		{"tasks of no DAG", task("{wait: {tasks: load}}"), "tasks and earlier are of another DAG"},
+		{"tasks of no DAG", task("{wait: {tasks: load}}"), "tasks and earlier refer to another DAG"},
 		{"mapped over nothing", task("{shell: ls, map: 3}"), "map wants a list"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -38,7 +38,7 @@ type DrainedError struct {
 }
 
 func (e *DrainedError) Error() string {
-	return fmt.Sprintf("pipeline %q has finished, at epoch %d, for all its sources ended, and does not go on with what came since: say --fresh to read everything again, which also writes it again, or restore a savepoint with --restore. To get new records as they come, run it without --bounded, and sources of files with watch", e.Pipeline, e.Epoch)
+	return fmt.Sprintf("pipeline %q has finished at checkpoint %d because all its sources ended, and does not process newer input: use --fresh to read and write everything again, or --restore to restore a savepoint. To process new records continuously, run it without --bounded and set watch on file sources", e.Pipeline, e.Epoch)
 }
 
 // Record returns what p has of an epoch, nil if it is not complete or not kept. p may be nil.
