@@ -68,13 +68,7 @@ func (r *reader) read() {
 		r.todo = r.todo[1:]
 		v.split.visits++
 		r.mu.Unlock()
-		if v.path = r.find(v.split); v.path == "" {
-			if r.put(chunk{split: v.split, at: v.split.from, line: v.split.fromLine, last: true}) != nil {
-				return
-			}
-			continue
-		}
-		err := v.run()
+		err := v.findAndRun()
 		if r.watch > 0 && errors.Is(err, fs.ErrNotExist) && r.forget(v.split) {
 			continue
 		}
@@ -145,6 +139,18 @@ type visit struct {
 	goesOn bool // the text at at ends a line that was read without it
 	ahead  int  // bytes to read at once: records are about as long
 	waited bool // for a file that was written just now
+}
+
+// findAndRun reads the split's file under the name that it has now.
+func (v *visit) findAndRun() error {
+	for {
+		if v.path = v.find(v.split); v.path == "" {
+			return v.put(chunk{split: v.split, at: v.split.from, line: v.split.fromLine, last: true})
+		}
+		if err := v.run(); !errors.Is(err, errRenamed) {
+			return err
+		}
+	}
 }
 
 func (v *visit) run() error {
@@ -220,7 +226,7 @@ func (v *visit) open() (_ textfile.File, free func(), err error) {
 	v.copied = v.path
 	_, far := v.disk.(remote)
 	if v.bucket == nil && (!far || v.content != "parquet") {
-		file, err := v.disk.Open(v.path)
+		file, err := v.openSame()
 		return file, func() {}, err
 	}
 	if v.bucket != nil {

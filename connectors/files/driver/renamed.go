@@ -2,7 +2,10 @@ package driver
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -10,13 +13,15 @@ import (
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 func (r *reader) newSplit(f found) *split {
 	s := &split{path: f.name, size: f.info.Size()}
 	if _, here := r.disk.(local); here {
-		s.id.Number = samefile.Number(f.info)
+		s.listed = samefile.Number(f.info)
+		s.id.Number = s.listed
 	}
 	return s
 }
@@ -40,6 +45,46 @@ func (r *reader) claim(s *split) bool {
 		s.id = r.idOf(s.path)
 	}
 	return r.claims.Take(s.id, samefile.Claim{Index: r.env.Index, Path: s.path})
+}
+
+// outdated reports whether a listed file has lost its name since the listing, so that its size
+// is not that of the file with this name now. The next listing has it under its new name.
+func (r *reader) outdated(f *split) bool {
+	if r.watch == 0 || f.listed == 0 {
+		return false
+	}
+	f.id = samefile.Of(f.path)
+	if f.id.Born != 0 {
+		return f.id.Number != f.listed
+	}
+	// Either the file system has no birth times, or there was no such file a moment ago.
+	info, err := r.disk.Stat(f.path)
+	return err != nil || samefile.Number(info) != f.listed || samefile.Of(f.path).Born != 0
+}
+
+var errRenamed = errors.New("the file was renamed before it was opened")
+
+// openSame opens v.path. It returns errRenamed if the split's file was renamed since find,
+// so that another file, or none, has that name.
+func (v *visit) openSame() (textfile.File, error) {
+	file, err := v.disk.Open(v.path)
+	v.mu.Lock()
+	id := v.split.id
+	v.mu.Unlock()
+	opened, isLocal := file.(*os.File)
+	other := err == nil && isLocal && samefile.OfOpen(opened) != id
+	if id.Born == 0 || !other && !errors.Is(err, fs.ErrNotExist) {
+		return file, err
+	}
+	if v.find(v.split) == v.path && samefile.Of(v.path) != id {
+		return file, err // it was replaced or removed
+	}
+	if other {
+		if err := file.Close(); err != nil {
+			return nil, err
+		}
+	}
+	return nil, errRenamed
 }
 
 // names returns the names that files of a checkpoint have now, by those that they had. It also tells which subtask

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -99,5 +101,58 @@ func TestRenamedFiles(t *testing.T) {
 				t.Errorf("got %q, want %q after\n%s", got, want, strings.Join(did, "\n"))
 			}
 		})
+	}
+}
+
+// rotate renames a.log to b.log, and writes a shorter a.log.
+func rotate(t *testing.T, dir string) {
+	t.Helper()
+	if err := os.Rename(filepath.Join(dir, "a.log"), filepath.Join(dir, "b.log")); err != nil {
+		t.Fatal(err)
+	}
+	put(t, filepath.Join(dir, "a.log"), "new\n")
+}
+
+// A file that is rotated just after the folder was listed does not lend its size to the new file
+// of its name. A checkpoint with that size could not be restored.
+func TestRenamedAfterListing(t *testing.T) {
+	s, dir := newStage(t), t.TempDir()
+	r := s.open(s.env(0, 1, "path", dir+"/*.log", "watch_interval", "1h"), nil).(*reader)
+	put(t, filepath.Join(dir, "a.log"), "the old file\n")
+	listing, err := r.list(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	rotate(t, dir)
+	r.add(listing)
+	if got := r.Snapshot(); len(got) != 0 {
+		t.Errorf("the outdated listing gave %s at %s", got[0].Split, got[0].Position)
+	}
+	if listing, err = r.list(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.add(listing)
+	if got := s.drain(r, 2, nil); !slices.Equal(got, []string{"new", "the old file"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+// A file that is rotated just before it is opened is looked for again, and the new file of its
+// name is not read in its place.
+func TestRenamedBeforeOpening(t *testing.T) {
+	s, dir := newStage(t), t.TempDir()
+	put(t, filepath.Join(dir, "a.log"), "the old file\n")
+	r := s.open(s.env(0, 1, "path", dir+"/*.log", "watch_interval", "1h"), nil).(*reader)
+	s.drain(r, 1, nil)
+	v := &visit{reader: r, split: r.splits[0], path: filepath.Join(dir, "a.log")}
+	if v.split.id.Born == 0 {
+		testenv.NotApplicable(t, "this file system does not tell when a file was made")
+	}
+	rotate(t, dir)
+	if _, _, err := v.open(); !errors.Is(err, errRenamed) {
+		t.Errorf("error %v, want %v", err, errRenamed)
+	}
+	if got, want := r.find(v.split), filepath.Join(dir, "b.log"); got != want {
+		t.Errorf("the file is %s, want %s", got, want)
 	}
 }

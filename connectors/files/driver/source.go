@@ -255,6 +255,8 @@ type split struct {
 	ended mark        // of the text before next, if the file ended there when it was read
 	of    samefile.ID // the file that next counts in, where another one may take its place; zero: id
 
+	listed uint64 // inode number in the listing that size is from; 0: unknown
+
 	from     int64 // offset up to which records were queued
 	fromLine int64
 	fromRaw  bool
@@ -390,7 +392,7 @@ func (r *reader) add(found []*split) {
 		switch s := r.known[f.path]; {
 		case s != nil:
 			r.again(s, f.size, f.id.Number != s.id.Number && r.replaced(s.path, s.id))
-		case spi.OwnsSplit(f.path, 0, r.env.Index, r.env.Parallelism) && r.claim(f):
+		case spi.OwnsSplit(f.path, 0, r.env.Index, r.env.Parallelism) && !r.outdated(f) && r.claim(f):
 			r.take(f)
 		}
 	}
