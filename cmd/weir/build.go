@@ -42,6 +42,9 @@ only signed packs.`,
 			if isFlow(args[0]) {
 				return buildFlow(cmd, args[0], opts.Out, opts.Sign)
 			}
+			if kind := kindOfFile(args[0]); kind != unknownFile {
+				return wrongKindError{args[0], kind, "the folder of a Go job or a .yaml flow"}
+			}
 			opts.Dir, opts.Params = args[0], map[string]string{}
 			if err := parsePairs("--param", params, opts.Params); err != nil {
 				return err
@@ -82,6 +85,7 @@ func buildPack(ctx context.Context, said io.Writer, opts pack.BuildOptions) (*pa
 	opts.Apart = apart
 	p := cli.NewProgress(said, 0)
 	opts.Step = func(step string) { p.Show(time.Now(), fmt.Sprintf("building %s: %s", opts.Dir, step)) }
+	opts.Compiling = slowBuild(p, opts.Dir, time.Now)
 	built, err := pack.Build(ctx, opts)
 	p.Wipe()
 	if err != nil {
@@ -94,6 +98,23 @@ func buildPack(ctx context.Context, said io.Writer, opts pack.BuildOptions) (*pa
 		p.Linef("%s is a static pack, because no plugin can be made: %s", built.Path, built.Fallback)
 	}
 	return built, nil
+}
+
+// slowBuild returns a pack.BuildOptions.Compiling that reports progress every few seconds.
+// A build that only compiles a changed job says nothing.
+func slowBuild(p *cli.Progress, dir string, now func() time.Time) func(compiled, linked int) {
+	const fewPackages, every = 10, 5 * time.Second
+	var shown time.Time
+	return func(compiled, linked int) {
+		if compiled <= fewPackages || now().Sub(shown) < every {
+			return
+		}
+		if shown.IsZero() {
+			p.Linef("building %s: only the first build is slow; later builds compile only what changed", dir)
+		}
+		shown = now()
+		p.Show(shown, fmt.Sprintf("building %s: compiled %d of at most %d packages", dir, compiled, linked))
+	}
 }
 
 // runPlugin returns the command that runs the job of a plugin, given its file.

@@ -25,6 +25,10 @@ type BuildOptions struct {
 	Host       *debug.BuildInfo  // of the weir that will load the plugin; this process's
 	Apart      []string          // as Loader.Apart: the scratch process; required
 	Step       func(step string) // told what is being done; may be nil
+
+	// Compiling is called for each package that is not in the build cache, with their number
+	// so far and the number of packages that the job links. It may be nil.
+	Compiling func(compiled, linked int)
 }
 
 // A Built says what Build made.
@@ -179,7 +183,7 @@ func (b *builder) plugin(ctx context.Context) (so string, deps []goPackage, err 
 		if len(found) == 0 {
 			so = filepath.Join(b.tmp, pluginName)
 			b.opts.Step("compiling the plugin")
-			return so, deps, b.link(ctx, w, hash, source, "-buildmode=plugin", "-o", so)
+			return so, deps, b.link(ctx, w, deps, hash, source, "-buildmode=plugin", "-o", so)
 		}
 		if !b.opts.Fix {
 			return "", nil, &ClashError{Clashes: found}
@@ -215,14 +219,17 @@ func (b *builder) static(ctx context.Context) (exe string, deps []goPackage, err
 	}
 	exe = filepath.Join(b.tmp, executableName)
 	b.opts.Step("compiling job and worker as one executable")
-	return exe, deps, b.link(ctx, w, hash, source, "-o", exe)
+	return exe, deps, b.link(ctx, w, deps, hash, source, "-o", exe)
 }
 
-func (b *builder) link(ctx context.Context, w *workspace, hash, source string, args ...string) error {
+// link leaves out debug information, which takes much of the link time. Stack traces and
+// profiles do not need it.
+func (b *builder) link(ctx context.Context, w *workspace, deps []goPackage, hash, source string, args ...string) error {
 	if err := w.generate(hash, source); err != nil {
 		return err
 	}
-	if _, err := w.run(ctx, slices.Concat([]string{"build"}, b.tools.flags, args, []string{"."})...); err != nil {
+	args = slices.Concat([]string{"build", "-v", "-ldflags=-w"}, b.tools.flags, args, []string{"."})
+	if _, err := w.run(ctx, compileProgress(deps, b.opts.Compiling), args...); err != nil {
 		return fmt.Errorf("pack: %s does not compile:\n%w", b.job.ImportPath, err)
 	}
 	return nil

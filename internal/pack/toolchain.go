@@ -89,17 +89,22 @@ func (t *toolchain) hasCompiler(ctx context.Context) bool {
 // run runs the go command in dir and returns its output; the error holds what it
 // said.
 func (t *toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	return t.runIn(ctx, dir, nil, args...)
+	return t.runIn(ctx, dir, nil, nil, args...)
 }
 
-func (t *toolchain) runIn(ctx context.Context, dir string, env []string, args ...string) ([]byte, error) {
+// runIn is run with more environment variables. progress, unless it is nil, gets each line
+// of standard error as it is written; the lines that it accepts are left out of the error.
+func (t *toolchain) runIn(ctx context.Context, dir string, env []string, progress func(line string) bool, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
 	cmd.Env = append(t.env[:len(t.env):len(t.env)], env...)
-	out, said, err := capture(cmd)
+	stderr := &lineFilter{take: progress}
+	cmd.Stderr = stderr
+	out, err := cmd.Output()
 	if err == nil {
 		return out, nil
 	}
+	said := strings.TrimSpace(stderr.String())
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

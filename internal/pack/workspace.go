@@ -121,7 +121,7 @@ func (w *workspace) join(ctx context.Context, file string) error {
 }
 
 // findTree returns weir's source tree: the one named, the job's own module, the one
-// that the job's go.mod or go.work leads to, or the one around this executable.
+// that the job's go.mod or go.work leads to, or the one beside or around this executable.
 func findTree(ctx context.Context, tools *toolchain, job goPackage, named string) (string, error) {
 	if named != "" {
 		abs, err := filepath.Abs(named)
@@ -143,12 +143,15 @@ func findTree(ctx context.Context, tools *toolchain, job goPackage, named string
 	if err == nil {
 		self, err = filepath.EvalSymlinks(self)
 	}
+	if src := filepath.Join(filepath.Dir(self), "..", "src"); err == nil && isTree(src) {
+		return src, nil // a release archive
+	}
 	for dir := filepath.Dir(self); err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if isTree(dir) {
 			return dir, nil
 		}
 	}
-	return "", fmt.Errorf("this weir was built from a source tree, which is needed to build the job: name its folder with --weir-source, or add `replace %s => FOLDER` to %s", weirModule, job.Module.GoMod)
+	return "", fmt.Errorf("building a job needs the source that this weir was built from (the folder src of a release archive): name it with --weir-source, or add `replace %s => FOLDER` to %s", weirModule, job.Module.GoMod)
 }
 
 func isTree(dir string) bool {
@@ -192,12 +195,12 @@ func (w *workspace) generate(hash, source string) error {
 		os.WriteFile(filepath.Join(w.dir, "go.work"), []byte(work), 0o644))
 }
 
-// run runs the go command in the workspace.
-func (w *workspace) run(ctx context.Context, args ...string) ([]byte, error) {
+// run runs the go command in the workspace; progress is as for toolchain.runIn.
+func (w *workspace) run(ctx context.Context, progress func(line string) bool, args ...string) ([]byte, error) {
 	if _, err := os.Stat(w.overlay()); err == nil {
 		args = slices.Insert(args, 1, "-overlay", w.overlay())
 	}
-	return w.tools.runIn(ctx, w.gen(), []string{"GOWORK=" + filepath.Join(w.dir, "go.work")}, args...)
+	return w.tools.runIn(ctx, w.gen(), []string{"GOWORK=" + filepath.Join(w.dir, "go.work")}, progress, args...)
 }
 
 func (w *workspace) overlay() string { return filepath.Join(w.dir, "overlay.json") }
@@ -208,7 +211,7 @@ func (w *workspace) list(ctx context.Context, source string) (deps []goPackage, 
 	if err := w.generate("unhashed", source); err != nil {
 		return nil, "", err
 	}
-	out, err := w.run(ctx, slices.Concat([]string{"list", "-deps"}, w.tools.flags, []string{listFields, "."})...)
+	out, err := w.run(ctx, nil, slices.Concat([]string{"list", "-deps"}, w.tools.flags, []string{listFields, "."})...)
 	if err != nil {
 		return nil, "", err
 	}
