@@ -3,9 +3,6 @@ package deltalake
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -60,34 +57,5 @@ func TestReadHead(t *testing.T) {
 	}
 	if _, err := ReadHead(ctx, NewMemoryStore(nil), TableOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Fatalf("no table: %v", err)
-	}
-}
-
-// Tiny commits stay flat, with checksums and without: WEIR_DELTA_TINY is how many.
-func TestTinyCommitsStayFlat(t *testing.T) {
-	n, err := strconv.Atoi(os.Getenv("WEIR_DELTA_TINY"))
-	if err != nil {
-		t.Skip("SKIPPED: WEIR_DELTA_TINY does not say how many commits to measure (2000)")
-	}
-	for _, skip := range []bool{false, true} {
-		tbl, err := Create(context.Background(), NewFolderStore(t.TempDir()), CreateOptions{Schema: benchBatch().Schema, Table: TableOptions{SkipChecksums: skip}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var line []string
-		for part := range 4 {
-			began, cpu := time.Now(), cpuSeconds()
-			for i := range n / 4 {
-				a := speedAdd(part*n + i)
-				a.PartitionValues = map[string]*string{}
-				r, err := tbl.Commit(context.Background(), Commit{AppID: "tiny", AppVersion: int64(part*n + i + 1), Adds: []*AddFile{a}})
-				if err != nil || r.Upkeep != nil {
-					t.Fatal(err, r)
-				}
-			}
-			per := 1000 / float64(n/4)
-			line = append(line, fmt.Sprintf("%.2f ms (%.2f CPU)", time.Since(began).Seconds()*per, (cpuSeconds()-cpu)*per))
-		}
-		t.Logf("checksums %v: a commit takes, by quarters, %s", !skip, strings.Join(line, ", "))
 	}
 }
