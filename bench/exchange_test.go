@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Frames reach another process in order and are credited, over each kind of connection.
@@ -23,7 +25,7 @@ func TestExchange(t *testing.T) {
 
 func TestExchangeFar(t *testing.T) {
 	if flag.NArg() != 2 {
-		t.Skip("it is the other process of TestExchange")
+		testenv.NotApplicable(t, "it is the other process of TestExchange")
 	}
 	if err := ExchangeFar(flag.Arg(0), flag.Arg(1), os.Stdin, os.Stdout); err != nil {
 		t.Error(err)

@@ -11,27 +11,14 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/nexmark"
+	"github.com/weirstream/weir/internal/testenv"
 )
-
-// python returns the interpreter that has DuckDB, or skips the test saying so;
-// with WEIR_NO_SKIP=1 it fails.
-func python(t *testing.T) string {
-	t.Helper()
-	out, err := exec.Command("../deploy/real/py.sh", "path").Output()
-	if err == nil {
-		return string(out[:len(out)-1])
-	}
-	if os.Getenv("WEIR_NO_SKIP") == "1" {
-		t.Fatalf("DuckDB is missing: run deploy/real/py.sh: %v", err)
-	}
-	t.Skip("the answers of Nexmark's queries are not compared with DuckDB's, which is missing: run deploy/real/py.sh")
-	return ""
-}
 
 // Every answer is what DuckDB makes of the same events, also where the state does
 // not fit into memory. The day changes within the events.
 func TestNexmarkAnswers(t *testing.T) {
-	py := python(t)
+	testenv.Part(t, "readers")
+	py := testenv.Python(t)
 	for _, tt := range []struct {
 		name   string
 		events int64
@@ -71,7 +58,8 @@ func TestNexmarkAnswers(t *testing.T) {
 // A run beside DuckDB tells what both took and that they agree; an answer to other events is
 // found out.
 func TestBesideDuckDB(t *testing.T) {
-	db, err := OpenDuckDB(t.Context(), python(t), io.Discard)
+	testenv.Part(t, "readers")
+	db, err := OpenDuckDB(t.Context(), testenv.Python(t), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

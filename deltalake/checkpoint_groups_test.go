@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A table whose Delta checkpoints repeat row groups of those before, or name their
@@ -16,7 +17,7 @@ import (
 // come, go and change.
 func TestCheckpointRepeatsWhatIsOld(t *testing.T) {
 	ctx := context.Background()
-	for seed := range uint64(5) {
+	for seed := range testenv.Seeds(5) {
 		rng := rand.New(rand.NewPCG(seed, 11))
 		clock := &testClock{time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 		props := map[string]string{"delta.checkpointInterval": "1000000", "delta.enableDeletionVectors": "true"}

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // streamed collects what StreamFiles yields.
@@ -137,10 +137,7 @@ func checkHint(t *testing.T, store *MemoryStore, s *Snapshot, v2 bool) {
 
 // Spark's checkpoints of every form stream the files that they replay to.
 func TestConformanceStream(t *testing.T) {
-	root := os.Getenv("WEIR_DELTA_DATA")
-	if root == "" {
-		t.Skip("SKIPPED: WEIR_DELTA_DATA does not name the conformance data")
-	}
+	root := testenv.DeltaData(t)
 	ctx := context.Background()
 	tables, err := filepath.Glob(filepath.Join(root, "*", "*", "delta"))
 	if err != nil || len(tables) < 40 {

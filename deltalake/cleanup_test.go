@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // agedTable is a table with what each of its versions must be.
@@ -172,7 +174,7 @@ func TestCleanupKeepsWhatMustBeReadable(t *testing.T) {
 	}
 	const retention = 48 * time.Hour
 	cleaned, deleted := 0, 0
-	for seed := range uint64(seeds) {
+	for seed := range testenv.Seeds(seeds) {
 		props := map[string]string{"delta.logRetentionDuration": "interval 2 days", "delta.enableExpiredLogCleanup": "false", "delta.checkpointInterval": "7"}
 		rng := rand.New(rand.NewPCG(seed, 4))
 		if seed%3 > 0 {

@@ -37,7 +37,11 @@ func TestLikeSizedBounds(t *testing.T) {
 				a := &AddFile{Path: fmt.Sprint(name), Size: size}
 				s.files.set(a.key(), a)
 			}
-			for range 5000 {
+			files := 5000
+			if testing.Short() {
+				files = 1000
+			}
+			for range files {
 				size := tt.size(r)
 				added += size
 				add(size)

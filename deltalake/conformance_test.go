@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // checksum is the order-independent sum over rows that the conformance data is
@@ -152,10 +153,7 @@ type expectedTable struct {
 
 // Every table and version of the conformance data reads with the expected rows.
 func TestConformance(t *testing.T) {
-	root := os.Getenv("WEIR_DELTA_DATA")
-	if root == "" {
-		t.Skip("WEIR_DELTA_DATA is not set: the conformance data is not here")
-	}
+	root := testenv.DeltaData(t)
 	ctx := context.Background()
 	for _, set := range []string{"golden", "dat", "txn"} {
 		raw, err := os.ReadFile(filepath.Join(root, set, "expected.json"))

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // step is one operation of a history: enough to do it to the model and to have it
@@ -443,9 +445,7 @@ func randomHistory(t *testing.T, tools *tools, seed uint64) {
 // TestHistories lets us, delta-rs and Spark change tables of random features in
 // turn, and compares every version, as each of them reads it, with a model.
 func TestHistories(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: histories with other writers, in short mode")
-	}
+	testenv.Part(t, "readers")
 	histories, seed := 6, uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("WEIR_INTEROP_HISTORIES")); err == nil {
 		histories = n

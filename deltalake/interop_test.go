@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // tools are other readers and writers of Delta, each a process that answers JSON
@@ -50,16 +52,7 @@ type toolAnswer struct {
 // folder that deploy/real/spark.sh fills; it skips the test when Python lacks them.
 func startTools(t *testing.T) *tools {
 	t.Helper()
-	python := os.Getenv("WEIR_PYTHON")
-	if python == "" {
-		python = "../.real/py/bin/python3"
-	}
-	if _, err := os.Stat(python); err != nil {
-		skip(t, "no Python with deltalake and duckdb at %s: run deploy/real/py.sh or set WEIR_PYTHON", python)
-	}
-	if err := exec.Command(python, "-c", "import deltalake, duckdb, duckdb_extension_delta, pyarrow").Run(); err != nil {
-		skip(t, "%s lacks deltalake, duckdb, duckdb-extension-delta or pyarrow: run deploy/real/py.sh", python)
-	}
+	python := testenv.Python(t)
 	x := &tools{names: []string{"weir", "deltars"}, procs: map[string]*process{}, count: map[string]int{}, spent: map[string]time.Duration{}}
 	x.procs["deltars"] = startProcess(t, exec.Command(python, "testdata/interop.py"))
 	if root := os.Getenv("WEIR_SPARK"); root != "" {
@@ -67,15 +60,6 @@ func startTools(t *testing.T) *tools {
 		x.procs["spark"] = startProcess(t, exec.Command(filepath.Join(root, "venv/bin/python3"), "testdata/spark.py", filepath.Join(root, "jars"), t.TempDir()))
 	}
 	return x
-}
-
-// skip skips a test, or fails it where WEIR_NO_SKIP asks for all of them.
-func skip(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("WEIR_NO_SKIP") != "" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf("SKIPPED: "+format, args...)
 }
 
 // startProcess talks to a process in JSON lines.
@@ -318,6 +302,7 @@ func (x *tools) same(t *testing.T, what string, s *Schema, got []string, want re
 
 // Other readers of Delta agree with us; one process serves all parts.
 func TestInterop(t *testing.T) {
+	testenv.Part(t, "readers")
 	x := startTools(t)
 	t.Run("append", func(t *testing.T) { interopAppend(t, x) })
 	t.Run("encodings", func(t *testing.T) { interopEncodings(t, x) })

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // randomLog makes a table of about n versions by operations of all kinds, with
@@ -336,10 +336,7 @@ func TestChecksumsAreSparks(t *testing.T) {
 
 // Spark's own checksums, checkpoints and compactions agree with its commits.
 func TestConformanceFsck(t *testing.T) {
-	root := os.Getenv("WEIR_DELTA_DATA")
-	if root == "" {
-		t.Skip("SKIPPED: WEIR_DELTA_DATA does not name the conformance data")
-	}
+	root := testenv.DeltaData(t)
 	ctx := context.Background()
 	tables, err := filepath.Glob(filepath.Join(root, "*", "*", "delta"))
 	if err != nil || len(tables) < 40 {

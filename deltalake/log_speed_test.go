@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // logRun is what one process needed for one operation.
@@ -31,9 +33,10 @@ type logRun struct {
 // (1000000); the long log has a twentieth as many commits. Some gigabytes of
 // memory and disk, and minutes.
 func TestLogSpeedBesideDeltaRS(t *testing.T) {
+	testenv.Part(t, "speed")
 	files, err := strconv.Atoi(os.Getenv("WEIR_DELTA_LOG_SPEED"))
 	if err != nil {
-		t.Skip("SKIPPED: WEIR_DELTA_LOG_SPEED does not say how many files to measure with (1000000)")
+		testenv.Missing(t, "WEIR_DELTA_LOG_SPEED does not say how many files to measure with (1000000)")
 	}
 	dir := t.TempDir()
 	var runs []logRun
@@ -147,14 +150,11 @@ func logChild(t *testing.T, what, dir string) logRun {
 
 func logScript(t *testing.T, what, dir string) logRun {
 	t.Helper()
-	python := os.Getenv("WEIR_PYTHON")
-	if python == "" {
-		python = "../.real/py/bin/python3"
-	}
+	python := testenv.Python(t)
 	cmd := exec.Command(python, "testdata/log_speed.py", what, dir)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Skipf("SKIPPED: delta-rs cannot be measured: %v: %s", err, out)
+		t.Fatalf("delta-rs cannot be measured: %v: %s", err, out)
 	}
 	r := logAnswer(t, string(out))
 	r.RSS = cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10
@@ -180,7 +180,7 @@ func logAnswer(t *testing.T, out string) (r logRun) {
 func TestLogSpeedChild(t *testing.T) {
 	what, dir, ok := strings.Cut(os.Getenv("WEIR_LOG_SPEED_CHILD"), " ")
 	if !ok {
-		t.Skip("a part of TestLogSpeedBesideDeltaRS")
+		testenv.NotApplicable(t, "a part of TestLogSpeedBesideDeltaRS")
 	}
 	ctx := context.Background()
 	store := NewFolderStore(dir)

@@ -17,6 +17,7 @@ import (
 	pqgo "github.com/parquet-go/parquet-go"
 
 	"github.com/weirstream/weir/deltalake/internal/parquet"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 func pagesSchema() *Schema {
@@ -191,13 +192,8 @@ func pickedRows(t testing.TB, store Store, path string, schema *Schema, text str
 // Files of pyarrow with small pages of both versions yield the same rows with and
 // without the page index.
 func TestPageIndexOfPyarrow(t *testing.T) {
-	python := os.Getenv("WEIR_PYTHON")
-	if python == "" {
-		python = "../.real/py/bin/python3"
-	}
-	if err := exec.Command(python, "-c", "import pyarrow").Run(); err != nil {
-		skip(t, "no Python with pyarrow at %s: run deploy/real/py.sh or set WEIR_PYTHON", python)
-	}
+	testenv.Part(t, "readers")
+	python := testenv.Python(t)
 	const rows = 5000
 	seed := uint64(1)
 	if n, err := strconv.ParseUint(os.Getenv("WEIR_PAGES_SEED"), 10, 32); err == nil {

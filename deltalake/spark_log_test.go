@@ -8,14 +8,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Spark opens tables through the checksums, log compactions and Delta checkpoints
 // that we write, finds its own state equal to our checksums, and goes on; its
 // checksums are equal to our state. WEIR_SPARK as for TestSpark.
 func TestSparkLog(t *testing.T) {
+	testenv.Part(t, "spark")
 	if os.Getenv("WEIR_SPARK") == "" {
-		t.Skip("SKIPPED: WEIR_SPARK does not name a folder with a Spark venv and Delta's jars")
+		testenv.Missing(t, "WEIR_SPARK does not name a folder with a Spark venv and Delta's jars")
 	}
 	o := &others{startTools(t)}
 	for name, c := range map[string]struct {

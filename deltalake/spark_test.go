@@ -5,6 +5,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // others is the Spark session of a test.
@@ -36,8 +38,9 @@ func (o *others) agree(t *testing.T, dir, what string, readers ...string) *Table
 // columns, is the same to us and to Spark while both write. It takes minutes:
 // WEIR_SPARK is the folder with venv and jars (deploy/real/spark.sh).
 func TestSpark(t *testing.T) {
+	testenv.Part(t, "spark")
 	if os.Getenv("WEIR_SPARK") == "" {
-		t.Skip("SKIPPED: WEIR_SPARK does not name a folder with a Spark venv and Delta's jars: run make test-interop")
+		testenv.Missing(t, "WEIR_SPARK does not name a folder with a Spark venv and Delta's jars: run make test-spark")
 	}
 	o := &others{startTools(t)}
 	for _, f := range sparkFeatures {

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 func cpuSeconds() float64 {
@@ -80,9 +82,10 @@ type compared struct {
 // run: WEIR_DELTA_SPEED holds the number of rows, WEIR_DELTA_SPEED_OUT the file for
 // the figures.
 func TestSpeedBesideDeltaRS(t *testing.T) {
+	testenv.Part(t, "speed")
 	rows, err := strconv.Atoi(os.Getenv("WEIR_DELTA_SPEED"))
 	if err != nil {
-		t.Skip("SKIPPED: WEIR_DELTA_SPEED does not say how many rows to measure with (10000000)")
+		testenv.Missing(t, "WEIR_DELTA_SPEED does not say how many rows to measure with (10000000)")
 	}
 	dir := t.TempDir()
 	began := time.Now()
@@ -229,9 +232,10 @@ func tinyAppends(t *testing.T, dir string) (first, last, firstCPU, lastCPU float
 // What an append of one row costs does not grow with the table: WEIR_DELTA_TINY is
 // the number of appends (5000, some minutes).
 func TestTinyAppendsStayFlat(t *testing.T) {
+	testenv.Part(t, "speed")
 	n, err := strconv.Atoi(os.Getenv("WEIR_DELTA_TINY"))
 	if err != nil {
-		t.Skip("SKIPPED: WEIR_DELTA_TINY does not say how many appends to make (5000)")
+		testenv.Missing(t, "WEIR_DELTA_TINY does not say how many appends to make (5000)")
 	}
 	ctx := context.Background()
 	one := benchBatch()
@@ -264,13 +268,10 @@ func TestTinyAppendsStayFlat(t *testing.T) {
 
 func runSpeedScript(t *testing.T, rows int, dir string) map[string]used {
 	t.Helper()
-	python := os.Getenv("WEIR_PYTHON")
-	if python == "" {
-		python = "../.real/py/bin/python3"
-	}
+	python := testenv.Python(t)
 	out, err := exec.Command(python, "testdata/speed.py", strconv.Itoa(rows), filepath.Join(dir, "theirs"), filepath.Join(dir, "merged")).CombinedOutput()
 	if err != nil {
-		t.Skipf("SKIPPED: delta-rs cannot be measured: %v: %s", err, out)
+		t.Fatalf("delta-rs cannot be measured: %v: %s", err, out)
 	}
 	res := map[string]used{}
 	for _, line := range strings.Split(string(out), "\n") {

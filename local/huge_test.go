@@ -8,13 +8,15 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // The advice outlasts the memory that it was given for, takes none itself, and leaves the begin of the heap alone.
 // That rests on how the runtime maps its heap, which a new Go may change.
 func TestHeapIsAdvised(t *testing.T) {
 	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
-		t.Skip("this system has no huge pages")
+		testenv.NotApplicable(t, "this system has no huge pages")
 	}
 	if os.Getenv("WEIR_TEST_HEAP") == "" { // other tests have used the heap of this process
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHeapIsAdvised$")

@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Tables are changed as users of Spark write it, one commit each time; what a Delta table does not
-// have is said with its cure. DuckDB, and delta-rs where it is installed, read what is left.
+// have is said with its cure. DuckDB reads what is left.
 func TestAlter(t *testing.T) {
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake, Params: map[string]string{"n": "1"}})
@@ -64,12 +66,17 @@ func TestAlter(t *testing.T) {
 			t.Errorf("%s\nsays %v\nwant %s", tt.text, err, tt.want)
 		}
 	}
+}
+
+// delta-rs reads a table whose columns were added to and reordered.
+func TestAlterIsReadByDeltaRS(t *testing.T) {
+	testenv.Part(t, "readers")
+	lake := t.TempDir()
+	s := begin(t, Options{Lake: lake})
+	ask(t, s, "create table a.plain (id int, name string)")
 	ask(t, s, "alter table a.plain add column more int; alter table a.plain alter column more first; insert into a.plain values (1, 2, 'x')")
 	const script = "import sys, json, deltalake\nt = deltalake.DeltaTable(sys.argv[1])\nprint(json.dumps([f.name for f in t.schema().fields]), t.to_pyarrow_table().to_pylist(), flush=True)\nimport os; os._exit(0)"
-	if _, err := exec.LookPath("../.real/py/bin/python3"); err != nil {
-		t.Skip("SKIPPED: delta-rs is missing: run deploy/real/py.sh")
-	}
-	said, err := exec.Command("../.real/py/bin/python3", "-c", script, filepath.Join(lake, "a", "plain")).CombinedOutput()
+	said, err := exec.Command(testenv.Python(t), "-c", script, filepath.Join(lake, "a", "plain")).CombinedOutput()
 	if want := "[\"more\", \"id\", \"name\"] [{'more': 1, 'id': 2, 'name': 'x'}]\n"; err != nil || string(said) != want {
 		t.Errorf("delta-rs reads %s, %v, want %s", said, err, want)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A table elsewhere gets a name in the lake, is read and written by it, and keeps its files
@@ -82,7 +83,7 @@ func TestDatabaseLetters(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(lake, "c")); err != nil {
-		t.Skip("folders ignore the case of letters here")
+		testenv.NotApplicable(t, "folders ignore the case of letters here")
 	}
 	for _, tt := range []struct{ text, want string }{
 		{"select (select id from c.t), (select id from C.t), (select id from C.T)", "1|2|2"},

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A record is what statements answered, as text.
@@ -64,10 +65,7 @@ func differing(t *testing.T, s *Session, a, b string) string {
 
 // Tables that Spark wrote, with the rows that Spark reads from them.
 func TestSparkTables(t *testing.T) {
-	root := os.Getenv("WEIR_DELTA_DATA")
-	if root == "" {
-		t.Skip("SKIPPED: WEIR_DELTA_DATA does not name the conformance data")
-	}
+	root := testenv.DeltaData(t)
 	found := 0
 	for _, pattern := range []string{"dat/*/expected/latest/table_content", "golden/*/expected"} {
 		all, err := filepath.Glob(filepath.Join(root, pattern))

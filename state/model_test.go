@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -34,7 +35,7 @@ func TestModel(t *testing.T) {
 		runModel(t, *seedFlag, 400)
 		return
 	}
-	for seed := range uint64(*seedsFlag) {
+	for seed := range testenv.Seeds(*seedsFlag) {
 		t.Run(fmt.Sprintf("seed=%d", seed+1), func(t *testing.T) { runModel(t, seed+1, 60) })
 	}
 }

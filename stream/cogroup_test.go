@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -85,7 +86,7 @@ func discardWithLate[T any](s stream.Stream[T]) error {
 // nothing is kept when time has passed it.
 func TestCoGroupIsItsDefinition(t *testing.T) {
 	lates, again := 0, 0
-	for seed := range uint64(64) {
+	for seed := range testenv.Seeds(64) {
 		w, windows, s := someWindows(t, seed)
 		if seed%16 >= 8 {
 			w = w.Lateness(40 * time.Minute)
@@ -150,7 +151,7 @@ func TestCoGroupMergesToldSessions(t *testing.T) {
 
 // A join by windows is the join of nested loops within each of them.
 func TestJoinWindowsIsNestedLoops(t *testing.T) {
-	for seed := range uint64(96) {
+	for seed := range testenv.Seeds(96) {
 		kind := stream.JoinKind(seed / 8 % 6)
 		w, windows, s := someWindows(t, seed)
 		h := streamtest.New(t, func(g *stream.Graph) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -62,7 +63,7 @@ func TestCombineFirstWithMaps(t *testing.T) {
 		IDs   map[int]int
 	}
 	start := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
-	for seed := range uint64(40) {
+	for seed := range testenv.Seeds(40) {
 		said := map[bool][]string{}
 		for _, first := range []bool{false, true} {
 			var uses []stream.Use

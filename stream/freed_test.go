@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -59,7 +60,7 @@ func keepers(g *stream.Graph) (names []string) {
 // of a map, timer, or place in an index of them. The input does not end.
 func TestTimeFreesState(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	for seed := range uint64(5) {
+	for seed := range testenv.Seeds(5) {
 		var names []string
 		opts := []streamtest.Option{streamtest.StartAt(noon)}
 		if seed > 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -18,7 +19,7 @@ func totals(g *stream.Graph, w stream.Window, uses ...stream.Use) {
 // interval of a row that was not told, and at the end. No row is late.
 func TestGlobalWindowIsItsDefinition(t *testing.T) {
 	const every = 7 * time.Minute
-	for seed := range uint64(36) {
+	for seed := range testenv.Seeds(36) {
 		w, rows, timed := stream.AllTime(), 0, seed/2%3 > 0
 		if seed/2%3 < 2 {
 			rows = 1 + int(seed%5)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -45,7 +46,7 @@ func nested(kind stream.JoinKind, left, right []ware) (out []string) {
 // before they come, at any parallelism and over restarts; and nothing is kept without rows.
 func TestJoinAllIsNestedLoops(t *testing.T) {
 	for kind := stream.InnerJoin; kind <= stream.AntiJoin; kind++ {
-		for seed := range uint64(16) {
+		for seed := range testenv.Seeds(16) {
 			r := rand.New(rand.NewPCG(seed, 35))
 			h := streamtest.New(t, func(g *stream.Graph) error {
 				byShop := func(name string) stream.Keyed[int, stream.Change[ware]] {

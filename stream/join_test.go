@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -77,7 +78,7 @@ func TestJoinIsNestedLoops(t *testing.T) {
 		"full": stream.Near.Full, "semi": stream.Near.Semi, "anti": stream.Near.Anti,
 	}
 	for kind, of := range kinds {
-		for seed := range uint64(12) {
+		for seed := range testenv.Seeds(12) {
 			r := rand.New(rand.NewPCG(seed, 11))
 			from := time.Duration(r.IntN(40)-30) * time.Second
 			to := from + time.Duration(r.IntN(50))*time.Second
@@ -146,7 +147,7 @@ func TestJoinedTime(t *testing.T) {
 // A row without a match comes when the watermark is at its bound, no sooner and no later, and has that time: also
 // among many of one key, and after restarts.
 func TestUnmatchedComeOnTime(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		r := rand.New(rand.NewPCG(seed, 13))
 		from := time.Duration(r.IntN(900)-600) * time.Second
 		to := from + time.Duration(r.IntN(900))*time.Second

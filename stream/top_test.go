@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -72,7 +73,7 @@ func ranks(n int, replaces bool, of cuts, rows []sales) map[rank]sales {
 // row by it, and no others.
 func TestTop(t *testing.T) {
 	always := func(time.Time) [][2]time.Time { return make([][2]time.Time, 1) }
-	for seed := range uint64(60) {
+	for seed := range testenv.Seeds(60) {
 		r := rand.New(rand.NewPCG(seed, 17))
 		n, replaces, of := 1+r.IntN(4), r.IntN(2) == 0, cuts(always)
 		best := stream.Best(n, bestFirst)

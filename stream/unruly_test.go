@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -229,7 +230,7 @@ type visitIDs struct {
 
 // A late row is in just those sliding windows that are open when it comes, and joins the sessions that are.
 func TestCoGroupOfUnrulyRows(t *testing.T) {
-	for seed := range uint64(48) {
+	for seed := range testenv.Seeds(48) {
 		size, slide, gap, late := time.Duration(7+seed)*time.Minute, time.Duration(2+seed%5)*time.Minute, time.Duration(0), time.Duration(seed/4%3)*25*time.Minute
 		w := stream.Sliding(size, slide)
 		if seed/2%2 == 1 {

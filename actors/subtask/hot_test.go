@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,7 +25,7 @@ func (numberKeyer) Key(b spi.Batch, i int) string { return fmt.Sprint(b.Head().H
 // A key with most rows is found among many others, however these are cut into batches, and forgotten
 // when another one has them. Where none has most, none is told.
 func TestHotKeys(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testenv.Seeds(50) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		var k hotKeys
 		for _, c := range []struct {

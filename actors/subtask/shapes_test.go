@@ -261,6 +261,9 @@ var (
 // counts exactly once, in state and in output.
 func TestSimulation(t *testing.T) {
 	first, last := *from, *from+*seeds
+	if testing.Short() {
+		last = first + *seeds/4
+	}
 	if *seedFlag != 0 {
 		first, last = *seedFlag, *seedFlag+1
 	}

@@ -1,12 +1,9 @@
 package cloud
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"fmt"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/storetest"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // What cannot be opened is refused in one sentence that names it.
@@ -61,19 +59,10 @@ type real struct {
 	readOnly    bool              // delta-rs cannot write there
 }
 
-// need returns a variable that a script of deploy/real sets, or skips.
-func need(t *testing.T, script, name string) string {
-	t.Helper()
-	v := os.Getenv(name)
-	if v == "" {
-		t.Skipf("SKIPPED: %s is not set: run deploy/real/%s start; eval \"$(deploy/real/%s env)\"", name, script, script)
-	}
-	return v
-}
-
 // A table lives on a real S3 server: the store's promises, appends, another reader.
 func TestRealS3(t *testing.T) {
-	endpoint, data := need(t, "s3.sh", "WEIR_S3_ENDPOINT"), need(t, "s3.sh", "WEIR_S3_DATA")
+	testenv.Part(t, "stores")
+	endpoint, data := testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"), testenv.Server(t, "s3", "WEIR_S3_DATA")
 	bucket := "cloud-" + strings.ToLower(rand.Text()[:12])
 	if err := os.Mkdir(filepath.Join(data, bucket), 0o755); err != nil { // a bucket of that server
 		t.Fatal(err)
@@ -90,7 +79,8 @@ func TestRealS3(t *testing.T) {
 
 // The same on a server of Google Cloud Storage's protocol.
 func TestRealGCS(t *testing.T) {
-	endpoint, bucket := need(t, "gcs.sh", "WEIR_GCS_ENDPOINT"), need(t, "gcs.sh", "WEIR_GCS_BUCKET")
+	testenv.Part(t, "stores")
+	endpoint, bucket := testenv.Server(t, "gcs", "WEIR_GCS_ENDPOINT"), testenv.Server(t, "gcs", "WEIR_GCS_BUCKET")
 	account, err := json.Marshal(map[string]any{"gcs_base_url": endpoint, "disable_oauth": true, "client_email": "", "private_key": "", "private_key_id": ""})
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +92,8 @@ func TestRealGCS(t *testing.T) {
 
 // The same on Microsoft's emulator of Azure Blob Storage.
 func TestRealAzure(t *testing.T) {
-	endpoint, container := need(t, "azure.sh", "WEIR_AZURE_ENDPOINT"), need(t, "azure.sh", "WEIR_AZURE_CONTAINER")
+	testenv.Part(t, "stores")
+	endpoint, container := testenv.Server(t, "azure", "WEIR_AZURE_ENDPOINT"), testenv.Server(t, "azure", "WEIR_AZURE_CONTAINER")
 	t.Setenv("AZURITE_BLOB_STORAGE_URL", strings.TrimSuffix(endpoint, "/"+os.Getenv("AZURE_STORAGE_ACCOUNT")))
 	options := map[string]string{"azure_storage_use_emulator": "true", "allow_http": "true"}
 	live(t, real{"az://" + container + "/" + rand.Text(), "azure_storage_use_emulator=true", options, false})
@@ -147,21 +138,6 @@ func live(t *testing.T, at real) {
 	}
 }
 
-// python returns a Python with delta-rs. Without one the test is skipped, or
-// fails where WEIR_NO_SKIP asks for all of them.
-func python(t *testing.T) string {
-	t.Helper()
-	python := cmp.Or(os.Getenv("WEIR_PYTHON"), "../../.real/py/bin/python3")
-	if err := exec.Command(python, "-c", "import deltalake, pyarrow").Run(); err != nil {
-		why := fmt.Sprintf("no Python with deltalake and pyarrow at %s: run deploy/real/py.sh or set WEIR_PYTHON: %v", python, err)
-		if os.Getenv("WEIR_NO_SKIP") != "" {
-			t.Fatal(why)
-		}
-		t.Skip("SKIPPED: " + why)
-	}
-	return python
-}
-
 // judgedByDeltaRS lets delta-rs read the table's rows and append one.
 func judgedByDeltaRS(t *testing.T, at real) {
 	t.Helper()
@@ -169,7 +145,7 @@ func judgedByDeltaRS(t *testing.T, at real) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), python(t), "-c", `
+	out, err := exec.CommandContext(t.Context(), testenv.Python(t), "-c", `
 import json, sys
 import pyarrow
 from deltalake import DeltaTable, write_deltalake

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	mrand "math/rand/v2"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +20,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A writer of the race is this test binary, started again with these variables.
@@ -242,11 +242,9 @@ func (r *race) judge(t *testing.T, python, folder string, versions int64, deltar
 // them are killed with SIGKILL: no gap, no overwrite, no lost or doubled commit.
 // With put-if-absent switched off the same judge finds lost commits.
 func TestRaceOfKilledProcesses(t *testing.T) {
-	endpoint, data := os.Getenv("WEIR_S3_ENDPOINT"), os.Getenv("WEIR_S3_DATA")
-	if endpoint == "" || data == "" {
-		t.Skip("SKIPPED: WEIR_S3_ENDPOINT is not set: run deploy/real/s3.sh start; eval \"$(deploy/real/s3.sh env)\"")
-	}
-	judges := python(t)
+	testenv.Part(t, "stores")
+	endpoint, data := testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"), testenv.Server(t, "s3", "WEIR_S3_DATA")
+	judges := testenv.Python(t)
 	versions := int64(1000)
 	if n, err := strconv.ParseInt(os.Getenv("WEIR_RACE_VERSIONS"), 10, 64); err == nil {
 		versions = n

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // speedRows makes rows that a formula of their number gives, so that DuckDB can make the
@@ -70,14 +71,12 @@ for line in sys.stdin:
 // number of rows (10000000). It prints processor time, as other work on the machine
 // stretches the other.
 func TestFilterBesideDuckDB(t *testing.T) {
+	testenv.Part(t, "speed")
 	n, err := strconv.Atoi(os.Getenv("WEIR_EXPR_SPEED"))
 	if err != nil {
-		t.Skip("SKIPPED: WEIR_EXPR_SPEED does not say how many rows to filter (10000000)")
+		testenv.Missing(t, "WEIR_EXPR_SPEED does not say how many rows to filter (10000000)")
 	}
-	python := os.Getenv("WEIR_PYTHON")
-	if python == "" {
-		python = "../../.real/py/bin/python3"
-	}
+	python := testenv.Python(t)
 	duck := exec.Command(python, "-c", duckScript, strconv.Itoa(n), speedFilter)
 	duck.Stderr = os.Stderr
 	in, err := duck.StdinPipe()

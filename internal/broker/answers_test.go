@@ -22,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // They make this test binary a broker, this one or that of earlier releases:
@@ -425,20 +427,15 @@ func plays() []play {
 	}
 }
 
-// Every row gets the same answers from this broker and from a real Kafka, though the
-// broker is killed between any two steps. The real one is asked where
-// WEIR_KAFKA_SCRIPT names deploy/real/kafka.sh, at the address in WEIR_KAFKA.
-func TestAnswersOverKills(t *testing.T) {
-	t.Run("ours", func(t *testing.T) { playAll(t, ours(t)) })
-	t.Run("real", func(t *testing.T) {
-		script, addr := os.Getenv("WEIR_KAFKA_SCRIPT"), os.Getenv("WEIR_KAFKA")
-		if script == "" || addr == "" {
-			t.Skip("set WEIR_KAFKA and WEIR_KAFKA_SCRIPT=deploy/real/kafka.sh to ask a real broker")
-		}
-		s := &server{t: t, addr: addr, real: script}
-		s.start()
-		playAll(t, s)
-	})
+// Every row gets the expected answers, though the broker is killed between any two steps.
+func TestAnswersOverKills(t *testing.T) { playAll(t, ours(t)) }
+
+// A real Kafka gives the same answers.
+func TestAnswersOverKillsOfKafka(t *testing.T) {
+	testenv.Part(t, "kafka")
+	s := &server{t: t, addr: testenv.Server(t, "kafka", "WEIR_KAFKA"), real: "../../deploy/real/kafka.sh"}
+	s.start()
+	playAll(t, s)
 }
 
 func playAll(t *testing.T, srv *server) {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A history is what happened to one topic: several producers write transactions, end
@@ -153,7 +155,7 @@ func TestHistories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for seed := range uint64(seeds) {
+	for seed := range testenv.Seeds(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h, senders, followed := playHistory(t, seed)
 			for _, f := range h.judge(senders, followed) {

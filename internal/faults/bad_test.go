@@ -9,30 +9,15 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Bad input gets one sentence that names the thing and the cure, and nothing
 // half-done: these tests hold the sentences that a user reads.
-
-// bad is the pack of package bad, beside that of the job.
-var bad = sync.OnceValues(func() (pack string, err error) {
-	pack = filepath.Join(shared, "bad.wj")
-	_, err = command("", filepath.Join(shared, "weir"), "build", "-o", pack, "./bad")
-	return pack, err
-})
-
-func (w *world) packBad() string {
-	w.t.Helper()
-	pack, err := bad()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return pack
-}
 
 // badWorld has a topic of three good numbers and of one record that is bad in each
 // way: cut JSON, a text for a number, too long, and without a key.
@@ -59,7 +44,7 @@ func badWorld(t *testing.T) (*world, *run) {
 			t.Fatal(err)
 		}
 	}
-	w.packBad()
+	testenv.Pack(w.t, "bad")
 	return w, w.startWith(nil)
 }
 
@@ -67,7 +52,7 @@ func badWorld(t *testing.T) (*world, *run) {
 func (r *run) bad(which string, args ...string) (string, error) {
 	name := regexp.MustCompile(`\W`).ReplaceAllString(which, "-")
 	out, err := r.weir(append(append([]string{"run", "--name", name, "--checkpoint-interval", "200ms", "--max-restarts", "-1", "--param", "topic=in",
-		"--param", "table=bad/" + name, "--param", "case=" + which}, args...), r.w.packBad())...)
+		"--param", "table=bad/" + name, "--param", "case=" + which}, args...), testenv.Pack(r.w.t, "bad"))...)
 	return strings.TrimSpace(out), err
 }
 
@@ -98,6 +83,7 @@ func says(t *testing.T, text string, words ...string) {
 
 // What can be known without running is refused before anything runs.
 func TestBadJobsAreRefused(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w, r := badWorld(t)
 	for _, tt := range []struct {
 		which string
@@ -134,6 +120,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 
 // What only running can tell fails the job, with a reason.
 func TestBadPlacesFailTheJob(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	_, r := badWorld(t)
 	for _, tt := range []struct {
 		which string
@@ -159,7 +146,8 @@ func TestBadPlacesFailTheJob(t *testing.T) {
 // Records that cannot be read are dropped and counted, or kept as dead letters, each
 // once though weir is killed between; the others are all there.
 func TestBadRecordsFollowTheirPolicy(t *testing.T) {
-	py := python(t)
+	testenv.Part(t, "scenarios")
+	py := testenv.Python(t)
 	w, r := badWorld(t)
 	for _, which := range []string{"drop", "letters"} {
 		if _, err := r.bad(which, "--max-restarts", "0"); err != nil {
@@ -209,6 +197,7 @@ func TestBadRecordsFollowTheirPolicy(t *testing.T) {
 
 // A second cluster that writes a table under the same name is told so.
 func TestTwoWritersOfOneName(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w := newWorld(t, 97)
 	w.startFeed(500, 1000)
 	first := w.start()
@@ -232,14 +221,15 @@ func TestTwoWritersOfOneName(t *testing.T) {
 // A lake that cannot be written, or is full, fails the attempt with a reason; when
 // there is room again, nothing is lost.
 func TestFullDisk(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	disk := filepath.Join(filepath.Dir(w.dir), "disk")
 	if err := os.MkdirAll(disk, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", disk).CombinedOutput(); err != nil {
-		t.Skipf("SKIPPED: a small disk cannot be mounted here: %v: %s", err, out)
+		testenv.NotApplicable(t, "a small disk cannot be mounted here: %v: %s", err, out)
 	}
 	t.Cleanup(func() { exec.Command("umount", "-l", disk).Run() })
 	w.flags, w.at = []string{"--lake", disk}, filepath.Join(disk, "gold", "out")
@@ -260,7 +250,8 @@ func TestFullDisk(t *testing.T) {
 // A table whose commits fail for ever stops the job with its reason; put right, the
 // job is run again, commits what it had prepared, and nothing is lost or doubled.
 func TestCommitThatNeverSucceeds(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.flags = []string{"--commit-timeout", "10s"}
 	w.startFeed(500, 0)
@@ -289,6 +280,7 @@ func TestCommitThatNeverSucceeds(t *testing.T) {
 
 // Folders that cannot be written and packs that are none are named.
 func TestBadCommandLines(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w := newWorld(t, 1)
 	weir := filepath.Join(w.bin, "weir")
 	notPack := filepath.Join(filepath.Dir(w.dir), "not.wj")

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A crew is a cluster of several processes.
@@ -287,11 +288,12 @@ func (c *crew) finish() (numbers int64) {
 // Processes of a cluster are killed again and again, the job manager too, and every number
 // is in the table and in the topic once, with the state that it must have met.
 func TestExactlyOnceOverTaskManagers(t *testing.T) {
+	testenv.Part(t, "faults-quick", "faults-nodes")
 	kills, seed := 4, uint64(time.Now().UnixNano())
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 60
 	}
-	python(t)
+	testenv.Python(t)
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 3))
 	c := newCrew(newWorld(t, 997), 1)
@@ -317,11 +319,12 @@ var leaderDies = []failpoint.Point{failpoint.RaftAfter, failpoint.ManifestAfterP
 // The job manager that leads is killed again and again, at last it stands still, and the job goes on under the next
 // one in the same attempt: nothing is lost or doubled.
 func TestExactlyOnceOverJobManagers(t *testing.T) {
+	testenv.Part(t, "faults-quick", "faults-nodes")
 	points := leaderDies[:1]
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		points = slices.Repeat(leaderDies, 5)
 	}
-	python(t)
+	testenv.Python(t)
 	c := newCrew(newWorld(t, 997), 3)
 	c.voting(3)
 	c.w.startFeed(2000, 0)
@@ -366,7 +369,8 @@ func (c *crew) replace(o *office, env ...string) {
 // rows of an epoch are missing from the table whose leader died as soon as it was complete.
 // That epoch must have rows, and the next leader must come within the lease, however slow the machine is.
 func TestWithoutHandoverRowsAreLost(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Handover)}
 	c := openCrew(w, 1, nil, time.Minute)
@@ -395,7 +399,8 @@ func TestWithoutHandoverRowsAreLost(t *testing.T) {
 // the attempt within half a lease, with the names of both. The job goes on where they are not
 // together, and nothing is lost or doubled.
 func TestTaskManagersDoNotHearEachOther(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	c := openCrew(newWorld(t, 997), 1, newNetwork(t), 8*time.Second)
 	c.w.startFeed(2000, 0)
 	c.submit()
@@ -411,11 +416,9 @@ func TestTaskManagersDoNotHearEachOther(t *testing.T) {
 
 // The bench of a cluster kills each kind of process, and has a figure for each.
 func TestBenchCluster(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	beside(t)
-	bin, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := binFolder(t)
 	cmd := exec.Command(filepath.Join(bin, "weir"), "bench", "cluster", "--repeat", "1", "--state", "1MiB", "-o", "json")
 	var said bytes.Buffer
 	cmd.Stderr = &said

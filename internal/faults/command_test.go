@@ -5,10 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // What a command printed is read once while weir is killed, and the command, which ended well, does not run again.
 func TestCommandIsKilled(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w := newWorld(t, 1)
 	w.flags = []string{"-p", "1"}
 	out, runs, flow := filepath.Join(w.dir, "out"), filepath.Join(w.dir, "runs"), filepath.Join(w.dir, "printed.yaml")

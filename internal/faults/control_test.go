@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Each safeguard that is taken away must be missed: a judge that finds nothing then
@@ -15,7 +16,8 @@ import (
 // Without the check of its txn the table takes rows again that it already holds, when
 // a job goes back to a savepoint.
 func TestWithoutTxnCheckRowsAreDoubled(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.TxnCheck)}
 	savepoint, n := w.beyondSavepoint()
@@ -38,7 +40,8 @@ func TestWithoutTxnCheckRowsAreDoubled(t *testing.T) {
 // Without the ack chain, what an epoch that was aborted had made is in no manifest:
 // its rows are lost, and a restored state lacks them.
 func TestWithoutAckChainStateIsLost(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	w := newWorld(t, 2003) // more keys than an epoch has numbers: the next file does not cover the lost one
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.AckChain), failpoint.EnvSpoil + "=2"}
 	w.startFeed(2000, 0)
@@ -65,7 +68,8 @@ func TestWithoutAckChainStateIsLost(t *testing.T) {
 // are wrong after a kill. It takes an uneven load for barriers to arrive apart, so
 // more than one kill may be needed.
 func TestWithoutAlignmentStateIsWrong(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Alignment)}
 	w.flags = []string{"--param", "slow=4ms"}

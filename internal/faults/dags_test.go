@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Job managers that lead are killed while a DAG is due every two seconds: no interval is left
 // out, and each task ran once, by its own count in a file outside.
 func TestTasksOutliveLeaders(t *testing.T) {
+	testenv.Part(t, "faults-nodes")
 	kills := 2
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 200

@@ -15,8 +15,8 @@
 // their leases are over and then go on, and partitions, for which a web carries what the
 // processes say to one another.
 //
-// All is in tests; job is the job that they run. WEIR_FAULTS=full makes the long run
-// (make faults), WEIR_NO_SKIP=1 turns missing judges into failures.
+// All is in tests; job is the job that they run. make test runs only TestSmoke of those that
+// start processes. WEIR_FAULTS=full gives the others their full size (docs/testing.md).
 //
 // Concurrency: none of its own. Durability: the broker is a process of its own, which
 // lives on; one test runs weir with its embedded broker and kills both.

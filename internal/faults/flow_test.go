@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A flow with a step that keeps state is killed again and again, and yet every number is in
 // the table and in the topic once.
 func TestFlowExactlyOnce(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick", "faults-flows")
+	testenv.Python(t)
 	w := newWorld(t, 997)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
 	w.flow = filepath.Join("testdata", "numbers.yaml")

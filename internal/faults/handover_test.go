@@ -4,13 +4,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A running job gets another parallelism, another version and other task managers while numbers
 // come, and each is counted once. What the next version would lose is refused with the words
 // of weir plan.
 func TestHandover(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	c := newCrew(newWorld(t, 997), 1)
 	c.w.startFeed(2000, 0)
 	c.submit()

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A verdict is what a judge found.
@@ -31,20 +33,6 @@ func (v verdict) String() string {
 
 func (v verdict) clean() bool { return v.Lost == 0 && v.Twice == 0 && v.Wrong == 0 }
 
-// python returns the interpreter of the outside readers. Without one the test is
-// skipped, or fails if WEIR_NO_SKIP is set.
-func python(t *testing.T) string {
-	t.Helper()
-	out, err := exec.Command("../../deploy/real/py.sh").Output()
-	if err != nil {
-		if os.Getenv("WEIR_NO_SKIP") != "" {
-			t.Fatalf("delta-rs and DuckDB cannot be had: %v", err)
-		}
-		t.Skipf("SKIPPED: the judges delta-rs and DuckDB are missing (deploy/real/py.sh: %v)", err)
-	}
-	return strings.TrimSpace(string(out))
-}
-
 // judgeTable lets delta-rs and DuckDB read the table that must hold ids 0..n-1.
 func (w *world) judgeTable(n int64) (out []verdict) {
 	w.t.Helper()
@@ -53,7 +41,7 @@ func (w *world) judgeTable(n int64) (out []verdict) {
 	if w.folder != "" {
 		args = append(args, w.folder)
 	}
-	cmd := exec.Command(python(t), args...)
+	cmd := exec.Command(testenv.Python(t), args...)
 	cmd.Env = append(os.Environ(), w.env...)
 	var said strings.Builder
 	cmd.Stderr = &said

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A plan is how long and how hard a test is.
@@ -37,6 +38,7 @@ var hitsPerEpoch = map[failpoint.Point]int{
 // Weir is killed again and again, and yet every number is in the table and in the
 // topic once, with the state that it must have met.
 func TestExactlyOnce(t *testing.T) {
+	testenv.Part(t, "faults-quick", "faults-process")
 	p := plan{kills: 10, rate: 2000, seed: uint64(time.Now().UnixNano())}
 	if s := os.Getenv("WEIR_FAULTS_SEED"); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
@@ -59,7 +61,7 @@ func TestExactlyOnce(t *testing.T) {
 		}
 		p.kills = len(p.points)
 	}
-	python(t)
+	testenv.Python(t)
 	w := newWorld(t, 997)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
 	n := w.torture(p)
@@ -69,7 +71,8 @@ func TestExactlyOnce(t *testing.T) {
 // With far more state than memory for it, rows are evicted, spilled and read back, and
 // all is as right.
 func TestExactlyOnceBeyondMemory(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-process")
+	testenv.Python(t)
 	w := newWorld(t, 20_011)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
 	w.flags = []string{"--state-budget", "1048576"}
@@ -280,6 +283,7 @@ func (w *world) untilAborted(topic string) {
 // An outage that is longer than the transaction time-out neither loses nor doubles what
 // was prepared, though the brokers have aborted it.
 func TestOutageBeyondTransactionTimeout(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w := newWorld(t, 97)
 	w.flags = []string{"--set", "connections.kafka.default.transaction.timeout.ms=8000"} // more than a busy machine takes for an epoch
 	w.startFeed(500, 0)

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // busyCrew returns one whose job runs.
@@ -25,7 +25,8 @@ func busyCrew(w *world, lease time.Duration) *crew {
 // At SIGTERM a task manager hands its keys over, and the job does not restart. Of one for which the others have
 // no room it says so, and hands over the rest.
 func TestTaskManagerLeaves(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	c := busyCrew(newWorld(t, 997), 8*time.Second)
 	leave := func(name string) string {
 		r := c.workers[name]
@@ -55,6 +56,7 @@ func TestTaskManagerLeaves(t *testing.T) {
 
 // A job manager that is removed ends without an error, so that no service manager starts it again.
 func TestRemovedJobManagerEnds(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	c := newCrew(newWorld(t, 991), 3)
 	o := c.managers[2]
 	c.until("it is removed", func() bool {
@@ -73,9 +75,7 @@ func TestRemovedJobManagerEnds(t *testing.T) {
 // When the job has gone on without a task manager that stands still, the worker of that has ended by itself. Without
 // its lease it is still there.
 func TestWorkerOfZombieEnds(t *testing.T) {
-	if os.Getenv("WEIR_STORM") == "" {
-		t.Skip("SKIPPED: it belongs to TestStorm")
-	}
+	testenv.Part(t, "storm")
 	for name, off := range map[string]failpoint.Guard{"with a lease": "", "without": failpoint.Lease} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 997)

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -15,12 +16,14 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // What job managers say of jobs, tokens and drains is as if one of them had answered all users, one after the
 // other, though the one that leads stands still and goes on, is cut off, and is killed. WEIR_HISTORIES says
 // how many are recorded.
 func TestLinearizable(t *testing.T) {
+	testenv.Part(t, "linearizable")
 	h, histories := newHearing(t)
 	all := map[string]int{}
 	for n := range histories {
@@ -52,9 +55,7 @@ func TestLinearizable(t *testing.T) {
 
 // A job manager that does not ask the others whether it still leads is found out when it has stood still.
 func TestUnverifiedIsNotLinearizable(t *testing.T) {
-	if os.Getenv("WEIR_HISTORIES") == "1" {
-		t.Skip("SKIPPED: it may take many histories; make faults-cluster runs it")
-	}
+	testenv.Part(t, "linearizable")
 	h, _ := newHearing(t, failpoint.EnvGuards+"="+string(failpoint.Verify))
 	for n := range 40 { // its answers race with the news that it leads no more
 		if porcupine.CheckOperationsTimeout(oneManager, h.record(h.stall), time.Minute) == porcupine.Illegal {
@@ -75,9 +76,9 @@ type hearing struct {
 
 func newHearing(t *testing.T, env ...string) (h *hearing, histories int) {
 	t.Helper()
-	histories, err := strconv.Atoi(os.Getenv("WEIR_HISTORIES"))
+	histories, err := strconv.Atoi(cmp.Or(os.Getenv("WEIR_HISTORIES"), "1"))
 	if err != nil {
-		t.Skip("SKIPPED: make faults-cluster records 50 histories, make test one: WEIR_HISTORIES says how many")
+		t.Fatalf("WEIR_HISTORIES: %v", err)
 	}
 	dir := t.TempDir()
 	h = &hearing{secret: "the secret of this hearing", pack: filepath.Join(dir, "idle.wj")}

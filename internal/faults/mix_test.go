@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // mixed are flows that run in one process. Each moves ids from another kind of source to another
@@ -43,7 +44,7 @@ type mix struct {
 }
 
 func newMix(t *testing.T, env ...string) *mix {
-	python(t)
+	testenv.Python(t)
 	m := &mix{world: newWorld(t, 1), stop: make(chan struct{}), sent: map[string][]string{}}
 	m.env, m.flags = env, []string{"-p", "1"}
 	hook := freeAddress(t)
@@ -192,7 +193,7 @@ func (m *mix) table(name string) map[string][]string {
 	if _, err := os.Stat(filepath.Join(at, "_delta_log")); err != nil {
 		return out
 	}
-	text, err := exec.Command(python(m.t), "testdata/column.py", at, "id").Output()
+	text, err := exec.Command(testenv.Python(m.t), "testdata/column.py", at, "id").Output()
 	if err != nil {
 		m.t.Fatalf("readers of %s: %v: %s", at, err, text)
 	}
@@ -312,6 +313,7 @@ func (m *mix) finish() (faults []string) {
 // Flows of all kinds are killed together at random moments, and yet each record that went into one
 // comes out of it once.
 func TestMixOfFlowsIsKilled(t *testing.T) {
+	testenv.Part(t, "faults-quick", "faults-flows")
 	kills := 4
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 100
@@ -339,6 +341,7 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 
 // Without the ack chain rows of an epoch that was aborted are lost: the judges of the mix see that.
 func TestMixWithoutAckChainIsSeen(t *testing.T) {
+	testenv.Part(t, "faults-quick")
 	m := newMix(t, failpoint.EnvGuards+"="+string(failpoint.AckChain), failpoint.EnvSpoil+"=2")
 	r := m.startWith(m.flows)
 	r.until("epochs came to nothing", func() bool { _, n, _ := r.epochs(); return n >= 2*len(m.flows) })

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // shows waits until weir list, the log and what the page is made of all have some words.
@@ -59,7 +60,8 @@ func (c *crew) shows(words ...string) {
 
 // What is wrong with a node is said with its name and the cure, wherever users look. The job is none the worse.
 func TestBadNodes(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	w := newWorld(t, 991)
 	c := openCrew(w, 1, nil, 4*time.Second)
 	w.startFeed(500, 0)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Ports of the servers that these tests start for themselves.
@@ -35,13 +36,9 @@ type deployment struct {
 	folder   string // of the bucket
 }
 
-// deploy starts both servers on empty folders; they end with the test. Without
-// WEIR_REAL=1 the test is skipped.
+// deploy starts both servers on empty folders; they end with the test.
 func deploy(t *testing.T) *deployment {
 	t.Helper()
-	if os.Getenv("WEIR_REAL") == "" {
-		t.Skip("runs against a real Kafka and a real S3 server: make test-real")
-	}
 	d := &deployment{t: t}
 	d.script("kafka.sh", "wipe", kafkaPort)
 	d.script("s3.sh", "wipe", s3Port)
@@ -98,10 +95,7 @@ func (d *deployment) topics(names ...string) {
 func (d *deployment) world(keys int64) *world {
 	d.t.Helper()
 	d.topics("in", "out")
-	bin, err := built()
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	bin := binFolder(d.t)
 	w := &world{t: d.t, bin: bin, dir: filepath.Join(scratch(d.t), "weir"), keys: keys, brokers: d.brokers, env: d.secrets(),
 		flags: []string{"--checkpoints", d.url("checkpoints"), "--lake", d.url("tables")},
 		at:    "s3://" + bucket + "/tables/gold/out", folder: filepath.Join(d.folder, "tables/gold/out")}
@@ -147,8 +141,9 @@ func (d *deployment) breakBroker(ctx context.Context, r *rand.Rand, n int, seen 
 
 // The same on real parts: a Kafka that is killed too, checkpoints and lake on S3.
 func TestExactlyOnceOnRealParts(t *testing.T) {
+	testenv.Part(t, "real-kills")
 	d := deploy(t)
-	python(t)
+	testenv.Python(t)
 	w := d.world(997)
 	w.env = append(w.env, failpoint.EnvSpoil+"=3")
 	w.patient = 6 * time.Minute

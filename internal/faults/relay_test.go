@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A relay is a real server between two flows: one puts numbers there, the other takes them out. $NAME in its
@@ -144,9 +145,7 @@ func (r relay) variables(t *testing.T) map[string]string {
 // Each kind of server is killed while numbers pass through it, and so is weir, before, within and behind that. Each number
 // comes out once; one that was put in twice comes twice, and one that was left out is missing, so that the judge is known to see.
 func TestRelaysOnRealParts(t *testing.T) {
-	if os.Getenv("WEIR_REAL") == "" {
-		t.Skip("runs against real servers: make test-real")
-	}
+	testenv.Part(t, "relays")
 	for _, x := range relays {
 		t.Run(x.name, func(t *testing.T) { x.run(t) })
 	}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // run starts the job on a running weir and returns the job's id.
@@ -48,7 +50,8 @@ func (w *world) complete(r *run, first int64) {
 // A savepoint taken at parallelism 2 goes on at 1, 3 and 8, each over its own copy of
 // everything, and the rows are those that follow from the input alone.
 func TestSavepointRestoresAtAnotherParallelism(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	base := scratch(t)
 	w := openWorld(t, 1009, filepath.Join(base, "2"))
 	savepoint, next := w.stopWithSavepoint()
@@ -75,7 +78,8 @@ func TestSavepointRestoresAtAnotherParallelism(t *testing.T) {
 
 // A running job is rescaled up and down, and every number stays counted once.
 func TestRescale(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick")
+	testenv.Python(t)
 	w := newWorld(t, 1009)
 	w.startFeed(2000, 0)
 	r := w.start()
@@ -101,7 +105,8 @@ func TestRescale(t *testing.T) {
 // of the version before; one whose type cannot read it is refused while that job
 // runs on.
 func TestStateTypesEvolve(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	w := newWorld(t, 1009)
 	savepoint, next := w.stopWithSavepoint()
 	r := w.startWith(nil)
@@ -127,6 +132,7 @@ func TestStateTypesEvolve(t *testing.T) {
 // An operator that is gone is named, and its state is dropped only if that is asked
 // for.
 func TestRemovedOperatorIsRefused(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	w := newWorld(t, 1009)
 	savepoint, _ := w.stopWithSavepoint()
 	r := w.startWith(nil)
@@ -142,7 +148,8 @@ func TestRemovedOperatorIsRefused(t *testing.T) {
 
 // A savepoint that the table is ahead of is refused: its rows would be doubled.
 func TestOlderSavepointIsRefused(t *testing.T) {
-	python(t)
+	testenv.Part(t, "scenarios")
+	testenv.Python(t)
 	w := newWorld(t, 97)
 	savepoint, n := w.beyondSavepoint()
 	epoch := strings.TrimLeft(regexp.MustCompile(`epochs/0*(\d+)/`).FindStringSubmatch(savepoint)[1], "0")

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/examples/retail"
 	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A shop feeds the topics of the retail jobs and keeps what it wrote for the judge.
@@ -133,13 +134,7 @@ func (w *world) retail() *register {
 	w.t.Helper()
 	w.jobs = []string{"bronze", "baskets", "revenue"}
 	for _, j := range w.jobs {
-		pack := filepath.Join(w.bin, j+".wj")
-		if _, err := os.Stat(pack); err == nil {
-			continue
-		}
-		if _, err := command("", filepath.Join(w.bin, "weir"), "build", "-o", pack, "../../examples/retail/"+j); err != nil {
-			w.t.Fatal(err)
-		}
+		testenv.Pack(w.t, j)
 	}
 	w.sink = nil
 	return watchBaskets(w.t, w.brokers)
@@ -148,7 +143,7 @@ func (w *world) retail() *register {
 // judgeRetail lets the outside readers compare the four tables with the input.
 func (w *world) judgeRetail(s *shop, lake, folder string) {
 	w.t.Helper()
-	cmd := exec.Command(python(w.t), "testdata/retail.py", s.input, lake, folder)
+	cmd := exec.Command(testenv.Python(w.t), "testdata/retail.py", s.input, lake, folder)
 	cmd.Env = append(os.Environ(), w.env...)
 	var said strings.Builder
 	cmd.Stderr = &said
@@ -232,10 +227,8 @@ func (w *world) tortureRetail(p plan, lake, folder string) {
 // The retail jobs, with their timers, windows, decimals and two sinks, survive kills
 // like the job of numbers does.
 func TestRetailJobs(t *testing.T) {
-	if os.Getenv("WEIR_FAULTS") == "" {
-		t.Skip("the retail jobs under kills are part of make faults: WEIR_FAULTS=full or retail")
-	}
-	python(t)
+	testenv.Part(t, "faults-nodes")
+	testenv.Python(t)
 	w := newWorld(t, 1)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
 	lake := filepath.Join(w.dir, "lake")
@@ -244,8 +237,9 @@ func TestRetailJobs(t *testing.T) {
 
 // The retail jobs on real parts: 20 kills of weir and 10 of the broker.
 func TestRetailJobsOnRealParts(t *testing.T) {
+	testenv.Part(t, "real-kills")
 	d := deploy(t)
-	python(t)
+	testenv.Python(t)
 	w := d.world(1)
 	w.env = append(w.env, failpoint.EnvSpoil+"=3")
 	w.patient = 6 * time.Minute

@@ -9,13 +9,15 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A table that several files are added to each second, by a job that is killed again
 // and again, ends with few files, all numbers once, and has shown each once to who
 // followed it.
 func TestSmallFiles(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-nodes")
+	testenv.Python(t)
 	p := plan{kills: 2, rate: 3000, seed: uint64(time.Now().UnixNano())}
 	least := 6 * time.Second
 	if os.Getenv("WEIR_FAULTS") == "full" {

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A storm is what a cluster has to live through.
@@ -33,11 +35,12 @@ type storm struct {
 // and in the copy that a second job makes of that. No key group ever has two owners.
 // WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often.
 func TestStorm(t *testing.T) {
+	testenv.Part(t, "storm")
 	var kills, zombies, partitions int
-	if n, err := fmt.Sscanf(os.Getenv("WEIR_STORM"), "%d,%d,%d", &kills, &zombies, &partitions); err != nil || n != 3 {
-		t.Skip("SKIPPED: make faults-cluster and make test say how much of it with WEIR_STORM")
+	if n, err := fmt.Sscanf(cmp.Or(os.Getenv("WEIR_STORM"), "6,2,1"), "%d,%d,%d", &kills, &zombies, &partitions); err != nil || n != 3 {
+		t.Fatalf("WEIR_STORM is not KILLS,ZOMBIES,PARTITIONS: %v", err)
 	}
-	python(t)
+	testenv.Python(t)
 	s := newStorm(t, seeded(t))
 	s.voting(3)
 	s.w.startFeed(2000, 0)
@@ -110,7 +113,7 @@ func seeded(t *testing.T) *rand.Rand {
 // newStorm starts a crew.
 func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
 	t.Helper()
-	w := newWorld(t, 997)
+	w := openWorld(t, 997, scratch(t)) // not beside other tests: its leases are short
 	s := &storm{r: r, stops: filepath.Join(filepath.Dir(w.dir), "stops"), stopped: filepath.Join(filepath.Dir(w.dir), "stopped")}
 	if err := os.Mkdir(s.stops, 0o755); err != nil {
 		t.Fatal(err)
@@ -239,10 +242,8 @@ func (s *storm) part(some, others []string) {
 // Without the check of a table's transactions a zombie that does not heed its lease adds the files of an epoch once more
 // that was committed without it, and that are merged with others by then.
 func TestZombieIsSeen(t *testing.T) {
-	if os.Getenv("WEIR_STORM") == "" {
-		t.Skip("SKIPPED: it belongs to TestStorm")
-	}
-	python(t)
+	testenv.Part(t, "storm")
+	testenv.Python(t)
 	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt, failpoint.Lease))
 	s.machines = true
 	s.w.startFeed(1000, 0)

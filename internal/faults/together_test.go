@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // newWorldInOne makes a world whose broker is the embedded one of weir dev: whatever
@@ -20,16 +21,14 @@ import (
 func newWorldInOne(t *testing.T, keys int64) *world {
 	t.Helper()
 	beside(t)
-	bin, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := binFolder(t)
 	w := &world{t: t, bin: bin, dir: filepath.Join(scratch(t), "weir"), keys: keys, brokers: freeAddress(t)}
 	w.at = filepath.Join(w.dir, "lake", "gold", "out")
 	w.flags = []string{"--kafka", "", "--broker-listen", w.brokers}
 	if err := os.MkdirAll(w.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+	var err error
 	if w.log, err = os.OpenFile(filepath.Join(w.dir, "weir.log"), os.O_CREATE|os.O_RDWR, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +79,8 @@ func (w *world) killBrokers(r *rand.Rand, done <-chan struct{}) (kills int) {
 // A job dies together with its broker, and the broker dies alone, and yet every number
 // is in the table and in the topic once, with the state that it must have met.
 func TestExactlyOnceTogetherWithBroker(t *testing.T) {
-	python(t)
+	testenv.Part(t, "faults-quick", "faults-process")
+	testenv.Python(t)
 	w := newWorldInOne(t, 997)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
 	p := plan{kills: 6, rate: 2000, seed: uint64(time.Now().UnixNano())}

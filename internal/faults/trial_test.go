@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/examples/retail"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 const trialPort = 18290 // and the seven behind it
@@ -23,14 +23,9 @@ const trialPort = 18290 // and the seven behind it
 // What make cluster starts does what it says to try, while rows flow. It is the one
 // cluster of several processes here whose checkpoints, packs and tables are on S3.
 func TestTrialCluster(t *testing.T) {
-	if os.Getenv("WEIR_TRIAL") == "" {
-		t.Skip("builds an S3 server: WEIR_TRIAL=1, as in .ci/run")
-	}
-	judge := python(t)
-	bin, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Part(t, "deploy")
+	judge := testenv.Python(t)
+	bin := binFolder(t)
 	dir, weir := filepath.Join(scratch(t), "cluster"), filepath.Join(bin, "weir")
 	t.Setenv("WEIR", weir)
 	t.Setenv("WEIR_CLUSTER_DIR", dir)

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // firstNeighbour is the oldest commit whose weir may be in one cluster with this one.
@@ -16,14 +18,8 @@ const firstNeighbour = "71de794"
 // olderBuild returns a folder with weir and the job's pack as a commit made them.
 func olderBuild(t *testing.T, commit string) string {
 	t.Helper()
-	dir, bin := t.TempDir(), t.TempDir()
-	if out, err := command("../..", "bash", "-c", "git cat-file -e "+commit+" && git archive "+commit+" | tar x -C "+dir); err != nil {
-		t.Skipf("SKIPPED: this checkout does not reach back to %s: %s", commit, out)
-	}
-	weir := filepath.Join(bin, "weir")
-	if _, err := command(dir, "go", "build", "-trimpath", "-o", weir, "./cmd/weir"); err != nil {
-		t.Fatal(err)
-	}
+	dir, weir := testenv.OlderWeir(t, commit)
+	bin := filepath.Dir(weir)
 	if _, err := command(dir, weir, "build", "--name", pipeline, "-o", filepath.Join(bin, pipeline+".wj"), "./internal/faults/job"); err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +30,8 @@ func olderBuild(t *testing.T, commit string) string {
 // one runs: it never restarts, and every number counts once. Who is too far off is refused, and
 // users see why. WEIR_UPGRADE_FROM names another commit.
 func TestUpgradeNodeByNode(t *testing.T) {
-	python(t)
+	testenv.Part(t, "upgrades")
+	testenv.Python(t)
 	w := newWorld(t, 997)
 	now := w.bin
 	w.bin = olderBuild(t, cmp.Or(os.Getenv("WEIR_UPGRADE_FROM"), firstNeighbour))
@@ -86,10 +83,8 @@ const beforeTheCluster = "ca1dc2c^"
 // The folder of a weir dev from before there were clusters is that of one job manager, or the first of
 // three, and the job goes on from its savepoint on three task managers.
 func TestFolderOfOneProcess(t *testing.T) {
-	if os.Getenv("WEIR_FAULTS") != "full" {
-		t.Skip("SKIPPED: it builds one more weir; make faults runs it")
-	}
-	python(t)
+	testenv.Part(t, "upgrades")
+	testenv.Python(t)
 	older := olderBuild(t, beforeTheCluster)
 	for _, managers := range []int{1, 3} {
 		t.Run(fmt.Sprint(managers), func(t *testing.T) {

@@ -14,10 +14,13 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A webhook has all that is posted while weir is killed.
 func TestWebhookIsKilled(t *testing.T) {
+	testenv.Part(t, "faults-quick")
 	outlives(t, "webhook: {address: %q, path: /n, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {
 		resp, err := http.Post("http://"+at+"/n", "application/json", strings.NewReader(fmt.Sprintf(`{"n":%d}`, n)))
 		if err != nil {
@@ -29,6 +32,7 @@ func TestWebhookIsKilled(t *testing.T) {
 
 // Lines that are acknowledged are kept like that.
 func TestLinesAreKilled(t *testing.T) {
+	testenv.Part(t, "scenarios")
 	var c net.Conn
 	var answers *bufio.Reader
 	outlives(t, "lines: {address: %q, protocol: tcp, format: json, acknowledge: true, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {

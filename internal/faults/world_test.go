@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,48 +20,26 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
-var shared string // folder that built made; "": none
-
-// built is what all tests of this binary share: weir and the pack of the job.
-var built = sync.OnceValues(func() (dir string, err error) {
-	if dir, err = os.MkdirTemp("", "weir-faults-"); err != nil {
-		return "", err
-	}
-	shared = dir
-	args := []string{"build", "-trimpath", "-o", filepath.Join(dir, "weir")}
-	if os.Getenv("WEIR_FAULTS_RACE") != "" {
-		args = append(args, "-race")
-	}
-	if _, err := command("", "go", append(args, "../../cmd/weir")...); err != nil {
-		return dir, err
-	}
-	_, err = command("", filepath.Join(dir, "weir"), "build", "--name", pipeline, "-o", filepath.Join(dir, pipeline+".wj"), "./job")
-	return dir, err
-})
+// binFolder returns the folder of weir and of the job's pack.
+func binFolder(t *testing.T) string {
+	t.Helper()
+	return filepath.Dir(testenv.Pack(t, pipeline))
+}
 
 const (
 	pipeline   = "faults"
 	partitions = 4
 )
 
-func TestMain(m *testing.M) {
-	if flag.Parse(); testing.Short() {
-		fmt.Println("skipped with -short: processes are killed and started for minutes")
-		return
-	}
-	code := m.Run()
-	os.RemoveAll(shared)
-	os.Exit(code)
-}
-
 // command runs a program to its end and returns what it wrote to its output; the error
 // holds all that it said.
 func command(dir, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=1", "GOFLAGS=-trimpath")
 	var said bytes.Buffer // what is waited for is told there, if it takes long
 	cmd.Stderr = &said
 	out, err := cmd.Output()
@@ -113,10 +90,10 @@ type world struct {
 	log     *os.File
 }
 
-// beside lets a test run beside others, for most of the time they wait. Those of make faults and of
-// a storm do not: they write as much as they can, or have short leases.
+// beside lets a test run beside others, for most of the time they wait. At their full size they do not,
+// because then they write as much as they can.
 func beside(t *testing.T) {
-	if os.Getenv("WEIR_FAULTS") == "" && os.Getenv("WEIR_STORM") == "" && os.Getenv("WEIR_HISTORIES") == "" {
+	if os.Getenv("WEIR_FAULTS") == "" {
 		t.Parallel()
 	}
 }
@@ -130,10 +107,7 @@ func newWorld(t *testing.T, keys int64) *world {
 // openWorld starts a broker over what dir holds, if anything.
 func openWorld(t *testing.T, keys int64, dir string) *world {
 	t.Helper()
-	bin, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := binFolder(t)
 	w := &world{t: t, bin: bin, dir: filepath.Join(dir, "weir"), keys: keys}
 	w.at = filepath.Join(w.dir, "lake", "gold", "out")
 	w.brokers = w.startBroker()

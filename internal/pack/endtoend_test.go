@@ -3,14 +3,14 @@ package pack
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A weirCLI is the weir of this tree, built as make build does it.
@@ -20,38 +20,9 @@ type weirCLI struct {
 	dir string // working folder
 }
 
-func buildWeir(t *testing.T) *weirCLI {
+func builtWeir(t *testing.T) *weirCLI {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped: it builds weir and plugins; run go test ./internal/pack without -short")
-	}
-	dir, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &weirCLI{t: t, dir: t.TempDir(), bin: filepath.Join(dir, "weir")}
-}
-
-var shared string // folder that built made; "": none
-
-// built is the folder of the weir that all tests of this binary share.
-var built = sync.OnceValues(func() (_ string, err error) {
-	if shared, err = os.MkdirTemp("", "weir-pack-"); err != nil {
-		return "", err
-	}
-	cmd := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(shared, "weir"), "./cmd/weir")
-	cmd.Dir = filepath.Join("..", "..")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return shared, nil
-})
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	os.RemoveAll(shared)
-	os.Exit(code)
+	return &weirCLI{t: t, dir: t.TempDir(), bin: testenv.Weir(t)}
 }
 
 // run runs weir and returns what it printed and said.
@@ -105,20 +76,14 @@ func moduleOf(t *testing.T, name, weir string) string {
 	return writeFiles(t, files)
 }
 
-func tree(t *testing.T) string {
-	t.Helper()
-	dir, err := filepath.Abs(filepath.Join("..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
+func tree(t *testing.T) string { return testenv.Root(t) }
 
 // A job in a module of its own is built against this weir, its clash is named in
 // one line, pinned with --fix, and the plugin then runs; its own go.mod is left
 // alone.
 func TestOutsideModule(t *testing.T) {
-	w := buildWeir(t)
+	testenv.Part(t, "plugins")
+	w := builtWeir(t)
 	job := testdata(t, "outside")
 	before, err := os.ReadFile(filepath.Join(job, "go.mod"))
 	if err != nil {
@@ -210,10 +175,8 @@ func (w *weirCLI) refusals() {
 // A job that needs a newer module than weir has becomes a static pack, which says
 // so and runs in a worker process beside plugins.
 func TestStaticFallback(t *testing.T) {
-	if os.Getenv("WEIR_PACK") != "full" && os.Getenv("WEIR_NO_SKIP") == "" {
-		t.Skip("skipped: it compiles half of weir anew (a minute); run WEIR_PACK=full go test ./internal/pack")
-	}
-	w := buildWeir(t)
+	testenv.Part(t, "install")
+	w := builtWeir(t)
 	job := testdata(t, "unpinnable")
 	_, said, err := w.run("build", job)
 	if err == nil || strings.Count(said, "or weir build --fix\n") != 2 || !strings.Contains(said, "github.com/fatih/color: the job has v1.18.0") ||

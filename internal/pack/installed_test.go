@@ -5,6 +5,8 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"io"
 	"os"
 	"os/exec"
@@ -16,23 +18,25 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // release publishes this tree as a version of its module in a folder that the go command
 // takes for a proxy, and returns the version. What the go command keeps of it goes with t.
 func release(t *testing.T) (version string) {
 	t.Helper()
-	now := time.Now().UTC()
-	version = "v0.99." + now.Format("20060102150405")
+	// The version is part of the build cache's keys, so the same tree gets the same version.
+	files, sum := treeFiles(t)
+	version = fmt.Sprint("v0.99.", sum)
 	proxy := t.TempDir()
 	dir := filepath.Join(proxy, filepath.FromSlash(weirModule), "@v")
-	info, err := json.Marshal(map[string]any{"Version": version, "Time": now})
+	info, err := json.Marshal(map[string]any{"Version": version, "Time": time.Now().UTC()})
 	mod, merr := os.ReadFile(filepath.Join(tree(t), "go.mod"))
 	if err := errors.Join(err, merr, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, version+".info"), info, 0o644),
 		os.WriteFile(filepath.Join(dir, version+".mod"), mod, 0o644), os.WriteFile(filepath.Join(dir, "list"), []byte(version+"\n"), 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	zipTree(t, filepath.Join(dir, version+".zip"), weirModule+"@"+version+"/")
+	zipTree(t, filepath.Join(dir, version+".zip"), weirModule+"@"+version+"/", files)
 	env := func(name string) string {
 		out, err := exec.Command("go", "env", name).Output()
 		if err != nil {
@@ -60,27 +64,39 @@ func release(t *testing.T) (version string) {
 	return version
 }
 
-// zipTree writes what git would commit of this tree.
-func zipTree(t *testing.T, path, prefix string) {
+// treeFiles returns what git would commit of this tree, and a checksum of that.
+func treeFiles(t *testing.T) (files map[string][]byte, sum uint32) {
 	t.Helper()
 	list := exec.Command("git", "ls-files", "-co", "--exclude-standard", "-z")
 	list.Dir = tree(t)
 	names, err := list.Output()
 	if err != nil {
-		t.Skipf("skipped: this tree is no checkout: %v", err)
+		testenv.Missing(t, "this tree is no checkout: %v", err)
 	}
+	files, h := map[string][]byte{}, fnv.New32a()
+	for _, name := range strings.Split(strings.TrimSuffix(string(names), "\x00"), "\x00") {
+		b, err := os.ReadFile(filepath.Join(tree(t), filepath.FromSlash(name)))
+		if errors.Is(err, os.ErrNotExist) {
+			continue // deleted, not committed
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = b
+		fmt.Fprintf(h, "%s %d %s", name, len(b), b)
+	}
+	return files, h.Sum32()
+}
+
+func zipTree(t *testing.T, path, prefix string, files map[string][]byte) {
+	t.Helper()
 	f, err := os.Create(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	z := zip.NewWriter(f)
-	for _, name := range strings.Split(strings.TrimSuffix(string(names), "\x00"), "\x00") {
-		b, err := os.ReadFile(filepath.Join(tree(t), filepath.FromSlash(name)))
-		if errors.Is(err, os.ErrNotExist) {
-			continue // deleted, not committed
-		}
-		w, werr := z.Create(prefix + name)
-		if err := errors.Join(err, werr); err != nil {
+	for name, b := range files {
+		w, err := z.Create(prefix + name)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := w.Write(b); err != nil {
@@ -92,25 +108,28 @@ func zipTree(t *testing.T, path, prefix string) {
 	}
 }
 
-// The first screen of README works by copy and paste: go install makes a weir that says
-// its version, builds the job of a module that requires it and runs it.
-//
-// Most people have no GOFLAGS. With those of make test it shares the compiled dependencies with
-// all other tests; make test-real runs it without.
+// The README's installation and the guide to Go jobs work by copy and paste: go install makes
+// a weir that says its version, finds weir-sql, builds the job of a module that requires it and runs it.
 func TestFirstScreen(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped: it builds weir anew; run go test ./internal/pack without -short")
-	}
+	testenv.Part(t, "install")
+	t.Setenv("GOFLAGS", "") // as most people have it
 	version := release(t)
 	w := &weirCLI{t: t, dir: t.TempDir()}
 	w.bin = filepath.Join(w.dir, "bin", "weir")
 	t.Setenv("GOBIN", filepath.Dir(w.bin))
 	t.Setenv("PATH", anyPorts(t, w.bin)+string(os.PathListSeparator)+os.Getenv("PATH"))
-	screen := readmeScripts(t)
+	screen := shellBlocks(t, "docs/guides/go-job.md")
 	shell := func(dir, script string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
 		cmd.Dir = filepath.Join(w.dir, dir)
 		return cmd
+	}
+
+	if out, err := shell("", shellBlocks(t, "README.md")[0]).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if out := w.must("sql", "--lake", t.TempDir(), "select 6 * 7"); !strings.Contains(out, "42") {
+		t.Errorf("weir sql printed %q, want 42", out)
 	}
 
 	dev := shell("", screen[0])
@@ -171,11 +190,8 @@ func (w *weirCLI) static(job, version string) {
 	if out, err := get.CombinedOutput(); err != nil {
 		w.t.Fatalf("%v\n%s", err, out)
 	}
-	for _, args := range [][]string{{"build", job, "--static"}, {"dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "first.wj"}} {
-		if out, said, err := w.run(args...); err != nil {
-			w.t.Fatalf("weir %v: %v\n%s%s", args, err, out, said)
-		}
-	}
+	w.must("build", job, "--static")
+	w.must("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "first.wj")
 	if rows := w.lines("words"); len(rows) != 3 {
 		w.t.Errorf("rows %q, want 3", rows)
 	}
@@ -194,10 +210,10 @@ func anyPorts(t *testing.T, bin string) string {
 	return dir
 }
 
-// readmeScripts returns the shell scripts of README.
-func readmeScripts(t *testing.T) (scripts []string) {
+// shellBlocks returns the shell scripts of a page.
+func shellBlocks(t *testing.T, page string) (scripts []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(tree(t), "README.md"))
+	text, err := os.ReadFile(filepath.Join(tree(t), page))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // olderCommit is one whose packs do not name their host and whose weir kept none.
@@ -22,20 +23,9 @@ const olderCommit = "be1d096"
 // the older weir, if that is still there, or with its code built for this one. The folder
 // was moved meanwhile.
 func TestOlderWeir(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped: it builds two weirs; run go test ./internal/pack without -short")
-	}
-	was := t.TempDir()
-	if out, err := exec.Command("bash", "-c", "cd ../.. && git cat-file -e "+olderCommit+" && git archive "+olderCommit+" | tar x -C "+was).CombinedOutput(); err != nil {
-		t.Skipf("skipped: this checkout does not reach back to %s: %s", olderCommit, out)
-	}
-	now := buildWeir(t)
-	old := &weirCLI{t: t, dir: t.TempDir(), bin: filepath.Join(t.TempDir(), "weir")}
-	build := exec.Command("go", "build", "-trimpath", "-o", old.bin, "./cmd/weir")
-	build.Dir, build.Env = was, append(os.Environ(), "CGO_ENABLED=1")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	testenv.Part(t, "upgrades")
+	was, bin := testenv.OlderWeir(t, olderCommit)
+	now, old := builtWeir(t), &weirCLI{t: t, dir: t.TempDir(), bin: bin}
 	if out, said, err := old.run("build", moduleOf(t, "slow", was), "--name", "slow"); err != nil {
 		t.Fatalf("%v\n%s%s", err, out, said)
 	}

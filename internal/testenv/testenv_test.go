@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -42,5 +43,17 @@ func TestNoSkip(t *testing.T) {
 				t.Errorf("got %q, want %q", e.how, tt.want)
 			}
 		})
+	}
+}
+
+func TestSeeds(t *testing.T) {
+	if got := seeds(5, false); !slices.Equal(got, []uint64{0, 1, 2, 3, 4}) {
+		t.Errorf("all of 5 seeds are %v", got)
+	}
+	for n, want := range map[int]int{1: 1, 4: 1, 5: 2, 100: 25} {
+		got := seeds(n, true)
+		if len(slices.Compact(slices.Clone(got))) != want || got[want-1] >= uint64(n) || !slices.Equal(got, seeds(n, true)) {
+			t.Errorf("a quarter of %d seeds is %v, want %d different ones, the same each time", n, got, want)
+		}
 	}
 }

@@ -3,25 +3,20 @@ package airflow
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/schedule"
 )
 
 // describe reads a file of testdata/dags, and skips the test where there is no Python.
 func describe(t *testing.T, file string, older bool) ([]schedule.DAG, error) {
 	t.Helper()
-	if _, err := exec.LookPath("python3"); err != nil {
-		if os.Getenv("WEIR_NO_SKIP") != "" {
-			t.Fatal("python3 is missing")
-		}
-		t.Skip("python3 is missing")
-	}
+	testenv.Program(t, "python3")
 	return Describe(t.Context(), "", filepath.Join("testdata", "dags", file), older)
 }
 

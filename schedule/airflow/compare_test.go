@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/calendar"
 )
@@ -22,7 +23,7 @@ import (
 func python(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("WEIR_AIRFLOW") == "" {
-		t.Skip("WEIR_AIRFLOW names no python with Airflow: deploy/real/py.sh make airflow prints one")
+		testenv.Missing(t, "WEIR_AIRFLOW names no python with Airflow: deploy/real/py.sh airflow prints one")
 	}
 	return os.Getenv("WEIR_AIRFLOW")
 }
@@ -53,6 +54,7 @@ type theirsTask struct {
 // A real Airflow makes the same DAGs of the same files: ours, and those of its own examples that have
 // nothing in them that Weir names as unknown.
 func TestAsAirflow(t *testing.T) {
+	testenv.Part(t, "airflow")
 	interpreter := python(t)
 	files, err := filepath.Glob("testdata/dags/*.py")
 	if err != nil {
@@ -184,6 +186,7 @@ func instant(t *testing.T, text string) time.Time {
 
 // The Python in the binary is typed.
 func TestTypes(t *testing.T) {
+	testenv.Part(t, "airflow")
 	cmd := exec.Command(python(t), "-m", "mypy", "--strict", "--ignore-missing-imports", "--python-version", "3.10", "--cache-dir", t.TempDir(), "airflow")
 	cmd.Dir = "python"
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 type row struct {
@@ -89,7 +90,7 @@ func want(rows []row) string {
 
 // All aggregates say what a walk over all rows says, however rows are dealt and merged.
 func TestAggregates(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testenv.Seeds(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		n := r.IntN([]int{3, 40, 3000}[seed%3])
 		names := 1 + r.IntN(2*n+1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -122,7 +123,7 @@ func naiveLedger(commands []command) (out []string) {
 // State handles hold what was put there, across eviction, failures and rescaling.
 func TestHandles(t *testing.T) {
 	ops := []string{"add", "add", "add", "add", "set", "set", "delete", "clear counts", "clear history", "clear last", "clear", "none"}
-	for seed := range uint64(40) {
+	for seed := range testenv.Seeds(40) {
 		rng := rand.New(rand.NewPCG(seed, 11))
 		var commands []command
 		for range 300 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -128,7 +129,7 @@ func naiveVisits(pushes [][]click) (out []visit) {
 // An actor job writes what the naive reference says, however it is run, failed,
 // restored and rescaled.
 func TestKeyedAgainstReference(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range testenv.Seeds(30) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		var pushes [][]click
 		at := start

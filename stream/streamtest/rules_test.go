@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -70,7 +71,7 @@ func buildLimits(g *stream.Graph) error {
 // is the same however the job is run.
 func TestRules(t *testing.T) {
 	countries := []string{"de", "fr", "it", "pl", ""}
-	for seed := range uint64(30) {
+	for seed := range testenv.Seeds(30) {
 		rng := rand.New(rand.NewPCG(seed, 21))
 		type step struct {
 			order *spent

@@ -114,6 +114,7 @@ func TestDirect(t *testing.T) {
 		"refused":                 {refuses: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel() // each waits for the silence of a worker
 			var keys *cluster.Keys
 			if tt.sealed {
 				keys = newKeys(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/internal/queue"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // socketEnds returns a peer that is connected to a unix socket, and both ends of that.
@@ -34,7 +35,7 @@ func socketEnds(t *testing.T) (p *peer, here, there net.Conn) {
 	p.connected(ends[0])
 	t.Cleanup(p.disconnected)
 	if !p.lender.openPipe() {
-		t.Skip("this system lends no pages to a pipe")
+		testenv.NotApplicable(t, "this system lends no pages to a pipe")
 	}
 	return p, ends[0], ends[1]
 }

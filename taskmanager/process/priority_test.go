@@ -9,13 +9,14 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A prepared process stands back until its rows come, whether by a head start or not, and in the end is as any other.
 func TestRanks(t *testing.T) {
 	own, back := niceness()
 	if !back {
-		t.Skip("this user may not raise a priority")
+		testenv.NotApplicable(t, "this user may not raise a priority")
 	}
 	dir, next := t.TempDir(), control.Deploy{To: control.To{Job: "j", Attempt: 2}, Pack: "pack"}
 	exe := filepath.Join(dir, "worker")

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 type ends chan control.TaskEnded
@@ -102,7 +103,7 @@ func TestTaskAsks(t *testing.T) {
 // not what is this process's.
 func TestTaskUser(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can start processes of others")
+		testenv.NotApplicable(t, "only root can start processes of others")
 	}
 	open, err := os.MkdirTemp("", "tasks") // the folders of a test are closed to others
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,7 +25,7 @@ type stock struct {
 // With each epoch the table has what remains of all changes, though those of a row come through
 // several subtasks and in any order, and though commits are repeated.
 func TestChangesRemain(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range testenv.Seeds(8) {
 		r := rand.New(rand.NewPCG(seed, 41))
 		s := newStage(t)
 		options := []string{"upsert_key", "SHOP,item", "auto_compact", "false"}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -142,7 +143,7 @@ func (k *keeper) compare() {
 // Whatever becomes of the rows of a database, at each checkpoint the tables are what they are there; while they are
 // copied there are none.
 func TestMirror(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range testenv.Seeds(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			k, r := newKeeper(t), rand.New(rand.NewPCG(seed, 1))
 			value := func() string { return strconv.Itoa(r.IntN(1000)) }

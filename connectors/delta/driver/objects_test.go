@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -85,10 +86,8 @@ func until[T any](t *testing.T, do func() (T, error)) (v T) {
 
 // A table in the object store that WEIR_S3_ENDPOINT names, if any.
 func TestRealS3(t *testing.T) {
-	data, bucket := os.Getenv("WEIR_S3_DATA"), fmt.Sprintf("weir-delta-%d", os.Getpid())
-	if os.Getenv("WEIR_S3_ENDPOINT") == "" || data == "" {
-		t.Skip("set WEIR_S3_ENDPOINT and WEIR_S3_DATA (deploy/real/s3.sh env) to write to a real S3 server")
-	}
+	testenv.Part(t, "stores")
+	data, bucket := testenv.Server(t, "s3", "WEIR_S3_DATA"), fmt.Sprintf("weir-delta-%d", os.Getpid())
 	if err := os.Mkdir(filepath.Join(data, bucket), 0o777); err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -332,7 +333,7 @@ func visible(t *testing.T, dir string) (out []string) {
 // Killed, aborted and restored at random, a pipeline shows every row exactly once,
 // and leaves nothing behind.
 func TestSinkRandomHistory(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range testenv.Seeds(10) {
 		rnd := rand.New(rand.NewPCG(seed, 9))
 		dir := filepath.Join(t.TempDir(), "out")
 		s := newStage(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -23,7 +24,7 @@ func twins(t *testing.T, path string) (next func(first string)) {
 			t.Fatal("the file was not placed")
 		}
 		if now := samefile.Of(path); now == was {
-			t.Skip("this file system does not tell when a file was made")
+			testenv.NotApplicable(t, "this file system does not tell when a file was made")
 		}
 	}
 }

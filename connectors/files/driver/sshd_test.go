@@ -12,15 +12,14 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // OpenSSH's server keeps each line once while it is killed between and within the steps of a job
 // (deploy/real/sftp.sh).
 func TestSSHD(t *testing.T) {
-	place, script := os.Getenv("WEIR_SFTP"), os.Getenv("WEIR_SFTP_SCRIPT")
-	if place == "" {
-		t.Skip(`needs an SFTP server: deploy/real/sftp.sh start; eval "$(deploy/real/sftp.sh env)"`)
-	}
+	testenv.Part(t, "servers")
+	place, script := testenv.Server(t, "sftp", "WEIR_SFTP"), os.Getenv("WEIR_SFTP_SCRIPT")
 	port := place[strings.LastIndexByte(place, ':')+1:]
 	port = port[:strings.IndexByte(port, '/')]
 	restart := func() {

@@ -16,6 +16,7 @@ import (
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -132,6 +133,7 @@ func TestBulk(t *testing.T) {
 // A server that is killed while batches are under way has each row once, also where the sink dies before it knows that one
 // was taken, and sends it again.
 func TestBulkKilled(t *testing.T) {
+	testenv.Part(t, "servers")
 	url, name, crash := searching(t)
 	lake := t.TempDir()
 	o := batchtest.Open[price](t, Bulk{}, httpdecl.Bulk(url, name), lake)

@@ -3,25 +3,23 @@ package driver
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 )
 
 // searching gives tests the address of a real OpenSearch and a new index of prices, and what kills the server.
 func searching(t *testing.T) (url, name string, crash func()) {
 	t.Helper()
-	if os.Getenv("WEIR_OPENSEARCH") == "" {
-		t.Skip(`needs OpenSearch: deploy/real/opensearch.sh start; eval "$(deploy/real/opensearch.sh env)"`)
-	}
+	testenv.Server(t, "opensearch", "WEIR_OPENSEARCH")
 	url, name = indexes(t)
 	if crash = batchtest.Restart(t, "opensearch", "kill9", url); crash == nil {
-		t.SkipNow()
+		testenv.Missing(t, "the test kills the server, so deploy/real/opensearch.sh must have started it")
 	}
 	return url, name, crash
 }
@@ -29,6 +27,7 @@ func searching(t *testing.T) (url, name string, crash func()) {
 // A server that does not keep to the keys of batches and is killed has each row that was posted at least once. Its pages give
 // each document once, though it is killed between them and the reader begins anew.
 func TestKilled(t *testing.T) {
+	testenv.Part(t, "servers")
 	url, name, crash := searching(t)
 	o := batchtest.Open[price](t, Sink{}, httpdecl.To(url+"/"+name+"/_doc", httpdecl.Batch(1)), t.TempDir())
 	const sent = 400

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -278,10 +279,9 @@ func TestAnswers(t *testing.T) {
 
 // Random histories on a real broker, if WEIR_KAFKA names one.
 func TestSinkOnRealKafka(t *testing.T) {
+	testenv.Part(t, "kafka")
+	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
-	if brokers == nil {
-		t.Skip("set WEIR_KAFKA=host:port to run against a real broker")
-	}
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -293,13 +293,11 @@ func TestSinkOnRealKafka(t *testing.T) {
 }
 
 // A prepared transaction outlives kill -9 of the broker, and a commit that began
-// while the broker was down succeeds when it is back. It runs where
-// WEIR_KAFKA_SCRIPT names deploy/real/kafka.sh, for the broker at WEIR_KAFKA.
+// while the broker was down succeeds when it is back.
 func TestSinkBrokerKilled(t *testing.T) {
-	script, brokers := os.Getenv("WEIR_KAFKA_SCRIPT"), realBrokers()
-	if script == "" || brokers == nil {
-		t.Skip("set WEIR_KAFKA and WEIR_KAFKA_SCRIPT=deploy/real/kafka.sh to kill a real broker")
-	}
+	testenv.Part(t, "kafka")
+	testenv.Server(t, "kafka", "WEIR_KAFKA")
+	script, brokers := "../../../deploy/real/kafka.sh", realBrokers()
 	_, port, _ := strings.Cut(brokers[0], ":")
 	run := func(verb string) {
 		if out, err := exec.Command(script, verb, port).CombinedOutput(); err != nil {
@@ -342,13 +340,12 @@ func TestSinkBrokerKilled(t *testing.T) {
 
 // A broker that is killed while a topic is read gives each record once, though the reader begins anew from its last checkpoint.
 func TestSourceBrokerKilled(t *testing.T) {
+	testenv.Part(t, "kafka")
+	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
-	if brokers == nil {
-		t.Skip("set WEIR_KAFKA=host:port to run against a real broker")
-	}
 	crash := batchtest.Restart(t, "kafka", "kill9", brokers[0])
 	if crash == nil {
-		t.SkipNow()
+		testenv.Missing(t, "the test kills the server, so deploy/real/kafka.sh must have started it")
 	}
 	const each, atOnce = 40_000, 15_000
 	topic := unique("read")
@@ -378,10 +375,9 @@ func TestSourceBrokerKilled(t *testing.T) {
 // The source on a real broker: aborted transactions are left out, a bounded read
 // ends behind their markers, new partitions are found, offsets are stored.
 func TestSourceOnRealKafka(t *testing.T) {
+	testenv.Part(t, "kafka")
+	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
-	if brokers == nil {
-		t.Skip("set WEIR_KAFKA=host:port to run against a real broker")
-	}
 	topic := unique("source")
 	cl := client(t, brokers)
 	makeTopic(t, cl, topic, 2)

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,16 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // realRegistry returns a client of the real registry and its address.
 func realRegistry(t *testing.T) (*sr.Client, string) {
 	t.Helper()
-	url := os.Getenv("WEIR_REGISTRY")
-	if url == "" {
-		t.Skip("needs a real registry: deploy/real/registry.sh start, then eval what its env prints")
-	}
+	url := testenv.Server(t, "registry", "WEIR_REGISTRY")
 	return registryClient(t, url), url
 }
 
@@ -34,6 +31,7 @@ func guard(t *testing.T, reg *sr.Client, subject string, level sr.CompatibilityL
 // A schema that does not fit the newest one in the registry is refused before a job starts, and
 // when its sink opens: with the registry's reason, where this registry tells one.
 func TestRegistryIncompatible(t *testing.T) {
+	testenv.Part(t, "kafka")
 	reg, url := realRegistry(t)
 	for format, old := range map[string]sr.Schema{
 		"avro":        {Type: sr.TypeAvro, Schema: `{"type":"record","name":"order","fields":[{"name":"n","type":"string"}]}`},
@@ -60,6 +58,7 @@ func TestRegistryIncompatible(t *testing.T) {
 // A field that is added flows through a source that runs, which does not know it; one that knows
 // it reads old rows as well.
 func TestRegistryCompatible(t *testing.T) {
+	testenv.Part(t, "kafka")
 	reg, url := realRegistry(t)
 	was := order{"old", time.Date(2026, 3, 4, 5, 6, 7, 8000, time.UTC), 7}
 	type order struct {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -28,10 +28,7 @@ type database struct {
 
 // onServers runs a test on each server that WEIR_MYSQL names: HOST:PORT, separated by commas.
 func onServers(t *testing.T, f func(d *database)) {
-	if os.Getenv("WEIR_MYSQL") == "" {
-		t.Skip("no MySQL or MariaDB: eval \"$(deploy/real/mysql.sh env)\" names them")
-	}
-	for address := range strings.SplitSeq(os.Getenv("WEIR_MYSQL"), ",") {
+	for address := range strings.SplitSeq(testenv.Server(t, "mysql", "WEIR_MYSQL"), ",") {
 		t.Run(address, func(t *testing.T) {
 			host, port, err := net.SplitHostPort(address)
 			if err != nil {
@@ -105,6 +102,7 @@ func (d *database) want(got []string, want ...string) {
 // The rows that a table has come first, then what becomes of them, each once, also behind a checkpoint; a value is the
 // same from the table and from the log.
 func TestFollow(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int unsigned PRIMARY KEY, s varchar(20) CHARACTER SET latin1, e enum('x','y'), z set('p','q'), d decimal(8,2), f float, b binary(3), t timestamp NULL, w datetime(3), u bigint unsigned, j json)")
 		row := "'Zoë', 'y', 'p,q', 1.5, 0.1234567, 'a', '2026-12-24 10:00:00', '2026-12-24 10:00:00.123', 18446744073709551615, '{\"k\": 1}'"
@@ -131,9 +129,10 @@ func TestFollow(t *testing.T) {
 
 // Types that only MariaDB has are the same text from the table and from the log.
 func TestOpaque(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		if d.c.flavor != mysql.MariaDBFlavor {
-			d.t.Skip("it is MySQL")
+			testenv.NotApplicable(d.t, "it is MySQL")
 		}
 		d.do("CREATE TABLE a (id int PRIMARY KEY, u uuid, i inet6, f inet4)")
 		r, rows := rand.New(rand.NewPCG(1, 2)), "(0, '00000000-0000-0000-0000-000000000000', '::', '0.0.0.0'), (1, NULL, '::1', NULL)"
@@ -163,6 +162,7 @@ func TestOpaque(t *testing.T) {
 
 // A table that is made anew under its name, or gets it, is copied and followed at once; the rows of one that is dropped stay.
 func TestMadeAnew(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY, v text)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1, 'x')")
 		x := d.open(nil, "tables", "a,b")
@@ -194,6 +194,7 @@ func TestMadeAnew(t *testing.T) {
 
 // By a growing column a row is waited for that was added earlier and is committed later.
 func TestGrowing(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY AUTO_INCREMENT, v text)", "INSERT INTO a (v) VALUES ('x')")
 		x := d.open(nil, "tables", "a", "growing", "id", "every", "10ms")
@@ -224,6 +225,7 @@ func TestGrowing(t *testing.T) {
 
 // A checkpoint's rows are written once, and those that the database can never take are told.
 func TestSink(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses} {
 			try(d.t, Sink{}, d.settings, d.all)
@@ -233,6 +235,7 @@ func TestSink(t *testing.T) {
 
 // A server that is killed loses no row and doubles none, in either direction.
 func TestKilled(t *testing.T) {
+	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
 		name, address := "mysql", strings.Split(d.t.Name(), "/")[1]
 		if d.c.flavor == mysql.MariaDBFlavor {
@@ -240,7 +243,7 @@ func TestKilled(t *testing.T) {
 		}
 		kill := batchtest.Restart(d.t, name, "kill9", address)
 		if kill == nil {
-			d.t.SkipNow()
+			testenv.Missing(d.t, "the test kills the server, so deploy/real/%s.sh must have started it", name)
 		}
 		crash := func() { kill(); d.connect() }
 		d.t.Run("sink", func(t *testing.T) { batchtest.Survives(t, Sink{}, d.settings, d.all, crash) })

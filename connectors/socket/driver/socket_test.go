@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/socket"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -269,10 +270,7 @@ func TestDoors(t *testing.T) {
 
 // What logger sends comes as it was said, by each way that it knows.
 func TestLogger(t *testing.T) {
-	logger, err := exec.LookPath("logger")
-	if err != nil {
-		t.Skip("logger is missing")
-	}
+	logger := testenv.Program(t, "logger")
 	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address(t)
 	r, err := d.Open(Source{Logs: new(Logs)}, socket.Syslog(at, stream.Raw()), nil)
 	if err != nil {

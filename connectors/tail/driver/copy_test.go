@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // However long a copy rests until its log is cut, and whoever is away meanwhile, no line is read twice, and those alone
 // may be missing that were written between a copy and its cut.
 func TestRestingCopies(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range testenv.Seeds(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			onHost(t, func(h *host) {
 				rnd, n := rand.New(rand.NewPCG(seed, 2)), 0

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -193,7 +194,7 @@ func (h *host) pack(i int) {
 // between a copy and its cut, which take such lines away before anybody can read them. Seeds 119 and 221 cut logs of
 // which nothing was read yet, and then rename them.
 func TestRotations(t *testing.T) {
-	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 119, 221} {
+	for _, seed := range slices.AppendSeq([]uint64{119, 221}, testenv.Seeds(20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			onHost(t, func(h *host) {
 				rnd, n := rand.New(rand.NewPCG(seed, 1)), 0

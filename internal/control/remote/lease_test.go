@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A wire lies between a task manager and a job manager, in made-up time.
@@ -161,7 +162,7 @@ func overlaps(t *testing.T, seed uint64) (givenUp, running int) {
 // Whatever the network holds back or breaks, a node is given up only when it has stopped.
 func TestNobodyIsGivenUpWhoRuns(t *testing.T) {
 	all := 0
-	for seed := range uint64(200) {
+	for seed := range testenv.Seeds(200) {
 		givenUp, running := overlaps(t, seed)
 		if all += givenUp; running > 0 {
 			t.Errorf("seed %d: %d of %d nodes ran on", seed, running, givenUp)
@@ -171,7 +172,7 @@ func TestNobodyIsGivenUpWhoRuns(t *testing.T) {
 		t.Errorf("only %d nodes were given up", all)
 	}
 	defer failpoint.SwitchOff(failpoint.Lease)()
-	for seed := range uint64(20) {
+	for seed := range testenv.Seeds(20) {
 		if _, running := overlaps(t, seed); running > 0 {
 			return
 		}

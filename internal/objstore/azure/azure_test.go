@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,16 +19,13 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/objstoretest"
 	"github.com/weirstream/weir/internal/objstore/rest"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // server returns the endpoint of a real server (deploy/real/azure.sh), or skips.
 func server(t *testing.T) string {
 	t.Helper()
-	endpoint := os.Getenv("WEIR_AZURE_ENDPOINT")
-	if endpoint == "" {
-		t.Skip("SKIPPED: WEIR_AZURE_ENDPOINT is not set: run deploy/real/azure.sh start; eval \"$(deploy/real/azure.sh env)\"")
-	}
-	return endpoint
+	return testenv.Server(t, "azure", "WEIR_AZURE_ENDPOINT")
 }
 
 // container makes a container of its own for t and returns its name; it is removed
@@ -59,6 +55,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	name := container(t, endpoint)
 	n := 0
@@ -79,11 +76,13 @@ const testPart = 256 << 10
 
 // Without a prefix the container's root is the store's.
 func TestWholeBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Container: container(t, endpoint), Endpoint: endpoint}))
 }
 
 func TestMissingBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Container: "weir-no-such-container", Endpoint: server(t), Tries: 1}), "make the container")
 }
 

@@ -19,16 +19,13 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/objstoretest"
 	"github.com/weirstream/weir/internal/objstore/rest"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // server returns the endpoint of a real server (deploy/real/gcs.sh), or skips.
 func server(t *testing.T) string {
 	t.Helper()
-	endpoint := os.Getenv("WEIR_GCS_ENDPOINT")
-	if endpoint == "" {
-		t.Skip("SKIPPED: WEIR_GCS_ENDPOINT is not set: run deploy/real/gcs.sh start; eval \"$(deploy/real/gcs.sh env)\"")
-	}
-	return endpoint
+	return testenv.Server(t, "gcs", "WEIR_GCS_ENDPOINT")
 }
 
 // bucket makes a bucket of its own for t and returns its name; it is emptied and
@@ -70,6 +67,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	name := bucket(t, endpoint)
 	n := 0
@@ -88,11 +86,13 @@ func TestConforms(t *testing.T) {
 
 // Without a prefix the bucket's root is the store's.
 func TestWholeBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Bucket: bucket(t, endpoint), Endpoint: endpoint, Anonymous: true}))
 }
 
 func TestMissingBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Bucket: "weir-no-such-bucket", Endpoint: server(t), Anonymous: true, Tries: 1}), "make the bucket")
 }
 

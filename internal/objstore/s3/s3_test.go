@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,16 +18,13 @@ import (
 
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/objstoretest"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // server returns the endpoint of a real S3 server (deploy/real/s3.sh), or skips.
 func server(t *testing.T) string {
 	t.Helper()
-	endpoint := os.Getenv("WEIR_S3_ENDPOINT")
-	if endpoint == "" {
-		t.Skip("WEIR_S3_ENDPOINT is not set: run deploy/real/s3.sh start; eval \"$(deploy/real/s3.sh env)\"")
-	}
-	return endpoint
+	return testenv.Server(t, "s3", "WEIR_S3_ENDPOINT")
 }
 
 // bucket makes a bucket of its own for t and returns its name; it is emptied and
@@ -68,6 +64,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	name := bucket(t, endpoint)
 	n := 0
@@ -86,6 +83,7 @@ func TestConforms(t *testing.T) {
 
 // Servers that know no checksums are told none, in parts neither.
 func TestChecksumsWhenRequired(t *testing.T) {
+	testenv.Part(t, "stores")
 	t.Setenv("AWS_REQUEST_CHECKSUM_CALCULATION", "when_required")
 	var told []string
 	fake := newFake(t, func(w http.ResponseWriter, r *http.Request) {
@@ -118,12 +116,14 @@ func TestChecksumsWhenRequired(t *testing.T) {
 
 // Without a prefix the bucket's root is the store's.
 func TestWholeBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Bucket: bucket(t, endpoint), Endpoint: endpoint}))
 }
 
 // A copy in parts is the same object.
 func TestCopyInParts(t *testing.T) {
+	testenv.Part(t, "stores")
 	endpoint := server(t)
 	s := open(t, Options{Bucket: bucket(t, endpoint), Prefix: "p", Endpoint: endpoint})
 	body := bytes.Repeat([]byte("0123456789abcde"), (2*minPart+100)/15)
@@ -151,6 +151,7 @@ func TestCopyInParts(t *testing.T) {
 }
 
 func TestMissingBucket(t *testing.T) {
+	testenv.Part(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Bucket: "weir-no-such-bucket", Endpoint: server(t)}), "make the bucket")
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -75,7 +76,7 @@ func TestActorsAgainstModel(t *testing.T) {
 	ints := func(i int) int64 { return int64(i) }
 	strs := func(i int) string { return fmt.Sprintf("key-%d%0*d", i, i%40, 7) }
 	pairs := func(i int) pairKey { return pairKey{A: strs(i), B: int16(i), D: "x"} }
-	for seed := range uint64(12) {
+	for seed := range testenv.Seeds(12) {
 		mk, states := newTestRunner[int64](func() *flatActor[int64] { return &flatActor[int64]{Param: 42} })
 		runSuite(t, seed, "int flat", ints, mk, states)
 		mk, states = newTestRunner[string](func() *flatActor[string] { return &flatActor[string]{Param: 42} })

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Keys that come and go in waves larger than what is removed at a time do what
 // plain maps do, through all that befalls an operator.
 func TestWavesAgainstModel(t *testing.T) {
 	key := func(i int) string { return fmt.Sprint("key-", i) }
-	for seed := range uint64(8) {
+	for seed := range testenv.Seeds(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ref, ops := newModel[string](), plainOps
 			mk, states := newTestRunner[string](func() *deepActor[string] { return &deepActor[string]{Param: 42} })

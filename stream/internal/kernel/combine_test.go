@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -23,7 +24,7 @@ func TestCombiner(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for seed := range uint64(300) {
+	for seed := range testenv.Seeds(300) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		receivers, keys := 1+rng.IntN(4), []int{3, 20000}[seed%2]
 		owner := make([]int32, groups)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -246,7 +247,7 @@ func newHandleRunner() (spi.Runner, error) {
 // State handles do what plain maps and slices do, through freezes, undos,
 // evictions, expiry and restores.
 func TestHandlesAgainstModel(t *testing.T) {
-	for seed := range uint64(9) {
+	for seed := range testenv.Seeds(9) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ref := newModel[string]()
 			ref.handles = newHandleModel[string]()

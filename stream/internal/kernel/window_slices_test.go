@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -71,7 +72,7 @@ func TestSlicesAreStoredOnce(t *testing.T) {
 // them: those go without slices.
 func TestSlicesAgainstModel(t *testing.T) {
 	hash, _ := HasherOf[string]()
-	for seed := range uint64(30) {
+	for seed := range testenv.Seeds(30) {
 		size, slide, late := int64(1000), []int64{250, 400}[seed%2], []int64{0, 1500}[seed/2%2]
 		old := int(seed / 4 % 3) // restores until the version is new
 		t.Run(fmt.Sprintf("%d slide %d late %d old %d", seed, slide, late, old), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -125,7 +126,7 @@ var lateTag = new(int)
 // evictions and restores included.
 func TestWindowsAgainstModel(t *testing.T) {
 	hash, _ := HasherOf[string]()
-	for seed := range uint64(27) {
+	for seed := range testenv.Seeds(27) {
 		size := int64(1000)
 		slide := []int64{1000, 250, 400}[seed%3]
 		late := []int64{0, 0, 1500}[seed/3%3]
@@ -244,7 +245,7 @@ func (m *sessionModel) next() int64 {
 // Sessions merge as a search over all of a key's sessions would merge them.
 func TestSessionsAgainstModel(t *testing.T) {
 	hash, _ := HasherOf[string]()
-	for seed := range uint64(18) {
+	for seed := range testenv.Seeds(18) {
 		late := []int64{0, 900}[seed%2]
 		early, news := []int64{0, 70, 0}[seed/6], []int64{0, 0, 2}[seed/6]
 		t.Run(fmt.Sprintf("%d late %d early %d news %d", seed, late, early, news), func(t *testing.T) {

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+func source(body string) *fstest.MapFile { return &fstest.MapFile{Data: []byte("package p\n" + body)} }
+
+func TestFindTests(t *testing.T) {
+	got, err := findTests(fstest.MapFS{
+		"a/a_test.go": source(`func TestMain(m *testing.M) {}; func Testify() {}; func TestQuick(t *testing.T) {}
+			func TestSlow(t *testing.T) { testenv.Part(t, "x", "y") }; func Example() {}`),
+		"a/testdata/b_test.go": source(`func TestData(t *testing.T) {}`),
+		"old/go.mod":           {},
+		"old/c_test.go":        source(`func TestOtherModule(t *testing.T) {}`),
+	})
+	want := []test{{"a", "TestQuick", nil}, {"a", "TestSlow", []string{"x", "y"}}, {"a", "Example", nil}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+}
+
+// A test that make test skips and that no part would run is refused.
+func TestPartThatCannotBeFound(t *testing.T) {
+	for _, body := range []string{
+		`func helper(t *testing.T) { testenv.Part(t, "x") }`,
+		`func TestA(t *testing.T) { t.Parallel(); testenv.Part(t, "x") }`,
+		`func TestA(t *testing.T) { testenv.Part(t, name) }`,
+		`func TestA(t *testing.T) { testenv.Part(t) }`,
+	} {
+		if _, err := findTests(fstest.MapFS{"a_test.go": source(body)}); err == nil || !strings.Contains(err.Error(), "a_test.go:2") {
+			t.Errorf("%s: error %v, want one with the position", body, err)
+		}
+	}
+}
+
+// Each part that a test names is in one of the two tiers, and its recipe runs that test.
+func TestEveryTestIsRun(t *testing.T) {
+	root := testenv.Root(t)
+	tests, err := findTests(os.DirFS(root))
+	if err != nil {
+		t.Fatal(err)
+	}
+	makefile, err := os.ReadFile(filepath.Join(root, ".ci", "parts.mk"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if lost := notRun(tests, string(makefile)); lost != nil {
+		t.Errorf("no recipe of a part in .ci/parts.mk runs %q", lost)
+	}
+	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}}, {"state", "TestC", []string{"servers"}}}
+	if lost := notRun(planted, string(makefile)); len(lost) != len(planted) {
+		t.Errorf("of the planted tests only %q are found", lost)
+	}
+}
+
+func notRun(tests []test, makefile string) (lost []string) {
+	makefile = strings.ReplaceAll(makefile, "\\\n", " ")
+	var parts []string
+	for _, m := range regexp.MustCompile(`(?m)^(?:CI|ALL)_PARTS := (.*)`).FindAllStringSubmatch(makefile, -1) {
+		parts = append(parts, strings.Fields(m[1])...)
+	}
+	for _, t := range tests {
+		for _, part := range t.parts {
+			recipe := regexp.MustCompile(`(?m)^test-` + regexp.QuoteMeta(part) + `:.*(\n\t.*)*`).FindString(makefile)
+			runs := strings.Contains(recipe, "$(PART)") || regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
+			if !runs || !slices.Contains(parts, part) {
+				lost = append(lost, t.name+" in "+part)
+			}
+		}
+	}
+	return lost
+}
+
+// The report has the output of failed and crashed tests, not that of passed ones, and ends
+// with the slowest packages and the counts.
+func TestReport(t *testing.T) {
+	events := strings.ReplaceAll(`{"Action":"output","Package":"$a","Test":"TestGood","Output":"quiet\n"}
+{"Action":"pass","Package":"$a","Test":"TestGood","Elapsed":1}
+{"Action":"skip","Package":"$a","Test":"TestLater"}
+{"Action":"pass","Package":"$a","Elapsed":1.5}
+{"Action":"skip","Package":"$empty"}
+{"Action":"build-output","Output":"x.go:1: undefined\n"}
+{"Action":"output","Package":"$b","Test":"TestBad/case","Output":"got 1, want 2\n"}
+{"Action":"fail","Package":"$b","Test":"TestBad/case","Elapsed":2}
+{"Action":"fail","Package":"$b","Test":"TestBad","Elapsed":2}
+{"Action":"output","Package":"$b","Test":"TestHangs","Output":"panic: timed out\n"}
+{"Action":"output","Package":"$b","Output":"FAIL b\n"}
+{"Action":"fail","Package":"$b","Elapsed":9}
+not JSON
+`, "$", module)
+	const want = "ok  \t" + module + "a\t1.500s\n" + `x.go:1: undefined
+got 1, want 2
+panic: timed out
+FAIL b
+not JSON
+
+Slowest packages, each with its slowest test:
+    9.0s  b                            TestBad (2.0s)
+    1.5s  a                            TestGood (1.0s)
+FAILED: b TestBad
+FAILED: b TestHangs
+1 passed, 2 failed, 1 skipped
+`
+	var out strings.Builder
+	r := newReport(&out, false)
+	if err := r.read(strings.NewReader(events)); err != nil {
+		t.Fatal(err)
+	}
+	if r.summarize(); out.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
+	}
+}
