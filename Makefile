@@ -5,33 +5,54 @@ SHELL := /bin/bash
 
 GO        ?= go
 DEMO_DIR  ?= ./demo-data
-FUZZTIME  ?= 10s
+DIST_DIR  ?= dist
 BENCH_DIR ?= bin/bench
-STORM     ?= 200,60,30
+TEST       = $(GO) run ./internal/testenv/run
+# Packages that are tested at once. Many tests mostly wait, so this is more than the number of cores.
+TEST_PACKAGES ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+# These wait longest, so they start first.
+WAITING   := ./local ./cmd/weir ./bench ./internal/faults
 JOBS      := bronze baskets revenue
-PACKS     := $(JOBS:%=bin/%.wj)
-SOURCES   := $(shell git ls-files '*.go' '*.html' '*.json' go.mod go.sum 2>/dev/null)
+PACKS      = $(JOBS:%=$(BIN)/%.wj)
+BIN       ?= bin
+# -w leaves out debug information, which is a sixth of the size and half of the link time. For a debugger: make LDFLAGS_GO=
+LDFLAGS_GO ?= -w
+SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
+	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.json' -o -name '*.py' -o -name '*.sql' \) \
+	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
 export CGO_ENABLED = 1
-export GOFLAGS = -trimpath # one build cache for the binary, its plugins and the tests
+# One set of flags, so that the programs, their plugins and the tests share the build cache.
+# The tag spares Pebble's C implementation of zstd, which Weir does not use and which is slow to compile.
+export GOFLAGS = -trimpath -tags=pebblegozstd
+export GO
 
-.PHONY: help build packs demo lakehouse cluster test race lint fuzz sim faults faults-cluster test-real test-interop bench soak examples cover tidy ci clean tools
+.PHONY: help build packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
 
 help: ## this list
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-14s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-20s %s\n", $$1, $$2}'
 
 tools:
 	@command -v $(GO) >/dev/null || { echo "weir needs Go 1.26 to build: install it from your package manager or go.dev and put it on the PATH"; exit 1; }
 	@command -v $${CC:-cc} >/dev/null || command -v gcc >/dev/null || { echo "weir needs a C compiler to build (Go plugins use cgo): install gcc or clang"; exit 1; }
 
-build: tools bin/weir bin/weir-sql ## build bin/weir and bin/weir-sql (needs Go and a C compiler; 2 min the first time)
+build: tools bin/weir bin/weir-sql ## build bin/weir and bin/weir-sql (needs Go and a C compiler; only the first build is slow)
 
-bin/weir bin/weir-sql: $(SOURCES)
-	@mkdir -p bin
-	$(GO) build -o $@ ./cmd/$(@F)
+$(BIN)/weir $(BIN)/weir-sql: $(SOURCES)
+	@deploy/gobuild.sh ./cmd/$(@F) $(BUILDFLAGS) -ldflags='$(LDFLAGS_GO)' -o $@
+	@touch $@
 
-bin/%.wj: bin/weir $(SOURCES)
-	@bin/weir build ./examples/retail/$* -o $@
+$(PACKS): $(BIN)/%.wj: $(BIN)/weir
+	@$(BIN)/weir build ./examples/retail/$* -o $@
+
+$(BIN)/faults.wj: $(BIN)/weir
+	@$(BIN)/weir build ./internal/faults/job --name faults -o $@
+
+$(BIN)/bad.wj: $(BIN)/weir
+	@$(BIN)/weir build ./internal/faults/bad -o $@
+
+dist: tools ## a release archive with both programs, and its checksum, in dist/ (VERSION=v1.2.3 names it)
+	@deploy/dist.sh "$(DIST_DIR)" $(VERSION)
 
 packs: tools $(PACKS) ## build the example jobs as plugins
 
@@ -44,59 +65,13 @@ lakehouse: build ## a whole retail lakehouse with known answers, to look at; als
 cluster: tools bin/weir ## three job managers, three task managers, a broker and an S3 server on loopback, running a job (3 min the first time)
 	@deploy/cluster.sh start
 
-test: tools ## all tests of the tree (20 min on 2 cores; the outside readers join in if python3 is there)
-	@deploy/real/py.sh || echo "SKIPPED: the checks by delta-rs and DuckDB: python3 with venv is missing"
-	$(GO) test -timeout 30m ./...
-	WEIR_STORM=6,2,1 WEIR_HISTORIES=1 $(GO) test -timeout 20m -count=1 -run 'Storm|Zombie|Linearizable' ./internal/faults # by itself: it has leases to keep
+test: build $(BIN)/faults.wj ## the tests of every package, and the built weir under kill -9 (needs Go and a C compiler)
+	@$(TEST) -short -p $(TEST_PACKAGES) $(WAITING) ./...
 
-race: tools ## the concurrent packages under the race detector (12 min)
-	$(GO) test -race -short -timeout 30m ./actors/... ./state/... ./stream/... ./jobmanager/... ./taskmanager/... ./local/... ./checkpoint/... \
-		./connectors/... ./internal/clock/... ./internal/codec/... ./internal/control/... ./internal/objstore/... ./internal/minicluster/... ./internal/queue/... ./internal/broker/... ./internal/inbox/... ./cluster/... ./schedule/...
-	$(GO) test -race -short -timeout 30m -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake # what has goroutines there
+include .ci/parts.mk
 
-lint: tools ## formatting, vet, staticcheck and the house's rules (2 min)
+lint: tools ## formatting, vet, staticcheck and the rules of internal/lint
 	@deploy/real/lint.sh
-
-fuzz: tools ## every fuzz target for FUZZTIME (default 10s) each (7 min; what fails is kept under testdata/fuzz)
-	@failed=; for p in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do \
-		targets=$$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz') || exit 1; \
-		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || failed="$$failed $$p.$$f"; done; \
-	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
-
-sim: tools ## 20,000 seeds of the tier-1 simulation, how soon it finds planted bugs, all operators under kills, and one job run in 50 ways (20 min)
-	WEIR_SIM_SEEDS=20000 $(GO) test -timeout 90m -run 'Simulation' -v ./internal/minicluster/...
-	WEIR_STRESS_SEEDS=500 $(GO) test -timeout 60m -run 'SimulatedCluster' ./stream
-	WEIR_WAYS=50 $(GO) test -timeout 60m -run 'EveryWay' -v ./local
-
-faults: tools ## 100 kills of the Weir process, judged by delta-rs, DuckDB and a read_committed consumer (an hour)
-	deploy/real/py.sh
-	WEIR_NO_SKIP=1 WEIR_FAULTS=full $(GO) test -timeout 120m -count=1 -v ./internal/faults/...
-
-faults-cluster: tools ## 200 kills, 60 zombies and 30 partitions of a cluster and its workers, judged by the same, and 50 histories of its API (27 min)
-	deploy/real/py.sh
-	$(GO) list -deps -test ./internal/faults/... ./cmd/weir >/dev/null # modules are fetched while there is a network
-	WEIR_NO_SKIP=1 WEIR_STORM=$(STORM) WEIR_HISTORIES=50 deploy/real/netns.sh $(GO) test -timeout 300m -count=1 -v -run 'Storm|Zombie|Linearizable' ./internal/faults
-
-SERVERS = kafka s3 gcs azure registry redis mqtt opensearch postgres mysql mariadb sftp
-test-real: tools bin/weir ## the kills and the connectors on real brokers, databases, stores and other servers, killed too (needs java, mvn, python3, npm, micromamba; an hour)
-	GOFLAGS= $(GO) test -timeout 60m -count=1 -run FirstScreen ./internal/pack # go install as most people have it
-	for what in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$what || exit 1; done
-	deploy/real/py.sh
-	deploy/real/spark.sh
-	for what in tail flume; do deploy/real/edge.sh $$what bin/weir || exit 1; done
-	for what in rsyslog metastore trino; do deploy/real/$$what.sh bin/weir || exit 1; done
-	WEIR_REAL=1 WEIR_SPARK=1 $(GO) test -timeout 90m -count=1 -v -run 'OnRealParts' ./internal/faults
-	@for s in $(SERVERS); do deploy/real/$$s.sh start || exit; done
-	for s in $(SERVERS); do eval "$$(deploy/real/$$s.sh env)"; done && \
-		WEIR_KAFKA_SCRIPT=$(CURDIR)/deploy/real/kafka.sh $(GO) test -timeout 30m -count=1 ./connectors/kafka/driver ./connectors/files/driver ./connectors/postgres/driver ./connectors/mysql/driver ./connectors/delta/driver ./connectors/http/driver ./connectors/mqtt/driver ./connectors/redis/driver ./connectors/socket/driver ./deltalake/cloud ./internal/objstore/...; \
-		code=$$?; for s in $(SERVERS); do deploy/real/$$s.sh stop; done; exit $$code
-
-INTEROP ?= Histories|Spark
-test-interop: tools ## 200 random histories written in turn by Weir, delta-rs and Spark (needs java, mvn, python3; an hour)
-	deploy/real/py.sh
-	deploy/real/spark.sh
-	WEIR_NO_SKIP=1 WEIR_SPARK=$(CURDIR)/.real/spark WEIR_INTEROP_HISTORIES=$${WEIR_INTEROP_HISTORIES:-200} \
-		$(GO) test -timeout 300m -count=1 -v -run '$(INTEROP)' ./deltalake
 
 bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 20 min)
 	@mkdir -p $(BENCH_DIR)
@@ -126,7 +101,7 @@ tidy: tools ## go.mod, go.sum and formatting as they must be (seconds; fetches m
 	gofmt -l -w $$(git ls-files '*.go')
 
 clean: ## remove what the build made
-	rm -rf bin demo-data cluster-data
+	rm -rf bin dist demo-data cluster-data
 
-ci: ## what .ci/run runs: lint, test, packs, race, 10 histories of test-interop (45 min, an hour the first time)
+ci: ## the gate for every commit, with one part of test-all
 	.ci/run

@@ -29,9 +29,15 @@ func versionCommand() *cobra.Command {
 	return cmd
 }
 
-// version returns the version this binary was installed as, or the commit that it was
-// built from.
+// release is the version of a release archive. make dist sets it with the linker's -X.
+var release string
+
+// version returns the version this binary was released or installed as, or the commit that
+// it was built from.
 func version() string {
+	if release != "" {
+		return release
+	}
 	if info, ok := debug.ReadBuildInfo(); ok && pack.Release(info) != "" {
 		return pack.Release(info)
 	}

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# airflow.sh checks Weir beside a real Airflow: both make the same DAGs of the same files, and a DAG of
-# Airflow's starts a job of Weir's and watches it.
+# airflow.sh checks that a DAG in a real Airflow starts a Weir job and watches it.
 #
 #	deploy/real/airflow.sh WEIR
 #
-# It needs python3 and Go. The first time it installs Airflow (2 minutes).
+# It needs python3. The first time it installs Airflow (2 minutes).
 set -euo pipefail
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
@@ -17,7 +16,6 @@ export AIRFLOW_HOME=$tmp/airflow AIRFLOW__CORE__LOAD_EXAMPLES=False PYTHONDONTWR
 python=$("$root/deploy/real/py.sh" airflow)
 
 cd "$root"
-WEIR_AIRFLOW=$python go test -count=1 -v -run 'AsAirflow|Types' ./schedule/airflow | grep -E '^(---|ok|FAIL)|are equal|_test.go'
 "$python" -m mypy --strict --cache-dir "$tmp/mypy" deploy/airflow/weir.py
 
 mkdir -p "$tmp/tills" "$AIRFLOW_HOME/dags" "$AIRFLOW_HOME/plugins"

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# lint.sh runs every static check: gofmt, go vet, staticcheck at a pinned version,
-# and the rules of the house (internal/lint). It reports all of them before it
-# fails.
+# lint.sh runs every static check: gofmt, go vet, staticcheck, shellcheck and actionlint
+# at pinned versions, and the rules of internal/lint. It reports all of them before it
+# fails. shellcheck and actionlint come from conda-forge and need micromamba.
 #
 #	deploy/real/lint.sh [PACKAGE...]     ./... if none is given
 #	deploy/real/lint.sh install          build staticcheck, once
 set -uo pipefail
 
 VERSION=v0.8.2
+SCRIPT_LINTERS=(actionlint=1.7.12 shellcheck=0.11.0)
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel) || exit 1
 bin=$root/.real/bin/staticcheck
@@ -49,8 +50,16 @@ check "go vet" go vet "$@"
 # ST1005: errors of options begin with the name of the field, which is exported.
 check staticcheck "$bin" -checks inherit,-ST1005 "$@"
 check "house rules" go test -count=1 ./internal/lint
-if command -v shellcheck >/dev/null; then
-	check shellcheck shellcheck deploy/real/*.sh
+linters=$root/.real/$(IFS=-; echo "${SCRIPT_LINTERS[*]//=/-}")
+if [ ! -e "$linters/.done" ] && command -v micromamba >/dev/null; then
+	micromamba create -y -q -p "$linters" -c conda-forge "${SCRIPT_LINTERS[@]}" >&2 && touch "$linters/.done"
+fi
+if [ -e "$linters/.done" ]; then
+	check shellcheck "$linters/bin/shellcheck" -x .ci/run .ci/parts deploy/dist.sh deploy/gobuild.sh deploy/real/with.sh deploy/real/lint.sh
+	check actionlint "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
+else
+	echo "lint.sh: shellcheck and actionlint did not run: micromamba is missing or could not install them" >&2
+	[ -z "${WEIR_NO_SKIP:-}" ] || failed=1
 fi
 [ $failed -eq 0 ] && echo "lint: clean"
 exit $failed

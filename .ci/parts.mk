@@ -1,0 +1,166 @@
+# The parts of the two slower test tiers. Each is a target test-NAME that runs alone and installs what it needs.
+# A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
+
+# Every commit runs these, after make lint and make test.
+CI_PARTS := plugins faults-quick race compat postgres readers
+
+# make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
+ALL_PARTS := full-size scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
+	interop-1 interop-2 interop-3 interop-4 spark airflow deploy kafka stores servers databases real-kills relays edge metastore speed
+
+FUZZTIME ?= 10s
+STORM    ?= 200,60,30
+PART      = $(TEST) -part $(@:test-%=%) -timeout 60m
+WITH     := deploy/real/with.sh
+SPARK     = deploy/real/spark.sh && WEIR_SPARK=$(CURDIR)/.real/spark
+
+PART_TARGETS := $(addprefix test-,$(CI_PARTS) $(ALL_PARTS))
+.PHONY: $(PART_TARGETS) test-all test-count ci-parts all-parts race sim fuzz faults faults-cluster test-real test-interop
+$(PART_TARGETS): export WEIR_NO_SKIP = 1
+$(PART_TARGETS): tools
+
+test-all: ## everything that .ci/run does not run for each commit (hours)
+	@.ci/parts $(ALL_PARTS)
+
+test-count: ## the number of tests in make test and in each part
+	@$(TEST) -count
+
+ci-parts:
+	@echo $(CI_PARTS)
+
+all-parts:
+	@echo $(ALL_PARTS)
+
+# Parts of .ci/run
+
+test-plugins: packs ## Go jobs are built as plugins, from this module and from outside
+	$(PART)
+
+test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, with their negative controls
+	$(PART) -parallel 3
+
+CONCURRENT := ./actors/... ./state/... ./stream/... ./jobmanager/... ./taskmanager/... ./local/... ./checkpoint/... ./connectors/... \
+	./internal/clock/... ./internal/codec/... ./internal/control/... ./internal/objstore/... ./internal/minicluster/... ./internal/queue/... \
+	./internal/broker/... ./internal/inbox/... ./cluster/... ./schedule/...
+RACE = $(TEST) -race -tags invariants,pebblegozstd -short -timeout 30m
+test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
+	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)
+	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake
+
+test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
+	@for check in ../shared/compat/*/check.sh; do [ ! -e "$$check" ] || bash "$$check" . || exit; done
+
+test-postgres: ## the PostgreSQL source and sink on a real server
+	$(WITH) postgres -- $(PART)
+
+test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and computes
+	$(PART)
+
+# Parts of make test-all
+
+test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes
+	$(TEST) -timeout 30m -p $(TEST_PACKAGES) $(WAITING) ./...
+
+test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers
+	$(PART)
+
+test-faults-process: $(BIN)/faults.wj ## 170 kills of weir dev, judged by delta-rs, DuckDB and a read_committed consumer
+	WEIR_FAULTS=full $(PART) -v
+
+test-faults-flows: $(BIN)/faults.wj ## 130 kills of flows, and sinks that stall for ten minutes
+	WEIR_FAULTS=full $(PART) -v
+
+test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers and of the retail jobs
+	WEIR_FAULTS=full $(PART) -v
+
+# Both run in a network namespace, so everything is fetched and built first.
+OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./internal/faults >/dev/null &&
+test-storm: $(BIN)/faults.wj ## 200 kills, 60 zombies and 30 network partitions of a cluster
+	$(OFFLINE) WEIR_STORM=$(STORM) deploy/real/netns.sh $(PART) -v
+
+test-linearizable: $(BIN)/faults.wj ## 50 histories of the REST API under faults, judged by porcupine
+	$(OFFLINE) WEIR_HISTORIES=50 deploy/real/netns.sh $(PART) -v
+
+test-upgrades: $(BIN)/faults.wj ## clusters, folders and packs of older commits go on under this one
+	$(PART) -p 1
+
+test-install: ## go install as the README has it, the release archive, and static packs
+	$(PART)
+
+test-sim: ## 20,000 seeds of the simulated cluster, its planted bugs, and one job run in 50 ways
+	WEIR_SIM_SEEDS=20000 $(TEST) -timeout 60m -run 'Simulation|Tier2' -v ./internal/minicluster
+	WEIR_STRESS_SEEDS=500 $(TEST) -timeout 60m -run SimulatedCluster ./stream
+	WEIR_WAYS=50 $(TEST) -timeout 60m -run EveryWay ./local
+
+test-fuzz: ## every fuzz target for FUZZTIME (default 10s); a failing input is kept under testdata/fuzz
+	@failed=; for p in $$(git grep -l '^func Fuzz' -- '*_test.go' | xargs -n 1 dirname | sort -u); do \
+		targets=$$($(GO) test -list '^Fuzz' ./$$p | grep '^Fuzz') || exit 1; \
+		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) ./$$p || failed="$$failed $$p.$$f"; done; \
+	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
+
+test-interop-1 test-interop-2 test-interop-3 test-interop-4: test-interop-%:
+	$(SPARK) WEIR_INTEROP_SEED=$$((50 * $* - 49)) WEIR_INTEROP_HISTORIES=50 $(TEST) -timeout 60m -v -run '^TestHistories$$' ./deltalake
+
+test-spark: build ## Spark on Weir's tables and metastore, and the lakehouse example
+	$(SPARK) $(PART)
+	deploy/real/hive.sh bin/weir
+	CI=true $(MAKE) lakehouse
+
+test-airflow: build ## real Airflow reads the same DAG files, and starts a job
+	WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) $(PART) -v
+	deploy/real/airflow.sh bin/weir
+
+test-deploy: build packs ## Helm, Compose, systemd, Prometheus, make cluster, and PostgreSQL clients of weir sql
+	deploy/real/deploy.sh bin/weir bin/baskets.wj
+	deploy/real/sql.sh bin/weir-sql
+	$(PART)
+
+# These packages also have tests that use a real server where there is one, and otherwise a fake.
+test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./internal/broker
+
+test-stores: ## checkpoints and tables on S3, GCS and Azure servers
+	$(WITH) s3 gcs azure -- $(PART)
+
+test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real servers
+	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . \
+		./connectors/redis/driver ./connectors/mqtt/driver ./connectors/http/driver ./connectors/files/driver
+
+test-databases: build ## MySQL and MariaDB connectors, and change data capture from all three databases under kills
+	$(WITH) mysql mariadb -- $(PART)
+	for database in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$database || exit; done
+
+test-real-kills: $(BIN)/faults.wj ## kills of Weir, Apache Kafka and an S3 server, also judged by Spark
+	$(SPARK) $(PART) -v
+
+test-relays: $(BIN)/faults.wj ## records pass through each kind of real server while both sides are killed
+	$(PART) -v
+
+test-edge: build ## weir agent under kills, beside log rotation, Flume and rsyslog
+	for what in tail flume; do deploy/real/edge.sh $$what bin/weir || exit; done
+	deploy/real/rsyslog.sh bin/weir
+
+test-metastore: build ## the catalog with a real Hive Metastore and Trino
+	deploy/real/metastore.sh bin/weir
+	deploy/real/trino.sh bin/weir
+
+test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their size
+	WEIR_DELTA_SPEED=1000000 WEIR_DELTA_LOG_SPEED=100000 WEIR_EXPR_SPEED=1000000 WEIR_DELTA_TINY=1000 $(PART) -p 1 -v
+
+# Groups of parts
+
+race: test-race
+sim: test-sim
+fuzz: test-fuzz
+
+faults: ## all fault tests but those of faults-cluster, at full size
+	@.ci/parts scenarios faults-process faults-flows faults-nodes upgrades
+
+faults-cluster: ## test-storm and test-linearizable
+	@.ci/parts storm linearizable
+
+test-interop: ## 200 random histories written in turn by Weir, delta-rs and Spark, as test-interop-1 to test-interop-4
+	@.ci/parts interop-1 interop-2 interop-3 interop-4
+
+test-real: ## all parts with real brokers, databases, stores and other servers
+	@.ci/parts postgres kafka stores servers databases real-kills relays edge metastore
