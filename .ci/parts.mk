@@ -88,7 +88,7 @@ test-install: ## go install as the README has it, the release archive, and stati
 	$(PART)
 
 test-sim: ## 20,000 seeds of the simulated cluster, its planted bugs, and one job run in 50 ways
-	WEIR_SIM_SEEDS=20000 $(TEST) -timeout 60m -run 'Simulation|Tier2' -v ./internal/minicluster
+	WEIR_SIM_SEEDS=20000 $(TEST) -timeout 60m -run Simulation -v ./internal/minicluster
 	WEIR_STRESS_SEEDS=500 $(TEST) -timeout 60m -run SimulatedCluster ./stream
 	WEIR_WAYS=50 $(TEST) -timeout 60m -run EveryWay ./local
 

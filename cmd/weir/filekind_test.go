@@ -51,6 +51,7 @@ func TestWrongKindOfFile(t *testing.T) {
 		"test dag.yaml":          isDAG,
 		"explain dag.yaml":       isDAG,
 		"run dag.yaml":           isDAG,
+		"build x.sql":            "x.sql is a SQL script, not the folder of a Go job",
 		"build dag.yaml":         isDAG,
 		"agent dag.yaml":         isDAG,
 		"errors list dag.yaml":   isDAG,

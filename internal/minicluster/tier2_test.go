@@ -19,7 +19,6 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -226,7 +225,6 @@ func TestTier2(t *testing.T) {
 // here but in tier 1 is Handover: this task manager takes its orders from its job manager
 // without a node's ledger between them, as in one process, so no attempt outlives that.
 func TestTier2FindsPlantedBugs(t *testing.T) {
-	testenv.Part(t, "sim")
 	for _, g := range failpoint.Guards() {
 		if g == failpoint.Handover || g == failpoint.Halt { // behind Halt stands TxnCheck: internal/faults takes both away
 			continue
