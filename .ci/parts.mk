@@ -120,7 +120,7 @@ test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./internal/broker
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
-	$(WITH) s3 gcs azure -- $(PART)
+	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)
 
 test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real servers
 	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . \

@@ -23,8 +23,10 @@ process=fake-gcs-server
 
 install() { goinstall github.com/fsouza/fake-gcs-server "$VERSION" 3; }
 
+# On disk the data outlives a kill, but a folder that was emptied stays and blocks an object of its name.
+# GCS_BACKEND=memory behaves like the real service in that.
 spawn() {
-	nohup setsid "$real/bin/fake-gcs-server" -backend filesystem -filesystem-root "$dir/data" -scheme http -host 127.0.0.1 -port "$port" -public-host "127.0.0.1:$port" \
+	nohup setsid "$real/bin/fake-gcs-server" -backend "${GCS_BACKEND:-filesystem}" -filesystem-root "$dir/data" -scheme http -host 127.0.0.1 -port "$port" -public-host "127.0.0.1:$port" \
 		-external-url "$endpoint" -log-level warn >"$dir/log" 2>&1 8>&- </dev/null &
 	echo $!
 }
