@@ -310,8 +310,9 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 	if err := into.clauses(p, s); err != nil {
 		return err
 	}
-	if !overwrite && into.dynamic {
-		return errors.New("PARTITION names columns whose values the query gives: that is for INSERT OVERWRITE")
+	replaced, err := into.replaced(overwrite)
+	if err != nil {
+		return err
 	}
 	q, err := s.prepare(ctx, p, p.i, len(p.toks)-1)
 	if err == nil {
@@ -327,8 +328,9 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 	defer r.drop()
 	w := deltalake.WriteOptions{TimeZone: time.UTC}
 	var res *deltalake.CommitResult
-	if overwrite || into.where != nil {
-		res, err = t.Overwrite(ctx, r.all, deltalake.OverwriteOptions{WriteOptions: w, Where: into.where, Dynamic: into.dynamic})
+	if replaced != nil {
+		replaced.WriteOptions = w
+		res, err = t.Overwrite(ctx, r.all, *replaced)
 	} else {
 		res, err = t.Append(ctx, r.all, w)
 	}
@@ -408,8 +410,25 @@ type target struct {
 	columns []string        // in the order of the query's; nil: all
 	byName  bool            // the query's names tell
 	fixed   [][2]string     // columns and their values
-	dynamic bool            // the partitions of the new rows are replaced
-	where   *deltalake.Expr // these rows are replaced
+	dynamic bool            // PARTITION names a column without a value
+	inFixed *deltalake.Expr // the rows of the partition that fixed names
+	where   *deltalake.Expr // of REPLACE WHERE
+}
+
+// replaced returns which rows the INSERT replaces, or nil if it only appends. PARTITION
+// alone never deletes a row: that takes OVERWRITE or REPLACE WHERE.
+func (to *target) replaced(overwrite bool) (*deltalake.OverwriteOptions, error) {
+	switch {
+	case to.where != nil && (to.dynamic || to.inFixed != nil):
+		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
+	case to.where != nil:
+		return &deltalake.OverwriteOptions{Where: to.where}, nil
+	case !overwrite:
+		return nil, nil
+	case to.dynamic && to.inFixed != nil:
+		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none")
+	}
+	return &deltalake.OverwriteOptions{Where: to.inFixed, Dynamic: to.dynamic}, nil
 }
 
 // names returns the columns that a query's are for, in its order.
@@ -465,8 +484,8 @@ func (to *target) clauses(p *parser, s *Session) (err error) {
 	}
 }
 
-// partition reads (day = '2026-01-31', shop): of a column with a value the partition is
-// replaced, of one without those that new rows fall into.
+// partition reads (day = '2026-01-31', shop): all new rows get the values that it has,
+// and the query supplies the other columns.
 func (to *target) partition(p *parser, s *Session) error {
 	if err := p.need("("); err != nil {
 		return err
@@ -497,24 +516,20 @@ func (to *target) partition(p *parser, s *Session) error {
 			}
 			e = e.With(map[string]column.Scalar{"value": column.TextOf(value)})
 			e.Text = name + " = " + literal(value) // for the table's history alone
-			if to.where != nil {
-				e = deltalake.And(to.where, e)
+			if to.inFixed != nil {
+				e = deltalake.And(to.inFixed, e)
 			}
-			to.where = e
+			to.inFixed = e
 		} else {
 			to.dynamic = true
 		}
 		if p.is(")") {
-			break
+			return nil
 		}
 		if err := p.need(","); err != nil {
 			return err
 		}
 	}
-	if to.dynamic && to.where != nil {
-		return errors.New("PARTITION has values for some columns and none for others: say all of them, or none")
-	}
-	return nil
 }
 
 // distinct refuses a query two of whose columns have one name, where they get names in the lake.

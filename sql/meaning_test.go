@@ -1,0 +1,45 @@
+package sql
+
+import (
+	"strings"
+	"testing"
+)
+
+// A meaning is what a statement does to a table that was just set up.
+type meaning struct {
+	statement string
+	rows      string // of the table afterwards
+	refusal   string // part of the error; "" if it succeeds
+}
+
+func checkMeanings(t *testing.T, setup, query string, cases []meaning) {
+	t.Helper()
+	for _, tt := range cases {
+		s := begin(t, Options{Lake: t.TempDir()})
+		ask(t, s, setup)
+		err := s.Run(t.Context(), tt.statement, &record{})
+		if (err == nil) != (tt.refusal == "") || err != nil && !strings.Contains(err.Error(), tt.refusal) {
+			t.Errorf("%s\nerror %v, want %q", tt.statement, err, tt.refusal)
+		}
+		if got := strings.Join(ask(t, s, query), " "); got != tt.rows {
+			t.Errorf("%s\nleaves %s\nwant   %s", tt.statement, got, tt.rows)
+		}
+	}
+}
+
+// INSERT INTO appends, with PARTITION too, as in Spark and Hive.
+func TestInsertPartition(t *testing.T) {
+	const before = "1ax 2ay 3bx"
+	checkMeanings(t, "create table t (n int, shop string, till string) partitioned by (shop, till); insert into t values (1, 'a', 'x'), (2, 'a', 'y'), (3, 'b', 'x')",
+		"select n || shop || till from t order by n", []meaning{
+			{"insert into t partition (shop = 'a', till = 'x') values (9)", before + " 9ax", ""},
+			{"insert into t partition (shop = 'a') values (9, 'y')", before + " 9ay", ""},
+			{"insert into t partition (shop = 'a', till) values (9, 'x')", before + " 9ax", ""},
+			{"insert into t partition (shop, till) values (9, 'b', 'x')", before + " 9bx", ""},
+			{"insert overwrite t partition (shop = 'a') values (9, 'x')", "3bx 9ax", ""},
+			{"insert overwrite t partition (shop, till) values (9, 'a', 'x')", "2ay 3bx 9ax", ""},
+			{"insert into t replace where shop = 'b' values (9, 'b', 'y')", "1ax 2ay 9by", ""},
+			{"insert into t partition (shop = 'a') replace where till = 'x' values (9, 'x')", before, "cannot be combined"},
+			{"insert overwrite t partition (shop = 'a', till) values (9, 'x')", before, "say all of them, or none"},
+		})
+}
