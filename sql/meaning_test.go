@@ -43,3 +43,16 @@ func TestInsertPartition(t *testing.T) {
 			{"insert overwrite t partition (shop = 'a', till) values (9, 'x')", before, "say all of them, or none"},
 		})
 }
+
+// A comment means nothing, wherever it stands.
+func TestCommentsInChanges(t *testing.T) {
+	checkMeanings(t, "create table t (id int, -- the key\n n int /* pieces, or (none */); insert into t values (1, 10), (2, 30)",
+		"select id || ':' || n from t order by id", []meaning{
+			{"delete from t where n < 20 -- 25\n and id > 0", "2:30", ""},
+			{"update t set n = n /* was /* nested */ */ + 1 -- 5\n + 1 where id = 1", "1:12 2:30", ""},
+			{"update t set n = 1 -/**/-2 where '--' <> '/*'", "1:3 2:3", ""},
+			{"merge into t using (select 2 as id) s on t.id = -- 1\n s.id when matched then update set n = 7 -- 1\n * 2", "1:10 2:14", ""},
+			{"insert into t replace where n < 20 -- 25\n and id > 0 values (5, 5)", "2:30 5:5", ""},
+			{"alter table t add constraint small check (n < 40 -- 50\n); insert into t values (3, 60)", "1:10 2:30", "small"},
+		})
+}

@@ -144,14 +144,14 @@ func (p *parser) group() (string, error) {
 	if err := p.need("("); err != nil {
 		return "", err
 	}
-	from := p.peek().from
+	from := p.i
 	for depth := 1; ; {
 		switch t := p.take(); {
 		case t.is("("):
 			depth++
 		case t.is(")"):
 			if depth--; depth == 0 {
-				return p.src[from:t.from], nil
+				return p.source(p.toks[from : p.i-1]), nil
 			}
 		case t.kind == end:
 			return "", p.fault(")")
@@ -161,7 +161,7 @@ func (p *parser) group() (string, error) {
 
 // until returns the text up to the next of some words outside of parentheses and CASE … END, or the end.
 func (p *parser) until(words ...string) string {
-	from, to := p.peek().from, p.peek().from
+	from := p.i
 	for depth, cases := 0, 0; p.peek().kind != end; {
 		t := p.peek()
 		if depth == 0 && cases == 0 && slices.ContainsFunc(words, t.is) {
@@ -177,9 +177,26 @@ func (p *parser) until(words ...string) string {
 		case t.is("end") && !member:
 			cases = max(cases-1, 0)
 		}
-		to = p.take().to
+		p.take()
 	}
-	return p.src[from:to]
+	return p.source(p.toks[from:p.i])
+}
+
+// source returns the text of consecutive tokens with a space in place of each comment. The
+// parsers of expressions and column lists, which read it next, know no comments.
+func (p *parser) source(toks []token) string {
+	var b strings.Builder
+	for i, t := range toks {
+		if i > 0 {
+			gap := p.src[toks[i-1].to:t.from]
+			if strings.TrimSpace(gap) != "" {
+				gap = " "
+			}
+			b.WriteString(gap)
+		}
+		b.WriteString(p.src[t.from:t.to])
+	}
+	return b.String()
 }
 
 // some is until for what must not be left out.
