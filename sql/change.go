@@ -131,14 +131,13 @@ func (s *Session) changeRows(ctx context.Context, p *parser, t *deltalake.Table,
 func (s *Session) assignments(p *parser, words ...string) (map[string]*deltalake.Expr, error) {
 	set := map[string]*deltalake.Expr{}
 	for {
-		path, err := p.path()
+		name, err := s.rows.assigned(p)
 		if err != nil {
 			return nil, err
 		}
 		if err := p.need("="); err != nil {
 			return nil, err
 		}
-		name := path[len(path)-1]
 		for have := range set {
 			if strings.EqualFold(have, name) {
 				return nil, twice(name)

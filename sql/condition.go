@@ -44,6 +44,36 @@ next:
 	return 0
 }
 
+// assigned reads the column before the = of an assignment. Only the changed table may qualify it.
+func (c changing) assigned(p *parser) (string, error) {
+	var path []string
+	for len(path) == 0 || p.is(".") {
+		part, err := p.name("a column")
+		if err != nil {
+			return "", err
+		}
+		path = append(path, part)
+	}
+	last := len(path) - 1
+	if last == 0 {
+		return path[0], nil
+	}
+	isTable := func(name []string) bool {
+		return slices.EqualFunc(name, inLake(path[:last]), strings.EqualFold) || last == 1 && strings.EqualFold(backticks(path[0])+".", c.as)
+	}
+	nested := func(name string) bool {
+		i := c.schema.Index(name)
+		return i >= 0 && !c.schema.Fields[i].Type.Primitive()
+	}
+	if !nested(path[0]) && slices.ContainsFunc(c.names, isTable) {
+		return path[last], nil
+	}
+	if i := slices.IndexFunc(path[:last], nested); i >= 0 {
+		return "", fmt.Errorf("SET cannot assign %s, which is a field inside the column %s: assign the whole column", strings.Join(path, "."), path[i])
+	}
+	return "", fmt.Errorf("SET %s: %s is not the table that is changed: write SET %s", strings.Join(path, "."), strings.Join(path[:last], "."), path[last])
+}
+
 // knows refuses a column that an UPDATE or DELETE names and the table lacks, with the one that is meant.
 func (c changing) knows(e *deltalake.Expr) error {
 	if c.schema == nil || c.as != "" {

@@ -56,3 +56,19 @@ func TestCommentsInChanges(t *testing.T) {
 			{"alter table t add constraint small check (n < 40 -- 50\n); insert into t values (3, 60)", "1:10 2:30", "small"},
 		})
 }
+
+// SET writes the column that it names, or is refused.
+func TestQualifiedAssignments(t *testing.T) {
+	const merge = "merge into t as d using (select 1 as id) s on d.id = s.id when matched then update set "
+	checkMeanings(t, "create table t (id int, zip int, home struct<zip: int>); insert into t select 1, 2, {'zip': 3}",
+		"select zip || ' ' || home.zip from t", []meaning{
+			{"update t set t.zip = 9", "9 3", ""},
+			{"update t as d set D.zip = 9", "9 3", ""},
+			{merge + "d.zip = 9", "9 3", ""},
+			{"update t set home.zip = 9", "2 3", "a field inside the column home"},
+			{"update t set t.home.zip = 9", "2 3", "a field inside the column home"},
+			{merge + "d.home.zip = 9", "2 3", "a field inside the column home"},
+			{"update t set other.zip = 9", "2 3", "other is not the table that is changed"},
+			{merge + "s.zip = 9", "2 3", "s is not the table that is changed"},
+		})
+}
