@@ -72,3 +72,21 @@ func TestQualifiedAssignments(t *testing.T) {
 			{merge + "s.zip = 9", "2 3", "s is not the table that is changed"},
 		})
 }
+
+// A query has the same answer whether its rows lie in one file or in one file each.
+func TestPruningFollowsCasts(t *testing.T) {
+	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"noon": "2026-05-04 12:00:00"}})
+	const columns = " (seen timestamp, x double, price decimal(10, 4)); "
+	ask(t, s, "create table apart"+columns+"insert into apart values ('2026-05-04 07:00:00', 2, 1.2340); insert into apart values ('2026-05-04 19:00:01', 5, 7)")
+	ask(t, s, "create table together"+columns+"insert into together select * from apart")
+	for _, where := range []string{
+		"seen >= :noon::date", "seen >= cast('2026-05-04 12:00:00' as date)", "seen >= '2026-05-04 19:00:01.4'::timestamp_s",
+		"x = '1.6'::int", "price = '1.2341'::decimal",
+	} {
+		const count = "select count(*) from "
+		got, want := ask(t, s, count+"apart where "+where), ask(t, s, "with everything as materialized (from together) "+count+"everything where "+where)
+		if got[0] != want[0] || want[0] == "0" {
+			t.Errorf("where %s: %s rows, want %s, and more than 0", where, got[0], want[0])
+		}
+	}
+}

@@ -243,11 +243,27 @@ func (c *condition) constant(x any) (said, as string) {
 	case "CAST":
 		to, _ := node["type_expr"].(map[string]any)
 		as, _ = to["type_name"].(string)
-		if said, was := c.constant(node["child"]); was == "VARCHAR" && len(anyList(to["children"])) == 0 {
+		if said, was := c.constant(node["child"]); was == "VARCHAR" && len(anyList(to["children"])) == 0 && keepsValue(said, strings.ToUpper(as)) {
 			return said, strings.ToUpper(as)
 		}
 	}
 	return "", ""
+}
+
+// keepsValue reports whether casting a text to a type is known not to round or cut it. Only
+// then may files be left out by the text.
+func keepsValue(text, as string) bool {
+	switch as {
+	case "VARCHAR", "DOUBLE":
+		return true
+	case "INT", "INTEGER", "BIGINT":
+		return wholes.MatchString(text)
+	case "DATE":
+		return dates.MatchString(text)
+	case "TIMESTAMP", "TIMESTAMPTZ", "TIMESTAMP WITH TIME ZONE":
+		return moments.MatchString(text)
+	}
+	return false
 }
 
 // narrowed makes a table whose WHERE leaves out files a view of the others, under a name of its
