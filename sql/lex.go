@@ -239,3 +239,18 @@ func ident(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"
 
 // literal writes a text so that DuckDB takes it letter by letter.
 func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
+
+// OutsideStrings applies rewrite to a text whose string literals are replaced by numbered
+// stand-ins, and then puts the literals back as they were written.
+func OutsideStrings(src string, rewrite func(string) string) string {
+	var pairs []string
+	masked := rewritten(src, func(src string, t token) string {
+		if t.kind != text {
+			return src[t.from:t.to]
+		}
+		standIn := "'\x00" + strconv.Itoa(len(pairs)) + "'" // the protocols end a statement at a NUL
+		pairs = append(pairs, standIn, src[t.from:t.to])
+		return standIn
+	})
+	return strings.NewReplacer(pairs...).Replace(rewrite(masked))
+}

@@ -46,16 +46,20 @@ var spelling = []struct {
 // translate writes a question to the catalog as DuckDB reads it, and answers others as
 // they are.
 func (c *conn) translate(ctx context.Context, text string) (string, error) {
-	text = asksDatabase.ReplaceAllString(text, "'lake'")
-	text = asksVersion.ReplaceAllString(text, "'PostgreSQL "+serverVersion+" (Weir)'")
-	if !asksCatalog.MatchString(text) {
-		return text, nil
-	}
-	if err := c.fill(ctx); err != nil {
-		return "", err
-	}
-	for _, s := range spelling {
-		text = s.from.ReplaceAllString(text, s.to)
+	catalog := false
+	text = sql.OutsideStrings(text, func(text string) string {
+		text = asksDatabase.ReplaceAllString(text, "'lake'")
+		text = asksVersion.ReplaceAllString(text, "'PostgreSQL "+serverVersion+" (Weir)'")
+		catalog = asksCatalog.MatchString(text)
+		if catalog {
+			for _, s := range spelling {
+				text = s.from.ReplaceAllString(text, s.to)
+			}
+		}
+		return text
+	})
+	if catalog {
+		return text, c.fill(ctx)
 	}
 	return text, nil
 }

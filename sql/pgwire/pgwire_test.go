@@ -299,3 +299,19 @@ func TestBroken(t *testing.T) {
 		}
 	}
 }
+
+// Strings arrive as they were written, also where they look like questions to the catalog.
+func TestStringsAreNotRewritten(t *testing.T) {
+	c := connect(t, serve(t, 1))
+	for written, want := range map[string]string{
+		"'see pg_class and version()'":             "see pg_class and version()",
+		"$q$it's x::text in current_database()$q$": "it's x::text in current_database()",
+		"'information_schema.tables, ''0'' x'":     "information_schema.tables, '0' x",
+	} {
+		for _, from := range []string{"", " from pg_catalog.pg_namespace limit 1"} {
+			if got := ask[string](t, c, "select "+written+from); len(got) != 1 || got[0] != want {
+				t.Errorf("select %s%s gives %q, want %q", written, from, got, want)
+			}
+		}
+	}
+}
