@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -125,7 +124,7 @@ func TestWindowsAreTheirDefinition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for run := range testenv.Seeds(280) {
+	for run := range uint64(280) {
 		seed, first := run/2, run%2 == 1
 		r := rand.New(rand.NewPCG(seed, 13))
 		slide := time.Duration(1+r.IntN(20)) * time.Minute

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -384,7 +383,7 @@ func results(h *streamtest.Harness, op string) map[keyed][]string {
 // on disk.
 func TestFindIsItsDefinition(t *testing.T) {
 	patterns, matches := 0, 0
-	for seed := range testenv.Seeds(600) {
+	for seed := range uint64(600) {
 		r := rand.New(rand.NewPCG(seed, 17))
 		w := someWish(r)
 		p := w.pattern()

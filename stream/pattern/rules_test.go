@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -50,7 +49,7 @@ func findChanging(g *stream.Graph) error {
 // end, whatever it is replaced by: at any parallelism, over restarts and with all state on disk.
 func TestRulesChange(t *testing.T) {
 	matches, outlived := 0, 0
-	for seed := range testenv.Seeds(100) {
+	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 19))
 		options := []streamtest.Option{streamtest.Faults(seed), streamtest.Parallelism([]int{1, 4}[r.IntN(2)]), streamtest.Room(1 + r.IntN(9))}
 		if seed%3 == 0 {

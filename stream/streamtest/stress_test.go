@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/internal/failpoint"
-	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -135,7 +134,7 @@ func TestClusterFindsFaults(t *testing.T) {
 		return judge(func(t testing.TB) {
 			h := streamtest.New(t, build, nil)
 			feed(h)
-			for seed := range testenv.Seeds(200) {
+			for seed := range uint64(200) {
 				h.Stress(seed, 10)
 			}
 		})
