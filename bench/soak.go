@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -83,7 +84,7 @@ func (v *visitor) OnTimer(ctx stream.Context[visit], _ string, _ time.Time) {
 func soakJobs(rate float64, from time.Time) map[string]local.Build {
 	sales := func(g *stream.Graph) stream.Stream[sale] {
 		make := func(i int64) sale {
-			at := from.Add(time.Duration(float64(i) / rate * float64(time.Second)))
+			at := from.Add(time.Duration(float64(i) / rate * float64(time.Second))).Truncate(time.Microsecond) // as a table holds it
 			return sale{Shop: i % 50, Visitor: i / 20, Cents: 100 + i%977, At: at}
 		}
 		return stream.Read(g, "sales", gen.Sequence(gen.Forever, make, gen.Rate(rate)),
@@ -132,7 +133,15 @@ func Soak(ctx context.Context, o SoakOptions, tell func(SoakSample)) (err error)
 	began, next := wall.Monotonic(), o.Every
 	over, stop := context.WithTimeout(ctx, o.For)
 	defer stop()
+	var restarted error
 	err = c.Wait(over, 100*time.Millisecond, func(infos []jobmanager.Info) {
+		for _, i := range infos {
+			if i.Restarts > 0 {
+				restarted = fmt.Errorf("bench: job %s of the soak restarted: %s", i.Pipeline, i.Reason)
+				stop()
+				return
+			}
+		}
 		at := wall.Monotonic() - began
 		if at < next {
 			return
@@ -153,6 +162,9 @@ func Soak(ctx context.Context, o SoakOptions, tell func(SoakSample)) (err error)
 		s.measure(dir)
 		tell(s)
 	})
+	if restarted != nil {
+		return restarted
+	}
 	if over.Err() != nil && ctx.Err() == nil {
 		return nil
 	}
