@@ -24,7 +24,7 @@ install() {
 		flock 9
 		current && exit 0
 		echo "lint.sh: building staticcheck $VERSION" >&2
-		cd "$root/.real" && GOBIN="$root/.real/bin" GOFLAGS= go install "honnef.co/go/tools/cmd/staticcheck@$VERSION" >&2
+		cd "$root/.real" && GOBIN="$root/.real/bin" GOFLAGS='' go install "honnef.co/go/tools/cmd/staticcheck@$VERSION" >&2
 	) 9>"$root/.real/lint.lock" || { echo "lint.sh: staticcheck $VERSION was not built" >&2; exit 1; }
 }
 

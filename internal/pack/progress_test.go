@@ -1,7 +1,6 @@
 package pack
 
 import (
-	"io"
 	"slices"
 	"testing"
 )
@@ -15,7 +14,7 @@ func TestCompileProgress(t *testing.T) {
 		var got [][2]int
 		f := &lineFilter{take: compileProgress(make([]goPackage, 5), func(compiled, linked int) { got = append(got, [2]int{compiled, linked}) })}
 		for piece := range slices.Chunk([]byte(output), size) {
-			io.WriteString(f, string(piece))
+			f.Write(piece)
 		}
 		if want := [][2]int{{1, 5}, {2, 5}}; !slices.Equal(got, want) || f.String() != diagnostics {
 			t.Fatalf("writes of %d bytes: progress %v, want %v; kept %q, want %q", size, got, want, f, diagnostics)
