@@ -97,7 +97,7 @@ is running, it is upgraded and keeps its state. A job that fails while starting 
 	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "number of consecutive aborted checkpoints that do not fail the job; 0 means any number")
 	f.IntVar(&o.Retain, "retained-checkpoints", 2, "number of completed checkpoints to keep; older ones are deleted once a minute")
 	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep the checkpoints when the job is cancelled")
-	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "maximum number of restarts after failures; 0 means no limit and -1 means none")
+	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "maximum number of restarts after failures; 0 allows any number, and -1 allows no restart")
 	f.StringVar((*string)(&o.Restart.Strategy), "restart-strategy", "", "restart strategy: exponential-delay, fixed-delay, failure-rate or none (default exponential-delay)")
 	f.DurationVar(&o.Restart.Delay, "restart-delay", 0, "delay before a restart; with exponential-delay, the initial delay (default 1s)")
 	f.DurationVar(&o.Restart.MaxDelay, "restart-max-delay", 0, "maximum delay of exponential-delay (default 1m)")

@@ -17,8 +17,11 @@ import (
 func (c *client) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: "Manage access tokens and roles",
-		Long: `A token gives a user one of four roles. A viewer can see everything. An operator can also stop and
-rescale jobs and drain nodes. A submitter can also run jobs. An admin can do everything.`,
+		Long: `A token gives a user one of four roles. A viewer can see everything except the audit log and
+samples of rows.
+
+An operator can also stop and rescale jobs and drain nodes. A submitter can also run jobs. An
+admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,
 	}
