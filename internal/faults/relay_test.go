@@ -270,6 +270,7 @@ func (x relay) run(t *testing.T) {
 			ask(t, http.MethodPost, of("WEIR_OPENSEARCH")+"/numbers/_refresh", "")
 			return ask(t, http.MethodGet, of("WEIR_OPENSEARCH")+"/numbers/_count", "") > rows
 		})
+		r.rest() // a weir that has only just started does not handle signals yet
 		r.interrupt()
 		r = storm(w.startWith(flows[1:]), flows[1:])
 	} else {

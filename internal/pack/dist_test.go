@@ -47,7 +47,7 @@ func TestReleaseArchive(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
 		w := &weirCLI{t: t, bin: link, dir: writeFiles(t, map[string]string{
 			"in/1.jsonl": "{\"n\": 1}\n{\"n\": 41}\n",
-			"sum.yaml":   "flow: sum\nsource:\n  files: {path: in, fields: {n: long}}\nsink:\n  delta: {table: gold/numbers}\n",
+			"sum.yaml":   "flow: sum\nsource:\n  files: {path: in, fields: {n: long}}\nsteps: [{select: {n: n}}]\nsink:\n  delta: {table: gold/numbers}\n",
 		})}
 		if out := w.must("version"); !strings.HasPrefix(out, "weir "+version+" ") {
 			t.Errorf("weir version says %q", out)
