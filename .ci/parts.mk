@@ -5,7 +5,7 @@
 CI_PARTS := plugins faults-quick race compat postgres readers
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
-ALL_PARTS := full-size scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
+ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
 	interop-1 interop-2 interop-3 interop-4 spark airflow deploy kafka stores servers databases real-kills relays edge metastore speed
 
 FUZZTIME ?= 10s
@@ -39,9 +39,10 @@ test-plugins: packs ## Go jobs are built as plugins, from this module and from o
 test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, with their negative controls
 	$(PART) -parallel 3
 
-CONCURRENT := ./actors/... ./state/... ./stream/... ./jobmanager/... ./taskmanager/... ./local/... ./checkpoint/... ./connectors/... \
-	./internal/clock/... ./internal/codec/... ./internal/control/... ./internal/objstore/... ./internal/minicluster/... ./internal/queue/... \
-	./internal/broker/... ./internal/inbox/... ./cluster/... ./schedule/...
+CONCURRENT := ./local/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
+	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
+	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./internal/broker/... \
+	./internal/inbox/...
 RACE = $(TEST) -race -tags invariants,pebblegozstd -short -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
 	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)
@@ -60,6 +61,10 @@ test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and compute
 
 test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes
 	$(TEST) -timeout 30m -p $(TEST_PACKAGES) $(WAITING) ./...
+
+test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
+	$(RACE) ./actors/subtask/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./internal/minicluster/... \
+		./schedule/airflow ./schedule/calendar
 
 test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers
 	$(PART)
@@ -149,7 +154,7 @@ test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their siz
 
 # Groups of parts
 
-race: test-race
+race: test-race test-race-rest
 sim: test-sim
 fuzz: test-fuzz
 
