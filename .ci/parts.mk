@@ -63,7 +63,7 @@ test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short:
 	$(TEST) -timeout 30m -p $(TEST_PACKAGES) $(WAITING) ./...
 
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
-	$(RACE) ./actors/subtask/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./internal/minicluster/... \
+	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./internal/minicluster/... \
 		./schedule/airflow ./schedule/calendar
 
 test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers
