@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,9 +71,25 @@ func (c *Cluster) share(ctx context.Context, kept string) error {
 		return err
 	}
 	defer f.Close()
-	err = c.store.PutIfAbsent(ctx, sharedPacks+filepath.Base(kept), f, -1)
-	if errors.Is(err, objstore.ErrExists) {
-		err = nil
-	}
+	err = putByChecksum(ctx, c.store, sharedPacks+filepath.Base(kept), f, -1)
 	return errors.Join(err, shareWeirs(ctx, c.store, c.opts.plugins()))
+}
+
+// putByChecksum stores an object whose key is the checksum of its content, unless it is there.
+// It looks first, because a server that refuses a second copy may reset the connection while
+// the body is still being sent, and then its answer is lost.
+func putByChecksum(ctx context.Context, store objstore.Store, key string, body io.Reader, size int64) error {
+	if _, err := store.Stat(ctx, key); err == nil {
+		return nil
+	}
+	err := store.PutIfAbsent(ctx, key, body, size)
+	if errors.Is(err, objstore.ErrAmbiguous) {
+		if _, again := store.Stat(ctx, key); again == nil {
+			return nil
+		}
+	}
+	if errors.Is(err, objstore.ErrExists) {
+		return nil
+	}
+	return err
 }

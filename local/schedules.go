@@ -327,7 +327,7 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	for name, text := range d.Files {
 		sum := sha256.Sum256([]byte(text))
 		hash := hex.EncodeToString(sum[:])
-		if err := c.store.PutIfAbsent(ctx, process.TaskFiles+hash, strings.NewReader(text), int64(len(text))); err != nil && !errors.Is(err, objstore.ErrExists) {
+		if err := putByChecksum(ctx, c.store, process.TaskFiles+hash, strings.NewReader(text), int64(len(text))); err != nil {
 			return fmt.Errorf("file %s: %w", name, err)
 		}
 		d.Files[name] = hash

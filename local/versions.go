@@ -92,16 +92,11 @@ const sharedWeirs = "cluster/weir/"
 func shareWeirs(ctx context.Context, store objstore.Store, dir string) error {
 	kept, err := pack.KeptWeirs(dir)
 	for sum, exe := range kept {
-		if _, serr := store.Stat(ctx, sharedWeirs+sum); serr == nil {
-			continue
-		}
 		f, oerr := os.Open(exe)
 		if oerr != nil {
 			return errors.Join(err, oerr)
 		}
-		if perr := errors.Join(store.PutIfAbsent(ctx, sharedWeirs+sum, f, -1), f.Close()); !errors.Is(perr, objstore.ErrExists) {
-			err = errors.Join(err, perr)
-		}
+		err = errors.Join(err, putByChecksum(ctx, store, sharedWeirs+sum, f, -1), f.Close())
 	}
 	return err
 }
