@@ -4,9 +4,11 @@
 # Every commit runs these, after make lint and make test.
 CI_PARTS := plugins faults-quick race compat postgres readers
 
+INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
+
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
-	interop-1 interop-2 interop-3 interop-4 spark airflow deploy kafka stores servers databases real-kills relays edge metastore speed
+	$(INTEROP) spark airflow deploy kafka stores servers databases real-kills relays edge metastore speed
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -103,8 +105,8 @@ test-fuzz: ## every fuzz target for FUZZTIME (default 10s); a failing input is k
 		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) ./$$p || failed="$$failed $$p.$$f"; done; \
 	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
 
-test-interop-1 test-interop-2 test-interop-3 test-interop-4: test-interop-%:
-	$(SPARK) WEIR_INTEROP_SEED=$$((50 * $* - 49)) WEIR_INTEROP_HISTORIES=50 $(TEST) -timeout 60m -v -run '^TestHistories$$' ./deltalake
+$(INTEROP:%=test-%): test-interop-%:
+	$(SPARK) WEIR_INTEROP_SEED=$$((40 * $* - 39)) WEIR_INTEROP_HISTORIES=40 $(TEST) -timeout 60m -v -run '^TestHistories$$' ./deltalake
 
 test-spark: build ## Spark on Weir's tables and metastore, and the lakehouse example
 	$(SPARK) $(PART)
@@ -164,8 +166,8 @@ faults: ## all fault tests but those of faults-cluster, at full size
 faults-cluster: ## test-storm and test-linearizable
 	@.ci/parts storm linearizable
 
-test-interop: ## 200 random histories written in turn by Weir, delta-rs and Spark, as test-interop-1 to test-interop-4
-	@.ci/parts interop-1 interop-2 interop-3 interop-4
+test-interop: ## 200 random histories written in turn by Weir, delta-rs and Spark, as test-interop-1 to test-interop-5
+	@.ci/parts $(INTEROP)
 
 test-real: ## all parts with real brokers, databases, stores and other servers
 	@.ci/parts postgres kafka stores servers databases real-kills relays edge metastore
