@@ -9,13 +9,15 @@ DIST_DIR  ?= dist
 BENCH_DIR ?= bin/bench
 TEST       = $(GO) run ./internal/testenv/run
 # Packages that are tested at once. Many tests mostly wait, so this is more than the number of cores.
-TEST_PACKAGES ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+TEST_PACKAGES ?= $(shell echo $$((2 + $$(getconf _NPROCESSORS_ONLN))))
 # These wait longest, so they start first.
 WAITING   := ./local ./cmd/weir ./bench ./internal/faults
+# The tests allocate much and keep little, so they collect garbage as rarely as weir itself does.
+EVERY_PACKAGE = -p $(TEST_PACKAGES) -exec 'env GOGC=400' $(WAITING) ./...
 JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
-# -w leaves out debug information, which is a sixth of the size and half of the link time. For a debugger: make LDFLAGS_GO=
+# -w leaves out debug information, which is a sixth of the size. For a debugger: make LDFLAGS_GO=
 LDFLAGS_GO ?= -w
 SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
 	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.json' -o -name '*.py' -o -name '*.sql' \) \
@@ -66,7 +68,7 @@ cluster: tools bin/weir ## three job managers, three task managers, a broker and
 	@deploy/cluster.sh start
 
 test: build $(BIN)/faults.wj ## the tests of every package, and the built weir under kill -9 (needs Go and a C compiler)
-	@$(TEST) -short -p $(TEST_PACKAGES) $(WAITING) ./...
+	@$(TEST) -short $(EVERY_PACKAGE)
 
 include .ci/parts.mk
 

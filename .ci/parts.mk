@@ -62,7 +62,7 @@ test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and compute
 # Parts of make test-all
 
 test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes
-	$(TEST) -timeout 30m -p $(TEST_PACKAGES) $(WAITING) ./...
+	$(TEST) -timeout 30m $(EVERY_PACKAGE)
 
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
 	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./internal/minicluster/... \
