@@ -12,8 +12,7 @@ TEST       = $(GO) run ./internal/testenv/run
 TEST_PACKAGES ?= $(shell echo $$((2 + $$(getconf _NPROCESSORS_ONLN))))
 # These wait longest, so they start first.
 WAITING   := ./local ./cmd/weir ./bench ./internal/faults
-# The tests allocate much and keep little, so they collect garbage as rarely as weir itself does.
-EVERY_PACKAGE = -p $(TEST_PACKAGES) -exec 'env GOGC=400' $(WAITING) ./...
+EVERY_PACKAGE = -p $(TEST_PACKAGES) $(WAITING) ./...
 JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
