@@ -19,6 +19,16 @@ name=postgres
 process=postgres
 # shellcheck source=deploy/real/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+# PostgreSQL refuses root. A function in place of the array would be a shell in the background, whose pid is not the server's.
+own=()
+[ "$(id -u)" != 0 ] || own=(setpriv --reuid=65534 --regid=65534 --clear-groups)
+# That user cannot enter a checkout below a private folder such as /root. The server then lives elsewhere.
+if ! "${own[@]}" test -x "$root"; then
+	real=/var/cache/weir-real
+	dir=${WEIR_SERVER_DIR:-$real/$name/s-$port}
+	umask 022
+fi
 bin=$real/postgres/$VERSION/bin
 
 install() {
@@ -27,18 +37,14 @@ install() {
 	alone "fetching PostgreSQL $VERSION" micromamba create -y -q -p "$real/postgres/$VERSION" -c conda-forge "postgresql=$VERSION"
 }
 
-# PostgreSQL refuses root. A function in place of the array would be a shell in the background, whose pid is not the server's.
-own=()
-[ "$(id -u)" != 0 ] || own=(setpriv --reuid=65534 --regid=65534 --clear-groups)
-
 spawn() {
+	cd "$dir/data"
 	if [ ! -s "$dir/data/PG_VERSION" ]; then
 		[ "$(id -u)" != 0 ] || chown 65534 "$dir/data"
 		chmod 700 "$dir/data"
 		"${own[@]}" "$bin/initdb" -D "$dir/data" -U postgres -A trust -E UTF8 --locale=C.UTF-8 -N >/dev/null
 		printf '%s\n' "listen_addresses='127.0.0.1'" "port=$port" "unix_socket_directories=''" wal_level=logical max_wal_size=256MB >>"$dir/data/postgresql.conf"
 	fi
-	cd "$dir/data"
 	"${own[@]}" nohup setsid "$bin/postgres" -D "$dir/data" >>"$dir/log" 2>&1 8>&- </dev/null &
 	echo $!
 }
