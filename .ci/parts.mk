@@ -8,7 +8,8 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
-	$(INTEROP) spark airflow deploy kafka stores servers databases real-kills relays edge metastore speed
+	$(INTEROP) spark airflow deploy kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
+	real-kills relays edge metastore speed
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -53,8 +54,9 @@ test-race: ## the concurrent packages under the race detector, with the checks o
 test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
 	@for check in ../shared/compat/*/check.sh; do [ ! -e "$$check" ] || bash "$$check" . || exit; done
 
-test-postgres: ## the PostgreSQL source and sink on a real server
-	$(WITH) postgres -- $(PART)
+# One package at a time, because both kill the server.
+test-postgres: ## the PostgreSQL source and sink on a real server, and a few random histories of change data capture
+	$(WITH) postgres -- $(PART) -p 1
 
 test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and computes
 	$(PART)
@@ -137,6 +139,16 @@ test-databases: build ## MySQL and MariaDB connectors, and change data capture f
 	$(WITH) mysql mariadb -- $(PART)
 	for database in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$database || exit; done
 
+CDC = WEIR_CDC_HISTORIES=$${WEIR_CDC_HISTORIES:-200} WEIR_CDC_PARALLEL=$${WEIR_CDC_PARALLEL:-8}
+test-cdc-postgres: build ## 200 random histories of change data capture from PostgreSQL
+	$(CDC) $(WITH) postgres -- $(PART) -v
+
+test-cdc-mysql: build ## 200 random histories of change data capture from MySQL
+	$(CDC) $(WITH) mysql -- $(PART) -v
+
+test-cdc-mariadb: build ## 200 random histories of change data capture from MariaDB
+	$(CDC) $(WITH) mariadb -- $(PART) -v
+
 test-real-kills: $(BIN)/faults.wj ## kills of Weir, Apache Kafka and an S3 server, also judged by Spark
 	$(SPARK) $(PART) -v
 
@@ -170,4 +182,4 @@ test-interop: ## 200 random histories written in turn by Weir, delta-rs and Spar
 	@.ci/parts $(INTEROP)
 
 test-real: ## all parts with real brokers, databases, stores and other servers
-	@.ci/parts postgres kafka stores servers databases real-kills relays edge metastore
+	@.ci/parts postgres kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb real-kills relays edge metastore
