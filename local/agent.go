@@ -80,7 +80,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	if err := absolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
 	}
-	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide,
+	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,
 		Env: []string{"WEIR_LAKE=" + lake}, API: opts.asked, User: opts.taskUser, Log: opts.Log}); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}

@@ -62,7 +62,7 @@ func (c *Cluster) schedule() {
 	users := c.Tokens(c.opts.Secret)
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
-		Tell: c.tell, May: mayRun(users), Pass: passes(users),
+		Tell: c.tell, May: mayRun(users), Pass: passes(users), Signers: c.opts.Signers,
 		Append: func(entry []byte) (any, error) {
 			if c.level() < control.Schedules {
 				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
@@ -312,6 +312,9 @@ func (l lakeLook) File(ctx context.Context, pattern string) (newest time.Time, e
 
 // SubmitDAG adds a DAG, or replaces the one of its name. Its files and packs are kept first.
 func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) error {
+	if err := verifyDAG(&d, c.opts.Signers); err != nil {
+		return err
+	}
 	if err := d.Check(); err != nil {
 		return err
 	}

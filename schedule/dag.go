@@ -19,6 +19,10 @@ type DAG struct {
 	// Files are what the processes of tasks find in their folder: text by name when a DAG is
 	// submitted, the hash of that text once it is kept.
 	Files map[string]string `json:"files,omitempty"`
+	// SignedBy names the key that made Signature, which covers the bytes of Signed. A job manager verifies the
+	// signature when the DAG is submitted, and keeps only the name.
+	SignedBy  string `json:"signed_by,omitempty"`
+	Signature []byte `json:"signature,omitempty"`
 }
 
 // A Schedule says when runs begin. The zero value: when somebody says so.

@@ -2,9 +2,12 @@ package schedule
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/secret"
 )
 
 var reference = regexp.MustCompile(`\$\{([^}]*)\}`)
@@ -17,14 +20,36 @@ type Values struct {
 	Run        string
 	Start, End time.Time // in the DAG's zone
 	Parameters map[string]string
+	Given      map[string]string // those of Parameters that came with the run: they are data, and name no secrets
 }
 
 // Day is the date on which the run's interval began.
 func (v *Values) Day() string { return v.Start.Format(time.DateOnly) }
 
-// Expand returns text with values for what it names. A secret's name stays: the node that
-// needs the value looks it up.
+// Expand returns text with values for what it names. A secret's name stays.
 func (v *Values) Expand(text string) string {
+	return v.expand(text, func(data string) string { return data })
+}
+
+// ExpandForNode is Expand for a text whose secrets a node looks up afterwards. The node finds only those that
+// the DAG names, whatever the parameters of the run contain.
+func (v *Values) ExpandForNode(text string) string {
+	if plain := v.Expand(text); !secret.Refers(plain) {
+		return plain
+	}
+	return v.expand(text, secret.LiteralPart)
+}
+
+// ParametersForNode returns all parameters as ExpandForNode would give each.
+func (v *Values) ParametersForNode() map[string]string {
+	all := maps.Clone(v.Parameters)
+	for name, data := range v.Given {
+		all[name] = secret.Literal(data)
+	}
+	return all
+}
+
+func (v *Values) expand(text string, literal func(data string) string) string {
 	return reference.ReplaceAllStringFunc(text, func(ref string) string {
 		switch name := ref[2 : len(ref)-1]; name {
 		case "run:day":
@@ -36,10 +61,13 @@ func (v *Values) Expand(text string) string {
 		case "run:id":
 			return v.Run
 		default:
+			if data, ok := v.Given[name]; ok {
+				return literal(data)
+			}
 			if p, ok := v.Parameters[name]; ok {
 				return p
 			}
-			if strings.HasPrefix(name, "secret:") || strings.HasPrefix(name, "env:") {
+			if ref == text && (strings.HasPrefix(name, "secret:") || strings.HasPrefix(name, "env:")) {
 				return name
 			}
 			return ref

@@ -98,6 +98,7 @@ func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, erro
 
 func (c *client) dagSubmitCommand() *cobra.Command {
 	var r dagReader
+	var keyFile string
 	cmd := &cobra.Command{
 		Use: "submit FILE...", Short: "Add DAGs to the cluster, or replace them", Args: cobra.MinimumNArgs(1),
 		Long: `Submits the DAGs in YAML files or Airflow files (.py), together with the scripts, SQL files and jobs
@@ -112,7 +113,7 @@ that they use. A DAG replaces an existing one of the same name.`,
 					return err
 				}
 				for i := range all {
-					if err := c.submitDAG(cmd.Context(), cmd.ErrOrStderr(), &all[i], filepath.Dir(path)); err != nil {
+					if err := c.submitDAG(cmd.Context(), cmd.ErrOrStderr(), &all[i], filepath.Dir(path), keyFile); err != nil {
 						return err
 					}
 					names = append(names, all[i].Name)
@@ -122,11 +123,15 @@ that they use. A DAG replaces an existing one of the same name.`,
 		},
 	}
 	r.flags(cmd)
+	cmd.Flags().StringVar(&keyFile, "sign", "", "sign the DAGs, and the jobs that are built for them, with the private key in this file, created by weir key new")
 	return cmd
 }
 
 // submitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
-func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, dir string) error {
+func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, dir, keyFile string) error {
+	if err := signDAG(d, keyFile); err != nil {
+		return err
+	}
 	for i := range d.Tasks {
 		j := d.Tasks[i].Job
 		if j == nil {
@@ -136,7 +141,7 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 		if !filepath.IsAbs(at) {
 			at = filepath.Join(dir, at)
 		}
-		kept, err := c.upload(ctx, said, at)
+		kept, err := c.upload(ctx, said, at, keyFile)
 		if err != nil {
 			return fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
 		}
@@ -146,8 +151,8 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 }
 
 // upload builds a pack where a folder or a flow is named, and uploads it.
-func (c *client) upload(ctx context.Context, said io.Writer, job string) (string, error) {
-	path, remove, err := packOf(ctx, said, job)
+func (c *client) upload(ctx context.Context, said io.Writer, job, keyFile string) (string, error) {
+	path, remove, err := signedPackOf(ctx, said, job, keyFile)
 	if errors.As(err, new(wrongKindError)) {
 		return "", err
 	}

@@ -10,14 +10,14 @@ import (
 
 func keyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "key", Short: "Manage the keys that sign packs",
-		Long:    `A cluster whose job managers have --signers runs only packs that were signed with one of those keys.`,
+		Use: "key", Short: "Manage the keys that sign packs and DAGs",
+		Long:    `A cluster whose job managers have --signers runs only packs and DAGs that were signed with one of those keys.`,
 		Example: `  weir key new release.key`,
 	}
 	cmd.AddCommand(&cobra.Command{
 		Use: "new FILE", Short: "Create a signing key and print its public key", Args: cobra.ExactArgs(1),
-		Long: `Writes a new private key to FILE, for use with weir build --sign, and prints the public key. Pass
-the public key to the job managers with --signers. Keep FILE private.`,
+		Long: `Writes a new private key to FILE, for use with weir build --sign and weir dag submit --sign, and prints
+the public key. Pass the public key to the job managers with --signers. Keep FILE private.`,
 		Example: `  weir key new release.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := pack.NewKey(args[0])

@@ -228,6 +228,11 @@ func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info
 
 // packOf returns the path of a pack, building it where a folder or a flow is named.
 func packOf(ctx context.Context, said io.Writer, arg string) (path string, remove func(), err error) {
+	return signedPackOf(ctx, said, arg, "")
+}
+
+// signedPackOf is packOf that signs what it builds with the key in a file, if one is named.
+func signedPackOf(ctx context.Context, said io.Writer, arg, keyFile string) (path string, remove func(), err error) {
 	st, err := os.Stat(arg)
 	if err != nil {
 		return "", nil, err
@@ -244,13 +249,13 @@ func packOf(ctx context.Context, said io.Writer, arg string) (path string, remov
 		return "", nil, err
 	}
 	if isFlow(arg) {
-		if err := packFlow(arg, tmp.Name(), ""); err != nil {
+		if err := packFlow(arg, tmp.Name(), keyFile); err != nil {
 			remove()
 			return "", nil, err
 		}
 		return tmp.Name(), remove, nil
 	}
-	built, err := buildPack(ctx, said, pack.BuildOptions{Dir: arg, Out: tmp.Name()})
+	built, err := buildPack(ctx, said, pack.BuildOptions{Dir: arg, Out: tmp.Name(), Sign: keyFile})
 	if err != nil {
 		remove()
 		return "", nil, err

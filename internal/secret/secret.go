@@ -26,7 +26,7 @@ const leastLength = 4
 // reference is what stands for a value, and within one that which stands for a part of it.
 var (
 	reference = regexp.MustCompile(`^(secret|env):([A-Za-z0-9_][A-Za-z0-9_.-]*)(\??)$`)
-	within    = regexp.MustCompile(`\$\{((?:secret|env):[A-Za-z0-9_][A-Za-z0-9_.-]*\??)\}`)
+	within    = regexp.MustCompile(`\$\{((?:secret|env):[A-Za-z0-9_][A-Za-z0-9_.-]*\??|secret:)\}`)
 )
 
 // A Store knows the secrets of this process: secret:NAME is the file NAME in a folder,
@@ -50,11 +50,15 @@ func (s *Store) Reveal(text string) (string, error) {
 	m := reference.FindStringSubmatch(text)
 	if m == nil {
 		var errs []error
-		return within.ReplaceAllStringFunc(text, func(ref string) string {
+		text = within.ReplaceAllStringFunc(text, func(ref string) string {
+			if ref == separator {
+				return ""
+			}
 			value, err := s.Reveal(ref[2 : len(ref)-1])
 			errs = append(errs, err)
 			return value
-		}), errors.Join(errs...)
+		})
+		return text, errors.Join(errs...)
 	}
 	var value string
 	if m[1] == "env" {
@@ -108,14 +112,36 @@ func (s *Store) learn(value, ref string) {
 // Replacer puts names in place of values, however they are written. known has the names by value.
 func Replacer(known map[string]string) *strings.Replacer {
 	var pairs []string
-	// A value that has another one in it goes first.
-	for _, v := range slices.SortedFunc(maps.Keys(known), func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) }) {
-		quoted := strconv.Quote(v)
-		for _, written := range []string{v, quoted[1 : len(quoted)-1], url.QueryEscape(v), url.PathEscape(v)} {
-			pairs = append(pairs, written, known[v])
-		}
+	for _, x := range spellingsOf(known) {
+		pairs = append(pairs, x.text, x.ref)
 	}
 	return strings.NewReplacer(pairs...)
+}
+
+// A spelling is one way in which the value of a secret appears in a text.
+type spelling struct{ text, ref, form string }
+
+// spellingsOf returns all spellings of the values in known. A value that contains another one comes first.
+func spellingsOf(known map[string]string) (all []spelling) {
+	for _, v := range slices.SortedFunc(maps.Keys(known), func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) }) {
+		for _, form := range []string{"", "|quoted", "|query", "|path"} {
+			all = append(all, spelling{spell(v, form), known[v], form})
+		}
+	}
+	return all
+}
+
+func spell(value, form string) string {
+	switch form {
+	case "|quoted":
+		quoted := strconv.Quote(value)
+		return quoted[1 : len(quoted)-1]
+	case "|query":
+		return url.QueryEscape(value)
+	case "|path":
+		return url.PathEscape(value)
+	}
+	return value
 }
 
 // Hide returns text with names in place of the values that were looked up.

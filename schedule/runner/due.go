@@ -238,7 +238,7 @@ func (s *step) job(b *book.State, run *book.Run, def *schedule.Task, of book.Of,
 	j := *def.Job
 	j.Parameters = map[string]string{}
 	for k, text := range def.Job.Parameters {
-		j.Parameters[k] = v.Expand(text)
+		j.Parameters[k] = v.ExpandForNode(text)
 	}
 	if j.Name == "" {
 		j.Name = strings.ReplaceAll(run.DAG+"-"+def.Name, ".", "-")

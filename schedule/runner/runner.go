@@ -31,6 +31,8 @@ type Options struct {
 	Lease  time.Duration                                           // after which a node that is gone has stopped its processes; 8s
 	Clock  clock.Clock                                             // the wall clock
 	Log    *slog.Logger                                            // discards
+
+	Signers []string // keys, one of which must have signed a DAG whose processes are to begin; none: any DAG runs
 }
 
 // A Node is a task manager.

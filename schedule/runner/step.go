@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -160,6 +161,10 @@ func (s *step) begin(b *book.State, ready []start, used, pools, held map[string]
 			s.do = append(s.do, book.Command{Start: &book.Start{Of: x.of}}, book.Command{End: &book.End{Of: x.of, Phase: book.Failed, Reason: reason}})
 			continue
 		}
+		if why := b.Definitions[b.Runs[x.of.Run].Definition].CheckSigner(s.r.opts.Signers); why != nil && x.def.Process != nil {
+			s.do = append(s.do, book.Command{Start: &book.Start{Of: x.of}}, book.Command{End: &book.End{Of: x.of, Phase: book.Failed, Reason: why.Error()}})
+			continue
+		}
 		if places, is := b.Pools[x.def.Pool]; is && pools[x.def.Pool] >= places {
 			continue
 		}
@@ -240,12 +245,13 @@ func Values(b *book.State, run *book.Run) schedule.Values {
 	v := schedule.Values{Run: run.ID, Start: time.UnixMicro(run.Start).In(times.Zone), End: time.UnixMicro(run.End).In(times.Zone), Parameters: map[string]string{}}
 	maps.Copy(v.Parameters, def.Parameters)
 	maps.Copy(v.Parameters, run.Parameters)
+	v.Given = run.Parameters
 	return v
 }
 
 func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of book.Of, t *book.Task) Process {
 	v := Values(b, run)
-	parameters, err := json.Marshal(v.Parameters)
+	parameters, err := json.Marshal(v.ParametersForNode())
 	if err != nil {
 		panic(err) // texts
 	}
@@ -261,6 +267,7 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 		if json.Unmarshal(t.Item, &text) == nil {
 			env["WEIR_ITEM"] = text
 		}
+		env["WEIR_ITEM_JSON"], env["WEIR_ITEM"] = secret.Literal(env["WEIR_ITEM_JSON"]), secret.Literal(env["WEIR_ITEM"])
 	}
 	if r := s.r; r.opts.Pass != nil {
 		if pass := r.opts.Pass(b.DAGs[run.DAG].By, of); pass != "" {
@@ -268,7 +275,7 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 		}
 	}
 	for k, text := range def.Process.Env {
-		env[k] = v.Expand(text)
+		env[k] = v.ExpandForNode(text)
 	}
 	p := Process{Key: Key(of, t.Again), Command: def.Process.Command, Env: env, Files: b.Definitions[run.Definition].Files, Results: b.Results(run, def.Name), Log: LogFolder(of)}
 	if def.Timeout > 0 {

@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// TaskOptions configures Tasks. All are required but Env, Hide, Weir, User and API.
+// TaskOptions configures Tasks. All are required but Env, Hide, Results, Weir, User and API.
 type TaskOptions struct {
 	Dir    string         // for the folders of processes; emptied at the start
 	Store  objstore.Store // has their files, and takes what they print
@@ -35,6 +35,8 @@ type TaskOptions struct {
 	User   string              // of this machine, as whom processes run; this process's own
 	API    http.Handler        // of the cluster, for processes that have a token; nil: they find it themselves
 	Log    *slog.Logger
+
+	Results ResultSecrets // nil: results are stored as they are
 }
 
 // Tasks runs the processes of scheduled tasks, each once however often it is asked for. They
@@ -159,7 +161,9 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	if pass := m.Env["WEIR_TOKEN"]; pass != "" {
 		hide = func(text string) string { return strings.ReplaceAll(t.opts.Hide(text), pass, "WEIR_TOKEN") }
 	}
-	defer func() { end.Reason = hide(end.Reason) }()
+	defer func() {
+		end.Reason, end.Answer = hide(end.Reason), t.opts.hideAnswer(end.Answer, m.Env["WEIR_TOKEN"])
+	}()
 	failed := func(err error) control.TaskEnded { return control.TaskEnded{Exit: -1, Reason: err.Error()} }
 	sum := sha256.Sum256([]byte(m.Job))
 	dir := filepath.Join(t.opts.Dir, hex.EncodeToString(sum[:8]))
@@ -173,11 +177,11 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 		return failed(err)
 	}
 	results, answer := filepath.Join(dir, "results.json"), filepath.Join(dir, "answer.json")
-	if err := os.WriteFile(results, m.Results, 0o600); err != nil {
+	env, earlier, err := t.opts.input(m)
+	if err != nil {
 		return failed(err)
 	}
-	env, err := t.opts.Reveal(m.Env)
-	if err = errors.Join(err, child.Give(dir, t.as)); err != nil {
+	if err = errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.as)); err != nil {
 		return failed(err)
 	}
 	if m.Timeout > 0 {

@@ -1,0 +1,24 @@
+package secret
+
+import "strings"
+
+// separator is a reference to nothing. Reveal removes it, and no other reference can span it.
+const separator = "${secret:}"
+
+// Refers reports whether Reveal would change text.
+func Refers(text string) bool { return reference.MatchString(text) || within.MatchString(text) }
+
+// Literal returns a text that Reveal turns into data, even if data looks like a reference. Everything that
+// comes from rows, results or the parameters of a run must pass through it on its way to Reveal.
+func Literal(data string) string {
+	if !Refers(data) {
+		return data
+	}
+	return LiteralPart(data)
+}
+
+// LiteralPart is Literal for data that becomes a part of a longer text. The data cannot begin, continue
+// or complete a reference there.
+func LiteralPart(data string) string {
+	return separator + strings.ReplaceAll(data, "${", "$"+separator+"{") + separator
+}

@@ -1,0 +1,66 @@
+package process
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/internal/control"
+)
+
+// ResultSecrets keeps secrets out of the results that a cluster stores and shows, and puts them back for the
+// tasks that read those results. A *secret.Store implements it.
+type ResultSecrets interface {
+	HideJSON(raw []byte) []byte
+	RevealJSON(raw []byte) ([]byte, error)
+}
+
+// input returns the environment of a task and the results of earlier tasks, both with their secrets.
+func (o *TaskOptions) input(m control.RunTask) (env map[string]string, results []byte, err error) {
+	env, err = o.Reveal(m.Env)
+	if err != nil || o.Results == nil {
+		return env, m.Results, err
+	}
+	results, err = o.Results.RevealJSON(m.Results)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the result of an earlier task contains %w", err)
+	}
+	stored := env["WEIR_ITEM_JSON"]
+	item, err := o.Results.RevealJSON([]byte(stored))
+	if err != nil {
+		return nil, nil, fmt.Errorf("the mapped element contains %w", err)
+	}
+	if string(item) != stored {
+		text := string(item)
+		_ = json.Unmarshal(item, &text) // an element that is no string stays JSON
+		env["WEIR_ITEM_JSON"], env["WEIR_ITEM"] = string(item), text
+	}
+	return env, results, nil
+}
+
+// hideAnswer takes secrets and the task's own token out of an answer. The names of the tasks to follow stay,
+// even where one of them equals a secret.
+func (o *TaskOptions) hideAnswer(answer json.RawMessage, token string) json.RawMessage {
+	if token != "" {
+		answer = bytes.ReplaceAll(answer, []byte(token), []byte("WEIR_TOKEN"))
+	}
+	if o.Results == nil || len(answer) == 0 {
+		return answer
+	}
+	hidden := o.Results.HideJSON(answer)
+	var fields map[string]json.RawMessage
+	if bytes.Equal(hidden, answer) || json.Unmarshal(answer, &fields) != nil {
+		return hidden
+	}
+	for name, value := range fields {
+		if strings.EqualFold(name, "result") || strings.EqualFold(name, "fail") {
+			fields[name] = o.Results.HideJSON(value)
+		}
+	}
+	joined, err := json.Marshal(fields)
+	if err != nil {
+		return hidden
+	}
+	return joined
+}
