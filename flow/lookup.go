@@ -10,7 +10,6 @@ import (
 	"iter"
 	"math"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/intake"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -198,14 +198,7 @@ func cached(keep time.Duration, find lookup) lookup {
 // ask returns the answer of a server for a value, nil if it knows none. The value is a parameter of
 // the address and nothing else.
 func ask(ctx context.Context, address, parameter, value, token string) ([]byte, error) {
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil, err
-	}
-	q := u.Query()
-	q.Set(parameter, value)
-	u.RawQuery = q.Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, webclient.WithParameter(address, parameter, value), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +206,7 @@ func ask(ctx context.Context, address, parameter, value, token string) ([]byte, 
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := webclient.New().Do(req)
 	if err != nil {
 		return nil, err
 	}

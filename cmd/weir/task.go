@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/schedule"
 )
 
@@ -114,7 +115,7 @@ func httpTask(ctx context.Context, out io.Writer) error {
 			req.Header.Set(strings.TrimPrefix(k, "WEIR_HTTP_HEADER_"), v)
 		}
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := webclient.New().Do(req)
 	if err != nil {
 		return err
 	}

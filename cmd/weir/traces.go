@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/jobmanager"
 )
 
@@ -206,7 +207,7 @@ func post(ctx context.Context, at string, spans []span) error {
 			req.Header.Set(strings.TrimSpace(k), v)
 		}
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := webclient.New().Do(req)
 	if err != nil {
 		return err
 	}

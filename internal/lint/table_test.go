@@ -53,6 +53,7 @@ var houses = []house{
 	{row: 0, path: "internal/sheet", only: []string{"github.com/xuri/excelize/v2"}},
 	{row: 0, path: "internal/testenv", only: []string{}},
 	{row: 0, path: "internal/thin", also: []string{"internal/clock"}, only: within("internal/clock")},
+	{row: 0, path: "internal/webclient", only: []string{}},
 	{row: 0, path: "internal/xmlrows", only: []string{"golang.org/x/text/encoding/htmlindex"}},
 	{row: 1, path: "stream/spi", only: within("dataflow")},
 	{row: 1, path: "internal/sftp", never: within("dataflow")},

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/webclient"
 )
 
 // A Cluster is asked through its job managers' REST API.
@@ -141,7 +142,7 @@ func (c *Cluster) ask(ctx context.Context, token, path string) (who answer, err 
 		scheme = "https"
 	}
 	if c.http == nil {
-		c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: t, Proxy: http.ProxyFromEnvironment}, Timeout: patient}
+		c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: t, Proxy: http.ProxyFromEnvironment}, CheckRedirect: webclient.CheckRedirect, Timeout: patient}
 	}
 	for _, addr := range strings.Split(c.jobManagers, ",") {
 		addr = strings.TrimSuffix(strings.TrimSpace(addr), "/")

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -77,7 +78,7 @@ func newRegistered(format string, props map[string]string, t reflect.Type) (*reg
 	}
 	// It is asked too rarely to keep connections for.
 	over := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true}
-	opts := []sr.ClientOpt{sr.URLs(strings.Split(strings.ReplaceAll(url, " ", ""), ",")...), sr.HTTPClient(&http.Client{Timeout: registryTry, Transport: over})}
+	opts := []sr.ClientOpt{sr.URLs(strings.Split(strings.ReplaceAll(url, " ", ""), ",")...), sr.HTTPClient(&http.Client{Timeout: registryTry, Transport: over, CheckRedirect: webclient.CheckRedirect})}
 	if user, pass, ok := strings.Cut(props["basic.auth.user.info"], ":"); ok {
 		opts = append(opts, sr.BasicAuth(user, pass))
 	}

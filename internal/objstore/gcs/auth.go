@@ -13,6 +13,7 @@ import (
 	"golang.org/x/oauth2/google"
 
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/webclient"
 )
 
 const scope = "https://www.googleapis.com/auth/devstorage.read_write"
@@ -22,7 +23,7 @@ func authorizer(opts Options) func(ctx context.Context, r *http.Request) error {
 	if opts.Anonymous {
 		return func(context.Context, *http.Request) error { return nil }
 	}
-	t := &tokens{json: []byte(opts.CredentialsJSON), http: &http.Client{Timeout: 30 * time.Second}}
+	t := &tokens{json: []byte(opts.CredentialsJSON), http: &http.Client{Timeout: 30 * time.Second, CheckRedirect: webclient.CheckRedirect}}
 	return t.authorize
 }
 
