@@ -1,14 +1,14 @@
 package flow
 
 import (
-	"cmp"
 	"iter"
-	"net/url"
+	"strconv"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/connectors/http"
+	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/stream"
 )
@@ -21,6 +21,7 @@ var httpSource = Source{
 		{Name: "url", Type: Text, Required: true, Doc: "the address; {tick} in it is the time for which it is read, {previous} the time before"},
 		{Name: "every", Type: Span, Doc: "how often it is read; without it once, and the flow ends"},
 		{Name: "items", Type: Text, Doc: "the parts of an answer that are records, such as \"$.items[*]\"; the whole by default"},
+		{Name: "items_optional", Type: Switch, Doc: "take a response without the list that items names for an empty page; by default it is an error"},
 		{Name: "missed", Type: Choice, Choices: []string{"newest", "all"}, Doc: "which readings are made up for that passed while the flow was away; newest by default"},
 		{Name: "only_changed", Type: Switch, Doc: "ask for an answer only if it is another than the last"},
 		{Name: "pages", Type: Block, Doc: "how to find the next page: {next: \"$.next\"} names its address in the answer, {next: link} takes the header Link, {next: \"$.cursor\", parameter: after} sends what it finds, {number: page} counts"},
@@ -44,6 +45,9 @@ var httpSource = Source{
 		}
 		if s.Has("items") {
 			o = append(o, http.Items(s.Text("items")))
+		}
+		if s.Switch("items_optional") {
+			o = append(o, http.ItemsOptional())
 		}
 		if s.Text("missed") == "all" {
 			o = append(o, http.CatchUp())
@@ -80,10 +84,19 @@ func (s *Settings) reading(address string) stream.Source[[]byte] {
 		delete(src.Options, name)
 	}
 	src.Options["url"], src.Options["retries"] = address, "1" // one that is not answered again is refused again
-	if u, err := url.Parse(address); err == nil && src.Options["page_parameter"] != "" {
-		src.Options["first_page"] = cmp.Or(u.Query().Get(src.Options["page_parameter"]), "1")
+	if name := src.Options["page_parameter"]; name != "" {
+		src.Options["first_page"] = strconv.Itoa(firstPage(address, name))
 	}
 	return src
+}
+
+// firstPage returns the page number that an address has in a parameter, or 1 if it has none.
+func firstPage(address, parameter string) int {
+	n, err := strconv.Atoi(webclient.Parameter(address, parameter))
+	if err != nil {
+		return 1
+	}
+	return n
 }
 
 var headersSetting = Setting{Name: "headers", Type: Block, Doc: "headers to send, such as {Authorization: \"Bearer ${secret:NAME}\"}"}
@@ -126,7 +139,7 @@ var oauthSettings = []Setting{
 var pagesSettings = []Setting{
 	{Name: "next", Type: Text, Doc: "where the answer has the address of the next page, such as \"$.next\"; link for the header Link"},
 	{Name: "parameter", Type: Text, Doc: "the parameter of the address that gets what next finds, where that is no address"},
-	{Name: "number", Type: Text, Doc: "the parameter of the address that counts pages, from 1 on"},
+	{Name: "number", Type: Text, Doc: "the parameter of the address that counts pages, from its value in url on, or else from 1"},
 }
 
 // pages returns the option that finds further pages.
@@ -141,7 +154,7 @@ func (s *Settings) pages() []http.SourceOption {
 	case p.Has("number") && !s.Has("items"):
 		p.Fault("number", "pages are counted until one has no items: say what these are, items: \"$.items[*]\"")
 	case p.Has("number"):
-		return []http.SourceOption{http.PageNumber(p.Text("number"), 1)}
+		return []http.SourceOption{http.PageNumber(p.Text("number"), firstPage(s.Text("url"), p.Text("number")))}
 	case next == "link":
 		return []http.SourceOption{http.NextLink()}
 	case p.Has("parameter"):

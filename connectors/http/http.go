@@ -106,6 +106,12 @@ func Items(path string) SourceOption {
 	return func(d *declaration) { d.text("items", "the path of the items", path) }
 }
 
+// ItemsOptional takes a response that lacks the list of Items for an empty page. Use it for a server that omits empty
+// lists. Without it such a response is an error, because it may be an error message. Option items_optional.
+func ItemsOptional() SourceOption {
+	return func(d *declaration) { d.options["items_optional"] = "true" }
+}
+
 // Header sends a header. The value may name a secret, as in secret:prices-key. Option
 // header.NAME.
 func Header(name, value string) SourceOption {
@@ -138,8 +144,8 @@ func Basic(user, password string) SourceOption {
 }
 
 // OAuth2 fetches a token with the credentials of a client (grant type client_credentials)
-// and sends that, until it expires; the secret should name a secret. Options token_url,
-// client_id, client_secret and scopes.
+// and sends that, until it expires or gets a 401; the secret should name a secret. Options
+// token_url, client_id, client_secret and scopes.
 func OAuth2(tokenURL, clientID, clientSecret string, scopes ...string) SourceOption {
 	return func(d *declaration) {
 		d.text("token_url", "the address of tokens", tokenURL)
@@ -173,7 +179,7 @@ func Cursor(path, parameter string) SourceOption {
 }
 
 // PageNumber counts pages in a parameter of the address, from first on, until one has no
-// items. It needs Items. Options page_parameter and first_page.
+// items or is not found. It needs Items. Options page_parameter and first_page.
 func PageNumber(parameter string, first int) SourceOption {
 	return func(d *declaration) {
 		d.text("page_parameter", "the page's parameter", parameter)

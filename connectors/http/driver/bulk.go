@@ -3,8 +3,10 @@ package driver
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +19,8 @@ import (
 
 const (
 	bulkWho   = "opensearch sink"
-	bulkBatch = 500 // rows
+	bulkBatch = 500     // rows
+	bulkBytes = 5 << 20 // of a request with several rows; a server may close the connection instead of answering 413
 )
 
 // Bulk is the spi.SinkDriver of kind "http-bulk". The zero value is ready to use.
@@ -56,53 +59,124 @@ func (Bulk) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 	return outbox.Send(ctx, bulkWho, env, p.bulk, p.close)
 }
 
+// An action is the part of a bulk request that writes one row.
+type action struct {
+	row  int // in the batch
+	text []byte
+}
+
 // bulk sends a batch to the index and reads what became of each row.
 func (p *poster) bulk(ctx context.Context, key string, body []byte) error {
 	rows, err := outbox.Rows(body)
 	if err != nil {
 		return err
 	}
-	no := outbox.NewRefused(p.env)
-	var text []byte
-	var of []int // rows of the text
+	rejected := make([]error, len(rows))
+	var actions []action
 	for i, row := range rows {
 		head, err := p.head(key, i, row)
 		if err != nil {
-			no.Add(i, err)
+			rejected[i] = err
 			continue
 		}
-		text = append(append(append(append(text, head...), '\n'), row...), '\n')
-		of = append(of, i)
+		actions = append(actions, action{i, slices.Concat(head, []byte("\n"), row, []byte("\n"))})
 	}
-	if len(of) == 0 {
-		return no.Err()
-	}
-	said, err := p.exchange(ctx, strings.TrimSuffix(p.Text("url", ""), "/")+"/_bulk", "application/x-ndjson", key, text)
-	if err != nil {
+	if err := p.index(ctx, key, actions, rejected); err != nil {
 		return err
 	}
-	var answer struct {
-		Errors bool
-		Items  []map[string]struct {
-			Status int
-			Error  struct{ Type, Reason string }
-		}
-	}
-	if err := json.Unmarshal(said, &answer); err != nil || len(answer.Items) != len(of) {
-		return fmt.Errorf("the answer does not tell of each row: %.200q", said)
-	}
-	for k, item := range answer.Items {
-		for op, x := range item {
-			switch {
-			case x.Status < 300, x.Status == http.StatusConflict && (op == "create" || p.Has("version")): // it is there, or a newer one
-			case x.Status == http.StatusTooManyRequests, x.Status >= 500:
-				return fmt.Errorf("it does not take all rows now: %s: %s", x.Error.Type, x.Error.Reason) // others come again, and change nothing
-			default:
-				no.Add(of[k], fmt.Errorf("%s: %s", x.Error.Type, x.Error.Reason))
-			}
+	no := outbox.NewRefused(p.env)
+	for i, why := range rejected {
+		if why != nil {
+			no.Add(i, why)
 		}
 	}
 	return no.Err()
+}
+
+// index sends actions in order, in as many requests as their size requires. It records in rejected why the server
+// will never take a row. After an error the whole batch is sent again, which changes none of the rows that were taken.
+func (p *poster) index(ctx context.Context, key string, actions []action, rejected []error) error {
+	if len(actions) == 0 {
+		return nil
+	}
+	var text []byte
+	for _, a := range actions {
+		text = append(text, a.text...)
+	}
+	if len(text) <= bulkBytes || len(actions) == 1 {
+		said, err := p.exchange(ctx, strings.TrimSuffix(p.Text("url", ""), "/")+"/_bulk", "application/x-ndjson", key, text)
+		no, ok := errors.AsType[*refused](err)
+		switch {
+		case err == nil:
+			return p.results(said, actions, rejected)
+		case !ok:
+			return err
+		case no.status != http.StatusRequestEntityTooLarge:
+			return requestError(no, err)
+		case len(actions) == 1:
+			rejected[actions[0].row] = fmt.Errorf("the row alone, with %d bytes, exceeds the server's limit for a request: %w", len(text), no)
+			return nil
+		}
+	}
+	half := len(actions) / 2
+	if err := p.index(ctx, key+"-a", actions[:half], rejected); err != nil {
+		return err
+	}
+	err := p.index(ctx, key+"-b", actions[half:], rejected)
+	if errors.Is(err, spi.ErrNotSent) { // the first half was sent, so the batch must not go to a failover sink
+		return errors.New(err.Error())
+	}
+	return err
+}
+
+// An indexError is the server's reason for rejecting a request or a row.
+type indexError struct{ Type, Reason string }
+
+func (e indexError) Error() string { return e.Type + ": " + e.Reason }
+
+// blocked reports whether the index takes no writes for now, whatever the row.
+func (e indexError) blocked() bool {
+	return e.Type == "cluster_block_exception" || e.Type == "index_closed_exception" || e.Type == "index_create_block_exception"
+}
+
+// requestError returns err, which is permanent, unless the server rejected the request because of a write block.
+func requestError(no *refused, err error) error {
+	var answer struct{ Error indexError }
+	if json.Unmarshal(no.body, &answer) == nil && answer.Error.blocked() {
+		return fmt.Errorf("it takes no rows now: %w", answer.Error)
+	}
+	return err
+}
+
+// results reads the outcome of each action from a bulk response.
+func (p *poster) results(said []byte, actions []action, rejected []error) error {
+	var answer struct {
+		Items []map[string]struct {
+			Status int
+			Error  indexError
+		}
+	}
+	incomplete := fmt.Errorf("the answer does not tell of each row: %.200q", said)
+	if err := json.Unmarshal(said, &answer); err != nil || len(answer.Items) != len(actions) {
+		return incomplete
+	}
+	for k, item := range answer.Items {
+		if len(item) != 1 {
+			return incomplete
+		}
+		for op, x := range item {
+			switch {
+			case x.Status/100 == 2, x.Status == http.StatusConflict && (op == "create" || p.Has("version")): // it is there, or a newer one
+			case transient(x.Status), x.Error.blocked():
+				return fmt.Errorf("it does not take all rows now: %w", x.Error)
+			case x.Status/100 == 4:
+				rejected[actions[k].row] = x.Error
+			default:
+				return incomplete
+			}
+		}
+	}
+	return nil
 }
 
 // head is the line before a row.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -185,4 +186,44 @@ func documents(t *testing.T, url, name string) int {
 		}
 	}
 	return said.Count
+}
+
+// A request that is too large is split, a blocked index is waited for, and an answer without a status is no success.
+// Only the row that is too large by itself is rejected.
+func TestBulkRejectsOnlyRowsAtFault(t *testing.T) {
+	const blocked = `{"type":"cluster_block_exception","reason":"read-only"}`
+	var mu sync.Mutex
+	var taken strings.Builder
+	answers := []string{"", `{"create":{"status":403,"error":` + blocked + `}}`, `{"create":{"status":400,"error":{"type":"index_closed_exception"}}}`, `{"create":{}}`, `{}`}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		body, err := io.ReadAll(r.Body)
+		if err != nil || len(body) > 1000 {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			return
+		}
+		item := `{"create":{"status":201}}`
+		if len(answers) > 0 {
+			item, answers = answers[0], answers[1:]
+		} else {
+			taken.Write(body)
+		}
+		if item == "" {
+			http.Error(w, `{"error":`+blocked+`}`, http.StatusForbidden)
+			return
+		}
+		fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(slices.Repeat([]string{item}, strings.Count(string(body), "\n")/2), ","))
+	}))
+	defer server.Close()
+	o := batchtest.Open[price](t, Bulk{}, httpdecl.Bulk(server.URL, "prices"), t.TempDir())
+	rows := slices.Repeat([]price{{strings.Repeat("x", 200), 1}}, 9)
+	rows[6].SKU = strings.Repeat("y", 1000)
+	err := o.Commit(o.Prepare(rows...))
+	some, ok := errors.AsType[*spi.RowsError](err)
+	mu.Lock()
+	defer mu.Unlock()
+	if n := strings.Count(taken.String(), `"sku"`); !ok || !slices.Equal(some.Rows, []int{6}) || n != 8 {
+		t.Errorf("%d rows were indexed, and the error is %v", n, err)
+	}
 }

@@ -2,7 +2,7 @@ package driver
 
 import (
 	"bytes"
-	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/internal/webclient"
 )
 
 const (
@@ -34,8 +34,11 @@ type poller struct {
 	*reader
 	client *http.Client
 	said   http.Header // the user's, which go to the user's host alone
+	tokens *tokenCache // nil without OAuth 2.0
 	limit  int64
 	known  bool // the server has answered once
+
+	visited map[[sha256.Size]byte]bool // hashes of the addresses that this poll has read
 }
 
 // A page is what a server answered.
@@ -44,10 +47,15 @@ type page struct {
 	header http.Header
 	body   []byte
 	fault  error // the body is of no use
+
+	redirected  *url.URL // where the response came from; nil without a redirect
+	conditional bool     // the request allowed the answer 304
+	doc         any      // the body as JSON, if an option needs it
+	items       [][]byte
 }
 
 func newPoller(r *reader) (*poller, error) {
-	p := &poller{reader: r, said: http.Header{}, limit: r.Size("max_bytes", 64<<20), known: r.at.Tick != 0}
+	p := &poller{reader: r, said: http.Header{}, limit: r.Size("max_bytes", 64<<20), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
 	for name, value := range r.env.Connector.Options {
 		if h, ok := strings.CutPrefix(name, "header."); ok {
 			p.said.Set(h, value)
@@ -56,22 +64,10 @@ func newPoller(r *reader) (*poller, error) {
 	if token := r.Text("bearer", ""); token != "" {
 		p.said.Set("Authorization", "Bearer "+token)
 	}
-	p.client = &http.Client{Timeout: r.Span("timeout", 30*time.Second), Transport: http.DefaultTransport.(*http.Transport).Clone()}
-	p.client.CheckRedirect = func(to *http.Request, via []*http.Request) error {
-		if to.URL.Host != via[0].URL.Host {
-			for name := range p.said {
-				to.Header.Del(name)
-			}
-		}
-		if len(via) >= 10 {
-			return errors.New("it redirects more than 10 times")
-		}
-		return nil
-	}
+	p.client = &http.Client{Timeout: r.Span("timeout", 30*time.Second), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
 	if tokens := r.Text("token_url", ""); tokens != "" {
 		c := clientcredentials.Config{ClientID: r.Text("client_id", ""), ClientSecret: r.Text("client_secret", ""), TokenURL: tokens, Scopes: strings.Fields(r.Text("scopes", ""))}
-		ctx := context.WithValue(r.ctx, oauth2.HTTPClient, &http.Client{Timeout: p.client.Timeout, Transport: p.client.Transport})
-		p.client.Transport = &oauth2.Transport{Source: c.TokenSource(ctx), Base: p.client.Transport}
+		p.tokens = &tokenCache{config: c, client: p.client}
 	}
 	return p, nil
 }
@@ -81,10 +77,10 @@ func (p *poller) fetch(at position) (*page, error) {
 	defer p.client.CloseIdleConnections()
 	pause := shortestRest
 	for try := 1; ; try++ {
-		got, err := p.once(at)
+		got, err := p.authorized(at)
 		wait := time.Duration(0)
 		if err == nil {
-			if wait, err = refusal(got, p.clock.Now()); err == nil {
+			if wait, err = p.accept(at, got); err == nil {
 				p.known = true
 				return got, nil
 			}
@@ -93,7 +89,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		if p.ctx.Err() != nil {
 			return nil, errClosed
 		}
-		fatal := errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*refused))
+		fatal := errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*refused)) || errors.Is(err, webclient.ErrRedirect)
 		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
 			fatal = true
 		}
@@ -101,7 +97,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		if last > 0 && (fatal || try > last) {
 			return nil, &gaveUp{fmt.Errorf("%w (tried %d times)", err, try)}
 		}
-		if last == 0 && (fatal || try == firstTries && !p.known) {
+		if last == 0 && (fatal || try >= firstTries && (!p.known || errors.As(err, new(*errorPage)))) {
 			return nil, err
 		}
 		p.ask(false)
@@ -118,13 +114,42 @@ func (p *poller) fetch(at position) (*page, error) {
 	}
 }
 
+// authorized asks once, and once more with a new OAuth 2.0 token if the server rejects the current one.
+func (p *poller) authorized(at position) (got *page, err error) {
+	for range 2 {
+		got, err = p.once(at)
+		if err != nil || p.tokens == nil || got.status != http.StatusUnauthorized {
+			break
+		}
+		p.tokens.token = nil
+	}
+	return got, err
+}
+
+// accept parses a response, or says why it is not a page and how long to wait before the next try.
+func (p *poller) accept(at position, got *page) (wait time.Duration, err error) {
+	if got.status == http.StatusNotModified && got.conditional || p.pastLastPage(at, got.status) {
+		got.fault = nil
+		return 0, nil
+	}
+	wait, err = refusal(got, p.clock.Now())
+	if err != nil {
+		return wait, err
+	}
+	return retryAfter(got, p.clock.Now()), p.parse(got)
+}
+
 // gaveUp is the fault of a reading that is not made any more.
 type gaveUp struct{ error }
 
 func (g *gaveUp) Unwrap() error { return g.error }
 
 // refused is an answer that another try does not change.
-type refused struct{ text string }
+type refused struct {
+	text   string
+	status int    // 0 if there is no response
+	body   []byte // of the response
+}
 
 func (r *refused) Error() string { return r.text }
 
@@ -132,23 +157,33 @@ func (r *refused) Error() string { return r.text }
 func refusal(got *page, now time.Time) (wait time.Duration, err error) {
 	text := fmt.Sprintf("%d %s", got.status, http.StatusText(got.status))
 	switch s := got.status; {
-	case s < 300 || s == http.StatusNotModified:
+	case s >= 200 && s < 300:
 		return 0, nil
-	case s == http.StatusTooManyRequests || s == http.StatusRequestTimeout || s == http.StatusTooEarly || s >= 500:
-		after := got.header.Get("Retry-After")
-		if n, err := strconv.Atoi(after); err == nil {
-			wait = time.Duration(n) * time.Second
-		} else if at, err := http.ParseTime(after); err == nil {
-			wait = at.Sub(now)
-		}
-		return min(wait, longestWait), fmt.Errorf("it answers %s", text)
+	case transient(s):
+		return retryAfter(got, now), fmt.Errorf("it answers %s", text)
 	case s == http.StatusUnauthorized || s == http.StatusForbidden:
 		text += ": set bearer, user with password, token_url or the header it wants"
 	}
 	if said := strings.TrimSpace(string(got.body[:min(len(got.body), 200)])); said != "" {
 		text += fmt.Sprintf(" (%q)", said)
 	}
-	return 0, &refused{"it answers " + text}
+	return 0, &refused{"it answers " + text, got.status, got.body}
+}
+
+// transient reports whether a request that got this status may succeed later.
+func transient(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status == http.StatusTooEarly || status >= 500
+}
+
+// retryAfter returns how long the server asks the client to wait.
+func retryAfter(got *page, now time.Time) (wait time.Duration) {
+	after := got.header.Get("Retry-After")
+	if n, err := strconv.Atoi(after); err == nil {
+		wait = time.Duration(n) * time.Second
+	} else if at, err := http.ParseTime(after); err == nil {
+		wait = at.Sub(now)
+	}
+	return min(wait, longestWait)
 }
 
 // once asks once.
@@ -160,7 +195,12 @@ func (p *poller) once(at position) (_ *page, err error) {
 	}()
 	req, err := p.request(at)
 	if err != nil {
-		return nil, &refused{err.Error()}
+		return nil, &refused{text: err.Error()}
+	}
+	if p.tokens != nil {
+		if err := p.tokens.authorize(req); err != nil {
+			return nil, err
+		}
 	}
 	res, err := p.client.Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {
@@ -175,6 +215,10 @@ func (p *poller) once(at position) (_ *page, err error) {
 		return nil, fmt.Errorf("the answer ended early: %w", err)
 	}
 	got := &page{status: res.StatusCode, header: res.Header, body: body}
+	got.conditional = req.Header.Get("If-None-Match") != "" || req.Header.Get("If-Modified-Since") != ""
+	if res.Request.Response != nil {
+		got.redirected = res.Request.URL
+	}
 	if int64(len(body)) > p.limit {
 		got.body, got.fault = body[:min(p.limit, 1<<10)], fmt.Errorf("the answer has more than %d bytes: ask for smaller pages, or set max_bytes", p.limit)
 	} else if got.body, err = p.utf8(got); err != nil {
@@ -191,7 +235,7 @@ func (p *poller) request(at position) (*http.Request, error) {
 	address := at.Page
 	for name, value := range p.env.Connector.Options {
 		if of, ok := strings.CutPrefix(name, "parameter."); ok {
-			address = with(address, of, value)
+			address = webclient.WithParameter(address, of, value)
 		}
 	}
 	req, err := http.NewRequestWithContext(p.ctx, method, address, strings.NewReader(body))

@@ -81,7 +81,7 @@ func (p *poster) exchange(ctx context.Context, url, kind, key string, body []byt
 		return nil, fmt.Errorf("the answer ended early: %w", err)
 	}
 	wall := clock.Wall()
-	wait, err := refusal(&page{status: res.StatusCode, header: res.Header, body: said[:min(len(said), 1<<10)]}, wall.Now())
+	wait, err := refusal(&page{status: res.StatusCode, header: res.Header, body: said}, wall.Now())
 	if errors.As(err, new(*refused)) {
 		return nil, fmt.Errorf("%w: %w", err, spi.ErrStop)
 	}

@@ -35,7 +35,7 @@ func options() []option.Option {
 		{Name: "url", Required: true},
 		{Name: "every", Type: option.Span},
 		{Name: "missed", Type: option.Choice, Choices: []string{"newest", "all"}},
-		{Name: "items"},
+		{Name: "items"}, {Name: "items_optional", Type: option.Switch},
 		{Name: "bearer"}, {Name: "user"}, {Name: "password"},
 		{Name: "token_url"}, {Name: "client_id"}, {Name: "client_secret"}, {Name: "scopes"},
 		{Name: "body"}, {Name: "content_type"},
@@ -113,6 +113,8 @@ func (f *config) agree(format string) error {
 		return fmt.Errorf("%s: there are several ways to the next page: keep one of next_link, next and page_parameter", who)
 	case has("page_parameter") && f.items == nil:
 		return fmt.Errorf("%s: option \"page_parameter\" counts pages until one has no items: set items, such as $.items[*]", who)
+	case f.Switch("items_optional", false) && f.items == nil:
+		return fmt.Errorf("%s: option \"items_optional\" needs items, such as $.items[*]", who)
 	case has("next_parameter") && f.next == nil:
 		return fmt.Errorf("%s: option \"next_parameter\" sends what next finds: set next, such as $.cursor", who)
 	case format != "json" && format != "raw" && f.items != nil: // raw: the text of each part
@@ -181,6 +183,7 @@ type position struct {
 	Number   int64  `json:"number,omitempty"`   // of Page, where pages are counted
 	Tag      string `json:"etag,omitempty"`     // of the first page when it was read last
 	Modified string `json:"modified,omitempty"` // the same
+	Previous string `json:"previous,omitempty"` // digest of the items of the page before, where pages are counted
 	Rest     *rest  `json:"rest,omitempty"`
 }
 

@@ -1,0 +1,154 @@
+package driver
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/theory/jsonpath"
+	"github.com/theory/jsonpath/spec"
+)
+
+// An errorPage is a response with a successful status whose body is not the page that was requested.
+type errorPage struct {
+	problem string
+	body    []byte
+}
+
+func (e *errorPage) Error() string { return fmt.Sprintf("%s (%.200q)", e.problem, e.body) }
+
+// decodeJSON returns the only JSON value of a body.
+func decodeJSON(body []byte) (doc any, err error) {
+	if !utf8.Valid(body) { // the decoder would replace the bytes
+		return nil, errors.New("it is not valid UTF-8, and Content-Type names no other charset")
+	}
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.UseNumber()
+	if err := d.Decode(&doc); err != nil {
+		return nil, err
+	}
+	end := d.InputOffset()
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("more follows behind byte %d", end)
+	}
+	return doc, nil
+}
+
+// checkDocument returns an errorPage if a JSON response must not be taken for an empty or a last page.
+func (f *config) checkDocument(got *page) error {
+	lastPage := f.next != nil && isEmpty(first(f.next.Select(got.doc)))
+	noItems := lastPage
+	var container any
+	var depth int
+	if f.items != nil {
+		container, depth = containerOf(f.items, got.doc)
+		noItems = len(got.items) == 0 || depth == 0 // $[*] also selects the members of an error object
+	}
+	more, _ := hasMore(got.doc)
+	switch {
+	case noItems && reportsError(got.doc):
+		return &errorPage{"the response reports an error", got.body}
+	case lastPage && more:
+		return &errorPage{fmt.Sprintf("the response announces more pages, but next, %s, finds none: correct next", f.next), got.body}
+	case f.items == nil || len(got.items) > 0:
+		return nil
+	}
+	switch container.(type) {
+	case nil, []any, map[string]any:
+		return nil
+	case missing:
+		if f.Switch("items_optional", false) || isBlank(got.doc) {
+			return nil
+		}
+	}
+	return &errorPage{fmt.Sprintf("the response does not have what items, %s, selects from: correct items, or set items_optional if the server omits an empty list", f.items), got.body}
+}
+
+// missing stands for a member that a document does not have.
+type missing struct{}
+
+// containerOf returns the value that the leading member names of a path lead to, such as the array of $.data.items[*],
+// and the number of those names. A null on the way counts as an empty container.
+func containerOf(path *jsonpath.Path, doc any) (container any, depth int) {
+	for _, segment := range path.Query().Segments() {
+		name, ok := segment.Selectors()[0].(spec.Name)
+		if !ok || segment.IsDescendant() || len(segment.Selectors()) > 1 || doc == nil {
+			break
+		}
+		depth++
+		object, _ := doc.(map[string]any)
+		doc, ok = object[string(name)]
+		if !ok {
+			return missing{}, depth
+		}
+	}
+	return doc, depth
+}
+
+// reportsError recognizes the common ways in which an API reports an error in the body.
+func reportsError(doc any) bool {
+	object, _ := doc.(map[string]any)
+	for name, value := range object {
+		switch strings.ToLower(name) {
+		case "ok", "success":
+			if value == false {
+				return true
+			}
+		case "status":
+			text, _ := value.(string)
+			if slices.Contains([]string{"error", "fail", "failed", "failure"}, strings.ToLower(text)) {
+				return true
+			}
+		case "error", "errors":
+			if _, count := value.(json.Number); !count && !isEmpty(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasMore returns the flag by which many APIs say whether another page follows.
+func hasMore(doc any) (more, known bool) {
+	object, _ := doc.(map[string]any)
+	for _, name := range []string{"has_more", "hasMore"} {
+		if more, known = object[name].(bool); known {
+			return more, true
+		}
+	}
+	return false, false
+}
+
+// isEmpty reports whether a value is null, false, or an empty string, array or object.
+func isEmpty(value any) bool {
+	switch v := value.(type) {
+	case []any:
+		return len(v) == 0
+	case map[string]any:
+		return len(v) == 0
+	}
+	return value == nil || value == false || value == ""
+}
+
+// isBlank reports whether a document has neither data nor a message, as in {} or {"total": 0}.
+func isBlank(doc any) bool {
+	object, _ := doc.(map[string]any)
+	for _, value := range object {
+		if value != true && !isBlank(value) {
+			return false
+		}
+	}
+	return object != nil || isEmpty(doc) || doc == json.Number("0")
+}
+
+func first(nodes []any) any {
+	if len(nodes) == 0 {
+		return nil
+	}
+	return nodes[0]
+}
