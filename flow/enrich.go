@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
@@ -36,6 +37,9 @@ func (x *step) enrich() (*shape, stage) {
 	}
 	if ways != 1 {
 		s.Fault("", "enrich looks values up in one thing: give it table, file or url")
+	}
+	if err := dataflow.CheckLocalPath(s.Text("file")); err != nil {
+		s.Fault("file", "%v: for data in an object store, load it into a Delta table and use table", err)
 	}
 	if s.Has("bearer") && !s.Has("url") {
 		s.Fault("bearer", "bearer is a token for url")

@@ -62,6 +62,7 @@ upgrades. Commands that act on a job accept a job's id or its pipeline name.`,
 	cmd.SetCompletionCommandGroupID("Others")
 	cmd.AddCommand(runPluginCommand(), taskCommand())
 	cli.SayUsage(cmd)
+	cli.RefuseURLs(cmd)
 	cmd.SetGlobalNormalizationFunc(flinkFlag)
 	return cmd
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -229,6 +230,9 @@ func MaxLineBytes(n int) SourceOption {
 // sftp://user@host/out. Option path.
 func Sink(folder, format string, options ...SinkOption) stream.Sink {
 	d := declare(folder)
+	if err := CheckSinkPath(folder); err != nil {
+		d.fault("files: %w", err)
+	}
 	switch format {
 	case "json", "csv", "raw", "whole":
 	default:
@@ -239,6 +243,14 @@ func Sink(folder, format string, options ...SinkOption) stream.Sink {
 	}
 	d.checkServer()
 	return stream.Sink{Kind: Kind, Options: d.options, Format: format, Err: errors.Join(d.errs...)}
+}
+
+// CheckSinkPath refuses a folder that Sink cannot write to: any URL but that of an SFTP server.
+func CheckSinkPath(folder string) error {
+	if err := dataflow.CheckLocalPath(folder); err != nil && !strings.HasPrefix(folder, "sftp://") {
+		return fmt.Errorf("%w: this sink writes to a local folder or to sftp://, and the delta sink writes to object stores", err)
+	}
+	return nil
 }
 
 // A SinkOption changes a sink. Its name in the declaration is said with each.

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -32,6 +33,9 @@ func Source[T any](path string, lines stream.Codec[T], options ...Option) stream
 	d := &declaration{options: map[string]string{"path": path}}
 	if path == "" {
 		d.errs = append(d.errs, errors.New("tail: the path is empty"))
+	}
+	if err := dataflow.CheckLocalPath(path); err != nil {
+		d.errs = append(d.errs, fmt.Errorf("tail: %w: the files source reads object stores and SFTP servers", err))
 	}
 	if lines.Format() == "" {
 		d.errs = append(d.errs, errors.New("tail: the lines have no codec: use stream.Text(), stream.JSON[T]() or stream.Raw()"))

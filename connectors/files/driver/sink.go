@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/codec"
@@ -67,6 +68,9 @@ func readSink(c dataflow.Connector) (*sinkConfig, error) {
 		return nil, err
 	}
 	d, folder, err := diskOf(o)
+	if err == nil {
+		err = filesdecl.CheckSinkPath(folder) // the path may come from a secret or from an older pack
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sinkWho, err)
 	}

@@ -66,6 +66,9 @@ func newReader(env spi.Env) (*reader, error) {
 			}
 		}
 	}
+	if err := dataflow.CheckLocalPath(r.path); err != nil {
+		return nil, fmt.Errorf("%s: option \"path\": %w", who, err)
+	}
 	if _, err := filepath.Match(r.path, ""); err != nil {
 		return nil, fmt.Errorf("%s: option \"path\" is %q: %w", who, r.path, err)
 	}
