@@ -30,6 +30,11 @@ func (c *call) newTopic(rt *kmsg.CreateTopicsRequestTopic, dry bool) (*topic, er
 	if c.topic(rt.Topic) != nil {
 		return nil, fmt.Errorf("%w: topic %q exists", kerr.TopicAlreadyExists, rt.Topic)
 	}
+	for _, a := range rt.ReplicaAssignment {
+		if len(a.Replicas) != 1 {
+			return nil, fmt.Errorf("%w: %d replicas are wanted and there is one broker", kerr.InvalidReplicaAssignment, len(a.Replicas))
+		}
+	}
 	partitions := rt.NumPartitions
 	if len(rt.ReplicaAssignment) > 0 {
 		partitions = int32(len(rt.ReplicaAssignment))
@@ -125,6 +130,9 @@ func (c *call) deleteTo(t *topic, p int32, offset int64) (int64, error) {
 	l, err := t.log(p)
 	if err != nil {
 		return -1, err
+	}
+	if !t.deletes() {
+		return -1, kerr.PolicyViolation // as in Kafka: a key's only record may be among them
 	}
 	end := l.Bounds().End
 	if offset == -1 {

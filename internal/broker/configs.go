@@ -19,22 +19,34 @@ type setting struct {
 	value string
 	kind  kmsg.ConfigType
 	words []string // what a value may be, where it is one of a few words
+	least int64    // of a number
+	fixed string   // why no value but the default can be honoured; "" if others can
 }
 
-func number(v string) setting { return setting{v, kmsg.ConfigTypeLong, nil} }
+func number(v string) setting { return atLeast(math.MinInt64, v) }
+func atLeast(least int64, v string) setting {
+	return setting{value: v, kind: kmsg.ConfigTypeLong, least: least}
+}
 func word(v string, words ...string) setting {
-	return setting{v, kmsg.ConfigTypeString, append(words, v)}
+	return setting{value: v, kind: kmsg.ConfigTypeString, words: append(words, v)}
+}
+
+// only marks a setting whose other values the broker would violate.
+func (k setting) only(because string) setting {
+	k.fixed = because
+	return k
 }
 
 // forever is the largest limit, which is none.
 var forever = strconv.FormatInt(math.MaxInt64, 10)
 
-// topicSettings are those that Kafka knows. The broker heeds the limits of messages,
-// their timestamps, segment.bytes and retention; others are kept and have no effect.
+// topicSettings are those that Kafka knows. The broker honours the cleanup policy, retention, the size and age of
+// segments, and the limits of messages and their timestamps. It refuses values that promise more than it does. The
+// other settings tune Kafka's implementation or set a lower bound that the broker always meets.
 func topicSettings() map[string]setting {
 	return map[string]setting{
 		"cleanup.policy":                          word("delete", "compact", "compact,delete", "delete,compact"),
-		"compression.type":                        word("producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"),
+		"compression.type":                        word("producer").only("batches are stored as producers send them, so set compression.type in the producer"),
 		"compression.gzip.level":                  number("-1"),
 		"compression.lz4.level":                   number("9"),
 		"compression.zstd.level":                  number("3"),
@@ -45,25 +57,25 @@ func topicSettings() map[string]setting {
 		"index.interval.bytes":                    number("32768"),
 		"local.retention.bytes":                   number("-2"),
 		"local.retention.ms":                      number("-2"),
-		"max.compaction.lag.ms":                   number(forever),
-		"max.message.bytes":                       number("1048588"),
-		"message.timestamp.after.max.ms":          number(forever),
-		"message.timestamp.before.max.ms":         number(forever),
+		"max.compaction.lag.ms":                   number(forever).only("topics are never compacted, so old values are not removed by a deadline"),
+		"max.message.bytes":                       atLeast(0, "1048588"),
+		"message.timestamp.after.max.ms":          atLeast(0, forever),
+		"message.timestamp.before.max.ms":         atLeast(0, forever),
 		"message.timestamp.type":                  word("CreateTime", "LogAppendTime"),
-		"min.cleanable.dirty.ratio":               {"0.5", kmsg.ConfigTypeDouble, nil},
+		"min.cleanable.dirty.ratio":               {value: "0.5", kind: kmsg.ConfigTypeDouble},
 		"min.compaction.lag.ms":                   number("0"),
-		"min.insync.replicas":                     number("1"),
+		"min.insync.replicas":                     number("1").only("there is one replica"),
 		"preallocate":                             word("false", "true"),
 		"remote.storage.enable":                   word("false"),
 		"retention.bytes":                         number("-1"),
-		"retention.ms":                            number("-1"),
-		"segment.bytes":                           number("104857600"),
+		"retention.ms":                            atLeast(-1, "-1"),
+		"segment.bytes":                           atLeast(14, "104857600"),
 		"segment.index.bytes":                     number("10485760"),
 		"segment.jitter.ms":                       number("0"),
-		"segment.ms":                              number("604800000"),
+		"segment.ms":                              atLeast(1, "604800000"),
 		"unclean.leader.election.enable":          word("false", "true"),
-		"follower.replication.throttled.replicas": {"", kmsg.ConfigTypeList, nil},
-		"leader.replication.throttled.replicas":   {"", kmsg.ConfigTypeList, nil},
+		"follower.replication.throttled.replicas": {kind: kmsg.ConfigTypeList},
+		"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList},
 	}
 }
 
@@ -95,9 +107,15 @@ func (s settings) get(name string) string {
 }
 
 func (s settings) number(name string) int64 {
-	n, _ := strconv.ParseInt(s.get(name), 10, 64) // checked when it was set
+	n, err := strconv.ParseInt(s.get(name), 10, 64)
+	if err != nil { // imported unchecked; as a retention, 0 would delete everything
+		return settings{}.number(name)
+	}
 	return n
 }
+
+// deletes reports whether the cleanup policy allows deleting records regardless of their keys.
+func (s settings) deletes() bool { return strings.Contains(s.get("cleanup.policy"), "delete") }
 
 // limits are the settings that every append heeds.
 type limits struct {
@@ -141,11 +159,21 @@ func (s settings) with(changes map[string]*string) (settings, error) {
 
 func (k setting) check(v string) error {
 	switch {
+	case k.fixed != "" && v != k.value:
+		return fmt.Errorf("the embedded broker supports only %s: %s", k.value, k.fixed)
 	case k.words != nil && !slices.Contains(k.words, v):
 		return fmt.Errorf("want one of %s", strings.Join(k.words, ", "))
 	case k.kind == kmsg.ConfigTypeLong:
-		if _, err := strconv.ParseInt(v, 10, 64); err != nil {
+		n, err := strconv.ParseInt(v, 10, 64)
+		if err != nil {
 			return fmt.Errorf("want a whole number")
+		}
+		if n < k.least {
+			return fmt.Errorf("want at least %d", k.least)
+		}
+	case k.kind == kmsg.ConfigTypeDouble:
+		if x, err := strconv.ParseFloat(v, 64); err != nil || !(x >= 0 && x <= 1) {
+			return fmt.Errorf("want a number from 0 to 1")
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@
 //     waits: for the disk, for more records, for the other members of a group.
 //   - Topics are values: a change puts a new one into the map.
 //   - Nothing is deleted by age or size, nor compacted, unless the topic says so by
-//     retention.ms or retention.bytes of its own.
+//     retention.ms or retention.bytes of its own and its cleanup.policy includes delete.
 //
 // Locks, in the order in which they may be held: a transactional id's, a group's,
 // Broker.mu, and those of logs and journal.

@@ -263,19 +263,29 @@ func (b *Broker) deleteBefore(t *topic, p int32, offset int64) (int64, error) {
 func (b *Broker) sweepTopics() {
 	const day = 24 * 60 * 60 * 1000
 	for _, t := range b.allTopics() {
-		before := int64(-1)
-		if ms := t.number("retention.ms"); ms >= 0 {
-			before = b.now() - ms
-		}
 		for p, l := range t.logs {
 			l.Forget(b.now() - day)
-			until := l.Expired(before, t.number("retention.bytes"))
-			if until <= l.Bounds().Start {
-				continue
-			}
-			if _, err := b.deleteBefore(t, int32(p), until); err != nil {
+			if err := b.applyRetention(t, int32(p)); err != nil {
 				b.log.Warn("old records are not deleted", "topic", t.name, "partition", p, "error", err)
 			}
 		}
 	}
+}
+
+// applyRetention deletes the segments of a partition that are beyond retention.ms or retention.bytes. As in Kafka,
+// neither applies to a topic that is only compacted.
+func (b *Broker) applyRetention(t *topic, p int32) error {
+	l, before := t.logs[p], int64(-1)
+	if ms := t.number("retention.ms"); ms >= 0 && t.deletes() {
+		before = b.now() - ms
+	}
+	if err := l.RollIfOld(b.now(), t.number("segment.ms"), before); err != nil || !t.deletes() {
+		return err
+	}
+	until := l.Expired(before, t.number("retention.bytes"))
+	if until <= l.Bounds().Start {
+		return nil
+	}
+	_, err := b.deleteBefore(t, p, until)
+	return err
 }

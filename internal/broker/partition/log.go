@@ -68,7 +68,7 @@ func (l *Log) load(base int64, last bool, now int64) error {
 	if err != nil {
 		return err
 	}
-	s := &segment{base: base, file: f}
+	s := &segment{base: base, file: f, begun: now, written: now}
 	l.mu.segments = append(l.mu.segments, s)
 	l.mu.end = max(l.mu.end, base)
 	info, err := os.Stat(l.dir.path(base))
@@ -185,6 +185,10 @@ func (l *Log) write(b Batch, now, segmentBytes int64) error {
 		}
 		return fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
 	}
+	if s.size == 0 {
+		s.begun = now
+	}
+	s.written = now
 	s.note(b)
 	l.mu.end = b.Next()
 	l.mu.producers.apply(b, now)
@@ -274,6 +278,18 @@ func (l *Log) DeleteBefore(offset int64) (start int64, err error) {
 	return l.mu.start, nil
 }
 
+// RollIfOld starts a new segment if the active one got its first batch at least maxAge ago, or if all its records are
+// older than before. Expired can then include it. A negative before is no limit.
+func (l *Log) RollIfOld(now, maxAge, before int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.mu.segments[len(l.mu.segments)-1]
+	if l.mu.failed != nil || s.size == 0 || now-s.begun < maxAge && !s.olderThan(before) {
+		return nil
+	}
+	return l.roll(l.mu.end)
+}
+
 // Expired returns the offset before which everything is older than the time, or more
 // than so many bytes from the end; negative limits are none. Whole segments count.
 func (l *Log) Expired(before, keepBytes int64) int64 {
@@ -286,7 +302,7 @@ func (l *Log) Expired(before, keepBytes int64) int64 {
 	until := l.mu.start
 	for i, s := range l.mu.segments[:len(l.mu.segments)-1] {
 		next := l.mu.segments[i+1].base
-		if old, large := before >= 0 && s.maxTime() < before, keepBytes >= 0 && total-s.size >= keepBytes; !old && !large {
+		if old, large := s.olderThan(before), keepBytes >= 0 && total-s.size >= keepBytes; !old && !large {
 			break
 		}
 		if next > l.mu.stable(l.mu.durable) {

@@ -23,6 +23,8 @@ type segment struct {
 	file  file
 	size  int64
 	marks []mark
+
+	begun, written int64 // when the first and the last batch were appended, or else when the log was opened
 }
 
 // A mark is the place of a batch; maxTime is the newest time from it to the next mark.
@@ -34,6 +36,16 @@ func (s *segment) maxTime() int64 {
 		t = max(t, m.maxTime)
 	}
 	return t
+}
+
+// olderThan reports whether all records are older than a time; a negative time is no limit. Records without a timestamp
+// are as old as the last append.
+func (s *segment) olderThan(before int64) bool {
+	newest := s.maxTime()
+	if newest < 0 {
+		newest = s.written
+	}
+	return before >= 0 && newest < before
 }
 
 // note indexes a batch, or the header of one, that is at the end of s.
