@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/catalog"
 )
@@ -17,10 +18,12 @@ type request struct {
 	Struct
 	caller *caller
 	locks  *locks
+	alters *sync.Mutex
 }
 
 // A call answers one method. The exceptions have the numbers that its result has for them
-// in Hive's IDL; 0 is none, and other is for all else.
+// in Hive's IDL; 0 is none, and other is its MetaException. An error without a number is sent
+// as an application exception, because a client takes an undeclared field for a success.
 type call struct {
 	run                              func(r *request) (any, error)
 	missing, exists, notEmpty, other int16
@@ -55,7 +58,7 @@ var calls = map[string]call{
 	}, other: 1},
 	"get_table_meta":                {run: tableMeta, other: 1},
 	"get_all_tables":                {run: func(r *request) (any, error) { return r.tables(r.text(1), "*", "") }, other: 1},
-	"get_table_objects_by_name":     {run: func(r *request) (any, error) { return r.objects(r.text(1), r.texts(2)) }, other: 1},
+	"get_table_objects_by_name":     {run: func(r *request) (any, error) { return r.objects(r.text(1), r.texts(2)) }},
 	"get_table_objects_by_name_req": {run: getObjectsReq, other: 1},
 
 	"create_table":                          {run: createTable, exists: 1, missing: 4, other: 3},
@@ -63,13 +66,13 @@ var calls = map[string]call{
 	"alter_table":                           {run: alterTable, missing: 1, exists: 1, other: 2},
 	"alter_table_with_environment_context":  {run: alterTable, missing: 1, exists: 1, other: 2},
 	"alter_table_with_cascade":              {run: alterTable, missing: 1, exists: 1, other: 2},
-	"drop_table":                            {run: dropTable, missing: 1, other: 3},
-	"drop_table_with_environment_context":   {run: dropTable, missing: 1, other: 3},
+	"drop_table":                            {run: dropTable, missing: 1, other: 2},
+	"drop_table_with_environment_context":   {run: dropTable, missing: 1, other: 2},
 
-	"lock":       {run: lock, missing: 1, other: 2},
-	"check_lock": {run: checkLock, missing: 3, other: 2},
-	"heartbeat":  {run: heartbeat, missing: 1, other: 2},
-	"unlock":     {run: unlock, missing: 1, other: 2},
+	"lock":       {run: lock},
+	"check_lock": {run: checkLock, missing: 3},
+	"heartbeat":  {run: heartbeat, missing: 1},
+	"unlock":     {run: unlock, missing: 1},
 
 	"get_functions":     {run: func(*request) (any, error) { return texts(nil), nil }, other: 1},
 	"get_all_functions": {run: func(*request) (any, error) { return Struct{1: structs()}, nil }, other: 1},
@@ -180,8 +183,14 @@ func dropDatabase(r *request) (any, error) {
 		return nil, err
 	}
 	if r.yes(3) {
-		if err := r.DropTables(r, name); err != nil {
+		tables, err := r.Tables(r, name)
+		if err != nil {
 			return nil, err
+		}
+		for _, table := range tables {
+			if err := r.drop(name, table, r.yes(2)); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return nil, r.DropDatabase(r, name)

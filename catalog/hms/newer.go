@@ -22,9 +22,13 @@ var newer = map[string]call{
 	}), missing: 1, notEmpty: 2, other: 3},
 	"create_table_req": {run: as(createTable, func(q Struct) Struct { return Struct{1: q.of(1)} }), exists: 1, missing: 4, other: 3},
 	"alter_table_req": {run: as(alterTableReq, func(q Struct) Struct {
-		return Struct{1: q.text(2), 2: q.text(3), 3: q.of(4)}
+		environment := q.of(5).pairs(1)
+		if key := q.text(10); key != "" {
+			environment[expectedKey], environment[expectedValue] = key, q.text(11)
+		}
+		return Struct{1: q.text(2), 2: q.text(3), 3: q.of(4), 4: Struct{1: pairs(environment)}}
 	}), missing: 1, exists: 1, other: 2},
-	"drop_table_req": {run: as(dropTable, func(q Struct) Struct { return Struct{1: q.text(2), 2: q.text(3), 3: q.yes(4)} }), missing: 1, other: 3},
+	"drop_table_req": {run: as(dropTable, func(q Struct) Struct { return Struct{1: q.text(2), 2: q.text(3), 3: q.yes(4)} }), missing: 1, other: 2},
 }
 
 func alterTableReq(r *request) (any, error) {

@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync"
 
 	"github.com/apache/thrift/lib/go/thrift"
 
@@ -29,7 +30,8 @@ type Server struct {
 	// Who returns who says a token; nil: nobody is asked.
 	Who func(ctx context.Context, token string) (catalog.Person, error)
 
-	locks locks
+	locks  locks
+	alters sync.Mutex // held while a table is compared and altered
 }
 
 // Serve answers connections until ctx ends.
@@ -81,22 +83,17 @@ func (s *Server) reply(ctx context.Context, p thrift.TProtocol, who *caller, nam
 	}
 	if !ok {
 		s.Log.Info("hive metastore: a client asks for what is not known here", "method", name)
-		if err := p.WriteMessageBegin(ctx, name, thrift.EXCEPTION, seq); err != nil {
-			return err
-		}
-		no := thrift.NewTApplicationException(thrift.UNKNOWN_METHOD, fmt.Sprintf("Weir's metastore does not know %s", name))
-		if err := no.Write(ctx, p); err != nil {
-			return err
-		}
-		return errors.Join(p.WriteMessageEnd(ctx), p.Flush(ctx))
+		return raise(ctx, p, name, seq, thrift.NewTApplicationException(thrift.UNKNOWN_METHOD, fmt.Sprintf("Weir's metastore does not know %s", name)))
 	}
 	var result any
 	_, err := who.person(ctx)
 	if err == nil || name == "set_ugi" {
-		result, err = call.run(&request{ctx, s.Catalog, args, who, &s.locks})
+		result, err = call.run(&request{ctx, s.Catalog, args, who, &s.locks, &s.alters})
 	}
 	answer := Struct{}
 	switch {
+	case err != nil && call.exception(err) == 0:
+		return raise(ctx, p, name, seq, thrift.NewTApplicationException(thrift.INTERNAL_ERROR, err.Error()))
 	case err != nil:
 		answer[call.exception(err)] = Struct{1: err.Error()}
 	case result != nil:
@@ -106,6 +103,17 @@ func (s *Server) reply(ctx context.Context, p thrift.TProtocol, who *caller, nam
 		return err
 	}
 	if err := writeStruct(ctx, p, answer); err != nil {
+		return err
+	}
+	return errors.Join(p.WriteMessageEnd(ctx), p.Flush(ctx))
+}
+
+// raise answers a call with an exception that its result does not declare.
+func raise(ctx context.Context, p thrift.TProtocol, name string, seq int32, e thrift.TApplicationException) error {
+	if err := p.WriteMessageBegin(ctx, name, thrift.EXCEPTION, seq); err != nil {
+		return err
+	}
+	if err := e.Write(ctx, p); err != nil {
 		return err
 	}
 	return errors.Join(p.WriteMessageEnd(ctx), p.Flush(ctx))

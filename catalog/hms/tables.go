@@ -3,6 +3,7 @@ package hms
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -231,7 +232,12 @@ func createTable(r *request) (any, error) {
 	return nil, r.Create(r, e)
 }
 
+// Keys of the environment context that make alter_table conditional.
+const expectedKey, expectedValue = "expected_parameter_key", "expected_parameter_value"
+
 func alterTable(r *request) (any, error) {
+	r.alters.Lock()
+	defer r.alters.Unlock()
 	old, err := r.find(r.text(1), r.text(2))
 	if err != nil {
 		return nil, err
@@ -247,7 +253,27 @@ func alterTable(r *request) (any, error) {
 	if err := errors.Join(r.may(old.Database, need), r.may(e.Database, need)); err != nil {
 		return nil, err
 	}
+	if err := r.checkExpected(old, r.of(4).pairs(1)); err != nil {
+		return nil, err
+	}
 	return nil, r.Alter(r, old.Database, old.Name, e)
+}
+
+// checkExpected refuses a change if the table's parameter no longer has the value that the client read. Iceberg commits
+// that way instead of taking a lock, and recognizes a conflict by the beginning of Hive's message.
+func (r *request) checkExpected(e *catalog.Entry, environment map[string]string) error {
+	key, want := environment[expectedKey], environment[expectedValue]
+	if key == "" {
+		return nil
+	}
+	t, err := r.table(e.Database, e.Name)
+	if err != nil {
+		return err
+	}
+	if got := t.pairs(tableParameters)[key]; got != want {
+		return fmt.Errorf("%s The parameter value for key '%s' is '%s'. The expected value was '%s'", "The table has been modified.", key, got, want)
+	}
+	return nil
 }
 
 func dropTable(r *request) (any, error) {
@@ -258,9 +284,21 @@ func dropTable(r *request) (any, error) {
 	if err := r.may(e.Database, catalog.Create); err != nil {
 		return nil, err
 	}
-	t, err := r.table(e.Database, e.Name)
+	return nil, r.drop(e.Database, e.Name, r.yes(3))
+}
+
+// drop drops a table. The files of an external table stay, although clients ask to delete the data of every table.
+func (r *request) drop(database, name string, deleteData bool) error {
+	e, err := r.Table(r, database, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return nil, r.Drop(r, e.Database, e.Name, r.yes(3) && t.text(tableOf) != "EXTERNAL_TABLE") // clients say so of all tables
+	if e.Hive != nil {
+		t, err := unpacked(r, e.Hive)
+		if err != nil {
+			return err
+		}
+		deleteData = deleteData && t.text(tableOf) != "EXTERNAL_TABLE"
+	}
+	return r.Drop(r, e.Database, e.Name, deleteData)
 }
