@@ -7,6 +7,7 @@
 package outbox
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,6 +53,10 @@ type handle struct {
 
 // A Writer is the spi.Writer of one subtask: it puts batches into the outbox.
 type Writer struct {
+	// Check, if set, returns why the system can never take a row, which it gets as JSON. Such a row is a bad record and
+	// never enters a checkpoint.
+	Check func(row []byte) error
+
 	who, to string
 	env     spi.Env
 	store   deltalake.Store
@@ -123,6 +128,10 @@ func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 			if err = s.env.Refuse(b, i, spi.Refusal{Sink: s.to, Err: err}); err != nil {
 				return consumed, fmt.Errorf("%s: a row cannot be JSON: %w", s.who, err)
 			}
+		} else if no, unfit := s.check(body[len(s.body)+1:]); unfit {
+			if err = s.env.Refuse(b, i, no); err != nil {
+				return consumed, fmt.Errorf("%s: a row cannot be written to %s: %w", s.who, s.to, err)
+			}
 		} else {
 			s.body = body
 			s.rows++
@@ -132,6 +141,16 @@ func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return consumed, s.failure
+}
+
+func (s *Writer) check(row []byte) (no spi.Refusal, unfit bool) {
+	if s.Check == nil {
+		return no, false
+	}
+	if err := s.Check(row); err != nil {
+		return spi.Refusal{Sink: s.to, Value: bytes.Clone(row), Err: err}, true
+	}
+	return no, false
 }
 
 // full hands the batch over, unless too many wait.

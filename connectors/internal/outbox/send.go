@@ -2,12 +2,14 @@ package outbox
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
@@ -17,11 +19,18 @@ import (
 
 // A Committer sends batches whose checkpoint is complete.
 type Committer struct {
+	// MarkTaken replaces the accepted rows of a partly refused batch with Taken, which send must skip. Such a batch stays
+	// in the outbox, and sending it whole after later batches would overwrite newer rows.
+	MarkTaken bool
+
 	who   string
 	store deltalake.Store
 	send  func(ctx context.Context, key string, body []byte) error
 	end   func() error
 }
+
+// Taken stands in a batch for a row that the system already has.
+const Taken = "false"
 
 // Send returns the committer of a sink. send sends a batch, a JSON array, whose key is the same however often it is
 // sent; an error of class spi.ErrStop is one that another try does not change. end is called by Close.
@@ -51,6 +60,9 @@ func (c *Committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		if err == nil {
 			err = c.send(ctx, strings.TrimSuffix(path.Base(h.Object), ".json"), body)
 		}
+		if some, ok := errors.AsType[*spi.RowsError](err); ok && c.MarkTaken {
+			err = cmp.Or(c.markTaken(ctx, h.Object, body, some.Rows), err)
+		}
 		if err == nil {
 			err = c.store.Delete(ctx, h.Object)
 		}
@@ -60,6 +72,19 @@ func (c *Committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		rows += h.Rows
 	}
 	return fmt.Sprintf("%d rows", rows), nil
+}
+
+// markTaken rewrites a batch so that only its refused rows are left, in their places.
+func (c *Committer) markTaken(ctx context.Context, object string, body []byte, refused []int) error {
+	rows, err := Rows(body)
+	if err != nil {
+		return err
+	}
+	left := slices.Repeat([][]byte{[]byte(Taken)}, len(rows))
+	for _, i := range refused {
+		left[i] = rows[i]
+	}
+	return c.store.Put(ctx, object, fmt.Appendf(nil, "[%s]", bytes.Join(left, []byte{','})))
 }
 
 // Rows returns the rows of a batch.
@@ -85,9 +110,12 @@ func Member(row map[string]json.RawMessage, name string) string {
 
 var column = regexp.MustCompile(`\{[^{}]+\}`)
 
+// NamesColumn reports whether Fill depends on the row.
+func NamesColumn(form string) bool { return column.MatchString(form) }
+
 // Fill puts the values of a row where a text names its columns, as in price:{sku}.
 func Fill(form string, row json.RawMessage) (string, error) {
-	if !column.MatchString(form) {
+	if !NamesColumn(form) {
 		return form, nil
 	}
 	var all map[string]json.RawMessage
@@ -110,6 +138,17 @@ type Refused struct {
 
 // NewRefused returns one without any.
 func NewRefused(env spi.Env) *Refused { return &Refused{env: env} }
+
+// RefusedOf returns one with the rows whose reason is not nil.
+func RefusedOf(env spi.Env, whys []error) *Refused {
+	r := NewRefused(env)
+	for row, why := range whys {
+		if why != nil {
+			r.Add(row, why)
+		}
+	}
+	return r
+}
 
 // Add adds a row.
 func (r *Refused) Add(row int, why error) {
