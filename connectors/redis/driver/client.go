@@ -1,211 +1,230 @@
 package driver
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+	"github.com/redis/go-redis/v9/maintnotifications"
+
 	"github.com/weirstream/weir/connectors/internal/option"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 const (
+	dialWithin   = 10 * time.Second
 	answerWithin = 30 * time.Second
-	mostAnswer   = 512 << 20 // bytes of one value, as the server has it
+
+	// poolSize is more than the dials of one call. go-redis redials in the background once that many have failed.
+	poolSize = 64
 )
 
-// A client speaks the protocol of Redis (RESP 2) with a server, and with those of its cluster that it names.
+// silence stops go-redis from logging to stderr. Its errors also reach the caller.
+var silence = sync.OnceFunc(logging.Disable)
+
+// A client sends commands to the server that the URL names. It switches to the cluster protocol when that server
+// redirects a command, or when it is unavailable and has named other nodes before. A server behind a proxy is therefore
+// never bypassed while it answers for all keys.
+//
+// A client does not repeat a command whose outcome is unknown. After a failure it drops its connections, so that the
+// caller's next attempt sees the current topology.
 type client struct {
 	option.Set
-	url   *url.URL
-	conns map[string]*conn // by address
+	url            *url.URL
+	db             int
+	user, password string
+
+	conn  redis.UniversalClient // nil: the next call connects
+	nodes []string              // addresses of the cluster's nodes, as last seen
 }
-
-type conn struct {
-	net.Conn
-	in *bufio.Reader
-}
-
-// A refusal is an answer that is an error.
-type refusal string
-
-func (r refusal) Error() string { return string(r) }
 
 func newClient(o option.Set) (*client, error) {
+	silence()
 	u, err := url.Parse(o.Text("url", ""))
-	return &client{Set: o, url: u, conns: map[string]*conn{}}, err
+	if err != nil {
+		return nil, err
+	}
+	password, _ := u.User.Password()
+	c := &client{Set: o, url: u, user: o.Text("user", u.User.Username()), password: o.Text("password", password)}
+	if c.user == "default" {
+		c.user = "" // servers before version 6 have no users
+	}
+	db := cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")
+	c.db, err = strconv.Atoi(db)
+	if err != nil || c.db < 0 {
+		return nil, fmt.Errorf("redis: the database in the address is %q: want a number, as in redis://127.0.0.1:6379/0", db)
+	}
+	return c, nil
 }
 
 func (c *client) address() string {
 	return net.JoinHostPort(c.url.Hostname(), cmp.Or(c.url.Port(), "6379"))
 }
 
-// to returns a connection.
-func (c *client) to(ctx context.Context, address string) (*conn, error) {
-	if x := c.conns[address]; x != nil {
-		return x, nil
+func (c *client) options() *redis.UniversalOptions {
+	o := &redis.UniversalOptions{
+		Addrs: append([]string{c.address()}, c.nodes...), DB: c.db, Username: c.user, Password: c.password,
+		Protocol: 2, DisableIdentity: true, MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+		MaxRetries: -1, DialerRetries: 1, PoolSize: poolSize,
+		DialTimeout: dialWithin, ReadTimeout: answerWithin, WriteTimeout: answerWithin,
 	}
-	d := &net.Dialer{Timeout: 10 * time.Second}
-	var n net.Conn
-	var err error
 	if c.url.Scheme == "rediss" {
-		n, err = (&tls.Dialer{NetDialer: d}).DialContext(ctx, "tcp", address)
-	} else {
-		n, err = d.DialContext(ctx, "tcp", address)
+		o.TLSConfig = new(tls.Config)
 	}
-	if err != nil {
-		return nil, err
-	}
-	x := &conn{n, bufio.NewReaderSize(n, 64<<10)}
-	var hello [][]string
-	password, _ := c.url.User.Password()
-	if password = c.Text("password", password); password != "" {
-		hello = append(hello, []string{"AUTH", cmp.Or(c.Text("user", c.url.User.Username()), "default"), password})
-		if hello[0][1] == "default" {
-			hello[0] = []string{"AUTH", password} // servers before 6 know no users
-		}
-	}
-	if db := strings.TrimPrefix(c.url.Path, "/"); db != "" && db != "0" {
-		hello = append(hello, []string{"SELECT", db})
-	}
-	answers, err := x.ask(ctx, hello)
-	for _, a := range answers {
-		if no, ok := a.(refusal); ok {
-			err = fmt.Errorf("%s lets nobody in: %w", address, no)
-		}
-	}
-	if err != nil {
-		return nil, errors.Join(err, x.Close())
-	}
-	c.conns[address] = x
-	return x, nil
+	return o
 }
 
-// do sends commands at once and returns their answers, those that are errors as a refusal. Keys that another server of
-// a cluster has are asked for there.
-func (c *client) do(ctx context.Context, commands ...[]string) ([]any, error) {
-	return c.at(ctx, c.address(), commands, 3)
+// interruptible makes ctx end the calls on conn, which on their own only honour time-outs.
+func interruptible(ctx context.Context, conn redis.UniversalClient) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { _ = conn.Close() }) // the interrupted call returns the error
 }
 
-func (c *client) at(ctx context.Context, address string, commands [][]string, moves int) ([]any, error) {
-	x, err := c.to(ctx, address)
-	if err != nil {
-		return nil, err
+// connect connects to the server of the URL and learns the other nodes of its cluster, if it has any.
+func (c *client) connect(ctx context.Context) error {
+	conn := redis.NewClient(c.options().Simple())
+	defer interruptible(ctx, conn)()
+	slots, err := conn.ClusterSlots(ctx).Result()
+	if _, answered := errors.AsType[redis.Error](err); err != nil && !answered {
+		_ = conn.Close() // it has no working connection
+		if len(c.nodes) > 0 && ctx.Err() == nil {
+			return c.connectCluster(ctx)
+		}
+		return err
 	}
-	answers, err := x.ask(ctx, commands)
-	if err != nil {
-		delete(c.conns, address)
-		return nil, errors.Join(fmt.Errorf("%s: %w", address, err), x.Close())
+	if err == nil {
+		c.nodes = nil
 	}
-	moved := map[string][]int{}
-	for i, a := range answers {
-		if no, ok := a.(refusal); ok && strings.HasPrefix(string(no), "MOVED ") && moves > 0 {
-			to := string(no[strings.LastIndexByte(string(no), ' ')+1:])
-			moved[to] = append(moved[to], i)
+	for _, slot := range slots {
+		for _, node := range slot.Nodes {
+			c.learn(node.Addr)
 		}
 	}
-	for to, which := range moved {
-		var some [][]string
-		for _, i := range which {
-			some = append(some, commands[i])
-		}
-		got, err := c.at(ctx, to, some, moves-1)
-		if err != nil {
-			return nil, err
-		}
-		for k, i := range which {
-			answers[i] = got[k]
-		}
-	}
-	return answers, nil
+	c.conn = conn
+	return nil
 }
 
-func (c *client) close() (err error) {
-	for _, x := range c.conns {
-		err = errors.Join(err, x.Close())
+func (c *client) learn(address string) {
+	if !strings.HasPrefix(address, ":") && address != c.address() && !slices.Contains(c.nodes, address) {
+		c.nodes = append(c.nodes, address)
 	}
-	clear(c.conns)
+}
+
+// connectCluster reads the topology from any known node.
+func (c *client) connectCluster(ctx context.Context) error {
+	o := c.options().Cluster()
+	o.DisableRoutingPolicies = true // every command names its key
+	conn := redis.NewClusterClient(o)
+	defer interruptible(ctx, conn)()
+	var mu sync.Mutex
+	err := conn.ForEachShard(ctx, func(_ context.Context, node *redis.Client) error {
+		mu.Lock()
+		defer mu.Unlock()
+		c.learn(node.Options().Addr)
+		return nil
+	})
+	if err != nil {
+		_ = conn.Close() // it has no working connection
+		return fmt.Errorf("no node of the cluster reports its slots: %w", err)
+	}
+	c.conn = conn
+	return nil
+}
+
+// A command is one that go-redis never repeats after a failure. It still follows the redirects of a cluster.
+type command struct{ *redis.Cmd }
+
+// NoRetry implements redis.Cmder.
+func (command) NoRetry() bool { return true }
+
+// newCommand returns a command whose first key is words[key].
+func newCommand(key int8, words ...string) command {
+	args := make([]any, len(words))
+	for i, w := range words {
+		args[i] = w
+	}
+	c := redis.NewCmd(context.Background(), args...)
+	c.SetFirstKeyPos(key)
+	return command{c}
+}
+
+// wrongType reports whether a key holds another type than the command needs. Scripts put their own words before the code.
+func wrongType(err error) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && strings.Contains(reply.Error(), "WRONGTYPE")
+}
+
+func noSuchKey(err error) bool { return redis.HasErrorPrefix(err, "no such key") }
+
+// do sends commands in one pipeline. If it returns nil, each command has a result or an error about its key: redis.Nil,
+// wrongType or noSuchKey. The commands must be idempotent together, because all are sent again after a redirect.
+func (c *client) do(ctx context.Context, commands ...command) error {
+	if c.conn == nil {
+		if err := c.connect(ctx); err != nil {
+			return fmt.Errorf("%w: %s: %w", spi.ErrNotSent, c.address(), cmp.Or(context.Cause(ctx), err))
+		}
+	}
+	err := c.pipeline(ctx, commands)
+	to, moved := redis.IsMovedError(err)
+	if !moved {
+		to, moved = redis.IsAskError(err)
+	}
+	if _, direct := c.conn.(*redis.Client); moved && direct {
+		c.learn(to)
+		_ = c.close() // the cluster's client replaces it
+		if err = c.connectCluster(ctx); err == nil {
+			err = c.pipeline(ctx, commands)
+		}
+	}
+	if err != nil {
+		_ = c.close() // err says more
+		return fmt.Errorf("%s: %w", c.address(), cmp.Or(context.Cause(ctx), err))
+	}
+	return nil
+}
+
+// pipeline returns the first error that is not about a key.
+func (c *client) pipeline(ctx context.Context, commands []command) error {
+	defer interruptible(ctx, c.conn)()
+	p := c.conn.Pipeline()
+	for _, x := range commands {
+		x.SetErr(nil)
+		if err := p.Process(ctx, x); err != nil {
+			return err
+		}
+	}
+	failed := func(err error) bool {
+		return err != nil && !errors.Is(err, redis.Nil) && !wrongType(err) && !noSuchKey(err)
+	}
+	if _, err := p.Exec(ctx); failed(err) {
+		return err
+	}
+	for _, x := range commands {
+		if failed(x.Err()) {
+			return x.Err()
+		}
+	}
+	return nil
+}
+
+func (c *client) close() error {
+	if c.conn == nil {
+		return nil
+	}
+	err := c.conn.Close()
+	c.conn = nil
+	if errors.Is(err, redis.ErrClosed) { // by a context that ended
+		return nil
+	}
 	return err
-}
-
-// ask sends commands and reads an answer for each.
-func (x *conn) ask(ctx context.Context, commands [][]string) (answers []any, err error) {
-	if err := x.SetDeadline(clock.Wall().Now().Add(answerWithin)); err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { x.SetDeadline(time.Unix(1, 0)) })
-	defer stop()
-	var text []byte
-	for _, command := range commands {
-		text = fmt.Appendf(text, "*%d\r\n", len(command))
-		for _, word := range command {
-			text = fmt.Appendf(text, "$%d\r\n%s\r\n", len(word), word)
-		}
-	}
-	sent := make(chan error, 1)
-	go func() { // the server may stop reading until its answers are read
-		_, err := x.Write(text)
-		sent <- err
-	}()
-	for range commands {
-		a, aerr := x.answer()
-		if err = aerr; err != nil {
-			x.SetDeadline(time.Unix(1, 0)) // writing ends, too
-			break
-		}
-		answers = append(answers, a)
-	}
-	return answers, cmp.Or(context.Cause(ctx), err, <-sent)
-}
-
-// answer reads one: a text, a number, nil, a refusal, or a list of them.
-func (x *conn) answer() (any, error) {
-	line, err := x.in.ReadString('\n')
-	if err != nil {
-		return nil, err
-	}
-	line = strings.TrimSuffix(line, "\r\n")
-	if line == "" {
-		return nil, errors.New("it does not speak the protocol of Redis")
-	}
-	n, nerr := strconv.ParseInt(line[1:], 10, 64)
-	switch line[0] {
-	case '+':
-		return line[1:], nil
-	case '-':
-		return refusal(line[1:]), nil
-	case ':':
-		return n, nerr
-	case '$', '*':
-		if n < 0 {
-			return nil, nerr
-		}
-		if nerr != nil || n > mostAnswer {
-			break
-		}
-		if line[0] == '$' {
-			b := make([]byte, n+2)
-			_, err := io.ReadFull(x.in, b)
-			return string(b[:n]), err
-		}
-		var list []any
-		for range n {
-			one, err := x.answer()
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, one)
-		}
-		return list, nil
-	}
-	return nil, fmt.Errorf("it does not speak the protocol of Redis: %.50q", line)
 }

@@ -2,7 +2,9 @@ package driver
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"os"
@@ -51,11 +53,11 @@ func ask(t *testing.T, url string, command ...string) any {
 		t.Fatal(err)
 	}
 	defer c.close()
-	answers, err := c.do(t.Context(), command)
-	if err != nil {
+	x := newCommand(1, command...)
+	if err := errors.Join(c.do(t.Context(), x), x.Err()); err != nil {
 		t.Fatal(err)
 	}
-	return answers[0]
+	return x.Val()
 }
 
 // A fake does what the connector asks of a server, and no more.
@@ -90,15 +92,11 @@ func (s *fake) serve() {
 		s.mu.Unlock()
 		s.wg.Go(func() {
 			defer c.Close()
-			x := &conn{c, bufio.NewReader(c)}
+			in := bufio.NewReader(c)
 			for {
-				a, err := x.answer() // commands have the form of answers
+				words, err := readCommand(in)
 				if err != nil {
 					return
-				}
-				var words []string
-				for _, w := range a.([]any) {
-					words = append(words, w.(string))
 				}
 				s.mu.Lock()
 				text := s.do(words)
@@ -109,6 +107,24 @@ func (s *fake) serve() {
 			}
 		})
 	}
+}
+
+func readCommand(in *bufio.Reader) (words []string, err error) {
+	var n, size int
+	if _, err := fmt.Fscanf(in, "*%d\n", &n); err != nil {
+		return nil, err
+	}
+	for range n {
+		if _, err := fmt.Fscanf(in, "$%d\n", &size); err != nil {
+			return nil, err
+		}
+		word := make([]byte, size+2)
+		if _, err := io.ReadFull(in, word); err != nil {
+			return nil, err
+		}
+		words = append(words, string(word[:size]))
+	}
+	return words, nil
 }
 
 func bulk(words ...string) string {
@@ -122,6 +138,13 @@ func bulk(words ...string) string {
 func (s *fake) do(w []string) string {
 	switch w[0] {
 	case "XADD": // XADD KEY * ...
+		if w[2] == "MAXLEN" { // XADD KEY MAXLEN n * ...
+			said := s.do(slices.Delete(slices.Clone(w), 2, 4))
+			n, _ := strconv.Atoi(w[3])
+			all, _ := s.keys[w[1]].([][]string)
+			s.keys[w[1]] = all[max(0, len(all)-n):]
+			return said
+		}
 		all, ok := s.keys[w[1]].([][]string)
 		if !ok && s.keys[w[1]] != nil {
 			return "-WRONGTYPE no stream\r\n"
@@ -147,13 +170,14 @@ func (s *fake) do(w []string) string {
 		if !ok {
 			return "-ERR no such key\r\n"
 		}
-		return "*4\r\n$17\r\nlast-generated-id\r\n" + bulk(all[len(all)-1][0])[4:] + "$11\r\nfirst-entry\r\n*2\r\n" + bulk(all[0][0])[4:] + "*0\r\n"
+		return fmt.Sprintf("*8\r\n+length\r\n:%d\r\n+entries-added\r\n:%d\r\n", len(all), s.last) + "$17\r\nlast-generated-id\r\n" + bulk(all[len(all)-1][0])[4:] + "$11\r\nfirst-entry\r\n*2\r\n" + bulk(all[0][0])[4:] + "*0\r\n"
 	case "XREAD": // XREAD COUNT n BLOCK ms STREAMS KEY ID
 		all, _ := s.keys[w[6]].([][]string)
 		var text string
+		from, _ := parseID(w[7])
 		n := 0
 		for _, e := range all {
-			if before(w[7], e[0]) {
+			if id, _ := parseID(e[0]); from.before(id) {
 				text, n = text+"*2\r\n"+bulk(e[0])[4:]+bulk(e[1:]...), n+1
 			}
 		}
@@ -191,6 +215,8 @@ func (s *fake) do(w []string) string {
 		}
 		return bulk(out...)
 	case "PEXPIRE":
+	case "hello", "cluster":
+		return "-ERR unknown command\r\n"
 	default:
 		return "-ERR unknown command " + strings.Join(w, " ") + "\r\n"
 	}

@@ -98,9 +98,12 @@ func TestSameBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	answer := ask(t, url, "XREAD", "COUNT", "100", "BLOCK", "1", "STREAMS", "a{b}c", "0-0")
-	if all := entries(answer); len(all) != 4 || string(record(all[3][1])) != `{"a":"2.50"}` {
-		t.Errorf("the stream has %v", all)
+	read := newCommand(6, "XREAD", "COUNT", "100", "BLOCK", "1", "STREAMS", "a{b}c", "0-0")
+	if err := c.do(t.Context(), read); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := parseEntries(read); err != nil || len(all) != 4 || string(all[3].record("").Text) != `{"a":"2.50"}` {
+		t.Errorf("the stream has %v, %v", all, err)
 	}
 	if w.mark != "weir:{b}:p/s" {
 		t.Error(w.mark)
@@ -128,10 +131,24 @@ func TestKeys(t *testing.T) {
 	noted := batchtest.Open[price](t, Sink{}, redis.To(url, redis.Hash("{note}")), t.TempDir())
 	ask(t, url, "SET", "taken", "x")
 	taken := "taken"
-	err := noted.Commit(noted.Prepare(price{"A", 1, &note}, price{"B", 1, nil}, price{"C", 1, &taken}))
-	var some *spi.RowsError
-	if !errors.As(err, &some) || !slices.Equal(some.Rows, []int{1, 2}) || !strings.Contains(err.Error(), "it has no note") {
-		t.Errorf("got %v", err)
+	partly := noted.Prepare(price{"A", 1, &note}, price{"C", 1, &taken})
+	for cents := range int64(2) { // sending the batch again must not undo a later one
+		err := noted.Commit(partly)
+		var some *spi.RowsError
+		if !errors.As(err, &some) || !slices.Equal(some.Rows, []int{1}) || !strings.Contains(err.Error(), "taken: WRONGTYPE") {
+			t.Errorf("got %v", err)
+		}
+		if got := fmt.Sprint(ask(t, url, "HGETALL", note)); !strings.Contains(got, fmt.Sprint("cents ", cents+1)) {
+			t.Errorf("after %d commits the hash is %s", cents+1, got)
+		}
+		if err := noted.Commit(noted.Prepare(price{"A", 2, &note})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var keyless batchtest.Batch[price]
+	keyless.Extend(1)
+	if _, err := noted.Writer.Write(&keyless, 0); err == nil || !strings.Contains(err.Error(), "it has no note") {
+		t.Errorf("a row without its key: %v", err)
 	}
 }
 
@@ -140,7 +157,7 @@ func TestGaps(t *testing.T) {
 	url := server(t)
 	ask(t, url, "XADD", "orders", "*", "id", "1")
 	d := &batchtest.Desk{T: t}
-	for at, want := range map[string]string{"1-0": "begins at", "99999999999999-0": "has lost entries", "": ""} {
+	for at, want := range map[string]string{"1-0": "may be lost", "99999999999999-0": "has lost entries", "": ""} {
 		var restored []dataflow.SplitState
 		if at != "" {
 			restored = []dataflow.SplitState{{Split: "orders", Position: fmt.Appendf(nil, `{"id":%q}`, at)}}

@@ -9,18 +9,22 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	redisdecl "github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 const (
 	sinkWho = "redis sink"
 	batch   = 500 // rows
+
+	mostFields = 3900      // of a stream entry: Lua unpacks fewer than 8,000 values at once
+	mostBytes  = 512 << 20 // of a row: the server closes the connection for a longer value
 )
 
 // Sink is the spi.SinkDriver of kind "redis". The zero value is ready to use.
@@ -52,7 +56,15 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, sinkWho, o.Text("stream", o.Text("key", "")), env, o, batch)
+	w, err := outbox.Open(ctx, sinkWho, o.Text("stream", o.Text("key", "")), env, o, batch)
+	if err != nil {
+		return nil, err
+	}
+	w.Check = func(text []byte) error {
+		_, err := parseRow(o, text)
+		return err
+	}
+	return w, nil
 }
 
 // OpenCommitter opens what sends batches.
@@ -66,7 +78,12 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 		return nil, err
 	}
 	w := &writer{client: c, env: env, mark: marker(o.Text("stream", ""), string(env.Pipeline)+"/"+string(env.Operator))}
-	return outbox.Send(ctx, sinkWho, env, w.send, c.close)
+	committer, err := outbox.Send(ctx, sinkWho, env, w.send, c.close)
+	if err != nil {
+		return nil, err
+	}
+	committer.MarkTaken = true
+	return committer, nil
 }
 
 // marker is the key that has the last batch of a sink. A cluster keeps it where the stream is.
@@ -101,81 +118,124 @@ redis.call('SET', KEYS[2], ARGV[1])
 return 1`
 
 func (w *writer) send(ctx context.Context, key string, body []byte) error {
-	rows, err := outbox.Rows(body)
+	texts, err := outbox.Rows(body)
 	if err != nil {
 		return err
 	}
-	script := []string{"EVAL", add, "2", w.Text("stream", ""), w.mark, key, w.Text("max_len", "")}
-	var commands [][]string
-	var of []int // rows of the commands
-	no := outbox.NewRefused(w.env)
-	for i, text := range rows {
-		var row map[string]json.RawMessage
-		if err := json.Unmarshal(text, &row); err != nil {
-			no.Add(i, err)
-			continue
-		}
-		words, nulls := pairs(row)
-		if w.Has("stream") {
-			if len(words) == 0 {
-				no.Add(i, errors.New("all its columns are null, and an entry has at least one field"))
-				continue
-			}
-			script = append(append(script, strconv.Itoa(len(words))), words...)
-			continue
-		}
-		name, err := outbox.Fill(w.Text("key", ""), text)
-		if err != nil {
-			no.Add(i, err)
-			continue
-		}
-		all := [][]string{{"SET", name, string(text)}}
-		if w.Text("type", "hash") == "hash" {
-			all = nil
-			if len(words) > 0 {
-				all = append(all, append([]string{"HSET", name}, words...))
-			}
-			if len(nulls) > 0 {
-				all = append(all, append([]string{"HDEL", name}, nulls...))
-			}
-		}
-		if expire := w.Span("expire", 0); expire > 0 {
-			all = append(all, []string{"PEXPIRE", name, strconv.FormatInt(max(1, int64(expire/time.Millisecond)), 10)})
-		}
-		for _, c := range all {
-			commands, of = append(commands, c), append(of, i)
+	rows, whys := make([]*row, len(texts)), make([]error, len(texts))
+	for i, text := range texts {
+		if string(text) != outbox.Taken {
+			rows[i], whys[i] = parseRow(w.Set, text)
 		}
 	}
-	if w.Has("stream") && len(script) > 7 {
-		commands = [][]string{script}
+	if w.Has("stream") {
+		err = w.addEntries(ctx, key, rows)
+	} else {
+		err = w.setKeys(ctx, rows, whys)
 	}
-	answers, err := w.do(ctx, commands...)
 	if err != nil {
 		return err
 	}
-	for k, a := range answers {
-		fault, ok := a.(refusal)
-		switch {
-		case !ok:
-		case w.Has("stream") && strings.Contains(string(fault), "WRONGTYPE"):
-			return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream", ""), fault, spi.ErrStop)
-		case !w.Has("stream") && strings.HasPrefix(string(fault), "WRONGTYPE"):
-			no.Add(of[k], fmt.Errorf("%s: %w", commands[k][1], fault))
-		default:
-			return fault
-		}
-	}
-	return no.Err()
+	return outbox.RefusedOf(w.env, whys).Err()
 }
 
-// pairs returns the columns of a row with their values as texts, and those that are null.
-func pairs(row map[string]json.RawMessage) (words, nulls []string) {
-	for _, name := range slices.Sorted(maps.Keys(row)) {
-		if string(row[name]) == "null" {
-			nulls = append(nulls, name)
-		} else {
-			words = append(words, name, outbox.Member(row, name))
+// addEntries adds the rows that are not nil to the stream, unless it already has the batch.
+func (w *writer) addEntries(ctx context.Context, key string, rows []*row) error {
+	var entries []string
+	for _, r := range rows {
+		if r != nil {
+			entries = append(append(entries, strconv.Itoa(len(r.words))), r.words...)
 		}
 	}
-	return words, nulls
+	if entries == nil {
+		return nil
+	}
+	script := newCommand(3, append([]string{"EVAL", add, "2", w.Text("stream", ""), w.mark, key, w.Text("max_len", "")}, entries...)...)
+	if err := w.do(ctx, script); err != nil {
+		return err
+	}
+	if wrongType(script.Err()) {
+		return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream", ""), script.Err(), spi.ErrStop)
+	}
+	return script.Err()
+}
+
+// setKeys writes the rows that are not nil to their keys. It sets whys for those whose key holds another type.
+func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
+	var commands []command
+	var of []int // rows of the commands
+	queue := func(i int, name string, words ...string) {
+		if len(words) > 0 {
+			commands, of = append(commands, newCommand(1, append([]string{name, rows[i].key}, words...)...)), append(of, i)
+		}
+	}
+	for i, r := range rows {
+		switch {
+		case r == nil:
+		case w.Text("type", "hash") == "hash":
+			queue(i, "HSET", r.words...)
+			queue(i, "HDEL", r.nulls...)
+		default:
+			queue(i, "SET", string(r.text))
+		}
+	}
+	if err := w.do(ctx, commands...); err != nil {
+		return err
+	}
+	for k, c := range commands {
+		if err := c.Err(); err != nil {
+			whys[of[k]] = fmt.Errorf("%s: %w", rows[of[k]].key, err)
+		}
+	}
+	expire := w.Span("expire", 0)
+	if expire == 0 {
+		return nil
+	}
+	commands, of = nil, nil // a second round trip, so that the key of a refused row does not expire
+	for i, r := range rows {
+		if r != nil && whys[i] == nil {
+			queue(i, "PEXPIRE", strconv.FormatInt(max(1, expire.Milliseconds()), 10))
+		}
+	}
+	return w.do(ctx, commands...)
+}
+
+// A row is one that Redis can store.
+type row struct {
+	text  []byte   // as JSON
+	key   string   // "" for a stream
+	words []string // names and values of the columns that are not null
+	nulls []string // names of the others
+}
+
+// parseRow returns an error for a row that can never be written with these options.
+func parseRow(o option.Set, text []byte) (_ *row, err error) {
+	var columns map[string]json.RawMessage
+	switch {
+	case len(text) > mostBytes:
+		return nil, fmt.Errorf("it has %d bytes, and Redis takes at most %d MiB", len(text), mostBytes>>20)
+	case !utf8.Valid(text):
+		return nil, errors.New(cell.NotUTF8(text))
+	case json.Unmarshal(text, &columns) != nil:
+		return nil, errors.New("it is not a JSON object")
+	}
+	r := &row{text: text}
+	for _, name := range slices.Sorted(maps.Keys(columns)) {
+		if string(columns[name]) == "null" {
+			r.nulls = append(r.nulls, name)
+		} else {
+			r.words = append(r.words, name, outbox.Member(columns, name))
+		}
+	}
+	switch {
+	case !o.Has("stream"):
+		if r.key, err = outbox.Fill(o.Text("key", ""), text); err != nil {
+			return nil, err
+		}
+	case len(r.words) == 0:
+		return nil, errors.New("all its columns are null, and an entry has at least one field")
+	case len(r.words) > 2*mostFields:
+		return nil, fmt.Errorf("it has %d columns, and an entry can have %d", len(r.words)/2, mostFields)
+	}
+	return r, nil
 }

@@ -30,6 +30,7 @@ const (
 	who       = "redis source"
 	most      = 1000 // entries that are asked for at once
 	triesMost = 30 * time.Second
+	warnFor   = time.Hour // how long a job's status shows a loss
 )
 
 // Source is the spi.SourceDriver of kind "redis". The zero value is ready to use.
@@ -65,9 +66,14 @@ type position struct {
 // A reader is the spi.Reader of a stream.
 type reader struct {
 	taken.Feed
-	split  string   // "": another subtask reads it
-	at     position // the turn's
-	client *client  // the goroutine's
+	split string   // "": another subtask reads it
+	at    position // the turn's
+
+	// Owned by the goroutine.
+	client  *client
+	gaps    gapFinder
+	warning string        // the latest loss, which the job's status shows
+	warned  time.Duration // when it was found, monotonic
 }
 
 // Open begins to read behind the place in the checkpoint.
@@ -83,8 +89,9 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	url := *r.client.url
 	url.User = nil
 	form := taken.Form{Package: "redis", URL: strings.TrimSuffix(url.String(), "/") + "/" + o.Text("stream", "")}
-	if field := o.Text("field", ""); field != "" {
-		form.Record = func(e inbox.Entry) ([]byte, error) { return within(e.Record, field) }
+	form.Record = func(e inbox.Entry) ([]byte, error) {
+		_, text, err := taken.Text(e)
+		return text, err
 	}
 	if err := r.Begin(env, form); err != nil {
 		return nil, err
@@ -92,88 +99,92 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	if !spi.OwnsSplit(o.Text("stream", ""), 0, env.Index, env.Parallelism) {
 		return r, nil
 	}
-	r.split, r.at.ID = o.Text("stream", ""), "0-0"
+	r.split = o.Text("stream", "")
+	r.gaps = gapFinder{stream: r.split, passed: unknown}
+	resumed := false
 	for _, st := range restored {
-		if st.Split == r.split {
-			if err := json.Unmarshal(st.Position, &r.at); err != nil {
-				return nil, fmt.Errorf("%s: restored state of stream %q is damaged: %q", who, st.Split, st.Position)
-			}
+		if st.Split != r.split {
+			continue
 		}
+		if err = json.Unmarshal(st.Position, &r.at); err == nil {
+			r.gaps.at, err = parseID(r.at.ID)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: restored state of stream %q is damaged: %q", who, st.Split, st.Position)
+		}
+		resumed = true
 	}
-	if err := r.look(ctx, restored == nil && o.Text("start", "") == "end"); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", who, err), r.client.close())
+	info, err := r.describe(ctx)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: stream %s: %w", who, r.split, err), r.client.close())
 	}
-	from := r.at.ID
-	r.Go(func() { r.run(from) })
+	if resumed {
+		r.advance(nil, info, func(note string) { r.Note("%s", note) })
+	} else {
+		r.gaps.begin(info, restored == nil && o.Text("start", "") == "end")
+	}
+	r.at.ID = r.gaps.at.String()
+	r.Go(r.run)
 	return r, nil
 }
 
-// look compares the place with what the server has, or goes to the end.
-func (r *reader) look(ctx context.Context, end bool) error {
-	answers, err := r.client.do(ctx, []string{"XINFO", "STREAM", r.split})
+func (r *reader) describe(ctx context.Context) (streamInfo, error) {
+	describe := newCommand(2, "XINFO", "STREAM", r.split)
+	if err := r.client.do(ctx, describe); err != nil {
+		return streamInfo{}, err
+	}
+	return parseInfo(describe)
+}
+
+// fetch waits up to a second for entries. It also returns the state of the stream after them.
+func (r *reader) fetch() ([]entry, streamInfo, error) {
+	read := newCommand(6, "XREAD", "COUNT", strconv.Itoa(most), "BLOCK", "1000", "STREAMS", r.split, r.gaps.at.String())
+	describe := newCommand(2, "XINFO", "STREAM", r.split)
+	if err := r.client.do(r.Ctx, read, describe); err != nil {
+		return nil, streamInfo{}, err
+	}
+	entries, err := parseEntries(read)
 	if err != nil {
-		return err
+		return nil, streamInfo{}, err
 	}
-	if no, ok := answers[0].(refusal); ok {
-		if strings.Contains(string(no), "no such key") {
-			if r.at.ID != "0-0" {
-				r.Note("the stream %s is gone: entries behind %s that it had are lost", r.split, r.at.ID)
-			}
-			return nil
+	info, err := parseInfo(describe)
+	return entries, info, err
+}
+
+// advance moves behind entries, and passes notes on those that the stream has lost to tell.
+func (r *reader) advance(entries []entry, info streamInfo, tell func(note string)) {
+	for _, note := range []string{r.gaps.advance(entries, info), r.gaps.report(clock.Wall().Monotonic())} {
+		if note != "" {
+			tell(note)
 		}
-		return fmt.Errorf("stream %s: %w", r.split, no)
 	}
-	list, _ := answers[0].([]any)
-	info := map[string]any{}
-	for i := 0; i+1 < len(list); i += 2 {
-		name, _ := list[i].(string)
-		info[name] = list[i+1]
-	}
-	last, _ := info["last-generated-id"].(string)
-	var first string
-	if e, ok := info["first-entry"].([]any); ok && len(e) > 0 {
-		first, _ = e[0].(string)
-	}
-	switch {
-	case end:
-		r.at.ID = last
-	case r.at.ID == "0-0":
-	case before(last, r.at.ID):
-		r.Note("the stream %s ends at %s, and %s was read: the server has lost entries", r.split, last, r.at.ID)
-	case first != "" && before(r.at.ID, first):
-		r.Note("the stream %s begins at %s now: what it dropped behind %s was not read", r.split, first, r.at.ID)
-	}
-	return nil
 }
 
-// before compares two ids.
-func before(a, b string) bool {
-	ams, aseq := parts(a)
-	bms, bseq := parts(b)
-	return ams < bms || ams == bms && aseq < bseq
-}
-
-func parts(id string) (ms, seq uint64) {
-	m, s, _ := strings.Cut(id, "-")
-	ms, _ = strconv.ParseUint(m, 10, 64)  //nolint:errcheck // the server wrote it
-	seq, _ = strconv.ParseUint(s, 10, 64) //nolint:errcheck // likewise
-	return ms, seq
+// warn reports a loss of the running job.
+func (r *reader) warn(note string) {
+	r.Env.Log.Warn(who + ": " + note)
+	r.warning, r.warned = note, clock.Wall().Monotonic()
 }
 
 // run reads ahead of Poll.
-func (r *reader) run(from string) {
+func (r *reader) run() {
 	defer r.client.close()
-	for pause := time.Second; r.Ctx.Err() == nil; {
-		answers, err := r.client.do(r.Ctx, []string{"XREAD", "COUNT", strconv.Itoa(most), "BLOCK", "1000", "STREAMS", r.split, from})
-		if err == nil {
-			if no, ok := answers[0].(refusal); ok {
-				if err = no; strings.HasPrefix(string(no), "WRONGTYPE") {
-					r.Fail(fmt.Errorf("%s: %s is no stream: %w", who, r.split, no))
-					return
-				}
-			}
+	defer func() {
+		if note := r.gaps.report(r.gaps.next); note != "" {
+			r.warn(note)
 		}
-		if err != nil {
+	}()
+	field := r.client.Text("field", "")
+	for pause := time.Second; r.Ctx.Err() == nil; {
+		entries, info, err := r.fetch()
+		switch {
+		case wrongType(err):
+			r.Fail(fmt.Errorf("%s: %s is no stream: %w", who, r.split, err))
+			return
+		case errors.Is(err, errReply):
+			r.Fail(fmt.Errorf("%s: stream %s: %w", who, r.split, err))
+			return
+		case err != nil:
 			if r.Away("the server", err); r.Ctx.Err() == nil {
 				r.Env.Log.Warn("redis source: the server is asked again", "stream", r.split, "error", err, "pause", pause)
 			}
@@ -182,62 +193,18 @@ func (r *reader) run(from string) {
 			continue
 		}
 		pause = time.Second
-		r.Here()
-		for _, e := range entries(answers[0]) {
-			id, _ := e[0].(string)
-			ms, seq := parts(id)
-			if !r.Offer(taken.Record{Entry: inbox.Entry{Number: int64(seq), At: int64(ms) * 1000, Record: record(e[1])}, Log: id}) {
+		if clock.Wall().Monotonic()-r.warned > warnFor {
+			r.warning = ""
+		}
+		r.advance(entries, info, r.warn)
+		r.Say(r.warning)
+		for _, e := range entries {
+			record := inbox.Entry{Number: int64(e.id.seq), At: int64(e.id.ms) * 1000, Record: e.record(field).Entry("")}
+			if !r.Offer(taken.Record{Entry: record, Log: e.id.String()}) {
 				return
 			}
-			from = id
 		}
 	}
-}
-
-// entries returns those of the one stream of an answer: an id and its fields each.
-func entries(answer any) (out [][]any) {
-	streams, _ := answer.([]any)
-	for _, s := range streams {
-		pair, _ := s.([]any)
-		if len(pair) != 2 {
-			continue
-		}
-		all, _ := pair[1].([]any)
-		for _, e := range all {
-			if one, ok := e.([]any); ok && len(one) == 2 {
-				out = append(out, one)
-			}
-		}
-	}
-	return out
-}
-
-// record makes a JSON object of the fields of an entry.
-func record(fields any) []byte {
-	list, _ := fields.([]any)
-	out := map[string]any{}
-	for i := 0; i+1 < len(list); i += 2 {
-		name, _ := list[i].(string)
-		out[name] = list[i+1]
-	}
-	text, err := json.Marshal(out)
-	if err != nil {
-		panic(err) // texts by name
-	}
-	return text
-}
-
-// within returns the record that is in a field of an entry.
-func within(entry []byte, field string) ([]byte, error) {
-	var all map[string]string
-	if err := json.Unmarshal(entry, &all); err != nil {
-		return entry, err
-	}
-	text, ok := all[field]
-	if !ok {
-		return entry, fmt.Errorf("the entry has no field %s", field)
-	}
-	return []byte(text), nil
 }
 
 // Splits returns the stream.
