@@ -5,170 +5,226 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"net"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/connectors/internal/option"
-)
+	"github.com/eclipse/paho.golang/packets"
+	"github.com/eclipse/paho.golang/paho"
+	"github.com/eclipse/paho.golang/paho/session"
+	"github.com/eclipse/paho.golang/paho/session/state"
 
-// Packets that a client and a broker exchange (MQTT 5, section 2.1.2), with their flags.
-const (
-	connect     = 0x10
-	connack     = 0x20
-	publish     = 0x30
-	puback      = 0x40
-	subscribe   = 0x82
-	suback      = 0x90
-	unsubscribe = 0xa2
-	unsuback    = 0xb0
-	pingreq     = 0xc0
-	pingresp    = 0xd0
-	disconnect  = 0xe0
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 const (
 	keepAlive  = 30 * time.Second
-	mostPacket = 256 << 20 // what the protocol allows
+	mostPacket = 256<<20 - 1 // what the protocol allows
 	openWithin = 10 * time.Second
 )
 
-// A link is a connection to a broker, which speaks MQTT 5. One goroutine reads; any may send.
+// A link is one connection to a broker. It never reconnects and never sends a message again; its owner does that with
+// a new link.
 type link struct {
-	net.Conn
-	in      *bufio.Reader
-	present bool // the broker has kept the session
-	mu      sync.Mutex
+	*paho.Client
+	session   *linkSession
+	socket    *socket
+	present   bool // the broker has kept the session
+	mostBytes int  // of a packet that the broker takes
+
+	cause   atomic.Pointer[error] // why the connection ended
+	ended   chan struct{}         // closed when the client's goroutines have ended
+	endOnce sync.Once
 }
 
-// text is a string as packets have it.
-func text(b []byte, s string) []byte {
-	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
+// newLink returns a link that is not connected yet.
+func newLink() *link {
+	l := &link{ended: make(chan struct{}), mostBytes: mostPacket}
+	l.session = &linkSession{State: state.NewInMemory(), link: l}
+	return l
 }
 
-// dial connects. kept tells that the session lives on behind the connection.
-func dial(ctx context.Context, o option.Set, client string, kept bool) (*link, error) {
+// connect connects as a client of that ID, whose session outlives the connection, or for "" without a session. config
+// may set the handlers of messages and pings.
+func (l *link) connect(ctx context.Context, o option.Set, client string, config paho.ClientConfig) error {
 	u, err := url.Parse(o.Text("url", ""))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	var n net.Conn
+	var conn net.Conn
 	if u.Scheme == "mqtts" {
-		n, err = new(tls.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "8883")))
+		conn, err = new(tls.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "8883")))
 	} else {
-		n, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "1883")))
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "1883")))
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	stop := context.AfterFunc(ctx, func() { n.Close() })
-	defer stop()
-	l := &link{Conn: n, in: bufio.NewReaderSize(n, 64<<10)}
+	l.socket = &socket{Conn: conn, in: bufio.NewReaderSize(conn, 64<<10), out: bufio.NewWriter(conn)}
+	config.Conn, config.Session, config.AuthHandler = l.socket, l.session, noEnhancedAuth{}
+	config.PacketTimeout = math.MaxInt64 // backpressure may hold up an answer; the socket notices a silent broker
+	config.OnClientError = l.end
+	config.OnServerDisconnect = func(d *paho.Disconnect) { l.end(refusal(d.ReasonCode)) }
+	l.Client = paho.NewClient(config)
+
 	password, _ := u.User.Password()
 	user, password := o.Text("user", u.User.Username()), o.Text("password", password)
-	flags, properties := byte(0x02), []byte(nil) // a new session
-	if kept {
-		// It never expires, and as many messages may be under way as there are numbers for them: until a checkpoint has
-		// them none is acknowledged.
-		flags, properties = 0, []byte{0x11, 0xff, 0xff, 0xff, 0xff, 0x21, 0xff, 0xff}
+	hello := &paho.Connect{
+		ClientID: client, CleanStart: client == "", KeepAlive: uint16(keepAlive / time.Second),
+		Username: user, UsernameFlag: user != "", Password: []byte(password), PasswordFlag: password != "",
 	}
-	if user != "" {
-		flags |= 0x80
+	if client != "" {
+		// The session never expires. As many messages may be in flight as there are packet IDs, because none is
+		// acknowledged until a checkpoint has it.
+		hello.Properties = &paho.ConnectProperties{SessionExpiryInterval: new(uint32(math.MaxUint32)), ReceiveMaximum: new(uint16(math.MaxUint16)), RequestProblemInfo: true}
 	}
-	if password != "" {
-		flags |= 0x40
+	answer, err := l.Connect(ctx, hello)
+	switch {
+	case answer != nil && answer.ReasonCode != 0:
+		if err == nil { // the codes of MQTT 3 are no errors in MQTT 5
+			l.close()
+		}
+		return fmt.Errorf("%s: %w", conn.RemoteAddr(), refusal(answer.ReasonCode))
+	case err != nil:
+		return fmt.Errorf("%s does not answer as an MQTT 5 broker: %w", conn.RemoteAddr(), err)
 	}
-	b := append(text(nil, "MQTT"), 5, flags)
-	b = binary.BigEndian.AppendUint16(b, uint16(keepAlive/time.Second))
-	b = text(append(append(b, byte(len(properties))), properties...), client)
-	if user != "" {
-		b = text(b, user)
+	l.present = answer.SessionPresent
+	if most := answer.Properties.MaximumPacketSize; most != nil {
+		l.mostBytes = int(min(*most, mostPacket))
 	}
-	if password != "" {
-		b = text(b, password)
+	return nil
+}
+
+// blame keeps the first reason why the connection ends.
+func (l *link) blame(err error) { l.cause.CompareAndSwap(nil, &err) }
+
+// end is called by the client after its goroutines have ended, perhaps more than once.
+func (l *link) end(err error) {
+	l.blame(err)
+	l.endOnce.Do(func() { close(l.ended) })
+}
+
+// abort ends the connection for a reason, without waiting.
+func (l *link) abort(err error) {
+	l.blame(err)
+	_ = l.socket.Close() // it may be closed already
+}
+
+// wait waits until the connection has ended, and returns why.
+func (l *link) wait() error {
+	<-l.ended
+	return *l.cause.Load()
+}
+
+// close ends the connection and waits for the client's goroutines.
+func (l *link) close() {
+	l.abort(net.ErrClosed)
+	<-l.Done()
+}
+
+// A linkSession is paho's session state, changed so that the link's owner decides when a message is acknowledged and
+// can have several publications in flight in a known order.
+type linkSession struct {
+	*state.State
+	link *link
+
+	// answer gets the broker's answer to the newest packet. It belongs to the goroutine that publishes.
+	answer <-chan packets.ControlPacket
+}
+
+// AddToSession implements session.SessionManager.
+func (s *linkSession) AddToSession(ctx context.Context, p session.Packet) (_ <-chan packets.ControlPacket, err error) {
+	s.answer, err = s.State.AddToSession(ctx, p)
+	return s.answer, err
+}
+
+// Ack is called when a message was handled, which is too early: acknowledge is called after the checkpoint. The client's
+// own manual acknowledgements take quadratic time for a full window, and do not tell when they were sent.
+func (*linkSession) Ack(*packets.Publish) error { return nil }
+
+func (s *linkSession) acknowledge(id uint16) error {
+	return s.State.Ack(&packets.Publish{QoS: 1, PacketID: id})
+}
+
+// ConnectionLost implements session.SessionManager. The broker's reason goes before the errors that follow from it.
+func (s *linkSession) ConnectionLost(d *packets.Disconnect) error {
+	if d != nil {
+		s.link.blame(refusal(d.ReasonCode))
 	}
-	if err = l.send(connect, b); err == nil {
-		var kind byte
-		if kind, b, err = l.read(); err == nil && (kind != connack || len(b) < 2) {
-			err = errors.New("it does not speak MQTT 5")
+	return s.State.ConnectionLost(d)
+}
+
+// noEnhancedAuth answers a broker that starts an authentication exchange unasked. Without a handler, the client panics.
+type noEnhancedAuth struct{}
+
+func (noEnhancedAuth) Authenticate(*paho.Auth) *paho.Auth { return new(paho.Auth) }
+func (noEnhancedAuth) Authenticated()                     {}
+
+// A socket is a buffered connection with time limits. The client writes each packet between Lock and Unlock.
+type socket struct {
+	net.Conn
+	in  *bufio.Reader
+	mu  sync.Mutex // guards out
+	out *bufio.Writer
+}
+
+func silentUntil() time.Time { return clock.Wall().Now().Add(2 * keepAlive) }
+
+func (s *socket) Read(b []byte) (int, error) {
+	if s.in.Buffered() == 0 {
+		if err := s.SetReadDeadline(silentUntil()); err != nil {
+			return 0, err
 		}
 	}
-	if err == nil && b[1] != 0 {
-		err = refusal(b[1])
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", n.RemoteAddr(), cmp.Or(context.Cause(ctx), err)), n.Close())
-	}
-	l.present = b[0]&1 != 0
-	return l, nil
+	return s.in.Read(b)
 }
 
-// refusal tells what a reason of a broker means.
-func refusal(code byte) error {
-	why := map[byte]string{
-		1: "it speaks an older protocol, and MQTT 5 is wanted", 0x84: "it speaks an older protocol, and MQTT 5 is wanted", 0x85: "it does not take the client's name", 0x86: "the user or the password is wrong", 0x87: "it is not allowed",
-		0x88: "it is not there now", 0x89: "it is busy", 0x8a: "the client is banned", 0x8e: "another client has the same name", 0x8f: "it does not take the filter of topics", 0x90: "it does not take the topic", 0x97: "the quota is used up", 0x99: "it wants another form",
-	}[code]
-	return fmt.Errorf("the broker refuses (0x%02x): %s", code, cmp.Or(why, "see its log"))
+func (s *socket) Write(b []byte) (int, error) { return s.out.Write(b) }
+
+func (s *socket) Lock() {
+	s.mu.Lock()
+	_ = s.SetWriteDeadline(silentUntil()) // it only fails if the write does, too
 }
 
-// send writes a packet.
-func (l *link) send(kind byte, body []byte) error {
-	b := binary.AppendUvarint([]byte{kind}, uint64(len(body)))
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, err := l.Write(append(b, body...))
-	return err
+func (s *socket) Unlock() {
+	defer s.mu.Unlock()
+	if s.out.Flush() != nil {
+		_ = s.Close() // the reading goroutine reports the end
+	}
 }
 
-// read returns the next packet, with the flags in its kind.
-func (l *link) read() (kind byte, body []byte, err error) {
-	if kind, err = l.in.ReadByte(); err != nil {
-		return 0, nil, err
+// A refusal is a reason code of a broker.
+type refusal byte
+
+func (r refusal) Error() string {
+	if r == 0 {
+		return "the broker ends the connection"
 	}
-	n, err := binary.ReadUvarint(l.in)
-	if err != nil || n > mostPacket {
-		return 0, nil, cmp.Or(err, errors.New("it does not speak MQTT"))
-	}
-	body = make([]byte, n)
-	_, err = io.ReadFull(l.in, body)
-	return kind, body, err
+	const older = "it speaks an older protocol, and MQTT 5 is required"
+	why := map[refusal]string{
+		1: older, 0x81: "it finds a packet malformed", 0x82: "it sees a protocol error", 0x84: older, 0x85: "it does not take the client ID",
+		0x86: "the user or the password is wrong", 0x87: "it is not allowed", 0x88: "it is unavailable", 0x89: "it is busy", 0x8a: "the client is banned",
+		0x8b: "it is shutting down", 0x8e: "another client has the same ID", 0x8f: "it does not take the topic filter", 0x90: "it does not take the topic",
+		0x95: "the message is too large", 0x97: "the quota is used up", 0x99: "it does not take the payload's format",
+	}[r]
+	return fmt.Sprintf("the broker refuses (0x%02x): %s", byte(r), cmp.Or(why, "see its log"))
 }
 
-// A message is one that came.
-type message struct {
-	id    uint16 // 0: nobody waits for an answer
-	again bool   // it may have come before
-	topic string
-	value []byte
-}
-
-var errPacket = errors.New("a packet of the broker is damaged")
-
-// readMessage reads the body of a publish packet.
-func readMessage(kind byte, b []byte) (m message, err error) {
-	if len(b) < 2 || len(b) < 2+int(binary.BigEndian.Uint16(b)) {
-		return m, errPacket
+// blamesMessage reports whether err says that the broker will never take one particular message.
+func blamesMessage(err error) bool {
+	code, _ := errors.AsType[refusal](err)
+	switch code {
+	case packets.DisconnectMalformedPacket, packets.DisconnectProtocolError, packets.DisconnectTopicNameInvalid,
+		packets.DisconnectPacketTooLarge, packets.DisconnectPayloadFormatInvalid:
+		return true
 	}
-	n := 2 + int(binary.BigEndian.Uint16(b))
-	m.topic, b, m.again = string(b[2:n]), b[n:], kind&8 != 0
-	if kind&6 != 0 {
-		if len(b) < 2 {
-			return m, errPacket
-		}
-		m.id, b = binary.BigEndian.Uint16(b), b[2:]
-	}
-	size, k := binary.Uvarint(b) // of the properties
-	if k <= 0 || size > uint64(len(b)-k) {
-		return m, errPacket
-	}
-	m.value = b[k+int(size):]
-	return m, nil
+	return false
 }

@@ -1,12 +1,14 @@
 package driver
 
 import (
-	"bufio"
-	"encoding/binary"
 	"net"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/eclipse/paho.golang/packets"
 )
 
 // broker returns the address of a real broker, if WEIR_MQTT names one, else of a small one, and what publishes there.
@@ -32,7 +34,8 @@ func small(t *testing.T) (f *fake, url string) {
 	return f, "mqtt://" + l.Addr().String()
 }
 
-// A fake has one session, which gets all that is published, and sends again what was not acknowledged.
+// A fake has one session, which gets a copy of a message for each subscription that it matches, and sends again what was
+// not acknowledged. Like Mosquitto, it disconnects a client that publishes to a topic with a tab.
 type fake struct {
 	listener net.Listener
 	wg       sync.WaitGroup
@@ -40,15 +43,13 @@ type fake struct {
 	mu      sync.Mutex
 	conns   map[net.Conn]bool
 	session bool
-	reader  *link
+	reader  net.Conn
+	filters []string
 	next    uint16
-	waits   []sent
-}
+	waits   []packets.Publish
 
-type sent struct {
-	id    uint16
-	body  []byte // behind the topic's and the packet's number
-	topic string
+	mostBytes *uint32 // of a packet
+	forbidden string  // a topic or filter
 }
 
 func (f *fake) close() {
@@ -70,56 +71,87 @@ func (f *fake) serve() {
 		f.mu.Lock()
 		f.conns[c] = true
 		f.mu.Unlock()
-		f.wg.Go(func() { f.talk(&link{Conn: c, in: bufio.NewReader(c)}) })
+		f.wg.Go(func() {
+			defer c.Close()
+			for {
+				p, err := packets.ReadPacket(c)
+				if err != nil || !f.answer(c, p.Content) {
+					return
+				}
+			}
+		})
 	}
 }
 
-func (f *fake) talk(l *link) {
-	defer l.Close()
-	for {
-		kind, b, err := l.read()
-		if err != nil {
-			return
+// answer handles a packet, and returns false to close the connection.
+func (f *fake) answer(c net.Conn, packet packets.Packet) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	reply := func(p packets.Packet) { _, _ = p.WriteTo(c) }
+	none := new(packets.Properties)
+	switch p := packet.(type) {
+	case *packets.Connect:
+		reply(&packets.Connack{SessionPresent: !p.CleanStart && f.session, Properties: &packets.Properties{MaximumPacketSize: f.mostBytes}})
+		if !p.CleanStart {
+			f.session, f.reader = true, c
+			for _, m := range f.waits {
+				m.Duplicate = true
+				reply(&m)
+			}
 		}
-		f.mu.Lock()
-		switch kind & 0xf0 {
-		case connect:
-			present := byte(0)
-			if b[7]&2 == 0 { // the session goes on
-				if f.session {
-					present = 1
-				}
-				f.session, f.reader = true, l
-			}
-			_ = l.send(connack, []byte{present, 0, 0})
-			if f.reader == l {
-				for _, m := range f.waits {
-					f.send(m, 8)
-				}
-			}
-		case subscribe & 0xf0:
-			_ = l.send(suback, []byte{0, 1, 0, 1})
-		case publish:
-			n := 2 + int(binary.BigEndian.Uint16(b))
-			f.next++
-			m := sent{f.next, b[n+2:], string(b[2:n])}
-			f.waits = append(f.waits, m)
-			f.send(m, 0)
-			_ = l.send(puback, b[n:n+2])
-		case puback:
-			if len(f.waits) > 0 && f.waits[0].id == binary.BigEndian.Uint16(b) {
-				f.waits = f.waits[1:]
-			}
-		case pingreq:
-			_ = l.send(pingresp, nil)
+	case *packets.Subscribe:
+		filter, code := p.Subscriptions[0].Topic, byte(1)
+		if filter == f.forbidden {
+			code = packets.SubackNotauthorized
+		} else if !slices.Contains(f.filters, filter) {
+			f.filters = append(f.filters, filter)
 		}
-		f.mu.Unlock()
+		reply(&packets.Suback{PacketID: p.PacketID, Reasons: []byte{code}, Properties: none})
+	case *packets.Unsubscribe:
+		f.filters = slices.DeleteFunc(f.filters, func(filter string) bool { return slices.Contains(p.Topics, filter) })
+		reply(&packets.Unsuback{PacketID: p.PacketID, Reasons: make([]byte, len(p.Topics)), Properties: none})
+	case *packets.Publish:
+		if strings.ContainsAny(p.Topic, "\t+#") {
+			reply(&packets.Disconnect{ReasonCode: packets.DisconnectMalformedPacket, Properties: none})
+			return false
+		}
+		ack := &packets.Puback{PacketID: p.PacketID, Properties: none}
+		if p.Topic == f.forbidden {
+			ack.ReasonCode = packets.PubackNotAuthorized
+		}
+		for _, filter := range f.filters {
+			if ack.ReasonCode == 0 && matches(filter, p.Topic) {
+				f.next++
+				m := packets.Publish{PacketID: f.next, QoS: 1, Topic: p.Topic, Payload: p.Payload, Properties: none}
+				f.waits = append(f.waits, m)
+				_, _ = m.WriteTo(f.reader)
+			}
+		}
+		reply(ack)
+	case *packets.Puback:
+		if len(f.waits) > 0 && f.waits[0].PacketID == p.PacketID {
+			f.waits = f.waits[1:]
+		}
+	case *packets.Pingreq:
+		reply(new(packets.Pingresp))
 	}
+	return true
 }
 
-func (f *fake) send(m sent, flags byte) {
-	if f.reader != nil {
-		b := binary.BigEndian.AppendUint16(text(nil, m.topic), m.id)
-		_ = f.reader.send(publish|2|flags, append(b, m.body...))
+// matches is the rule of the specification, written without the code under test.
+func matches(filter, topic string) bool {
+	if topic[0] == '$' && filter[0] != '$' {
+		return false
 	}
+	levels := strings.Split(topic, "/")
+	for level := range strings.SplitSeq(filter, "/") {
+		if level == "#" {
+			return true
+		}
+		if len(levels) == 0 || level != "+" && level != levels[0] {
+			return false
+		}
+		levels = levels[1:]
+	}
+	return len(levels) == 0
 }

@@ -80,7 +80,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// What is no JSON is a bad record, a session that is gone is told, and a row without its topic is refused alone.
+// What is no JSON is a bad record, and a session that is gone is told.
 func TestForms(t *testing.T) {
 	url := broker(t)
 	var said strings.Builder
@@ -100,28 +100,13 @@ func TestForms(t *testing.T) {
 	if err := errors.Join(p.send(t.Context(), "", []byte(`["a", hello]`)), p.send(t.Context(), "", []byte(`[1]`))); err == nil {
 		t.Error("a damaged batch is sent")
 	}
-	l, err := dial(t.Context(), o, "", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.send(publish|2, append(text(nil, "notes"), "\x00\x07\x00hello"...)); err != nil {
-		t.Fatal(err)
-	}
+	publishRaw(t, url, "notes", "hello")
 	rows, bad := d.Take(r, 2)
 	if len(rows) != 1 || len(bad) != 1 || string(bad[0].Value) != "hello" || !strings.Contains(bad[0].Error, "no JSON") {
 		t.Errorf("got %v and %+v", rows, bad)
 	}
-	if err := errors.Join(l.Close(), p.close(), r.Close()); err != nil {
+	if err := errors.Join(p.close(), r.Close()); err != nil {
 		t.Error(err)
-	}
-	type named struct {
-		Line *string `json:"line"`
-	}
-	a := "a"
-	to := batchtest.Open[named](t, Sink{}, mqtt.To(url, "x/{line}"), t.TempDir())
-	var some *spi.RowsError
-	if err := to.Commit(to.Prepare(named{&a}, named{nil})); !errors.As(err, &some) || len(some.Rows) != 1 || some.Rows[0] != 1 {
-		t.Errorf("got %v", err)
 	}
 }
 

@@ -4,27 +4,27 @@
 // session goes on, in order and with the same numbers: the source knows these, from memory or the checkpoint, and gives
 // each once (window.go). The sink's rows wait in the lake until their checkpoint is complete (package outbox).
 //
-// Concurrency: a reader has a goroutine, which shares its window with the turn behind a mutex. Durability: the broker's, which
+// Concurrency: a reader and its client have goroutines, which share the window with the turn behind a mutex. Durability: the broker's, which
 // needs persistence for it.
 package driver
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"slices"
-	"strings"
-	"sync"
+	"net/url"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	mqttdecl "github.com/weirstream/weir/connectors/mqtt"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/stream/spi"
@@ -46,6 +46,11 @@ func read(c dataflow.Connector) (o option.Set, err error) {
 	}, c.Options, nil)
 	if err != nil {
 		return o, err
+	}
+	for _, filter := range o.List("topics") {
+		if err := checkFilter(filter); err != nil {
+			return o, fmt.Errorf("%s: %w", who, err)
+		}
 	}
 	return o, mqttdecl.CheckURL(o.Text("url", ""))
 }
@@ -72,14 +77,14 @@ type position struct {
 type reader struct {
 	taken.Feed
 	option.Set
-	client string
-	topics []string
-	was    []string // that the session was subscribed to
-	window window
-	heard  chan struct{} // a checkpoint is complete
-	last   atomic.Int64  // number of the last message
-	owns   bool
-	known  bool // a checkpoint had the session
+	client     string
+	topics     selection
+	subscribed atomic.Pointer[[]string] // filters that the session may be subscribed to
+	window     window
+	heard      chan struct{} // a checkpoint is complete
+	last       atomic.Int64  // number of the last message
+	owns       bool
+	known      bool // a checkpoint had the session
 }
 
 // Open connects, if this is the first subtask.
@@ -88,69 +93,39 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{Set: o, topics: o.List("topics"), heard: make(chan struct{}, 1), owns: env.Index == 0, client: o.Text("client", "weir-"+string(env.Pipeline)+"-"+string(env.Operator))}
-	if err := r.Begin(env, taken.Form{Package: "mqtt", URL: o.Text("url", ""), Record: r.record}); err != nil || !r.owns {
+	r := &reader{Set: o, topics: newSelection(o.List("topics")), heard: make(chan struct{}, 1), owns: env.Index == 0}
+	r.client = cmp.Or(o.Text("client", ""), "weir-"+string(env.Pipeline)+"-"+string(env.Operator))
+	address, err := url.Parse(o.Text("url", ""))
+	if err != nil {
+		return nil, err
+	}
+	address.User = nil // dead letters have the address
+	if err := r.Begin(env, taken.Form{Package: "mqtt", URL: address.String(), Record: r.record}); err != nil || !r.owns {
 		return r, err
 	}
+	r.subscribed.Store(new([]string))
 	for _, st := range restored {
 		var at position
 		if err := json.Unmarshal(st.Position, &at); err != nil || len(at.Unheard)%6 != 0 {
 			return nil, fmt.Errorf("%s: restored state is damaged: %q", who, st.Position)
 		}
-		r.was, r.known = at.Topics, true
+		r.known = true
+		r.subscribed.Store(&at.Topics)
 		r.window.restore(at.Unheard)
 	}
-	l, err := r.open(ctx)
+	s, err := r.connect(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}
-	r.Go(func() { r.run(l) })
+	r.Go(func() { r.run(s) })
 	return r, nil
 }
 
-// open begins the session, or goes on with it.
-func (r *reader) open(ctx context.Context) (*link, error) {
-	l, err := dial(ctx, r.Set, r.client, true)
-	if err != nil {
-		return nil, err
-	}
-	if !l.present {
-		if r.known {
-			r.Note("the broker has forgotten the session %s: what it had for it, and what was published since, is lost", r.client)
-		}
-		r.window.forget()
-	}
-	r.window.resume()
-	var gone []string
-	for _, topic := range r.was {
-		if !slices.Contains(r.topics, topic) {
-			gone = append(gone, topic)
-		}
-	}
-	b := []byte{0, 1, 0} // the packet's number, no properties
-	for _, topic := range r.topics {
-		b = append(text(b, topic), 1|1<<4) // at least once; what is retained comes to a new subscription alone
-	}
-	err = l.send(subscribe, b)
-	if len(gone) > 0 && err == nil {
-		b = []byte{0, 2, 0}
-		for _, topic := range gone {
-			b = text(b, topic)
-		}
-		err = l.send(unsubscribe, b)
-	}
-	if err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	r.known, r.was = true, r.topics
-	return l, nil
-}
-
-// run reads ahead of Poll, and connects anew when the connection breaks.
-func (r *reader) run(l *link) {
+// run connects again whenever the connection breaks.
+func (r *reader) run(s *subscriber) {
 	for pause := time.Second; ; {
 		began := clock.Wall().Monotonic()
-		err := r.serve(l)
+		err := s.serve()
 		if r.Ctx.Err() != nil {
 			return
 		}
@@ -161,64 +136,15 @@ func (r *reader) run(l *link) {
 		if clock.Wall().Monotonic()-began > triesMost {
 			pause = time.Second
 		}
-		for l = nil; l == nil; pause = min(2*pause, triesMost) {
+		for s = nil; s == nil; pause = min(2*pause, triesMost) {
 			r.Away("the broker", err)
 			r.Env.Log.Warn("mqtt source: the broker is asked again", "error", err, "pause", pause)
 			if clock.Sleep(r.Ctx, clock.Wall(), pause) != nil {
 				return
 			}
-			l, err = r.open(r.Ctx)
+			s, err = r.connect(r.Ctx)
 		}
 		r.Here()
-	}
-}
-
-// serve reads a connection until it breaks.
-func (r *reader) serve(l *link) error {
-	defer l.Close()
-	stop := context.AfterFunc(r.Ctx, func() { l.Close() })
-	defer stop()
-	over := make(chan struct{})
-	var answering sync.WaitGroup
-	defer answering.Wait()
-	defer close(over)
-	answering.Go(func() { r.answer(l, over) })
-	for {
-		if err := l.SetReadDeadline(clock.Wall().Now().Add(2 * keepAlive)); err != nil {
-			return err
-		}
-		kind, b, err := l.read()
-		if err != nil {
-			return err
-		}
-		switch kind & 0xf0 {
-		case publish:
-			m, err := readMessage(kind, b)
-			if err != nil {
-				return err
-			}
-			if r.window.repeated(m) {
-				r.hear()
-				continue
-			}
-			value := append(text(nil, m.topic), m.value...)
-			if !r.Offer(taken.Record{Entry: inbox.Entry{Number: r.last.Add(1) - 1, At: clock.Wall().Now().UnixMicro(), Record: value}}) {
-				return r.Ctx.Err()
-			}
-		case pingresp:
-			r.window.pong()
-		case suback:
-			for _, code := range b[min(len(b), 3):] { // behind the number and, as there are none, the length of the properties
-				if code >= 0x80 {
-					return fmt.Errorf("%s: topics %s: %w: %w", who, strings.Join(r.topics, ", "), refusal(code), spi.ErrStop)
-				}
-			}
-		case disconnect:
-			if len(b) > 0 {
-				return refusal(b[0])
-			}
-			return errors.New("the broker ends the connection")
-		}
 	}
 }
 
@@ -230,34 +156,22 @@ func (r *reader) hear() {
 	}
 }
 
-// answer acknowledges what a checkpoint has, and keeps the connection alive.
-func (r *reader) answer(l *link, over chan struct{}) {
-	for {
-		for _, id := range r.window.heard() {
-			if l.send(puback, binary.BigEndian.AppendUint16(nil, id)) != nil {
-				return // who reads sees it
-			}
-		}
-		if l.send(pingreq, nil) != nil {
-			return
-		}
-		select {
-		case <-r.heard:
-		case <-over:
-			return
-		case <-clock.After(clock.Wall(), keepAlive/2):
-		}
-	}
-}
-
 // record makes the JSON object of a message.
 func (r *reader) record(e inbox.Entry) ([]byte, error) {
 	n := 2 + int(binary.BigEndian.Uint16(e.Record))
-	m := mqttdecl.Message[any]{Topic: string(e.Record[2:n]), Value: json.RawMessage(e.Record[n:])}
-	if r.Text("format", "") == "text" {
-		m.Value = string(e.Record[n:])
-	} else if !json.Valid(e.Record[n:]) {
-		return e.Record[n:], fmt.Errorf("what was published to %s is no JSON: format: text takes it as it is", m.Topic)
+	topic, value := string(e.Record[2:n]), e.Record[n:]
+	m := mqttdecl.Message[any]{Topic: topic, Value: json.RawMessage(value)}
+	switch {
+	case r.topics.unwanted(topic):
+		return nil, taken.ErrNone
+	case !utf8.ValidString(topic):
+		return value, fmt.Errorf("the topic %q: %s", topic, cell.NotUTF8([]byte(topic)))
+	case !utf8.Valid(value):
+		return value, fmt.Errorf("what was published to %s: %s", topic, cell.NotUTF8(value))
+	case r.Text("format", "") == "text":
+		m.Value = string(value)
+	case !json.Valid(value):
+		return value, fmt.Errorf("what was published to %s is no JSON: format: text takes it as it is", topic)
 	}
 	return json.Marshal(m)
 }
@@ -295,7 +209,7 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 	if !r.owns {
 		return nil
 	}
-	at := position{Topics: r.topics}
+	at := position{Topics: *r.subscribed.Load()}
 	at.Unheard, at.To = r.window.state()
 	text, err := json.Marshal(at)
 	if err != nil {
@@ -323,9 +237,3 @@ func (r *reader) Close() error {
 	r.End()
 	return nil
 }
-
-func sum(m message) uint32 {
-	return crc32.Update(crc32.Checksum([]byte(m.topic), castagnoli), castagnoli, m.value)
-}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)

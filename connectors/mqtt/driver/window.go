@@ -2,8 +2,23 @@ package driver
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"sync"
 )
+
+// A message is one that came.
+type message struct {
+	id    uint16 // 0: nobody waits for an answer
+	again bool   // it may have come before
+	topic string
+	value []byte
+}
+
+func sum(m message) uint32 {
+	return crc32.Update(crc32.Checksum([]byte(m.topic), castagnoli), castagnoli, m.value)
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // An entry is a message that the broker has not heard of.
 type entry struct {
