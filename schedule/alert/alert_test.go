@@ -210,6 +210,60 @@ func takeMail(conn net.Conn, mails chan<- received) {
 	}
 }
 
+// The login uses a mechanism that the server offers, and a mail that the server has taken counts whatever follows.
+func TestMailLogin(t *testing.T) {
+	const delivery = "|MAIL=250 ok|RCPT=250 ok|DATA=354 go on|.=250 taken" // and then the server hangs up
+	for _, tt := range []struct{ name, script, want string }{
+		{"LOGIN alone", "EHLO=250-test\r\n250 AUTH XOAUTH2 LOGIN|AUTH LOGIN=334 VXNlcm5hbWU6|bWU==334 UGFzc3dvcmQ6|c2VjcmV0=235 yes" + delivery, ""},
+		{"PLAIN first", "EHLO=250-test\r\n250 AUTH LOGIN PLAIN|AUTH PLAIN AG1lAHNlY3JldA===235 yes" + delivery, ""},
+		{"neither", "EHLO=250-test\r\n250 AUTH GSSAPI NTLM|QUIT=221 bye", "the server offers the mechanisms GSSAPI, NTLM"},
+		{"wrong password", "EHLO=250-test\r\n250 AUTH PLAIN|AUTH=535 no such account", "no such account"},
+		{"refused mail", "EHLO=250-test\r\n250 AUTH PLAIN|AUTH=235 yes|MAIL=250 ok|RCPT=250 ok|DATA=354 go on|.=554 spam", "spam"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.Close()
+			played := make(chan error, 1)
+			go func() { played <- playServer(l, strings.Split(tt.script, "|")) }()
+			send, err := newMail("smtp://me:secret@" + l.Addr().String() + "?from=weir@example.com&to=a@example.com")
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = send(t.Context(), Alert{Kind: Failed, DAG: "nightly"})
+			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("got %v, want %q", err, tt.want)
+			}
+			if err := <-played; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// playServer serves one connection by steps of the form PREFIX=REPLY.
+func playServer(l net.Listener, steps []string) error {
+	conn, err := l.Accept()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "220 test\r\n")
+	lines := bufio.NewScanner(conn)
+	for _, step := range steps {
+		i := strings.LastIndexByte(step, '=')
+		for lines.Scan() && step[:i] == "." && lines.Text() != "." {
+		}
+		if !strings.HasPrefix(lines.Text(), step[:i]) {
+			return fmt.Errorf("the client sent %q, want %q", lines.Text(), step[:i])
+		}
+		fmt.Fprint(conn, step[i+1:], "\r\n")
+	}
+	return nil
+}
+
 // A setting that cannot work is refused when it is read, without its value.
 func TestSettings(t *testing.T) {
 	for key, tt := range map[string]struct{ value, want string }{

@@ -1,30 +1,29 @@
 package alert
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"mime"
-	"mime/quotedprintable"
 	"net"
-	"net/mail"
-	"net/smtp"
+	netmail "net/mail"
 	"net/url"
+	"slices"
 	"strings"
-	"time"
+
+	"github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 )
 
 // A mailer sends mails through one server.
 type mailer struct {
 	host, port string
-	tls        bool // from the first byte; else as soon as the server offers it
-	auth       smtp.Auth
-	from       *mail.Address
-	to         []*mail.Address
+	tls        bool          // from the first byte; else as soon as the server offers it
+	user       *url.Userinfo // nil: no login
+	from       *netmail.Address
+	to         []*netmail.Address
 }
 
 func newMail(setting string) (func(context.Context, Alert) error, error) {
@@ -37,14 +36,14 @@ func newMail(setting string) (func(context.Context, Alert) error, error) {
 	if m.port == "" {
 		m.port = map[bool]string{true: "465", false: "587"}[m.tls]
 	}
-	if m.from, err = mail.ParseAddress(u.Query().Get("from")); err != nil {
+	if m.from, err = netmail.ParseAddress(u.Query().Get("from")); err != nil {
 		return nil, fmt.Errorf("from: %w: %s", err, want)
 	}
-	if m.to, err = mail.ParseAddressList(u.Query().Get("to")); err != nil {
+	if m.to, err = netmail.ParseAddressList(u.Query().Get("to")); err != nil {
 		return nil, fmt.Errorf("to: %w: %s", err, want)
 	}
-	if password, ok := u.User.Password(); ok {
-		m.auth = smtp.PlainAuth("", u.User.Username(), password, m.host) // it refuses a server without TLS
+	if _, ok := u.User.Password(); ok {
+		m.user = u.User
 	}
 	return m.send, nil
 }
@@ -54,75 +53,76 @@ func (m *mailer) send(ctx context.Context, a Alert) error {
 	if err != nil {
 		return err
 	}
+	// go-mail neither closes the connection after a failed login nor follows ctx once it is connected.
 	defer conn.Close()
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	if err := m.talk(conn, a); err != nil {
+	if err := m.talk(ctx, conn, a); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return nil
 }
 
-func (m *mailer) talk(conn net.Conn, a Alert) error {
+func (m *mailer) talk(ctx context.Context, conn net.Conn, a Alert) error {
+	policy := mail.TLSOpportunistic
 	if m.tls {
-		conn = tls.Client(conn, &tls.Config{ServerName: m.host})
+		conn, policy = tls.Client(conn, &tls.Config{ServerName: m.host}), mail.NoTLS // no STARTTLS within TLS
 	}
-	c, err := smtp.NewClient(conn, m.host)
+	options := []mail.Option{
+		mail.WithTLSPolicy(policy), mail.WithHELO("localhost"), mail.WithTimeout(patience), mail.WithoutNoop(),
+		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return conn, nil }),
+	}
+	if m.user != nil {
+		options = append(options, mail.WithSMTPAuthCustom(&login{host: m.host, user: m.user}))
+	}
+	c, err := mail.NewClient(m.host, options...)
 	if err != nil {
 		return err
 	}
-	if offered, _ := c.Extension("STARTTLS"); offered && !m.tls {
-		if err := c.StartTLS(&tls.Config{ServerName: m.host}); err != nil {
-			return err
-		}
+	message := m.message(a)
+	err = c.DialAndSendWithContext(ctx, message)
+	if message.IsDelivered() { // an error after that would only have the alert sent twice
+		return nil
 	}
-	if m.auth != nil {
-		if err := c.Auth(m.auth); err != nil {
-			return err
-		}
+	return err
+}
+
+// A login authenticates with a mechanism that the server offers. Both send the password as it is, so they refuse a
+// server on another machine without TLS.
+type login struct {
+	smtp.Auth // chosen by Start
+	host      string
+	user      *url.Userinfo
+}
+
+// Start implements smtp.Auth.
+func (l *login) Start(server *smtp.ServerInfo) (mechanism string, first []byte, err error) {
+	offers := func(name string) bool {
+		return slices.ContainsFunc(server.Auth, func(offered string) bool { return strings.EqualFold(offered, name) })
 	}
-	if err := c.Mail(m.from.Address); err != nil {
-		return err
+	password, _ := l.user.Password()
+	switch {
+	case offers("PLAIN") || len(server.Auth) == 0:
+		l.Auth = smtp.PlainAuth("", l.user.Username(), password, l.host, false)
+	case offers("LOGIN"):
+		l.Auth = smtp.LoginAuth(l.user.Username(), password, l.host, false)
+	default:
+		return "", nil, fmt.Errorf("the server offers the mechanisms %s: enable PLAIN or LOGIN for this account", strings.Join(server.Auth, ", "))
 	}
-	for _, to := range m.to {
-		if err := c.Rcpt(to.Address); err != nil {
-			return err
-		}
-	}
-	w, err := c.Data()
-	if err != nil {
-		return err
-	}
-	if _, err := w.Write(m.message(a)); err != nil {
-		return err
-	}
-	if err := w.Close(); err != nil {
-		return err
-	}
-	_ = c.Quit() // the server has the mail
-	return nil
+	return l.Auth.Start(server)
 }
 
 // message is a plain text. All mails of an incident are one thread.
-func (m *mailer) message(a Alert) []byte {
-	var to []string
-	for _, address := range m.to {
-		to = append(to, address.String())
-	}
+func (m *mailer) message(a Alert) *mail.Msg {
 	thread := fmt.Sprintf("%x", sha256.Sum256([]byte(a.Incident)))[:32]
-	id := fmt.Sprintf("<%s.%s.%d@weir>", thread, a.Kind, a.At.Unix())
-	var b bytes.Buffer
-	for _, h := range [][2]string{
-		{"From", m.from.String()}, {"To", strings.Join(to, ",\r\n ")},
-		{"Subject", mime.QEncoding.Encode("utf-8", cut(a.title(), 200))}, // control characters too: no text begins a header
-		{"Date", a.At.Format(time.RFC1123Z)}, {"Message-ID", id}, {"References", "<" + thread + "@weir>"}, {"Auto-Submitted", "auto-generated"},
-		{"MIME-Version", "1.0"}, {"Content-Type", "text/plain; charset=utf-8"}, {"Content-Transfer-Encoding", "quoted-printable"},
-	} {
-		fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])
-	}
-	b.WriteString("\r\n")
-	body := quotedprintable.NewWriter(&b)
-	_, _ = body.Write([]byte(strings.ReplaceAll(a.text(), "\n", "\r\n") + "\r\n")) // a buffer takes all
-	_ = body.Close()
-	return b.Bytes()
+	message := mail.NewMsg(mail.WithNoDefaultUserAgent())
+	message.FromMailAddress(m.from)
+	message.ToMailAddress(m.to...)
+	message.Subject(cut(a.title(), 200)) // it encodes control characters, so no text can begin a header
+	message.SetDateWithValue(a.At)
+	message.SetMessageIDWithValue(fmt.Sprintf("%s.%s.%d@weir", thread, a.Kind, a.At.Unix()))
+	message.SetGenHeader(mail.HeaderReferences, "<"+thread+"@weir>")
+	message.SetGenHeader("Auto-Submitted", "auto-generated")
+	message.SetBodyString(mail.TypeTextPlain, strings.ReplaceAll(a.text(), "\n", "\r\n")+"\r\n")
+	return message
 }
