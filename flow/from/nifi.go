@@ -6,7 +6,6 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"regexp"
@@ -72,7 +71,7 @@ func (n *nifi) strange(at spot, format string, args ...any) {
 func NiFi(file string, text []byte) (*Result, error) {
 	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, parameters: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}}
 	if packed, err := gzip.NewReader(bytes.NewReader(text)); err == nil { // conf/flow.json.gz
-		if text, err = io.ReadAll(packed); err != nil {
+		if text, err = unpack(packed); err != nil {
 			n.fault(spot{1, 1}, "the file cannot be unpacked: %v", err)
 			return n.result(nil, nil)
 		}

@@ -16,7 +16,7 @@ func (n *nifi) jolt(p *processor, w *way) {
 	name := p.has("jolt-spec", "Jolt Specification")
 	chain := p.text("jolt-transform-chain", "jolt-transform", "Jolt Transform")
 	spec := new(yaml.Node)
-	if err := yaml.Unmarshal([]byte(p.text("", name)), spec); err != nil || len(spec.Content) == 0 {
+	if err := yaml.Unmarshal([]byte(p.text("", name)), spec); err != nil || len(spec.Content) == 0 || yamlfile.CheckAliases(spec, yamlfile.MaxAliasValues) != nil {
 		p.fault(name, "it is no JSON")
 		return
 	}

@@ -6,7 +6,9 @@ package yamlfile
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -47,8 +49,8 @@ var yamlLine = regexp.MustCompile(`line (\d+): (.*)`)
 
 // Parse returns the mapping that text is, nil where it is none. begins says how one begins.
 func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
-	var doc yaml.Node
-	if err := yaml.Unmarshal(text, &doc); err != nil {
+	doc, second, err := documents(text)
+	if err != nil {
 		at := &yaml.Node{Line: 1, Column: 1}
 		said := strings.TrimPrefix(err.Error(), "yaml: ")
 		if m := yamlLine.FindStringSubmatch(said); m != nil {
@@ -70,7 +72,32 @@ func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
 		r.At(&yaml.Node{Line: 1, Column: 1}, "%s", begins)
 		return nil
 	}
+	if second != nil {
+		r.At(second, "a second document begins here, and a file holds only one: move it to a file of its own")
+		return nil
+	}
+	if err := CheckAliases(doc, MaxAliasValues); err != nil {
+		r.At(err.Alias, "%s", err)
+		return nil
+	}
 	return doc.Content[0]
+}
+
+// documents returns the first document of a text, and the content of the next one that is not empty.
+func documents(text []byte) (first, second *yaml.Node, err error) {
+	d, first := yaml.NewDecoder(bytes.NewReader(text)), new(yaml.Node)
+	err = d.Decode(first)
+	for err == nil {
+		var next yaml.Node
+		err = d.Decode(&next)
+		if err == nil && len(next.Content) > 0 && next.Content[0].ShortTag() != "!!null" {
+			return first, next.Content[0], nil
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return first, nil, err
 }
 
 // tabNear returns the tab in the indentation that the YAML reader complains of, nil if it means something else.

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/yamlfile"
 )
 
 // configFlag names the file that ByFile reads.
@@ -185,6 +186,9 @@ func readConfig(flags *pflag.FlagSet, path string, notes io.Writer) error {
 	return errors.Join(errs...)
 }
 
+// maxAliasValues is lower than for other files, because each value becomes a setting with all keys above it in its name.
+const maxAliasValues = 10_000
+
 // document returns the one document of a file; nil if it is empty.
 func document(path string, b []byte) (root *yaml.Node, err error) {
 	for d := yaml.NewDecoder(bytes.NewReader(b)); ; {
@@ -201,8 +205,21 @@ func document(path string, b []byte) (root *yaml.Node, err error) {
 			return nil, fmt.Errorf("%s:%d: a second document begins: take out the --- before its keys", path, doc.Line)
 		default:
 			root = doc.Content[0]
+			if err := yamlfile.CheckAliases(root, maxAliasValues); err != nil {
+				return nil, fmt.Errorf("%s:%d: %s%w", path, err.Alias.Line, keyAt(root, err.Alias.Line), err)
+			}
 		}
 	}
+}
+
+// keyAt returns the top-level key that a line belongs to, followed by a colon, or "" if there is none.
+func keyAt(root *yaml.Node, line int) (name string) {
+	for key := range yamlfile.Pairs(root) {
+		if key.Line <= line {
+			name = key.Value + ": "
+		}
+	}
+	return name
 }
 
 // aliasLine returns a colon and the line of the alias that err quotes, for the parser tells none.

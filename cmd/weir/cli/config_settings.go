@@ -49,7 +49,7 @@ func settingsByFile(f *pflag.Flag, path string, n *yaml.Node) error {
 	s := fileSettings{path: path, lines: map[string]int{}}
 	switch {
 	case n.Kind == yaml.MappingNode:
-		s.readMap("", n, nil)
+		s.readMap("", n)
 	case n.Kind == yaml.SequenceNode:
 		s.readPairs(n.Content...)
 	case !isNull(n):
@@ -80,8 +80,8 @@ func (s *fileSettings) readPairs(nodes ...*yaml.Node) {
 	}
 }
 
-// readMap makes dotted keys of nested maps. within are the values that led to n.
-func (s *fileSettings) readMap(prefix string, n *yaml.Node, within []*yaml.Node) {
+// readMap makes dotted keys of nested maps.
+func (s *fileSettings) readMap(prefix string, n *yaml.Node) {
 	for entry := range slices.Chunk(n.Content, 2) {
 		key, value := resolve(entry[0]), resolve(entry[1])
 		name := prefix + key.Value
@@ -90,12 +90,10 @@ func (s *fileSettings) readMap(prefix string, n *yaml.Node, within []*yaml.Node)
 			s.refuse(key, "<< is not read: write the keys out, or make the alias the whole value")
 		case key.Value == "" || strings.Contains(key.Value, "="):
 			s.refuse(key, "want KEY: VALUE, with a name without = as the key")
-		case slices.Contains(within, entry[1]):
-			s.refuse(key, "an alias stands within its own anchor: write the keys out")
 		case value.Kind == yaml.MappingNode && len(value.Content) == 0:
 			s.refuse(key, "%s has no keys: give some, or leave it out", name)
 		case value.Kind == yaml.MappingNode:
-			s.readMap(name+".", value, append(within, entry[1]))
+			s.readMap(name+".", value)
 		case s.lines[name] > 0:
 			s.refuse(key, "%s is there twice, in line %d too: keep one", name, s.lines[name])
 		case isBlank(value) && n.Style&yaml.FlowStyle == 0:
