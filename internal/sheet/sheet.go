@@ -20,56 +20,45 @@ import (
 
 // CSV returns the text of a sheet of the workbook that in holds; "" is the only one with cells.
 func CSV(in io.Reader, name string) (io.Reader, func(), error) {
-	f, err := excelize.OpenReader(in, excelize.Options{RawCellValue: true})
-	if err != nil {
-		return nil, nil, fmt.Errorf("it is no workbook that can be read (if it is a ZIP archive, unpack it): %w", err)
+	a, err := openArchive(in)
+	if errors.Is(err, ErrTooLarge) {
+		return nil, nil, err
 	}
-	if name, err = choose(f, name); err != nil {
-		return nil, nil, errors.Join(err, f.Close())
+	if err != nil {
+		return nil, nil, unreadable(err)
+	}
+	s, err := a.choose(name)
+	if err == nil {
+		err = a.checkSheet(s)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	f, err := a.load(s)
+	if err != nil {
+		return nil, nil, unreadable(err)
 	}
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(errors.Join(write(w, f, name), f.Close())) }()
+	go func() { w.CloseWithError(errors.Join(write(w, f, s), f.Close())) }()
 	return r, func() { r.Close() }, nil
 }
 
-func choose(f *excelize.File, name string) (string, error) {
-	all := f.GetSheetList()
-	var full []string
-	for _, s := range all {
-		if s == name {
-			return s, nil
-		}
-		rows, err := f.Rows(s)
-		if err != nil {
-			continue // a chart
-		}
-		for rows.Next() {
-			if cells, err := rows.Columns(); err != nil || strings.Join(cells, "") != "" {
-				full = append(full, s)
-				break
-			}
-		}
-		if err := rows.Close(); err != nil {
-			return "", err
-		}
-	}
-	switch {
-	case name != "":
-		return "", fmt.Errorf("the workbook has no sheet %q: there are %s", name, strings.Join(all, ", "))
-	case len(full) > 1:
-		return "", fmt.Errorf("the workbook has several sheets: say which of %s", strings.Join(full, ", "))
-	case len(full) == 0:
-		return all[0], nil
-	}
-	return full[0], nil
+func unreadable(err error) error {
+	return fmt.Errorf("it is no workbook that can be read (if it is a ZIP archive, unpack it): %w", err)
 }
 
-func write(w io.Writer, f *excelize.File, name string) error {
+func write(w io.Writer, f *excelize.File, sheet sheetPart) error {
+	part, err := sheet.file.Open()
+	if err != nil {
+		return err
+	}
+	defer part.Close()
+	at := newCellReader(part)
 	props, err := f.GetWorkbookProps()
 	if err != nil {
 		return err
 	}
-	rows, err := f.Rows(name)
+	rows, err := f.Rows(sheet.name)
 	if err != nil {
 		return err
 	}
@@ -85,13 +74,10 @@ func write(w io.Writer, f *excelize.File, name string) error {
 			if text == "" {
 				continue
 			}
-			at, err := excelize.CoordinatesToCellName(i+1, row)
-			if err == nil {
-				cells[i], err = s.seen(name, at, text)
-			}
-			if err != nil {
+			if err := at.seek(row, i+1); err != nil {
 				return err
 			}
+			cells[i] = s.seen(&at.cell, text)
 		}
 		if err := out.Write(cells); err != nil {
 			return err
@@ -109,46 +95,38 @@ type styles struct {
 }
 
 // seen returns a cell as people see it.
-func (s *styles) seen(sheet, at, text string) (string, error) {
-	kind, err := s.file.GetCellType(sheet, at)
-	if err != nil {
-		return "", err
-	}
-	switch kind {
-	case excelize.CellTypeBool:
-		return map[bool]string{true: "true", false: "false"}[text == "1" || strings.EqualFold(text, "true")], nil
-	case excelize.CellTypeUnset, excelize.CellTypeNumber, excelize.CellTypeFormula:
-	default:
-		return text, nil
+func (s *styles) seen(c *cell, text string) string {
+	switch c.kind {
+	case "b":
+		return strconv.FormatBool(text == "1" || strings.EqualFold(text, "true"))
+	case "s", "inlineStr", "d", "e":
+		return text
 	}
 	x, err := strconv.ParseFloat(text, 64)
 	if err != nil {
-		return text, nil // what a formula made
+		return text // what a formula made
 	}
-	style, err := s.file.GetCellStyle(sheet, at)
-	if err != nil {
-		return "", err
-	}
+	style := min(c.style, maxWholeElements) // no workbook has that one
 	date, ok := s.dates[style]
 	if !ok {
 		date = s.isDate(style)
 		s.dates[style] = date
 	}
 	if !date {
-		return number(x), nil
+		return number(x)
 	}
 	when, err := excelize.ExcelDateToTime(x, s.early)
 	if err != nil {
-		return number(x), nil
+		return number(x)
 	}
 	when = when.Round(time.Millisecond)
 	switch {
 	case x < 1:
-		return when.Format("15:04:05.999"), nil
+		return when.Format("15:04:05.999")
 	case when.Equal(when.Truncate(24 * time.Hour)):
-		return when.Format("2006-01-02"), nil
+		return when.Format("2006-01-02")
 	}
-	return when.Format("2006-01-02T15:04:05.999"), nil
+	return when.Format("2006-01-02T15:04:05.999")
 }
 
 // number writes the 15 digits that a spreadsheet counts with: 1.1 is stored as 1.1000000000000001.
