@@ -21,6 +21,28 @@ func (m *Manager) Why(job string, operator dataflow.OperatorID) ([]string, error
 	return why(&j, m.SubtasksOf(j.ID), operator), nil
 }
 
+// WhyRedacted is Why with every text that the job or a connector wrote replaced by what hide makes of it.
+func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide func(string) string) ([]string, error) {
+	j, err := m.jobWith(job, operator)
+	if err != nil {
+		return nil, err
+	}
+	subtasks := m.SubtasksOf(j.ID)
+	texts := []*string{&j.Reason, &j.Trouble}
+	for i := range j.Edges {
+		texts = append(texts, &j.Edges[i].WaitsFor)
+	}
+	for i := range subtasks {
+		texts = append(texts, &subtasks[i].Outside)
+	}
+	for _, text := range texts {
+		if *text != "" {
+			*text = hide(*text)
+		}
+	}
+	return why(&j, subtasks, operator), nil
+}
+
 // HotKeys names the keys that most rows of a subtask of an operator have, a sentence each. They are
 // data of users.
 func (m *Manager) HotKeys(job string, operator dataflow.OperatorID) ([]string, error) {

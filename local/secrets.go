@@ -82,7 +82,7 @@ func reword(m control.Message, say func(string) string) control.Message {
 		m.Operators = slices.Clone(m.Operators)
 		for i := range m.Operators {
 			op := &m.Operators[i]
-			op.HeldBy, op.HotKey, op.Outside = say(op.HeldBy), say(op.HotKey), say(op.Outside)
+			op.HeldBy, op.HotKey, op.Outside = secret.WithoutLogin(say(op.HeldBy)), say(op.HotKey), say(op.Outside)
 			counts := make(map[string]int64, len(op.Counts))
 			for name, n := range op.Counts {
 				counts[say(name)] += n

@@ -12,7 +12,7 @@ type Role string
 // The roles. Their names are stored: they never change.
 const (
 	Anyone    Role = ""          // who says no token
-	Viewer    Role = "viewer"    // sees everything
+	Viewer    Role = "viewer"    // sees what runs and how, without rows and credentials
 	Operator  Role = "operator"  // stops, cancels and rescales jobs, takes savepoints, drains nodes
 	Submitter Role = "submitter" // runs jobs, which is running code
 	Admin     Role = "admin"     // gives out tokens and removes nodes

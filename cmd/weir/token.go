@@ -17,10 +17,10 @@ import (
 func (c *client) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: "Manage access tokens and roles",
-		Long: `A token gives a user one of four roles. A viewer can see everything except the audit log and
-samples of rows.
+		Long: `A token gives a user one of four roles. A viewer can see what runs and how, but no rows,
+credentials, log text or task results.
 
-An operator can also stop and rescale jobs and drain nodes. A submitter can also run jobs. An
+An operator can see those, stop and rescale jobs and drain nodes. A submitter can also run jobs. An
 admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,

@@ -5,6 +5,11 @@ import "strings"
 // separator is a reference to nothing. Reveal removes it, and no other reference can span it.
 const separator = "${secret:}"
 
+// IsReference reports whether text is one reference and nothing else.
+func IsReference(text string) bool {
+	return reference.MatchString(text) || text != "" && within.FindString(text) == text
+}
+
 // Refers reports whether Reveal would change text.
 func Refers(text string) bool { return reference.MatchString(text) || within.MatchString(text) }
 

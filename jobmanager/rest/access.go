@@ -51,6 +51,9 @@ func (m *Mux) RouteUpTo(pattern string, needs token.Role, maxBytes int64, serve 
 			code, err = http.StatusRequestEntityTooLarge, &http.MaxBytesError{Limit: maxBytes}
 		}
 		h := http.MaxBytesHandler(serve, maxBytes).ServeHTTP
+		if needs != token.Anyone && !seesData(who) {
+			h = forViewer(pattern, h)
+		}
 		if err != nil {
 			h = func(w http.ResponseWriter, _ *http.Request) { Refuse(w, code, err) }
 		}

@@ -156,6 +156,9 @@ func (a *api) checkpoints(w http.ResponseWriter, r *http.Request) {
 func (a *api) why(w http.ResponseWriter, r *http.Request) {
 	op := dataflow.OperatorID(r.PathValue("operator"))
 	reasons, err := a.jobs.Why(r.PathValue("id"), op)
+	if !seesData(Asker(r)) {
+		reasons, err = a.jobs.WhyRedacted(r.PathValue("id"), op, hideReason)
+	}
 	hot, _ := a.jobs.HotKeys(r.PathValue("id"), op) // fails as Why does
 	answer(w, map[string]any{"reasons": reasons, "hot_key": len(hot) > 0}, err)
 }
