@@ -275,6 +275,9 @@ func (w *checkpointWriter) finish() error {
 		if err != nil {
 			return err
 		}
+		if err := w.s.stillThere(w.ctx); err != nil {
+			return err
+		}
 		if err := w.t.store.Put(w.ctx, w.path, data); err != nil {
 			return fmt.Errorf("deltalake: checkpoint: %w", err)
 		}
@@ -290,6 +293,9 @@ func (w *checkpointWriter) finish() error {
 			if err := w.rows.plain(&head[i]); err != nil {
 				return w.abort(err)
 			}
+		}
+		if err := w.s.stillThere(w.ctx); err != nil {
+			return w.abort(err)
 		}
 		if _, err := w.close(); err != nil {
 			return err
@@ -323,6 +329,9 @@ func (w *checkpointWriter) point(plain []action, headBytes int64) error {
 	}
 	if err := w.t.store.Put(w.ctx, lastCheckpoint, hint); err != nil {
 		return fmt.Errorf("deltalake: checkpoint: %w", err)
+	}
+	if err := w.s.stillThere(w.ctx); errors.As(err, new(*ReplacedError)) { // the hint would mislead readers of the next table here
+		return errors.Join(err, w.t.store.Delete(w.ctx, lastCheckpoint))
 	}
 	return nil
 }

@@ -164,13 +164,15 @@ func (s *Snapshot) checksum(txnID string) *versionChecksum {
 
 // writeChecksum writes the version checksum file of a commit just made. It is
 // never needed, so a failure is nobody's error, and a file that stands there stays.
-func (t *Table) writeChecksum(ctx context.Context, s *Snapshot, txnID string) {
+func (t *Table) writeChecksum(ctx context.Context, s *Snapshot, txnID string) (written []byte) {
 	if t.opts.SkipChecksums {
-		return
+		return nil
 	}
 	if data, err := plainjson.Marshal(s.checksum(txnID)); err == nil {
-		_ = t.store.PutIfAbsent(ctx, checksumPath(s.version), append(bytes.TrimSpace(data), '\n'))
+		written = append(bytes.TrimSpace(data), '\n')
+		_ = t.store.PutIfAbsent(ctx, checksumPath(s.version), written)
 	}
+	return written
 }
 
 // readChecksum reads a version checksum file and checks that it is whole.

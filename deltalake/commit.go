@@ -53,6 +53,7 @@ type Commit struct {
 	Reads []*AddFile
 
 	create     bool            // version 0 or nothing
+	redefines  bool            // the new properties hold for the new rows alone
 	rearranges bool            // no row changes: optimize
 	preserves  bool            // rows that are updated or copied keep their ids
 	replaces   map[string]bool // partitions, by FileSpec.partitionOf, whose rows are replaced whole
@@ -132,7 +133,7 @@ func (t *Table) Commit(ctx context.Context, c Commit) (*CommitResult, error) {
 	for attempt := 1; attempt <= t.opts.Attempts; attempt++ {
 		if latest.version > checked.version {
 			if err := t.checkConflicts(ctx, &c, checked.version, latest); err != nil {
-				return nil, &refusal{err}
+				return nil, &refusal{cmp.Or(checked.stillThere(ctx), err)}
 			}
 			checked = latest
 		}
@@ -156,12 +157,12 @@ func (t *Table) Commit(ctx context.Context, c Commit) (*CommitResult, error) {
 		if err != nil {
 			return nil, &refusal{err}
 		}
-		won, err := t.publish(ctx, latest.version+1, data, txnID)
+		won, err := t.publish(ctx, latest, data, txnID)
 		if err != nil {
 			return nil, err
 		}
 		if won {
-			return t.committed(ctx, &c, latest, actions, attempt)
+			return t.committed(ctx, &c, latest, actions, data, attempt)
 		}
 		if latest, err = t.advance(ctx, latest); err != nil {
 			return nil, &refusal{err}
@@ -226,7 +227,7 @@ func (t *Table) allowed(ctx context.Context, c *Commit, s *Snapshot) error {
 		return errors.New("deltalake: the table has no metadata domains; set delta.feature.domainMetadata to supported first")
 	}
 	for _, r := range c.Removes {
-		if r.DataChange {
+		if r.DataChange && !c.redefines {
 			if err := appendOnly(protocol, meta, c.Operation); err != nil {
 				return err
 			}
@@ -314,11 +315,13 @@ func (t *Table) commitActions(ctx context.Context, c *Commit, latest, base *Snap
 	return actions, nil
 }
 
-// publish tries to write a version. It returns whether our commit is the one that
-// stands there; an error leaves that open.
-func (t *Table) publish(ctx context.Context, version int64, data []byte, txnID string) (bool, error) {
+// publish tries to write the version after base. It returns whether our commit is the
+// one that stands there; an error leaves that open.
+func (t *Table) publish(ctx context.Context, base *Snapshot, data []byte, txnID string) (bool, error) {
+	version := base.version + 1
 	path := commitPath(version)
 	var firstErr error
+	sent := false
 	wait := time.Millisecond
 	for spent := time.Duration(0); spent <= t.opts.Patience; wait *= 2 {
 		if firstErr != nil {
@@ -327,9 +330,21 @@ func (t *Table) publish(ctx context.Context, version int64, data []byte, txnID s
 				return false, err
 			}
 		}
-		err := t.store.PutIfAbsent(ctx, path, data)
-		if err == nil {
-			return true, nil
+		outrun, err := base.Fingerprint().check(ctx, t.store)
+		switch replaced := errors.As(err, new(*ReplacedError)); {
+		case replaced && !sent:
+			return false, &refusal{err}
+		case replaced: // not wrapped: an earlier try may have left with the table
+			return false, fmt.Errorf("%v; that happened while version %d was written", err, version)
+		case outrun && !sent:
+			return false, nil
+		case err == nil && !outrun:
+			sent = true
+			if err = t.store.PutIfAbsent(ctx, path, data); err == nil {
+				return true, nil
+			}
+		case err == nil:
+			err = errors.New("the log was cleaned up past it")
 		}
 		if firstErr == nil {
 			firstErr = err
@@ -369,10 +384,9 @@ func ours(actions []action, txnID string) bool {
 }
 
 // committed moves the table to the version just written and does what is due.
-func (t *Table) committed(ctx context.Context, c *Commit, latest *Snapshot, actions []action, attempts int) (*CommitResult, error) {
+func (t *Table) committed(ctx context.Context, c *Commit, latest *Snapshot, actions []action, data []byte, attempts int) (*CommitResult, error) {
 	next := latest.fork()
-	next.version++
-	next.ict = 0
+	next.version, next.ict, next.digest = latest.version+1, 0, digestOf(data)
 	for i := range actions {
 		if err := next.apply(&actions[i]); err != nil {
 			return nil, err
@@ -382,9 +396,15 @@ func (t *Table) committed(ctx context.Context, c *Commit, latest *Snapshot, acti
 	if err := next.finish(); err != nil {
 		return nil, err
 	}
+	moved, err := t.confirm(ctx, latest, data, t.writeChecksum(ctx, next, actions[0].CommitInfo.TxnID))
+	if err != nil {
+		return nil, err
+	}
 	t.keep(next, t.opts.Now())
-	t.writeChecksum(ctx, next, actions[0].CommitInfo.TxnID)
 	r := &CommitResult{Version: next.version, Snapshot: next, Attempts: attempts}
+	if moved {
+		return r, nil
+	}
 	r.Upkeep = t.upkeep(ctx, next)
 	if !c.rearranges && len(c.Adds) > 0 {
 		r.Upkeep = errors.Join(r.Upkeep, t.autoCompact(ctx, next))

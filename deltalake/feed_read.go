@@ -137,7 +137,7 @@ func (f *feedReader) prepare(o ChangeOptions) error {
 
 // version yields the changes of one commit.
 func (f *feedReader) version(ctx context.Context, v int64, first bool, yield func(*Batch, error) bool) error {
-	actions, err := f.t.commitAt(ctx, v)
+	actions, err := f.t.ownCommit(ctx, v)
 	if errors.Is(err, ErrNotFound) {
 		return &VersionError{Version: v, Newest: f.s.version, Missing: v, Gone: true}
 	}

@@ -127,9 +127,18 @@ func (t *Table) Since(ctx context.Context, at time.Time) (Cursor, error) {
 	return Cursor{Version: v, Table: t.Latest().metadata.ID}, err
 }
 
+// ownCommit is commitAt for a follower, which must never take a commit of another table.
+func (t *Table) ownCommit(ctx context.Context, version int64) ([]action, error) {
+	actions, err := t.commitAt(ctx, version)
+	if cerr := t.Latest().stillThere(ctx); cerr != nil {
+		return nil, cerr
+	}
+	return actions, err
+}
+
 // addedBy returns the data files that a commit added with new rows.
 func (t *Table) addedBy(ctx context.Context, version, newest int64, on OnChange) ([]*AddFile, error) {
-	actions, err := t.commitAt(ctx, version)
+	actions, err := t.ownCommit(ctx, version)
 	if errors.Is(err, ErrNotFound) {
 		return nil, &VersionError{Version: version, Newest: newest, Missing: version, Gone: true}
 	}

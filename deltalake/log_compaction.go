@@ -163,6 +163,9 @@ func (t *Table) CompactLog(ctx context.Context, first, last int64) error {
 		return fmt.Errorf("deltalake: compact log: %w", err)
 	}
 	data, err := encodeActions(r.actions())
+	if err == nil {
+		err = s.stillThere(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,8 @@ type Merge struct {
 
 // Merge changes, deletes and inserts rows by comparing the table with a source,
 // in one commit. Two source rows that would change the same row of the table are
-// an error. After a conflict it runs again on the new version.
+// an error. After a conflict it runs again on the new version, unless the source
+// was computed from the table (Options.Read).
 func (t *Table) Merge(ctx context.Context, m Merge) (*Metrics, error) {
 	m.TargetAlias = cmp.Or(m.TargetAlias, "target")
 	m.SourceAlias = cmp.Or(m.SourceAlias, "source")
@@ -73,11 +74,18 @@ func (t *Table) Merge(ctx context.Context, m Merge) (*Metrics, error) {
 			}
 		}
 	}
-	return t.retried(ctx, func(s *Snapshot) (*Commit, *changes, error) {
+	merge := func(s *Snapshot) (*Commit, *changes, error) {
 		mg := &merging{t: t, s: s, m: &m, src: src, d: &changes{}}
 		c, err := mg.run(ctx)
+		if c != nil {
+			m.Options.Read.addTo(c)
+		}
 		return c, mg.d, err
-	})
+	}
+	if read := m.Options.Read; read != nil {
+		return t.attempt(ctx, read.Snapshot, merge)
+	}
+	return t.retried(ctx, merge)
 }
 
 func (m *Merge) validate() error {

@@ -1,6 +1,7 @@
 package deltalake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,32 +80,47 @@ func (t *Table) retriedTimes(ctx context.Context, times int, op func(s *Snapshot
 		if err != nil {
 			return nil, err
 		}
-		if err := s.checkWrite(); err != nil {
-			return nil, err
-		}
-		c, d, err := op(s)
-		if err != nil {
-			return nil, err
-		}
-		d.m.ConflictTries = try
-		if c == nil {
-			d.m.Version = s.version
-			return &d.m, nil
-		}
-		for _, a := range d.adds {
-			d.m.BytesAdded += a.Size
-		}
-		c.Adds, c.Removes, c.Changes, c.Reads, c.Base = d.adds, d.removes, d.changes, d.reads, s
-		c.Metrics = d.m.texts()
-		r, err := t.finish(ctx, *c, s.spec, nil, s)
-		if err == nil {
-			d.m.Version, d.m.Committed = r.Version, !r.AlreadyCommitted
-			return &d.m, r.Upkeep
+		m, err := t.attempt(ctx, s, op)
+		if m != nil {
+			m.ConflictTries = try
+			return m, err
 		}
 		if !errors.As(err, new(*ConflictError)) || try >= times {
 			return nil, err
 		}
 	}
+}
+
+// attempt runs an operation on s and commits it. With metrics it has committed, and an error is of upkeep.
+func (t *Table) attempt(ctx context.Context, s *Snapshot, op func(s *Snapshot) (*Commit, *changes, error)) (*Metrics, error) {
+	if err := s.checkWrite(); err != nil {
+		return nil, err
+	}
+	c, d, err := op(s)
+	if errors.Is(err, ErrNotFound) { // its files may have left with the table
+		return nil, cmp.Or(s.stillThere(ctx), err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c == nil {
+		d.m.Version = s.version
+		return &d.m, nil
+	}
+	for _, a := range d.adds {
+		d.m.BytesAdded += a.Size
+	}
+	c.Adds, c.Removes, c.Changes, c.Reads, c.Base = d.adds, d.removes, d.changes, d.reads, s
+	c.Metrics = d.m.texts()
+	r, err := t.finish(ctx, *c, s.spec, nil, s)
+	if err != nil {
+		return nil, err
+	}
+	d.m.Version, d.m.Committed = r.Version, !r.AlreadyCommitted
+	if errors.As(r.Upkeep, new(*ReplacedError)) || errors.As(r.Upkeep, new(*ConflictError)) {
+		return &d.m, nil // callers take these for an operation that did not commit, and would run it twice
+	}
+	return &d.m, r.Upkeep
 }
 
 // Delete removes the rows for which where is true; nil removes all. With

@@ -70,6 +70,9 @@ func (t *Table) Vacuum(ctx context.Context, o VacuumOptions) (*VacuumResult, err
 	} else if err := t.findUnused(ctx, used, cutoff, s, r); err != nil {
 		return nil, err
 	}
+	if err := t.Latest().stillThere(ctx); err != nil { // else the listing was of another table's files
+		return nil, err
+	}
 	sort.Strings(r.Files)
 	if o.DryRun {
 		return r, nil

@@ -17,7 +17,7 @@ import (
 // those that a batch lacks are null or generated. An empty source commits
 // nothing unless AppID is set.
 func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opts WriteOptions) (*CommitResult, error) {
-	s, err := t.Refresh(ctx)
+	s, err := t.base(ctx, opts.Read)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +38,9 @@ func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opt
 			return nil, errors.Join(err, t.drop(ctx, w.adds))
 		}
 	}
+	opts.Read.addTo(&c)
 	r, err := t.Commit(ctx, c)
-	if conflict, ok := errors.AsType[*ConflictError](err); ok && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
+	if conflict, ok := errors.AsType[*ConflictError](err); ok && opts.Read == nil && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
 		return t.appendReserved(ctx, w, c, opts)
 	}
 	if err != nil {
@@ -165,6 +166,8 @@ type OverwriteOptions struct {
 	Where   *Expr   // only rows for which it is true; all new rows must fulfil it (replaceWhere)
 	Dynamic bool    // only the partitions that the new rows fall into
 	Schema  *Schema // replaces the table's schema
+	// Definition replaces the table's properties, constraints, description and clustering; nil keeps them. It needs Schema.
+	Definition *Definition
 }
 
 // Overwrite replaces rows in one commit: all of them, those of a condition, or
@@ -175,7 +178,10 @@ func (t *Table) Overwrite(ctx context.Context, source iter.Seq2[*Batch, error], 
 	if opts.Where != nil && opts.Dynamic || opts.Schema != nil && (opts.Where != nil || opts.Dynamic) {
 		return nil, errors.New("deltalake: Where, Dynamic and Schema of an overwrite exclude each other")
 	}
-	s, err := t.Refresh(ctx)
+	if opts.Definition != nil && opts.Schema == nil {
+		return nil, errors.New("deltalake: the Definition of an overwrite needs a Schema")
+	}
+	s, err := t.base(ctx, opts.Read)
 	if err != nil {
 		return nil, err
 	}
@@ -222,6 +228,7 @@ func (t *Table) Overwrite(ctx context.Context, source iter.Seq2[*Batch, error], 
 			c.Removes = append(c.Removes, &r)
 		}
 	}
+	opts.Read.addTo(&c)
 	return t.finish(ctx, c, w.spec, w.meta, s)
 }
 
@@ -326,13 +333,14 @@ func (t *Table) replaceWhere(ctx context.Context, s *Snapshot, w *written, opts 
 		}
 		c.Changes = append(c.Changes, ch...)
 	}
+	opts.Read.addTo(&c)
 	return t.finish(ctx, c, w.spec, w.meta, s)
 }
 
 // overwriteSchema replaces rows and schema. The new one stands as it is given, as with
 // Spark: what an identity column was is gone unless it says so again.
 func (t *Table) overwriteSchema(ctx context.Context, s *Snapshot, source iter.Seq2[*Batch, error], opts OverwriteOptions) (*CommitResult, error) {
-	next, system, err := s.succeeded(opts.Schema)
+	next, system, err := s.succeeded(opts.Schema, opts.Definition)
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: overwrite: %w", err)
 	}
@@ -351,12 +359,17 @@ func (t *Table) overwriteSchema(ctx context.Context, s *Snapshot, source iter.Se
 		r := a.remove(now, true)
 		c.Removes = append(c.Removes, &r)
 	}
+	if opts.Definition == nil {
+		return t.finish(ctx, c, w.spec, m, s)
+	}
+	c.Metadata, c.redefines = m.clone(), true
+	c.Metadata.dropProtocolProperties() // finish reads them in m
 	return t.finish(ctx, c, w.spec, m, s)
 }
 
-// succeeded returns s with another schema, for writers of the files that replace those of
+// succeeded returns s with another schema and, unless def is nil, definition, for writers of the files that replace those of
 // s, and the actions that the table needs with it.
-func (s *Snapshot) succeeded(given *Schema) (*Snapshot, []DomainMetadata, error) {
+func (s *Snapshot) succeeded(given *Schema, def *Definition) (*Snapshot, []DomainMetadata, error) {
 	if err := given.Validate(); err != nil {
 		return nil, nil, err
 	}
@@ -375,6 +388,13 @@ func (s *Snapshot) succeeded(given *Schema) (*Snapshot, []DomainMetadata, error)
 	}
 	next := *s
 	next.metadata = s.metadata.clone()
+	clustered := s.spec.clustered
+	if def != nil {
+		if err := def.applyTo(next.metadata); err != nil {
+			return nil, nil, err
+		}
+		clustered = def.ClusterBy
+	}
 	next.metadata.PartitionColumns = schema.Spelled(s.metadata.PartitionColumns)
 	if err := next.metadata.setSchema(schema, last); err != nil {
 		return nil, nil, err
@@ -385,13 +405,15 @@ func (s *Snapshot) succeeded(given *Schema) (*Snapshot, []DomainMetadata, error)
 	if err := s.feedsInto(next.spec); err != nil {
 		return nil, nil, err
 	}
-	if len(s.spec.clustered) == 0 {
+	if len(s.spec.clustered)+len(clustered) == 0 {
 		return &next, nil, nil
 	}
-	if err := next.spec.clusterable(s.spec.clustered); err != nil {
-		return nil, nil, err
+	if next.spec.clustered = clustered; len(clustered) > 0 {
+		if err := next.spec.clusterable(clustered); err != nil {
+			return nil, nil, err
+		}
 	}
-	return &next, []DomainMetadata{next.spec.clusteringAction(s.spec.clustered)}, nil // it names columns as files do
+	return &next, []DomainMetadata{next.spec.clusteringAction(clustered)}, nil // it names columns as files do
 }
 
 // feedsInto refuses a schema under which the change feed would tell the rows of s, which

@@ -87,6 +87,11 @@ func (t *Table) emptySnapshot(version int64) *Snapshot {
 // replay applies a segment. bad names the files that can be done without.
 func (t *Table) replay(ctx context.Context, seg *segment) (s *Snapshot, bad []logFile, err error) {
 	s = t.emptySnapshot(seg.version)
+	if seg.latest != nil { // first, so that a folder that is swapped during the replay is noticed
+		if s.digest, err = readDigest(ctx, t.store, seg.version, min(seg.latest.info.Size, fingerprintBytes)); err != nil {
+			return nil, nil, err
+		}
+	}
 	if len(seg.checkpoint) > 0 {
 		s.base = seg.checkpoint[0].version
 		if err := t.readCheckpoint(ctx, s, seg.checkpoint); err != nil {
@@ -107,6 +112,11 @@ func (t *Table) replay(ctx context.Context, seg *segment) (s *Snapshot, bad []lo
 	}
 	if err := t.settleTime(ctx, s); err != nil {
 		return nil, nil, err
+	}
+	if s.digest.bytes > 0 {
+		if err := s.stillThere(ctx); err != nil {
+			return nil, nil, err
+		}
 	}
 	return s, nil, nil
 }
@@ -179,11 +189,15 @@ func (t *Table) applyCommits(ctx context.Context, commits []logFile, apply func(
 	return nil, ctx.Err()
 }
 
-// readCommit reads one commit file whole. A body shorter than listed was cut on
-// its way and is asked for again.
+// readCommit reads the actions of one commit file.
 func (t *Table) readCommit(ctx context.Context, f *logFile, withInfo bool) ([]action, error) {
-	var data []byte
-	var err error
+	_, actions, err := t.readCommitFile(ctx, f, withInfo)
+	return actions, err
+}
+
+// readCommitFile reads one commit file whole. A body shorter than listed was cut on
+// its way and is asked for again.
+func (t *Table) readCommitFile(ctx context.Context, f *logFile, withInfo bool) (data []byte, actions []action, err error) {
 	for try := 0; try < 5; try++ {
 		data, err = t.store.Get(ctx, f.info.Path)
 		if err == nil && int64(len(data)) < f.info.Size {
@@ -194,13 +208,12 @@ func (t *Table) readCommit(ctx context.Context, f *logFile, withInfo bool) ([]ac
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("deltalake: version %d: %w", f.version, err)
+		return nil, nil, fmt.Errorf("deltalake: version %d: %w", f.version, err)
 	}
-	var actions []action
 	if err := decodeActions(data, withInfo, func(a *action) error { actions = append(actions, *a); return nil }); err != nil {
-		return nil, fmt.Errorf("deltalake: version %d: %w", f.version, err)
+		return nil, nil, fmt.Errorf("deltalake: version %d: %w", f.version, err)
 	}
-	return actions, nil
+	return data, actions, nil
 }
 
 // commitAt reads the commit of one version by its name; ErrNotFound when there
@@ -209,11 +222,25 @@ func (t *Table) commitAt(ctx context.Context, version int64) ([]action, error) {
 	return t.readCommit(ctx, &logFile{kind: logCommit, version: version, info: ObjectInfo{Path: commitPath(version)}}, true)
 }
 
-// advance applies the commits after s.
+// advance applies the commits after s. That they are of its table is checked after they were read.
 func (t *Table) advance(ctx context.Context, s *Snapshot) (*Snapshot, error) {
+	next, err := t.applyNewer(ctx, s)
+	outrun, cerr := s.Fingerprint().check(ctx, t.store)
+	switch {
+	case cerr != nil:
+		return nil, cerr
+	case outrun:
+		return t.loadSame(ctx, -1)
+	}
+	return next, err
+}
+
+// applyNewer applies the commits that have the version numbers after that of s.
+func (t *Table) applyNewer(ctx context.Context, s *Snapshot) (*Snapshot, error) {
 	next := s
 	for {
-		actions, err := t.commitAt(ctx, next.version+1)
+		version := next.version + 1
+		data, actions, err := t.readCommitFile(ctx, &logFile{kind: logCommit, version: version, info: ObjectInfo{Path: commitPath(version)}}, true)
 		if errors.Is(err, ErrNotFound) {
 			break
 		}
@@ -223,8 +250,7 @@ func (t *Table) advance(ctx context.Context, s *Snapshot) (*Snapshot, error) {
 		if next == s {
 			next = s.fork()
 		}
-		next.version++
-		next.ict = 0
+		next.version, next.ict, next.digest = version, 0, digestOf(data)
 		for i := range actions {
 			if err := next.apply(&actions[i]); err != nil {
 				return nil, fmt.Errorf("%w (version %d)", err, next.version)

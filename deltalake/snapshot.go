@@ -28,6 +28,7 @@ type Snapshot struct {
 	sizes    sizeCounts
 	vectors  vectorCounts
 	steady   int64 // identity columns went on since this version, and perhaps before it
+	digest   commitDigest
 	base     int64 // version of the Delta checkpoint that replay started from; -1 without
 }
 

@@ -60,6 +60,9 @@ func (o TableOptions) filled() (TableOptions, error) {
 // Table is an open Delta table. It remembers the newest snapshot that it has
 // seen, so that a commit reads only what is new. It is safe for concurrent use,
 // and any number of Tables, processes and machines may use one table.
+//
+// A Table stays with the table that it opened. When that is dropped, renamed or
+// replaced by another folder, reads of the log and commits return a *ReplacedError.
 type Table struct {
 	store Store
 	opts  TableOptions
@@ -149,7 +152,7 @@ func (t *Table) Refresh(ctx context.Context) (*Snapshot, error) {
 	now := t.opts.Now()
 	var err error
 	if now.Sub(at) > staleAfter {
-		s, err = t.load(ctx, -1)
+		s, err = t.loadSame(ctx, -1)
 	} else {
 		s, err = t.advance(ctx, s)
 	}
@@ -191,7 +194,17 @@ func (t *Table) At(ctx context.Context, version int64) (*Snapshot, error) {
 	if s := t.Latest(); s.version == version {
 		return s, nil
 	}
-	return t.load(ctx, version)
+	return t.loadSame(ctx, version)
+}
+
+// loadSame is load for a table that is open already: it refuses a version of another one.
+func (t *Table) loadSame(ctx context.Context, version int64) (*Snapshot, error) {
+	known := t.Latest()
+	s, err := t.load(ctx, version)
+	if cerr := known.stillThere(ctx); cerr != nil {
+		return nil, cerr
+	}
+	return s, err
 }
 
 // AtTime returns the newest snapshot that is not younger than at.

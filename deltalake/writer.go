@@ -27,6 +27,7 @@ type WriteOptions struct {
 	TimeZone     *time.Location // of times without one that go into columns of type timestamp; nil refuses them
 	AppID        string
 	AppVersion   int64
+	Read         *ReadSet // of the table, from which the rows of an Append, Overwrite or Merge were computed; nil: none
 }
 
 // PartitionWriter writes batches that hold all columns of a table, partition
