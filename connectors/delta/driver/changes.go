@@ -49,6 +49,9 @@ func (w *changeWriter) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Pr
 	half := func(p spi.Prepared, err error) {
 		mu.Lock()
 		both.Handles, failed = append(both.Handles, p.Handles...), errors.Join(failed, err)
+		if both.Writer == nil { // it only names the table
+			both.Writer = p.Writer
+		}
 		waiting--
 		over := waiting == 0
 		mu.Unlock()

@@ -77,7 +77,7 @@ func TestChangesRemain(t *testing.T) {
 					t.Fatal(n, err)
 				}
 				h, state := s.prepare(w, i, epoch)
-				if len(state) > 0 {
+				if holdsFiles(state) {
 					t.Errorf("the writer keeps %s", state)
 				}
 				all = append(all, h...)

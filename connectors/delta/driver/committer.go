@@ -40,7 +40,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if err != nil {
 		return nil, err
 	}
-	c := &committer{opened: o, env: env, app: string(env.Pipeline) + "/" + string(env.Operator), spec: o.snap.FileSpec()}
+	c := &committer{opened: o, env: env, app: appID(env), spec: o.snap.FileSpec()}
 	if o.cfg.compact {
 		c.compactor = newCompactor(o, env, s.clock())
 	}
@@ -113,6 +113,9 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	put := c.put
 	if len(c.cfg.key) > 0 {
 		put = c.upsert
+	}
+	if err := c.checkPrepared(ctx, tx, prepared); err != nil {
+		return "", explain(c.cfg, err)
 	}
 	r, err := put(ctx, tx, prepared)
 	if err != nil {
@@ -193,7 +196,7 @@ func (c *committer) refused(epoch dataflow.Epoch, err error) error {
 	switch {
 	case errors.As(err, new(*deltalake.ConstraintError)):
 		return fmt.Errorf("%s: table %q: epoch %d cannot be committed, for its rows were written before the table got a rule that they break: %w: drop the rule, or restore a checkpoint of before and correct the rows: %w", who, c.cfg.path, epoch, err, spi.ErrStop)
-	case errors.As(err, &conflict) && conflict.Class != deltalake.ProtocolChanged, errors.As(err, new(*deltalake.UnsupportedError)):
+	case errors.As(err, &conflict) && conflict.Class == deltalake.MetadataChanged, errors.As(err, new(*deltalake.UnsupportedError)):
 		return fmt.Errorf("%s: table %q: epoch %d cannot be committed, for the table was changed since its files were written: %w: undo the change, or restore an older checkpoint: %w", who, c.cfg.path, epoch, err, spi.ErrStop)
 	}
 	return explain(c.cfg, err)

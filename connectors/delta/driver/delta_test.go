@@ -447,7 +447,7 @@ func TestFileSizeAndInterval(t *testing.T) {
 	restored := s.writer(e, map[int][]byte{0: state}) // a restart keeps what is held
 	write(s, restored, purchases(30, 40)...)
 	h, state = s.prepare(restored, 0, 2)
-	if len(h) != 1 || len(state) != 0 {
+	if len(h) != 1 || holdsFiles(state) {
 		t.Fatalf("after the interval: %d handles, state %s", len(h), state)
 	}
 	s.commit(c, 2, h)
@@ -458,7 +458,7 @@ func TestFileSizeAndInterval(t *testing.T) {
 	write(s, restored, purchases(40, 30000)...)
 	h, _ = s.prepare(restored, 0, 3)
 	more, state := s.prepare(restored, 0, 4)
-	if h = append(h, more...); len(h) == 0 || len(state) != 0 {
+	if h = append(h, more...); len(h) == 0 || holdsFiles(state) {
 		t.Fatalf("a full file waits: %d handles, state %s", len(h), state)
 	}
 	s.commit(c, 4, h)

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
@@ -101,7 +102,17 @@ func plainly[T any](t *testing.T, folder string) (out []T) {
 }
 
 // forgetful loses the marks of reservations: what a sink reserves is unknown to others.
-type forgetful struct{ deltalake.Store }
+type forgetful struct {
+	deltalake.Store
+	sent *sync.Map // commits as their writers sent them, which is what those compare the log with
+}
+
+func (f forgetful) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
+	if data, ok := f.sent.Load(fmt.Sprint(path, n)); ok {
+		return data.([]byte), nil
+	}
+	return f.Store.GetRange(ctx, path, off, n)
+}
 
 func (f forgetful) PutIfAbsent(ctx context.Context, path string, data []byte) error {
 	if bytes.Contains(data, []byte(`"RESERVE IDENTITY"`)) {
@@ -111,7 +122,11 @@ func (f forgetful) PutIfAbsent(ctx context.Context, path string, data []byte) er
 				kept = append(kept, line...)
 			}
 		}
-		data = kept
+		err := f.Store.PutIfAbsent(ctx, path, kept)
+		if err == nil {
+			f.sent.Store(fmt.Sprint(path, len(data)), data)
+		}
+		return err
 	}
 	return f.Store.PutIfAbsent(ctx, path, data)
 }
@@ -135,7 +150,7 @@ func TestIdentityHistory(t *testing.T) {
 			s.store = tbl.Store()
 			lossy := seed == 12
 			if lossy {
-				s.store = forgetful{s.store}
+				s.store = forgetful{s.store, new(sync.Map)}
 			}
 			others := 0
 			for range 8 {

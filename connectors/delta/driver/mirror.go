@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"path"
 	"slices"
@@ -65,12 +66,15 @@ type portion struct {
 	Begin  *column.Schema `json:"begin,omitempty"`  // the table is copied anew, with these columns; there are no rows
 	Copy   bool           `json:"copy,omitempty"`   // they are rows of the copy, each with another key
 	Object string         `json:"object,omitempty"` // has the rows
+	// After is a version of the Delta table that the rows follow; nil where none is known.
+	After *deltalake.Fingerprint `json:"after,omitempty"`
 }
 
 // mirrored is the writer's part of a checkpoint.
 type mirrored struct {
-	Copying bool      `json:"copying,omitempty"` // what there is of the tables is no state of the database
-	Held    []portion `json:"held,omitempty"`    // until it is
+	Copying bool                `json:"copying,omitempty"` // what there is of the tables is no state of the database
+	Held    []portion           `json:"held,omitempty"`    // until it is
+	Tables  map[string]*binding `json:"tables,omitempty"`
 }
 
 // A mirrorWriter is the spi.Writer of a Mirror. It is one alone, for rows have an order.
@@ -80,6 +84,7 @@ type mirrorWriter struct {
 	place string
 	room  chan struct{}
 	wg    sync.WaitGroup
+	bound mirrorBindings
 
 	// Owned by the turn.
 	state   mirrored
@@ -125,6 +130,8 @@ func (Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 			return nil, fmt.Errorf("%s: restored state is damaged: %w", mirrorWho, err)
 		}
 	}
+	w.bound.tables, w.bound.prepared, w.bound.changed = map[string]*binding{}, map[dataflow.Epoch][]string{}, map[string]bool{}
+	maps.Copy(w.bound.tables, w.state.Tables)
 	var err error
 	w.store, w.place, err = mirrorOutbox(ctx, env)
 	return w, err
@@ -251,7 +258,7 @@ func (w *mirrorWriter) away(g *gathering, always bool) bool {
 }
 
 // Prepare answers when all rows are in the lake.
-func (w *mirrorWriter) Prepare(_ dataflow.Epoch, _ bool, done func(spi.Prepared, error)) {
+func (w *mirrorWriter) Prepare(number dataflow.Epoch, _ bool, done func(spi.Prepared, error)) {
 	for _, g := range slices.Clone(w.open) {
 		w.away(g, true)
 	}
@@ -270,6 +277,7 @@ func (w *mirrorWriter) Prepare(_ dataflow.Epoch, _ bool, done func(spi.Prepared,
 		err := w.failure
 		w.mu.Unlock()
 		p := spi.Prepared{}
+		state.Tables = w.bound.prepare(w.env, number, give)
 		if err == nil && len(give) > 0 {
 			var text []byte
 			text, err = json.Marshal(give)
@@ -282,8 +290,8 @@ func (w *mirrorWriter) Prepare(_ dataflow.Epoch, _ bool, done func(spi.Prepared,
 	})
 }
 
-// Finished needs nothing: the committer has removed the rows.
-func (w *mirrorWriter) Finished(dataflow.Epoch) {}
+// Finished notes which tables have new versions. The committer has removed the rows.
+func (w *mirrorWriter) Finished(epoch dataflow.Epoch) { w.bound.finished(epoch) }
 
 // Close waits for what is under way. The next Start removes it.
 func (w *mirrorWriter) Close() error {
@@ -310,8 +318,8 @@ func batchesOf(ctx context.Context, store deltalake.Store, p portion, each func(
 	return err
 }
 
-// placeOf returns where a table of the database is kept.
-func (m *mirror) placeOf(ctx context.Context, table string) (string, error) {
-	name := strings.ReplaceAll(m.path, "{table}", table)
-	return Find(ctx, name, m.env.Settings["lake.root"], nil)
+// mirroredAt returns where a table of the database is kept.
+func mirroredAt(ctx context.Context, env spi.Env, table string) (string, error) {
+	name := strings.ReplaceAll(env.Connector.Options["path"], "{table}", table)
+	return Find(ctx, name, env.Settings["lake.root"], nil)
 }

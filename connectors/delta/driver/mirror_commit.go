@@ -22,7 +22,6 @@ import (
 // A mirror is the spi.Committer of a Mirror.
 type mirror struct {
 	env    spi.Env
-	path   string
 	app    string
 	store  deltalake.Store
 	clock  clock.Clock
@@ -39,7 +38,7 @@ type kept struct {
 
 // OpenCommitter opens the outbox. Tables are opened when they change.
 func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	m := &mirror{env: env, path: env.Connector.Options["path"], app: string(env.Pipeline) + "/" + string(env.Operator), clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{}}
+	m := &mirror{env: env, app: appID(env), clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{}}
 	var err error
 	m.store, _, err = mirrorOutbox(ctx, env)
 	return m, err
@@ -102,7 +101,7 @@ func (m *mirror) open(ctx context.Context, name string) (*kept, error) {
 	}
 	k := &kept{}
 	var err error
-	if k.path, err = m.placeOf(ctx, name); err != nil {
+	if k.path, err = mirroredAt(ctx, m.env, name); err != nil {
 		return nil, err
 	}
 	if k.store, err = cloud.Open(ctx, k.path); err != nil {
@@ -118,6 +117,9 @@ func (m *mirror) open(ctx context.Context, name string) (*kept, error) {
 
 // change brings a table to what it is at an epoch, by one commit with the rows.
 func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, portions []portion) (int64, error) {
+	if err := m.checkBound(ctx, name, portions); err != nil {
+		return 0, err
+	}
 	k, err := m.open(ctx, name)
 	if err != nil {
 		return 0, err

@@ -183,11 +183,30 @@ func Find(ctx context.Context, path, root string, open func(ctx context.Context,
 	if _, err = deltalake.Open(ctx, store, deltalake.TableOptions{}); !errors.Is(err, deltalake.ErrNotFound) {
 		return at, err
 	}
-	database, table, _ := strings.Cut(path, ".")
+	return Locate(folderOf(path), root)
+}
+
+// folderOf returns the path below the lake of a name as in SQL.
+func folderOf(name string) string {
+	database, table, _ := strings.Cut(name, ".")
 	if (strings.EqualFold(database, "default") || strings.EqualFold(database, "main")) && !strings.Contains(table, ".") {
-		return Locate(table, root) // the lake itself
+		return table // the lake itself
 	}
-	return Locate(strings.ReplaceAll(path, ".", "/"), root)
+	return strings.ReplaceAll(name, ".", "/")
+}
+
+// Candidates returns the places among which Find chooses, without I/O.
+func Candidates(path, root string) (places []string) {
+	paths := []string{path}
+	if sqlName.MatchString(path) {
+		paths = append(paths, folderOf(path))
+	}
+	for _, p := range paths {
+		if at, err := Locate(p, root); err == nil {
+			places = append(places, at)
+		}
+	}
+	return places
 }
 
 // settle takes from the table what the job does not say.

@@ -174,7 +174,9 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 		r.env.Wake()
 	}
 	r.step = step{}
+	seen := r.table.Latest().Fingerprint()
 	add := func(split string, p place) {
+		p.Seen = &seen
 		b, _ := json.Marshal(p) // numbers and a string cannot fail
 		out = append(out, dataflow.SplitState{Split: split, Position: b})
 	}

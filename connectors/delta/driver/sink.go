@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -199,6 +198,7 @@ type writer struct {
 	ctx     context.Context
 
 	held   files       // closed, waiting for commit_interval; owned by the filer after Start
+	bound  bool        // the sink has written this table; owned by the filer after Start
 	enough atomic.Bool // more waiting would not make files larger
 	since  int64       // processing time at which rows began to wait; 0: none do
 	looked int64       // processing time of the last look at the table
@@ -209,6 +209,7 @@ type writer struct {
 type writerState struct {
 	Held  []*deltalake.AddFile `json:"held,omitempty"` // hold the rows that wait for commit_interval: closed files, and tails of open ones
 	Since int64                `json:"since,omitempty"`
+	Table *binding             `json:"table,omitempty"`
 	terms
 }
 
@@ -217,9 +218,10 @@ const heldFiles = 1000
 
 // files is a commit handle.
 type files struct {
-	Adds []*deltalake.AddFile `json:"adds"`
-	Rows int64                `json:"rows"`
-	Gone bool                 `json:"gone,omitempty"` // the rows are to go
+	Adds  []*deltalake.AddFile   `json:"adds"`
+	Rows  int64                  `json:"rows"`
+	Gone  bool                   `json:"gone,omitempty"`  // the rows are to go
+	Table *deltalake.Fingerprint `json:"table,omitempty"` // that the files are in; nil from older versions
 	terms
 }
 
@@ -265,6 +267,10 @@ func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 }
 
 func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (*writer, error) {
+	bound, err := s.checkBindings(ctx, env, restored)
+	if err != nil {
+		return nil, err
+	}
 	o, err := s.open(ctx, env, true)
 	if err != nil {
 		return nil, err
@@ -273,7 +279,7 @@ func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]by
 		return nil, err
 	}
 	spec := o.snap.FileSpec()
-	w := &writer{env: env, cfg: o.cfg, looked: env.Now(), guards: guardsOf(o.cols, spec.Schema().Fields)}
+	w := &writer{env: env, cfg: o.cfg, bound: bound, looked: env.Now(), guards: guardsOf(o.cols, spec.Schema().Fields)}
 	bring := &deltalake.Schema{}
 	for _, f := range spec.DataSchema().Fields {
 		if c := columnFor(o.cols, f.Name); c != nil {
@@ -335,18 +341,15 @@ func (w *writer) restore(restored map[int][]byte) error {
 // present refuses to go on from files that are gone: to commit them would break the
 // table.
 func (w *writer) present(ctx context.Context, store deltalake.Store) error {
+	gone, err := firstMissing(ctx, store, w.held.Adds)
+	if err != nil {
+		return explain(w.cfg, err)
+	}
+	if gone != "" {
+		return fmt.Errorf("%s: table %q: the restored checkpoint holds rows that wait in %s, and that file is gone (a vacuum may have removed it): restore another checkpoint", who, w.cfg.path, gone)
+	}
 	var bytes int64
 	for _, a := range w.held.Adds {
-		path, err := url.PathUnescape(a.Path)
-		if err == nil {
-			_, err = store.Stat(ctx, path)
-		}
-		if errors.Is(err, deltalake.ErrNotFound) {
-			return fmt.Errorf("%s: table %q: the restored checkpoint holds rows that wait in %s, and that file is gone (a vacuum may have removed it): restore another checkpoint", who, w.cfg.path, a.Path)
-		}
-		if err != nil {
-			return explain(w.cfg, err)
-		}
 		bytes += a.Size
 	}
 	w.enough.Store(bytes >= w.cfg.fileSize || len(w.held.Adds) >= heldFiles)
@@ -551,6 +554,10 @@ func (w *writer) renewed() *deltalake.FileSpec {
 // prepared decides between handing over and holding back; it runs on the filer.
 func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err error) {
 	w.held = w.held.with(r.adds, r.terms)
+	table, err := w.identify(len(w.held.Adds)+len(r.tails) > 0)
+	if err != nil {
+		return p, err
+	}
 	if !due {
 		bytes := int64(0)
 		for _, a := range w.held.Adds {
@@ -560,7 +567,7 @@ func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err e
 		if bytes >= w.cfg.fileSize || len(all.Adds) >= heldFiles {
 			w.enough.Store(true)
 		}
-		p.Writer, err = json.Marshal(writerState{Held: all.Adds, Since: since, terms: all.terms})
+		p.Writer, err = json.Marshal(writerState{Held: all.Adds, Since: since, Table: table, terms: all.terms})
 		return p, err
 	}
 	if len(w.held.Adds) > 0 {
@@ -568,7 +575,7 @@ func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err e
 			n, _ := a.NumRecords()
 			w.held.Rows += n
 		}
-		w.held.Gone = w.gone
+		w.held.Gone, w.held.Table = w.gone, &table.Seen
 		var h []byte
 		if h, err = json.Marshal(w.held); err != nil {
 			return p, err
@@ -576,7 +583,10 @@ func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err e
 		p.Handles = [][]byte{h}
 	}
 	w.held = files{}
-	return p, nil
+	if table != nil {
+		p.Writer, err = json.Marshal(writerState{Table: table})
+	}
+	return p, err
 }
 
 // Finished needs nothing: the files belong to the table.

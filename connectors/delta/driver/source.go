@@ -238,6 +238,8 @@ type place struct {
 	File    int    `json:"file,omitempty"`
 	Row     int64  `json:"row,omitempty"`
 	Until   *int64 `json:"until,omitempty"` // the last version to read
+	// Seen is the newest version that the reader knew of. Only checkpoints have it, and older ones do not.
+	Seen *deltalake.Fingerprint `json:"seen,omitempty"`
 
 	// Of a static table, of which the job has Version, or is getting it if that is Initial.
 	Static bool  `json:"static,omitempty"`
@@ -256,7 +258,7 @@ func (p place) then(version int64) place {
 
 // restore finds what this subtask reads, and from where.
 func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) error {
-	places := map[string]place{}
+	places, checked := map[string]place{}, map[deltalake.Fingerprint]bool{}
 	for _, st := range states {
 		var p place
 		if err := json.Unmarshal(st.Position, &p); err != nil {
@@ -265,6 +267,13 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		if id := r.table.Latest().Metadata().ID; p.Table != id {
 			return fmt.Errorf("the checkpoint was reading table %s, and this is another one, %s, made anew in its place: start the job without its state", p.Table, id)
 		}
+		if p.Seen != nil && !checked[*p.Seen] {
+			if err := p.Seen.Check(ctx, r.table.Store()); err != nil {
+				return withReadCure(err)
+			}
+			checked[*p.Seen] = true
+		}
+		p.Seen = nil
 		if p.Feed != (r.cfg.changes == feed) {
 			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: start the job without its state")
 		}
@@ -302,6 +311,14 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		r.log = &p
 	}
 	return nil
+}
+
+// withReadCure adds to a *ReplacedError how the job can run again.
+func withReadCure(err error) error {
+	if errors.As(err, new(*deltalake.ReplacedError)) {
+		return fmt.Errorf("%w: put the table back, or start the job from scratch with --fresh", err)
+	}
+	return err
 }
 
 // has tells whether the subtask has anything to read.
