@@ -54,6 +54,7 @@ type Catalog struct {
 	folder string // of a lake on disk; "" for others
 	uri    string // of the lake, without its options
 	clock  clock.Clock
+	sinks  func(context.Context) []Sink // see Protect; nil: no cluster is known
 }
 
 // An Entry is what is said of a table or a database.
@@ -542,7 +543,11 @@ func (c *Catalog) replace(ctx context.Context, e Entry) error {
 func (c *Catalog) rename(ctx context.Context, old *Entry, e Entry) error {
 	from, moves := entryPath(old.Database, old.Name), old.delta || old.Managed
 	move := func() error { return c.move(ctx, where(old.Database, old.Name), where(e.Database, e.Name)) }
-	if !moves {
+	if moves {
+		if err := c.unused(ctx, old.Database, old.Name); err != nil {
+			return err
+		}
+	} else {
 		if old.From != "" { // that was done, and must not be taken for this
 			settled := *old
 			settled.From = ""

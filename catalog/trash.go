@@ -31,6 +31,9 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 		if !files {
 			return fmt.Errorf("table %s.%s is a folder of the lake: its name goes only with its files", database, name)
 		}
+		if err := c.unused(ctx, database, name); err != nil {
+			return err
+		}
 		if err := c.move(ctx, where(database, name), c.trashFolder(database, name)); err != nil {
 			return err
 		}
@@ -40,7 +43,14 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 
 // DropTables drops all tables and views of a database.
 func (c *Catalog) DropTables(ctx context.Context, database string) error {
+	database, err := c.database(ctx, database)
+	if err != nil {
+		return err
+	}
 	tables, err := c.Tables(ctx, database)
+	if err == nil {
+		err = c.unused(ctx, database, tables...) // before any of them is dropped
+	}
 	for _, t := range tables {
 		if err == nil {
 			err = c.Drop(ctx, database, t, true)

@@ -230,7 +230,7 @@ func (s *Session) merge(ctx context.Context, p *parser, out Output) error {
 	if err != nil {
 		return err
 	}
-	m := deltalake.Merge{EvolveSchema: p.toks[1].is("with"), TargetAlias: name[strings.LastIndexByte(name, '.')+1:], Options: deltalake.WriteOptions{TimeZone: time.UTC}}
+	m := deltalake.Merge{EvolveSchema: p.toks[1].is("with"), TargetAlias: name[strings.LastIndexByte(name, '.')+1:]}
 	if p.is("as"); !p.peek().is("using") {
 		if m.TargetAlias, err = p.name("an alias"); err != nil {
 			return err
@@ -242,28 +242,32 @@ func (s *Session) merge(ctx context.Context, p *parser, out Output) error {
 	schema := t.Latest().Schema()
 	s.rows = changing{[][]string{strings.Split(name, ".")}, backticks(m.TargetAlias) + ".", schema, s.casts(ctx), s.elements(ctx)}
 	defer func() { s.rows = changing{} }()
-	r, have, kept, err := s.source(ctx, p, &m, schema.Fields)
+	q, err := s.sourceQuery(ctx, p, &m)
 	if err != nil {
 		return err
 	}
-	defer r.drop()
-	m.Source = r.all
 	if err := p.need("on"); err != nil {
 		return err
 	}
 	if m.On, err = s.needed(p, "when"); err != nil {
 		return err
 	}
+	src, err := s.mergeSource(ctx, q, &m, schema)
+	if err != nil {
+		return err
+	}
+	defer src.drop()
+	m.Source, m.Options = src.all, s.writing(t)
 	for p.is("when") {
 		c, err := s.clause(p)
 		if err == nil && c.Set == nil && (c.Action == deltalake.MatchedUpdate || c.Action == deltalake.NotMatchedInsert) {
 			if !m.EvolveSchema {
-				err = complete(schema, have, c.Action == deltalake.NotMatchedInsert)
-			} else if kept {
-				m.Adds = added(schema, r.schema)
+				err = complete(schema, src.names, c.Action == deltalake.NotMatchedInsert)
+			} else if !src.alike {
+				m.Adds = src.added(schema)
 			}
-			if err == nil && kept {
-				c.Set, err = s.each(have, cmp.Or(m.SourceAlias, "source"))
+			if err == nil && !src.alike {
+				c.Set, err = s.each(src.names, cmp.Or(m.SourceAlias, "source"))
 			}
 		}
 		if err != nil {
@@ -281,13 +285,6 @@ func (s *Session) merge(ctx context.Context, p *parser, out Output) error {
 	return out.Done(told(name, res), res.RowsInserted+res.RowsUpdated+res.RowsDeleted)
 }
 
-// added returns the columns of a source that bring new ones to a table, or new members of them.
-func added(schema, source *deltalake.Schema) *deltalake.Schema {
-	return deltalake.NewSchema(slices.DeleteFunc(slices.Clone(source.Fields), func(f deltalake.Field) bool {
-		return schema.Index(f.Name) >= 0 && f.Type.Primitive()
-	})...)
-}
-
 // each is what * stands for: each column gets the source's.
 func (s *Session) each(names []string, alias string) (set map[string]*deltalake.Expr, err error) {
 	set = map[string]*deltalake.Expr{}
@@ -297,111 +294,6 @@ func (s *Session) each(names []string, alias string) (set map[string]*deltalake.
 		}
 	}
 	return set, nil
-}
-
-// source reads the query or table behind USING, with its alias. Its columns get the types
-// that those of their names have in the table, as in an INSERT, so that rows are found fast. Some are kept as
-// they are: 1.4 is not the row 1.
-func (s *Session) source(ctx context.Context, p *parser, m *deltalake.Merge, fields []deltalake.Field) (r *rows, have []string, kept bool, err error) {
-	from, table := p.i, ""
-	if file := p.peek(); file.kind == text {
-		table = literal(p.take().text)
-	} else if file.is("(") {
-		if _, err := p.group(); err != nil {
-			return nil, nil, false, err
-		}
-	} else {
-		r, err := p.ref()
-		if err != nil {
-			return nil, nil, false, err
-		}
-		if r, err = s.found(ctx, r, p.within); err != nil {
-			return nil, nil, false, err
-		}
-		m.SourceAlias, table = r.path[len(r.path)-1], r.view()
-	}
-	to := p.i
-	if p.is("as"); !p.peek().is("on") {
-		alias, err := p.name("an alias")
-		if err != nil {
-			return nil, nil, false, err
-		}
-		m.SourceAlias = alias
-	}
-	behind := p.i
-	q := query{text: "SELECT * FROM " + table}
-	if table == "" {
-		if q, err = s.prepare(ctx, p, from, to); err != nil {
-			return nil, nil, false, err
-		}
-	}
-	p.i = behind
-	casts, have, kept, err := s.alikeCasts(ctx, q, fields)
-	if err != nil {
-		return nil, nil, false, err
-	}
-	if len(casts) > 0 {
-		q.text = fmt.Sprintf("SELECT * REPLACE (%s) FROM (%s\n)", strings.Join(casts, ", "), q.text)
-	}
-	r, err = s.written(ctx, q)
-	return r, have, kept, err
-}
-
-// alikeCasts returns the casts that give a query's columns the types of a table's, where a join finds the same rows
-// with them, and the names of its columns. kept tells that some columns get none.
-func (s *Session) alikeCasts(ctx context.Context, q query, fields []deltalake.Field) (casts, have []string, kept bool, err error) {
-	r := &shape{}
-	if err := s.answer(ctx, query{"SELECT * FROM (" + q.text + "\n) LIMIT 0", q.args}, r); err != nil {
-		return nil, nil, false, err
-	}
-	var doubts []string // conditions, of the last casts
-	for _, c := range r.cols {
-		have = append(have, c.Name)
-		i := slices.IndexFunc(fields, func(f deltalake.Field) bool { return strings.EqualFold(f.Name, c.Name) })
-		if i < 0 || !fields[i].Type.Primitive() {
-			continue
-		}
-		as, err := duckType(fields[i].Type)
-		if err != nil {
-			return nil, nil, false, err
-		}
-		cast := fmt.Sprintf("CAST(%[1]s AS %[2]s) AS %[1]s", ident(c.Name), as)
-		if loses(c.Type, spelled(as)) {
-			casts, doubts = append(casts, cast), append(doubts, fmt.Sprintf("coalesce(bool_or(TRY_CAST(%[1]s AS %[2]s) IS DISTINCT FROM %[1]s), false)", ident(c.Name), as))
-		} else {
-			casts = slices.Insert(casts, len(casts)-len(doubts), cast)
-		}
-	}
-	if len(doubts) == 0 {
-		return casts, have, false, nil
-	}
-	lost, to := make([]bool, len(doubts)), make([]any, len(doubts))
-	for i := range lost {
-		to[i] = &lost[i]
-	}
-	if err := s.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT %s FROM (%s\n)", strings.Join(doubts, ", "), q.text), q.args...).Scan(to...); err != nil {
-		return nil, nil, false, s.explain(err)
-	}
-	sure := len(casts) - len(doubts)
-	for i := len(lost) - 1; i >= 0; i-- {
-		if lost[i] {
-			casts, kept = slices.Delete(casts, sure+i, sure+i+1), true
-		}
-	}
-	return casts, have, kept, nil
-}
-
-// loses tells whether a value may be another as a type of DuckDB's. With texts a join casts, too.
-func loses(of, as string) bool {
-	whole := []string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT"}
-	from, to := slices.Index(whole, of), slices.Index(whole, as)
-	if of == as || from >= 0 && (from <= to || from < 3 && as == "DOUBLE") || of == "FLOAT" && as == "DOUBLE" {
-		return false
-	}
-	number := func(t string) bool {
-		return slices.Contains(whole, t) || t == "FLOAT" || t == "DOUBLE" || t == "HUGEINT" || strings.HasPrefix(t, "DECIMAL")
-	}
-	return number(of) && number(as) || strings.HasPrefix(of, "TIMESTAMP") && as == "DATE"
 }
 
 // complete refuses a source for UPDATE SET * or INSERT * that has other columns than the table, but for

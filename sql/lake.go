@@ -24,11 +24,16 @@ type lake struct {
 	query   string // the options, with their question mark
 	local   bool
 	alone   bool                        // it has all tables that there are
-	tables  map[string]*deltalake.Table // those that were opened, by location
+	tables  map[string]*deltalake.Table // those that were opened, by canonical location
 	now     map[string]*deltalake.Table // those that what runs has read: it sees one version of each
 	letters map[string]spot             // where what runs found the folders of names
 	names   *catalog.Catalog            // of tables that lie elsewhere; nil until one is asked for
 	guard   guard
+	sinks   func(context.Context) []catalog.Sink // of Options
+
+	seen       map[*deltalake.Table]*deltalake.Snapshot // the one version of each table that the statement sees
+	reads      reads
+	repeatable bool // now and seen outlast the statement
 }
 
 func openLake(root string, alone bool) (*lake, error) {
@@ -56,7 +61,12 @@ func openLake(root string, alone bool) (*lake, error) {
 func (l *lake) shown() string { return l.root }
 
 // begin forgets what a statement has seen: the next sees what is new.
-func (l *lake) begin() { l.now, l.letters = map[string]*deltalake.Table{}, map[string]spot{} }
+func (l *lake) begin() {
+	l.letters, l.reads = map[string]spot{}, reads{}
+	if !l.repeatable {
+		l.now, l.seen = map[string]*deltalake.Table{}, map[*deltalake.Table]*deltalake.Snapshot{}
+	}
+}
 
 // A spot is a table's, below the lake.
 type spot struct {
@@ -127,29 +137,48 @@ func (l *lake) open(ctx context.Context, path []string) (*deltalake.Table, error
 
 // reopen reads what is new in a table, all of it where it was not open.
 func (l *lake) reopen(ctx context.Context, at string, path []string) (*deltalake.Table, error) {
-	if t := l.tables[at]; t != nil {
-		_, err := t.Refresh(ctx)
-		return t, err
+	t, err := l.openAt(ctx, at)
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return l.elsewhere(ctx, path, err)
+	}
+	return t, err
+}
+
+// openAt returns the table that is at a location now. All names of a location give the same Table, so that a
+// statement notices when it writes what it has read.
+func (l *lake) openAt(ctx context.Context, at string) (*deltalake.Table, error) {
+	key := catalog.Canonical(at)
+	if t := l.tables[key]; t != nil {
+		if l.seen[t] != nil {
+			return t, nil
+		}
+		snap, err := t.Refresh(ctx)
+		if err == nil {
+			l.seen[t] = snap
+			return t, nil
+		}
+		if delete(l.tables, key); !errors.As(err, new(*deltalake.ReplacedError)) {
+			return nil, err
+		}
 	}
 	store, err := cloud.Open(ctx, at)
 	if err != nil {
 		return nil, err
 	}
 	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir-sql"})
-	if errors.Is(err, deltalake.ErrNotFound) {
-		return l.elsewhere(ctx, path, err)
-	}
 	if err != nil {
 		return nil, err
 	}
-	l.tables[at] = t
+	l.tables[key], l.seen[t] = t, t.Latest()
 	return t, nil
 }
 
 // catalog returns the catalog of the lake.
 func (l *lake) catalog(ctx context.Context) (c *catalog.Catalog, err error) {
 	if l.names == nil {
-		l.names, err = catalog.Open(ctx, l.root+l.query, clock.Wall())
+		if l.names, err = catalog.Open(ctx, l.root+l.query, clock.Wall()); err == nil {
+			l.names.Protect(l.sinks)
+		}
 	}
 	return l.names, err
 }
@@ -192,11 +221,7 @@ func (l *lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 	if l.alone && !inside {
 		return nil, fmt.Errorf("it lies at %s, outside of the lake, to which this server keeps", e.Location)
 	}
-	store, err := cloud.Open(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	return deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir-sql"})
+	return l.openAt(ctx, at)
 }
 
 // reached returns the URI by which a place that the catalog names is opened, and whether it is inside
@@ -216,7 +241,7 @@ func (l *lake) snapshot(ctx context.Context, r ref) (t *deltalake.Table, s *delt
 		return nil, nil, err
 	}
 	if r.version == "" {
-		return t, t.Latest(), nil
+		return t, l.seen[t], nil
 	}
 	n, err := strconv.ParseInt(r.version[1:], 10, 64)
 	if err != nil {

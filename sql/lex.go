@@ -254,3 +254,20 @@ func OutsideStrings(src string, rewrite func(string) string) string {
 	})
 	return strings.NewReplacer(pairs...).Replace(rewrite(masked))
 }
+
+// WithoutComments returns the first statement of a text with a blank in place of each comment.
+func WithoutComments(src string) string {
+	all := split(src)
+	if len(all) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	toks := all[0]
+	for i, t := range toks[:len(toks)-1] {
+		if i > 0 && toks[i-1].to < t.from {
+			b.WriteByte(' ')
+		}
+		b.WriteString(src[t.from:t.to])
+	}
+	return b.String()
+}

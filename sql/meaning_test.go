@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -87,6 +89,45 @@ func TestPruningFollowsCasts(t *testing.T) {
 		got, want := ask(t, s, count+"apart where "+where), ask(t, s, "with everything as materialized (from together) "+count+"everything where "+where)
 		if got[0] != want[0] || want[0] == "0" {
 			t.Errorf("where %s: %s rows, want %s, and more than 0", where, got[0], want[0])
+		}
+	}
+}
+
+// Expressions of a MERGE see the source's values as they are, also in columns that the target has in another type.
+func TestMergeSeesSourceAsItIs(t *testing.T) {
+	const merge = "merge into t using (select '01' as id, 2.50::decimal(4,2) as n, 'none' as at) s on t.id = s.id when matched then update set "
+	checkMeanings(t, "create table t (id bigint, n int, at date, note string); insert into t values (1, 0, '2026-03-01', '')",
+		"select concat_ws(' ', id, n, t.at, note) from t", []meaning{
+			{merge + "note = s.id", "1 0 2026-03-01 01", ""},
+			{merge + "n = s.n * 10, note = s.at", "1 25 2026-03-01 none", ""},
+			{merge + "at = try_cast(s.at as date), note = 'x'", "1 0 x", ""},
+			{merge + "at = s.at", "1 0 2026-03-01 ", "none"},
+			{"merge into t using (select '01' as id, 2.5 as n, '2026-04-01' as at, 7 as note) s on s.id = t.id when matched then update set *", "1 3 2026-04-01 7", ""},
+		})
+}
+
+// CREATE OR REPLACE leaves the table that it describes, with the id and the history of the old one.
+func TestReplaceRedefines(t *testing.T) {
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, `create table t (id int, zip int) cluster by (zip) comment 'old' tblproperties ('team' = 'x', 'delta.columnMapping.mode' = 'name');
+		alter table t add constraint small check (zip < 10); insert into t values (1, 1)`)
+	before, _ := s.existing(t.Context(), []string{"t"})
+	id := before.Latest().Metadata().ID
+	ask(t, s, "create or replace table t comment 'new' tblproperties ('delta.appendOnly' = true, 'delta.enableDeletionVectors' = 'true') as select 50 as id")
+	now := before.Latest()
+	m := now.Metadata()
+	if got := strings.Join(slices.Sorted(maps.Keys(m.Configuration)), " "); got != "delta.appendOnly delta.columnMapping.maxColumnId delta.columnMapping.mode delta.enableDeletionVectors" {
+		t.Errorf("properties %s", got)
+	}
+	if m.ID != id || m.Description != "new" || len(now.ClusteringColumns()) > 0 || !slices.Contains(*now.Protocol().WriterFeatures, "deletionVectors") {
+		t.Errorf("%+v, clustered by %v, %v", m, now.ClusteringColumns(), *now.Protocol().WriterFeatures)
+	}
+	for statement, want := range map[string]string{
+		"delete from t": "append", "create or replace table t (id int)": "append",
+		"create table u (id int); create or replace table u (id int) tblproperties ('delta.columnMapping.mode' = 'name')": "column mapping",
+	} {
+		if err := s.Run(t.Context(), statement, &record{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", statement, err)
 		}
 	}
 }

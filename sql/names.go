@@ -112,7 +112,7 @@ func (s *Session) drop(ctx context.Context, p *parser, out Output) error {
 // forget takes away what the session keeps of a name that is no more.
 func (s *Session) forget(ctx context.Context, path []string) error {
 	if at, err := s.lake.location(ctx, path); err == nil {
-		delete(s.lake.tables, at)
+		delete(s.lake.tables, catalog.Canonical(at))
 		delete(s.lake.now, at)
 	}
 	t, err := s.apart(ctx, ref{path: path})
@@ -120,7 +120,7 @@ func (s *Session) forget(ctx context.Context, path []string) error {
 		return err
 	}
 	view := t.view()
-	maps.DeleteFunc(s.views, func(name string, _ int64) bool { return strings.EqualFold(name, view) })
+	maps.DeleteFunc(s.views, func(name string, _ shownAt) bool { return strings.EqualFold(name, view) })
 	return s.exec(ctx, query{text: "DROP VIEW IF EXISTS " + view})
 }
 

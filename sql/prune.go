@@ -268,7 +268,7 @@ func keepsValue(text, as string) bool {
 
 // narrowed makes a table whose WHERE leaves out files a view of the others, under a name of its
 // own, for elsewhere in the statement the same table may need all.
-func (s *Session) narrowed(ctx context.Context, t ref, p *parser) (name string, err error) {
+func (s *Session) narrowed(ctx context.Context, t *ref, p *parser) (name string, err error) {
 	if t.filter == nil || s.wide || t.to == t.from || p.within != "" || p.deep() {
 		return "", nil
 	}
@@ -277,7 +277,7 @@ func (s *Session) narrowed(ctx context.Context, t ref, p *parser) (name string, 
 			return "", err
 		}
 	}
-	tbl, snap, err := s.lake.snapshot(ctx, t)
+	tbl, snap, err := s.lake.snapshot(ctx, *t)
 	if err != nil || s.lake.may(ctx, t.path, catalog.Select) != nil {
 		return "", nil // it is for show to say why
 	}
@@ -292,16 +292,21 @@ func (s *Session) narrowed(ctx context.Context, t ref, p *parser) (name string, 
 	}
 	e = e.With(c.values)
 	files, err := snap.FilesFor(e)
-	if err != nil || len(files) == snap.NumFiles() {
+	if err != nil {
 		return "", nil
 	}
+	if len(files) == snap.NumFiles() {
+		t.within = e
+		return "", nil
+	}
+	s.lake.reads.note(tbl, snap, e)
 	view, err := s.viewOf(ctx, tbl.Store(), snap, &part{files, e, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, text, c.values)))})
 	if err != nil {
 		return "", fmt.Errorf("table %s: %w", t, err)
 	}
-	s.scan(t, snap, files)
+	s.scan(*t, snap, files)
 	t.version = fmt.Sprintf("part%d", len(s.scans))
-	return t.view(), s.declare(ctx, t, view, snap.Version())
+	return t.view(), s.declare(ctx, *t, view, shownAt{})
 }
 
 // deep tells whether a statement has a name of three parts, which may be a column with its table

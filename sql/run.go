@@ -90,15 +90,15 @@ func (s *Session) run(ctx context.Context, p *parser, out Output) error {
 		}
 		return s.answer(ctx, q, out)
 	case p.is("create table"), p.is("create or replace table"):
-		return s.create(ctx, p, out)
+		return s.retried(ctx, p, out, s.create)
 	case p.is("insert into"), p.is("insert overwrite"):
-		return s.insert(ctx, p, out)
+		return s.retried(ctx, p, out, s.insert)
 	case p.is("delete from"), p.is("update"), p.is("optimize"), p.is("vacuum"), p.is("restore"), p.is("truncate table"):
 		return s.change(ctx, p, out)
 	case p.is("drop table"):
 		return s.drop(ctx, p, out)
 	case p.is("merge into"), p.is("merge with schema evolution into"):
-		return s.merge(ctx, p, out)
+		return s.retried(ctx, p, out, s.merge)
 	case p.is("create view"), p.is("create or replace view"):
 		return s.createView(ctx, p, out)
 	case p.is("drop view"):

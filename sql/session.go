@@ -50,6 +50,8 @@ type Options struct {
 	Person func(context.Context) (catalog.Person, error)
 	// Knows tells whether there is somebody of a name, who can get rights; nil: there may be.
 	Knows func(ctx context.Context, name string) (bool, error)
+	// Sinks lists where jobs write tables, which can then be neither dropped nor renamed; nil: no cluster is known.
+	Sinks func(context.Context) []catalog.Sink
 }
 
 // An Output takes what statements answer.
@@ -77,20 +79,20 @@ type Session struct {
 	conn   *sql.Conn
 	temp   string
 	copies copies
-	args   map[string]any    // values of the parameters of what runs
-	once   string            // Options.Once and the number of the statement
-	places map[string][]spot // of tables whose names differ in the case of letters alone, by the name in small ones
-	views  map[string]int64  // versions of the tables that are views, by the view's name
-	open   []string          // views of the catalog whose query is being read
-	named  []ref             // tables of the newest query
-	shown  []ref             // those of the lake among them
-	kept   map[string][]ref  // those that a temporary view or macro reads, by its name in small letters
-	read   int64             // bytes of the files that what runs reads
-	scans  []scan            // of what runs
-	rows   changing          // by what runs
-	began  time.Time         // what runs
-	zone   string            // of the session, if it is another than UTC
-	wide   bool              // no file is left out: values compare otherwise than DuckDB's do at first
+	args   map[string]any     // values of the parameters of what runs
+	once   string             // Options.Once and the number of the statement
+	places map[string][]spot  // of tables whose names differ in the case of letters alone, by the name in small ones
+	views  map[string]shownAt // versions of the tables that are views, by the view's name
+	open   []string           // views of the catalog whose query is being read
+	named  []ref              // tables of the newest query
+	shown  []ref              // those of the lake among them
+	kept   map[string][]ref   // those that a temporary view or macro reads, by its name in small letters
+	read   int64              // bytes of the files that what runs reads
+	scans  []scan             // of what runs
+	rows   changing           // by what runs
+	began  time.Time          // what runs
+	zone   string             // of the session, if it is another than UTC
+	wide   bool               // no file is left out: values compare otherwise than DuckDB's do at first
 
 	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
 	folders []string // that statements may name; absolute
@@ -104,19 +106,19 @@ type Session struct {
 	timeout time.Duration
 	within  string // the database in use; "" for default
 
-	transaction bool             // one has begun: what writes to the lake is refused
-	before      map[string]int64 // views when it did
+	transaction bool               // one has begun: what writes to the lake is refused
+	before      map[string]shownAt // views when it did
 }
 
 // New opens a session.
 func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
-	s = &Session{opts: o, views: map[string]int64{}, places: map[string][]spot{}, kept: map[string][]ref{}, timeout: o.Timeout}
+	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, timeout: o.Timeout}
 	if s.lake, err = openLake(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
-	s.lake.guard.person = o.Person
+	s.lake.guard.person, s.lake.sinks = o.Person, o.Sinks
 	if s.journal, err = s.lake.journal(ctx, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
 		return nil, err
 	}
@@ -467,6 +469,7 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 	var shown []ref
 	show := func(t ref) {
 		if _, ok := s.views[t.view()]; ok && !slices.ContainsFunc(shown, func(o ref) bool { return o.view() == t.view() }) {
+			t.within = nil // a temporary view keeps these, and may read the table more than once
 			shown = append(shown, t)
 		}
 	}
@@ -477,7 +480,7 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 				return q, err
 			}
 			t.path[0] = information
-		} else if part, err := s.narrowed(ctx, t, p); err != nil {
+		} else if part, err := s.narrowed(ctx, &t, p); err != nil {
 			return q, err
 		} else if part != "" {
 			q.text = q.text[:t.from] + part + q.text[t.to:]
@@ -493,11 +496,13 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 			q.text = q.text[:t.from] + t.view() + q.text[t.to:]
 		}
 	}
+	through := map[string]bool{} // tables that were shown for a temporary view, which reads all their rows
 	for _, word := range p.toks[from:to] {
 		for _, t := range s.kept[strings.ToLower(word.text)] {
-			if slices.ContainsFunc(shown, func(o ref) bool { return o.view() == t.view() }) {
+			if through[t.view()] {
 				continue
 			}
+			through[t.view()] = true
 			if err := s.show(ctx, t); err != nil {
 				return q, err
 			}

@@ -25,10 +25,17 @@ type ref struct {
 	version string // as in v12, or a time; "": the newest
 	twin    int    // how many tables the session knew before whose names differ in the case of letters alone
 
-	from, to int     // where a text names it; 0, 0: nobody knows
-	top      bool    // it says default, or main
-	guessed  bool    // it may be the name of a column or a function
-	filter   *filter // what its rows must pass; nil: nobody knows
+	from, to int             // where a text names it; 0, 0: nobody knows
+	top      bool            // it says default, or main
+	guessed  bool            // it may be the name of a column or a function
+	filter   *filter         // what its rows must pass; nil: nobody knows
+	within   *deltalake.Expr // what is understood of filter; nil: all rows may be read
+}
+
+// shownAt is the version of a table that a view of DuckDB's gives. It is zero for other views.
+type shownAt struct {
+	table   *deltalake.Table
+	version int64
 }
 
 // view returns the name under which DuckDB knows the table.
@@ -212,7 +219,7 @@ func (s *Session) show(ctx context.Context, t ref) error {
 		if err != nil {
 			return err
 		}
-		return s.declare(ctx, t, text, 0)
+		return s.declare(ctx, t, text, shownAt{})
 	}
 	tbl, snap, err := s.lake.snapshot(ctx, t)
 	if err == nil || errors.As(err, new(*viewError)) {
@@ -239,19 +246,22 @@ func (s *Session) show(ctx context.Context, t ref) error {
 		return fmt.Errorf("table %s: %w", t, err)
 	}
 	s.scans, s.read = append(s.scans, scan{t.String(), snap.NumFiles(), snap.NumFiles(), snap.SizeBytes(), snap.SizeBytes()}), s.read+snap.SizeBytes()
-	name := t.view()
-	if at, ok := s.views[name]; ok && at == snap.Version() {
+	if t.version == "" {
+		s.lake.reads.note(tbl, snap, t.within)
+	}
+	at := shownAt{tbl, snap.Version()}
+	if s.views[t.view()] == at {
 		return nil
 	}
 	text, err := s.viewOf(ctx, tbl.Store(), snap, nil)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t, err)
 	}
-	return s.declare(ctx, t, text, snap.Version())
+	return s.declare(ctx, t, text, at)
 }
 
 // declare makes a view of DuckDB's under a table's name.
-func (s *Session) declare(ctx context.Context, t ref, text string, version int64) error {
+func (s *Session) declare(ctx context.Context, t ref, text string, at shownAt) error {
 	name := t.view()
 	schema, _, _ := strings.Cut(name, `".`)
 	if err := s.exec(ctx, query{text: "CREATE SCHEMA IF NOT EXISTS " + schema + `"`}); err != nil {
@@ -260,7 +270,7 @@ func (s *Session) declare(ctx context.Context, t ref, text string, version int64
 	if err := s.exec(ctx, query{text: "CREATE OR REPLACE VIEW " + name + " AS " + text}); err != nil {
 		return fmt.Errorf("table %s: %w", t, err)
 	}
-	s.views[name] = version
+	s.views[name] = at
 	return nil
 }
 

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"iter"
 	"net/url"
@@ -185,7 +186,7 @@ type part struct {
 
 // exported writes a version, or a part of it, to one file of the session.
 func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *part) (files []string, err error) {
-	name := filepath.Join(s.temp, fmt.Sprintf("%s-%d.parquet", snap.Metadata().ID, snap.Version()))
+	name := filepath.Join(s.temp, fmt.Sprintf("%x.parquet", sha256.Sum256(fmt.Append(nil, snap.Fingerprint()))))
 	if exists(name) {
 		return []string{name}, nil
 	}

@@ -83,7 +83,7 @@ func (s *Session) showView(ctx context.Context, t ref, v *catalog.View) error {
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}
-	return s.declare(ctx, t, q.text, 0)
+	return s.declare(ctx, t, q.text, shownAt{})
 }
 
 // readable returns the query of a view as DuckDB reads it.

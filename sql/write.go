@@ -162,7 +162,11 @@ func (p *parser) properties() (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[key] = p.take().text
+		value := p.take()
+		if value.kind != text && value.kind != word && value.kind != number && value.kind != name {
+			return nil, p.amiss("a value in quotes")
+		}
+		out[key] = value.text
 		if p.is(")") {
 			return out, nil
 		}
@@ -271,7 +275,7 @@ func (s *Session) create(ctx context.Context, p *parser, out Output) error {
 	if err != nil {
 		return err
 	}
-	s.lake.tables[at] = t
+	s.lake.tables[catalog.Canonical(at)] = t
 	return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), t.Latest().Version()), 0)
 }
 
@@ -281,7 +285,7 @@ func (s *Session) did(t *deltalake.Table) bool {
 	return ok && s.once != ""
 }
 
-// replace gives a table other columns and rows in one commit.
+// replace gives a table other columns, properties and rows in one commit.
 func (s *Session) replace(ctx context.Context, t *deltalake.Table, path []string, o deltalake.CreateOptions, r *rows, out Output) error {
 	if have := t.Latest().Metadata().PartitionColumns; !slices.EqualFunc(have, o.PartitionColumns, strings.EqualFold) {
 		return fmt.Errorf("table %s is partitioned by (%s): CREATE OR REPLACE keeps that, so say PARTITIONED BY (%s), or use another name",
@@ -291,9 +295,10 @@ func (s *Session) replace(ctx context.Context, t *deltalake.Table, path []string
 	if r != nil {
 		source = r.all
 	}
-	res, err := t.Overwrite(ctx, source, deltalake.OverwriteOptions{Schema: o.Schema, WriteOptions: deltalake.WriteOptions{TimeZone: time.UTC}})
+	def := &deltalake.Definition{Properties: o.Properties, Description: o.Description, ClusterBy: o.ClusterBy}
+	res, err := t.Overwrite(ctx, source, deltalake.OverwriteOptions{Schema: o.Schema, Definition: def, WriteOptions: s.writing(t)})
 	if err != nil {
-		return err
+		return fmt.Errorf("table %s: %w", strings.Join(path, "."), err)
 	}
 	return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), res.Version), 0)
 }
@@ -326,7 +331,7 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 		return err
 	}
 	defer r.drop()
-	w := deltalake.WriteOptions{TimeZone: time.UTC}
+	w := s.writing(t)
 	var res *deltalake.CommitResult
 	if replaced != nil {
 		replaced.WriteOptions = w

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/sql"
@@ -75,6 +76,7 @@ command serves PostgreSQL clients instead.`,
 				return serve(cmd, door, listen, connections, o)
 			}
 			o.Person, o.Knows = door.Me, door.Knows
+			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
 				return err
@@ -134,7 +136,7 @@ func serve(cmd *cobra.Command, door *people.Door, address string, connections in
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
-	s := pgwire.Server{SQL: o, Connections: connections, Who: door.Asks(), Knows: door.Tells(), TLS: sealed, Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
+	s := pgwire.Server{SQL: o, Connections: connections, Who: door.Asks(), Knows: door.Tells(), Sinks: door.Sinks(cmd), TLS: sealed, Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
 	return s.Serve(cmd.Context(), l)
 }
 

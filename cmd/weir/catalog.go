@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -98,6 +99,8 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 			if err != nil {
 				return err
 			}
+			sinks := door.Sinks(cmd)
+			c.Protect(func(ctx context.Context) []catalog.Sink { return sinks(ctx, "") })
 			l, sealed, err := door.Listen(cmd.Context(), listen)
 			if err != nil {
 				return err

@@ -91,6 +91,7 @@ func apiOf(c *local.Cluster, jm *local.JobManager, keys *cluster.Keys, dir strin
 	rest.Serve(mux, c.Jobs, runner{c, dir}, metricsHandler(func() *jobmanager.Manager { return c.Jobs }, metricsKeys).ServeHTTP)
 	mux.Route("GET /jobs/{id}/log", token.Viewer, log.serveLog(c.Jobs))
 	mux.Route("GET /history", token.Viewer, serveHistory(c))
+	mux.Route("GET /sinks", token.Viewer, serveSinks(c))
 	dagAPI{c}.routes(mux)
 	return mux
 }

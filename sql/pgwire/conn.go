@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -27,17 +25,19 @@ const maxMessage = 64 << 20
 // A conn is a client's connection.
 type conn struct {
 	*pgproto3.Backend
-	sql     *sql.Session
-	tell    func(error) // logs a fault of Weir's own
-	types   *pgtype.Map
-	id      uint32
-	key     []byte
-	path    string                                        // search_path, as the client began with it
-	person  func(context.Context) (catalog.Person, error) // nil: nobody was asked
-	catalog bool                                          // its tables are there
-	begun   bool                                          // a transaction of the client's
-	failed  bool                                          // it has to end
-	skip    bool                                          // messages up to the next Sync, after an error
+	sql      *sql.Session
+	tell     func(error) // logs a fault of Weir's own
+	types    *pgtype.Map
+	id       uint32
+	key      []byte
+	token    string            // that the client logged in with
+	startup  map[string]string // the parameters that the client began with
+	settings *settings
+	person   func(context.Context) (catalog.Person, error) // nil: nobody was asked
+	catalog  bool                                          // its tables are there
+	begun    bool                                          // a transaction of the client's
+	failed   bool                                          // it has to end
+	skip     bool                                          // messages up to the next Sync, after an error
 
 	statements map[string]*statement
 	portals    map[string]*portal
@@ -102,6 +102,9 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 		return err
 	}
 	o := s.SQL
+	if s.Sinks != nil {
+		o.Sinks = func(ctx context.Context) []catalog.Sink { return s.Sinks(ctx, c.token) }
+	}
 	if s.Who != nil {
 		if user, err = s.login(ctx, c, &o); err != nil {
 			c.refuse("FATAL", fault("28P01", err))
@@ -117,9 +120,11 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 		defer s.leave(c)
 		c.sql, err = sql.New(ctx, o)
 	}
-	if err == nil && c.path != "" {
-		if err = c.sql.UseFirst(ctx, c.path); err != nil {
-			err = errors.Join(fault("3F000", err), c.sql.Close())
+	var warnings []error
+	if err == nil {
+		c.settings = newSettings(c.sql)
+		if warnings, err = c.settings.start(ctx, c.startup); err != nil {
+			err = errors.Join(err, c.sql.Close())
 		}
 	}
 	if err != nil {
@@ -127,7 +132,8 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 		return errors.Join(err, c.Flush())
 	}
 	defer c.sql.Close()
-	c.greet()
+	c.isolate()
+	c.greet(warnings)
 	for {
 		if err := c.Flush(); err != nil {
 			return err
@@ -146,20 +152,13 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	}
 }
 
-// told are the settings that a client hears of at the start.
-var told = []string{"server_version", "server_encoding", "client_encoding", "DateStyle", "IntervalStyle", "integer_datetimes", "standard_conforming_strings", "TimeZone"}
-
-// settings are what clients ask for, by their names in lower case.
-var settings = map[string]string{
-	"server_version": serverVersion, "server_encoding": "UTF8", "client_encoding": "UTF8", "datestyle": "ISO, MDY", "intervalstyle": "postgres",
-	"integer_datetimes": "on", "standard_conforming_strings": "on", "timezone": "UTC", "transaction isolation level": "read committed",
-	"transaction_isolation": "read committed", "default_transaction_isolation": "read committed", "transaction_read_only": "off", "max_identifier_length": "63",
-}
-
-func (c *conn) greet() {
+func (c *conn) greet(warnings []error) {
 	c.Send(&pgproto3.AuthenticationOk{})
 	for _, name := range told {
-		c.Send(&pgproto3.ParameterStatus{Name: name, Value: settings[strings.ToLower(name)]})
+		c.Send(&pgproto3.ParameterStatus{Name: name, Value: defaults[strings.ToLower(name)]})
+	}
+	for _, w := range warnings {
+		c.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: w.Error()})
 	}
 	c.Send(&pgproto3.BackendKeyData{ProcessID: c.id, SecretKey: c.key})
 	c.ready()
@@ -265,7 +264,11 @@ func (c *conn) run(ctx context.Context, text string, args map[string]any, out *a
 		if err != nil {
 			return err
 		}
-		return c.sql.RunWith(ctx, text, args, out)
+		err = c.sql.RunWith(ctx, text, args, out)
+		if errors.As(err, new(*sql.TransactionError)) && c.settings.readOnly() {
+			return fault("25006", fmt.Errorf("%s is refused because this connection is read-only: SET default_transaction_read_only = off allows it", out.verb))
+		}
+		return err
 	})
 }
 
@@ -274,26 +277,22 @@ func (c *conn) control(ctx context.Context, out *answer, text string) (done bool
 	verb := out.verb
 	switch verb {
 	case "BEGIN", "START":
+		if err := c.settings.setModes(ctx, "", text); err != nil {
+			return false, err
+		}
 		c.begun, c.failed, verb = true, false, "BEGIN"
 	case "COMMIT", "END", "ROLLBACK", "ABORT":
 		c.failed = false
 		if !strings.Contains(strings.ToUpper(text), " TO ") { // a savepoint
 			c.begun = false
 		}
-	case "SET", "RESET", "DISCARD", "DEALLOCATE", "CLOSE", "LISTEN", "UNLISTEN", "SAVEPOINT", "RELEASE":
-		// What else clients set is of PostgreSQL: how it writes numbers and times, who asks.
-		if m := timeoutSet.FindStringSubmatch(text); m != nil {
-			n, err := strconv.Atoi(m[1])
-			if err != nil {
-				return false, fault("22023", err)
-			}
-			c.sql.SetTimeout(time.Duration(n) * timeUnits[strings.ToLower(m[2])])
+	case "SET", "RESET", "DISCARD":
+		if err := c.settings.run(ctx, text); err != nil {
+			return false, err
 		}
-		if m := pathSet.FindStringSubmatch(text); m != nil {
-			if err := c.sql.UseFirst(ctx, m[1]); err != nil {
-				return false, fault("3F000", err)
-			}
-		}
+	case "LISTEN":
+		return false, fault("0A000", errors.New("this server sends no notifications: poll the table, or follow it with weir table follow"))
+	case "DEALLOCATE", "CLOSE", "UNLISTEN", "SAVEPOINT", "RELEASE":
 	case "SHOW":
 		if col, value, ok := c.setting(text); ok {
 			return true, out.only(col, value)
@@ -305,31 +304,31 @@ func (c *conn) control(ctx context.Context, out *answer, text string) (done bool
 		}
 		return false, nil
 	}
-	c.sql.Transaction(c.begun)
+	if !c.begun {
+		err = c.settings.endTransaction(ctx)
+	}
+	if c.isolate(); err != nil {
+		return false, err
+	}
 	c.Send(&pgproto3.CommandComplete{CommandTag: []byte(verb)})
 	return true, nil
 }
 
+// isolate tells the session what its statements may see and write.
+func (c *conn) isolate() {
+	c.sql.Transaction(c.begun || c.settings.readOnly())
+	c.sql.Repeatable(c.begun && c.settings.repeatable())
+}
+
 // setting answers a statement that asks for a setting of PostgreSQL.
 func (c *conn) setting(text string) (col sql.Column, value string, ok bool) {
-	name, ok := strings.CutPrefix(strings.ToLower(strings.Join(strings.Fields(strings.TrimRight(text, "; ")), " ")), "show ")
+	name, ok := strings.CutPrefix(plainWords(strings.TrimRight(text, "; ")), "show ")
 	if !ok {
 		return col, "", false
 	}
-	if value, ok = settings[name]; name == "search_path" {
-		value, ok = c.sql.Within(), true
-	}
+	value, ok = c.settings.get(name)
 	return sql.Column{Name: name, Type: "VARCHAR"}, value, ok
 }
-
-var (
-	pathSet = regexp.MustCompile(`(?is)^\s*(?:SET\s+(?:SESSION\s+|LOCAL\s+)?(?:search_path\s*(?:=|\bTO\b)|SCHEMA\b)|RESET\s+search_path|DISCARD\s+ALL)\s*(.*?)\s*;?\s*$`)
-)
-
-var timeoutSet = regexp.MustCompile(`(?i)^\s*SET\s+(?:SESSION\s+|LOCAL\s+)?statement_timeout\s*(?:=|\bTO\b)\s*'?(\d+)\s*(ms|s|min|h|d|)'?\s*;?\s*$`)
-
-// timeUnits are PostgreSQL's.
-var timeUnits = map[string]time.Duration{"": time.Millisecond, "ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
 
 // verbOf returns a statement's first word.
 func verbOf(text string) string {

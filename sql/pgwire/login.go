@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -16,9 +15,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql"
 )
-
-// pathOption is how psql and others say a search_path with PGOPTIONS.
-var pathOption = regexp.MustCompile(`(?:^|\s)(?:-c\s*|--)search_path=(\S+)`)
 
 // toEnter is how long a client may take to say who it is.
 const toEnter = 30 * time.Second
@@ -61,10 +57,7 @@ func (s *Server) greeted(c *conn, n net.Conn) (user string, _ net.Conn, err erro
 				c.refuse("FATAL", fault("28000", err))
 				return "", n, errors.Join(err, c.Flush())
 			}
-			c.path = m.Parameters["search_path"]
-			if o := pathOption.FindStringSubmatch(m.Parameters["options"]); o != nil {
-				c.path = o[1]
-			}
+			c.startup = m.Parameters
 			return cmp.Or(m.Parameters["user"], "nobody"), n, nil
 		default:
 			return "", n, fmt.Errorf("a client begins with %T", m)
@@ -90,6 +83,7 @@ func (s *Server) login(ctx context.Context, c *conn, o *sql.Options) (name strin
 	if !ok {
 		return "", fmt.Errorf("a client answers with %T where its password is asked for", m)
 	}
+	c.token = said.Password
 	o.Person = func(ctx context.Context) (catalog.Person, error) { return s.Who(ctx, said.Password) }
 	if s.Knows != nil {
 		o.Knows = func(ctx context.Context, name string) (bool, error) { return s.Knows(ctx, said.Password, name) }

@@ -24,6 +24,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/sql"
 )
@@ -37,6 +38,8 @@ type Server struct {
 	Who func(ctx context.Context, token string) (catalog.Person, error)
 	// Knows tells who says a token whether there is one of a name; nil: there may be.
 	Knows func(ctx context.Context, token, name string) (bool, error)
+	// Sinks lists where jobs write tables, for the client with a token, or ""; nil: no cluster is known.
+	Sinks func(ctx context.Context, token string) []catalog.Sink
 	TLS   *tls.Config // nil: connections are not encrypted
 
 	mu   sync.Mutex
@@ -123,6 +126,12 @@ func codeOf(err error) string {
 	}
 	if errors.As(err, new(*sql.TransactionError)) {
 		return "25001"
+	}
+	if errors.As(err, new(*deltalake.ConflictError)) {
+		return "40001"
+	}
+	if errors.As(err, new(*catalog.InUseError)) {
+		return "55006"
 	}
 	if errors.As(err, new(*catalog.DeniedError)) {
 		return "42501"

@@ -129,6 +129,7 @@ type answer struct {
 	Name, Role string
 	Known      *bool
 	Errors     []string
+	Sinks      []catalog.Sink
 }
 
 // ask takes the first answer.

@@ -1,0 +1,56 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake"
+)
+
+// statementTries is how often a statement runs before a conflict with other writers is reported.
+const statementTries = 6
+
+// reads are the parts of tables that the running statement has read, apart from older versions that it asked for.
+type reads map[*deltalake.Table]*deltalake.ReadSet
+
+// note adds the rows that satisfy a filter; nil stands for all.
+func (r reads) note(t *deltalake.Table, snap *deltalake.Snapshot, filter *deltalake.Expr) {
+	if before := r[t]; before != nil {
+		before.Filter = deltalake.Or(before.Filter, filter)
+		return
+	}
+	r[t] = &deltalake.ReadSet{Snapshot: snap, Filter: filter}
+}
+
+// writing returns the options of a write to t. It commits against what the statement has read of t.
+func (s *Session) writing(t *deltalake.Table) deltalake.WriteOptions {
+	return deltalake.WriteOptions{TimeZone: time.UTC, Read: s.lake.reads[t]}
+}
+
+// retried runs a statement that ends with one commit. After a conflict nothing is committed, and the whole statement
+// runs again on the new version, its query included.
+func (s *Session) retried(ctx context.Context, p *parser, out Output, run func(context.Context, *parser, Output) error) error {
+	for try, start := 1, p.i; ; try++ {
+		err := run(ctx, p, out)
+		if !errors.As(err, new(*deltalake.ConflictError)) {
+			return err
+		}
+		if try == statementTries {
+			return fmt.Errorf("the statement conflicted with other writers %d times and changed nothing: run it when they are idle, or limit it to partitions that they do not write: %w", try, err)
+		}
+		p.i, s.read, s.scans = start, 0, nil
+		s.lake.begin()
+	}
+}
+
+// Repeatable makes the following statements see each table as the first of them saw it, until it is turned off.
+// It is for a transaction, in which no statement writes.
+func (s *Session) Repeatable(on bool) {
+	if on != s.lake.repeatable {
+		s.lake.repeatable = false
+		s.lake.begin()
+		s.lake.repeatable = on
+	}
+}
