@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/cell"
 )
 
-// Groups makes JSON of the named groups of a record. One that does not match comes back as it is, for those who
-// keep what was refused.
+// Groups makes JSON of the named groups of a record. One that does not match, or has a group that is not UTF-8,
+// comes back as it is, for those who keep what was refused.
 func Groups(e *regexp.Regexp, record []byte) ([]byte, error) {
 	m := e.FindSubmatchIndex(record)
 	if m == nil {
@@ -21,6 +24,9 @@ func Groups(e *regexp.Regexp, record []byte) ([]byte, error) {
 		out[name] = nil
 		if m[2*i] >= 0 {
 			text := string(record[m[2*i]:m[2*i+1]])
+			if !utf8.ValidString(text) {
+				return record, fmt.Errorf("field %s: %s", name, cell.NotUTF8([]byte(text)))
+			}
 			out[name] = &text
 		}
 	}

@@ -8,9 +8,11 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -49,7 +51,7 @@ func (rowWire) Decode(src []byte, p unsafe.Pointer, _ *spi.Arena) error {
 	return err
 }
 
-// rowJSON writes rows as JSON objects.
+// rowJSON writes rows as JSON objects. It refuses what JSON cannot hold, such as NaN or a string that is not UTF-8.
 type rowJSON struct {
 	keys atomic.Pointer[rowKeys] // of the columns seen last
 }
@@ -145,6 +147,9 @@ func (w *jsonWriter) cell(v *column.Vector, i int) error {
 	case column.KindDecimal:
 		w.b = append(w.b, v.Decimals[i].Text(t.Scale)...)
 	case column.KindString:
+		if !utf8.Valid(v.Bytes(i)) {
+			return errors.New(cell.NotUTF8(v.Bytes(i)))
+		}
 		w.b = appendJSONString(w.b, view(v.Bytes(i)))
 	case column.KindBinary:
 		w.b = append(base64.StdEncoding.AppendEncode(append(w.b, '"'), v.Bytes(i)), '"')

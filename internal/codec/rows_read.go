@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
@@ -341,6 +342,9 @@ func (x *RowReader) variant(i int, v *column.Vector) int {
 	if n, err := strconv.ParseInt(view(src[i:next]), 10, 64); err == nil {
 		v.AppendVariantInt(n)
 		return next
+	}
+	if !utf8.Valid(src[i:next]) {
+		return r.fault(i, cell.NotUTF8(src[i:next]))
 	}
 	var value column.Variant
 	if err := value.UnmarshalJSON(src[i:next]); err != nil {

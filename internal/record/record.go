@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -54,8 +55,12 @@ func (r Row) String() string {
 	}
 	var b strings.Builder
 	for i, f := range r.Batch.Schema.Fields {
-		if v := r.Batch.Columns[i]; v != nil {
+		switch v := r.Batch.Columns[i]; {
+		case v == nil:
+		case f.Name != Rest || v.Type.Kind != column.KindString:
 			fmt.Fprintf(&b, ", %s: %s", quoted(f.Name), r.text(v))
+		case len(v.Bytes(int(r.At))) > 0:
+			fmt.Fprintf(&b, ", %s", v.Bytes(int(r.At)))
 		}
 	}
 	return "{" + strings.TrimPrefix(b.String(), ", ") + "}"
@@ -82,7 +87,7 @@ func (r Row) text(v *column.Vector) string {
 
 func quoted(s string) string {
 	text, err := json.Marshal(s)
-	if err != nil {
+	if err != nil || !utf8.ValidString(s) { // keeps the bytes, as in \xe9
 		return strconv.Quote(s)
 	}
 	return string(text)

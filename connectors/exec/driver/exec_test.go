@@ -103,6 +103,19 @@ func TestAgain(t *testing.T) {
 	}
 }
 
+// The unfinished line of a command that was killed is a bad record, and so is a group that is not UTF-8.
+func TestDamagedLines(t *testing.T) {
+	d := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}
+	command := []string{"sh", "-c", `printf 'paid 1200\nb\344r 7\npaid 12'; kill -9 $$`}
+	r := open(d, Source{Logs: new(taken.Logs)}, nil, command, exec.Match(`(?P<what>\S+) (?P<n>\d+)`), exec.BadRecords(spi.BadRoute))
+	defer r.Close()
+	rows, bad := d.Take(r, 3)
+	if len(bad) != 2 || rows[0] != `{"n":"1200","what":"paid"}` || string(bad[0].Value) != "b\xe4r 7" || !strings.Contains(bad[0].Error, "field what: the text is not UTF-8") ||
+		string(bad[1].Value) != "paid 12" || !strings.Contains(bad[1].Error, "stopped within it") {
+		t.Errorf("got %v and %+v", rows, bad)
+	}
+}
+
 // What cannot run says so at once.
 func TestNoCommand(t *testing.T) {
 	d := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}

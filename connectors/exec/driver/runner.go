@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,19 +116,25 @@ func (x *runner) once() error {
 			signal(syscall.SIGKILL)
 		}
 	})
-	x.take(out)
+	rest := x.take(out)
 	err = cmd.Wait()
 	close(over)
 	told.Wait()
 	signal(syscall.SIGKILL) // what it left behind
+	for i := range rest {
+		if x.ctx.Err() != nil || !cmd.ProcessState.Exited() { // the line may be cut short
+			rest[i].Fault = cmp.Or(rest[i].Fault, "the command was stopped within it")
+		}
+	}
+	x.put(rest)
 	if exit := new(exec.ExitError); errors.As(err, &exit) && len(said) > 0 {
 		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(said))
 	}
 	return err
 }
 
-// take puts what comes into the log, up to the end.
-func (x *runner) take(out io.Reader) {
+// take puts whole lines into the log, up to the end of the output. It returns a last line without a line break.
+func (x *runner) take(out io.Reader) []taken.Piece {
 	var cutter taken.Cutter
 	buf, have := make([]byte, 64<<10), 0
 	for {
@@ -135,20 +142,25 @@ func (x *runner) take(out io.Reader) {
 			buf = append(buf, make([]byte, len(buf))...)
 		}
 		n, err := out.Read(buf[have:])
-		pieces, rest := cutter.Cut(buf[:have+n], err != nil && x.ctx.Err() == nil)
-		if err != nil && x.ctx.Err() != nil && len(rest) > 0 {
-			pieces = append(pieces, taken.Piece{Text: rest, Fault: "the command was stopped within it"})
-		}
-		entries := make([][]byte, len(pieces))
-		for i, p := range pieces {
-			entries[i] = p.Entry(line)
-		}
-		if !x.Put(x.ctx, entries...) || err != nil {
+		pieces, rest := cutter.Cut(buf[:have+n], false)
+		if !x.put(pieces) {
 			_, _ = io.Copy(io.Discard, out) // the log has no room, and the job ends
-			return
+			return nil
+		}
+		if err != nil {
+			pieces, _ = cutter.Cut(rest, true)
+			return pieces
 		}
 		have = copy(buf, rest)
 	}
+}
+
+func (x *runner) put(pieces []taken.Piece) bool {
+	entries := make([][]byte, len(pieces))
+	for i, p := range pieces {
+		entries[i] = p.Entry(line)
+	}
+	return x.Put(x.ctx, entries...)
 }
 
 // last is the end of what was written to it.

@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/connectors/socket"
+	"github.com/weirstream/weir/internal/cell"
 )
 
 var (
@@ -38,6 +40,9 @@ func message(raw []byte, from string, at time.Time, zone *time.Location) ([]byte
 	if m.Priority, _ = strconv.Atoi(p[1]); m.Priority >= 8*len(facilities) { //nolint:errcheck // digits
 		return raw, fmt.Errorf("the priority is %d: want at most 191", m.Priority)
 	}
+	if !utf8.Valid(raw) {
+		return raw, fmt.Errorf("%s: the option any keeps such bytes as escapes", cell.NotUTF8(raw))
+	}
 	m.Facility, m.Severity = facilities[m.Priority/8], severities[m.Priority%8]
 	text = text[len(p[0]):]
 	var err error
@@ -56,6 +61,24 @@ func message(raw []byte, from string, at time.Time, zone *time.Location) ([]byte
 func unread(raw []byte, from string) ([]byte, error) {
 	text := strings.TrimRight(string(raw), "\r\n\x00")
 	return json.Marshal(socket.Message{Facility: facilities[13/8], Severity: severities[13%8], Priority: 13, Message: text, Sender: from, Raw: text})
+}
+
+// escapeInvalid writes bytes that are not UTF-8 as in \xe9, because JSON cannot hold them.
+func escapeInvalid(raw []byte) []byte {
+	if utf8.Valid(raw) {
+		return raw
+	}
+	var out []byte
+	for len(raw) > 0 {
+		r, size := utf8.DecodeRune(raw)
+		if r == utf8.RuneError && size == 1 {
+			out = fmt.Appendf(out, `\x%02x`, raw[0])
+		} else {
+			out = append(out, raw[:size]...)
+		}
+		raw = raw[size:]
+	}
+	return out
 }
 
 // structured reads what RFC 5424 has behind the version.

@@ -28,6 +28,7 @@ func TestMessages(t *testing.T) {
 		{"RFC 5424", `<165>1 2003-10-11T22:14:15.003Z mymachine.example.com evntslog 8710 ID47 [exampleSDID@32473 iut="3" eventSource="App \"x\" [1\]"][b] ` + "\ufeffAn application event", "2003-10-11T22:14:15.003Z mymachine.example.com evntslog 8710 local4 notice|An application event" + ` ID47 {"b":{},"exampleSDID@32473":{"eventSource":"App \"x\" [1]","iut":"3"}}`},
 		{"RFC 5424, with nothing", "<13>1 - - - - - -", "- - - - user notice|"},
 		{"no priority", "hello", "it is no syslog message: that begins with a priority, such as <13>"},
+		{"Latin-1", "<13>a: Gr\xfc\xdfe", "the text is not UTF-8: byte 0xfc would be ü in Windows-1252: the option any keeps such bytes as escapes"},
 		{"a high priority", "<192>x", "the priority is 192: want at most 191"},
 		{"RFC 5424, cut", "<13>1 - h", "it has no host, as RFC 5424 wants it: a dash stands for none"},
 		{"RFC 5424, another time", "<13>1 Oct h a p i - x", `the time is "Oct": RFC 5424 wants one such as 2026-01-31T12:00:00.5Z`},
@@ -76,7 +77,7 @@ func TestAny(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]string{"<14>a: b": "14 b", "hello\n": "13 hello", "<192>x": "13 <192>x"} {
+	for text, want := range map[string]string{"<14>a: b": "14 b", "hello\n": "13 hello", "<192>x": "13 <192>x", "<14>a: Gr\xfc\xdfe, é": `14 Gr\xfc\xdfe, é`} {
 		var m socket.Message
 		record, err := p.record(inbox.Entry{Record: []byte("10.0.0.7\n" + text)})
 		if err == nil {

@@ -104,6 +104,9 @@ func (p plan) record(e inbox.Entry) ([]byte, error) {
 	case err != nil:
 		return text, err
 	case p.kind == socket.SyslogKind:
+		if p.Switch("any", false) {
+			text = escapeInvalid(text)
+		}
 		m, err := message(text, from, time.UnixMicro(e.At), p.zone)
 		if err != nil && p.Switch("any", false) {
 			return unread(text, from)
