@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -41,5 +44,38 @@ func TestSinkCompacted(t *testing.T) {
 	}
 	if _, err := w.Write(batchOf(event{ID: 9}), 0); err == nil || !strings.Contains(err.Error(), "its key is empty, and a compacted topic has no records without one") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// When the brokers have refused a batch for a compacted topic, the next attempt makes bad records of the rows without a key.
+func TestKeylessRowInCompactedTopic(t *testing.T) {
+	c := cluster(t, map[string]int32{"out": 1})
+	setTopic(t, client(t, c.ListenAddrs()), "out", "cleanup.policy", "compact")
+	c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		topic := req.(*kmsg.ProduceRequest).Topics[0]
+		partition := kmsg.NewProduceResponseTopicPartition()
+		partition.ErrorCode = kerr.InvalidRecord.Code
+		resp := req.ResponseKind().(*kmsg.ProduceResponse)
+		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: topic.Topic, TopicID: topic.TopicID, Partitions: []kmsg.ProduceResponseTopicPartition{partition}}}
+		return resp, nil, true
+	})
+	wd, s := newWorld(), Sink{Producers: new(Producers)}
+	env := wd.env("snk", 0, 1, sink(spi.BadRecordsOption, string(spi.BadRoute)), c.ListenAddrs())
+	env.Hooks = []spi.Hook{{Name: "key", Elem: env.Elem, Bytes: func(dst []byte, p spi.Pointer) []byte { return append(dst, (*event)(p).User...) }}}
+	var letters []spi.Rejected
+	env.DeadLetter = func(r spi.Rejected, _ int64) { letters = append(letters, r) }
+	for attempt := range 2 {
+		w, err := s.OpenWriter(t.Context(), env, nil)
+		if err == nil {
+			err = w.Start(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, wd, w, event{ID: 1, User: "ann"}, event{ID: 2})
+		if _, err := prepareErr(w, 1); (err == nil) != (attempt == 1) || len(letters) != attempt {
+			t.Errorf("attempt %d: %v, with the dead letters %v", attempt, err, letters)
+		}
+		w.Close()
 	}
 }

@@ -30,6 +30,7 @@ type encoder struct {
 	partition  *spi.Hook
 	partitions int
 	compacted  bool // null deletes what a key had
+	needsKey   bool // the topic takes no record without a key
 	gone       bool // the next row is one that deletes
 
 	maxBytes int    // of a batch, and so of a record
@@ -40,7 +41,7 @@ type encoder struct {
 }
 
 func newEncoder(env spi.Env, cfg *sinkConfig, partitions int) (encoder, error) {
-	e := encoder{env: env, topic: cfg.topic, size: env.Elem.Size(), elem: env.Elem, codec: env.Value, partitions: partitions, compacted: cfg.compacted}
+	e := encoder{env: env, topic: cfg.topic, size: env.Elem.Size(), elem: env.Elem, codec: env.Value, partitions: partitions, compacted: cfg.compacted, needsKey: cfg.compacted}
 	if e.codec == nil {
 		return e, fmt.Errorf("kafka sink: no format is set for the values of topic %q: use json, avro or raw", cfg.topic)
 	}
@@ -79,7 +80,7 @@ func (e *encoder) encode(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) err
 			r.Key = s.buf[from:len(s.buf):len(s.buf)]
 		}
 	}
-	if e.compacted && len(r.Key) == 0 {
+	if e.needsKey && len(r.Key) == 0 {
 		return badRow{errors.New("its key is empty, and a compacted topic has no records without one")}
 	}
 	if !e.gone && e.value != nil {

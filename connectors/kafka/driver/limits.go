@@ -143,6 +143,8 @@ func (w *writer) readLimits(ctx context.Context) error {
 	if p := w.limits.policy; w.cfg.compacted && p != "" && !strings.Contains(p, "compact") {
 		return fmt.Errorf("kafka: topic %q has cleanup.policy=%s, which deletes the rows of keys that are quiet; a compacted sink needs cleanup.policy=compact", w.cfg.topic, p)
 	}
+	// Kafka refuses records without a key for a compacted topic, but not every broker does, so the sink first has to see it.
+	w.enc.needsKey = w.cfg.compacted || strings.Contains(w.limits.policy, "compact") && w.producers.bounds(w.cfg.topic).invalid
 	w.limitRecords()
 	return nil
 }

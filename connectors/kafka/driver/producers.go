@@ -76,6 +76,8 @@ func (p *Producers) giveBack(k sinkAttempt, s *sharedProducer) {
 type bounds struct {
 	batch  int // bytes that the next batch may have
 	record int // bytes that no record may have: one was refused alone
+
+	invalid bool // the brokers have refused a record as invalid
 }
 
 // learn notes what a refusal tells, for who comes next.
@@ -89,7 +91,7 @@ func (p *Producers) learn(topic string, b bounds) {
 		p.learnt = map[string]bounds{}
 	}
 	was := p.learnt[topic]
-	p.learnt[topic] = bounds{lower(was.batch, b.batch), lower(was.record, b.record)}
+	p.learnt[topic] = bounds{lower(was.batch, b.batch), lower(was.record, b.record), was.invalid || b.invalid}
 }
 
 // lower returns the lower of two bounds that are known.

@@ -197,6 +197,9 @@ func (w *writer) lost(err error) {
 	if w.ctx.Err() != nil {
 		return
 	}
+	if errors.Is(err, kerr.InvalidRecord) {
+		w.producers.learn(w.cfg.topic, bounds{invalid: true})
+	}
 	w.mu.Lock()
 	if w.failure == nil {
 		w.failure = w.explain(err)
