@@ -7,7 +7,9 @@
 package upsert
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -99,12 +101,34 @@ func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, chan
 
 // newWriter returns the writer of a subtask.
 func newWriter(ctx context.Context, o Options, d Dialect, env spi.Env) (spi.Writer, error) {
-	_, s, err := open(ctx, o, d, env)
+	t, s, err := open(ctx, o, d, env)
 	if err != nil {
 		return nil, err
 	}
 	s.Close()
-	return outbox.Open(ctx, o.Who, o.Table, env, o.set, rowsAtOnce)
+	w, err := outbox.Open(ctx, o.Who, o.Table, env, o.set, rowsAtOnce)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(t.columns, func(c changes.Column) bool { return c.Type.Kind == column.KindBinary }) {
+		w.Check = t.checkBinary
+	}
+	return w, nil
+}
+
+// checkBinary refuses a row with a string that is not Base64, as JSON writes bytes, for a binary column.
+func (t *target) checkBinary(text []byte) error {
+	var row map[string]json.RawMessage
+	if err := json.Unmarshal(text, &row); err != nil {
+		return err
+	}
+	for _, c := range t.columns {
+		value := row[c.Name]
+		if c.Type.Kind == column.KindBinary && bytes.HasPrefix(value, []byte(`"`)) && json.Unmarshal(value, new([]byte)) != nil {
+			return fmt.Errorf("column %s is binary, and the row has a string that is not Base64: cast it to binary", c.Name)
+		}
+	}
+	return nil
 }
 
 // A Committer is the spi.Committer of a sink.
