@@ -2,8 +2,11 @@ package driver
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
@@ -52,5 +55,21 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 		return nil, err
 	}
 	p := newPoster(env, o)
-	return outbox.Send(ctx, sinkWho, env, p.post, p.close)
+	return outbox.Send(ctx, sinkWho, env, p.postOrDrop, p.close)
+}
+
+// postOrDrop posts a batch, and drops it if the server rejects its content and the sink drops bad records. Other
+// rejections, such as of the credentials, would drop every row, so they still stop the job.
+func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error {
+	err := p.post(ctx, key, body)
+	no, ok := errors.AsType[*refused](err)
+	content := []int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
+	if !ok || !slices.Contains(content, no.status) || p.env.Connector.Options[spi.BadRecordsOption] != string(spi.BadDrop) {
+		return err
+	}
+	rows, err := outbox.Rows(body)
+	if err == nil {
+		p.env.Drop(len(rows), no)
+	}
+	return err
 }

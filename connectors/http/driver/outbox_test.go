@@ -142,3 +142,19 @@ func TestPostRefused(t *testing.T) {
 		}
 	}
 }
+
+// With the policy drop, a batch whose content is rejected is dropped, but wrong credentials still stop the job.
+func TestRejectedBatchIsDropped(t *testing.T) {
+	for status, drops := range map[int]bool{http.StatusUnprocessableEntity: true, http.StatusUnauthorized: false, http.StatusNotFound: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		to := httpdecl.To(server.URL)
+		dropped := 0
+		to.Options[spi.BadRecordsOption] = string(spi.BadDrop)
+		to.Hooks = append(to.Hooks, spi.Hook{Name: "dropped", Dropped: func(n int, _ error) { dropped += n }})
+		o := batchtest.Open[price](t, Sink{}, to, t.TempDir())
+		if err := o.Commit(o.Prepare(price{}, price{})); (err == nil) != drops || (dropped == 2) != drops {
+			t.Errorf("status %d: %d rows are dropped, %v", status, dropped, err)
+		}
+		server.Close()
+	}
+}
