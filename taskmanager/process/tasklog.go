@@ -1,6 +1,7 @@
 package process
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -15,31 +16,48 @@ import (
 )
 
 // A taskLog puts what a process prints into objects of the store, whole lines soon after they
-// came. It is an io.Writer.
+// came. Of a long output it keeps the beginning and the end. It is an io.Writer.
 type taskLog struct {
-	store objstore.Store
-	dir   string
-	hide  func(string) string
-	wake  chan struct{}
-	done  chan error
+	store     objstore.Store
+	dir       string
+	hide      func(string) string
+	head, end int // bytes that are kept of the beginning and of the end
+	wake      chan struct{}
+	done      chan error
+
+	// Only run uses these.
+	next      int        // the number of the next piece
+	gap       string     // the key between the beginning and the end, once the beginning is full
+	noted     bool       // the object at gap says that output is missing
+	tail      []logPiece // the pieces behind gap, the oldest first
+	tailBytes int
 
 	mu    sync.Mutex
 	room  sync.Cond
 	buf   []byte
 	line  string // the last that says something
-	size  int64
+	taken int    // bytes that have left buf for the store
+	cut   bool   // output was dropped from buf, so the pieces of tail no longer lead up to it
 	ended bool
 }
 
+// A logPiece is one object of a log.
+type logPiece struct {
+	key  string
+	size int
+}
+
 const (
-	logSoon  = time.Second // after which a line is in the store at the latest, at first
-	logLate  = 10 * time.Second
-	logChunk = 256 << 10
-	logMost  = 64 << 20
+	logSoon   = time.Second // after which a line is in the store at the latest, at first
+	logLate   = 10 * time.Second
+	logChunk  = 256 << 10
+	logHead   = 56 << 20
+	logTail   = 8 << 20
+	logSecret = 8 << 10 // the longest secret that is masked where a very long line is cut
 )
 
-func newTaskLog(store objstore.Store, dir string, hide func(string) string) *taskLog {
-	l := &taskLog{store: store, dir: dir, hide: hide, wake: make(chan struct{}, 1), done: make(chan error, 1)}
+func newTaskLog(store objstore.Store, dir string, hide func(string) string, head, end int) *taskLog {
+	l := &taskLog{store: store, dir: dir, hide: hide, head: head, end: end, wake: make(chan struct{}, 1), done: make(chan error, 1)}
 	l.room.L = &l.mu
 	go func() { l.done <- l.run() }()
 	return l
@@ -48,13 +66,18 @@ func newTaskLog(store objstore.Store, dir string, hide func(string) string) *tas
 func (l *taskLog) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.buf) > 4*logChunk && !l.ended {
+	for len(l.buf) > 4*logChunk && l.taken < l.head && !l.ended {
 		l.room.Wait()
 	}
-	if l.size += int64(len(b)); l.size <= logMost {
-		l.buf = append(l.buf, b...)
-	} else if l.size-int64(len(b)) <= logMost {
-		l.buf = append(l.buf, fmt.Sprintf("\n[more than %d MiB: the rest is not kept]\n", logMost>>20)...)
+	l.buf = append(l.buf, b...)
+	if l.taken >= l.head && len(l.buf) > 2*l.end { // past the beginning, the store does not slow the task down
+		from := len(l.buf) - l.end
+		if i := bytes.LastIndexByte(l.buf[:from], '\n'); i >= from-l.end/2 {
+			from = i + 1
+		} else {
+			from = l.between(from)
+		}
+		l.buf, l.cut = bytes.Clone(l.buf[from:]), true
 	}
 	if last := lastLine(b); last != "" {
 		l.line = last
@@ -102,7 +125,7 @@ func (l *taskLog) Close() error {
 // run writes chunks until Close. A store that fails does not hold the process up for long.
 func (l *taskLog) run() (err error) {
 	pause := logSoon
-	for n := 0; ; {
+	for {
 		_, open := <-l.wake
 		if open {
 			select {
@@ -110,9 +133,12 @@ func (l *taskLog) run() (err error) {
 			case <-clock.After(clock.Wall(), pause/4):
 			}
 		}
-		for chunk := l.take(!open); len(chunk) > 0; chunk = l.take(!open) {
-			err = cmp.Or(err, l.put(n, l.hide(string(chunk))))
-			n++
+		for {
+			chunk, inTail, cut := l.take(!open)
+			if len(chunk) == 0 {
+				break
+			}
+			err = cmp.Or(err, l.keep(l.hide(string(chunk)), inTail, cut))
 			pause = min(pause*5/4, logLate)
 		}
 		if !open {
@@ -121,26 +147,81 @@ func (l *taskLog) run() (err error) {
 	}
 }
 
-// take returns whole lines, and at the end all.
-func (l *taskLog) take(all bool) (chunk []byte) {
+// take returns whole lines, and at the end all. inTail says that they come after the beginning of the log,
+// and cut that output is missing before them.
+func (l *taskLog) take(all bool) (chunk []byte, inTail, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := min(len(l.buf), logChunk)
-	if i := strings.LastIndexByte(string(l.buf[:n]), '\n'); i >= 0 {
+	switch i := bytes.LastIndexByte(l.buf[:n], '\n'); {
+	case i >= 0:
 		n = i + 1
-	} else if !all && n < logChunk { // a line that is longer is cut
-		n = 0
+	case all || len(l.buf) >= logChunk+logSecret: // a line that is longer is cut
+		n = l.between(n)
+	default:
+		return nil, false, false
 	}
-	chunk = append(chunk, l.buf[:n]...)
-	l.buf = append(l.buf[:0], l.buf[n:]...)
+	chunk, inTail, cut = l.buf[:n:n], l.taken >= l.head, l.cut
+	l.buf, l.taken, l.cut = l.buf[n:], l.taken+n, false
 	l.room.Broadcast()
-	return chunk
+	return chunk, inTail, cut
 }
 
-func (l *taskLog) put(n int, text string) error {
+// between returns a position in buf, at or shortly before another, that is not in the middle of a secret.
+func (l *taskLog) between(at int) int {
+	from := max(0, at-2*logSecret)
+	around := string(l.buf[from:min(len(l.buf), at+logSecret)])
+	whole := l.hide(around)
+	for n := at; n > max(0, at-logSecret); n-- {
+		if l.hide(around[:n-from])+l.hide(around[n-from:]) == whole {
+			return n
+		}
+	}
+	return at
+}
+
+// keep stores the next piece. Behind the beginning of the log, it deletes those that are no longer its end.
+func (l *taskLog) keep(text string, inTail, cut bool) error {
+	if inTail && l.gap == "" {
+		l.gap = l.newKey()
+	}
+	key := l.newKey()
+	err := l.put(key, text)
+	if !inTail {
+		return err
+	}
+	l.tail, l.tailBytes = append(l.tail, logPiece{key, len(text)}), l.tailBytes+len(text)
+	missing := cut
+	for len(l.tail) > 1 && (cut || l.tailBytes-l.tail[0].size >= l.end) {
+		oldest := l.tail[0]
+		err = cmp.Or(err, l.retry(func(ctx context.Context) error { return l.store.Delete(ctx, oldest.key) }))
+		l.tail, l.tailBytes, missing = l.tail[1:], l.tailBytes-oldest.size, true
+	}
+	if missing && !l.noted {
+		l.noted = true
+		err = cmp.Or(err, l.put(l.gap, fmt.Sprintf("\n[output is missing here: a log keeps its first %d MiB and its last %d MiB]\n", l.head>>20, l.end>>20)))
+	}
+	return err
+}
+
+// newKey returns the key of the next piece. Keys sort in the order of the pieces.
+func (l *taskLog) newKey() string {
+	n := l.next
+	l.next++
+	if n >= 999_999 {
+		return fmt.Sprintf("%s/999999-%012d", l.dir, n)
+	}
+	return fmt.Sprintf("%s/%06d", l.dir, n)
+}
+
+func (l *taskLog) put(key, text string) error {
+	return l.retry(func(ctx context.Context) error {
+		return l.store.Put(ctx, key, strings.NewReader(text), int64(len(text)))
+	})
+}
+
+func (l *taskLog) retry(f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	return objstore.Backoff{}.Rewrite(ctx, func() error {
-		return l.store.Put(ctx, fmt.Sprintf("%s/%06d", l.dir, n), strings.NewReader(text), int64(len(text)))
-	})
+	return objstore.Backoff{}.Rewrite(ctx, func() error { return f(ctx) })
 }

@@ -158,9 +158,6 @@ func (t *Tasks) End(m control.EndTask) {
 // run runs a process until it has ended.
 func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnded) {
 	hide := t.opts.Hide
-	if pass := m.Env["WEIR_TOKEN"]; pass != "" {
-		hide = func(text string) string { return strings.ReplaceAll(t.opts.Hide(text), pass, "WEIR_TOKEN") }
-	}
 	defer func() {
 		end.Reason, end.Answer = hide(end.Reason), t.opts.hideAnswer(end.Answer, m.Env["WEIR_TOKEN"])
 	}()
@@ -184,18 +181,23 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	if err = errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.as)); err != nil {
 		return failed(err)
 	}
-	if m.Timeout > 0 {
-		limited, cancel := context.WithTimeoutCause(ctx, m.Timeout, fmt.Errorf("it was killed after its time-out"))
-		defer cancel()
-		ctx = limited
+	parts := partMasker(m.Env, env, os.Environ())
+	hide = func(text string) string {
+		text = parts.Replace(t.opts.Hide(text))
+		if pass := m.Env["WEIR_TOKEN"]; pass != "" {
+			text = strings.ReplaceAll(text, pass, "WEIR_TOKEN")
+		}
+		return text
+	}
+	if len(m.Command) == 0 {
+		return failed(errors.New("it has no command"))
 	}
 	command := m.Command
 	if command[0] == "weir" {
 		command = append([]string{t.opts.Weir}, command[1:]...)
 	}
-	out := newTaskLog(t.opts.Store, m.Log, hide)
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = work, out, out, linger
+	cmd.Dir = work
 	cmd.Env = append(append(child.Environ(), t.opts.Env...), "WEIR_RESULTS="+results, "WEIR_ANSWER="+answer, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Dir(t.opts.Weir))
 	if t.opts.API != nil {
 		address, err := t.door.open()
@@ -207,30 +209,26 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	for k, v := range env {
 		cmd.Env = append(cmd.Env, k+"="+v)
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if t.as != nil && os.Geteuid() == 0 {
-		cmd.SysProcAttr.Credential = t.as
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: t.as}
 	}
-	if err = t.starter.Start(cmd); err != nil {
-		return failed(errors.Join(err, out.Close()))
-	}
-	over := context.AfterFunc(ctx, func() { syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
-	err = cmd.Wait()
-	over()
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it left behind would run beside the next try
+	out := newTaskLog(t.opts.Store, m.Log, hide, logHead, logTail)
+	err = supervised{cmd: cmd, out: out, timeout: m.Timeout, grace: taskGrace}.run(ctx, t.starter)
 	if lerr := out.Close(); lerr != nil {
 		t.opts.Log.Warn("what a task printed is not all kept", "task", m.Job, "err", lerr)
 	}
 	var exit *exec.ExitError
 	switch {
-	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+	case err == nil:
 		end.Answer, err = readAnswer(answer)
 		if err != nil {
 			return failed(err)
 		}
 	case ctx.Err() != nil:
 		return failed(context.Cause(ctx))
-	case errors.As(err, &exit) && exit.ExitCode() > 0:
+	case !errors.As(err, &exit): // it did not start, or it timed out
+		return failed(err)
+	case exit.ExitCode() > 0:
 		end.Exit, end.Reason = exit.ExitCode(), out.last()
 		end.Answer, _ = readAnswer(answer) // which may say that it failed for good; half of one says nothing
 	default:

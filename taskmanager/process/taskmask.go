@@ -1,0 +1,120 @@
+package process
+
+import (
+	"encoding/json"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/internal/secret"
+)
+
+// sensitive matches the names of fields and variables whose values are credentials.
+var sensitive = regexp.MustCompile(`(?i)passw|pwd|passphrase|secret|token|credential|authorization|(api|access|private|account)[_-]?key|keyfile|service_account|connection_string`)
+
+// The shortest texts that are masked. Shorter ones would mask ordinary words and numbers.
+const (
+	shortestPart = 4
+	shortestLine = 16 // of a secret with several lines, such as a private key
+)
+
+// secretParts collects the parts of secrets that a task may print by themselves, with what replaces each.
+type secretParts map[string]string
+
+// partMasker returns what masks the parts of a task's secrets: the passwords and tokens inside URIs and JSON,
+// and single lines. It takes them from the variables that refer to secrets (revealed has the values of
+// given), and from Airflow's connections and variables, which the task may also inherit.
+func partMasker(given, revealed map[string]string, inherited []string) *strings.Replacer {
+	parts := secretParts{}
+	for _, entry := range inherited {
+		name, value, _ := strings.Cut(entry, "=")
+		parts.airflow(name, value)
+	}
+	for name, value := range revealed {
+		parts.airflow(name, value)
+		// The run's own variables, such as a mapped element, differ from given only by their escaping.
+		if value != given[name] && !strings.HasPrefix(name, "WEIR_ITEM") {
+			parts.inside(value)
+			parts.lines(value)
+		}
+	}
+	return secret.Replacer(parts)
+}
+
+func (p secretParts) airflow(name, value string) {
+	variable, isVariable := strings.CutPrefix(name, "AIRFLOW_VAR_")
+	if isVariable && sensitive.MatchString(variable) {
+		p.add(value)
+	}
+	if isVariable || strings.HasPrefix(name, "AIRFLOW_CONN_") {
+		p.inside(value)
+	}
+}
+
+func (p secretParts) add(value string) {
+	if len(value) >= shortestPart {
+		p[value] = "***"
+		p.lines(value)
+	}
+}
+
+func (p secretParts) lines(value string) {
+	if !strings.Contains(value, "\n") || json.Valid([]byte(value)) {
+		return
+	}
+	for line := range strings.Lines(value) {
+		if line = strings.TrimSpace(line); len(line) >= shortestLine {
+			p[line] = "***"
+		}
+	}
+}
+
+// uri matches the password and the query of a URI. It takes what net/url refuses, such as an escaped host.
+var uri = regexp.MustCompile(`^[A-Za-z][\w+.-]*://(?:[^:/?]*:([^/?]*)@)?[^?]*(?:\?(.*))?`)
+
+// inside adds the credentials within a URI or a JSON document.
+func (p secretParts) inside(text string) {
+	var document any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if strings.HasPrefix(strings.TrimSpace(text), "{") && decoder.Decode(&document) == nil {
+		p.field(document, false)
+		return
+	}
+	m := uri.FindStringSubmatch(strings.TrimSpace(text))
+	if m == nil {
+		return
+	}
+	p.add(m[1])
+	if password, err := url.PathUnescape(m[1]); err == nil {
+		p.add(password)
+	}
+	for pair := range strings.SplitSeq(m[2], "&") {
+		name, value, _ := strings.Cut(pair, "=")
+		p.field(value, sensitive.MatchString(name))
+		if plain, err := url.QueryUnescape(value); err == nil {
+			p.field(plain, sensitive.MatchString(name))
+		}
+	}
+}
+
+// field adds a JSON value if it lies below a sensitive name, and looks inside it in any case.
+func (p secretParts) field(value any, hidden bool) {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, inner := range value {
+			p.field(inner, hidden || sensitive.MatchString(name))
+		}
+	case []any:
+		for _, inner := range value {
+			p.field(inner, hidden)
+		}
+	case json.Number:
+		p.field(value.String(), hidden)
+	case string:
+		if hidden {
+			p.add(value)
+		}
+		p.inside(value)
+	}
+}

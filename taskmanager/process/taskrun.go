@@ -1,0 +1,128 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// taskGrace is how long the processes of a task have to end after SIGTERM.
+const taskGrace = 10 * time.Second
+
+var errTimeout = errors.New("it was stopped after its time-out")
+
+// A supervised is the command of a task with every process that it starts.
+type supervised struct {
+	cmd            *exec.Cmd
+	out            io.Writer     // takes standard output and standard error
+	timeout, grace time.Duration // no time-out if it is 0
+}
+
+// run returns when none of the processes is left. When ctx ends they are killed at once, because the task
+// may then start elsewhere. After the time-out they get SIGTERM first, and the error is errTimeout.
+func (s supervised) run(ctx context.Context, starter *child.Starter) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	s.cmd.Stdout, s.cmd.Stderr = w, w
+	group, err := starter.StartGroup(s.cmd)
+	w.Close()
+	if err != nil {
+		return err
+	}
+	output := &taskOutput{pipe: r, done: make(chan struct{})}
+	go output.copyTo(s.out)
+	exited := make(chan struct{})
+	var exit error
+	go func() {
+		defer close(exited)
+		exit = s.cmd.Wait()
+	}()
+	var late <-chan time.Time
+	if s.timeout > 0 {
+		timer := clock.Wall().NewTimer(s.timeout)
+		defer timer.Stop()
+		late = timer.C()
+	}
+	select {
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	case <-late:
+		err = errTimeout
+		s.terminate(ctx, group)
+	case <-exited:
+		select { // a filter in the background may still be writing
+		case <-output.done:
+		case <-ctx.Done():
+		case <-clock.After(clock.Wall(), linger):
+		}
+	}
+	group.Close()            // what is left would run beside the next try
+	_ = s.cmd.Process.Kill() // it may have left its group
+	<-exited
+	output.finish()
+	if err != nil {
+		return err
+	}
+	return exit
+}
+
+// terminate sends SIGTERM and waits for the whole group: a shell ends at once, while its child cleans up.
+func (s supervised) terminate(ctx context.Context, group *child.Group) {
+	ctx, cancel := context.WithTimeout(ctx, s.grace)
+	defer cancel()
+	for signal := syscall.SIGTERM; group.Signal(signal); signal = 0 {
+		if clock.Sleep(ctx, clock.Wall(), 20*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// A taskOutput reads what the processes of a task print.
+type taskOutput struct {
+	pipe *os.File
+	over atomic.Bool // the group is dead, so only a process that left it can still hold the pipe
+	done chan struct{}
+}
+
+// pipeMost is the most that a pipe can hold.
+const pipeMost = 1 << 20
+
+func (o *taskOutput) copyTo(out io.Writer) {
+	defer close(o.done)
+	buf := make([]byte, 64<<10)
+	for left := pipeMost; left > 0; {
+		over := o.over.Load()
+		if over { // the time that out takes does not count, or a slow store would cost the last lines
+			o.stopSoon()
+		}
+		n, err := o.pipe.Read(buf)
+		if _, werr := out.Write(buf[:n]); err != nil || werr != nil {
+			return
+		}
+		if over {
+			left -= n
+		}
+	}
+}
+
+func (o *taskOutput) stopSoon() {
+	_ = o.pipe.SetReadDeadline(clock.Wall().Now().Add(linger)) // pipes have deadlines
+}
+
+// finish returns when all that the group has printed is copied.
+func (o *taskOutput) finish() {
+	o.over.Store(true)
+	o.stopSoon()
+	<-o.done
+}
