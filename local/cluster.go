@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/alert"
+	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
 	"github.com/weirstream/weir/stream"
@@ -40,19 +41,21 @@ import (
 
 // Options configures a Cluster. A zero field means its default.
 type Options struct {
-	Dir         string            // for the Raft log, packs and local state; required
-	Checkpoints string            // folder or URL; Dir/checkpoints
-	Lake        string            // folder or URL of tables; Dir/lake
-	Slots       int               // 6; negative: none here, for task managers that join
-	StateBudget int64             // bytes for all keyed subtasks, also those in worker processes of static packs; DefaultStateBudget
-	KeepJobs    int               // jobs that are over to remember, the newest; 50; negative: all
-	KeepDropped time.Duration     // after which files of tables that were dropped are deleted; 30 days
-	Settings    map[string]string // named connections
-	Jobs        map[string]Build  // jobs linked into this process, by name
-	Apart       []string          // command that runs RunPlugin(FILE, ARGUMENTS), for plugins that this process cannot open beside others; may be nil
-	Log         *slog.Logger
-	Signers     []string      // keys, as weir key new prints them, one of which must have signed a pack; none: any pack runs
-	Secrets     *secret.Store // what parameters and settings name as secret:NAME and env:NAME; files of /run/secrets
+	Dir          string            // for the Raft log, packs and local state; required
+	Checkpoints  string            // folder or URL; Dir/checkpoints
+	Lake         string            // folder or URL of tables; Dir/lake
+	Slots        int               // 6; negative: none here, for task managers that join
+	StateBudget  int64             // bytes for all keyed subtasks, also those in worker processes of static packs; DefaultStateBudget
+	KeepJobs     int               // jobs that are over to remember, the newest; 50; negative: all
+	KeepDropped  time.Duration     // after which files of tables that were dropped are deleted; 30 days
+	KeepRuns     time.Duration     // for which ended runs of DAGs stay in the run history; 90 days
+	KeepRunBytes int64             // of the run history with its logs; 10 GiB
+	Settings     map[string]string // named connections
+	Jobs         map[string]Build  // jobs linked into this process, by name
+	Apart        []string          // command that runs RunPlugin(FILE, ARGUMENTS), for plugins that this process cannot open beside others; may be nil
+	Log          *slog.Logger
+	Signers      []string      // keys, as weir key new prints them, one of which must have signed a pack; none: any pack runs
+	Secrets      *secret.Store // what parameters and settings name as secret:NAME and env:NAME; files of /run/secrets
 
 	Secret string // of the cluster, whose users have tokens; "": nobody is asked who he is
 
@@ -99,6 +102,7 @@ type Cluster struct {
 	level   func() int   // of the log
 	down    control.Link // to all task managers
 	book    *book.Book
+	history *archive.Archive              // of the runs that have left book
 	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
 	alerts  *alert.Channels
 	idle    idleness                     // of the jobs of tasks
@@ -161,6 +165,9 @@ func (o Options) withDefaults() (_ Options, err error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return o, fmt.Errorf("local: %w", err)
 	}
+	if o.KeepRuns < 0 || o.KeepRunBytes < 0 {
+		return o, errors.New("local: Options.KeepRuns and KeepRunBytes cannot be negative")
+	}
 	for _, key := range o.Signers {
 		if err := pack.CheckKeyName(key); err != nil {
 			return o, fmt.Errorf("signers: %w", err)
@@ -217,6 +224,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 			return err
 		}
 	}
+	c.history = archive.New(archive.Options{Store: c.store, Age: opts.KeepRuns, Bytes: opts.KeepRunBytes, Delete: c.unshare, Log: opts.Log})
 	c.level, c.down = decided.level.Now, down
 	if others == nil {
 		c.level = decided.level.Known

@@ -63,6 +63,7 @@ func (c *Cluster) schedule() {
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
 		Tell: c.tell, May: mayRun(users), Pass: passes(users), Signers: c.opts.Signers,
+		Archive: c.history, MayUpgrade: func() bool { return c.level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
 			if c.level() < control.Schedules {
 				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
@@ -344,18 +345,8 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 			}
 		}
 	}
-	next := times.First(clock.Wall().Now(), d.Schedule.Catchup)
-	c.book.Look(func(s *book.State) {
-		if old := s.DAGs[d.Name]; old != nil && old.Next != 0 { // what was due stays due
-			if due := time.UnixMicro(old.Next); due.Before(next) && s.Definitions[old.Definition].Schedule == d.Schedule {
-				next = due
-			}
-		}
-	})
 	submit := &book.Submit{DAG: d, By: by}
-	if !next.IsZero() {
-		submit.Next = next.UnixMicro()
-	}
+	c.book.Look(func(s *book.State) { submit.Next = runner.NextDue(s, &d, times, clock.Wall().Now()) })
 	_, err = c.Schedules().Do(book.Command{Submit: submit})
 	return err
 }
@@ -399,6 +390,9 @@ func (c *Cluster) TaskLog(ctx context.Context, folder string, after string, w io
 			return last, err
 		}
 		b, err := objstore.ReadAll(ctx, c.store, info.Key)
+		if errors.Is(err, objstore.ErrNotFound) {
+			continue // the end of a long log has moved on
+		}
 		if err != nil {
 			return last, err
 		}

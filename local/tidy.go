@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
-	"github.com/weirstream/weir/schedule/runner"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
@@ -97,22 +97,33 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 		return nil
 	}
 	defer c.sharing.Unlock()
-	files := map[string]bool{}
+	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
+	files, logs := map[string]bool{}, map[string]bool{}
 	c.book.Look(func(s *book.State) {
+		for _, r := range s.Runs {
+			logs[archive.RefOf(s, r, "").Logs()] = true
+		}
 		for _, d := range s.Definitions {
 			for _, hash := range d.Files {
 				files[hash] = true
 			}
 		}
 	})
+	archived, err := c.history.LogFolders(ctx)
+	if err != nil {
+		return err
+	}
+	maps.Copy(logs, archived)
 	for info, err := range objstore.All(ctx, c.store, schedulesFolder, "") {
 		if err != nil {
 			return err
 		}
-		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
-		named := files[hash]
-		if parts := strings.Split(strings.TrimPrefix(info.Key, runner.LogFolders), "/"); !isFile && len(parts) > 1 {
-			c.book.Look(func(s *book.State) { named = s.Runs[book.Key(parts[0], parts[1])] != nil })
+		named := true // the history expires its own objects
+		if hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles); isFile {
+			named = files[hash]
+		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
+			parts := strings.SplitAfter(log, "/")
+			named = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
 		}
 		if !named && info.ModTime.Before(before) {
 			if err := c.unshare(ctx, info.Key); err != nil {

@@ -16,6 +16,9 @@ type DAG struct {
 	MaxActive   int               `json:"max_active_runs,omitempty"` // 1
 	Tasks       []Task            `json:"tasks"`
 	Alerts      Alerts            `json:"alerts,omitzero"`
+	// Airflow makes runs follow Airflow's rules: only the tasks without downstream tasks decide whether
+	// a run succeeded, and a mapped task's items without a result are left out when another maps over it.
+	Airflow bool `json:"airflow,omitempty"`
 	// Files are what the processes of tasks find in their folder: text by name when a DAG is
 	// submitted, the hash of that text once it is kept.
 	Files map[string]string `json:"files,omitempty"`
@@ -40,7 +43,19 @@ type Schedule struct {
 	// After names tables, files, topics and DAGs whose news begin a run. One of a table has the
 	// parameters version, and version_before of the run before it, -1 for the first.
 	After *Wait `json:"after,omitempty"`
+	// Timetable gives runs a logical date, as Airflow does. Start, End, the day of a run and the days
+	// of a backfill then refer to that date, and days are those of UTC.
+	Timetable Timetable `json:"timetable,omitempty"`
 }
+
+// A Timetable says which instant of a run is its logical date.
+type Timetable string
+
+// The timetables of Airflow.
+const (
+	TriggerTimetable  Timetable = "trigger"  // the time at which the run is due
+	IntervalTimetable Timetable = "interval" // the start of its data interval
+)
 
 // Overlap says what happens to a run that is due while MaxActive others are under way.
 type Overlap string
@@ -111,7 +126,7 @@ const (
 // DAG's Files. It fails with any exit code but 0.
 //
 // In its environment are WEIR_DAG, WEIR_RUN, WEIR_TASK, WEIR_TRY (from 1), WEIR_RUN_DAY (the
-// date on which the run's interval began, in the DAG's zone), WEIR_RUN_START and WEIR_RUN_END
+// date on which the run's interval began, in the DAG's zone, or Airflow's ds), WEIR_RUN_START and WEIR_RUN_END
 // (RFC 3339, with the zone's offset), WEIR_RUN_ZONE, WEIR_PARAMETERS (a JSON object), WEIR_ONCE
 // (a name that is the same in every try, for weir sql --once), WEIR_RETRIES_LEFT (after this try),
 // WEIR_TRY_BEGAN (RFC 3339: when the first process of this try did, see Answer.Again),

@@ -1,10 +1,12 @@
 package schedule
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path"
 	"path/filepath"
@@ -26,6 +28,7 @@ func Parse(file string, text []byte, open func(name string) ([]byte, error)) (*D
 	r := &reader{Reader: yamlfile.Reader{File: file}, open: open, dag: &DAG{Files: map[string]string{}, Parameters: map[string]string{}}, tasks: map[string]*yaml.Node{}}
 	if root := r.Parse(text, "the file holds no DAG: it begins with dag: NAME"); root != nil {
 		r.root(root)
+		r.oneDocument(text)
 	}
 	return r.dag, r.Result()
 }
@@ -37,6 +40,29 @@ type reader struct {
 	dag      *DAG
 	defaults Task
 	tasks    map[string]*yaml.Node
+	scripts  []script
+}
+
+// A script is the SQL of a task. The last word of the task's command is the name of its file.
+type script struct {
+	process    *Process
+	task, text string
+}
+
+// oneDocument refuses a file that goes on after its first YAML document.
+func (r *reader) oneDocument(text []byte) {
+	documents := yaml.NewDecoder(bytes.NewReader(text))
+	for first := true; ; first = false {
+		doc := yaml.Node{Line: 1, Column: 1}
+		err := documents.Decode(&doc)
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		if err != nil || !first && len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
+			r.At(&doc, "the file has a second YAML document: put each DAG into a file of its own")
+			return
+		}
+	}
 }
 
 // parts reads a mapping whose keys are those of known.
@@ -99,6 +125,7 @@ func (r *reader) root(root *yaml.Node) {
 	if len(r.All) > 0 {
 		return
 	}
+	r.shipSQL()
 	var of *TaskError
 	if err := d.Check(); errors.As(err, &of) {
 		at := r.tasks[of.Task]
@@ -133,19 +160,31 @@ func (r *reader) schedule(n *yaml.Node) {
 		"overlap": func(n *yaml.Node) { r.choice(n, (*string)(&s.Overlap), string(Queue), string(Skip)) },
 	})
 	r.parts(n, "schedule", known)
+	given := map[string]bool{}
+	for key := range yamlfile.Pairs(n) {
+		given[key.Value] = true
+	}
+	if given["cron"] && given["every"] {
+		r.At(n, "a schedule has cron or every, not both")
+	}
 	if cmp.Or(after.File, after.Table, after.DAG, after.Topic) != "" {
 		s.After = after
 	}
 	if s.When != "" && s.After != nil {
 		r.At(n, "a schedule is based on time or on new data, not both: use two DAGs, or a wait task")
+	} else if s.After != nil && (s.Start != "" || s.End != "" || s.Overlap == Skip) {
+		r.At(n, "start, end and overlap: skip apply only to schedules with cron or every: remove them, and use weir dag pause")
 	}
 	r.rule(n)
 }
 
 // rule refuses a schedule that is never due.
 func (r *reader) rule(n *yaml.Node) {
-	if _, err := r.dag.Schedule.Times(); err != nil {
+	times, err := r.dag.Schedule.Times()
+	if err != nil {
 		r.At(n, "%s", err)
+	} else if !times.end.IsZero() && times.end.Before(times.start) {
+		r.At(n, "the schedule ends before it starts")
 	}
 }
 
@@ -208,7 +247,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 			}
 			t.Process = &Process{Command: []string{"/bin/sh", "-c", text}}
 		}),
-		"sql": kind("sql", func(n *yaml.Node) { t.Process = &Process{Command: []string{"weir", "task", "sql", r.sql(t.Name, n)}} }),
+		"sql": kind("sql", func(n *yaml.Node) { t.Process = r.sql(t.Name, n) }),
 		"job": kind("job", func(n *yaml.Node) {
 			t.Job = job
 			r.text(&job.Pack)(n)
@@ -227,6 +266,11 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 			if _, err := clockTime(t.Wait.Until); err != nil {
 				r.At(n, "%s", err)
 			}
+			for key, value := range yamlfile.Pairs(n) {
+				if key.Value == "file" || key.Value == "table" {
+					r.references(value)
+				}
+			}
 		}),
 	})
 	r.parts(n, "a task", known)
@@ -237,6 +281,10 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		r.At(name, "task %s has %s: make a task of each", t.Name, strings.Join(does, " and "))
 	case t.Job == nil && (job.Parallelism != 0 || job.Fresh || job.Endless):
 		r.At(name, "parallelism, fresh and endless apply only to job tasks")
+	case t.Process == nil && len(env) > 0:
+		r.At(name, "task %s has no process of its own that env could apply to: remove env, or give a job parameters", t.Name)
+	case t.Wait != nil && len(params) > 0:
+		r.At(name, "parameters do not apply to wait tasks: declare them for the DAG")
 	}
 	switch {
 	case t.Job != nil:
@@ -254,6 +302,7 @@ const ParamPrefix = "WEIR_PARAM_"
 
 // mapped reads a list, or the name of a task whose result is one.
 func (r *reader) mapped(t *Task, n *yaml.Node) {
+	datesAsText(n)
 	var v any
 	if err := n.Decode(&v); err != nil {
 		r.At(n, "%s", err)
@@ -270,6 +319,16 @@ func (r *reader) mapped(t *Task, n *yaml.Node) {
 		r.At(n, "map wants a list that JSON can hold: %s", err)
 	}
 	t.Map = b
+}
+
+// datesAsText keeps dates as they are written: YAML would make 2026-01-31 a time at midnight.
+func datesAsText(n *yaml.Node) {
+	if n.Tag == "!!timestamp" {
+		n.Tag = "!!str"
+	}
+	for _, inner := range n.Content {
+		datesAsText(inner)
+	}
 }
 
 // news are the things that a schedule and a task can wait for.
@@ -312,25 +371,32 @@ func (r *reader) along(name string) bool {
 // mostFile bounds a file that goes with a DAG: what is larger belongs into the lake.
 const mostFile = 4 << 20
 
-// sql returns the name of the file with the statements of a task.
-func (r *reader) sql(task string, n *yaml.Node) string {
-	text := r.code(n, ":day")
-	if !strings.HasSuffix(text, ".sql") || strings.ContainsAny(text, " \n") {
-		name := task + ".sql"
-		r.dag.Files[name] = text
-		return name
+// sql reads the statements of a task, which are written inline or in a file.
+func (r *reader) sql(task string, n *yaml.Node) *Process {
+	name, text := task+".sql", r.code(n, ":day")
+	if strings.HasSuffix(text, ".sql") && !strings.ContainsAny(text, " \n") {
+		b, err := r.open(text)
+		if err != nil {
+			r.At(n, "%s", err)
+		} else if !utf8.Valid(b) {
+			r.At(n, "%s is not UTF-8 text: convert it", text)
+		}
+		name, text = path.Base(text), string(b)
 	}
-	b, err := r.open(text)
-	if err != nil {
-		r.At(n, "%s", err)
-		return text
+	p := &Process{Command: []string{"weir", "task", "sql", name}}
+	r.scripts = append(r.scripts, script{p, task, text})
+	return p
+}
+
+// shipSQL adds the statements of tasks to the DAG's files, under names that no other text has.
+func (r *reader) shipSQL() {
+	for _, s := range r.scripts {
+		name := &s.process.Command[len(s.process.Command)-1]
+		for old, taken := r.dag.Files[*name]; taken && old != s.text; old, taken = r.dag.Files[*name] {
+			*name = s.task + "-" + *name
+		}
+		r.dag.Files[*name] = s.text
 	}
-	name := path.Base(text)
-	if old, ok := r.dag.Files[name]; ok && old != string(b) {
-		name = task + "-" + name
-	}
-	r.dag.Files[name] = string(b)
-	return name
 }
 
 // http is a request as the variables of `weir task http`.
@@ -380,16 +446,25 @@ func (r *reader) texts(n *yaml.Node, what string, to map[string]string) {
 	for key, value := range yamlfile.Pairs(n) {
 		var text string
 		r.text(&text)(value)
-		to[key.Value] = text
-		for _, m := range reference.FindAllStringSubmatchIndex(text, -1) {
-			name := text[m[2]:m[3]]
-			kind, _, more := strings.Cut(name, ":")
-			_, known := r.dag.Parameters[name]
-			if more && (kind == "secret" || kind == "env") && m[0] == 0 && m[1] == len(text) || slices.Contains(runValues, name) || known {
-				continue
-			}
-			r.Within(value, m[0], "${%s} is not understood: there are ${%s}, ${secret:NAME} as a whole value, and the DAG's parameters", name, strings.Join(runValues, "}, ${"))
+		if _, twice := to[key.Value]; twice {
+			r.At(key, "%s is given twice", key.Value)
 		}
+		to[key.Value] = text
+		r.references(value)
+	}
+}
+
+// references refuses each ${name} in a value that a run could not fill in.
+func (r *reader) references(value *yaml.Node) {
+	text := value.Value
+	for _, m := range reference.FindAllStringSubmatchIndex(text, -1) {
+		name := text[m[2]:m[3]]
+		kind, _, more := strings.Cut(name, ":")
+		_, known := r.dag.Parameters[name]
+		if more && (kind == "secret" || kind == "env") && m[0] == 0 && m[1] == len(text) || slices.Contains(runValues, name) || known {
+			continue
+		}
+		r.Within(value, m[0], "${%s} is not understood: there are ${%s}, ${secret:NAME} as a whole value, and the DAG's parameters", name, strings.Join(runValues, "}, ${"))
 	}
 }
 
@@ -444,13 +519,13 @@ func (r *reader) span(to *time.Duration) func(*yaml.Node) {
 	}
 }
 
-var days = regexp.MustCompile(`^(\d+)d`)
+var days = regexp.MustCompile(`^(\d{1,5})d`)
 
 // Span reads a duration, which may begin with days: 1d12h.
 func Span(text string) (d time.Duration, err error) {
 	rest := text
 	if m := days.FindStringSubmatch(text); m != nil {
-		n, _ := strconv.Atoi(m[1]) //nolint:errcheck // digits; too many are refused below
+		n, _ := strconv.Atoi(m[1]) //nolint:errcheck // digits
 		d, rest = time.Duration(n)*24*time.Hour, text[len(m[0]):]
 	}
 	if rest != "" {

@@ -89,6 +89,15 @@ func TestMistakes(t *testing.T) {
 		{"no rules", task("{expect: {table: x}}"), "expect needs table and rules"},
 		{"no time of the day", task("{wait: {until: noon}}"), `"noon" is no time of the day`},
 		{"tasks of no DAG", task("{wait: {tasks: load}}"), "tasks and earlier refer to another DAG"},
+		{"two rules", "dag: d\nschedule: {cron: '0 2 * * *', every: 1h}\ntasks: {a: {shell: ls}}", "cron or every, not both"},
+		{"an end of a data trigger", "dag: d\nschedule: {table: x, end: 2026-01-01}\ntasks: {a: {shell: ls}}", "apply only to schedules with cron or every"},
+		{"an end before the start", "dag: d\nschedule: {every: 1h, start: 2026-02-01, end: 2026-01-01}\ntasks: {a: {shell: ls}}", "ends before it starts"},
+		{"two documents", task("{shell: ls}\n---\ndag: e"), "a second YAML document"},
+		{"a variable twice", task("{shell: ls, env: {A: x, A: y}}"), "A is given twice"},
+		{"variables of a job", task("{job: f.yaml, env: {A: x}}"), "no process of its own"},
+		{"parameters of a wait", task("{wait: {for: 1s}, parameters: {a: x}}"), "do not apply to wait tasks"},
+		{"an unknown value in a wait", task("{wait: {file: 'in/${day}.csv'}}"), "${day} is not understood"},
+		{"too many days", task("{shell: ls, timeout: 213504d}"), "is not a duration"},
 		{"mapped over nothing", task("{shell: ls, map: 3}"), "map wants a list"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,12 +11,37 @@ import (
 // Times says when runs of a DAG are due.
 type Times struct {
 	Zone       *time.Location
-	rule       *calendar.Rule // nil: never
-	start, end time.Time      // zero: no bound
+	rule       rule      // nil: never
+	start, end time.Time // zero: no bound
+	timetable  Timetable
+	delta      time.Duration // of an Airflow schedule that is a timedelta; else 0
 }
+
+// A rule finds the instants at which runs are due. The zero time means that there is none.
+type rule interface {
+	Next(after time.Time) time.Time
+	Prev(before time.Time) time.Time
+}
+
+// A stride is due at a fixed distance from an anchor, whatever the clocks of a zone show.
+type stride struct {
+	anchor time.Time
+	step   time.Duration
+}
+
+func (s stride) Next(after time.Time) time.Time {
+	past := (after.UnixMicro() - s.anchor.UnixMicro()) % s.step.Microseconds()
+	if past < 0 {
+		past += s.step.Microseconds()
+	}
+	return time.UnixMicro(after.UnixMicro() - past).Add(s.step)
+}
+
+func (s stride) Prev(before time.Time) time.Time { return s.Next(before.Add(-1)).Add(-s.step) }
 
 // Times reads s.
 func (s *Schedule) Times() (t Times, err error) {
+	t.timetable = s.Timetable
 	if t.Zone, err = time.LoadLocation(s.Zone); err != nil || s.Zone == "Local" {
 		return t, fmt.Errorf("there is no time zone %q: write one such as Europe/Berlin or UTC", s.Zone)
 	}
@@ -34,7 +60,13 @@ func (s *Schedule) Times() (t Times, err error) {
 		if err != nil {
 			return t, err
 		}
-		t.rule = &rule
+		t.rule = rule
+		if s.Timetable != "" {
+			t.delta = rule.Every()
+		}
+		if t.delta > 0 && s.Catchup && !t.start.IsZero() {
+			t.rule = stride{t.start, t.delta}
+		}
 	}
 	return t, nil
 }
@@ -55,34 +87,129 @@ func (t *Times) Next(after time.Time) time.Time {
 	if t.rule == nil {
 		return time.Time{}
 	}
-	if !t.start.IsZero() && after.Before(t.start) {
-		after = t.start // the first interval begins there, or later
+	if !t.start.IsZero() {
+		if first := t.firstDue(); after.Before(first) {
+			after = first.Add(-time.Microsecond)
+		}
 	}
 	next := t.rule.Next(after)
-	if next.IsZero() || !t.end.IsZero() && next.After(t.end) {
+	if next.IsZero() || !t.end.IsZero() && t.bounded(next).After(t.end) {
 		return time.Time{}
 	}
 	return next
 }
 
-// FirstFrom returns the end of the first interval that begins at an instant or later.
-func (t *Times) FirstFrom(from time.Time) time.Time {
-	if t.rule == nil {
-		return time.Time{}
+// firstDue returns when the first run of a schedule with a start is due.
+func (t *Times) firstDue() time.Time {
+	if t.timetable == "" {
+		return t.rule.Next(t.start)
 	}
-	start := t.rule.Next(from.Add(-time.Microsecond))
-	if start.IsZero() {
-		return start
-	}
-	return t.rule.Next(start)
+	return t.firstFrom(t.start)
 }
 
-// LastBefore returns the end of the last interval that begins before an instant.
-func (t *Times) LastBefore(to time.Time) time.Time {
-	if t.rule == nil {
-		return time.Time{}
+// bounded returns the instant of a run that must not be after the end of the schedule.
+func (t *Times) bounded(due time.Time) time.Time {
+	if t.timetable == IntervalTimetable {
+		return t.rule.Prev(due)
+	}
+	return due
+}
+
+// firstFrom returns when the first run is due whose interval begins at an instant or later, or
+// whose logical date is there.
+func (t *Times) firstFrom(from time.Time) time.Time {
+	at := t.rule.Next(from.Add(-time.Microsecond))
+	if at.IsZero() || t.timetable == TriggerTimetable {
+		return at
+	}
+	return t.rule.Next(at)
+}
+
+// lastBefore is like firstFrom, for the last run before an instant.
+func (t *Times) lastBefore(to time.Time) time.Time {
+	if t.timetable == TriggerTimetable {
+		return t.rule.Prev(to)
 	}
 	return t.rule.Next(t.rule.Prev(to))
+}
+
+// ForBackfill returns the times of a backfill that has a run due at an instant. The start and the
+// end of the schedule do not bound a backfill, and Airflow counts a timedelta from its first day.
+func (t *Times) ForBackfill(due time.Time) Times {
+	b := *t
+	b.start, b.end = time.Time{}, time.Time{}
+	if b.delta > 0 {
+		b.rule = stride{due, b.delta}
+	}
+	return b
+}
+
+// Backfill returns when the first and the last run of the days from one to another are due. Both
+// may also be times. Runs that are not due yet are left out.
+func (t *Times) Backfill(fromText, toText string, now time.Time) (first, last time.Time, err error) {
+	if t.rule == nil {
+		return first, last, errors.New("a backfill needs a schedule that is based on time: use weir dag run --day instead")
+	}
+	from, err := Instant(fromText, t.dayZone())
+	if err != nil {
+		return first, last, err
+	}
+	to, err := Instant(toText, t.dayZone())
+	if err != nil {
+		return first, last, err
+	}
+	if len(toText) == len(time.DateOnly) {
+		to = to.AddDate(0, 0, 1)
+	} else if t.timetable != "" {
+		to = to.Add(time.Microsecond) // Airflow includes the last logical date
+	}
+	b := t.ForBackfill(from)
+	first, last = b.firstFrom(from), b.lastBefore(to)
+	if last.After(now) {
+		last = b.Last(now)
+	}
+	if first.IsZero() || first.After(last) {
+		return first, last, fmt.Errorf("no run of the days from %s to %s is due yet", fromText, toText)
+	}
+	return first, last, nil
+}
+
+// OfDay returns the interval of a manual run for a day, which may also be a time.
+func (t *Times) OfDay(day string) (start, end time.Time, err error) {
+	at, err := Instant(day, t.dayZone())
+	if t.timetable == TriggerTimetable {
+		return at.AddDate(0, 0, -1), at, err
+	}
+	return at, at.AddDate(0, 0, 1), err
+}
+
+// dayZone returns the zone in which users name the days of runs.
+func (t *Times) dayZone() *time.Location {
+	if t.timetable != "" {
+		return time.UTC
+	}
+	return t.Zone
+}
+
+// LastDue is like Last, but returns nothing after the end of the schedule.
+func (t *Times) LastDue(at time.Time) time.Time {
+	last := t.Last(at)
+	if last.IsZero() || t.end.IsZero() || !t.bounded(last).After(t.end) {
+		return last
+	}
+	if t.timetable == IntervalTimetable {
+		return t.rule.Next(t.Last(t.end))
+	}
+	return t.Last(t.end)
+}
+
+// Nearest returns the time at which a run is due that is closest to an instant.
+func (t *Times) Nearest(at time.Time) time.Time {
+	before, after := t.Last(at), t.Next(at)
+	if !after.IsZero() && after.Sub(at) < at.Sub(before) {
+		return after
+	}
+	return before
 }
 
 // Last returns when a run was due last at an instant, or at it.
@@ -96,7 +223,7 @@ func (t *Times) Last(at time.Time) time.Time {
 // First returns when a DAG is due first that is submitted at an instant.
 func (t *Times) First(submitted time.Time, catchup bool) time.Time {
 	if catchup && !t.start.IsZero() && t.start.Before(submitted) {
-		return t.Next(t.start)
+		return t.Next(time.Time{})
 	}
 	return t.Next(submitted)
 }

@@ -21,10 +21,19 @@ type Values struct {
 	Start, End time.Time // in the DAG's zone
 	Parameters map[string]string
 	Given      map[string]string // those of Parameters that came with the run: they are data, and name no secrets
+	Timetable  Timetable
 }
 
-// Day is the date on which the run's interval began.
-func (v *Values) Day() string { return v.Start.Format(time.DateOnly) }
+// Day is the date on which the run's interval began. With a Timetable it is Airflow's ds.
+func (v *Values) Day() string {
+	switch v.Timetable {
+	case TriggerTimetable:
+		return v.End.UTC().Format(time.DateOnly)
+	case IntervalTimetable:
+		return v.Start.UTC().Format(time.DateOnly)
+	}
+	return v.Start.Format(time.DateOnly)
+}
 
 // Expand returns text with values for what it names. A secret's name stays.
 func (v *Values) Expand(text string) string {

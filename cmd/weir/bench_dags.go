@@ -82,8 +82,8 @@ func benchDAGs(ctx context.Context, f *dagFigures) (err error) {
 			}
 		}
 	}
-	wait := schedule.DAG{Name: "wait", Tasks: []schedule.Task{{Name: "a", Wait: &schedule.Wait{For: 24 * time.Hour}}}}
-	five := schedule.DAG{Name: "five"}
+	wait := schedule.DAG{Name: "wait", MaxActive: f.Waiting, Tasks: []schedule.Task{{Name: "a", Wait: &schedule.Wait{For: 24 * time.Hour}}}}
+	five := schedule.DAG{Name: "five", MaxActive: f.Runs}
 	for i := range 5 {
 		t := schedule.Task{Name: fmt.Sprint("t", i), Process: &schedule.Process{Command: []string{"true"}}}
 		if i > 0 {

@@ -202,7 +202,8 @@ func (c *client) dagListCommand() *cobra.Command {
 }
 
 func (c *client) dagRunsCommand() *cobra.Command {
-	return &cobra.Command{
+	var limit int
+	cmd := &cobra.Command{
 		Use: "runs DAG [RUN]", Short: "List the runs of a DAG, or the tasks of one run", Args: cobra.RangeArgs(1, 2),
 		Long: `Lists the runs of a DAG, newest first. With RUN, it lists the tasks of that run. RUN is the id of a
 run, the day of its data interval, or the word last.`,
@@ -216,11 +217,12 @@ run, the day of its data interval, or the word last.`,
 				}
 				return c.print(r, func(w io.Writer) { printRun(w, &r) })
 			}
-			var all struct {
-				Runs []runView `json:"runs"`
-			}
-			if err := c.call(cmd.Context(), "GET", dagPath(args[0], "runs"), nil, &all); err != nil {
+			all, err := c.listRuns(cmd.Context(), args[0], limit)
+			if err != nil {
 				return err
+			}
+			if all.Next != "" {
+				fmt.Fprintf(cmd.ErrOrStderr(), "these are the newest %d runs: raise --limit to see older ones\n", len(all.Runs))
 			}
 			return c.print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "RUN\tDAY\tKIND\tSTATE\tTASKS\tTOOK\t")
@@ -230,10 +232,34 @@ run, the day of its data interval, or the word last.`,
 			})
 		},
 	}
+	cmd.Flags().IntVar(&limit, "limit", mostListed, "maximum number of runs to list")
+	return cmd
+}
+
+// listRuns returns the newest runs of a DAG, from as many requests as that takes.
+func (c *client) listRuns(ctx context.Context, dag string, limit int) (all runPage, err error) {
+	if limit < 1 {
+		return all, fmt.Errorf("--limit %d: want 1 or more", limit)
+	}
+	all.Runs = []runView{}
+	for {
+		var page runPage
+		query := url.Values{"limit": {fmt.Sprint(limit - len(all.Runs))}, "before": {all.Next}}
+		if err := c.call(ctx, "GET", dagPath(dag, "runs")+"?"+query.Encode(), nil, &page); err != nil {
+			return all, err
+		}
+		all.Runs, all.Next = append(all.Runs, page.Runs...), page.Next
+		if all.Next == "" || len(all.Runs) >= limit {
+			return all, nil
+		}
+	}
 }
 
 // counts says how many tasks are in which phase.
 func counts(r *runView) string {
+	if r.Queued {
+		return "queued for max_active_runs"
+	}
 	n := map[book.Phase]int{}
 	var order []book.Phase
 	for _, t := range r.Tasks {
@@ -289,7 +315,8 @@ func (c *client) dagRunCommand() *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
-		Long: `Starts a run now and prints its id. Arguments after -- override the DAG's parameters for this run.`,
+		Long: `Starts a run and prints its id. The run is queued while the DAG has max_active_runs active runs.
+Arguments after -- override the DAG's parameters for this run.`,
 		Example: `  weir dag run nightly --wait
   weir dag run nightly --day 2026-01-31 -- region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -309,7 +336,7 @@ func (c *client) dagRunCommand() *cobra.Command {
 			return c.print(made, func(w io.Writer) { fmt.Fprintln(w, made.Run) })
 		},
 	}
-	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, such as 2026-01-31 (default: now)")
+	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the run has ended, and fail unless it succeeded")
 	return cmd
 }
@@ -396,36 +423,6 @@ dag pause instead.`,
 			return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0]), nil, new(struct{})), "%s is removed", args[0])
 		},
 	}
-}
-
-func (c *client) dagBackfillCommand() *cobra.Command {
-	var q newBackfill
-	var stop bool
-	cmd := &cobra.Command{
-		Use: "backfill DAG --from DAY --to DAY", Short: "Create the missing runs of past intervals", Args: cobra.ExactArgs(1),
-		Long: `Creates one run for each data interval between two days that has none yet, oldest first.
-
-Without --from and --to, the command changes the backfill in progress: --pause pauses it, --stop
-ends it, and no flag resumes it. Runs that have already started continue.`,
-		Example: `  weir dag backfill nightly --from 2026-01-01 --to 2026-01-31 --at-once 4
-  weir dag backfill nightly --stop`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if stop {
-				return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0], "backfill"), nil, new(struct{})), "the backfill of %s is stopped", args[0])
-			}
-			if q.To = cmp.Or(q.To, q.From); !cmd.Flags().Changed("at-once") && q.From == "" {
-				q.AtOnce = 0
-			}
-			return c.done(c.put(cmd.Context(), "PUT", dagPath(args[0], "backfill"), q, new(struct{})), "the backfill of %s is under way: weir dag runs %s", args[0], args[0])
-		},
-	}
-	f := cmd.Flags()
-	f.StringVar(&q.From, "from", "", "first day to backfill")
-	f.StringVar(&q.To, "to", "", "last day to backfill (default: the day of --from)")
-	f.IntVar(&q.AtOnce, "at-once", 1, "maximum number of concurrent runs")
-	f.BoolVar(&q.Paused, "pause", false, "pause the backfill, so that it starts no more runs")
-	f.BoolVar(&stop, "stop", false, "end the backfill")
-	return cmd
 }
 
 func (c *client) dagLogsCommand() *cobra.Command {

@@ -55,6 +55,8 @@ func dagAnswer(f func(*http.Request) (any, error)) http.HandlerFunc {
 			code := http.StatusBadRequest
 			if errors.As(err, new(noSuch)) {
 				code = http.StatusNotFound
+			} else if errors.As(err, new(historyError)) {
+				code = http.StatusInternalServerError
 			}
 			rest.Refuse(w, code, err)
 			return
@@ -91,16 +93,17 @@ type taskShape struct {
 
 // runView is a run as REST tells it.
 type runView struct {
-	DAG   string     `json:"dag"`
-	ID    string     `json:"run"`
-	Kind  book.Kind  `json:"kind"`
-	Phase book.Phase `json:"phase"`
-	Day   string     `json:"day"`
-	Start time.Time  `json:"interval_start"`
-	End   time.Time  `json:"interval_end"`
-	Began time.Time  `json:"began"`
-	Ended time.Time  `json:"ended,omitzero"`
-	Tasks []taskView `json:"tasks"`
+	DAG    string     `json:"dag"`
+	ID     string     `json:"run"`
+	Kind   book.Kind  `json:"kind"`
+	Phase  book.Phase `json:"phase"`
+	Day    string     `json:"day"`
+	Start  time.Time  `json:"interval_start"`
+	End    time.Time  `json:"interval_end"`
+	Began  time.Time  `json:"began"`
+	Ended  time.Time  `json:"ended,omitzero"`
+	Queued bool       `json:"queued,omitempty"` // it waits for max_active_runs
+	Tasks  []taskView `json:"tasks"`
 }
 
 type taskView struct {
@@ -159,35 +162,33 @@ func says(s *schedule.Schedule) string {
 	return "when asked"
 }
 
-func viewDAG(s *book.State, name string, d *book.DAG, runs, grid int) dagView {
+func viewDAG(s *book.State, name string, d *book.DAG) dagView {
 	def := s.Definitions[d.Definition]
-	v := dagView{Name: name, Text: def.Description, Schedule: says(&def.Schedule), Next: at(d.Next), Paused: d.Paused, By: d.By, At: at(d.Submitted), Backfill: d.Backfill}
-	all := s.Of(name)
-	if grid > 0 {
-		v.Grid = gridOf(s, all[:min(len(all), grid)])
-		return v
-	}
-	for _, r := range all[:min(len(all), runs)] {
-		v.Runs = append(v.Runs, viewRun(s, r))
+	v := dagView{Name: name, Text: def.Description, Schedule: says(&def.Schedule), Next: at(d.Next), Paused: d.Paused, By: d.By, At: at(d.Submitted)}
+	if d.Backfill != nil {
+		fill := *d.Backfill // the state goes on changing its own
+		v.Backfill = &fill
 	}
 	return v
 }
 
-func viewRun(s *book.State, r *book.Run) runView {
+func (a dagAPI) viewRun(s *book.State, r *book.Run) runView {
 	values := dags.Values(s, r)
-	v := runView{DAG: r.DAG, ID: r.ID, Kind: r.Kind, Phase: r.Phase, Day: values.Day(), Start: values.Start, End: values.End, Began: at(r.Began), Ended: at(r.Ended)}
+	v := runView{DAG: r.DAG, ID: r.ID, Kind: r.Kind, Phase: r.Phase, Day: values.Day(), Start: values.Start, End: values.End, Began: at(r.Began), Ended: at(r.Ended), Queued: r.Queued}
 	for _, d := range s.Definitions[r.Definition].Tasks {
 		t := r.Tasks[d.Name]
 		v.Tasks = append(v.Tasks, viewTask(d.Name, 0, t))
 		if t.Phase == book.Ready {
-			v.Tasks[len(v.Tasks)-1].Reason = dags.Past(s, r, &d)
+			v.Tasks[len(v.Tasks)-1].Reason = a.c.Schedules().Waits(s, r, &d)
 		}
 		v.Tasks[len(v.Tasks)-1].After = d.After
 		for i, x := range t.Items {
 			v.Tasks = append(v.Tasks, viewTask(d.Name, i+1, x))
 		}
 		if t.Phase == book.Running && d.Job != nil {
-			v.Tasks[len(v.Tasks)-1].mark = dags.Key(book.Of{Run: r.Key(), Task: d.Name, Try: t.Try}, t.Again)
+			of := r.Of(d.Name)
+			of.Try = t.Try
+			v.Tasks[len(v.Tasks)-1].mark = dags.Key(of, t.Again)
 		}
 	}
 	return v
@@ -198,8 +199,11 @@ func (a dagAPI) held(runs ...runView) {
 	for _, r := range runs {
 		for i := range r.Tasks {
 			t := &r.Tasks[i]
+			if t.mark == "" {
+				continue
+			}
 			for _, j := range a.c.Jobs.Jobs() {
-				if t.mark != "" && j.Mark == t.mark && j.Phase == fsm.Restarting {
+				if j.Mark == t.mark && j.Phase == fsm.Restarting {
 					t.Reason = "its job restarts: " + j.Reason
 				}
 			}
@@ -225,11 +229,28 @@ func (a dagAPI) list(r *http.Request) (any, error) {
 		return nil, err
 	}
 	all := []dagView{}
+	var archived []int // of all, those whose grid may reach into the history
 	a.c.Book().Look(func(s *book.State) {
-		for _, name := range s.Names() {
-			all = append(all, viewDAG(s, name, s.DAGs[name], 1, grid))
+		for i, name := range s.Names() {
+			v, runs := viewDAG(s, name, s.DAGs[name]), s.Of(name)
+			for _, run := range runs[:min(len(runs), grid)] {
+				v.Grid = append(v.Grid, viewGrid(s, run))
+			}
+			if grid == 0 && len(runs) > 0 {
+				v.Runs = []runView{a.viewRun(s, runs[0])}
+			}
+			if grid > 0 && s.DAGs[name].Archived && len(s.DAGs)*grid <= mostGrids {
+				archived = append(archived, i)
+			}
+			all = append(all, v)
 		}
 	})
+	for _, i := range archived {
+		all[i].Grid, _, err = viewRuns(r.Context(), runHistory(a), all[i].Name, "", grid, viewGrid)
+		if err != nil && !errors.As(err, new(noSuch)) {
+			return nil, err
+		}
+	}
 	return map[string]any{"dags": all}, nil
 }
 
@@ -241,13 +262,20 @@ func (a dagAPI) show(r *http.Request) (any, error) {
 		return nil, err
 	}
 	err = a.look(name, func(s *book.State, d *book.DAG) error {
-		v = viewDAG(s, name, d, 20, grid)
+		v = viewDAG(s, name, d)
 		for _, t := range s.Definitions[d.Definition].Tasks {
 			v.Tasks = append(v.Tasks, taskShape{t.Name, t.After, t.Does()})
 		}
 		v.Params = s.Definitions[d.Definition].Parameters
 		return nil
 	})
+	switch {
+	case err != nil:
+	case grid > 0:
+		v.Grid, _, err = viewRuns(r.Context(), runHistory(a), name, "", grid, viewGrid)
+	default:
+		v.Runs, _, err = viewRuns(r.Context(), runHistory(a), name, "", 20, a.viewRun)
+	}
 	return v, err
 }
 
@@ -267,6 +295,9 @@ func decode(r *http.Request, v any) error {
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
 		return fmt.Errorf("the request cannot be read: %w", err)
+	}
+	if d.More() {
+		return errors.New("the request goes on after its JSON object: send one object")
 	}
 	return nil
 }
@@ -310,16 +341,20 @@ func (a dagAPI) remove(r *http.Request) (any, error) {
 }
 
 func (a dagAPI) runs(r *http.Request) (any, error) {
-	all := []runView{}
-	name := r.PathValue("dag")
-	err := a.look(name, func(s *book.State, _ *book.DAG) error {
-		for _, run := range s.Of(name) {
-			all = append(all, viewRun(s, run))
-		}
-		return nil
-	})
-	a.held(all...)
-	return map[string]any{"runs": all}, err
+	limit, err := queryNumber(r, "limit")
+	if err != nil {
+		return nil, err
+	}
+	var page runPage
+	page.Runs, page.Next, err = viewRuns(r.Context(), runHistory(a), r.PathValue("dag"), r.URL.Query().Get("before"), min(cmp.Or(limit, mostListed), mostListed), a.viewRun)
+	a.held(page.Runs...)
+	return page, err
+}
+
+// runPage is a part of the runs of a DAG, the newest first.
+type runPage struct {
+	Runs []runView `json:"runs"`
+	Next string    `json:"next,omitempty"` // what ?before takes to list the older ones
 }
 
 // newRun asks for a run.
@@ -359,51 +394,24 @@ func (a dagAPI) begin(dag string, q newRun) (*book.Begin, error) {
 		}
 		start, end := time.Now(), time.Now()
 		if q.Day != "" {
-			if start, err = schedule.Instant(q.Day, times.Zone); err != nil {
+			if start, end, err = times.OfDay(q.Day); err != nil {
 				return err
 			}
-			end = start.AddDate(0, 0, 1)
 		}
 		b.Start, b.End = start.UnixMicro(), end.UnixMicro()
 		return nil
 	})
 }
 
-// find returns the run that a request names: by its ID, by the day of its interval, or the last.
+// find shows the run that a request names: by its ID, by its day, or the last.
 func (a dagAPI) find(r *http.Request, f func(*book.State, *book.Run) error) error {
-	name, id := r.PathValue("dag"), r.PathValue("run")
-	return a.look(name, func(s *book.State, _ *book.DAG) error {
-		all := s.Of(name)
-		var of, begin []*book.Run
-		for _, run := range all {
-			v := dags.Values(s, run)
-			if run.ID == id || id == "last" {
-				return f(s, run)
-			}
-			if v.Day() == id {
-				of = append(of, run)
-			}
-			if strings.HasPrefix(run.ID, id) {
-				begin = append(begin, run)
-			}
-		}
-		if len(of) == 0 {
-			of = begin
-		}
-		switch len(of) {
-		case 0:
-			return noSuch{fmt.Errorf("%s has no run %q: weir dag runs %s shows its runs", name, id, name)}
-		case 1:
-			return f(s, of[0])
-		}
-		return fmt.Errorf("%q may be run %s or %s of %s: name one", id, of[0].ID, of[1].ID, name)
-	})
+	return runHistory(a).find(r, func(s *book.State, run *book.Run, _ *book.Restore) error { return f(s, run) })
 }
 
 func (a dagAPI) oneRun(r *http.Request) (_ any, err error) {
 	var run runView
 	err = a.find(r, func(s *book.State, of *book.Run) error {
-		run = viewRun(s, of)
+		run = a.viewRun(s, of)
 		return nil
 	})
 	a.held(run)
@@ -418,8 +426,9 @@ func (a dagAPI) clear(r *http.Request) (any, error) {
 		return nil, err
 	}
 	c := &book.Clear{Tasks: q.Tasks}
-	err := a.find(r, func(_ *book.State, run *book.Run) error {
-		if c.Run = run.Key(); len(c.Tasks) == 0 { // those that went wrong
+	err := runHistory(a).find(r, func(_ *book.State, run *book.Run, restore *book.Restore) error {
+		c.Run, c.Restore = run.Key(), restore
+		if len(c.Tasks) == 0 { // those that went wrong
 			for name, t := range run.Tasks {
 				if t.Phase == book.Failed || t.Phase == book.Cancelled {
 					c.Tasks = append(c.Tasks, name)
@@ -441,6 +450,9 @@ func (a dagAPI) clear(r *http.Request) (any, error) {
 func (a dagAPI) cancel(r *http.Request) (any, error) {
 	var key string
 	if err := a.find(r, func(_ *book.State, run *book.Run) error {
+		if run.Phase.Over() {
+			return fmt.Errorf("run %s of %s is over: %s", run.ID, run.DAG, run.Phase)
+		}
 		key = run.Key()
 		return nil
 	}); err != nil {
@@ -452,30 +464,7 @@ func (a dagAPI) cancel(r *http.Request) (any, error) {
 // log answers with what a try of a task printed. The header Weir-After is what ?after takes to
 // go on there, Weir-Over says that no more comes.
 func (a dagAPI) log(w http.ResponseWriter, r *http.Request) {
-	of, over := book.Of{Task: r.PathValue("task")}, false
-	number := func(name string) int {
-		n, err := strconv.Atoi(r.URL.Query().Get(name))
-		if err != nil {
-			return 0
-		}
-		return n
-	}
-	of.Item, of.Try = number("item"), number("try")
-	err := a.find(r, func(_ *book.State, run *book.Run) error {
-		t := run.Tasks[of.Task]
-		if t != nil && of.Item > 0 && of.Item <= len(t.Items) {
-			t = t.Items[of.Item-1]
-		}
-		if t == nil {
-			return noSuch{fmt.Errorf("run %s has no task %s", run.ID, of.Task)}
-		}
-		if len(t.Items) > 0 {
-			return fmt.Errorf("%s ran for %d elements: say which with --item", of.Task, len(t.Items))
-		}
-		of.Run, of.Try = run.Key(), cmp.Or(of.Try, tryOf(t))
-		over = t.Phase.Over() || of.Try < t.Try
-		return nil
-	})
+	of, over, err := a.logged(r)
 	if err != nil {
 		dagAnswer(func(*http.Request) (any, error) { return nil, err })(w, r)
 		return
@@ -492,63 +481,34 @@ func (a dagAPI) log(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, text.String())
 }
 
-// newBackfill asks for the runs of intervals that have none.
-type newBackfill struct {
-	From   string `json:"from"`
-	To     string `json:"to"` // the last day
-	AtOnce int    `json:"at_once,omitempty"`
-	Paused bool   `json:"paused,omitempty"`
-}
-
-func (a dagAPI) backfill(r *http.Request) (any, error) {
-	var q newBackfill
-	if err := decode(r, &q); err != nil {
-		return nil, err
+// logged returns the try whose log a request asks for, and whether that has ended.
+func (a dagAPI) logged(r *http.Request) (of book.Of, over bool, err error) {
+	item, wrongItem := queryNumber(r, "item")
+	try, wrongTry := queryNumber(r, "try")
+	if err := errors.Join(wrongItem, wrongTry); err != nil {
+		return of, false, err
 	}
-	c := &book.Fill{DAG: r.PathValue("dag")}
-	err := a.look(c.DAG, func(s *book.State, d *book.DAG) error {
-		if q.From == "" && d.Backfill != nil { // the one that is there
-			fill := *d.Backfill
-			fill.Paused, fill.AtOnce = q.Paused, cmp.Or(q.AtOnce, fill.AtOnce)
-			c.Fill = &fill
-			return nil
+	err = a.find(r, func(_ *book.State, run *book.Run) error {
+		of = run.Of(r.PathValue("task"))
+		t := run.Tasks[of.Task]
+		switch {
+		case t == nil:
+			return noSuch{fmt.Errorf("run %s has no task %s", run.ID, of.Task)}
+		case item > 0 && item <= len(t.Items):
+			t = t.Items[item-1]
+		case len(t.Items) > 0:
+			return fmt.Errorf("%s ran for %d elements: say which with --item", of.Task, len(t.Items))
+		case item > 0 && t.Phase.Over():
+			return noSuch{fmt.Errorf("%s did not run for an element %d: leave out --item", of.Task, item)}
 		}
-		times, err := s.Definitions[d.Definition].Schedule.Times()
-		if err != nil {
-			return err
+		if t.Phase.Over() && try > t.Try {
+			return noSuch{fmt.Errorf("%s has no try %d: it was tried %d times", of.Task, try, t.Try)}
 		}
-		from, err := schedule.Instant(q.From, times.Zone)
-		if err != nil {
-			return err
-		}
-		to, err := schedule.Instant(q.To, times.Zone)
-		if err != nil {
-			return err
-		}
-		if len(q.To) == len(time.DateOnly) {
-			to = to.AddDate(0, 0, 1)
-		}
-		first, last := times.FirstFrom(from), times.LastBefore(to)
-		if now := time.Now(); last.After(now) {
-			last = times.Last(now)
-		}
-		if first.IsZero() || first.After(last) {
-			return fmt.Errorf("%s has no interval that begins between %s and %s and is over", c.DAG, q.From, q.To)
-		}
-		if d.Backfill != nil {
-			return fmt.Errorf("a backfill of %s is under way, at %s: wait for it, or end it with weir dag backfill %s --stop", c.DAG, book.RunOf(d.Backfill.Next), c.DAG)
-		}
-		c.Fill = &book.Backfill{Next: first.UnixMicro(), To: last.UnixMicro() + 1, AtOnce: max(1, q.AtOnce), Paused: q.Paused}
+		of.Item, of.Try = item, cmp.Or(try, tryOf(t))
+		over = t.Phase.Over() || of.Try < t.Try
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return a.do(book.Command{Backfill: c})
-}
-
-func (a dagAPI) noBackfill(r *http.Request) (any, error) {
-	return a.do(book.Command{Backfill: &book.Fill{DAG: r.PathValue("dag")}})
+	return of, over, err
 }
 
 func (a dagAPI) pools(*http.Request) (any, error) {

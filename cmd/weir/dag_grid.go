@@ -23,6 +23,9 @@ type gridTask struct {
 // mostGrid is how many runs of each DAG a grid may have.
 const mostGrid = 100
 
+// mostGrids is how many runs the grids of all DAGs may have together. Beyond it, they show no archived runs.
+const mostGrids = 20_000
+
 // gridRuns returns how many runs of each DAG a request wants in a grid; 0: it wants none.
 func gridRuns(r *http.Request) (int, error) {
 	text := r.URL.Query().Get("grid")
@@ -36,13 +39,10 @@ func gridRuns(r *http.Request) (int, error) {
 	return n, nil
 }
 
-func gridOf(s *book.State, runs []*book.Run) (all []gridRun) {
-	for _, r := range runs {
-		v := gridRun{ID: r.ID, Phase: r.Phase}
-		for _, t := range s.Definitions[r.Definition].Tasks {
-			v.Tasks = append(v.Tasks, gridTask{t.Name, r.Tasks[t.Name].Phase})
-		}
-		all = append(all, v)
+func viewGrid(s *book.State, r *book.Run) gridRun {
+	v := gridRun{ID: r.ID, Phase: r.Phase}
+	for _, t := range s.Definitions[r.Definition].Tasks {
+		v.Tasks = append(v.Tasks, gridTask{t.Name, r.Tasks[t.Name].Phase})
 	}
-	return all
+	return v
 }

@@ -56,7 +56,8 @@ func explainDAG(to io.Writer, d *schedule.DAG, now time.Time) error {
 	fmt.Fprintf(to, "%s: %s\n", d.Name, says(&d.Schedule))
 	for at := times.Next(now); !at.IsZero() && at.Sub(now) < 10*366*24*time.Hour; at = times.Next(at) {
 		start, end := times.Interval(at)
-		fmt.Fprintf(to, "  due %s, day %s\n", end.Format("Mon 2006-01-02 15:04 MST"), start.Format(time.DateOnly))
+		run := schedule.Values{Start: start, End: end, Timetable: d.Schedule.Timetable}
+		fmt.Fprintf(to, "  due %s, day %s\n", end.Format("Mon 2006-01-02 15:04 MST"), run.Day())
 		if at.Sub(now) > 3*24*time.Hour || d.Schedule.When == "" {
 			break
 		}
@@ -116,7 +117,7 @@ No alerts are sent.`,
 		},
 	}
 	r.flags(cmd)
-	cmd.Flags().StringVar(&day, "day", "", "day of the run's data interval, such as 2026-01-31 (default: now)")
+	cmd.Flags().StringVar(&day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
 	cmd.Flags().StringVar(&lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
 	addSecrets(cmd.Flags(), &secrets)
 	cli.ByVariable(cmd, "secrets")
@@ -135,7 +136,8 @@ func testDAG(ctx context.Context, out io.Writer, c *local.Cluster, d *schedule.D
 			j.Pack = path
 		}
 	}
-	d.Alerts = schedule.Alerts{} // nobody is to be woken by a test
+	d.Alerts = schedule.Alerts{}                // nobody is to be woken by a test
+	d.Schedule.When, d.Schedule.After = "", nil // and no other run is to start beside it
 	if err := c.SubmitDAG(ctx, *d, "test"); err != nil {
 		return err
 	}
@@ -150,10 +152,14 @@ func testDAG(ctx context.Context, out io.Writer, c *local.Cluster, d *schedule.D
 	shown := map[book.Of]bool{}
 	for {
 		var run runView
-		c.Book().Look(func(s *book.State) { run = viewRun(s, s.Runs[book.Key(d.Name, id.(string))]) })
+		var of book.Of
+		c.Book().Look(func(s *book.State) {
+			r := s.Runs[book.Key(d.Name, id.(string))]
+			run, of = dagAPI{c}.viewRun(s, r), r.Of("")
+		})
 		for _, t := range run.Tasks {
 			for _, try := range t.Tries {
-				of := book.Of{Run: book.Key(d.Name, run.ID), Task: t.Name, Item: t.Item, Try: try.Try}
+				of.Task, of.Item, of.Try = t.Name, t.Item, try.Try
 				if shown[of] {
 					continue
 				}

@@ -39,6 +39,7 @@ type devOptions struct {
 	slots, parallelism, limit, keepJobs                                    int
 	metricsKeys                                                            bool
 	keepDropped                                                            cli.Span
+	keepRuns                                                               runRetention
 	interval, timeout, commitTimeout                                       time.Duration
 	stateBudget                                                            local.ByteSize
 	settings, params, older                                                []string
@@ -83,6 +84,7 @@ code.`,
 	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
 	addMetricsKeys(f, &o.metricsKeys)
+	o.keepRuns.flags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	o.stateBudget = local.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
@@ -280,7 +282,8 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 	}
 	d.cluster, err = local.Start(ctx, local.Options{
 		CheckpointInterval: d.opts.interval, Held: held,
-		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped), Secret: keys.Secret(),
+		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped),
+		KeepRuns: time.Duration(d.opts.keepRuns.age), KeepRunBytes: int64(d.opts.keepRuns.bytes), Secret: keys.Secret(),
 		StateBudget: int64(d.opts.stateBudget), Settings: d.settings, Secrets: secrets, Log: log,
 	})
 	return err

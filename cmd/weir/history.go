@@ -61,6 +61,15 @@ func serveHistory(c *local.Cluster) http.HandlerFunc {
 		slices.Sort(wrong)
 		events = append(events, history.Jobs(c.Jobs.Jobs())...)
 		c.Book().Look(func(s *book.State) { events = append(events, history.Runs(s)...) })
+		var since time.Time // older events would not be shown
+		if newest := history.Newest(slices.Clone(events), r.FormValue("of"), limit); len(newest) == limit {
+			since = newest[limit-1].At
+		}
+		archived, err := runHistory{c}.events(ctx, r.FormValue("of"), since, limit)
+		if err != nil {
+			wrong = append(wrong, fmt.Sprintf("older DAG runs could not be read: %v", err))
+		}
+		events = append(events, archived...)
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(happened{append([]history.Event{}, history.Newest(events, r.FormValue("of"), limit)...), wrong})
 	}

@@ -31,6 +31,7 @@ type managerOptions struct {
 	keepJobs                                                 int
 	metricsKeys                                              bool
 	keepDropped                                              cli.Span
+	keepRuns                                                 runRetention
 	lease                                                    time.Duration
 	stayPut                                                  bool
 	join, settings, signers                                  []string
@@ -65,6 +66,7 @@ secret that weir ca creates.`,
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error (default: DIR/weir.log)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
+	o.keepRuns.flags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	f.DurationVar(&o.lease, "lease", 8*time.Second, "heartbeat timeout after which the jobs of a silent task manager restart elsewhere; at least 2s")
 	f.BoolVar(&o.stayPut, "stay-put", false, "do not rebalance running jobs onto task managers that join")
@@ -199,7 +201,8 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	var jm *local.JobManager
 	jm, err = local.StartJobManager(ctx, local.JobManagerOptions{
 		Options: local.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
-			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, Secrets: secrets},
+			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped),
+			KeepRuns: time.Duration(o.keepRuns.age), KeepRunBytes: int64(o.keepRuns.bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys,
 		API: func(c *local.Cluster) http.Handler {
 			return apiOf(c, jm, keys, filepath.Join(o.dir, "packs"), m.log, o.metricsKeys)

@@ -20,7 +20,7 @@ var taskSQLParameters = []entry{
 
 var taskEnvironment = []entry{
 	{"WEIR_DAG WEIR_RUN WEIR_TASK", "the name of the DAG, the id of the run and the name of the task."},
-	{"WEIR_RUN_DAY", "the date on which the run's data interval starts, such as `2026-01-31`."},
+	{"WEIR_RUN_DAY", "the date on which the run's data interval starts, such as `2026-01-31`. For an Airflow file, it is `ds`."},
 	{"WEIR_RUN_START WEIR_RUN_END", "the start and the end of the data interval, in RFC 3339 with the offset of the DAG's time zone."},
 	{"WEIR_RUN_ZONE", "the DAG's time zone, such as `Europe/Berlin`."},
 	{"WEIR_PARAMETERS", "the DAG's parameters with the values of this run, as a JSON object."},

@@ -36,7 +36,7 @@ func TestNightly(t *testing.T) {
 		t.Fatalf("%d DAGs", len(dags))
 	}
 	dag := dags[0]
-	if want := (schedule.Schedule{When: "0 2 * * *", Start: "2024-01-01T00:00:00+00:00"}); dag.Schedule != want || dag.Name != "nightly_pipeline" || dag.MaxActive != 1 {
+	if want := (schedule.Schedule{When: "0 2 * * *", Start: "2024-01-01T00:00:00+00:00", Timetable: schedule.TriggerTimetable}); dag.Schedule != want || dag.Name != "nightly_pipeline" || dag.MaxActive != 1 {
 		t.Errorf("got %s %+v, %d at a time", dag.Name, dag.Schedule, dag.MaxActive)
 	}
 	if len(dag.Alerts.Failure) != 1 || dag.Alerts.Failure[0] != "ops" {
@@ -69,7 +69,7 @@ func TestNightly(t *testing.T) {
 // Decorators, groups, mapping, branches and a module of the user's own.
 func TestTaskflow(t *testing.T) {
 	dag := mustDescribe(t, "taskflow.py", false)[0]
-	if want := (schedule.Schedule{When: "@hourly", Zone: "Europe/Berlin", Start: "2021-01-01T00:00:00+01:00", Catchup: true}); dag.Schedule != want {
+	if want := (schedule.Schedule{When: "@hourly", Zone: "Europe/Berlin", Start: "2021-01-01T00:00:00+01:00", Catchup: true, Timetable: schedule.TriggerTimetable}); dag.Schedule != want {
 		t.Errorf("got %+v", dag.Schedule)
 	}
 	if got := dag.Tasks[0].Process.Env["SECRET_AIRFLOW_VAR_GREETING"]; got != "secret:AIRFLOW_VAR_GREETING?" {

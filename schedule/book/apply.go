@@ -25,19 +25,21 @@ type Entry struct {
 
 // A Command has one field set.
 type Command struct {
-	Submit   *Submit `json:"submit,omitempty"`
-	Remove   *Remove `json:"remove,omitempty"`
-	Pause    *Pause  `json:"pause,omitempty"`
-	Pool     *Pool   `json:"pool,omitempty"`
-	Begin    *Begin  `json:"begin,omitempty"`
-	Pass     *Pass   `json:"pass,omitempty"`
-	Backfill *Fill   `json:"backfill,omitempty"`
-	Start    *Start  `json:"start,omitempty"`
-	End      *End    `json:"end,omitempty"`
-	Clear    *Clear  `json:"clear,omitempty"`
-	Cancel   *Cancel `json:"cancel,omitempty"`
-	Late     *Late   `json:"late,omitempty"`
-	Told     *Told   `json:"told,omitempty"`
+	Submit   *Submit   `json:"submit,omitempty"`
+	Remove   *Remove   `json:"remove,omitempty"`
+	Pause    *Pause    `json:"pause,omitempty"`
+	Pool     *Pool     `json:"pool,omitempty"`
+	Begin    *Begin    `json:"begin,omitempty"`
+	Pass     *Pass     `json:"pass,omitempty"`
+	Backfill *Fill     `json:"backfill,omitempty"`
+	Start    *Start    `json:"start,omitempty"`
+	End      *End      `json:"end,omitempty"`
+	Clear    *Clear    `json:"clear,omitempty"`
+	Cancel   *Cancel   `json:"cancel,omitempty"`
+	Late     *Late     `json:"late,omitempty"`
+	Told     *Told     `json:"told,omitempty"`
+	Upgrade  *Upgrade  `json:"upgrade,omitempty"`
+	Archived *Archived `json:"archived,omitempty"`
 }
 
 // The commands.
@@ -64,7 +66,7 @@ type (
 		Places int    `json:"places"`
 	}
 	// Begin begins a run. One that is there already refuses it, and so does a scheduled one
-	// that is not what is due next.
+	// that is not what is due next. A backfill that reruns replaces a run that has ended.
 	Begin struct {
 		DAG        string            `json:"dag"`
 		ID         string            `json:"run,omitempty"` // "": the next of those that people begin
@@ -88,10 +90,11 @@ type (
 	}
 	// Of names a try of a task.
 	Of struct {
-		Run  string `json:"run"` // Key
-		Task string `json:"task"`
-		Item int    `json:"item,omitempty"` // from 1; 0: it is not mapped
-		Try  int    `json:"try"`
+		Run      string `json:"run"`                // Key
+		Instance int64  `json:"instance,omitempty"` // of the run; 0: any
+		Task     string `json:"task"`
+		Item     int    `json:"item,omitempty"` // from 1; 0: it is not mapped
+		Try      int    `json:"try"`
 	}
 	// Start says that a try begins, before it does.
 	Start struct {
@@ -111,8 +114,9 @@ type (
 	// Clear lets tasks and all behind them run again. A run that was over takes the definition
 	// that its DAG has by now.
 	Clear struct {
-		Run   string   `json:"run"`
-		Tasks []string `json:"tasks"`
+		Run     string   `json:"run"`
+		Tasks   []string `json:"tasks"`
+		Restore *Restore `json:"restore,omitempty"` // for a run that is archived
 	}
 	// Cancel ends a run.
 	Cancel struct {
@@ -237,6 +241,11 @@ func (s *State) do(c Command, at int64) (any, error) {
 	case c.Told != nil:
 		s.News = slices.DeleteFunc(s.News, func(n News) bool { return n.ID == c.Told.ID })
 		return nil, nil
+	case c.Upgrade != nil:
+		s.upgrade(c.Upgrade)
+		return nil, nil
+	case c.Archived != nil:
+		return nil, s.archived(c.Archived)
 	}
 	return nil, errUnknown
 }
@@ -273,13 +282,14 @@ func (s *State) submit(c *Submit, at int64) error {
 	s.Definitions[h] = &c.DAG
 	d := s.DAGs[c.DAG.Name]
 	if d == nil {
-		d = new(DAG)
+		d = &DAG{Instance: s.newInstance(at)}
 		s.DAGs[c.DAG.Name] = d
 	}
 	if d.Definition != h {
 		d.Submitted = at
 	}
 	d.Definition, d.By, d.Next = h, c.By, c.Next
+	s.admit(c.DAG.Name)
 	s.sweep()
 	return nil
 }
@@ -322,6 +332,7 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	rerun := c.Kind == Backfills && d.Backfill != nil && d.Backfill.Rerun
 	switch {
 	case c.Kind == Scheduled && d.Next != c.End:
 		return nil, refuse("%s is not due at %s", c.DAG, RunOf(c.End))
@@ -338,7 +349,7 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 		d.Made++
 		c.ID = fmt.Sprintf("manual-%d", d.Made)
 	}
-	if s.Runs[Key(c.DAG, c.ID)] != nil {
+	if old := s.Runs[Key(c.DAG, c.ID)]; old != nil && !(rerun && old.Phase.Over()) {
 		return nil, refuse("there is a run %s of %s already: weir dag clear lets its tasks run again", c.ID, c.DAG)
 	}
 	if len(c.Seen) > 0 && d.Seen == nil {
@@ -349,7 +360,12 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 	for _, t := range s.Definitions[d.Definition].Tasks {
 		r.Tasks[t.Name] = &Task{Phase: Waiting}
 	}
+	if s.Upgraded() {
+		r.Instance, r.Queued = s.newInstance(at), true
+		d.record(r)
+	}
 	s.add(r)
+	s.admit(r.DAG)
 	s.settle(r, at)
 	return c.ID, nil
 }
@@ -359,6 +375,9 @@ func (s *State) try(of Of) (*Run, *Task, error) {
 	r, err := s.run(of.Run)
 	if err != nil {
 		return nil, nil, err
+	}
+	if of.Instance != 0 && of.Instance != r.Instance {
+		return nil, nil, refuse("run %s was replaced by another of that name", of.Run)
 	}
 	t := r.Tasks[of.Task]
 	if t != nil && of.Item > 0 && of.Item <= len(t.Items) {
@@ -412,7 +431,7 @@ func (s *State) ended(c *End, at int64) error {
 }
 
 func (s *State) clear(c *Clear, at int64) error {
-	r, err := s.run(c.Run)
+	r, err := s.toClear(c)
 	if err != nil {
 		return err
 	}
@@ -450,8 +469,10 @@ func (s *State) clear(c *Clear, at int64) error {
 		}
 	}
 	r.Definition, r.Tasks = now, tasks
+	r.Queued = r.Queued || s.Upgraded() && r.Phase.Over()
 	r.Phase, r.Ended, r.Late = Running, 0, true // who clears it knows
 	s.add(r)
+	s.admit(r.DAG)
 	s.settle(r, at)
 	return nil
 }
@@ -475,11 +496,11 @@ func (s *State) cancel(key string, at int64) error {
 	return nil
 }
 
-// Snapshot implements cluster.Applier: nothing while there is no DAG.
+// Snapshot implements cluster.Applier: nothing while there has never been a DAG.
 func (b *Book) Snapshot() ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.s.DAGs) == 0 && len(b.s.Pools) == 0 {
+	if len(b.s.DAGs) == 0 && len(b.s.Pools) == 0 && !b.s.Upgraded() {
 		return nil, nil
 	}
 	return json.Marshal(&b.s)
@@ -496,8 +517,8 @@ func (b *Book) Restore(raw []byte) error {
 	if err := json.Unmarshal(raw, &b.s); err != nil {
 		return fmt.Errorf("book: snapshot is damaged: %w", err)
 	}
-	if b.s.Version != 1 {
-		return fmt.Errorf("book: snapshot has version %d, this weir reads 1: use a newer weir", b.s.Version)
+	if b.s.Version < 1 || b.s.Version > Version {
+		return fmt.Errorf("book: snapshot has version %d, this weir reads up to %d: use a newer weir", b.s.Version, Version)
 	}
 	b.s.index()
 	return nil

@@ -197,6 +197,9 @@ func TestRandomRuns(t *testing.T) {
 			}
 			log = append(log, raw)
 		}
+		if seed%2 == 0 {
+			change(Command{Upgrade: &Upgrade{}})
+		}
 		change(Command{Submit: &Submit{DAG: d}})
 		change(Command{Begin: &Begin{DAG: "d", ID: "r", Kind: Manual}})
 		for steps := 0; ; steps++ {

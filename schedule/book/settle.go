@@ -28,7 +28,7 @@ func (s *State) settle(r *Run, at int64) {
 		case p == Waiting:
 			continue
 		case p == Ready && len(d.Map) > 0:
-			if err := t.spread(&d, r.Tasks); err != nil {
+			if err := t.spread(&d, r.Tasks, def.Airflow); err != nil {
 				t.Reason, p = err.Error(), Failed
 			} else if len(t.Items) == 0 {
 				t.Reason, p = "there is nothing to map over", Skipped
@@ -135,8 +135,9 @@ func descendants(def *schedule.DAG, of []string) map[string]bool {
 	return in
 }
 
-// spread gives a mapped task an item for each element.
-func (t *Task) spread(d *schedule.Task, tasks map[string]*Task) error {
+// spread gives a mapped task an item for each element. In Airflow, the items of a mapped task that
+// returned nothing are no elements of its result.
+func (t *Task) spread(d *schedule.Task, tasks map[string]*Task, airflow bool) error {
 	list := d.Map
 	var from string
 	if json.Unmarshal(list, &from) == nil {
@@ -148,6 +149,9 @@ func (t *Task) spread(d *schedule.Task, tasks map[string]*Task) error {
 	var elements []json.RawMessage
 	if err := json.Unmarshal(list, &elements); err != nil {
 		return fmt.Errorf("%s maps over the result of %s, which is no list: %.100s", d.Name, from, list)
+	}
+	if airflow && from != "" && len(tasks[from].Items) > 0 {
+		elements = slices.DeleteFunc(elements, func(e json.RawMessage) bool { return string(e) == "null" })
 	}
 	if len(elements) > mostItems {
 		return fmt.Errorf("%s maps over %d elements, the most are %d: let one process take several", d.Name, len(elements), mostItems)
@@ -201,23 +205,36 @@ func (t *Task) gather() {
 	}
 }
 
-// finish ends a run whose tasks are all over. It failed if a task did, unless one that waits
-// for failures succeeded behind it.
+// finish ends a run whose tasks are all over.
 func (s *State) finish(r *Run, def *schedule.DAG, at int64) {
+	if slices.ContainsFunc(def.Tasks, func(d schedule.Task) bool { return !r.Tasks[d.Name].Phase.Over() }) {
+		return
+	}
 	phase := Succeeded
 	for _, d := range def.Tasks {
-		t := r.Tasks[d.Name]
-		if !t.Phase.Over() {
-			return
-		}
-		if t.Phase == Cancelled {
+		if r.Tasks[d.Name].Phase == Cancelled {
 			phase = Cancelled
 		}
-		if t.Phase == Failed && phase != Cancelled && !handled(def, r, d.Name) {
+		if phase == Succeeded && s.failsRun(def, r, d.Name) {
 			phase = Failed
 		}
 	}
 	s.end(r, phase, at)
+}
+
+// failsRun reports whether the end of a task makes its run fail. Airflow looks only at the tasks
+// that have no downstream task. In other DAGs every task counts that could not start because of a
+// failure, and every failure that no task has handled.
+func (s *State) failsRun(def *schedule.DAG, r *Run, name string) bool {
+	switch phase := r.Tasks[name].Phase; {
+	case !phase.failed():
+		return false
+	case def.Airflow:
+		return !slices.ContainsFunc(def.Tasks, func(d schedule.Task) bool { return slices.Contains(d.After, name) })
+	case phase == UpstreamFailed:
+		return s.Upgraded()
+	}
+	return !handled(def, r, name)
 }
 
 func handled(def *schedule.DAG, r *Run, name string) bool {
@@ -226,18 +243,24 @@ func handled(def *schedule.DAG, r *Run, name string) bool {
 	})
 }
 
-// end ends a run and forgets the oldest.
+// end ends a run. Version 1 forgets the oldest runs, and later versions wait for Archived.
 func (s *State) end(r *Run, phase Phase, at int64) {
 	s.Ends++
-	r.Phase, r.Ended, r.Order = phase, at, s.Ends
+	r.Phase, r.Ended, r.Order, r.Queued = phase, at, s.Ends, false
 	delete(s.live, r.Key())
 	if d := s.DAGs[r.DAG]; d != nil {
 		d.Busy = max(d.Busy, at)
+		if phase == Succeeded && s.Upgraded() {
+			d.Succeeded = max(d.Succeeded, at)
+		}
 	}
 	s.tell(r, at)
-	s.prune(s.of[r.DAG], keptRuns)
-	if len(s.Runs)-len(s.live) > keptAll {
-		s.prune(s.Runs, keptAll)
+	s.admit(r.DAG)
+	if !s.Upgraded() {
+		s.prune(s.of[r.DAG], keptRuns)
+		if len(s.Runs)-len(s.live) > keptAll {
+			s.prune(s.Runs, keptAll)
+		}
 	}
 	s.sweep()
 }

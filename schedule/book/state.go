@@ -17,9 +17,10 @@ type State struct {
 	Definitions map[string]*schedule.DAG `json:"definitions"` // by hash, as long as a DAG or a run names it
 	Runs        map[string]*Run          `json:"runs"`        // by Key
 	Pools       map[string]int           `json:"pools,omitempty"`
-	Ends        int                      `json:"ends,omitempty"` // runs that ended, ever
-	News        []News                   `json:"news,omitempty"` // that people are to hear
-	Told        int                      `json:"told,omitempty"` // News that there were, ever
+	Ends        int                      `json:"ends,omitempty"`     // runs that ended, ever
+	News        []News                   `json:"news,omitempty"`     // that people are to hear
+	Told        int                      `json:"told,omitempty"`     // News that there were, ever
+	Instance    int64                    `json:"instance,omitempty"` // the newest that a DAG or a run was given
 
 	live map[string]*Run            // of Runs; what follows is found by them
 	of   map[string]map[string]*Run // by DAG
@@ -39,6 +40,11 @@ type DAG struct {
 	Backfill *Backfill        `json:"backfill,omitempty"`
 	// Incident is the run that failed first since one succeeded: people hear of it once.
 	Incident string `json:"incident,omitempty"`
+
+	Instance  int64     `json:"instance,omitempty"` // tells it from removed DAGs of the same name
+	Ran       Intervals `json:"ran_us,omitempty"`
+	Succeeded int64     `json:"succeeded_us,omitempty"` // when a run last succeeded
+	Archived  bool      `json:"archived,omitempty"`     // some of its runs have moved to the run history
 }
 
 // News are what people are to hear of a DAG.
@@ -68,6 +74,7 @@ type Backfill struct {
 	To     int64 `json:"to_us"`   // the last is due before
 	AtOnce int   `json:"at_once"`
 	Paused bool  `json:"paused,omitempty"`
+	Rerun  bool  `json:"rerun,omitempty"` // intervals that have run get a new run too
 }
 
 // Kind is why a run began.
@@ -95,7 +102,9 @@ type Run struct {
 	Ended      int64             `json:"ended_us,omitempty"`
 	Order      int               `json:"order,omitempty"` // the how manieth it was to end
 	Tasks      map[string]*Task  `json:"tasks"`
-	Late       bool              `json:"late,omitempty"` // people were told
+	Late       bool              `json:"late,omitempty"`     // people were told
+	Instance   int64             `json:"instance,omitempty"` // tells it from earlier runs of the same name
+	Queued     bool              `json:"queued,omitempty"`   // no task starts until max_active_runs allows it
 }
 
 // Phase is where a run or a task stands. The words are Airflow's, where it has them.
@@ -159,8 +168,8 @@ type Try struct {
 // What is remembered.
 const (
 	keptTries  = 10
-	keptRuns   = 100    // of one DAG that are over
-	keptAll    = 20_000 // of all DAGs
+	keptRuns   = 100    // of one DAG that are over, in version 1
+	keptAll    = 20_000 // of all DAGs, likewise
 	keptReason = 2 << 10
 	keptNews   = 1000
 	mostItems  = 1000
@@ -171,6 +180,9 @@ func Key(dag, run string) string { return dag + "/" + run }
 
 // Key names r among all.
 func (r *Run) Key() string { return Key(r.DAG, r.ID) }
+
+// Of names a task of r. The caller adds the item and the try.
+func (r *Run) Of(task string) Of { return Of{Run: r.Key(), Instance: r.Instance, Task: task} }
 
 // RunOf names the run of the interval that ends at a time in microseconds.
 func RunOf(end int64) string {
@@ -192,9 +204,11 @@ func newestFirst(a, b *Run) int {
 
 // Live returns the runs that are under way, the one that began first first.
 func (s *State) Live() []*Run {
-	return slices.SortedFunc(maps.Values(s.live), func(a, b *Run) int {
-		return cmp.Or(cmp.Compare(a.Began, b.Began), cmp.Compare(a.Key(), b.Key()))
-	})
+	return slices.SortedFunc(maps.Values(s.live), beganFirst)
+}
+
+func beganFirst(a, b *Run) int {
+	return cmp.Or(cmp.Compare(a.Began, b.Began), cmp.Compare(a.Instance, b.Instance), cmp.Compare(a.Key(), b.Key()))
 }
 
 // index finds the runs again.
@@ -237,11 +251,12 @@ func (s *State) Running(of Of) bool {
 	return err == nil && t.Phase == Running && t.Try == of.Try
 }
 
-// Results returns those of all tasks that ended before one, by name.
+// Results returns those of all tasks that ended before one, by name. A mapped task that failed
+// has the results of its items that succeeded, and null for the others.
 func (s *State) Results(r *Run, task string) json.RawMessage {
 	def, out := s.Definitions[r.Definition], map[string]json.RawMessage{}
 	for _, d := range def.Tasks {
-		if t := r.Tasks[d.Name]; d.Name != task && t.Phase == Succeeded {
+		if t := r.Tasks[d.Name]; d.Name != task && (t.Phase == Succeeded || t.Phase == Failed && len(t.Items) > 0) {
 			out[d.Name] = t.output()
 		}
 	}

@@ -80,6 +80,12 @@ func Parse(rule string, zone *time.Location) (Rule, error) {
 	return Rule{face: c, zone: zone, once: c.hours != 1<<24-1}, nil
 }
 
+// Every returns the interval of a rule such as "every 15m", and 0 for other rules.
+func (r Rule) Every() time.Duration {
+	seconds, _ := r.face.(every)
+	return time.Duration(seconds) * time.Second
+}
+
 // Next returns the first instant after the given one at which the rule is due, in its zone; the
 // zero time if there is none.
 func (r Rule) Next(after time.Time) time.Time {

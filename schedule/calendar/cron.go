@@ -98,7 +98,7 @@ func (f field) add(part string, set func(int)) bool {
 	if to < from {
 		to += size
 	}
-	for v := from; v <= to; v += step {
+	for v := from; v <= to; v += min(step, 2*size) { // a huge step must not overflow
 		set(f.low + (v-f.low)%size)
 	}
 	return true

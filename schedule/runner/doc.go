@@ -5,7 +5,7 @@
 // process is started again under its Key only on the node that the book names, which knows
 // whether it has it already.
 //
-// Concurrency: a Runner has one goroutine of its own, and its methods may be called from any.
+// Concurrency: a Runner has goroutines of its own, and its methods may be called from any.
 //
-// Durability: none but the book's.
+// Durability: none but that of the book and the archive, to which it moves ended runs.
 package runner

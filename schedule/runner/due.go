@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
+	"reflect"
 	"strings"
 	"time"
 
@@ -34,20 +36,55 @@ func micros(t time.Time) int64 {
 	return t.UnixMicro()
 }
 
-// room tells whether another run of a DAG may begin.
-func room(b *book.State, name string, def *schedule.DAG) bool {
-	live := 0
-	for _, run := range b.Of(name) {
-		if !run.Phase.Over() {
-			live++
+// NextDue returns when a DAG that is submitted now is due first; 0 means never. A submission that does
+// not change the schedule does not move it.
+func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time) int64 {
+	if old := b.DAGs[d.Name]; old != nil {
+		was := b.Definitions[old.Definition].Schedule
+		if reflect.DeepEqual(was, d.Schedule) {
+			return old.Next
+		}
+		// An Airflow file that an older version has read gains a timetable, whose times may differ a little.
+		if was.Timetable == "" && old.Next != 0 {
+			was.Timetable = d.Schedule.Timetable
+			if reflect.DeepEqual(was, d.Schedule) {
+				return micros(times.Next(times.Nearest(time.UnixMicro(old.Next)).Add(-time.Microsecond)))
+			}
 		}
 	}
-	return live < max(1, def.MaxActive)
+	return micros(times.First(now, d.Schedule.Catchup))
+}
+
+// room tells whether another run of a DAG may begin.
+func room(b *book.State, name string, def *schedule.DAG) bool {
+	return len(b.LiveOf(name)) < max(1, def.MaxActive)
+}
+
+// maxPassed bounds how many intervals one step passes over, so that it does not hold the state for long.
+const maxPassed = 10_000
+
+// notRun returns the first due time from end on whose interval has not run. The search stops at limit.
+func notRun(b *book.State, name string, times schedule.Times, end, limit int64) int64 {
+	for range maxPassed {
+		if end == 0 || end >= limit {
+			break
+		}
+		start, _ := times.Interval(time.UnixMicro(end))
+		if !b.HasRun(name, start.UnixMicro(), end) {
+			break
+		}
+		end = micros(times.Next(time.UnixMicro(end)))
+	}
+	return end
 }
 
 // due begins the run of an interval that has ended.
 func (s *step) due(b *book.State, name string, d *book.DAG) {
 	def, times := b.Definitions[d.Definition], s.r.timesOf(b, d.Definition)
+	if next := notRun(b, name, times, d.Next, math.MaxInt64); next != d.Next {
+		s.do = append(s.do, book.Command{Pass: &book.Pass{DAG: name, Due: d.Next, Next: next}})
+		return
+	}
 	end := time.UnixMicro(d.Next)
 	next := times.Next(end)
 	free := room(b, name, def)
@@ -58,7 +95,7 @@ func (s *step) due(b *book.State, name string, d *book.DAG) {
 	missed := !next.IsZero() && !next.After(s.now) && d.Next > d.Busy && !def.Schedule.Catchup
 	if missed || !free {
 		if missed {
-			next = times.Last(s.now)
+			next = times.LastDue(s.now)
 		}
 		s.r.opts.Log.Info("runs that were due are left out", "dag", name, "from", book.RunOf(d.Next), "to", next, "missed", missed)
 		s.do = append(s.do, book.Command{Pass: &book.Pass{DAG: name, Due: d.Next, Next: micros(next)}})
@@ -68,32 +105,34 @@ func (s *step) due(b *book.State, name string, d *book.DAG) {
 	s.do = append(s.do, book.Command{Begin: &book.Begin{DAG: name, ID: book.RunOf(d.Next), Kind: book.Scheduled, Start: start.UnixMicro(), End: d.Next, Next: micros(next)}})
 }
 
-// backfill begins the next runs of intervals that have none.
+// backfill begins the next run of a backfill.
 func (s *step) backfill(b *book.State, name string, d *book.DAG) {
-	live := 0
-	for _, run := range b.Of(name) {
-		if run.Kind == book.Backfills && !run.Phase.Over() {
+	fill, live := *d.Backfill, 0
+	for _, run := range b.LiveOf(name) {
+		if run.Kind == book.Backfills {
 			live++
 		}
+		if fill.Rerun && run.ID == book.RunOf(fill.Next) {
+			return // it is replaced when it has ended
+		}
 	}
-	if live >= max(1, d.Backfill.AtOnce) {
+	if live >= max(1, fill.AtOnce) {
 		return
 	}
-	times := s.r.timesOf(b, d.Definition)
-	end := time.UnixMicro(d.Backfill.Next)
-	start, _ := times.Interval(end)
-	next := times.Next(end)
-	if b.Runs[book.Key(name, book.RunOf(d.Backfill.Next))] == nil {
-		s.do = append(s.do, book.Command{Begin: &book.Begin{DAG: name, ID: book.RunOf(d.Backfill.Next), Kind: book.Backfills, Start: start.UnixMicro(), End: d.Backfill.Next, Next: micros(next)}})
-		return
+	end, scheduled := time.UnixMicro(fill.Next), s.r.timesOf(b, d.Definition)
+	times := scheduled.ForBackfill(end)
+	if !fill.Rerun {
+		fill.Next = notRun(b, name, times, fill.Next, fill.To)
 	}
-	fill := *d.Backfill // it has its run already
-	fill.Next = micros(next)
-	c := &book.Fill{DAG: name, Fill: &fill}
-	if fill.Next == 0 || fill.Next >= fill.To {
-		c.Fill = nil
+	switch {
+	case fill.Next == d.Backfill.Next:
+		start, _ := times.Interval(end)
+		s.do = append(s.do, book.Command{Begin: &book.Begin{DAG: name, ID: book.RunOf(fill.Next), Kind: book.Backfills, Start: start.UnixMicro(), End: fill.Next, Next: micros(times.Next(end))}})
+	case fill.Next == 0 || fill.Next >= fill.To:
+		s.do = append(s.do, book.Command{Backfill: &book.Fill{DAG: name}})
+	default:
+		s.do = append(s.do, book.Command{Backfill: &book.Fill{DAG: name, Fill: &fill}})
 	}
-	s.do = append(s.do, book.Command{Backfill: c})
 }
 
 // lookEvery is how often tables, files and the like are looked at.
@@ -132,6 +171,9 @@ func (s *step) news(b *book.State, name string, d *book.DAG, def *schedule.DAG) 
 		seen = map[string]int64{}
 	}
 	other := int64(0)
+	if upstream := b.DAGs[w.DAG]; upstream != nil {
+		other = upstream.Succeeded // its run may be archived
+	}
 	for _, run := range b.Of(w.DAG) {
 		if run.Phase == book.Succeeded {
 			other = max(other, run.Ended)

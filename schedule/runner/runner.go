@@ -13,24 +13,27 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// Options configures a Runner. All are required but Dead, May, Pass, Clock, Lease and Log.
+// Options configures a Runner. All are required but Dead, May, MayUpgrade, Pass, Clock, Lease and Log.
 type Options struct {
-	Book   *book.Book
-	Append func(entry []byte) (any, error)    // to the log, for the Book
-	Nodes  func() []Node                      // where processes can run now
-	Dead   func(node string) bool             // of one that is gone: nothing runs there, without waiting for Lease; nil: nobody knows
-	May    func(by string) error              // why nothing more runs for who submitted a DAG; nil: all may
-	Pass   func(by string, of book.Of) string // with which a try asks the cluster, as he may; "": it needs none
-	Tasks  Tasks
-	Jobs   Jobs
-	Look   Look
-	Tell   func(context.Context, book.News, schedule.Alerts) error // people
-	Lease  time.Duration                                           // after which a node that is gone has stopped its processes; 8s
-	Clock  clock.Clock                                             // the wall clock
-	Log    *slog.Logger                                            // discards
+	Book       *book.Book
+	Archive    *archive.Archive                   // takes the runs that leave the Book
+	MayUpgrade func() bool                        // every job manager knows book.Version; nil: they do
+	Append     func(entry []byte) (any, error)    // to the log, for the Book
+	Nodes      func() []Node                      // where processes can run now
+	Dead       func(node string) bool             // of one that is gone: nothing runs there, without waiting for Lease; nil: nobody knows
+	May        func(by string) error              // why nothing more runs for who submitted a DAG; nil: all may
+	Pass       func(by string, of book.Of) string // with which a try asks the cluster, as he may; "": it needs none
+	Tasks      Tasks
+	Jobs       Jobs
+	Look       Look
+	Tell       func(context.Context, book.News, schedule.Alerts) error // people
+	Lease      time.Duration                                           // after which a node that is gone has stopped its processes; 8s
+	Clock      clock.Clock                                             // the wall clock
+	Log        *slog.Logger                                            // discards
 
 	Signers []string // keys, one of which must have signed a DAG whose processes are to begin; none: any DAG runs
 }
@@ -100,7 +103,8 @@ type Runner struct {
 	gone  map[string]time.Duration // monotonic: when a node was missed first
 	busy  map[string]bool          // what is looked at, or told, beside the loop
 	times map[string]schedule.Times
-	said  map[string]string // the last reason of what cannot be read
+	said  map[string]string         // the last reason of what cannot be read
+	read  map[archive.Ref]*book.Run // see archivedRun
 }
 
 // A try is one that runs, as this job manager knows it.
@@ -116,9 +120,10 @@ func Start(o Options) *Runner {
 	o.Lease = cmp.Or(o.Lease, 8*time.Second)
 	o.Clock = cmp.Or(o.Clock, clock.Wall())
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	r := &Runner{opts: o, wake: make(chan struct{}, 1), since: o.Clock.Monotonic(), tries: map[string]*try{}, gone: map[string]time.Duration{}, busy: map[string]bool{}, times: map[string]schedule.Times{}, said: map[string]string{}}
+	r := &Runner{opts: o, wake: make(chan struct{}, 1), since: o.Clock.Monotonic(), tries: map[string]*try{}, gone: map[string]time.Duration{}, busy: map[string]bool{}, times: map[string]schedule.Times{}, said: map[string]string{}, read: map[archive.Ref]*book.Run{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.wg.Go(r.loop)
+	r.wg.Go(r.archiveLoop)
 	return r
 }
 
@@ -127,6 +132,9 @@ func (r *Runner) Close() {
 	r.cancel()
 	r.wg.Wait()
 }
+
+// Archive returns the history of the runs that have left the book.
+func (r *Runner) Archive() *archive.Archive { return r.opts.Archive }
 
 // Wake makes it look now.
 func (r *Runner) Wake() {
@@ -156,6 +164,10 @@ func (r *Runner) loop() {
 
 // step does what is to be done now, and returns when to look again.
 func (r *Runner) step(now time.Time) time.Duration {
+	if err := r.upgrade(nil); err != nil {
+		r.warnOnce("schedules wait for the log", "upgrade", err)
+		return time.Second
+	}
 	s := &step{r: r, now: now, next: longest, nodes: r.nodes()}
 	r.mu.Lock()
 	ends := r.ends
@@ -219,6 +231,9 @@ func (r *Runner) Do(c book.Command) (any, error) {
 
 // DoAll is Do for several commands at once. The error is the first refusal; the others are done.
 func (r *Runner) DoAll(all []book.Command) (book.Answer, error) {
+	if err := r.upgrade(all); err != nil {
+		return nil, err
+	}
 	a, err := r.append(all)
 	if err != nil {
 		return nil, fmt.Errorf("it is not known whether this was done: ask again: %w", err)
@@ -272,7 +287,7 @@ func (r *Runner) lost(node string) bool {
 
 // Key names a try of a task among all that there ever were.
 func Key(of book.Of, again int) string {
-	key := of.Run + "/" + of.Task
+	key := book.Unique(of.Run, of.Instance) + "/" + of.Task
 	if of.Item > 0 {
 		key += fmt.Sprintf(".%d", of.Item)
 	}
@@ -319,43 +334,6 @@ func (r *Runner) ended(of book.Of) {
 	}
 }
 
-// outcome makes of a process's end what the book is to have.
-func (r *Runner) outcome(of book.Of, e Ended) book.End {
-	out := book.End{Of: of, Phase: book.Succeeded}
-	fail := func(reason string) book.End {
-		return book.End{Of: of, Phase: book.Failed, Reason: reason, Due: r.retryAt(of)}
-	}
-	var a schedule.Answer
-	wrong := json.Unmarshal(e.Answer, &a)
-	if a.Fail != "" {
-		out.Phase, out.Reason = book.Failed, a.Fail
-		return out
-	}
-	if e.Exit != 0 || e.Reason != "" {
-		reason := e.Reason
-		if e.Exit > 0 {
-			reason = fmt.Sprintf("exit code %d", e.Exit)
-			if e.Reason != "" {
-				reason += ": " + e.Reason
-			}
-		}
-		return fail(reason)
-	}
-	if len(e.Answer) > 0 && wrong != nil {
-		return fail(fmt.Sprintf(`what it wrote to $WEIR_ANSWER is no answer: write {"result": ...}, not %.100s`, e.Answer))
-	}
-	switch {
-	case len(a.Result) > schedule.MaxResult:
-		return fail(fmt.Sprintf("its result has %d bytes, the most are %d: write it to a table or a file, and let its name be the result", len(a.Result), schedule.MaxResult))
-	case a.Again > 0:
-		out.Phase, out.Due = book.Ready, r.opts.Clock.Now().Add(time.Duration(a.Again*float64(time.Second))).UnixMicro()
-	case a.Skip:
-		out.Phase = book.Skipped
-	}
-	out.Result, out.Follow, out.Chose = a.Result, a.Follow, a.Follow != nil
-	return out
-}
-
 // retryAt returns when a task that fails now may begin again.
 func (r *Runner) retryAt(of book.Of) (at int64) {
 	r.opts.Book.Look(func(s *book.State) {
@@ -364,6 +342,9 @@ func (r *Runner) retryAt(of book.Of) (at int64) {
 			return
 		}
 		def, t := s.Task(run, of.Task), run.Tasks[of.Task]
+		if def == nil {
+			return // the run was replaced
+		}
 		if of.Item > 0 && of.Item <= len(t.Items) {
 			t = t.Items[of.Item-1]
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +14,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -23,10 +26,17 @@ type house struct {
 	book *book.Book
 	r    *Runner
 
+	// What the next runner starts with.
+	store objstore.Store
+	keep  time.Duration
+	bytes int64
+	old   bool // some job managers know only version 1 of the book
+
 	mu    sync.Mutex
 	nodes []Node
 	ran   []string // keys, each once
 	had   map[string]bool
+	full  map[string]string // the newest key of each plain one
 	jobs  map[string]error
 	told  []string
 	table time.Time
@@ -44,7 +54,8 @@ func (h *house) Run(node string, p Process) {
 		return
 	}
 	h.had[p.Key] = true
-	h.ran = append(h.ran, p.Key)
+	h.full[plain(p.Key)] = p.Key
+	h.ran = append(h.ran, plain(p.Key))
 	end := &Ended{}
 	if h.run != nil {
 		end = h.run(p)
@@ -52,6 +63,19 @@ func (h *house) Run(node string, p Process) {
 	if end != nil {
 		go h.r.Said(p.Key, *end)
 	}
+}
+
+var instance = regexp.MustCompile(`~\w+`)
+
+// plain returns a key without the instance of its run.
+func plain(key string) string { return instance.ReplaceAllString(key, "") }
+
+// said ends the process with a plain key.
+func (h *house) said(key string, e Ended) {
+	h.mu.Lock()
+	key = h.full[key]
+	h.mu.Unlock()
+	h.r.Said(key, e)
 }
 
 // answer sets what processes answer from now on.
@@ -68,7 +92,7 @@ func (h *house) Submit(_ context.Context, _, mark, name string, j schedule.Job) 
 	defer h.mu.Unlock()
 	if _, ok := h.jobs[mark]; !ok {
 		h.jobs[mark] = nil
-		h.ran = append(h.ran, fmt.Sprintf("job %s %s %v", mark, name, j.Parameters))
+		h.ran = append(h.ran, fmt.Sprintf("job %s %s %v", plain(mark), name, j.Parameters))
 	}
 	return nil
 }
@@ -99,7 +123,10 @@ func (h *house) File(context.Context, string) (time.Time, error) { return time.T
 func (h *house) start() {
 	h.mu.Lock() // it is asked for nodes first
 	defer h.mu.Unlock()
+	old := h.old
 	h.r = Start(Options{Book: h.book, Tasks: h, Jobs: h, Look: h,
+		Archive:    archive.New(archive.Options{Store: h.store, Age: h.keep, Bytes: h.bytes}),
+		MayUpgrade: func() bool { return !old },
 		May: func(by string) error {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -126,7 +153,7 @@ func (h *house) start() {
 // inHouse runs f in a bubble, whose clock begins at 2000-01-01 00:00 UTC.
 func inHouse(t *testing.T, f func(h *house)) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &house{t: t, book: book.New(), nodes: []Node{{"n1", 2}}, jobs: map[string]error{}, had: map[string]bool{}}
+		h := &house{t: t, book: book.New(), nodes: []Node{{"n1", 2}}, jobs: map[string]error{}, had: map[string]bool{}, full: map[string]string{}, store: objstore.NewMem(time.Now)}
 		h.start()
 		defer func() { h.r.Close() }()
 		f(h)
@@ -144,9 +171,7 @@ func (h *house) submit(text string) {
 		h.t.Fatal(err)
 	}
 	s := &book.Submit{DAG: *d, By: "anna"}
-	if next := times.First(time.Now(), d.Schedule.Catchup); !next.IsZero() {
-		s.Next = next.UnixMicro()
-	}
+	h.book.Look(func(b *book.State) { s.Next = NextDue(b, d, times, time.Now()) })
 	h.do(book.Command{Submit: s})
 }
 
@@ -340,7 +365,7 @@ func TestPast(t *testing.T) {
 		}
 		h.book.Look(func(s *book.State) {
 			run := s.Runs["d/2000-01-02T02:00Z"]
-			if why := Past(s, run, s.Task(run, "a")); why != "it waits until a has succeeded in run 2000-01-01T02:00Z, where it is failed" {
+			if why := h.r.Waits(s, run, s.Task(run, "a")); why != "it waits until a has succeeded in run 2000-01-01T02:00Z, where it is failed" {
 				t.Errorf("it says %q", why)
 			}
 		})
@@ -407,7 +432,7 @@ func TestNextLeader(t *testing.T) {
 		if got := h.keys(); got != "d/manual-1/a/1 job d/manual-1/j/1 d-j map[day:2000-01-01]" {
 			t.Errorf("two leaders ran %s", got)
 		}
-		h.r.Said("d/manual-1/a/1", Ended{Answer: json.RawMessage(`{"result": 7}`)})
+		h.said("d/manual-1/a/1", Ended{Answer: json.RawMessage(`{"result": 7}`)})
 		h.answer(func(p Process) *Ended {
 			if string(p.Results) != `{"a":7,"j":null}` {
 				t.Errorf("b sees %s", p.Results)
@@ -489,7 +514,7 @@ func TestPlaces(t *testing.T) {
 		if got := h.keys(); got != "d/manual-1/b/1 d/manual-1/c/1" {
 			t.Errorf("at first %s", got)
 		}
-		h.r.Said("d/manual-1/b/1", Ended{})
+		h.said("d/manual-1/b/1", Ended{})
 		h.pass(time.Second)
 		if got := h.keys(); got != "d/manual-1/a/1" {
 			t.Errorf("then %s", got)
@@ -510,7 +535,7 @@ func TestTurns(t *testing.T) {
 		h.do(book.Command{Begin: &book.Begin{DAG: "new", Kind: book.Manual}})
 		h.pass(time.Second)
 		for _, tt := range [][2]string{{"old/1990-01-02T00:00Z/a/1", "new/manual-1/a/1"}, {"old/1990-01-03T00:00Z/a/1", "old/1990-01-04T00:00Z/a/1"}} {
-			h.r.Said(tt[0], Ended{})
+			h.said(tt[0], Ended{})
 			h.pass(time.Second)
 			if got := h.keys(); got != tt[1] {
 				t.Errorf("the place of %s goes to %s, want %s", tt[0], got, tt[1])

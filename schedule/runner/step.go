@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -21,6 +22,8 @@ type step struct {
 	nodes map[string]int
 	do    []book.Command
 	after []func() // that need nothing written down
+
+	readOnly bool // it only answers a question, and starts nothing
 }
 
 // until makes the runner look again at a time.
@@ -80,7 +83,7 @@ func (s *step) plan(b *book.State) {
 			case t.Phase == book.Running:
 				s.running(b, run, def, of, t)
 			case t.Phase == book.Ready || t.Phase == book.Retrying && t.Due <= at:
-				if of.Try = t.Try + 1; Past(b, run, def) != "" {
+				if of.Try = t.Try + 1; s.waits(b, run, def) != "" {
 					return
 				}
 				ready = append(ready, start{def: def, of: of, dag: run.DAG})
@@ -120,7 +123,8 @@ func each(b *book.State, run *book.Run, f func(*schedule.Task, book.Of, *book.Ta
 		if t.Phase.Over() || t.Phase == book.Waiting {
 			continue
 		}
-		of := book.Of{Run: run.Key(), Task: d.Name, Try: t.Try}
+		of := run.Of(d.Name)
+		of.Try = t.Try
 		if len(t.Items) == 0 {
 			f(d, of, t)
 		}
@@ -242,7 +246,7 @@ func Values(b *book.State, run *book.Run) schedule.Values {
 	if err != nil {
 		times.Zone = time.UTC // it was right when it was submitted
 	}
-	v := schedule.Values{Run: run.ID, Start: time.UnixMicro(run.Start).In(times.Zone), End: time.UnixMicro(run.End).In(times.Zone), Parameters: map[string]string{}}
+	v := schedule.Values{Run: run.ID, Start: time.UnixMicro(run.Start).In(times.Zone), End: time.UnixMicro(run.End).In(times.Zone), Parameters: map[string]string{}, Timetable: def.Schedule.Timetable}
 	maps.Copy(v.Parameters, def.Parameters)
 	maps.Copy(v.Parameters, run.Parameters)
 	v.Given = run.Parameters
@@ -278,6 +282,9 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 		env[k] = v.ExpandForNode(text)
 	}
 	p := Process{Key: Key(of, t.Again), Command: def.Process.Command, Env: env, Files: b.Definitions[run.Definition].Files, Results: b.Results(run, def.Name), Log: LogFolder(of)}
+	if t.Again > 0 { // its pieces sort behind those of the try's earlier processes, and do not replace them
+		p.Log += fmt.Sprintf("/again%07d", t.Again)
+	}
 	if def.Timeout > 0 {
 		p.Timeout = max(time.Millisecond, time.UnixMicro(t.First).Add(def.Timeout).Sub(s.now))
 	}
@@ -291,11 +298,8 @@ func once(of book.Of, t *book.Task) string {
 	return fmt.Sprintf("%s.%d", Key(of, 0), t.Redone)
 }
 
-// LogFolders has a folder for each DAG, in which there is one for each run.
-const LogFolders = "schedules/log/"
-
 // LogFolder is where the store has what a try printed.
-func LogFolder(of book.Of) string { return LogFolders + Key(of, 0) }
+func LogFolder(of book.Of) string { return archive.LogFolders + Key(of, 0) }
 
 // strays ends what runs though its run does not want it any more.
 func (s *step) strays(b *book.State) {

@@ -14,7 +14,7 @@ from typing import Any, Optional, Union
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from . import _load, _times
-from ._dag import BaseOperator, DagParam, Mapped, Param, Timetable, XComArg
+from ._dag import BaseOperator, DagParam, Mapped, Param, XComArg
 
 Context = dict
 NOT_GIVEN: Any = object()
@@ -207,8 +207,12 @@ class TaskInstance:
             return [self.xcom_pull(t, key=key, default=default, map_indexes=map_indexes) for t in task_ids]
         value = self.results.get(task_ids)
         if self.task.dag and isinstance(self.task.dag.tasks.get(task_ids), Mapped):
-            items = [part(v, key, default) for v in value or []]
-            return items if map_indexes is None else items[map_indexes]
+            if map_indexes is None:  # an instance that failed, was skipped or returned None has left no XCom
+                return [item for item in (part(v, key, None) for v in value or []) if item is not None]
+            items = dict(enumerate(value or []))
+            if isinstance(map_indexes, int):
+                return part(items.get(map_indexes), key, default)
+            return [part(items.get(i), key, default) for i in map_indexes]
         return part(value, key, default)
 
     def resolve(self, value: Union[XComArg, DagParam]) -> Any:
@@ -259,8 +263,7 @@ def context(task: BaseOperator) -> dict[str, Any]:
     assert task.dag is not None
     start, end = (_times.moment(os.environ["WEIR_RUN_" + x]) for x in ("START", "END"))
     # Airflow 3 names a run by the time at which it is due, 2 and its timetables by the start of what it covers.
-    covers = _load.older or isinstance(task.dag.schedule, Timetable) and task.dag.schedule.intervals
-    date = start = start if covers else end
+    date = start = start if task.dag.has_intervals else end
     params, conf = parameters(task)
     run = DagRun(dag_id=task.dag_id, run_id=os.environ.get("WEIR_RUN", ""), conf=conf, logical_date=date, execution_date=date,
                  data_interval_start=start, data_interval_end=end, run_after=end)

@@ -244,6 +244,11 @@ class DAG:
         return _load.folder
 
     @property
+    def has_intervals(self) -> bool:
+        """Whether the logical date of a run is the start of its data interval, and not the time at which it is due."""
+        return self.schedule.intervals if isinstance(self.schedule, Timetable) else _load.older
+
+    @property
     def task_dict(self) -> dict[str, BaseOperator]:
         return self.tasks
 
@@ -366,6 +371,10 @@ class BaseOperator(Node, metaclass=_Operators):
                 fault("%s: Weir sends no mail to email=%r: set %s=False; tags=['alert:ops'] of the DAG tells the channel ops" % (self.task_id, others["email"], when))
         if pool_slots != 1:
             fault("%s: a task takes one place of its pool, not pool_slots=%r" % (self.task_id, pool_slots))
+        if weight_rule not in list(WeightRule):
+            fault("%s: Weir does not know weight_rule=%r: it has downstream, upstream and absolute" % (self.task_id, weight_rule))
+        self.start_date: Optional[datetime] = others.get("start_date")
+        self.end_date: Optional[datetime] = others.get("end_date")
         self.retries = retries or 0
         self.retry_delay, self.max_retry_delay, self.backoff = seconds(retry_delay), seconds(max_retry_delay or 0), retry_exponential_backoff
         self.execution_timeout, self.depends_on_past = execution_timeout, depends_on_past
@@ -433,6 +442,9 @@ class BaseOperator(Node, metaclass=_Operators):
 
     def execute(self, context: Any) -> Any:
         raise NotImplementedError("%s has no execute" % type(self).__name__)
+
+    def on_kill(self) -> None:
+        """Called when the task exceeds its execution_timeout."""
 
     def render_template(self, content: Any, context: Any, jinja_env: Any = None, seen_oids: Any = None) -> Any:
         """Fills in a template, for tasks that do so themselves."""

@@ -50,7 +50,8 @@ def describe(dag: DAG, file: str, python: str) -> dict[str, Any]:
         "dag": dag.dag_id,
         "description": dag.description,
         "parameters": {name: as_text(value) for name, value in params.items()},
-        "schedule": schedule(dag, fault),
+        "schedule": {**schedule(dag, fault), "timetable": "interval" if dag.has_intervals else "trigger"},
+        "airflow": True,
         "max_active_runs": dag.max_active_runs,
         "tasks": [describe_task(task, command, env, fault) for task in dag.tasks.values()],
         "alerts": clean({"failure": [tag[len("alert:"):] for tag in dag.tags if tag.startswith("alert:")] or None}),
@@ -67,13 +68,13 @@ def schedule(dag: DAG, fault: Any) -> dict[str, Any]:
     if isinstance(rule, Timetable):
         rule, zone = rule.rule, rule.timezone or zone
     name = zone if isinstance(zone, str) else zone_name(zone, fault)
-    fields = {"zone": name, "start": date(dag.start_date), "end": date(dag.end_date), "catchup": dag.catchup}
     if rule is None:
         return {}
+    start, end = bounds(dag, fault)
+    fields = {"zone": name, "start": date(start), "end": date(end), "catchup": dag.catchup}
     if isinstance(rule, timedelta):
-        start = dag.start_date.replace(tzinfo=None) if dag.start_date else datetime(1970, 1, 1)
-        if dag.catchup and (start - datetime(1970, 1, 1)) % rule:
-            fault("schedule=%r counts from start_date %s, and Weir counts from midnight: write it as cron has it, as in schedule='30 3 * * *'" % (rule, start))
+        if rule.microseconds:
+            fault("schedule=%r is not a whole number of seconds" % rule)
         minutes, left = divmod(round(rule.total_seconds()), 60)
         fields["when"] = "every " + ("%dh" % (minutes // 60) if not left and not minutes % 60 else "%dm" % minutes if not left else "%ds" % rule.total_seconds())
     elif isinstance(rule, str) and (rule in PRESETS or not rule.startswith("@")):
@@ -85,6 +86,27 @@ def schedule(dag: DAG, fault: Any) -> dict[str, Any]:
     else:
         fault("Weir does not know schedule=%r: it has cron, presets such as @daily, timedelta and assets" % (rule,))
     return clean(fields)
+
+
+def bounds(dag: DAG, fault: Any) -> tuple[Optional[datetime], Optional[datetime]]:
+    """The first and the last logical date. Tasks provide them where the DAG does not. A task whose own dates would
+    keep it out of some runs is refused, because Weir runs every task in every run."""
+    starts = {name: aware(task.start_date) for name, task in dag.tasks.items() if task.start_date}
+    ends = {name: aware(task.end_date) for name, task in dag.tasks.items() if task.end_date}
+    start = aware(dag.start_date) if dag.start_date else min(starts.values(), default=None)
+    end = aware(dag.end_date) if dag.end_date else max(ends.values()) if len(ends) == len(dag.tasks) else None
+    cure = "Weir runs every task in every run: give the date to the DAG, or raise AirflowSkipException in the task"
+    for name, at in starts.items():
+        if start and at > start and (dag.catchup or at > datetime.now(timezone.utc)):
+            fault("%s has a later start_date than the DAG, and %s" % (name, cure))
+    for name, at in ends.items():
+        if not end or at < end:
+            fault("%s has an earlier end_date than the DAG, and %s" % (name, cure))
+    return start, end
+
+
+def aware(at: datetime) -> datetime:
+    return at.replace(tzinfo=at.tzinfo or timezone.utc)
 
 
 def after(assets: list[Asset], fault: Any) -> dict[str, str]:
@@ -102,7 +124,7 @@ def after(assets: list[Asset], fault: Any) -> dict[str, str]:
 
 
 def date(at: Optional[datetime]) -> str:
-    return at.replace(tzinfo=at.tzinfo or timezone.utc).isoformat() if at else ""
+    return aware(at).isoformat() if at else ""
 
 
 def zone_name(zone: Optional[tzinfo], fault: Any) -> str:

@@ -6,12 +6,13 @@ import decimal
 import json
 import logging
 import os
+import signal
 import sys
 import traceback
 from typing import Any
 
 from . import _context, _load, _templates
-from ._context import KEYS, AirflowSkipException, context, unpacked
+from ._context import KEYS, AirflowSkipException, AirflowTaskTimeout, context, unpacked
 from ._dag import BaseOperator, Mapped, made
 from ._operators import SHORT, ShortCircuitOperator
 from ._sensors import Again
@@ -55,7 +56,7 @@ def attempt(task: BaseOperator) -> int:
         answer, end = {"skip": True}, "skipped"
     except Again as e:
         answer, end = {"again_in_s": e.after}, ""
-    except Exception as e:
+    except (Exception, AirflowTaskTimeout) as e:
         end = "retry" if ti.retries_left else "failure"
         if isinstance(e, (_context.AirflowFailException, _context.AirflowSensorTimeout)):
             answer, end = {"fail": "%s: %s" % (type(e).__name__, e)}, "failure"
@@ -77,10 +78,22 @@ def execute(task: BaseOperator, values: dict[str, Any]) -> Any:
     if task.before:
         task.before(values)
     call_back(task, "execute", values)
-    returned = task.execute(values)
+    signal.signal(signal.SIGTERM, time_out)
+    try:
+        returned = task.execute(values)
+    except AirflowTaskTimeout:
+        task.on_kill()
+        raise
+    finally:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if task.behind:
         task.behind(values, returned)
     return returned
+
+
+def time_out(*_: object) -> None:
+    """A task manager sends SIGTERM when the time-out has passed, and SIGKILL some seconds later."""
+    raise AirflowTaskTimeout("the task received SIGTERM, as it does when it exceeds its execution_timeout")
 
 
 def call_back(task: BaseOperator, when: str, values: dict[str, Any]) -> None:
