@@ -299,14 +299,20 @@ func (c *Cluster) Suspend(ctx context.Context) error { return c.Jobs.Suspend(ctx
 // A RunRequest asks for a job.
 type RunRequest jobmanager.Request
 
-// Run submits a job. The pack is copied, so its file may go.
+// Run submits a job. The pack is copied, so its file may go. Unless the request is Fresh, the job keeps
+// the parameters that the last job of its pipeline was given.
 func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error) {
 	return c.run(ctx, r, nil)
 }
 
 // run submits a job, in place of old where that is given.
-func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (dataflow.JobID, error) {
-	s, err := c.submission(ctx, r, old)
+func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
+	var s jobmanager.Submission
+	if old == nil {
+		s, err = c.firstSubmission(ctx, r)
+	} else {
+		s, err = c.submission(ctx, r, old)
+	}
 	if err != nil {
 		return "", err
 	}

@@ -83,8 +83,9 @@ type change struct {
 	Preview *jobmanager.Preview `json:"state,omitempty"`
 
 	flow   *flow.Flow
-	params map[string]string
-	job    string // the id of the one that was started; "": none
+	params map[string]string // that the command gives it
+	forget []string          // parameters whose earlier values it discards
+	job    string            // the id of the one that was started; "": none
 }
 
 func (c *client) applyCommand() *cobra.Command {
@@ -97,7 +98,8 @@ those that have changed, keeping their state. A flow that is invalid, would lose
 start does not affect the others.
 
 Running flows that have no file in the folder keep running; stop them with weir stop. Each parameter
-goes to the flows that declare it, and all other parameters take the values in the files.`,
+goes to the flows that declare it. An omitted parameter keeps the value that it was last given,
+unless --forget names it. One that was never given takes the value in the file.`,
 		Example: `  weir apply flows --dry-run
   weir apply flows -- region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -112,8 +114,14 @@ goes to the flows that declare it, and all other parameters take the values in t
 			if err := c.reach(cmd.Context()); err != nil {
 				return err
 			}
+			for _, name := range slices.Sorted(maps.Keys(params)) {
+				if !slices.ContainsFunc(all, func(x change) bool { _, has := x.params[name]; return has || x.flow == nil }) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: no flow in %s has a parameter %q, so its value is not used\n", args[0], name)
+				}
+			}
 			for i := range all {
 				x := &all[i]
+				x.forget = slices.Clone(req.Forget)
 				if x.Does == "" {
 					c.compare(cmd, x)
 				}
@@ -155,6 +163,7 @@ goes to the flows that declare it, and all other parameters take the values in t
 		},
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
 	return cmd
 }
@@ -169,7 +178,7 @@ func flowsIn(dir string, params map[string]string) (all []change, err error) {
 			all = append(all, change{File: path, Does: "refused", Why: err.Error()})
 			continue
 		}
-		x := change{File: path, Flow: f.Name, flow: f, params: f.Parameters(params)}
+		x := change{File: path, Flow: f.Name, flow: f, params: f.Given(params)}
 		if first, ok := by[f.Name]; ok {
 			x.Does, x.Why = "refused", fmt.Sprintf("%s and %s are both named %s", files[first], path, f.Name)
 			all[first].Does, all[first].Why = x.Does, x.Why
@@ -190,19 +199,37 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 		x.Does, x.Why = "failed", err.Error()
 		return
 	}
-	i := slices.IndexFunc(listed.Jobs, func(j jobmanager.Info) bool { return string(j.Pipeline) == x.Flow && !j.Phase.Terminal() })
-	if i < 0 {
+	var j *jobmanager.Info // the flow's live job, or else its last
+	for i := range listed.Jobs {
+		if string(listed.Jobs[i].Pipeline) == x.Flow && (j == nil || j.Phase.Terminal()) {
+			j = &listed.Jobs[i]
+		}
+	}
+	if j == nil {
 		x.Does, x.Why = "start", "it is not running"
 		return
 	}
-	j := &listed.Jobs[i]
+	x.forget = slices.DeleteFunc(x.forget, func(name string) bool { _, had := j.Params[name]; return !had })
+	params := map[string]string{}
+	maps.Copy(params, j.Params)
+	maps.DeleteFunc(params, func(name, _ string) bool { return slices.Contains(x.forget, name) })
+	maps.Copy(params, x.params)
+	defer func() { // a value that overrides the file is never kept without a word
+		if kept := keptParameters(x.flow.Given(params), x.flow.Parameters(x.params)); kept != "" && x.Does != "refused" {
+			x.Why += "; it " + kept
+		}
+	}()
 	sum := sha256.Sum256(x.flow.Text())
-	if j.Pack == hex.EncodeToString(sum[:]) && maps.Equal(x.flow.Given(j.Params), x.params) {
+	switch {
+	case j.Phase.Terminal():
+		x.Does, x.Why = "start", "it is not running"
+		return
+	case j.Pack == hex.EncodeToString(sum[:]) && maps.Equal(j.Params, params):
 		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
 	x.Preview = new(jobmanager.Preview)
-	if err := c.offer(cmd.Context(), cmd.ErrOrStderr(), x.File, jobmanager.Request{Params: x.params}, "/jobs/"+url.PathEscape(x.Flow)+"/plan", x.Preview); err != nil {
+	if err := c.offer(cmd.Context(), cmd.ErrOrStderr(), x.File, jobmanager.Request{Params: x.flow.Given(params), Forget: x.forget}, "/jobs/"+url.PathEscape(x.Flow)+"/plan", x.Preview); err != nil {
 		x.Preview.Refused = err.Error()
 	}
 	if x.Does, x.Why = "go on", "it runs as another version"; x.Preview.Refused != "" {
@@ -211,12 +238,27 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	}
 }
 
+// keptParameters names the parameters that a job has with other values than a command implies, or returns "".
+// It does not show the values, which may be confidential.
+func keptParameters(has, implied map[string]string) string {
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(has)) {
+		if value, ok := implied[name]; !ok || value != has[name] {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("keeps the value last given for %s (--forget NAME restores the default)", strings.Join(names, ", "))
+}
+
 // apply does what compare found.
 func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) error {
 	ctx := cmd.Context()
 	switch x.Does {
 	case "start":
-		req.Params = x.params
+		req.Params, req.Forget = x.params, x.forget
 		var err error
 		x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req)
 		return err
@@ -228,6 +270,6 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 
 func (c *client) upgradeTo(ctx context.Context, said io.Writer, x *change) error {
 	return c.during("upgrading "+x.Flow, func() error {
-		return c.offer(ctx, said, x.File, jobmanager.Request{Params: x.params}, "/jobs/"+url.PathEscape(x.Flow)+"/upgrade", new(map[string]any))
+		return c.offer(ctx, said, x.File, jobmanager.Request{Params: x.params, Forget: x.forget}, "/jobs/"+url.PathEscape(x.Flow)+"/upgrade", new(map[string]any))
 	})
 }

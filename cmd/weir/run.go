@@ -33,8 +33,9 @@ func (c *client) runCommand() *cobra.Command {
 folder is built first. Arguments after -- are parameters of the job.
 
 If the pipeline has checkpoints, the job resumes from the newest one. If another version of the job
-is running, it is upgraded and keeps its state. A job that fails while starting is cancelled, unless
---detached is given.`,
+is running, it is upgraded and keeps its state. A parameter keeps the value that the pipeline was
+last given, unless --forget names it or --fresh is given. A job that fails while starting is
+cancelled, unless --detached is given.`,
 		Example: `  weir run orders.yaml
   weir run ./shop -p 4 -- region=north
   weir run orders.yaml --bounded                # process the existing input, then finish
@@ -68,6 +69,9 @@ is running, it is upgraded and keeps its state. A job that fails while starting 
 				} else if j.Resumed != nil {
 					c.said.Linef("%s %v", j.ID, j.Resumed)
 				}
+				if kept := keptParameters(j.Params, req.Params); kept != "" {
+					c.said.Linef("%s %s", j.ID, kept)
+				}
 				for _, n := range j.Notes {
 					c.said.Linef("%s %s", j.ID, n)
 				}
@@ -89,6 +93,7 @@ is running, it is upgraded and keeps its state. A job that fails while starting 
 	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
 	f.StringArrayVar(&params, "param", nil, "parameter of the job, as KEY=VALUE; may be repeated")
+	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	o := &req.Options
 	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative means only on demand (default: the cluster's interval, which is 1s in weir dev)")
 	f.DurationVar(&o.Checkpoint.Timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
