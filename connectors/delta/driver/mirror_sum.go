@@ -151,6 +151,9 @@ func (s *sum) add(b *column.Batch) error {
 	keys, kinds := s.keys(b), b.Column(changes.KindColumn)
 	for i := range int32(b.Len) {
 		kind := kinds.StringAt(int(i))
+		if kind == changes.Columns { // widen has taken them
+			continue
+		}
 		if kind == changes.Empty {
 			s.empty, s.copies, s.rows, s.order = true, nil, map[string]*outcome{}, nil
 			continue

@@ -27,6 +27,9 @@ type Piece struct {
 	Next  any           // the place behind the piece, as JSON; without More
 	Where string        // the rows come from, for people
 	Over  bool          // nothing follows
+
+	// Catalog is the field catalog of Next. It is large and seldom changes, so it is encoded only for checkpoints.
+	Catalog json.RawMessage
 }
 
 // A Feed is a spi.Transactor of one split. A goroutine of the driver reads ahead of it.
@@ -56,6 +59,7 @@ type Feed struct {
 	queue   []piece
 	held    int64
 	at      json.RawMessage // behind the last whole piece
+	catalog json.RawMessage // belongs to at
 	given   string          // where the last row came from
 	within  bool
 	looked  bool // somebody has looked whether there are rows
@@ -68,6 +72,7 @@ type piece struct {
 	from       int // handed out
 	more, over bool
 	next       json.RawMessage
+	catalog    json.RawMessage
 	bytes      int64
 	where      string
 }
@@ -114,7 +119,7 @@ func (f *Feed) Run(at json.RawMessage, read func(ctx context.Context) error) {
 
 // Put hands on a piece when there is room for it.
 func (f *Feed) Put(p Piece) error {
-	q := piece{more: p.More, over: p.Over, where: p.Where}
+	q := piece{more: p.More, over: p.Over, where: p.Where, catalog: p.Catalog}
 	if p.Rows != nil {
 		var err error
 		if q.rows, err = f.rows(p.Rows, p.Where); err != nil {
@@ -136,7 +141,7 @@ func (f *Feed) Put(p Piece) error {
 		f.changed.Wait()
 	}
 	if last := len(f.queue) - 1; q.rows == nil && last >= 0 && !f.queue[last].more && !f.queue[last].over {
-		f.queue[last].next, f.queue[last].over = q.next, q.over
+		f.queue[last].next, f.queue[last].catalog, f.queue[last].over = q.next, q.catalog, q.over
 	} else {
 		f.queue = append(f.queue, q)
 		f.held += q.bytes
@@ -199,7 +204,7 @@ func (f *Feed) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, err
 			}
 		}
 		if f.within = p.more; !p.more {
-			f.at, f.ended = p.next, p.over
+			f.at, f.catalog, f.ended = p.next, p.catalog, p.over
 		}
 		f.held -= p.bytes
 		f.queue[0], f.queue = piece{}, f.queue[1:]
@@ -262,7 +267,11 @@ func (f *Feed) Snapshot() []dataflow.SplitState {
 	if !f.Owned() {
 		return nil
 	}
-	return []dataflow.SplitState{{Split: f.split, Position: f.at}}
+	at := f.at
+	if f.catalog != nil { // at is then an object that has the log position
+		at = fmt.Appendf(nil, `%s,"catalog":%s}`, at[:len(at)-1], f.catalog)
+	}
+	return []dataflow.SplitState{{Split: f.split, Position: at}}
 }
 
 // Completed tells the driver how far a checkpoint is.

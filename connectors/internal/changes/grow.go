@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ type growth struct {
 	column  string // in statements
 	at      int    // its place in a row
 	time    bool   // it has times
+	warned  bool   // of rows with null in the column
 	literal func(text string) string
 }
 
@@ -85,15 +87,72 @@ func (r *Reader) growth(ctx context.Context, s Session) (*growth, error) {
 	return g, nil
 }
 
-// grown reads up to the greatest value that there is. Transactions that are open then may still add smaller ones.
-func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
-	to, err := one(ctx, s, "SELECT max("+g.column+") FROM "+g.rel.SQL)
-	if err != nil || to == "" || r.At.After != nil && *r.At.After == to {
+// nulls deals with rows that have null in the column, which no comparison finds. The first poll reads them. A later poll
+// cannot tell which of them are new, so it stops the job if there are more than before.
+func (r *Reader) nulls(ctx context.Context, s Session, g *growth, first bool) error {
+	from := " FROM " + g.rel.SQL + " WHERE " + g.column + " IS NULL"
+	if first && !r.FromNow {
+		return r.readNulls(ctx, s, g, "SELECT "+g.rel.list()+from)
+	}
+	text, err := one(ctx, s, "SELECT count(*)"+from)
+	if err != nil {
 		return err
 	}
-	if r.FromNow && r.At.After == nil {
-		r.At.After = &to
+	n, err := strconv.ParseInt(text, 10, 64)
+	switch {
+	case err != nil:
+		return err
+	case !first && r.At.Nulls == nil: // the position is from a version that left such rows out
+		if n > 0 && !g.warned {
+			g.warned = true
+			r.Env.Log.Warn(r.Who+": rows with null in the incremental column are not read", "table", g.rel.Name, "column", r.Growing, "rows", n)
+		}
+	case !first && n > *r.At.Nulls:
+		return Stop("%s has new rows with null in the incremental column %s, and polling cannot find them: give them a value and the column a default, or leave them out with a query that has WHERE %s IS NOT NULL", g.rel.Name, r.Growing, g.column)
+	default:
+		r.At.Nulls = &n
+	}
+	return nil
+}
+
+// readNulls hands on the rows of a statement, with no checkpoint between them.
+func (r *Reader) readNulls(ctx context.Context, s Session, g *growth, sql string) error {
+	at, n := Moment{Micros: r.Env.Now()}, int64(0)
+	if err := r.result(ctx, s, sql, g.rel, at, func([]Value) error {
+		if n++; !r.Rows.Full() {
+			return nil
+		}
+		r.torn = true
+		return r.Hand(at.Micros, g.rel.Name, true)
+	}); err != nil {
+		return err
+	}
+	r.At.Nulls, r.torn = &n, false
+	if n == 0 {
+		return nil
+	}
+	return r.Hand(at.Micros, g.rel.Name, false)
+}
+
+// grown reads up to the greatest value that there is. Transactions that are open then may still add smaller ones.
+func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
+	first := r.At.After == nil && r.At.Nulls == nil
+	if err := r.nulls(ctx, s, g, first); err != nil {
+		return err
+	}
+	to, err := one(ctx, s, "SELECT max("+g.column+") FROM "+g.rel.SQL)
+	if r.FromNow && first {
+		if err != nil {
+			r.At.Nulls = nil // the next try is the first again
+			return err
+		}
+		if to != "" {
+			r.At.After = &to
+		}
 		return r.Hand(0, "", false)
+	}
+	if err != nil || to == "" || r.At.After != nil && *r.At.After == to {
+		return err
 	}
 	if g.time {
 		if err := clock.Sleep(ctx, r.Clock, underWay); err != nil {

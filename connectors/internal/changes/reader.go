@@ -108,6 +108,10 @@ type Place struct {
 	Parts  []Part            `json:"parts,omitempty"`  // of copies that the log has not come behind
 	Until  string            `json:"until,omitempty"`  // before the log is here, what was copied is no state of the database
 	After  *string           `json:"after,omitempty"`  // the growing column's value in the last row
+	Nulls  *int64            `json:"nulls,omitempty"`  // rows that are known to have null in that column; nil before the first poll
+
+	// Catalog is what the driver remembers of the tables' definitions. It is replaced, never changed in place.
+	Catalog json.RawMessage `json:"catalog,omitempty"`
 }
 
 // A Part is what was copied of a table at one time.
@@ -246,14 +250,15 @@ func (r *Reader) Aside(ctx context.Context) (Session, error) {
 
 // Hand hands on what was gathered. more tells that what follows belongs to it; else reading goes on at r.At.
 func (r *Reader) Hand(micros int64, where string, more bool) error {
-	all := r.Rows.Take()
+	all, next := r.Rows.Take(), r.At
+	next.Catalog = nil
 	for i, b := range all {
-		if err := r.Put(Piece{Rows: b, Time: micros, More: more || i < len(all)-1, Next: r.At, Where: where}); err != nil {
+		if err := r.Put(Piece{Rows: b, Time: micros, More: more || i < len(all)-1, Next: next, Catalog: r.At.Catalog, Where: where}); err != nil {
 			return err
 		}
 	}
 	if len(all) == 0 && !more {
-		return r.Put(Piece{Next: r.At})
+		return r.Put(Piece{Next: next, Catalog: r.At.Catalog})
 	}
 	return nil
 }

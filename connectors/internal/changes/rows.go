@@ -9,7 +9,6 @@ package changes
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -30,6 +29,8 @@ const (
 	Begin = "begin" // the table is copied anew: what is known of it does not count. The row has no values
 	Copy  = "copy"  // the row was there
 	Whole = "whole" // all that began is a state that the database had. It is of no table
+
+	Columns = "columns" // the table has these columns now. The row has no values
 )
 
 // The columns behind those of the table.
@@ -114,7 +115,7 @@ func (r *Rows) Add(t *Table, kind string, at Moment, values []Value) error {
 			parse = AppendText
 		}
 		if err := parse(to, v.Text); err != nil {
-			return fmt.Errorf("table %s: column %s is %.100q: %w", t.Name, c.Name, v.Text, err)
+			return Stop("table %s: column %s has the value %.100q, which Weir cannot read (%w): correct it in the database, and start the job without its state", t.Name, c.Name, v.Text, err)
 		}
 	}
 	rest := r.open.Columns[n:]
@@ -163,7 +164,7 @@ func (r *Rows) schema(t *Table, values []Value) (*column.Schema, error) {
 	s := new(column.Schema)
 	for i, c := range t.Columns {
 		if strings.HasPrefix(c.Name, "_") && slices.Contains([]string{KindColumn, VersionColumn, TimeColumn, TableColumn}, c.Name) {
-			return nil, fmt.Errorf("table %s has a column %s, which is what Weir calls one of its own: read a query that names it otherwise", t.Name, c.Name)
+			return nil, Stop("table %s has a column %s, which is what Weir calls one of its own: read a query that names it otherwise", t.Name, c.Name)
 		}
 		if values[i].Absent {
 			continue
