@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/dataflow"
 )
 
 // A fake speaks as much of PostgreSQL's protocol as a source that follows a table t (id int, v text), which is empty at
@@ -61,7 +63,7 @@ func (f *fake) serve(b *pgproto3.Backend) {
 	if b.Flush() != nil {
 		return
 	}
-	sql := ""
+	sql, prepared := "", map[string]string{}
 	for {
 		m, err := b.Receive()
 		if err != nil {
@@ -69,8 +71,10 @@ func (f *fake) serve(b *pgproto3.Backend) {
 		}
 		switch m := m.(type) {
 		case *pgproto3.Parse:
-			sql = m.Query
+			prepared[m.Name] = m.Query
 			b.Send(&pgproto3.ParseComplete{})
+		case *pgproto3.Bind:
+			sql = prepared[m.PreparedStatement]
 			b.Send(&pgproto3.BindComplete{})
 		case *pgproto3.Execute:
 			f.answer(b, sql)
@@ -92,6 +96,9 @@ func (f *fake) serve(b *pgproto3.Backend) {
 	}
 }
 
+const fakeDefinition = `{"id": 77, "last_column": 2, "published": "1", "listed": true, "members": [{"id": 77, "kind": "r", "identity": "d", "key": ["id"]}],
+	"columns": [{"number": 1, "name": "id", "type": 23, "base": 23}, {"number": 2, "name": "v", "type": 25, "base": 25}]}`
+
 // answer sends the rows of the statement that has the longest of some texts.
 func (f *fake) answer(b *pgproto3.Backend, sql string) {
 	rows, sees := [][]string{}, "5:5:"
@@ -108,11 +115,12 @@ func (f *fake) answer(b *pgproto3.Backend, sql string) {
 	}{
 		{"SHOW wal_level", [][]string{{"logical"}}},
 		{"to_regclass", [][]string{{"77"}}},
-		{"relreplident", [][]string{{"r", "d", "public.t", "id", "id", "23", "23", "-1", "0", "", ""}, {"r", "d", "public.t", "v", "v", "25", "25", "-1", "-", "", ""}}},
-		{"FROM pg_publication", nil}, {"confirmed_flush_lsn", [][]string{{"reserved", "0/1", "f", "F/0"}}},
+		{"relreplident", [][]string{{"public.t", "id", "id", "23", "23", "-1", "0", "-"}, {"public.t", "v", "v", "25", "25", "-1", "-", "-"}}},
+		{"FROM pg_publication_tables", [][]string{{"77", "", "-", "-"}}}, {"confirmed_flush_lsn", [][]string{{"reserved", "0/1", "F/0"}}},
 		{"pg_create_logical_replication_slot", [][]string{{pglogrepl.LSN(50).String()}}},
 		{"pg_current_snapshot()::text", [][]string{{sees}}},
-		{"pg_current_wal_insert_lsn", [][]string{{pglogrepl.LSN(60).String(), "77"}}},
+		{"pg_current_wal_insert_lsn", [][]string{{pglogrepl.LSN(60).String()}}},
+		{"json_build_object", [][]string{{"5:5:", pglogrepl.LSN(60).String(), "77", fakeDefinition}}},
 		{"IDENTIFY_SYSTEM", [][]string{{"42", "1", "F/0", "shop"}}},
 	} {
 		if strings.Contains(sql, a.of) {
@@ -130,8 +138,8 @@ func (f *fake) answer(b *pgproto3.Backend, sql string) {
 	}
 	for _, r := range rows {
 		var values [][]byte
-		for i, v := range r {
-			if v == "-" || i >= 9 {
+		for _, v := range r {
+			if v == "-" {
 				values = append(values, nil)
 			} else {
 				values = append(values, []byte(v))
@@ -227,6 +235,35 @@ func TestCatalogBehindLog(t *testing.T) {
 	defer f.mu.Unlock()
 	if f.asked != 3 {
 		t.Errorf("it asked %d times what queries see, and they see the transaction at the third", f.asked)
+	}
+}
+
+// A message that the source does not understand stops the job, instead of being skipped.
+func TestUnknownInLog(t *testing.T) {
+	for want, message := range map[string][]byte{
+		"does not understand":     be("Z", uint32(77)),
+		"has not described":       be("I", uint32(78), "N", uint16(1), "n"),
+		"1 values for 2 columns":  be("I", uint32(77), "N", uint16(1), "n"),
+		"in the unknown form 'b'": be("I", uint32(77), "N", uint16(2), "b", uint32(1), "1", "n"),
+		"which Weir cannot read":  be("I", uint32(77), "N", uint16(2), "t", uint32(1), "x", "n"),
+	} {
+		t.Run(want, func(t *testing.T) {
+			_, d := newFake(t, [][]byte{message})
+			wantStop(t, failure(d.mustOpen(nil, "tables", "t")), "table t", want)
+		})
+	}
+}
+
+// A position without table definitions, as earlier versions wrote it, continues without a snapshot and gets them.
+func TestPositionWithoutCatalog(t *testing.T) {
+	_, d := newFake(t, [][]byte{inserted(1, "a")}, [][]byte{inserted(2, "b")})
+	x := d.mustOpen([]dataflow.SplitState{{Split: "tables", Position: []byte(`{"system":"42","at":"0/96","tables":{"t":77}}`)}}, "tables", "t")
+	d.want(x.Rows(1), "insert id=2 v=b")
+	for !strings.Contains(string(placeOf(t, x.Snapshot()).Catalog), `"last_column":2`) {
+		if _, n, err := x.Poll(&x.Got, 1, nil); n > 0 || err != nil {
+			t.Fatal(n, err)
+		}
+		runtime.Gosched()
 	}
 }
 

@@ -98,6 +98,8 @@ func connection(name string, settings map[string]string) (*pgconn.Config, error)
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "weir"
 	}
-	maps.Copy(c.RuntimeParams, map[string]string{"datestyle": "ISO", "timezone": "UTC", "bytea_output": "hex", "client_encoding": "UTF8"}) // by which values are read
+	formats := map[string]string{"datestyle": "ISO", "timezone": "UTC", "bytea_output": "hex", "client_encoding": "UTF8"} // by which values are read
+	maps.DeleteFunc(c.RuntimeParams, func(name, _ string) bool { return formats[strings.ToLower(name)] != "" })
+	maps.Copy(c.RuntimeParams, formats)
 	return c, nil
 }

@@ -23,10 +23,18 @@ type server struct {
 	log    *slog.Logger
 	xid    uint32   // of the transaction that is being read
 	silent []string // transactions that write nothing and are waited for no more
+
+	lock    []*changes.Relation // the tables that the next snapshot reads
+	mirrors bool                // the rows are for a mirror
+	formats map[string]string   // settings that all sessions keep as they were when the job began
 }
 
 // A session is a connection.
-type session struct{ *pgconn.PgConn }
+type session struct {
+	*pgconn.PgConn
+	yields     bool     // it holds table locks, and Query fails with errYield if another session waits for them
+	statements []string // that are prepared
+}
 
 // Closed implements changes.Session, as do the others.
 func (s *session) Closed() bool { return s.IsClosed() }
@@ -40,6 +48,11 @@ func (s *session) Close() {
 
 // Query hands on the rows of a statement.
 func (s *session) Query(ctx context.Context, sql string, fields func([]changes.Column), row func(values [][]byte) error) error {
+	if s.yields {
+		if err := yield(ctx, s); err != nil {
+			return err
+		}
+	}
 	res := s.ExecParams(ctx, sql, nil, nil, nil, nil)
 	if fields != nil {
 		var columns []changes.Column
@@ -109,7 +122,26 @@ func (s *server) connect(ctx context.Context, log bool) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connection %q: %w", s.cfg.Connection, err)
 	}
-	return &session{c}, nil
+	own := &session{PgConn: c}
+	if _, err := c.Exec(ctx, s.settings(log)).ReadAll(); err != nil {
+		own.Close()
+		return nil, fmt.Errorf("connection %q: %w", s.cfg.Connection, err)
+	}
+	return own, nil
+}
+
+// settings returns the statements that override what the role or the database has set. They are no startup parameters,
+// because connection poolers reject those.
+func (s *server) settings(log bool) string {
+	sql := "SET standard_conforming_strings = on; SET extra_float_digits = 3"
+	for name, value := range s.formats {
+		sql += "; SET " + s.Quote(name) + " = '" + strings.ReplaceAll(value, "'", "''") + "'"
+	}
+	if s.cfg.Logged() && !log {
+		// Weir gives way before the server would look for a deadlock, and perhaps abort the application's transaction.
+		sql += "; SET lock_timeout = '500ms'; SET row_security = off; SET jit = off; SET plan_cache_mode = force_generic_plan"
+	}
+	return sql
 }
 
 // Connect implements changes.Server, as do the others.
@@ -124,7 +156,7 @@ func (s *server) Connect(ctx context.Context) (changes.Session, error) {
 // Freeze begins a transaction that sees one moment.
 func (s *server) Freeze(ctx context.Context, c changes.Session, logged bool) (seen, end string, err error) {
 	own := c.(*session)
-	if _, err = query(ctx, own, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY`); err == nil && logged {
+	if err = begin(ctx, own, s.lock); err == nil && logged {
 		if seen, err = one(ctx, own, `SELECT pg_current_snapshot()::text`); err == nil {
 			end, err = one(ctx, own, `SELECT pg_current_wal_insert_lsn()`)
 		}
@@ -210,10 +242,12 @@ func (s *server) outlast(ctx context.Context, c *session) error {
 	return err
 }
 
+const lockTimeout = "55P03"
+
 // Lasting tells whether the server has refused for good, and not because it is ending, starting or busy.
 func (s *server) Lasting(err error) bool {
 	class := code(err)
-	return class != "" && !slices.ContainsFunc([]string{"08", "53", "57P", "55006", "40"}, func(p string) bool { return strings.HasPrefix(class, p) })
+	return class != "" && !slices.ContainsFunc([]string{"08", "53", "57P", "55006", lockTimeout, "40"}, func(p string) bool { return strings.HasPrefix(class, p) })
 }
 
 // Quote returns a name for statements.

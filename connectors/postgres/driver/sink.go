@@ -30,6 +30,9 @@ func (target) Dialect(name string, settings map[string]string, log *slog.Logger)
 			if t.Kind == column.KindBinary {
 				return fmt.Sprintf(`'\x%x'`, text)
 			}
+			if strings.Contains(text, "\x00") { // it would end the statement; in this form the server rejects only the row
+				return `E'\000'`
+			}
 			return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 		},
 		Unfit:  func(err error) bool { return strings.HasPrefix(code(err), "22") || strings.HasPrefix(code(err), "23") },

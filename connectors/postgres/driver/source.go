@@ -37,9 +37,9 @@ type reader struct {
 	cfg     *config
 	server  *server
 	durable atomic.Uint64 // place in the log of the newest complete checkpoint
+	watch   *watcher
 	tx      pglogrepl.BeginMessage
-	open    bool          // tx is being read
-	behind  pglogrepl.LSN // nothing of tables that were replaced follows there in the log; 0: none was
+	open    bool // tx is being read, or comes again because the connection broke
 }
 
 // Open looks whether what is to be read is there, and begins to read it.
@@ -61,21 +61,47 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.Reader, err = changes.NewReader(who, r.server, cfg.Options, env, restored, gen, clk); err != nil || !r.Owned() {
 		return r, err
 	}
+	r.server.mirrors = r.Keeps
 	c, err := r.server.connect(ctx, false)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	if err := r.look(ctx, c); err != nil {
-		return nil, err
-	}
 	if cfg.Logged() {
-		if err := r.prepare(ctx, c); err != nil {
-			return nil, err
-		}
+		err = r.prepare(ctx, c)
+	} else {
+		err = r.look(ctx, c)
+		r.server.lock = r.Relations
+	}
+	if err != nil {
+		return nil, err
 	}
 	r.Durable = r.completed
 	return r, r.Begin(r.slot, r.Copy, r.follow)
+}
+
+// prepare finds the tables whose log is read, publishes them, and refuses a position from which the log cannot be read.
+func (r *reader) prepare(ctx context.Context, c *session) (err error) {
+	if err := r.look(ctx, c); err != nil {
+		return r.withdraw(ctx, c, err)
+	}
+	for _, rel := range r.There() {
+		if first := r.Relation(func(other *changes.Relation) bool { return other.ID == rel.ID }); first.Name != rel.Name {
+			return changes.Stop("%s and %s are the same table: list it once", first.Name, rel.Name)
+		}
+	}
+	if r.watch, err = newWatcher(ctx, r, c); err != nil {
+		return err
+	}
+	r.Server = snapshotter{r.server, r.watch}
+	if err := r.publish(ctx, c); err != nil && code(err) != lockTimeout { // slot tries again
+		return err
+	}
+	if r.At.At == "" {
+		return nil
+	}
+	r.durable.Store(uint64(parseLSN(r.At.At)))
+	return r.checkSlot(ctx, c)
 }
 
 // Probe implements spi.Prober.

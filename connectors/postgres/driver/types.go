@@ -40,6 +40,34 @@ func typeOf(oid uint32, modifier int32) (*column.Type, func(v *column.Vector, te
 	return column.Of(column.KindString), nil
 }
 
+// exactKeys makes the key columns of a mirrored table refuse values that would be read as another one. Two rows could
+// otherwise get the same key. Infinity is allowed, because it is the usual end of a period.
+func exactKeys(columns []changes.Column) {
+	for i, c := range columns {
+		if !c.Key || c.Parse == nil || c.Type.Kind == column.KindBinary {
+			continue
+		}
+		columns[i].Parse = func(v *column.Vector, text []byte) error {
+			if s := string(text); s == "NaN" || strings.HasSuffix(s, " BC") || strings.IndexByte(s, '-') > 4 {
+				return errors.New("it is part of the key, and a Delta table has no such value")
+			}
+			return c.Parse(v, text)
+		}
+	}
+}
+
+// fillable reports whether a mirror reads a column's default, which it gets as plain text, as the right value.
+func fillable(c changes.Column, text string) bool {
+	if c.Parse == nil {
+		return true
+	}
+	want, got := column.NewVector(c.Type), column.NewVector(c.Type)
+	if c.Parse(want, []byte(text)) != nil || changes.AppendText(got, []byte(text)) != nil || want.Null(0) {
+		return false
+	}
+	return *column.FormatPartitionValue(want, 0) == *column.FormatPartitionValue(got, 0)
+}
+
 func parseBytes(v *column.Vector, text []byte) error {
 	if len(text) < 2 || text[0] != '\\' || text[1] != 'x' {
 		return errors.New("want bytes as \\x and hexadecimal digits")
