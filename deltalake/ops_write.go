@@ -413,7 +413,10 @@ func (s *Snapshot) succeeded(given *Schema, def *Definition) (*Snapshot, []Domai
 			return nil, nil, err
 		}
 	}
-	return &next, []DomainMetadata{next.spec.clusteringAction(clustered)}, nil // it names columns as files do
+	action := next.spec.clusteringAction(clustered) // it names columns as files do
+	next.domains = maps.Clone(s.domains)
+	next.domains[action.Domain] = action
+	return &next, []DomainMetadata{action}, nil
 }
 
 // feedsInto refuses a schema under which the change feed would tell the rows of s, which

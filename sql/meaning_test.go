@@ -100,7 +100,7 @@ func TestMergeSeesSourceAsItIs(t *testing.T) {
 		"select concat_ws(' ', id, n, t.at, note) from t", []meaning{
 			{merge + "note = s.id", "1 0 2026-03-01 01", ""},
 			{merge + "n = s.n * 10, note = s.at", "1 25 2026-03-01 none", ""},
-			{merge + "at = try_cast(s.at as date), note = 'x'", "1 0 x", ""},
+			{merge + "at = cast(nullif(s.at, 'none') as date), note = 'x'", "1 0 x", ""},
 			{merge + "at = s.at", "1 0 2026-03-01 ", "none"},
 			{"merge into t using (select '01' as id, 2.5 as n, '2026-04-01' as at, 7 as note) s on s.id = t.id when matched then update set *", "1 3 2026-04-01 7", ""},
 		})
