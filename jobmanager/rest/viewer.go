@@ -23,6 +23,7 @@ var viewerViews = map[string]view{
 	"GET /taskmanagers":      fields{"refused": refusedNode.filter}.showing("taskmanagers").view,
 	"GET /taskmanagers/{id}": nil,
 	"GET /connections":       fields{"connections": fields{"root": location, "bootstrap.servers": location}.showing("kind", "name").filter}.view,
+	"GET /sinks":             fields{"sinks": fields{"location": location}.showing("job", "app").filter}.view,
 	"GET /history":           fields{"events": event, "wrong": masked}.view,
 
 	"GET /jobs":                               jobList.view,
