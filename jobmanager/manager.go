@@ -356,6 +356,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 		for _, c := range job.Changes(from, &plan.Graph) {
 			j.Resumed.Changes = append(j.Resumed.Changes, c.String())
 		}
+		j.Resumed.Changes = append(j.Resumed.Changes, changedParameters(from.Plan.Graph.Params, plan.Graph.Params, s.Params)...)
 	}
 	submit := &fsm.Submit{Job: j, States: states}
 	if from != nil && s.Restore == "" {

@@ -1,0 +1,19 @@
+package jobmanager
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// changedParameters returns a note for each parameter that was not given, and whose value differs from the one
+// that a checkpoint was taken with. The notes leave out the values, which may be confidential.
+func changedParameters(checkpointed, now, given map[string]string) (notes []string) {
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		before, had := checkpointed[name]
+		if _, isGiven := given[name]; had && !isGiven && before != now[name] {
+			notes = append(notes, fmt.Sprintf("parameter %s now has its default, but the checkpoint was taken with another value", name))
+		}
+	}
+	return notes
+}
