@@ -19,13 +19,16 @@ type callConfig struct {
 	timeout  time.Duration
 	tries    int
 	ordered  bool
+	guard    deadlineGuard
 }
 
 // Capacity is the number of calls that each subtask has under way at most; 100 by
 // default. Rows beyond it wait.
 func Capacity(n int) CallOption { return func(c *callConfig) { c.capacity = n } }
 
-// Timeout ends the context of a call after d; 30 seconds by default.
+// Timeout ends the context of a try after d; 30 seconds by default. A function that has not returned
+// within a grace period of at most a second is abandoned, and the try has failed. Its goroutine runs
+// on, so the operator starts no calls while 10,000 of those have not returned.
 func Timeout(d time.Duration) CallOption { return func(c *callConfig) { c.timeout = d } }
 
 // Tries is how often a call that fails is made in all; 3 by default. The next try comes
@@ -33,7 +36,8 @@ func Timeout(d time.Duration) CallOption { return func(c *callConfig) { c.timeou
 func Tries(n int) CallOption { return func(c *callConfig) { c.tries = n } }
 
 // InOrder lets answers leave in the order of their rows. Without it one that comes
-// early leaves early, but never lets event time overtake a row that still waits.
+// early leaves early, but never lets event time overtake a row that still waits. The answers for
+// a stream of Change always leave in order, so that a retraction follows its row.
 func InOrder() CallOption { return func(c *callConfig) { c.ordered = true } }
 
 // Call returns the stream of f(ctx, row), with the row's event time. The calls run
@@ -63,6 +67,7 @@ func addCalls[In, Out any](s Stream[In], name, typ string, options []CallOption,
 	if c.ordered {
 		order = "answers in order"
 	}
+	c.ordered, c.guard = c.ordered || isChange[In](), newDeadlineGuard(name, c.timeout)
 	return addOp[Out](s.g, opSpec{
 		name: name, typ: typ, ins: []input{s.in()}, bounds: order,
 		states: []spi.StateType{{Name: kernel.CallState, Kind: dataflow.ListState, Value: reflect.TypeFor[In]()}},
@@ -79,7 +84,7 @@ func retried[In, Out any](f func(context.Context, In) (Out, error), c callConfig
 		pause := firstPause
 		for try := 1; ; try++ {
 			within, cancel := context.WithTimeout(ctx, c.timeout)
-			out, err = f(within, row)
+			out, err = guarded(within, c.guard, f, row)
 			late := within.Err() != nil && ctx.Err() == nil
 			cancel()
 			if err == nil || try == c.tries || ctx.Err() != nil {

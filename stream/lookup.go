@@ -124,6 +124,9 @@ var errNoAnswer = errors.New("the call for the same key of another row has panic
 
 // ask returns the answer for a key: one that has come meanwhile, that of a call under way, or its own.
 func (c *answers[K, V]) ask(ctx context.Context, key K) (v V, err error) {
+	if same := key; same != key { // it has a NaN, and could never be found or removed
+		return c.fetch(ctx, key)
+	}
 	c.mu.Lock()
 	a := c.find(key)
 	mine := a == nil

@@ -87,8 +87,10 @@ func (c *calls[In, Out]) start(x *call[In, Out]) {
 
 func (c *calls[In, Out]) call(x *call[In, Out]) {
 	c.open++
+	c.H.Count("calls_started_total", 1)
 	c.H.Go(func(ctx context.Context) { x.answer, x.err = c.spec.Call(ctx, x.row) }, func() {
 		x.back = true
+		c.H.Count("calls_finished_total", 1)
 		if !c.spec.Ordered {
 			c.back = append(c.back, x)
 		}
