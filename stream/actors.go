@@ -54,6 +54,7 @@ type Actor2[L, R, Out any] interface {
 // a new value each time. uses lists the state handles and tags that the actor
 // uses.
 func Actors[K comparable, In, Out any, A Actor[In, Out]](s Keyed[K, In], name string, init func() A, uses ...Use) Stream[Out] {
+	s = s.keysOf(name)
 	in := kernel.NewActorInput(s.key, func(a A, r *kernel.Run[Out], e *In) { a.Receive(Context[Out]{r}, *e) })
 	return addActors[K, A, Out](s.s.g, name, "actors", init, []input{s.in()}, []kernel.ActorInput[K, A, Out]{in}, uses)
 }
@@ -61,6 +62,7 @@ func Actors[K comparable, In, Out any, A Actor[In, Out]](s Keyed[K, In], name st
 // Connect runs one actor per key over two streams with keys of the same type. Rows
 // of the two come in no particular order between them.
 func Connect[K comparable, L, R, Out any, A Actor2[L, R, Out]](l Keyed[K, L], r Keyed[K, R], name string, init func() A, uses ...Use) Stream[Out] {
+	l, r = l.keysOf(name), r.keysOf(name)
 	ports := []kernel.ActorInput[K, A, Out]{
 		kernel.NewActorInput(l.key, func(a A, r *kernel.Run[Out], e *L) { a.ReceiveLeft(Context[Out]{r}, *e) }),
 		kernel.NewActorInput(r.key, func(a A, r *kernel.Run[Out], e *R) { a.ReceiveRight(Context[Out]{r}, *e) }),
@@ -70,7 +72,7 @@ func Connect[K comparable, L, R, Out any, A Actor2[L, R, Out]](l Keyed[K, L], r 
 
 // addActors adds an actor operator.
 func addActors[K comparable, A, Out any](g *Graph, name, typ string, init func() A, ins []input, ports []kernel.ActorInput[K, A, Out], uses []Use) Stream[Out] {
-	spec := kernel.ActorSpec[K, A, Out]{Init: init, Inputs: ports, Timer: timerOf[A, Out](g, name)}
+	spec := kernel.ActorSpec[K, A, Out]{Init: init, Inputs: ports, Timer: timerOf[A, Out](g, name), RawKeys: g.hasRawKeys(name)}
 	op := opSpec{name: name, typ: typ, ins: ins}
 	if err := kernel.CheckActor[A](); err != nil {
 		g.fault("operator %q: %w", name, err)

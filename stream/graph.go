@@ -26,6 +26,8 @@ type Graph struct {
 	given  map[string]string // parameters of the command line
 	params map[string]string // parameters read, with the values in force
 	own    own
+
+	rawKeys []string // operators whose state began before keys were normalized
 }
 
 // An opSpec is one operator as declared.

@@ -17,14 +17,20 @@ import (
 // and returns the job. All faults of the job are reported at once, a sentence
 // each.
 func Build(params map[string]string, build func(*Graph) error) (spi.Job, error) {
-	g := &Graph{given: maps.Clone(params), params: map[string]string{}}
+	return buildJob(maps.Clone(params), build, nil)
+}
+
+func buildJob(params map[string]string, build func(*Graph) error, rawKeys []string) (spi.Job, error) {
+	g := &Graph{given: params, params: map[string]string{}, rawKeys: rawKeys}
 	if err := g.run(build); err != nil {
 		return nil, errors.Join(append([]error{fmt.Errorf("stream: build: %w", err)}, g.faults...)...)
 	}
 	g.check()
 	switch len(g.faults) {
 	case 0:
-		return newJob(g), nil
+		j := newJob(g)
+		j.rebuild = func(rawKeys []string) (spi.Job, error) { return buildJob(params, build, rawKeys) }
+		return j, nil
 	case 1:
 		return nil, fmt.Errorf("stream: %w", g.faults[0])
 	}
@@ -50,6 +56,7 @@ type job struct {
 	ops     map[dataflow.OperatorID]*opSpec
 	routers []func() spi.Router // by edge
 	own     own
+	rebuild func(rawKeys []string) (spi.Job, error)
 }
 
 func newJob(g *Graph) *job {
@@ -88,6 +95,9 @@ func (o *opSpec) operator() dataflow.Operator {
 	}
 	for _, s := range o.states {
 		d.States = append(d.States, dataflow.StateInfo{Operator: d.Name, Name: s.Name, Kind: s.Kind, Panes: s.Panes})
+	}
+	if d.Keyed && o.normalizes() {
+		d.States[0].Key = normalizedKeys
 	}
 	return d
 }

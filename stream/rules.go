@@ -91,6 +91,7 @@ func WithBroadcast[K comparable, In, R any, RK comparable, Out any, A Actor[In, 
 		s.s.g.fault("operator %q is given no rules: make them by NewRules", name)
 		return Actors[K, In, Out](s, name, init, uses...)
 	}
+	s = s.keysOf(name)
 	ports := []kernel.ActorInput[K, A, Out]{
 		kernel.NewActorInput(s.key, func(a A, r *kernel.Run[Out], e *In) { a.Receive(Context[Out]{r}, *e) }),
 		kernel.NewRulesInput[K, A, Out](rules.h),

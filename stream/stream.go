@@ -152,8 +152,11 @@ func (k Keyed[K, T]) Stream() Stream[T] { return k.s }
 // KeyBy gives every row of the stream a key. It is an edge of the graph and not
 // an operator: the key is taken, and hashed, where the row is sent.
 //
-// Keys may be made of integers, strings, bools, arrays and structs of these; what
+// Keys may be made of integers, strings, bools, decimals, arrays and structs of these; what
 // cannot be a key is reported by Build.
+//
+// Keys are normalized. A Decimal loses the zeros at the end of its fraction, so 7.5 and 7.50 are
+// the key 7.5. A key type with the method NormalizedKey() K is replaced by what that returns.
 func KeyBy[T any, K comparable](s Stream[T], key func(T) K) Keyed[K, T] {
 	hash, err := kernel.HasherOf[K]()
 	if err != nil && s.g != nil {

@@ -275,6 +275,7 @@ const windowType = "window"
 // With Lateness and early results an accumulator grows on after result has seen it: what is
 // returned must not share its maps, or slices that add writes to.
 func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), merge func(*Acc, Acc), result func(Pane[K], Acc) Out, uses ...Use) Stream[Out] {
+	s = s.keysOf(name)
 	g := s.s.g
 	op := opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{s.in()}}
 	if err := cmp.Or(w.check(), w.checkTime(name, op.ins[0])); err != nil {

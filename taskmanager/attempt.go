@@ -106,6 +106,9 @@ func (a *attempt) open() error {
 	if err != nil {
 		return &loadError{err}
 	}
+	if job, err = forStates(job, d.States); err != nil {
+		return &loadError{err}
+	}
 	if a.states, err = compileStates(job, d.States); err != nil {
 		return err
 	}

@@ -33,6 +33,19 @@ type stateCodecs struct {
 	key, value spi.Codec
 }
 
+// An adaptable job runs differently on states that older versions began.
+type adaptable interface {
+	ForStates(infos []dataflow.StateInfo) (spi.Job, error)
+}
+
+// forStates returns the job as it must run in a pipeline that knows infos.
+func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
+	if a, ok := job.(adaptable); ok {
+		return a.ForStates(infos)
+	}
+	return job, nil
+}
+
 // compileStates makes the codecs of a job whose pipeline knows infos. It refuses
 // types that cannot read what older versions wrote.
 func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error) {

@@ -2,6 +2,7 @@ package pack
 
 import (
 	"archive/zip"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
@@ -312,6 +313,7 @@ func Describe(job spi.Job) (dataflow.Graph, error) {
 			}
 			for j := range op.States {
 				if op.States[j].Name == st.Name {
+					info.Key = cmp.Or(info.Key, op.States[j].Key) // the form of the operator's own keys
 					op.States[j] = info
 				}
 			}

@@ -311,6 +311,9 @@ func adoptStates(p *Pipeline, states []dataflow.StateInfo) error {
 			if !slices.Equal(have.Schemas[:n], st.Schemas[:n]) {
 				return fmt.Errorf("pipeline %q has had other types in state %s/%s than the savepoint: restore it under a new --name", p.Name, st.Operator, st.Name)
 			}
+			if st.Kind != dataflow.MapState && have.Key != st.Key {
+				return fmt.Errorf("pipeline %q and the savepoint differ in whether operator %q normalizes its keys: restore it under a new --name", p.Name, st.Operator)
+			}
 			if n < len(st.Schemas) {
 				all[i] = st
 			}

@@ -1,6 +1,10 @@
 package agg
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/stream/internal/kernel"
+)
 
 // A Collect keeps all values.
 type Collect[T any] struct{ Rows []T }
@@ -37,8 +41,13 @@ func (d *Distinct[T]) Merge(o Distinct[T]) {
 	}
 }
 
-// Value returns how many different values there are.
-func (d Distinct[T]) Value() int64 { return int64(len(d.Seen)) }
+// Value returns how many different values there are. The decimals 7.5 and 7.50 are one value.
+func (d Distinct[T]) Value() int64 {
+	if kernel.NormalizerOf[T]() == nil {
+		return int64(len(d.Seen))
+	}
+	return int64(len(d.All()))
+}
 
 // All returns the different values, the least first.
 func (d Distinct[T]) All() []T {
@@ -47,5 +56,16 @@ func (d Distinct[T]) All() []T {
 		all = append(all, v)
 	}
 	slices.SortFunc(all, compare)
-	return all
+	normalize := kernel.NormalizerOf[T]()
+	if normalize == nil {
+		return all
+	}
+	// Seen has the values as they came, as it had in older versions.
+	listed := make(map[T]bool, len(all))
+	return slices.DeleteFunc(all, func(v T) bool {
+		v = normalize(v)
+		again := listed[v]
+		listed[v] = true
+		return again
+	})
 }

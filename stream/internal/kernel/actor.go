@@ -35,6 +35,7 @@ type Core struct {
 	asked   int    // questions of handles to the store since the last slice was read ahead
 	handled int    // rows and timers since then
 	keys    any    // a keyer[K]
+	rawKeys bool   // see ActorSpec
 	handles []boundHandle
 	extra   []byte // what Open was given, for handles; nil afterwards
 	err     error  // of a state handle, reported when the user call returns
@@ -137,6 +138,8 @@ type ActorSpec[K comparable, A, Out any] struct {
 	Bundle func(a A, r *Run[Out])
 	Inputs []ActorInput[K, A, Out]
 	States []Handle // in the order of the operator call
+	// RawKeys says that the keys of maps are stored as they come, not normalized.
+	RawKeys bool
 }
 
 // actors is the runner of an actor operator.
@@ -160,7 +163,7 @@ func NewActors[K comparable, A, Out any](spec ActorSpec[K, A, Out], sides *Sides
 	}
 	x := &actors[K, A, Out]{spec: spec}
 	x.passed, x.timer, x.asleep.woken = dataflow.MinTime, newTimerQueue(), dataflow.MinTime
-	x.Sides = sides
+	x.Sides, x.rawKeys = sides, spec.RawKeys
 	x.table.coder = coder
 	x.rows = NewRows[Out](0)
 	return x, nil

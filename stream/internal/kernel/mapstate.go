@@ -437,10 +437,16 @@ type MapHandle[K comparable, V any] struct {
 	TTL  int64 // microseconds after the last write; 0: none
 }
 
-type mapImpl[K comparable, V any] struct {
+// mapImpl is not generic: the compiler would repeat every method of cells for each type of map.
+type mapImpl struct {
 	*cells
 	codec spi.Codec
-	k     K // scratch: an entry's key in hand, for what is passed to a codec escapes
+	keys  any // a *mapKeys[K]
+}
+
+type mapKeys[K comparable] struct {
+	k         K         // scratch: an entry's key in hand, for what is passed to a codec escapes
+	normalize func(K) K // nil: keys are stored as they come
 }
 
 func (m *MapHandle[K, V]) open(c *Core, owner ownerTable) (handleImpl, error) {
@@ -451,31 +457,39 @@ func (m *MapHandle[K, V]) open(c *Core, owner ownerTable) (handleImpl, error) {
 	if key == nil {
 		return nil, fmt.Errorf("stream: map state %q has no codec for its keys", m.Name)
 	}
-	return &mapImpl[K, V]{cells: x, codec: key}, nil
+	keys := new(mapKeys[K])
+	if !c.rawKeys {
+		keys.normalize = NormalizerOf[K]()
+	}
+	return &mapImpl{x, key, keys}, nil
 }
 
-// entry sets the key in hand to that of an entry.
-func (m *mapImpl[K, V]) entry(k K) {
+// setEntry sets the key in hand to that of an entry.
+func setEntry[K comparable](m *mapImpl, k K) {
 	m.prefixKey()
-	m.k = k
-	b, err := m.codec.Append(m.key, unsafe.Pointer(&m.k))
+	keys := m.keys.(*mapKeys[K])
+	if keys.normalize != nil {
+		k = keys.normalize(k)
+	}
+	keys.k = k
+	b, err := m.codec.Append(m.key, unsafe.Pointer(&keys.k))
 	if err != nil {
 		m.core.fail(err)
 	}
 	m.key = b
 }
 
-func (m *mapImpl[K, V]) clear() {
+func (m *mapImpl) clear() {
 	m.prefixKey()
 	m.dropAll(append([]byte(nil), m.key...))
 }
 
-func (m *MapHandle[K, V]) impl(c *Core) *mapImpl[K, V] { return implOf[*mapImpl[K, V]](c, m, m.Name) }
+func (m *MapHandle[K, V]) impl(c *Core) *mapImpl { return implOf[*mapImpl](c, m, m.Name) }
 
 // Get returns the value of an entry.
 func (m *MapHandle[K, V]) Get(c *Core, k K) (v V, ok bool) {
 	x := m.impl(c)
-	x.entry(k)
+	setEntry(x, k)
 	if p := x.peek(); p != nil {
 		return *(*V)(p), true
 	}
@@ -495,7 +509,7 @@ func (m *MapHandle[K, V]) Encode(c *Core, dst []byte, v *V) []byte {
 // Put sets an entry.
 func (m *MapHandle[K, V]) Put(c *Core, k K, v V) {
 	x := m.impl(c)
-	x.entry(k)
+	setEntry(x, k)
 	p, _ := x.cells.open(true)
 	*(*V)(p) = v
 }
@@ -503,7 +517,7 @@ func (m *MapHandle[K, V]) Put(c *Core, k K, v V) {
 // Delete drops an entry.
 func (m *MapHandle[K, V]) Delete(c *Core, k K) {
 	x := m.impl(c)
-	x.entry(k)
+	setEntry(x, k)
 	x.drop()
 }
 

@@ -48,6 +48,15 @@ type rules[K comparable, V any] struct {
 	sorted []*rule[K, V] // by k; nil after a key was added
 	bytes  int64         // of keys and values, encoded
 	kept   []byte        // what extra returned; nil after a change
+
+	normalize func(K) K // nil: keys have one representation
+}
+
+func (x *rules[K, V]) normal(k K) K {
+	if x.normalize == nil {
+		return k
+	}
+	return x.normalize(k)
 }
 
 // open implements Handle.
@@ -56,7 +65,7 @@ func (h *RulesHandle[K, V]) open(c *Core, _ ownerTable) (handleImpl, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &rules[K, V]{h: h, core: c, key: key, value: value, byKey: map[K]*rule[K, V]{}}
+	x := &rules[K, V]{h: h, core: c, key: key, value: value, byKey: map[K]*rule[K, V]{}, normalize: NormalizerOf[K]()}
 	if err := x.restore(c.extra); err != nil {
 		return nil, fmt.Errorf("stream: rules %q: %w", h.Name, err)
 	}
@@ -65,7 +74,7 @@ func (h *RulesHandle[K, V]) open(c *Core, _ ownerTable) (handleImpl, error) {
 
 // put keeps a row unless a newer one has its key.
 func (x *rules[K, V]) put(v V, at int64) error {
-	k := x.h.Key(v)
+	k := x.normal(x.h.Key(v))
 	old := x.byKey[k]
 	if old != nil && old.at > at {
 		return nil
@@ -86,6 +95,10 @@ func (x *rules[K, V]) put(v V, at int64) error {
 func (x *rules[K, V]) set(r *rule[K, V]) error {
 	if err := x.key.Decode(r.k, unsafe.Pointer(&r.key), nil); err != nil {
 		return fmt.Errorf("stream: rules %q: a key: %w", x.h.Name, err)
+	}
+	r.key = x.normal(r.key)
+	if old := x.byKey[r.key]; old != nil && old.at > r.at { // an older version kept both
+		return nil
 	}
 	if err := x.value.Decode(r.v, unsafe.Pointer(&r.value), nil); err != nil {
 		return fmt.Errorf("stream: rules %q: rule %v: %w", x.h.Name, r.key, err)
@@ -190,7 +203,8 @@ func (x *rules[K, V]) memory() (total, dirty int64) {
 
 // Get returns the rule of a key.
 func (h *RulesHandle[K, V]) Get(c *Core, k K) (v V, ok bool) {
-	if r := implOf[*rules[K, V]](c, h, h.Name).byKey[k]; r != nil {
+	x := implOf[*rules[K, V]](c, h, h.Name)
+	if r := x.byKey[x.normal(k)]; r != nil {
 		return r.value, true
 	}
 	return v, false
