@@ -24,15 +24,21 @@ import (
 // last microsecond as event time. They must not share maps, or slices that add writes to, with the
 // accumulator. A row that goes is taken from the windows of its event time, so changes for windows
 // come from other windows; those of Last, JoinAll and AllTime are refused.
+//
+// If a Map that keeps the row type lies between Last and Aggregate, the added rows are stored by their key,
+// and a retraction takes away what was added. Behind other functions whose results may change, use RetractByKey.
 func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), result func(Pane[K], Acc) Out, uses ...Use) Stream[Change[Out]] {
 	of := &aggregation[K, In, Acc, Out]{window: w, add: add, result: result, sign: signOf[In]()}
 	err := w.checkFixed()
 	if err == nil && !w.always {
-		err = checkSteady[In](s.in(), byPeriod)
+		err = cmp.Or(checkSteady[In](s.in(), byPeriod), checkRowTimes(s.in()))
 	}
 	if add == nil || result == nil {
 		err = errors.Join(err, errors.New("it lacks one of its functions: pass add and result"))
+	} else if err == nil {
+		err = checkRepeats(s.in(), w, add, result)
 	}
+	err = errors.Join(err, checkOneLateTo[In](uses))
 	var taken []Use // what is refused here is not refused once more
 	for _, u := range uses {
 		if l, ok := u.(lateUse[In]); ok {
@@ -41,8 +47,14 @@ func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Wi
 			err = errors.Join(err, fmt.Errorf("it is given %s, which Aggregate has no use for: list LateTo of a tag of %v", useName(u), reflect.TypeFor[In]()))
 		}
 	}
+	if w.always {
+		of.added = newAddedRows[In](s.in())
+	}
+	if of.added != nil {
+		taken = append(taken, of.added.rows, of.added.count)
+	}
 	out := Actors(s, name, func() *aggregate[K, In, Acc, Out] { return &aggregate[K, In, Acc, Out]{of: of} }, taken...)
-	return out.Refuse(err).Keeps(w.kept()).Describe(w.String()).unsteady(w.always)
+	return out.Refuse(err).Keeps(w.kept()).Describe(w.String()).unsteady(w.always).produces(ownChanges)
 }
 
 // byPeriod is how rows that are taken back are grouped by time.
@@ -55,6 +67,7 @@ type aggregation[K comparable, In, Acc, Out any] struct {
 	result func(Pane[K], Acc) Out
 	sign   func(In) int64
 	late   *Tag[In]
+	added  *addedRows[In] // nil: retractions are taken as they come
 }
 
 // aggregate is the actor of a key.
@@ -82,13 +95,16 @@ func (a *aggregate[K, In, Acc, Out]) find(start int64) (int, bool) {
 // Receive implements Actor.
 func (a *aggregate[K, In, Acc, Out]) Receive(ctx Context[Change[Out]], row In) {
 	if a.of.window.always {
-		a.add(0, 0, row)
+		if a.of.added != nil {
+			row = a.of.added.match(ctx, row, a.rows())
+		}
+		a.add(ctx, 0, 0, row)
 		return
 	}
 	late := true
 	for start, end := range a.of.window.open(ctx.r.Now, ctx.r.Watermark()) {
 		late = false
-		a.add(start, end, row)
+		a.add(ctx, start, end, row)
 	}
 	switch {
 	case !late:
@@ -100,13 +116,28 @@ func (a *aggregate[K, In, Acc, Out]) Receive(ctx Context[Change[Out]], row In) {
 	a.wait(ctx)
 }
 
-func (a *aggregate[K, In, Acc, Out]) add(start, end int64, row In) {
+// rows returns how many rows the window of all time has.
+func (a *aggregate[K, In, Acc, Out]) rows() int64 {
+	if len(a.Open) == 0 {
+		return 0
+	}
+	return a.Open[0].Rows
+}
+
+func (a *aggregate[K, In, Acc, Out]) add(ctx Context[Change[Out]], start, end int64, row In) {
 	i, found := a.find(start)
 	if !found {
 		a.Open = slices.Insert(a.Open, i, running[Acc, Out]{Start: start, End: end})
 	}
 	a.of.add(&a.Open[i].Acc, row)
-	a.Open[i].Rows += a.of.sign(row)
+	n := a.of.sign(row)
+	switch rows := a.Open[i].Rows; {
+	case n < 0 && rows <= 0:
+		ctx.r.Count(unmatched, 1)
+	case n > 0 && rows < 0:
+		ctx.r.Count(matchedLater, 1)
+	}
+	a.Open[i].Rows += n
 	if !slices.Contains(a.stale, start) {
 		a.stale = append(a.stale, start)
 	}

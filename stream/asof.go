@@ -14,6 +14,7 @@ import (
 // A result comes when event time has passed the left row, so that no older right row can
 // follow, and has the left row's time. Right rows are kept until a newer one is valid: a left row that
 // comes late may find that of its time gone, gets nil then, and counts in late_records_joined_total.
+// So does a right row that comes late. If one stream has a rule for event time, both need one.
 func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, f func(l L, r *R) Out) Stream[Out] {
 	if f == nil {
 		l.s.g.fault("operator %q has no function that makes its rows", name)
@@ -21,7 +22,11 @@ func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name st
 	waiting := &side[L]{rows: NewMap[bucket, part[L]]("waiting"), width: asOfWait.Microseconds()}
 	versions := NewMap[int64, R]("versions")
 	init := func() *asOf[L, R, Out] { return &asOf[L, R, Out]{f: f, waiting: waiting, versions: versions} }
-	return Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait)).AwaitsTime()
+	out := Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait))
+	if len(untimed(l.in(), r.in())) == 0 { // time goes on with one of them
+		out.Refuse(checkSides("rows are joined", l.in(), r.in()))
+	}
+	return out.AwaitsTime()
 }
 
 // asOfWait is how much event time the left rows have that are kept together.
@@ -56,6 +61,7 @@ func (a *asOf[L, R, Out]) wait(ctx Context[Out]) {
 
 // ReceiveRight implements Actor2.
 func (a *asOf[L, R, Out]) ReceiveRight(ctx Context[Out], r R) {
+	ctx.core().CountLate()
 	at := ctx.Time().UnixMicro()
 	if i, found := slices.BinarySearch(a.Valid, at); !found {
 		a.Valid = slices.Insert(slices.Clone(a.Valid), i, at)

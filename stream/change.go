@@ -16,6 +16,10 @@ import (
 // one of rows that only come. Write gives them to sinks that can take rows back: delta.Table with
 // delta.Key, kafka.To with kafka.Compacted. Aggregate, Top, JoinAll and JoinTable take rows back, too; to all
 // other operators a Change is a row like any other.
+//
+// A retraction that differs from its row, as after an upgrade or behind a function that reads a clock, is
+// matched by key where the key is known: that of kafka.Compacted, of Last, or of RetractByKey. A result
+// without a key is a multiset. Retractions that find no row count in unmatched_retractions_total.
 type Change[T any] struct {
 	Kind ChangeKind
 	Row  T
@@ -83,7 +87,11 @@ type changing interface {
 	Gone() bool
 	Sign() int64
 	write(of any, name string, sink Sink) Written
+	withRowOf(other any) any
 }
+
+// withRowOf returns c with the row of another Change of its type.
+func (c Change[T]) withRowOf(other any) any { return Change[T]{c.Kind, other.(Change[T]).Row} }
 
 // same reports whether two rows say the same.
 func same[T any](a, b *T) bool { return reflect.DeepEqual(a, b) }

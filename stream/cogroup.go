@@ -23,6 +23,9 @@ import (
 // window must fit into memory when f is called.
 func CoGroup[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, w Window, f func(p Pane[K], left []L, right []R) Out, uses ...Use) Stream[Out] {
 	out := meet(l, r, name, w, func(ctx Context[Out], p Pane[K], left []L, right []R) { ctx.Emit(f(p, left, right)) }, uses)
+	if w.late > 0 {
+		out.from[0].op.repeats = &repeats{window: w}
+	}
 	return out.Refuse(needs(f != nil)).Describe(w.String())
 }
 

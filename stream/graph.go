@@ -48,6 +48,9 @@ type opSpec struct {
 	unsteady    bool   // its changes have the event times of chance
 	timeless    bool   // it is a source whose connector gives rows no time
 
+	changelog func() changelog // what it guarantees about the changes that it makes; nil: nothing
+	repeats   *repeats         // nil unless it may emit the result of a window again
+
 	states    []spi.StateType
 	connector *dataflow.Connector
 	hooks     []spi.Hook

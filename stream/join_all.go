@@ -38,10 +38,18 @@ func (k JoinKind) keeps(left bool) bool {
 //
 // All rows of both sides are kept until they go, on disk where memory is short. A result has the
 // later of both event times, or that of the row that changed it.
+//
+// A retraction that equals no stored row removes the row with its key. That is the key of Last, followed
+// through Filter and through functions that keep the row type, or the key of RetractByKey. For other results
+// of Weir's operators it is the join key, if that has a single row.
 func JoinAll[K comparable, L, R, Out any](l Keyed[K, Change[L]], r Keyed[K, Change[R]], name string, kind JoinKind, f func(l *L, r *R) Out) Stream[Change[Out]] {
-	left, right := newBag[L]("left"), newBag[R]("right")
+	left, right := newBag[L]("left", changelogOf(l.in())), newBag[R]("right", changelogOf(r.in()))
 	init := func() *joinAll[L, R, Out] { return &joinAll[L, R, Out]{kind: kind, f: f, l: left, r: right} }
-	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(kind.String()).Describe(kind.String()).unsteady(true)
+	out := Connect(l, r, name, init, left.rows, right.rows, left.aside, right.aside).Keeps(kind.String()).Describe(kind.String()).unsteady(true)
+	out.produces(func() changelog {
+		l, r := traceChanges(l.in(), false), traceChanges(r.in(), false)
+		return changelog{ordered: l.ordered && r.ordered, complete: l.complete && r.complete}
+	})
 	switch {
 	case f == nil:
 		out = out.Refuse(fmt.Errorf("it has no function that makes its rows"))
@@ -60,6 +68,19 @@ type joinAll[L, R, Out any] struct {
 	f    func(*L, *R) Out `state:"-"`
 	l    *bag[L]          `state:"-"`
 	r    *bag[R]          `state:"-"`
+
+	settled [2]bool `state:"-"` // no retraction waits in l, in r
+}
+
+// A joinInput is one side of a key.
+type joinInput[T any] struct {
+	*bag[T]
+	count   *int64
+	settled *bool
+}
+
+func (j *joinAll[L, R, Out]) inputs() (joinInput[L], joinInput[R]) {
+	return joinInput[L]{j.l, &j.Left, &j.settled[0]}, joinInput[R]{j.r, &j.Right, &j.settled[1]}
 }
 
 // ReceiveLeft implements Actor2.
@@ -81,12 +102,14 @@ func (j *joinAll[L, R, Out]) ReceiveRight(ctx Context[Change[Out]], c Change[R])
 }
 
 func (j *joinAll[L, R, Out]) left(ctx Context[Change[Out]], c Change[L]) {
-	turn(ctx, c, j.l, &j.Left, j.r, j.Right, j.kind, true, j.f)
+	l, r := j.inputs()
+	turn(ctx, c, l, r, j.kind, true, j.f)
 	j.tidy(ctx)
 }
 
 func (j *joinAll[L, R, Out]) right(ctx Context[Change[Out]], c Change[R]) {
-	turn(ctx, c, j.r, &j.Right, j.l, j.Left, j.kind, false, func(r *R, l *L) Out { return j.f(l, r) })
+	l, r := j.inputs()
+	turn(ctx, c, r, l, j.kind, false, func(r *R, l *L) Out { return j.f(l, r) })
 	j.tidy(ctx)
 }
 
@@ -99,12 +122,17 @@ func (j *joinAll[L, R, Out]) tidy(ctx Context[Change[Out]]) {
 
 // turn lets a row of one side come or go, and tells what that does to the result: to its pairs with
 // the other side's rows, to itself without one, and to those when it is their first or last.
-func turn[A, B, Out any](ctx Context[Change[Out]], c Change[A], mine *bag[A], count *int64, others *bag[B], there int64, kind JoinKind, left bool, f func(*A, *B) Out) {
-	n, now := c.Sign(), ctx.r.Now
-	mine.add(ctx, c.Row, n, now)
-	before := *count > 0
-	*count += n
-	pairs, flips := kind < SemiJoin, before != (*count > 0)
+func turn[A, B, Out any](ctx Context[Change[Out]], c Change[A], mine joinInput[A], others joinInput[B], kind JoinKind, left bool, f func(*A, *B) Out) {
+	now, there := ctx.r.Now, *others.count
+	e := mine.apply(ctx, c, now)
+	n := e.n
+	if n == 0 {
+		return
+	}
+	*mine.settled = *mine.settled && !e.unmatched
+	before := *mine.count > 0
+	*mine.count += n
+	pairs, flips := kind < SemiJoin, before != (*mine.count > 0)
 	alone := int64(0) // how often each of the others comes by that
 	switch {
 	case !flips:
@@ -114,22 +142,35 @@ func turn[A, B, Out any](ctx Context[Change[Out]], c Change[A], mine *bag[A], co
 		alone = n
 	}
 	if there <= 0 && kind.keeps(left) || there > 0 && kind == SemiJoin && left {
-		emitTimes(ctx, n, now, f(&c.Row, nil))
+		emitTimes(ctx, n, now, f(&e.row, nil))
 	}
 	if !pairs && alone == 0 {
 		return
 	}
-	for _, o := range others.all(ctx) {
-		if alone < 0 {
-			emitTimes(ctx, alone*o.N, o.At, f(nil, &o.Row))
-		}
-		if pairs {
-			emitTimes(ctx, n*o.N, o.At, f(&c.Row, &o.Row))
-		}
-		if alone > 0 {
-			emitTimes(ctx, alone*o.N, o.At, f(nil, &o.Row))
+	// emit tells the insertions if sign is 1, the retractions if it is -1, and both if it is 0.
+	emit := func(sign int64) {
+		for _, o := range others.all(ctx) {
+			if alone < 0 && sign*alone*o.N >= 0 {
+				emitTimes(ctx, alone*o.N, o.At, f(nil, &o.Row))
+			}
+			if pairs && sign*n*o.N >= 0 {
+				emitTimes(ctx, n*o.N, o.At, f(&e.row, &o.Row))
+			}
+			if alone > 0 && sign*alone*o.N >= 0 {
+				emitTimes(ctx, alone*o.N, o.At, f(nil, &o.Row))
+			}
 		}
 	}
+	if !*others.settled {
+		*others.settled = !others.input().ordered || !others.repair(ctx, searched)
+	}
+	if *others.settled {
+		emit(0)
+		return
+	}
+	// A waiting retraction and a row may make the same result, whose retraction must not come first.
+	emit(1)
+	emit(-1)
 }
 
 // emitTimes lets a row of the result come n times or, below zero, go. It has the event time of the

@@ -2,6 +2,8 @@ package stream
 
 import (
 	"math"
+	"slices"
+	"sync"
 	"time"
 )
 
@@ -22,10 +24,18 @@ import (
 // The table is kept by key, on disk where memory is short; a row of it until it goes.
 func JoinTable[K comparable, L, R, Out any](l Keyed[K, L], table Keyed[K, Change[R]], name string, f func(l L, r *R) Out) Stream[Out] {
 	awaitEnds(name, untimed(l.in()))
-	of := &tableJoin[L, R, Out]{f: f, waiting: newPile[L]("waiting"), coming: newPile[Change[R]]("coming"), rows: newBag[R]("table")}
+	input := sync.OnceValue(func() changelog {
+		c := traceChanges(table.in(), false)
+		c.ordered = false // changes are applied by their event times, not as they arrive
+		return c
+	})
+	of := &tableJoin[L, R, Out]{f: f, waiting: newPile[L]("waiting"), coming: newPile[Change[R]]("coming"), rows: newBag[R]("table", input)}
 	init := func() *tableJoiner[L, R, Out] { return &tableJoiner[L, R, Out]{of: of} }
-	return Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows).Refuse(needs(f != nil)).
-		Refuse(checkSteady[Change[R]](table.in(), "join the rows before it with JoinAsOf, or take JoinAll"))
+	out := Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows, of.rows.aside)
+	if len(untimed(l.in())) == 0 { // time would go on without the table
+		out.Refuse(checkSides("rows are joined", table.in()))
+	}
+	return out.Refuse(needs(f != nil)).Refuse(checkSteady[Change[R]](table.in(), "join the rows before it with JoinAsOf, or take JoinAll"))
 }
 
 // tableJoin is what the actors of an operator share.
@@ -72,7 +82,7 @@ func (j *tableJoiner[L, R, Out]) ReceiveRight(ctx Context[Out], c Change[R]) {
 		j.Coming = j.of.coming.add(ctx, j.Coming, &j.Sheet, ctx.r.Now, c)
 		return
 	}
-	j.apply(ctx, c)
+	j.apply(ctx, c, ctx.r.Now)
 	j.wait(ctx)
 }
 
@@ -84,9 +94,8 @@ func (j *tableJoiner[L, R, Out]) expect(ctx Context[Out]) {
 	}
 }
 
-func (j *tableJoiner[L, R, Out]) apply(ctx Context[Out], c Change[R]) {
-	j.of.rows.add(ctx, c.Row, c.Sign(), 0)
-	j.Rows += c.Sign()
+func (j *tableJoiner[L, R, Out]) apply(ctx Context[Out], c Change[R], at int64) {
+	j.Rows += j.of.rows.apply(ctx, c, at).n
 }
 
 // OnTimer implements Timed.
@@ -110,7 +119,18 @@ func (j *tableJoiner[L, R, Out]) reach(ctx Context[Out], now int64) {
 			break
 		}
 		j.Waiting = j.of.waiting.take(ctx, j.Waiting, next-1, j.joiner(ctx))
-		j.Coming = j.of.coming.take(ctx, j.Coming, next, func(c stamped[Change[R]]) { j.apply(ctx, c.Row) })
+		// Retractions go first, so that none is matched with the row that replaces its own.
+		due := slices.DeleteFunc(slices.Clone(j.Coming), func(ref sheetRef) bool { return ref.Earliest > next })
+		for c := range j.of.coming.all(ctx, due) {
+			if c.At == next && c.Row.Gone() {
+				j.apply(ctx, c.Row, next)
+			}
+		}
+		j.Coming = j.of.coming.take(ctx, j.Coming, next, func(c stamped[Change[R]]) {
+			if !c.Row.Gone() {
+				j.apply(ctx, c.Row, next)
+			}
+		})
 	}
 	j.Waiting = j.of.waiting.take(ctx, j.Waiting, now, j.joiner(ctx))
 	j.wait(ctx)

@@ -6,7 +6,10 @@ package stream
 //
 // One row of each key is kept for ever.
 func Last[K comparable, T any](s Keyed[K, T], name string, order func(a, b T) int) Stream[Change[T]] {
-	return Actors(s, name, func() *last[T] { return &last[T]{order: order} }).unsteady(true)
+	changes := ownChanges()
+	changes.key = keyOfRows(func(c Change[T]) K { return s.key(c.Row) })
+	out := Actors(s, name, func() *last[T] { return &last[T]{order: order} })
+	return out.unsteady(true).produces(func() changelog { return changes })
 }
 
 // last is the actor of a key.

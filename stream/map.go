@@ -12,10 +12,14 @@ import (
 
 // Map returns the stream of f(row), with the row's event time.
 func Map[In, Out any](s Stream[In], name string, f func(In) Out) Stream[Out] {
-	return addOp[Out](s.g, opSpec{
+	out := addOp[Out](s.g, opSpec{
 		name: name, typ: "map", ins: []input{s.in()},
 		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewMap(f), nil },
 	})
+	if isInserted(f) {
+		return out.produces(func() changelog { return changelog{ordered: true, complete: true, appends: true} })
+	}
+	return out
 }
 
 // Filter returns the rows for which keep is true.

@@ -9,7 +9,8 @@ import (
 )
 
 // newestOf returns, for each key that the hook of a sink makes of a row, its row whenever that
-// changes. Rows of one key may come and go through different subtasks, and so in any order.
+// changes. Rows of one key may come and go through different subtasks, and so in any order. A
+// retraction removes a row of its key even if it equals none.
 func newestOf[T any](s Stream[Change[T]], name string, hooks []Hook) Stream[T] {
 	var key func(spi.Pointer) string
 	for _, h := range hooks {
@@ -18,8 +19,9 @@ func newestOf[T any](s Stream[Change[T]], name string, hooks []Hook) Stream[T] {
 		}
 	}
 	keyed := KeyBy(s, func(c Change[T]) string { return key(spi.Pointer(&c.Row)) })
-	rows := newBag[T]("rows")
-	out := Actors(keyed, name, func() *newest[T] { return &newest[T]{rows: rows} }, rows.rows)
+	rows := newBag[T]("rows", changelogOf(keyed.in()))
+	rows.keyed = true
+	out := Actors(keyed, name, func() *newest[T] { return &newest[T]{rows: rows} }, rows.rows, rows.aside)
 	out.from[0].op.typ = ChangesType
 	if key == nil {
 		out = out.Refuse(fmt.Errorf("the sink keeps one row for each key, and has no key of rows of %v: give it one, such as kafka.Key", reflect.TypeFor[T]()))
@@ -36,13 +38,18 @@ type newest[T any] struct {
 	bundling `state:"-"`
 	rows     *bag[T] `state:"-"`
 	gone     *T      `state:"-"` // the last row that went; nil: nothing is to be told
+	stray    bool    `state:"-"` // a retraction found no row, which the sink may have from an earlier job
+	repaired bool    `state:"-"`
 }
 
 // Receive implements Actor.
 func (n *newest[T]) Receive(ctx Context[T], c Change[T]) {
+	if !n.repaired && n.Came > 0 {
+		n.rows.repair(ctx, n.Came)
+	}
 	n.Came++
-	n.rows.add(ctx, c.Row, c.Sign(), n.Came)
-	n.gone = &c.Row
+	e := n.rows.apply(ctx, c, n.Came)
+	n.gone, n.stray, n.repaired = &c.Row, n.stray || e.n == 0, true
 }
 
 // bundled tells the row that came last of those that are there.
@@ -50,19 +57,17 @@ func (n *newest[T]) bundled(ctx Context[T]) {
 	if n.gone == nil {
 		return
 	}
-	gone := *n.gone
-	n.gone = nil
+	gone, stray := *n.gone, n.stray
+	n.gone, n.stray = nil, false
 	var last member[T]
 	var is content
-	left := false
 	for c, m := range n.rows.all(ctx) {
-		left = true
 		if m.N > 0 && m.At > last.At {
 			last, is = m, c
 		}
 	}
 	switch {
-	case last.N == 0 && n.Has:
+	case last.N == 0 && (n.Has || stray):
 		ctx.r.EmitAs(gone, dataflow.Delete)
 	case last.N > 0 && (!n.Has || is != n.Told):
 		kind := dataflow.Insert
@@ -71,7 +76,7 @@ func (n *newest[T]) bundled(ctx Context[T]) {
 		}
 		ctx.r.EmitAs(last.Row, kind)
 	}
-	if n.Told, n.Has = is, last.N > 0; !left {
+	if n.Told, n.Has = is, last.N > 0; !n.Has && n.rows.empty(ctx) {
 		ctx.Clear()
 	}
 }

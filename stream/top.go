@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -86,14 +87,21 @@ func Top[K comparable, T, Out any](s Keyed[K, T], name string, r Ranking[T], res
 
 // add adds the operator.
 func (t *topOf[K, T, Out]) add(s Keyed[K, T], name string, uses []Use) Stream[Out] {
-	if isChange[T]() && t.gone == nil && t.same != nil {
-		t.gone = func(row T) bool { return any(row).(changing).Gone() }
+	t.strict = isChange[T]() && t.gone == nil
+	if gone := t.gone; isChange[T]() && t.same != nil {
+		t.gone = func(row T) bool { return any(row).(changing).Gone() || gone != nil && gone(row) }
 	}
 	r := t.Ranking
 	err := r.check()
 	if err == nil && r.windows {
-		err = checkSteady[T](s.in(), byPeriod)
+		err = cmp.Or(checkSteady[T](s.in(), byPeriod), checkRowTimes(s.in()))
 	}
+	if err == nil && r.same == nil && r.n > 1 {
+		if o := repeatsLate(s.in(), r.window); o != nil {
+			err = fmt.Errorf("it would rank a window twice, because %q emits the window's result again for each late row: say with Replace which rows are the same thing", o.name)
+		}
+	}
+	err = errors.Join(err, checkOneLateTo[T](uses))
 	for _, u := range uses {
 		if l, ok := u.(lateUse[T]); ok {
 			t.late = func(ctx Context[Out], row T) { l.tag.Emit(ctx, row) }
@@ -118,6 +126,7 @@ type topOf[K comparable, T, Out any] struct {
 	result func(Place[K], ChangeKind, T) Out
 	late   func(ctx Context[Out], row T)
 	net    bool // what a bundle of rows changed is told, and not what each did
+	strict bool // every inserted row is ranked, so a retraction must find one
 }
 
 // top is the actor of a key.
@@ -224,6 +233,9 @@ func (t *top[K, T, Out]) replace(ctx Context[Out], w *ranked[T], row T, gone boo
 		}
 	}
 	if gone {
+		if was < 0 && t.of.strict {
+			ctx.r.Count(unmatched, 1)
+		}
 		return
 	}
 	at := t.rankOf(w, row)

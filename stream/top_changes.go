@@ -13,7 +13,7 @@ func TopChanges[K comparable, T, Out any](s Keyed[K, T], name string, r Ranking[
 	if result != nil {
 		t.result = func(p Place[K], kind ChangeKind, row T) Change[Out] { return Change[Out]{kind, result(p, row)} }
 	}
-	return t.add(s, name, uses).unsteady(!r.windows)
+	return t.add(s, name, uses).unsteady(!r.windows).produces(ownChanges)
 }
 
 func (t *top[K, T, Out]) bundles() bool { return t.of.net }

@@ -252,6 +252,19 @@ func (l lateUse[T]) use(g *Graph, o *opSpec) { l.tag.use(g, o) }
 
 func (lateUse[T]) String() string { return fmt.Sprintf("LateTo of a tag of %v", reflect.TypeFor[T]()) }
 
+// checkOneLateTo refuses a second tag for late rows, since only one would get them.
+func checkOneLateTo[T any](uses []Use) error {
+	var first *Tag[T]
+	for _, u := range uses {
+		if l, ok := u.(lateUse[T]); ok && first != nil && l.tag != first {
+			return errors.New("it is given two tags for late rows: list one, and read it twice with Side")
+		} else if ok {
+			first = l.tag
+		}
+	}
+	return nil
+}
+
 // useName is what people call a Use.
 func useName(u Use) string {
 	switch u := u.(type) {
@@ -273,17 +286,18 @@ const windowType = "window"
 // windows. Package agg has accumulators' usual fields, and a merge for them.
 //
 // With Lateness and early results an accumulator grows on after result has seen it: what is
-// returned must not share its maps, or slices that add writes to.
+// returned must not share its maps, or slices that add writes to. Each of those results is whole, so
+// Build refuses a later window that it finds to add them up: use Aggregate for the first window then.
 func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), merge func(*Acc, Acc), result func(Pane[K], Acc) Out, uses ...Use) Stream[Out] {
 	s = s.keysOf(name)
 	g := s.s.g
-	op := opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{s.in()}}
+	op := opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{s.in()}, repeats: repeatsOf(w, result)}
 	if err := cmp.Or(w.check(), w.checkTime(name, op.ins[0])); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
 	if add == nil || merge == nil || result == nil {
 		g.fault("operator %q lacks one of its functions: pass add, merge and result", name)
-	} else if err := checkMerge(merge); err != nil {
+	} else if err := cmp.Or(checkMerge(merge), checkRepeats(op.ins[0], w, add, result), checkOneLateTo[In](uses)); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
 	spec := kernel.WindowSpec[K, In, Acc, Out]{

@@ -116,6 +116,9 @@ func (w *writer) Prepare(epoch dataflow.Epoch, _ bool, done func(spi.Prepared, e
 	if err == nil && w.changed {
 		text := fmt.Appendf(nil, "-- %s at checkpoint %d\n", w.env.Operator, epoch)
 		for _, row := range slices.Sorted(maps.Keys(w.result)) {
+			if w.result[row] < 0 {
+				text = fmt.Appendf(text, "-- a retraction matches no row: %s\n", row)
+			}
 			for range w.result[row] {
 				text = append(append(text, row...), '\n')
 			}

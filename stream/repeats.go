@@ -1,0 +1,131 @@
+package stream
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// A window with Lateness or early results emits a window's result several times, each time whole. An
+// operator that adds up its input would count those rows again. One that takes a maximum, or keeps the
+// newest result of each window, is correct. Only the job's functions know which they are, so Build
+// tries them on a sample row, and refuses the graph only if a second copy changes their result.
+
+// repeats describes an operator that may emit the result of a window more than once.
+type repeats struct {
+	window Window
+	early  func() any // returns an early result; nil if there are none
+}
+
+// repeatsOf returns nil for windows that emit each result once.
+func repeatsOf[K comparable, Acc, Out any](w Window, result func(Pane[K], Acc) Out) *repeats {
+	switch {
+	case w.early != 0 || w.earlyRows != 0:
+		return &repeats{w, func() any { return result(samplePane[K](true), sampleOf[Acc](true)) }}
+	case w.late > 0:
+		return &repeats{window: w}
+	}
+	return nil
+}
+
+// repeatsLate returns an operator whose updates for late rows reach windows w through an input, or nil.
+func repeatsLate(in input, w Window) *opSpec {
+	seen := map[*opSpec]bool{}
+	for ins := []input{in}; len(ins) > 0; ins = ins[1:] {
+		for _, r := range ins[0].refs {
+			switch o := r.op; {
+			case seen[o] || r.port != 0:
+			case o.repeats != nil && o.repeats.window.late > 0 && !w.closesWith(o.repeats.window):
+				return o
+			case slices.Contains([]string{"map", "filter", "flatmap"}, o.typ):
+				seen[o], ins = true, append(ins, o.ins...)
+			}
+		}
+	}
+	return nil
+}
+
+// closesWith reports whether each window of w that takes a result of first closes when that result is
+// first emitted. Updates are then late rows for w.
+func (w Window) closesWith(first Window) bool {
+	switch {
+	case w.late != 0 || w.always || w.rows != 0 || w.gap != 0 || w.step != 0 || w.size != w.slide || first.gap != 0:
+		return false
+	case w.unit != 0 || first.unit != 0:
+		return w.kept() == first.kept()
+	}
+	return w.size > 0 && first.slide%w.size == 0 && (first.size+first.offset-w.offset)%w.size == 0
+}
+
+// checkRepeats refuses an aggregation in windows w that would count the results of an earlier window twice.
+func checkRepeats[K comparable, In, Acc, Out any](in input, w Window, add func(*Acc, In), result func(Pane[K], Acc) Out) error {
+	const cure = "compute those results with Aggregate, whose changes retract the previous result, and add up each row times its Sign"
+	twice := func(row func() In) bool { return countsTwice(row, add, result) }
+	if o := repeatsLate(in, w); o != nil && twice(func() In { return sampleOf[In](false) }) && twice(func() In { return sampleOf[In](true) }) {
+		return fmt.Errorf("it would count rows twice, because %q emits a window's whole result again for each late row: %s; or replace its Lateness with a longer lag at the source", o.name, cure)
+	}
+	for _, r := range in.refs { // an operator in between may drop the early results
+		if p := r.op.repeats; p != nil && p.early != nil && r.port == 0 && twice(func() In { return p.early().(In) }) {
+			return fmt.Errorf("it would count rows twice, because each early result of %q contains the earlier ones: %s; or Filter the early results out", r.op.name, cure)
+		}
+	}
+	return nil
+}
+
+// countsTwice reports whether adding a row again changes the result. Functions that panic on the sample, or
+// that are not deterministic, prove nothing.
+func countsTwice[K comparable, In, Acc, Out any](row func() In, add func(*Acc, In), result func(Pane[K], Acc) Out) (does bool) {
+	defer func() { does = recover() == nil && does }()
+	of := func(copies int) *Out {
+		var acc Acc
+		for range copies {
+			add(&acc, row())
+		}
+		return new(result(samplePane[K](false), acc))
+	}
+	return !same(of(1), of(2)) && same(of(1), of(1))
+}
+
+var sampleTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func samplePane[K comparable](early bool) Pane[K] {
+	return Pane[K]{Key: sampleOf[K](true), Start: sampleTime, End: sampleTime.Add(time.Hour), Early: early}
+}
+
+// sampleOf returns a value whose exported numbers and strings are not zero, and whose booleans are flag.
+func sampleOf[T any](flag bool) (v T) {
+	fillSample(reflect.ValueOf(&v).Elem(), flag, 4)
+	return v
+}
+
+// fillSample follows pointers and slices to the given depth.
+func fillSample(v reflect.Value, flag bool, depth int) {
+	switch t := v.Type(); {
+	case !v.CanSet() && t.Kind() != reflect.Struct, t == reflect.TypeFor[ChangeKind](), depth == 0:
+	case t == reflect.TypeFor[time.Time]() && v.CanSet():
+		v.Set(reflect.ValueOf(sampleTime))
+	case t == reflect.TypeFor[Decimal]() && v.CanSet():
+		v.Set(reflect.ValueOf(DecimalFromInt(1)))
+	case v.CanInt():
+		v.SetInt(1)
+	case v.CanUint():
+		v.SetUint(1)
+	case v.CanFloat():
+		v.SetFloat(1)
+	case t.Kind() == reflect.Bool:
+		v.SetBool(flag)
+	case t.Kind() == reflect.String:
+		v.SetString("1")
+	case t.Kind() == reflect.Pointer:
+		v.Set(reflect.New(t.Elem()))
+		fillSample(v.Elem(), flag, depth-1)
+	case t.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(t, 1, 1))
+		fillSample(v.Index(0), flag, depth-1)
+	case t.Kind() == reflect.Struct:
+		for i := range t.NumField() {
+			fillSample(v.Field(i), flag, depth)
+		}
+	}
+}
