@@ -152,6 +152,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
 		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", s.name(), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
 	}
+	out = append(out, whyOfCounts(own)...)
 	if outside == "" && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
 		say("%s has read all that there is", operator)
 	}

@@ -36,13 +36,19 @@ func TestWhy(t *testing.T) {
 			sub("events", 0, func(r *control.OperatorReport) { r.Watermark, r.HeldBy = dataflow.MinTime, "events/0" }),
 			sub("sums", 0, func(r *control.OperatorReport) { r.Watermark, r.Timer = dataflow.MinTime, noon }),
 		}, "its watermark is not known, held back by events/0, which is held back by split events/0"},
-		"a key is hot":        {running, []SubtaskInfo{sub("sums", 0, none), sub("sums", 1, func(r *control.OperatorReport) { r.HotKey, r.HotShare = "secret", 0.61 })}, "sums/1 gets 61 % of its rows with one key, which"},
-		"it is slow itself":   {running, []SubtaskInfo{sub("sums", 0, none), sub("sums", 1, func(r *control.OperatorReport) { r.Busy = 0.97 })}, "sums/1 is busy 97 % of the time on tm-1"},
-		"what follows is":     {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Held = 0.9 })}, "sums/0 is backpressured 90 % of the time: it waits for out"},
-		"a barrier":           {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Awaits = "events/1" })}, "waits for the barrier from events/1"},
-		"it is aligned":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Early = true })}, "until slower sources have caught up"},
-		"a region restarts":   {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", outdated: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
-		"it has failed":       {Info{Phase: fsm.Failed, Reason: "panic; its restart strategy is none\nits stack"}, nil, "the job is failed: panic; its restart strategy is none; weir info has the rest"},
+		"a key is hot":      {running, []SubtaskInfo{sub("sums", 0, none), sub("sums", 1, func(r *control.OperatorReport) { r.HotKey, r.HotShare = "secret", 0.61 })}, "sums/1 gets 61 % of its rows with one key, which"},
+		"it is slow itself": {running, []SubtaskInfo{sub("sums", 0, none), sub("sums", 1, func(r *control.OperatorReport) { r.Busy = 0.97 })}, "sums/1 is busy 97 % of the time on tm-1"},
+		"what follows is":   {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Held = 0.9 })}, "sums/0 is backpressured 90 % of the time: it waits for out"},
+		"a barrier":         {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Awaits = "events/1" })}, "waits for the barrier from events/1"},
+		"it is aligned":     {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Early = true })}, "until slower sources have caught up"},
+		"a region restarts": {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", outdated: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
+		"it has failed":     {Info{Phase: fsm.Failed, Reason: "panic; its restart strategy is none\nits stack"}, nil, "the job is failed: panic; its restart strategy is none; weir info has the rest"},
+		"calls are in flight": {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) {
+			r.Counts = map[string]int64{"calls_started_total": 9, "calls_finished_total": 2}
+		})}, "sums has 7 calls in flight"},
+		"retractions are unmatched": {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) {
+			r.Counts = map[string]int64{"unmatched_retractions_total": 5, "early_retractions_total": 3}
+		})}, "sums has received 2 retractions that match no row"},
 		"no more input":       {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Lag = 0 })}, "sums has read all that there is"},
 		"nothing":             {running, []SubtaskInfo{sub("sums", 0, none)}, "nothing holds sums back"},
 		"nothing was said":    {running, nil, "sums has not reported"},
