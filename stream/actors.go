@@ -91,6 +91,10 @@ func addActors[K comparable, A, Out any](g *Graph, name, typ string, init func()
 		}
 	}
 	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewActors(spec, sides) }
+	if call := processingTimerOf[A, Out](g, name); call != nil {
+		op.states = append(op.states, kernel.ProcessingTimerStates()...)
+		op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewClockedActors(spec, call, sides) }
+	}
 	return addOp[Out](g, op, uses...)
 }
 

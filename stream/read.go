@@ -56,11 +56,8 @@ func Read[T any](g *Graph, name string, src Source[T], rules ...TimeRule[T]) Str
 		g.fault("source %q has %d rules for event time: give one", name, len(rules))
 	}
 	if len(rules) > 0 {
-		o = rules[0].options(g, name)
-		if to := rules[0].to; to != nil {
-			// Dead letters have port 1, also where there are none.
-			outs, uses = []output{{tag: rejects, name: "rejects", elem: reflect.TypeFor[Rejected](), spare: true}}, []Use{to}
-		}
+		o = rules[0].options(g, fmt.Sprintf("source %q", name))
+		outs, uses = rules[0].outputs()
 	}
 	o.Fill, o.Rate = src.Fill, src.rate
 	if src.Err != nil {

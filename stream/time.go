@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
@@ -20,7 +21,10 @@ type TimeRule[T any] struct {
 	now  bool
 	mark func(T) (time.Time, bool)
 	near time.Duration
+	only func(T) bool
 
+	follow   time.Duration // negative: FollowClock was given no delay
+	keepLag  bool
 	unmarked bool // Punctuated was given no mark
 }
 
@@ -52,10 +56,47 @@ func ProcessingTime[T any]() TimeRule[T] { return TimeRule[T]{now: true} }
 // wait to be read is not idle, however slow the job is, and a file that was read to its
 // end holds nothing back anyway. When all splits of all sources are idle, time goes to the
 // highest watermark that one of them reached; that is the time of its newest row once it
-// had nothing for the lag. By default time waits for ever for a split
+// had nothing for the lag, unless the rule has KeepLag. By default time waits for ever for a split
 // that has given rows, and a minute for the first row of an empty one.
 func (r TimeRule[T]) Idle(d time.Duration) TimeRule[T] {
 	r.idle = d
+	return r
+}
+
+// KeepLag keeps the watermark behind the newest row by the lag also when all splits are idle. A row within the
+// lag is then never late, however long the pause before it, and the windows within the lag wait for the next row.
+func (r TimeRule[T]) KeepLag() TimeRule[T] {
+	r.keepLag = true
+	return r
+}
+
+// FollowClock lets event time go on in a quiet source, so that windows, patterns and timers fire without a later
+// row. When a split has been caught up and silent for delay, its watermark trails the clock by delay plus the
+// lag, until rows come again:
+//
+//	stream.EventTime(func(e Event) time.Time { return e.At }, time.Minute).FollowClock(30 * time.Second)
+//
+// A split that has a backlog does not follow the clock, and neither does a source that is backpressured,
+// reports that its server is unreachable, or was restored less than delay ago. Choose a delay that is longer
+// than it takes the connector to notice a lost connection.
+//
+// Use it only where event times are close to the clock. After a pause, a row that is older than delay plus the
+// lag is late, as are those of a producer that was down and sends its buffer. It replaces Idle, since a
+// silent split no longer holds time back.
+func (r TimeRule[T]) FollowClock(delay time.Duration) TimeRule[T] {
+	r.follow = max(delay, time.Microsecond)
+	if delay <= 0 {
+		r.follow = -1
+	}
+	return r
+}
+
+// Only lets only those rows advance the watermark for which counts is true. The others pass on with their
+// event times. Use it for rows that a later operator is going to reject, so that their times make no other
+// row late. counts is called only for rows that would advance the watermark, usually once per batch, and
+// must have no side effects.
+func (r TimeRule[T]) Only(counts func(T) bool) TimeRule[T] {
+	r.only = counts
 	return r
 }
 
@@ -87,27 +128,45 @@ func (r TimeRule[T]) Align(d time.Duration) TimeRule[T] {
 	return r
 }
 
-// options translates the rule for the kernel.
-func (r TimeRule[T]) options(g *Graph, source string) kernel.SourceOptions[T] {
+// outputs returns the side outputs that the rule needs.
+func (r TimeRule[T]) outputs() ([]output, []Use) {
+	if r.to == nil {
+		return nil, nil
+	}
+	// Dead letters have port 1, also where there are none.
+	return []output{{tag: rejects, name: "rejects", elem: reflect.TypeFor[Rejected](), spare: true}}, []Use{r.to}
+}
+
+// options translates the rule for the kernel. owner names the source or operator in faults.
+func (r TimeRule[T]) options(g *Graph, owner string) kernel.SourceOptions[T] {
 	if r.lag < 0 {
-		g.fault("source %q has an event-time lag of %v: it must not be negative", source, r.lag)
+		g.fault("%s has an event-time lag of %v: it must not be negative", owner, r.lag)
 	}
 	if r.idle < 0 {
-		g.fault("source %q has an idle time of %v: it must not be negative", source, r.idle)
+		g.fault("%s has an idle time of %v: it must not be negative", owner, r.idle)
 	}
 	if r.far < 0 || r.far > 0 && r.far < time.Microsecond {
-		g.fault("source %q lets rows be %v ahead of the clock: give a microsecond or more", source, r.far)
+		g.fault("%s lets rows be %v ahead of the clock: give a microsecond or more", owner, r.far)
 	}
 	if r.near < 0 {
-		g.fault("source %q is aligned within no time: give more than 0, or leave Align out", source)
+		g.fault("%s is aligned within no time: give more than 0, or leave Align out", owner)
 	}
 	if r.unmarked {
-		g.fault("source %q is punctuated by no function: pass one that tells marks, or take EventTime", source)
+		g.fault("%s is punctuated by no function: pass one that tells marks, or take EventTime", owner)
 	}
 	if r.now && (r.idle != 0 || r.far != 0 || r.to != nil || r.near != 0) {
-		g.fault("source %q follows the clock: Idle, Ahead, AheadTo and Align belong to rows that bring their time", source)
+		g.fault("%s follows the clock: Idle, Ahead, AheadTo and Align belong to rows that bring their time", owner)
+	}
+	switch {
+	case r.now && (r.follow != 0 || r.keepLag || r.only != nil):
+		g.fault("%s follows the clock: FollowClock, KeepLag and Only belong to rows that bring their time", owner)
+	case r.follow < 0:
+		g.fault("%s has FollowClock without a delay: give more than 0", owner)
+	case r.follow > 0 && r.idle != 0:
+		g.fault("%s has both FollowClock and Idle: leave Idle out, since a split that follows the clock does not hold time back", owner)
 	}
 	return kernel.SourceOptions[T]{
+		Follow: r.follow.Microseconds(), KeepLag: r.keepLag, Only: r.only,
 		Punctuation: r.mark, At: r.at, Clock: r.now, Watermarks: true, Lag: r.lag.Microseconds(), Idle: r.idle.Microseconds(), Ahead: r.far.Microseconds(), Aside: r.to != nil, Drift: r.near.Microseconds(),
 	}
 }

@@ -320,7 +320,9 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 		case combineUse:
 			combined = true
 		case lateUse[In]:
-			spec.TooLate = func(s *kernel.Sides, e *In) { kernel.EmitSide(s, u.tag, u.tag.name, *e) }
+			spec.TooLate = afterLate(spec.TooLate, func(late Late, row In) { u.tag.Emit(late, row) })
+		case onLateUse[In]:
+			spec.TooLate, spec.CountLate = afterLate(spec.TooLate, u.f), true
 		default:
 			g.fault("operator %q is given %s, which a window operator has no use for: list LateTo of a tag of %v", name, useName(u), reflect.TypeFor[In]())
 		}

@@ -130,7 +130,7 @@ type Config struct {
 	LastEpoch dataflow.Epoch // newest epoch that may have files
 	Finished  bool           // restored from a part whose input had ended
 	Sources   int            // subtasks of sources in the plan
-	Source    int            // number of this one, if its head is a source (see dataflow.Hearing)
+	Source    int            // number of this one, if its head is a source or a retimer (see Hearing)
 	Alike     bool           // all subtasks of the chain hear of the same sources
 
 	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none
@@ -144,6 +144,10 @@ type Config struct {
 
 	// Monotonic returns nanoseconds, for figures only; nil: they stay 0.
 	Monotonic func() int64
+
+	// Clock returns the processing time that operators see, where a simulation keeps it apart from the time of
+	// the turns. No turn is asked for when a timer comes due then. nil: the time of the turn.
+	Clock func() int64
 
 	// Crowded tells whether threads wait for a processor now. Behind a head start less state is read ahead then; nil: never.
 	Crowded func() bool

@@ -19,6 +19,7 @@
 // Files: machine.go is the loop; op.go and host.go the chain; out.go the sending
 // side, input.go and align.go the receiving side; epoch.go checkpoints; end.go the
 // end of input; source.go reading; memory.go budget and spill; window.go how much may wait;
+// retime.go watermarks that are made in mid-stream; tick.go processing-time timers;
 // headstart.go, move.go and aside.go how another attempt takes over.
 //
 // Concurrency: a Machine belongs to one goroutine at a time. Current alone may be

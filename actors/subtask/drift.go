@@ -22,6 +22,9 @@ func (m *Machine) slowest() int64 {
 		return dataflow.MinTime
 	}
 	t := int64(dataflow.MaxTime)
+	if m.retiming != nil { // its time is not that of the sources, and may need their next rows to go on
+		return t
+	}
 	for _, o := range m.ops {
 		t = min(t, o.reached)
 	}

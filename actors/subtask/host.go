@@ -125,7 +125,12 @@ func (h host) Settled() bool {
 // AtEase implements spi.Easy.
 func (h host) AtEase() bool { return h.o.m.easedSparse() }
 
-func (h host) Now() int64 { return h.o.m.now }
+func (h host) Now() int64 {
+	if clock := h.o.m.cfg.Clock; clock != nil {
+		return clock()
+	}
+	return h.o.m.now
+}
 
 func (h host) Watermark() int64 { return max(h.o.reached, h.o.passed) }
 

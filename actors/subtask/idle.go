@@ -141,7 +141,7 @@ func (m *Machine) tell() (told bool) {
 	d, held := m.sources, m.holds()
 	d.untold = false
 	for s, at := range d.all {
-		if at == d.told[s] {
+		if at == d.told[s] || m.retiming != nil && s != m.cfg.Source { // behind a retimer only it is heard of
 			continue
 		}
 		if held && at != awake {

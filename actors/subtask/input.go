@@ -275,6 +275,10 @@ func (m *Machine) updateWatermark() {
 		}
 	}
 	m.idle = live && m.last < 0
+	if m.retiming != nil && live {
+		m.retiming.input(wm, m.idle)
+		return
+	}
 	if m.idle {
 		if !m.cfg.Alike {
 			return

@@ -22,6 +22,9 @@ type Machine struct {
 	align *Aligner
 	src   *source // nil unless the head is a source
 
+	retiming *retiming // nil unless the head makes its own watermarks
+	ticking  *ticking  // nil unless the head has processing-time timers, and all its key groups
+
 	now     int64
 	port    int // input port of the rows in hand
 	current atomic.Int32
@@ -124,9 +127,15 @@ func New(cfg Config) (*Machine, error) {
 		}
 		_, m.src.timed = s.Lag()
 		m.src.low = dataflow.MinTime
+		if f, ok := s.(spi.Follower); ok {
+			m.src.follows = f.Follows()
+		}
 		if p, ok := s.(spi.Limited); ok {
 			m.src.pace, m.src.drift = newPace(p.Rate(), cfg.Ops[0].Parallelism), p.Drift()
 		}
+	}
+	if r, ok := cfg.Ops[0].Runner.(spi.Retimer); ok {
+		m.retiming = &retiming{m: m, runner: r, in: spi.EventTime{Low: dataflow.MinTime, High: dataflow.MinTime}}
 	}
 	if cfg.Awaited != nil {
 		m.await(cfg.Awaited)
@@ -308,8 +317,14 @@ func (m *Machine) work() bool {
 	case ended, finished:
 		return false
 	}
+	if m.ticking != nil {
+		return m.ticking.work()
+	}
 	if m.stalled {
 		return false
+	}
+	if m.retiming != nil {
+		return m.retiming.work()
 	}
 	if m.src != nil {
 		return (!m.resting() || m.defers()) && m.src.poll()
@@ -382,6 +397,12 @@ func (m *Machine) finishTurn(quiet bool) {
 		again = m.rests
 	} else if quiet && m.src != nil {
 		again = m.src.quiet()
+	}
+	if quiet && m.retiming != nil {
+		again = min(again, m.retiming.again())
+	}
+	if quiet && m.ticking != nil {
+		again = min(again, m.ticking.again())
 	}
 	again = min(again, m.shed())
 	for _, e := range m.outs {

@@ -89,6 +89,7 @@ func (m *Machine) pass(c *cut) {
 			p.Legacy.frozen, c.ops, c.frozen = c.frozen[0], c.ops[1:], c.frozen[1:]
 		}
 		head.cfg.Runner, head.pauser, head.passer, m.sheds, m.left = nil, nil, nil, nil, true
+		m.ticking = nil
 	}
 	m.fx.Passed(c.epoch, p)
 }

@@ -26,7 +26,7 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 		c.Ops = append(c.Ops, op)
 		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
 	}
-	h := plan.Hearing()
+	h := Hearing(plan)
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
 	for _, ch := range plan.Inputs(s) {
 		edge := plan.Edges[ch.Edge]
@@ -101,6 +101,10 @@ func (w formers) restore(plan *dataflow.Plan, chain *dataflow.Chain, i, index in
 		if op.Keyed {
 			c.Target = w.target()
 		}
+		if op.Type == spi.RetimerType {
+			w.retimer(&c, index)
+			return c, nil
+		}
 	}
 	c.Extra, c.Loose = w.extra(index), w.loose(index, chain.Parallelism)
 	return c, w.fits(chain.Parallelism)
@@ -121,6 +125,25 @@ func (w formers) source(c *Op) error {
 		maps.Copy(c.Marks, m)
 	}
 	return nil
+}
+
+// retimer gives a retimer the Extra of all former subtasks, and the watermark that it had made, even if it
+// had not passed it on yet. At another parallelism that is the least of all.
+func (w formers) retimer(c *Op, index int) {
+	least := dataflow.MaxTime
+	for _, f := range w {
+		c.Extra = append(c.Extra, f.state.Extra...)
+		made := f.state.Watermark
+		if f.state.Target != 0 {
+			made = max(made, f.state.Target)
+		}
+		if f.index == index || len(w) != c.Parallelism {
+			least = min(least, made)
+		}
+	}
+	if len(w) > 0 {
+		c.Watermark = least
+	}
 }
 
 // watermark is what all of them had reached.

@@ -32,11 +32,19 @@ type source struct {
 	low      int64  // its watermark
 	ahead    []bool // splits that are left unread
 	early    bool   // some are, or all
+	follows  bool   // its watermark follows the clock while it is caught up
+	asked    int64  // when it last asked whether it is, µs
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
 // seldom, and idlePhase behind the round times at which windows are due.
 const idleTick, idlePhase = 200_000, 10_000
+
+func nextIdleTick(now int64) int64 { return now + idleTick - (now+idleTick-idlePhase)%idleTick }
+
+// staleMicros without a turn mean that the process was suspended or the clock has jumped, so that what the
+// reader knows of its backlog may be out of date.
+const staleMicros = 5_000_000
 
 // assign follows changes of the set of splits and keeps the watermarks of those
 // that stay.
@@ -161,26 +169,40 @@ func (s *source) placeOf(split int) (place string) {
 func (s *source) mark() {
 	t := s.gen.Watermark(s.m.now, s.supplies())
 	s.m.idle, s.m.last = t.Idle, t.Last
-	if t.Ahead > 0 {
-		s.m.fx.Count(0, spi.FutureRecords, t.Ahead)
-	}
 	if t.Aside != nil {
 		s.m.ops[0].rowsIn += int64(t.Aside.Len())
 		s.m.ops[0].host.Send(spi.AsidePort, t.Aside)
 	}
 	s.low = t.Low
+	s.m.originate(t)
+}
+
+// originate moves event time in a subtask whose head makes it: a source or a retimer.
+func (m *Machine) originate(t spi.EventTime) {
+	if t.Ahead > 0 {
+		m.fx.Count(0, spi.FutureRecords, t.Ahead)
+	}
 	wm, at := t.Low, int64(awake)
 	if t.Idle {
 		at = min(t.High, dataflow.MaxTime-1)
-		if s.m.cfg.Alike {
+		if m.cfg.Alike {
 			wm = t.High
 		}
 	}
-	// The end of time is told by the end of the reader alone.
-	s.m.ops[0].mark(min(wm, dataflow.MaxTime-1))
-	if s.m.cfg.Source < len(s.m.sources.all) {
-		s.m.sources.set(s.m.cfg.Source, at)
+	// The end of time is told by the end of the reader, or of the inputs, alone.
+	m.ops[0].mark(min(wm, dataflow.MaxTime-1))
+	if m.cfg.Source < len(m.sources.all) {
+		m.sources.set(m.cfg.Source, at)
 	}
+}
+
+// unsure reports whether splits that seem dry may have rows: the source is backpressured, its server does
+// not answer, or it has not run for a while.
+func (s *source) unsure() bool {
+	stale := s.m.now-s.asked > staleMicros
+	s.asked = s.m.now
+	a, ok := s.reader.(spi.Awaiting)
+	return stale || s.held || ok && a.Awaits() != ""
 }
 
 // supplies returns what the splits have to give.
@@ -188,6 +210,12 @@ func (s *source) supplies() []spi.Supply {
 	s.supply = s.supply[:0]
 	if !s.timed {
 		return nil
+	}
+	if s.follows && s.unsure() {
+		for range s.ids {
+			s.supply = append(s.supply, spi.Waiting)
+		}
+		return s.supply
 	}
 	if s.supplier != nil {
 		s.supply = s.supplier.Supply(s.supply)
@@ -215,7 +243,7 @@ func (s *source) quiet() (again int64) {
 	if s.m.sources.untold && !s.m.holds() || head.target > before && !s.held {
 		return s.m.now
 	}
-	again = s.m.now + idleTick - (s.m.now+idleTick-idlePhase)%idleTick
+	again = nextIdleTick(s.m.now)
 	if s.m.idle {
 		again = math.MaxInt64
 	}

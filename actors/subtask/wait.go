@@ -24,6 +24,9 @@ func (o *op) resume() error {
 	o.waiter, _ = o.cfg.Runner.(spi.Waiter)
 	o.pauser, _ = o.cfg.Runner.(spi.Pauser)
 	o.passer, _ = o.cfg.Runner.(spi.Overtaker)
+	if r, ok := o.cfg.Runner.(spi.Ticker); ok {
+		o.m.ticking = &ticking{m: o.m, runner: r}
+	}
 	if len(o.cfg.Loose) == 0 {
 		return nil
 	}

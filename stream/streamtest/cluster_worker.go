@@ -43,6 +43,7 @@ func (w *worker) open(plan *dataflow.Plan, parts []dataflow.Part, how limits) er
 	}
 	cfg.Attempt, cfg.LastEpoch, cfg.Effects, cfg.Store = c.attempt, c.epoch, w, w
 	cfg.BatchRows, cfg.Window, cfg.MemoryBudget = how.batch, how.window, how.memory
+	cfg.Clock = func() int64 { return c.beat().now }
 	w.groups, w.states = cfg.Groups, map[dataflow.StateID]bool{}
 	for i := range cfg.Ops {
 		op := &cfg.Ops[i]
@@ -96,6 +97,7 @@ func (w *worker) openOp(c *subtask.Op, op *dataflow.Operator, finished bool) (er
 	default:
 		c.State = func(name string) (dataflow.StateID, spi.Codec, spi.Codec, error) { return h.state(op.Name, name) }
 		c.Runner, err = h.job.NewRunner(op.Name)
+		unbound(c.Runner)
 	}
 	return err
 }

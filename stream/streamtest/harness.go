@@ -203,7 +203,8 @@ func (h *Harness) Watermark(source string, t time.Time) {
 	h.do(entry{source: dataflow.OperatorID(source), mark: &at})
 }
 
-// Wait moves processing time by d: sources may become idle.
+// Wait moves processing time by d in one step: sources may become idle or follow the clock, and the
+// processing-time timers that are due fire.
 func (h *Harness) Wait(d time.Duration) {
 	h.t.Helper()
 	h.do(entry{wait: d})

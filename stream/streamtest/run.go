@@ -197,6 +197,12 @@ func (h *Harness) open(t *task, former []taskState, rescaled bool) {
 	if shared(former) {
 		extra = former[0].extra
 	}
+	if t.node.op.Type == spi.RetimerType {
+		extra = nil
+		for _, st := range former {
+			extra = append(extra, st.extra...)
+		}
+	}
 	owned, _ := t.Groups()
 	for _, st := range former {
 		t.forced = max(t.forced, st.forced)
@@ -209,13 +215,12 @@ func (h *Harness) open(t *task, former []taskState, rescaled bool) {
 	switch t.node.op.Kind {
 	case dataflow.KindSource:
 		if t.source, err = h.job.NewSource(t.node.op.Name); err == nil {
-			if s, ok := t.source.(interface{ Unbounded() }); ok {
-				s.Unbounded()
-			}
+			unbound(t.source)
 			h.assign(t, former)
 		}
 	case dataflow.KindOp:
 		if t.runner, err = h.job.NewRunner(t.node.op.Name); err == nil {
+			unbound(t.runner)
 			if err = t.runner.Open(t, extra); err == nil {
 				err = t.resume(former)
 			}

@@ -35,8 +35,8 @@ type task struct {
 	splits []string         // of a source
 	fed    []int64          // processing time at which each gave its last row
 	forced int64            // watermark of a source as the test set it
-	idle   bool             // of a source: it has nothing to give
-	high   int64            // of a source: the highest watermark of its splits
+	idle   bool             // of a source or retimer: it has nothing to give
+	high   int64            // of a source or retimer: the highest watermark of its splits
 
 	behind []*task // sources that it hears of
 	alike  bool    // all subtasks of the operator hear of the same
@@ -240,7 +240,10 @@ func (t *task) advance(quiet bool) (changed bool) {
 			wm = min(wm, c.wm)
 		}
 	}
-	if !held && !ended {
+	idles := false
+	if r, ok := t.runner.(spi.Retimer); ok && !ended {
+		wm, idles = t.retime(r, wm, held)
+	} else if !held && !ended {
 		wm = t.silent()
 	}
 	wm = max(wm, t.wm)
@@ -262,7 +265,7 @@ func (t *task) advance(quiet bool) (changed bool) {
 	if changed {
 		t.signal()
 	}
-	return changed
+	return changed || idles
 }
 
 // until repeats a resumable method until it is done.

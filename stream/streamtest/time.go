@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -31,7 +32,8 @@ func (t *task) silent() int64 {
 	return high
 }
 
-// goOn moves event time where the silence of sources lets it; false if it does nowhere.
+// goOn moves event time where the silence of sources lets it, or else fires processing-time timers;
+// false if neither happens anywhere.
 func (h *Harness) goOn() bool {
 	if len(h.calls) > 0 {
 		return false // rows wait for them
@@ -43,12 +45,12 @@ func (h *Harness) goOn() bool {
 			}
 		}
 	}
-	return false
+	return slices.ContainsFunc(h.order, func(n *node) bool { return slices.ContainsFunc(n.tasks, (*task).tick) })
 }
 
 // listen finds out which sources each subtask hears of.
 func (h *Harness) listen() {
-	hearing := h.plan.Hearing()
+	hearing := subtask.Hearing(&h.plan)
 	sources := make([]*task, hearing.Sources)
 	for _, c := range h.plan.Chains {
 		for i := range c.Parallelism {

@@ -55,9 +55,11 @@ type Sides struct {
 	At int64
 	// Change is what rows emitted now do to the row of their key.
 	Change dataflow.ChangeKind
-	tags   []any
-	ports  []SidePort
-	wait   func() // makes room for a row, where that can be done
+	// Watermark is the one that a late row is behind; a window sets it before it calls WindowSpec.TooLate.
+	Watermark int64
+	tags      []any
+	ports     []SidePort
+	wait      func() // makes room for a row, where that can be done
 }
 
 // Add registers the port of a tag. Tags are compared by identity.

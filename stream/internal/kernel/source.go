@@ -37,10 +37,19 @@ type SourceOptions[T any] struct {
 	Rate float64
 	// Drift is how far a split may be ahead of the slowest source; 0: no limit.
 	Drift int64
+	// Follow is how long a split is dry before its watermark follows the clock; 0: it never does.
+	Follow int64
+	// KeepLag keeps the watermark of an idle split behind its newest row by Lag.
+	KeepLag bool
+	// Only tells whether a row may move time; nil: all may.
+	Only func(T) bool
 }
 
 // emptyIdle is how long time waits by default for the first row of an empty split.
 const emptyIdle = 60_000_000
+
+// defaultAhead is how far ahead of the clock a row may be by default that moves time.
+const defaultAhead = int64(24 * time.Hour / time.Microsecond)
 
 // clockStep is how finely time follows the clock: each step is told to all that is behind.
 const clockStep = 10_000
@@ -53,6 +62,7 @@ type source[T any] struct {
 	most   int64 // how far ahead of the clock a row may be
 	ahead  int64 // rows that were further, since Watermark was last called
 	aside  *Rows[T]
+	order  []int // scratch of newestCounted
 
 	// The clock by which splits are idle: processing time, but it never goes back.
 	clock int64
@@ -67,7 +77,7 @@ type split struct {
 
 // NewSource returns the typed half of one source subtask.
 func NewSource[T any](o SourceOptions[T]) spi.SourceRunner {
-	return &source[T]{o: o, out: dataflow.MinTime, most: cmp.Or(o.Ahead, 24*time.Hour.Microseconds())}
+	return &source[T]{o: o, out: dataflow.MinTime, most: cmp.Or(o.Ahead, defaultAhead)}
 }
 
 // Unbounded lets rows move time however far ahead of the clock they are, unless the job
@@ -136,6 +146,9 @@ func (s *source[T]) Stamp(n int, b spi.Batch, from int, now int64) error {
 	if s.o.Watermarks && newest > now && newest-now > s.most {
 		newest = s.future(rows, from, now+s.most)
 	}
+	if s.o.Only != nil && s.o.Punctuation == nil {
+		newest = s.newestCounted(rows, from, s.splits[n].mark+s.o.Lag+1, newest)
+	}
 	// A watermark of w promises that no row of time w or less follows; rows of the
 	// newest time less the lag still may.
 	if s.o.Watermarks && s.o.Punctuation == nil && newest > dataflow.MinTime+s.o.Lag+1 {
@@ -148,7 +161,7 @@ func (s *source[T]) Stamp(n int, b spi.Batch, from int, now int64) error {
 // clock.
 func (s *source[T]) punctuate(p *split, rows []T, now int64) {
 	for _, row := range rows {
-		if at, ok := s.o.Punctuation(row); ok && (at.UnixMicro() <= now || at.UnixMicro()-now <= s.most) {
+		if at, ok := s.o.Punctuation(row); ok && (at.UnixMicro() <= now || at.UnixMicro()-now <= s.most) && (s.o.Only == nil || s.o.Only(row)) {
 			p.mark = max(p.mark, at.UnixMicro()-1)
 		}
 	}
@@ -211,6 +224,10 @@ func (s *source[T]) Watermark(now int64, supply []spi.Supply) spi.EventTime {
 		t.Low, t.High, t.Idle = s.out, s.out, false
 		return t
 	}
+	if s.o.Follow > 0 {
+		s.follow(&t, now, supply)
+		return t
+	}
 	least := dataflow.MaxTime
 	for i := range s.splits {
 		p := &s.splits[i]
@@ -247,7 +264,7 @@ func (s *source[T]) idle(p *split) bool {
 // settled returns where an idle split lets time go: when it was silent for as long as its
 // rows may be out of order, none comes any more that is older than its newest.
 func (s *source[T]) settled(p *split) int64 {
-	if p.mark == dataflow.MinTime || s.o.Idle < s.o.Lag || s.o.Punctuation != nil {
+	if p.mark == dataflow.MinTime || s.o.Idle < s.o.Lag || s.o.Punctuation != nil || s.o.KeepLag {
 		return p.mark
 	}
 	return p.mark + 1 + s.o.Lag

@@ -38,6 +38,8 @@ type WindowSpec[K comparable, In, Acc, Out any] struct {
 	Merge   func(a *Acc, b Acc)
 	Result  func(k K, start, end int64, early bool, a *Acc) Out
 	TooLate func(s *Sides, e *In) // nil: dropped and counted
+	// CountLate counts late rows although TooLate gets them.
+	CountLate bool
 }
 
 // A pane is one window's table: a value per key. Firing walks it; then it is
@@ -310,7 +312,7 @@ func (x *windows[K, In, Acc, Out]) block(in *Rows[In], i, n int, wm int64) (int,
 		}
 		x.sides.At = in.Meta.Times[i+j]
 		if at == len(x.hits) || x.hits[at].row != int32(i+j) {
-			x.tooLate(&in.Values[i+j])
+			x.tooLate(&in.Values[i+j], wm)
 			continue
 		}
 		for ; at < len(x.hits) && x.hits[at].row == int32(i+j); at++ {
@@ -320,10 +322,12 @@ func (x *windows[K, In, Acc, Out]) block(in *Rows[In], i, n int, wm int64) (int,
 	return n, nil
 }
 
-func (x *windows[K, In, Acc, Out]) tooLate(e *In) {
+func (x *windows[K, In, Acc, Out]) tooLate(e *In, wm int64) {
 	if x.spec.TooLate != nil {
+		x.sides.Watermark = wm
 		x.spec.TooLate(x.sides, e)
-	} else {
+	}
+	if x.spec.TooLate == nil || x.spec.CountLate {
 		x.host.Count(LateDropped, rowsOf(e))
 	}
 }

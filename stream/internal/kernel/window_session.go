@@ -109,8 +109,10 @@ func addToSession[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, O
 // lateForAll handles a row that came after its window had closed.
 func lateForAll[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], e *In) {
 	if spec.TooLate != nil {
+		r.Sides.Watermark = r.Watermark()
 		spec.TooLate(r.Sides, e)
-	} else {
+	}
+	if spec.TooLate == nil || spec.CountLate {
 		r.host.Count(LateDropped, rowsOf(e))
 	}
 	if len(s.Open) == 0 {

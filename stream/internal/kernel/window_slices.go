@@ -77,6 +77,7 @@ func NewSliding[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out]
 	}}
 	if spec.TooLate != nil {
 		x.whole.spec.TooLate = func(sides *Sides, s *share[K, In, Acc]) { spec.TooLate(sides, s.row) }
+		x.whole.spec.CountLate = spec.CountLate
 	}
 	return x, nil
 }

@@ -1,0 +1,69 @@
+package subtask
+
+import (
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Hearing is Plan.Hearing with the subtasks of retimers counted as sources. What is behind a retimer hears
+// of it, and not of the sources before it, whose watermarks do not count there.
+func Hearing(plan *dataflow.Plan) *dataflow.Hearing {
+	retimes := func(op dataflow.OperatorID) bool { return plan.Graph.Operator(op).Type == spi.RetimerType }
+	cut := *plan
+	cut.Edges = slices.DeleteFunc(slices.Clone(plan.Edges), func(e dataflow.PlanEdge) bool { return retimes(e.To) })
+	cut.Graph.Edges = slices.Clone(plan.Graph.Edges)
+	for i, e := range cut.Graph.Edges {
+		if retimes(e.To) {
+			cut.Graph.Edges[i].To = "" // the other edges keep their indexes
+		}
+	}
+	return cut.Hearing()
+}
+
+// retiming keeps event time in a subtask whose head is a spi.Retimer. The head's watermark is the one that
+// it makes itself, so it is passed on, checkpointed and restored as any other.
+type retiming struct {
+	m      *Machine
+	runner spi.Retimer
+	in     spi.EventTime // of the inputs
+	idle   bool          // of the output
+}
+
+// input files where the inputs stand: at wm, unless they are idle.
+func (r *retiming) input(wm int64, idle bool) {
+	r.in.Idle, r.in.High = idle, r.m.sources.High()
+	if !idle {
+		r.in.Low = max(r.in.Low, wm)
+	}
+}
+
+// work reads an input and moves event time. It reports whether either happened.
+func (r *retiming) work() bool {
+	m, head := r.m, r.m.ops[0]
+	moved := m.readInput()
+	if m.phase != running || m.err != nil {
+		return moved
+	}
+	supply := spi.Dry
+	if m.Queued() > 0 {
+		supply = spi.Waiting
+	}
+	was := m.enter(0)
+	t := r.runner.Retime(r.in, supply)
+	m.leave(was)
+	before, wasIdle := head.target, r.idle
+	r.idle = t.Idle
+	m.originate(t)
+	return moved || head.target > before || r.idle != wasIdle || m.sources.untold
+}
+
+// again returns when the head is to be asked again although no input comes.
+func (r *retiming) again() int64 {
+	if r.idle || r.m.phase != running {
+		return math.MaxInt64
+	}
+	return nextIdleTick(r.m.now)
+}

@@ -1,0 +1,57 @@
+package subtask
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// ticking fires the processing-time timers of a subtask whose head is a spi.Ticker.
+type ticking struct {
+	m      *Machine
+	runner spi.Ticker
+	first  bool // timers go before rows in this piece of work
+	paused bool // the call of a timer waits for room
+}
+
+// work fires timers or reads an input, in turns, so that neither starves the other.
+func (t *ticking) work() bool {
+	switch t.first = !t.first; {
+	case t.paused:
+		return t.fire()
+	case t.m.stalled:
+		return false
+	case t.first:
+		return t.fire() || t.m.readInput()
+	}
+	return t.m.readInput() || t.fire()
+}
+
+// fire makes one call of Tick if that can do something, and reports whether it did.
+func (t *ticking) fire() bool {
+	m, head := t.m, t.m.ops[0]
+	if !t.paused && (head.paused() || t.runner.NextTick() > head.host.Now()) || !head.hasRoom() {
+		return false
+	}
+	was := m.enter(0)
+	m.place = "" // timers have none
+	_, err := t.runner.Tick(timersPerCall)
+	m.leave(was)
+	if err != nil {
+		m.fail(0, m.ofCode(err))
+	}
+	t.paused = head.paused()
+	return true
+}
+
+// again returns when the next timer is due. One that is due already waits for room or memory, and the
+// arrival of either brings a turn.
+func (t *ticking) again() int64 {
+	if at := t.runner.NextTick(); at > t.m.now && at != math.MaxInt64 && t.m.cfg.Clock == nil {
+		return min(at, t.m.now+longestSleep)
+	}
+	return math.MaxInt64
+}
+
+// longestSleep bounds in µs how late a timer is after the wall clock has jumped ahead.
+const longestSleep = 10_000_000

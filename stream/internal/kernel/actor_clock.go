@@ -1,0 +1,278 @@
+package kernel
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Processing-time timers are the timers of a second, hidden actor operator with the same keys, whose
+// watermark is the clock. So they are cached, evicted, checkpointed and rescaled as event-time timers are,
+// in two states of their own, and operators without them pay nothing.
+
+// The states of those timers, as named in StateTypes and manifests.
+const (
+	ProcessingTimers     = "processing_timers"
+	ProcessingTimerIndex = "processing_timer_index"
+)
+
+// timerOwner is the hidden actor. It lives while its key has processing-time timers.
+type timerOwner struct{ Set bool }
+
+// ProcessingTimerStates lists the states that an operator with processing-time timers has in addition.
+func ProcessingTimerStates() []spi.StateType {
+	return []spi.StateType{
+		{Name: ProcessingTimers, Kind: dataflow.ValueState, Value: reflect.TypeFor[timerOwner]()},
+		{Name: ProcessingTimerIndex, Kind: dataflow.TimerIndex, Panes: true},
+	}
+}
+
+// clockHost is the host of the hidden operator, which sends nothing.
+type clockHost struct{ spi.Host }
+
+func (h clockHost) State(name string) (dataflow.StateID, spi.Codec, spi.Codec, error) {
+	if name == ActorTimers {
+		return h.Host.State(ProcessingTimerIndex)
+	}
+	return h.Host.State(ProcessingTimers)
+}
+
+func (clockHost) Room(int) int { return math.MaxInt32 }
+
+// clockTimers is the hidden operator as a handle of the user's, which thus clears, freezes and evicts it.
+type clockTimers[K comparable] struct {
+	*actors[K, *timerOwner, struct{}]
+	user  *Core
+	drops []spi.Span // of the last freeze
+	due   dueTimer[K]
+}
+
+// A dueTimer is a timer that was taken out of the state, and whose call comes next.
+type dueTimer[K comparable] struct {
+	key  K
+	hash uint32
+	name string
+	at   int64
+	set  bool
+}
+
+func (t *clockTimers[K]) open(c *Core, _ ownerTable) (handleImpl, error) {
+	t.user = c
+	return t, t.Open(clockHost{c.host}, nil)
+}
+
+// take is the timer function of the hidden operator.
+func (t *clockTimers[K]) take(_ *timerOwner, _ *Run[struct{}], name string, at int64) {
+	t.due = dueTimer[K]{t.currentKey(), (*head)(t.entry).hash, name, at, true}
+	t.endIfEmpty()
+}
+
+func (t *clockTimers[K]) endIfEmpty() { t.cleared = t.table.timersOf(t.entry).at == noTimer }
+
+// edit runs change on the timers of the key that the user's call is for.
+func (t *clockTimers[K]) edit(change func()) {
+	key, _ := CurrentKey[K](t.user)
+	id, err := t.entryOf(key, (*head)(t.user.entry).hash)
+	if err != nil {
+		t.user.err = err
+		return
+	}
+	t.begin(id, 0)
+	change()
+	t.endIfEmpty()
+	t.finish()
+}
+
+func (t *clockTimers[K]) setTimer(name string, at int64) { t.edit(func() { t.SetTimer(name, at) }) }
+
+func (t *clockTimers[K]) clearTimer(name string) { t.edit(func() { t.ClearTimer(name) }) }
+
+func (t *clockTimers[K]) clear() { t.edit(t.Clear) }
+
+func (t *clockTimers[K]) settle() { t.actors.settle(0) }
+
+func (t *clockTimers[K]) freeze(runs []*run) []*run {
+	t.drops = nil
+	frozen, _ := t.Freeze() // that of actors has no error
+	if f, ok := frozen.(*frozenRows); ok {
+		runs, t.drops = append(runs, f.runs...), f.drops
+	}
+	return runs
+}
+
+func (t *clockTimers[K]) memory() (total, dirty int64) { return t.Memory() }
+
+func (t *clockTimers[K]) evict(n int64) int64 { return t.Evict(n) }
+
+// entryOf returns the entry of one key, which it loads if it is not cached.
+func (x *actors[K, A, Out]) entryOf(key K, hash uint32) (uint32, error) {
+	t := &x.table
+	if id := t.find(hash, &key); id != 0 {
+		return id, nil
+	}
+	id := t.add(hash, &key)
+	if t.groups.known(hash) {
+		return id, nil
+	}
+	x.miss.reset()
+	x.miss.add(&t.table, hash, x.miss.key(&t.table, id))
+	x.miss.ids = append(x.miss.ids, id)
+	return id, x.fetch()
+}
+
+// timerEditor is clockTimers without its type of keys.
+type timerEditor interface {
+	setTimer(name string, at int64)
+	clearTimer(name string)
+}
+
+// processingTimers returns nil if the operator has none.
+func (c *Core) processingTimers() timerEditor {
+	if n := len(c.handles); n > 0 {
+		t, _ := c.handles[n-1].impl.(timerEditor)
+		return t
+	}
+	return nil
+}
+
+// ProcessingTime returns the clock's time in microseconds.
+func (c *Core) ProcessingTime() int64 { return c.host.Now() }
+
+// SetProcessingTimer sets the named processing-time timer of the current key.
+func (c *Core) SetProcessingTimer(name string, at int64) {
+	switch t := c.processingTimers(); {
+	case t == nil:
+		panic(fmt.Sprintf("stream: SetProcessingTimer(%q) on an operator that would never see it: give the actor an OnProcessingTimer method", name))
+	case c.ending:
+		c.host.Count(TimersDropped, 1)
+	default:
+		t.setTimer(name, at)
+	}
+}
+
+// ClearProcessingTimer drops the named processing-time timer of the current key.
+func (c *Core) ClearProcessingTimer(name string) {
+	if t := c.processingTimers(); t != nil {
+		t.clearTimer(name)
+	}
+}
+
+// clocked is the runner of an actor operator with processing-time timers.
+type clocked[K comparable, A, Out any] struct {
+	*actors[K, A, Out]
+	clock *clockTimers[K]
+	call  func(a A, r *Run[Out], name string, at int64)
+}
+
+// NewClockedActors is NewActors for actors with processing-time timers, which call handles.
+func NewClockedActors[K comparable, A, Out any](spec ActorSpec[K, A, Out], call func(a A, r *Run[Out], name string, at int64), sides *Sides) (spi.Runner, error) {
+	clock := new(clockTimers[K])
+	hidden, err := NewActors(ActorSpec[K, *timerOwner, struct{}]{Init: func() *timerOwner { return &timerOwner{Set: true} }, Timer: clock.take}, new(Sides))
+	if err != nil {
+		return nil, err
+	}
+	clock.actors = hidden.(*actors[K, *timerOwner, struct{}])
+	spec.States = append(slices.Clone(spec.States), clock)
+	user, err := NewActors(spec, sides)
+	if err != nil {
+		return nil, err
+	}
+	return &clocked[K, A, Out]{user.(*actors[K, A, Out]), clock, call}, nil
+}
+
+// NextTick implements spi.Ticker.
+func (x *clocked[K, A, Out]) NextTick() int64 { return x.clock.NextTimer() }
+
+// Tick implements spi.Ticker.
+func (x *clocked[K, A, Out]) Tick(budget int) (done bool, err error) {
+	return x.fireClock(x.host.Now(), budget)
+}
+
+// Advance implements spi.Runner. At the end of the input the processing-time timers fire first, so that the
+// event-time timers that they set fire too.
+func (x *clocked[K, A, Out]) Advance(wm int64, budget int) (done bool, err error) {
+	if wm == dataflow.MaxTime {
+		x.reach(wm)
+		done, err = x.fireClock(wm, budget)
+		if x.reached(); !done || err != nil {
+			return false, err
+		}
+	}
+	return x.actors.Advance(wm, budget)
+}
+
+// fireClock fires the timers that are due at now. It takes one at a time, since a call may clear the next.
+func (x *clocked[K, A, Out]) fireClock(now int64, budget int) (done bool, err error) {
+	defer x.flush()
+	fired := 0
+	defer func() { x.settle(fired) }()
+	if !x.resume() {
+		return false, x.err
+	}
+	for ; fired < budget && x.err == nil && len(x.rows.Values) < x.room(); fired++ {
+		x.clock.due = dueTimer[K]{}
+		done, err = x.clock.Advance(now, 1)
+		due := x.clock.due
+		if err != nil || !due.set {
+			return done, err
+		}
+		id, err := x.entryOf(due.key, due.hash)
+		if err != nil {
+			return false, err
+		}
+		x.Core.timer = "" // no event-time timer led here
+		x.call(x.begin(id, x.onTime()), &x.Run, due.name, due.at)
+		if x.rest != nil && !x.goOn() {
+			break
+		}
+		x.finish()
+	}
+	return false, x.err
+}
+
+// onTime returns the event time of what a processing-time timer emits: the earliest that is not late, or the
+// clock's where there is no watermark.
+func (x *clocked[K, A, Out]) onTime() int64 {
+	if wm := x.Watermark(); wm != dataflow.MinTime && wm != dataflow.MaxTime {
+		return wm + 1
+	}
+	return x.host.Now()
+}
+
+// Freeze implements spi.Runner.
+func (x *clocked[K, A, Out]) Freeze() (spi.Frozen, error) {
+	frozen, err := x.actors.Freeze()
+	if err != nil || len(x.clock.drops) == 0 {
+		return frozen, err
+	}
+	f, ok := frozen.(*frozenRows)
+	if !ok {
+		f = &frozenRows{done: x.thaw}
+	}
+	f.drops = append(f.drops, x.clock.drops...)
+	return f, nil
+}
+
+// Movable implements spi.Mover.
+func (x *clocked[K, A, Out]) Movable() bool { return x.actors.Movable() && x.clock.Movable() }
+
+// Move implements spi.Mover.
+func (x *clocked[K, A, Out]) Move(h spi.Host) {
+	x.actors.Move(h)
+	x.clock.Move(clockHost{h})
+}
+
+// Regroup implements spi.Mover.
+func (x *clocked[K, A, Out]) Regroup() error {
+	if err := x.actors.Regroup(); err != nil {
+		return err
+	}
+	return x.clock.Regroup()
+}
+
+// Shed implements spi.Mover.
+func (x *clocked[K, A, Out]) Shed() (done bool) { return x.actors.Shed() && x.clock.Shed() }

@@ -1,0 +1,35 @@
+package spi
+
+// RetimerType is the dataflow.Operator.Type of operators whose Runner is a Retimer.
+const RetimerType = "watermarks"
+
+// A Retimer is a Runner that decides the watermark of its own output. It is alone in its chain. The
+// operators behind it treat each of its subtasks as they treat a subtask of a source, and the watermarks
+// of its inputs do not reach them, except for the end of time.
+//
+// On a restore, every subtask receives the Extra of all former subtasks, concatenated.
+type Retimer interface {
+	Runner
+	// Retime returns where event time stands behind the rows that were sent. It is called between two
+	// Steps, and regularly while the result is not idle. in holds Low, High and Idle of the inputs, and
+	// supply tells whether rows are queued in them.
+	Retime(in EventTime, supply Supply) EventTime
+}
+
+// A Ticker is a Runner with processing-time timers. It is the head of its chain.
+type Ticker interface {
+	Runner
+	// NextTick returns the earliest processing time at which Tick may have work, or dataflow.MaxTime.
+	NextTick() int64
+	// Tick fires the timers that are due at Host.Now, at most budget of them; done is as for Advance.
+	// Rows may come between two calls, unless the Runner is paused.
+	Tick(budget int) (done bool, err error)
+}
+
+// A Follower is a SourceRunner whose watermark may follow the clock.
+type Follower interface {
+	SourceRunner
+	// Follows reports whether it does. The caller of Watermark must then report every split as Waiting
+	// whenever it cannot be sure that the source is caught up.
+	Follows() bool
+}
