@@ -2,6 +2,9 @@
 //
 // The boundary: a checkout 4:59.999999 after the last add saves the cart, one at exactly 5:00 does
 // not. An add at exactly 5:00 begins a new cart. Events may be a minute out of order.
+//
+// In a quiet shop no later event shows that the 5 minutes are over, so the watermark follows the clock
+// there: the cart is reported 6:30 after its last add.
 package abandoned
 
 import (
@@ -34,7 +37,7 @@ func isCheckout(e Event) bool { return e.Type == "checkout" }
 // Build is the job.
 func Build(g *stream.Graph) error {
 	events := stream.Read(g, "carts", kafka.Topic("carts", stream.JSON[Event]()),
-		stream.EventTime(func(e Event) time.Time { return e.At }, time.Minute).Idle(time.Minute))
+		stream.EventTime(func(e Event) time.Time { return e.At }, time.Minute).FollowClock(30*time.Second))
 	left := pattern.Begin("add", isAdd).OneOrMore().Greedy().Until(isCheckout).
 		NotFollowedBy("checkout", isCheckout).Gap(5 * time.Minute).SkipPastLast()
 	carts := pattern.Find(stream.KeyBy(events, func(e Event) string { return e.User }), "abandoned", left, func(m pattern.Match[Event]) Cart {

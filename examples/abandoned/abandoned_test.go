@@ -27,3 +27,18 @@ func TestKnownAnswers(t *testing.T) {
 		sample.Want(t, streamtest.Rows[Cart](h, "table"), text, "cat 1 12:00:00", "eve 1 12:01:00", "ann 3 12:02:00")
 	})
 }
+
+// The only shopper of the night is reported although no later event comes, and not before the time is over.
+// Bob's checkout is still in time when it arrives a minute after it happened.
+func TestQuietShop(t *testing.T) {
+	night := time.Date(2026, 3, 2, 3, 0, 0, 0, time.UTC)
+	streamtest.Stress(t, 5, Build, nil, func(h *streamtest.Harness) {
+		h.Push("carts", Event{"ann", "add", night}, Event{"bob", "add", night})
+		h.Wait(5*time.Minute + 50*time.Second)
+		h.Push("carts", Event{"bob", "checkout", night.Add(4*time.Minute + 50*time.Second)})
+		h.Wait(39 * time.Second)
+		sample.Want(t, streamtest.Rows[Cart](h, "table"), text)
+		h.Wait(2 * time.Second)
+		sample.Want(t, streamtest.Rows[Cart](h, "table"), text, "ann 1 03:00:00")
+	}, streamtest.StartAt(night))
+}
