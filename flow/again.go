@@ -133,7 +133,7 @@ func (b *builder) putBack(all []Refusal) {
 		uses = append(uses, tags[step])
 	}
 	read := stream.Read(b.g, "refused records", gen.Sequence(int64(len(all)), func(i int64) Refusal { return all[i] }),
-		stream.EventTime(func(r Refusal) time.Time { return time.UnixMicro(max(0, r.Time.UnixMicro())) }, 0))
+		stream.EventTime(func(r Refusal) time.Time { return time.UnixMicro(max(noTime.UnixMicro(), r.Time.UnixMicro())) }, replayLag))
 	marks := stream.Process(read, PutBack, func(out stream.Emitter[Row], r Refusal) {
 		if r.Reason != Done {
 			if tag := tags[r.Step]; tag != nil {
@@ -162,6 +162,9 @@ var refusals = form[Refusal]{
 // answer.
 func (b *builder) readAgain(r *reading, all []Refusal) (rows []stream.Stream[Row]) {
 	if raw, ok := b.again[r.name]; ok {
+		if r.time != "" { // the time may be what the flow could not read before it was corrected
+			raw = stream.AssignTime(raw, r.name+" time", stream.EventTime(timeOf(b, r, refusals), replayLag))
+		}
 		rows = append(rows, fields(b, r, raw, r.name+" fields", refusals))
 	}
 	asked := map[string]bool{}

@@ -84,6 +84,7 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	if test {
 		b.policy, b.retry.within = "", 0
 	}
+	b.trial, b.late = newTrial(p, b.policy), &teller{flow: f.Name, clock: clock.Wall(), message: lateMessage}
 	if f.again != nil {
 		b.putBack(f.again)
 	} else if f.samples && !test {
@@ -100,6 +101,9 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	for _, s := range p.steps {
 		if rows = append(rows, b.rowsAgain(s.name, s.in)...); len(rows) > 0 {
 			b.step = s.name
+			if s.calls {
+				b.trial.stop(b.refused)
+			}
 			rows = []stream.Stream[Row]{s.add(b, stream.Union(rows[0], rows[1:]...))}
 			if b.routes == nil {
 				rows[0] = b.sampled(rows[0], s.name)
@@ -144,6 +148,8 @@ type builder struct {
 	retry   retry
 	errors  *writing // the sink of refused records, if policy is ""
 	dropped *teller  // if policy is drop
+	late    *teller  // of late rows, unless policy is ""
+	trial   *trial   // nil: rejected rows have no bearing on event time
 	lake    string   // where tables are that steps look into
 	user    string   // as whom programs run that steps ask
 	buffer  int64    // bytes that may wait on the disk for each sink; 0: none do
@@ -226,6 +232,10 @@ func (b *builder) text(r Row) string {
 
 // filter keeps the rows whose places in a run keep returns.
 func (b *builder) filter(rows stream.Stream[Row], name string, keep func(run record.Run) ([]int32, error)) stream.Stream[Row] {
+	b.trial.add(func(r Row) ([]Row, error) {
+		kept, err := keep(alone(r))
+		return []Row{r}[:len(kept)], err
+	})
 	step := b.step
 	return b.added(stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
 		return b.each(out, step, rows, func(from int, run record.Run) error {
@@ -241,6 +251,10 @@ func (b *builder) filter(rows stream.Stream[Row], name string, keep func(run rec
 
 // compute makes a row of each, a run at a time.
 func (b *builder) compute(rows stream.Stream[Row], name string, made func(run record.Run) (*column.Batch, error)) stream.Stream[Row] {
+	b.trial.add(func(r Row) ([]Row, error) {
+		batch, err := made(alone(r))
+		return rowsOf(r, batch, err)
+	})
 	step := b.step
 	return b.added(stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
 		return b.each(out, step, rows, func(from int, run record.Run) error {
@@ -259,6 +273,10 @@ func (b *builder) compute(rows stream.Stream[Row], name string, made func(run re
 
 // expand makes several rows of each.
 func (b *builder) expand(rows stream.Stream[Row], name string, made func(Row) (*column.Batch, error)) stream.Stream[Row] {
+	b.trial.add(func(r Row) ([]Row, error) {
+		batch, err := made(r)
+		return rowsOf(r, batch, err)
+	})
 	step := b.step
 	return b.added(stream.Process(rows, name, func(out stream.Emitter[Row], r Row) {
 		batch, err := made(r)

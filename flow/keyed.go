@@ -79,7 +79,8 @@ func (x *step) dedupe() (*shape, stage) {
 		return nil, nil
 	}
 	within := s.Span("within", time.Hour)
-	return x.in, func(_ *builder, rows stream.Stream[Row]) stream.Stream[Row] {
+	return x.in, func(b *builder, rows stream.Stream[Row]) stream.Stream[Row] {
+		rows = b.trial.before(b, rows, false)
 		return stream.First(stream.KeyBy(rows, keyText(by)), x.name, within).Keeps(fmt.Sprint(within, " by ", s.List("by")))
 	}
 }
@@ -209,9 +210,14 @@ func (x *step) aggregated(by []int, all []aggregate, out *column.Schema, w strea
 	}
 	need[0] = true // a batch has a length by its columns
 	return func(b *builder, rows stream.Stream[Row]) stream.Stream[Row] {
-		values := b.compute(rows, x.name+" values", func(run record.Run) (*column.Batch, error) {
+		late := lateRows{b, x.name, x.in.schema}
+		schema, need := late.schema(args), need
+		if late.kept() {
+			need = nil // all
+		}
+		values := b.compute(b.withTime(rows, x.p.sources), x.name+" values", func(run record.Run) (*column.Batch, error) {
 			in := run.Pick(need)
-			made := &column.Batch{Schema: args, Len: in.Len}
+			made := &column.Batch{Schema: schema, Len: in.Len}
 			for _, i := range by {
 				made.Columns = append(made.Columns, in.Columns[i])
 			}
@@ -227,9 +233,12 @@ func (x *step) aggregated(by []int, all []aggregate, out *column.Schema, w strea
 				}
 				made.Columns = append(made.Columns, v)
 			}
+			if late.kept() {
+				made.Columns = append(made.Columns, in.Columns...)
+			}
 			return made, nil
 		})
-		return stream.Windowed(stream.KeyBy(values, keyText(keys)), x.name, w,
+		results := stream.Windowed(stream.KeyBy(b.trial.before(b, values, true), keyText(keys)), x.name, w,
 			func(t *totals, r Row) {
 				if t.add(r, len(by), all); b.places {
 					t.from(r.From)
@@ -240,6 +249,10 @@ func (x *step) aggregated(by []int, all []aggregate, out *column.Schema, w strea
 				r := t.row(p.Start, p.End, all, out)
 				r.From = t.origin(x.name)
 				return r
-			})
+			}, late.use())
+		if late.kept() {
+			b.added(results)
+		}
+		return results
 	}
 }

@@ -67,29 +67,10 @@ func (x *step) marked() stage {
 	in.schema = &column.Schema{Fields: append(slices.Clone(x.in.schema.Fields), column.Col(originColumn, column.Of(column.KindString)), column.Col(tickColumn, column.Of(column.KindTimestamp)))}
 	x.in = &in
 	return func(b *builder, rows stream.Stream[Row]) stream.Stream[Row] {
+		b.trial.add(func(r Row) ([]Row, error) { return rowsOf(r, withOrigins(in.schema, alone(r), []Row{r}), nil) })
 		return stream.ProcessMany(rows, x.name+" origins", func(out stream.Emitter[Row], rows []Row) error {
 			for from, run := range record.Runs(rows) {
-				had := run.Pick(nil)
-				origin, tick := column.NewVector(column.Of(column.KindString)), column.NewVector(column.Of(column.KindTimestamp))
-				split, at, ok := "", time.Time{}, false
-				for _, r := range rows[from : from+had.Len] {
-					if r.From == nil {
-						origin.AppendNull()
-						tick.AppendNull()
-						continue
-					}
-					origin.AppendString(originText(r.From))
-					if r.From.Split != split {
-						split = r.From.Split
-						at, ok = tickOf(split)
-					}
-					if ok {
-						tick.AppendLong(at.UnixMicro())
-					} else {
-						tick.AppendNull()
-					}
-				}
-				made := &column.Batch{Schema: in.schema, Len: had.Len, Columns: append(slices.Clone(had.Columns), origin, tick)}
+				made := withOrigins(in.schema, run, rows[from:from+len(run.At)])
 				for i := range made.Len {
 					out.For(from + i)
 					out.Emit(Row{Batch: made, At: int32(i), From: rows[from+i].From})
@@ -98,6 +79,31 @@ func (x *step) marked() stage {
 			return nil
 		})
 	}
+}
+
+// withOrigins returns the rows of a run with those columns.
+func withOrigins(schema *column.Schema, run record.Run, rows []Row) *column.Batch {
+	had := run.Pick(nil)
+	origin, tick := column.NewVector(column.Of(column.KindString)), column.NewVector(column.Of(column.KindTimestamp))
+	split, at, ok := "", time.Time{}, false
+	for _, r := range rows {
+		if r.From == nil {
+			origin.AppendNull()
+			tick.AppendNull()
+			continue
+		}
+		origin.AppendString(originText(r.From))
+		if r.From.Split != split {
+			split = r.From.Split
+			at, ok = tickOf(split)
+		}
+		if ok {
+			tick.AppendLong(at.UnixMicro())
+		} else {
+			tick.AppendNull()
+		}
+	}
+	return &column.Batch{Schema: schema, Len: had.Len, Columns: append(slices.Clone(had.Columns), origin, tick)}
 }
 
 // unmarked returns a row without the columns that marked adds.

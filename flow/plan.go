@@ -31,6 +31,7 @@ type passage struct {
 	in     *shape
 	counts bool // what it makes of a row depends on others
 	asks   bool // another system, which may not answer
+	calls  bool // a program or a lookup, which must see each row once
 	add    stage
 }
 
@@ -48,6 +49,7 @@ type reading struct {
 	time    string // a field; "": the connector's
 	again   string // behind the names of its operators, where a replay has several
 	conform stage  // to the columns that all sources have; nil: they are its own
+	trial   *trial // of the operators before the first step; nil: its records are not tried
 }
 
 // A writing is a sink.
@@ -198,6 +200,7 @@ func (c *compiler) source(p *plan, name string, n *yaml.Node) *shape {
 			r.set.Fault("time", "time names a field of type timestamp: declare it, fields: {%s: timestamp}", r.time)
 		}
 	}
+	r.checkTime()
 	if o.whole {
 		s.schema, s.inside, s.origin = &column.Schema{Fields: []column.Field{anything(record.Rest)}}, true, nil
 		if len(fields) > 0 {
@@ -430,7 +433,7 @@ func (c *compiler) steps(p *plan, list *yaml.Node, in *shape) *shape {
 		if c.again { // what follows would ask for the wrong things
 			return nil
 		}
-		p.steps = append(p.steps, passage{x.name, in, all[at].counts, all[at].asks, stage})
+		p.steps = append(p.steps, passage{x.name, in, all[at].counts, all[at].asks, all[at].calls, stage})
 		if in = out; in == nil {
 			in = lost
 		}

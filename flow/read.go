@@ -97,16 +97,7 @@ var answers = form[http.Answer[[]byte]]{
 
 // readAs adds a source whose rows hold the records.
 func readAs[T any](b *builder, r *reading, src stream.Source[T], of form[T]) stream.Stream[Row] {
-	lag := r.set.Span("out_of_order", 10*time.Second)
-	var rules []stream.TimeRule[T]
-	switch {
-	case r.time != "":
-		at := timeOf(r)
-		rules = append(rules, stream.EventTime(func(row T) time.Time { return at(of.record(&row)) }, lag).Idle(time.Minute))
-	case r.source.Timed:
-		rules = append(rules, stream.RecordTime[T](lag).Idle(time.Minute))
-	}
-	raw := stream.Read(b.g, r.name+r.again, src, rules...)
+	raw := stream.Read(b.g, r.name+r.again, src, timeRules(b, r, of)...)
 	if r.source.Refuses && b.policy != "fail" {
 		step := r.name
 		if r.set.csv() {
@@ -122,7 +113,7 @@ func fields[T any](b *builder, r *reading, raw stream.Stream[T], name string, of
 	if of.plain {
 		rows := texts(b, r, raw, name, of)
 		if r.conform != nil {
-			rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json}, rows)
+			rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json, trial: r.trial}, rows)
 		}
 		return rows
 	}
@@ -160,7 +151,7 @@ func fields[T any](b *builder, r *reading, raw stream.Stream[T], name string, of
 		return nil
 	}, b.uses()...))
 	if r.conform != nil {
-		rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json}, rows)
+		rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json, trial: r.trial}, rows)
 	}
 	return rows
 }
@@ -178,23 +169,4 @@ func origins[T any](source string, records []T, of form[T], sample *sampler) fun
 		all[i].Sampled = true
 	}
 	return func(i int) *record.Origin { return &all[i] }
-}
-
-// timeOf reads the time of a record before the rest of it.
-func timeOf(r *reading) func([]byte) time.Time {
-	schema := &column.Schema{Fields: []column.Field{column.Col(r.time, column.Of(column.KindTimestamp))}}
-	type reader struct {
-		json *codec.RowReader
-		to   *column.Batch
-	}
-	pool := sync.Pool{New: func() any { return &reader{codec.NewRowReader(schema, nil), column.NewBatch(schema)} }}
-	return func(record []byte) time.Time {
-		x, _ := pool.Get().(*reader)
-		defer pool.Put(x)
-		x.to.Reset()
-		if x.json.Read(record, x.to) != nil || x.to.Columns[0].Null(0) {
-			return time.Unix(0, 0) // it will be refused
-		}
-		return time.UnixMicro(x.to.Columns[0].Longs[0])
-	}
 }

@@ -55,7 +55,7 @@ func (r *Refusal) row() Row {
 		b.Columns[4].AppendString(readable(r.Split))
 		b.Columns[5].AppendLong(r.Offset)
 	}
-	if r.Time.UnixMicro() <= 0 {
+	if !r.Time.After(noTime) {
 		b.Columns[6].AppendNull()
 	} else {
 		b.Columns[6].AppendLong(r.Time.UnixMicro())
@@ -92,12 +92,17 @@ func (b *builder) refuse(out stream.Emitter[Row], step, text string, from *recor
 	if b.policy == "drop" {
 		b.dropped.add(1, step, why)
 	}
-	r := Refusal{Step: step, Reason: why, Record: text, Time: out.Time(), ID: newID()}
+	refusedRows.Emit(out, deadLetter(step, why, text, out.Time(), from))
+	return nil
+}
+
+// deadLetter returns the row that the error output gets for a record.
+func deadLetter(step, why, text string, at time.Time, from *record.Origin) Row {
+	r := Refusal{Step: step, Reason: why, Record: text, Time: at, ID: newID()}
 	if from != nil {
 		r.Source, r.Split, r.Offset = from.Source, from.Split, from.Offset
 	}
-	refusedRows.Emit(out, r.row())
-	return nil
+	return r.row()
 }
 
 // atLine is how the files connector begins the reason of a record.

@@ -28,11 +28,9 @@ type Source struct {
 }
 
 // common are the settings of every source.
-var common = []Setting{
+var common = append([]Setting{
 	{Name: "fields", Type: Fields, Doc: "types of fields, such as {sku: string, price: \"decimal(10,2)\"}; one that ends in ? may be missing or null. Other fields are what the JSON has"},
-	{Name: "time", Type: Text, Doc: "the field that says when a record happened, for windows and dedupe"},
-	{Name: "out_of_order", Type: Span, Doc: "how much older than the newest a record may be and still count in its window; 10s by default"},
-}
+}, timeSettings...)
 
 // Sources are what flows read from.
 var Sources = []Source{

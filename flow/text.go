@@ -42,43 +42,46 @@ func withLine(fields []column.Field, spare map[string]bool) []column.Field {
 func texts[T any](b *builder, r *reading, raw stream.Stream[T], name string, of form[T]) stream.Stream[Row] {
 	return b.added(stream.ProcessMany(raw, name, func(out stream.Emitter[Row], records []T) error {
 		from := origins(r.name, records, of, b.sample)
-		for k, f := range r.schema.Fields {
-			if f.Name == lineField || f.Name == record.Rest || r.spare[k] {
-				continue
-			}
-			for i := range records {
-				out.For(i)
-				if err := b.refuse(out, r.name, string(of.record(&records[i])), from(i), missing(f.Name)); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		made, size := column.NewBatch(r.schema), 0
-		for i := range records {
-			size += len(of.record(&records[i]))
-		}
-		for k, f := range r.schema.Fields {
-			v := made.Columns[k]
-			switch {
-			case f.Name == lineField:
-				v.Data, v.Offsets = make([]byte, 0, size), append(make([]int32, 0, len(records)+1), 0)
-				for i := range records {
-					v.AppendBytes(of.record(&records[i]))
-				}
-			case f.Name == record.Rest:
-				for range records {
-					v.AppendBytes(nil)
-				}
-			default:
-				v.AppendNulls(len(records))
-			}
-		}
-		made.Len = len(records)
+		made, why := textBatch(r, records, of)
 		for i := range records {
 			out.For(i)
-			out.Emit(Row{Batch: made, At: int32(i), From: from(i)})
+			if why == nil {
+				out.Emit(Row{Batch: made, At: int32(i), From: from(i)})
+			} else if err := b.refuse(out, r.name, string(of.record(&records[i])), from(i), why); err != nil {
+				return err
+			}
 		}
 		return nil
 	}, b.uses()...))
+}
+
+// textBatch makes a batch of lines. Its error is that of each of them.
+func textBatch[T any](r *reading, records []T, of form[T]) (*column.Batch, error) {
+	for k, f := range r.schema.Fields {
+		if f.Name != lineField && f.Name != record.Rest && !r.spare[k] {
+			return nil, missing(f.Name)
+		}
+	}
+	made, size := column.NewBatch(r.schema), 0
+	for i := range records {
+		size += len(of.record(&records[i]))
+	}
+	for k, f := range r.schema.Fields {
+		v := made.Columns[k]
+		switch {
+		case f.Name == lineField:
+			v.Data, v.Offsets = make([]byte, 0, size), append(make([]int32, 0, len(records)+1), 0)
+			for i := range records {
+				v.AppendBytes(of.record(&records[i]))
+			}
+		case f.Name == record.Rest:
+			for range records {
+				v.AppendBytes(nil)
+			}
+		default:
+			v.AppendNulls(len(records))
+		}
+	}
+	made.Len = len(records)
+	return made, nil
 }

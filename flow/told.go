@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"time"
@@ -11,8 +12,9 @@ import (
 // A teller says in the log how many records a flow has dropped, and why the newest: of the first and those that come
 // with it at once, and then once a minute while there are more. Any goroutine may call it.
 type teller struct {
-	flow  string
-	clock clock.Clock
+	flow    string
+	message string // "": of records that errors: drop drops
+	clock   clock.Clock
 
 	mu        sync.Mutex // guards the rest
 	n         int        // that nobody was told of
@@ -40,7 +42,7 @@ func (t *teller) tell() {
 	if t.waits = t.n > 0; !t.waits {
 		return
 	}
-	slog.Warn("records were refused and dropped, as errors: drop says", "pipeline", t.flow, "records", t.n, "step", t.step, "reason", t.why)
+	slog.Warn(cmp.Or(t.message, "records were refused and dropped, as errors: drop says"), "pipeline", t.flow, "records", t.n, "step", t.step, "reason", t.why)
 	t.n = 0
 	t.clock.AfterFunc(tellerRests, t.tell)
 }
