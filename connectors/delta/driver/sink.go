@@ -190,11 +190,12 @@ type writer struct {
 	whole   *part     // of a table that is not partitioned
 	fillers []filler
 	touched []*part
-	index   []int32 // 0, 1, 2, ...
-	guards  []guard // against what a row may have that the table cannot hold
-	good    []int32 // of fitting
-	gone    bool    // of changes it has the rows that go, not those that come
-	own     []int32 // of mine
+	index   []int32    // 0, 1, 2, ...
+	guards  []guard    // against what a row may have that the table cannot hold
+	rules   *ruleCheck // nil: rows are not checked against the table's rules before they are written
+	good    []int32    // of fitting
+	gone    bool       // of changes it has the rows that go, not those that come
+	own     []int32    // of mine
 	ctx     context.Context
 
 	held   files       // closed, waiting for commit_interval; owned by the filer after Start
@@ -280,6 +281,7 @@ func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	}
 	spec := o.snap.FileSpec()
 	w := &writer{env: env, cfg: o.cfg, bound: bound, looked: env.Now(), guards: guardsOf(o.cols, spec.Schema().Fields)}
+	w.rules = newRuleCheck(env, o.cols, spec)
 	bring := &deltalake.Schema{}
 	for _, f := range spec.DataSchema().Fields {
 		if c := columnFor(o.cols, f.Name); c != nil {
@@ -547,6 +549,9 @@ func (w *writer) renewed() *deltalake.FileSpec {
 	spec := w.filer.found()
 	if spec != nil && w.split != nil && w.split.follow(spec) != nil {
 		return nil // what does not fit is for the committer to say
+	}
+	if spec != nil {
+		w.rules = newRuleCheck(w.env, w.filer.cols, spec)
 	}
 	return spec
 }

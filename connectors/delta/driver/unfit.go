@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake"
+	celltext "github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -58,6 +59,8 @@ func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
 			}
 			return nil
 		}
+	case codec.ColVector:
+		return checkCell(c, name)
 	case codec.ColStruct:
 		return checkStruct(c, t, name)
 	case codec.ColList:
@@ -93,6 +96,28 @@ func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
 		}
 	}
 	return nil
+}
+
+// checkCell is for rows that bring their columns. Their strings may hold any bytes, such as a line of a log.
+func checkCell(c *codec.Column, name string) check {
+	switch {
+	case c.Of.Kind == deltalake.KindString:
+		return func(q unsafe.Pointer) error {
+			v, i := c.Cell(q)
+			if text := v.Bytes(i); !ascii(unsafe.String(unsafe.SliceData(text), len(text))) && !utf8.Valid(text) {
+				return fmt.Errorf("column %s: %s", name, celltext.NotUTF8(text))
+			}
+			return nil
+		}
+	case c.Of.Primitive():
+		return nil
+	}
+	one := deltalake.NewVector(c.Of)
+	return func(q unsafe.Pointer) error {
+		one.Reset()
+		one.AppendFrom(c.Cell(q))
+		return plain(one.CheckText(name))
+	}
 }
 
 func checkStruct(c *codec.Column, t *deltalake.Type, name string) check {
@@ -196,7 +221,7 @@ func plain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errors.New(strings.ReplaceAll(strings.TrimPrefix(err.Error(), "codec: "), "dataflow: ", ""))
+	return errors.New(strings.ReplaceAll(strings.TrimPrefix(strings.TrimPrefix(err.Error(), "codec: "), "deltalake: "), "dataflow: ", ""))
 }
 
 // fitting returns the numbers of those of n rows, from row from of b on, that are the
@@ -211,26 +236,35 @@ func (w *writer) fitting(b spi.Batch, from, n int) ([]int32, error) {
 		rows.at = w.mine(b.Head(), from, n)
 	}
 	rows.base = unsafe.Add(b.Base(), uintptr(from)*rows.size)
-	if !slices.ContainsFunc(w.guards, func(g guard) bool { return !g.all(&rows) }) {
+	refuse := func(at int32, why error) error {
+		if err := w.env.Refuse(b, from+int(at), spi.Refusal{Sink: w.cfg.path.String(), Err: why}); err != nil {
+			return fmt.Errorf("%s: table %q cannot hold a row of %v: %w", who, w.cfg.path, b.Elem(), err)
+		}
+		return nil
+	}
+	if slices.ContainsFunc(w.guards, func(g guard) bool { return !g.all(&rows) }) {
+		w.good = w.good[:0]
+		for i, at := range rows.at {
+			if why := w.unfit(rows.row(i)); why == nil {
+				w.good = append(w.good, at)
+			} else if err := refuse(at, why); err != nil {
+				return nil, err
+			}
+		}
+		rows.at = w.good
+	}
+	if w.rules == nil {
 		return rows.at, nil
 	}
-	w.good = w.good[:0]
-	for i, at := range rows.at {
-		row := rows.row(i)
-		for _, g := range w.guards {
-			err := g.one(row)
-			if err == nil {
-				continue
-			}
-			if err = w.env.Refuse(b, from+int(at), spi.Refusal{Sink: w.cfg.path.String(), Err: err}); err != nil {
-				return nil, fmt.Errorf("%s: table %q cannot hold a row of %v: %w", who, w.cfg.path, b.Elem(), err)
-			}
-			row = nil
-			break
-		}
-		if row != nil {
-			w.good = append(w.good, at)
+	return w.rules.keep(nil, rows, refuse)
+}
+
+// unfit says why the table's columns cannot hold a row.
+func (w *writer) unfit(row unsafe.Pointer) error {
+	for _, g := range w.guards {
+		if err := g.one(row); err != nil {
+			return err
 		}
 	}
-	return w.good, nil
+	return nil
 }
