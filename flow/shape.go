@@ -172,6 +172,9 @@ func (c *compiler) resolve(n *yaml.Node, e *expr.Expr, in *shape, maybe bool) *e
 
 // noColumn reports a name that rows do not have.
 func (c *compiler) noColumn(n *yaml.Node, name string, in *shape) {
+	if in.lost { // an earlier fault was reported, and nothing is known of the rows
+		return
+	}
 	var known []string
 	for _, f := range in.schema.Fields {
 		known = append(known, f.Name)
