@@ -45,6 +45,9 @@ type chooser struct {
 	queue []*note // by epoch
 	drops *teller // as in buffer
 	clock clock.Clock
+
+	// adopting tells that direct batches of further epochs may follow, which the first sink's writer would delete when it opens.
+	adopting bool
 }
 
 // OpenCommitter implements spi.SinkDriver.
@@ -117,6 +120,14 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 		return "", err
 	}
 	known := len(n.Objects) == 0 || slices.ContainsFunc(c.queue, func(q *note) bool { return q.Epoch == epoch })
+	if c.adopting = isDirect(n); c.adopting && !known {
+		if n, err = c.adopt(ctx, epoch, handles); err != nil {
+			return "", err
+		}
+		if known = true; n != nil {
+			c.queue = append(c.queue, n)
+		}
+	}
 	for again := true; again; {
 		if again = !known && c.full(); !again && !known {
 			if is, err := c.note(ctx, n); err != nil {
@@ -241,7 +252,7 @@ func (c *chooser) ask(ctx context.Context, x *side) error {
 			}
 		}
 	}
-	if x.why == nil {
+	if x.why == nil && !c.adopting {
 		if err := x.open(ctx); err != nil {
 			c.down(x, err)
 		}
@@ -524,7 +535,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 
 // through forgets an epoch whose rows are all visible.
 func (c *chooser) through(ctx context.Context, n *note) error {
-	for _, object := range append(slices.Clone(n.Objects), n.path(c.place, noteEnd), n.path(c.place, decidedEnd)) {
+	for _, object := range slices.Concat(n.Direct, n.Objects, []string{n.path(c.place, noteEnd), n.path(c.place, decidedEnd)}) {
 		if err := c.store.Delete(ctx, object); err != nil {
 			return err
 		}

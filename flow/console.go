@@ -39,10 +39,12 @@ func (*printer) Start(context.Context) error { return nil }
 func (p *printer) Write(b spi.Batch, from int) (n int, err error) {
 	var text []byte
 	for i := from; i < b.Len(); i++ {
-		if text, err = p.codec.Append(text, unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())); err != nil {
-			return 0, err
+		row := unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())
+		line, err := p.codec.Append(text, row)
+		if err != nil { // JSON cannot hold the row, but people can still read it
+			line = append(text, (*Row)(row).String()...)
 		}
-		text = append(text, '\n')
+		text = append(line, '\n')
 	}
 	_, err = os.Stdout.Write(text)
 	return b.Len() - from, err

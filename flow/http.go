@@ -62,7 +62,7 @@ var httpSource = Source{
 
 // httpSink sends rows to an address.
 var httpSink = Sink{
-	Name: "http", Doc: "an address that gets rows by POST, in batches with an idempotency key", Refuses: true,
+	Name: "http", Doc: "an address that gets rows by POST, in batches with an idempotency key", Refuses: true, Sends: true,
 	Why: "a batch is sent again when its response is lost: a server that honours the Idempotency-Key header stores each row once",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the address"},

@@ -16,8 +16,9 @@ import (
 // goes last.
 type note struct {
 	Epoch   dataflow.Epoch `json:"epoch"`
-	Objects []string       `json:"objects"` // with its rows
-	Bytes   int64          `json:"bytes"`   // of these
+	Objects []string       `json:"objects"`          // with its rows
+	Bytes   int64          `json:"bytes"`            // of these
+	Direct  []string       `json:"direct,omitempty"` // batches that it was adopted from (direct.go)
 	parts   []part         // nil: it is not decided who gets them
 }
 

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -72,7 +73,12 @@ type reply struct {
 }
 
 // ask sends a line and returns the answer. A program that gives none in time is killed.
+//
+// A row with a string that is not UTF-8 has no JSON. The program never sees it, and the answer is one that refuses it.
 func (t *talk) ask(ctx context.Context, line []byte) ([]byte, error) {
+	if bytes.Contains(line, []byte(`\x`)) && !json.Valid(line) {
+		return []byte(`"the row has text that is not UTF-8, and a script gets its rows as JSON"`), nil
+	}
 	t.mu.Lock()
 	if err := t.ready(ctx); err != nil {
 		t.mu.Unlock()

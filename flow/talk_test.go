@@ -35,6 +35,14 @@ func TestTalk(t *testing.T) {
 	}
 }
 
+// A row that has no JSON is refused without asking the program.
+func TestRowWithoutJSON(t *testing.T) {
+	x := &talk{with: &command{args: []string{"false"}, dir: "/"}}
+	if got, err := x.ask(t.Context(), []byte(`{"line": "f\xfcr"}`)); err != nil || !strings.HasPrefix(string(got), `"the row has text that is not UTF-8`) {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
 // A command that does not answer says why, or is killed when its time is over; one that is not there is named.
 func TestSilence(t *testing.T) {
 	short, cancel := context.WithTimeout(t.Context(), time.Millisecond)
