@@ -37,6 +37,8 @@ const Public = "public"
 type Person struct {
 	Name  string // "": nobody knows
 	Admin bool   // may do everything
+	// Viewer tells that they write only with a grant or as the owner, even in a database that is open to all.
+	Viewer bool
 }
 
 // Rights say who may do what in the databases of a lake. They are one object each time, so that
@@ -78,6 +80,9 @@ func Top(database string) string {
 	return top
 }
 
+// hasOwnRights reports whether the rights that count in a database are its own. Those in silver.db are silver's.
+func hasOwnRights(database string) bool { return strings.EqualFold(database, Top(database)) }
+
 // Rights returns the newest rights.
 func (c *Catalog) Rights(ctx context.Context) (*Rights, error) {
 	for {
@@ -118,6 +123,11 @@ func (r *Rights) Binds(database string) bool {
 	return g != nil && g.Closed
 }
 
+// Writes reports whether one of the rights changes something. Who asks matters for those in every database.
+func Writes(rights ...Right) bool {
+	return slices.Contains(rights, Modify) || slices.Contains(rights, Create)
+}
+
 // owns reports whether somebody may do everything in a database.
 func (r *Rights) owns(who Person, database string) bool {
 	g := r.Databases[Top(database)]
@@ -126,8 +136,11 @@ func (r *Rights) owns(who Person, database string) bool {
 
 // has reports whether somebody has a right.
 func (r *Rights) has(who Person, right Right, database string) bool {
-	if !r.Binds(database) || r.owns(who, database) {
+	if r.owns(who, database) {
 		return true
+	}
+	if !r.Binds(database) {
+		return !who.Viewer || !Writes(right)
 	}
 	to := r.Databases[Top(database)].To
 	all := to[Public]
@@ -146,6 +159,9 @@ func (r *Rights) May(who Person, database string, rights ...Right) error {
 		name := Top(database)
 		if who.Name == "" {
 			return &DeniedError{fmt.Sprintf("database %s is open to some alone, and nobody knows who you are: say a token of the cluster", name)}
+		}
+		if !r.Binds(database) {
+			return &DeniedError{fmt.Sprintf("%s has the role viewer, and so has no right to %s in database %s without a grant: use a token with another role, or ask an admin for a grant or for a database of your own", who.Name, right, name)}
 		}
 		whom := "an admin"
 		if owner := r.Databases[name].Owner; owner != "" {
@@ -169,7 +185,7 @@ func Quoted(name string) string {
 // newest, and may be called again.
 func (c *Catalog) ChangeRights(ctx context.Context, by Person, database string, change func(*Grants)) error {
 	top := Top(database)
-	if !strings.EqualFold(database, top) {
+	if !hasOwnRights(database) {
 		return fmt.Errorf("rights in %s are those in its database %s: name that one", database, top)
 	}
 	if top == Default {
@@ -192,7 +208,7 @@ func (c *Catalog) ChangeRights(ctx context.Context, by Person, database string, 
 
 // Own makes somebody the owner of a database that he has made. Admins need not own any.
 func (c *Catalog) Own(ctx context.Context, who Person, database string) error {
-	if who.Name == "" || who.Admin {
+	if who.Name == "" || who.Admin || !hasOwnRights(database) {
 		return nil
 	}
 	return c.rewriteRights(ctx, who, func(r *Rights) error {

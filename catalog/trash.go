@@ -85,6 +85,9 @@ func (c *Catalog) DropDatabase(ctx context.Context, name string) error {
 	if _, err := c.Database(ctx, name); !errors.Is(err, ErrNotFound) { // one in other letters, which has the same rights
 		return err
 	}
+	if !hasOwnRights(name) {
+		return nil
+	}
 	return c.rewriteRights(ctx, Person{}, func(r *Rights) error { delete(r.Databases, Top(name)); return nil })
 }
 

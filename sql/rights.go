@@ -17,6 +17,7 @@ import (
 // A guard knows who runs a session's statements, and what he may do.
 type guard struct {
 	person func(context.Context) (catalog.Person, error) // nil: nobody knows
+	writer func(context.Context) (catalog.Person, error) // as Options.Writer; nil: nobody is asked
 	rights *catalog.Rights                               // those that hold for what runs; nil: nobody has looked
 	verb   string                                        // of what runs in a transaction; "": it is in none
 }
@@ -29,8 +30,8 @@ func (g *guard) who(ctx context.Context) (catalog.Person, error) {
 	return g.person(ctx)
 }
 
-// may returns why something may not be done with the table at a path, or nil. Nobody is asked who he
-// is as long as the table's database is open to all.
+// may returns why something may not be done with the table at a path, or nil. In a database that is open
+// to all, it matters only who writes.
 func (l *lake) may(ctx context.Context, path []string, need ...catalog.Right) error {
 	database, _ := inCatalog(l.below(path))
 	return l.mayIn(ctx, database, need...)
@@ -59,7 +60,7 @@ func (l *lake) look(ctx context.Context) error {
 }
 
 func (l *lake) mayIn(ctx context.Context, database string, need ...catalog.Right) error {
-	if slices.Contains(need, catalog.Modify) || slices.Contains(need, catalog.Create) {
+	if catalog.Writes(need...) {
 		if err := l.guard.alone(); err != nil {
 			return err
 		}
@@ -68,13 +69,33 @@ func (l *lake) mayIn(ctx context.Context, database string, need ...catalog.Right
 		return err
 	}
 	if !l.guard.rights.Binds(database) {
-		return nil
+		return l.guard.mayInOpen(ctx, database, need)
 	}
 	who, err := l.guard.who(ctx)
 	if err != nil {
 		return fmt.Errorf("database %s is open to some alone: %w", catalog.Top(database), err)
 	}
 	return l.guard.rights.May(who, database, need...)
+}
+
+// mayInOpen is mayIn for a database without grants, in which a viewer may only read.
+func (g *guard) mayInOpen(ctx context.Context, database string, need []catalog.Right) error {
+	if g.writer == nil || !catalog.Writes(need...) {
+		return nil
+	}
+	who, err := g.writer(ctx)
+	if err != nil {
+		return err
+	}
+	return g.rights.May(who, database, need...)
+}
+
+// identify tells the guard how to learn who runs the statements.
+func (g *guard) identify(o Options) {
+	g.person, g.writer = o.Person, o.Writer
+	if o.Confined {
+		g.writer = o.Person
+	}
 }
 
 // below returns the path in the lake of a table that is named by its folder, if it lies there.

@@ -48,6 +48,9 @@ type Options struct {
 	// Person says who runs the statements, for the rights in databases that are not open to all;
 	// nil: nobody knows.
 	Person func(context.Context) (catalog.Person, error)
+	// Writer says who writes to a database that is open to all, because a viewer may not; nil: nobody is
+	// asked. A Confined session asks Person instead.
+	Writer func(context.Context) (catalog.Person, error)
 	// Knows tells whether there is somebody of a name, who can get rights; nil: there may be.
 	Knows func(ctx context.Context, name string) (bool, error)
 	// Sinks lists where jobs write tables, which can then be neither dropped nor renamed; nil: no cluster is known.
@@ -118,7 +121,8 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	if s.lake, err = openLake(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
-	s.lake.guard.person, s.lake.sinks = o.Person, o.Sinks
+	s.lake.guard.identify(o)
+	s.lake.sinks = o.Sinks
 	if s.journal, err = s.lake.journal(ctx, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package hms
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -131,7 +132,7 @@ func setUGI(r *request) (any, error) {
 // may returns why the caller may not do something in a database, or nil.
 func (r *request) may(database string, need catalog.Right) error {
 	rights, err := r.Rights(r)
-	if err != nil || !rights.Binds(database) {
+	if err != nil || !rights.Binds(database) && !catalog.Writes(need) {
 		return err
 	}
 	who, err := r.caller.person(r)
@@ -139,4 +140,17 @@ func (r *request) may(database string, need catalog.Right) error {
 		return err
 	}
 	return rights.May(who, database, need)
+}
+
+// mayName refuses a name for a table in the folder of another database, unless the caller may read and write there.
+// Statements that use the name are checked only against the database of the name.
+func (r *request) mayName(e catalog.Entry) error {
+	if e.Location == "" {
+		return nil
+	}
+	database := r.DatabaseAt(e.Location)
+	if database == "" || database == catalog.Top(e.Database) {
+		return nil
+	}
+	return cmp.Or(r.may(database, catalog.Select), r.may(database, catalog.Modify))
 }

@@ -224,7 +224,7 @@ func same(a, b string) bool {
 func createTable(r *request) (any, error) {
 	e, err := r.entry(r.of(1))
 	if err == nil {
-		err = r.may(e.Database, catalog.Create)
+		err = cmp.Or(r.may(e.Database, catalog.Create), r.mayName(e))
 	}
 	if err != nil {
 		return nil, err
@@ -252,6 +252,11 @@ func alterTable(r *request) (any, error) {
 	}
 	if err := errors.Join(r.may(old.Database, need), r.may(e.Database, need)); err != nil {
 		return nil, err
+	}
+	if need == catalog.Create || !same(e.Location, old.Location) {
+		if err := r.mayName(e); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.checkExpected(old, r.of(4).pairs(1)); err != nil {
 		return nil, err

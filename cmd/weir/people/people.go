@@ -66,6 +66,19 @@ func (c *Cluster) Me(ctx context.Context) (catalog.Person, error) {
 	return c.Who(ctx, token)
 }
 
+// Writer returns who runs a command that writes to an open database. A lake needs no cluster, so that is
+// nobody in particular if the command has no token or no job manager answers.
+func (c *Cluster) Writer(ctx context.Context) (catalog.Person, error) {
+	if c.token == "" {
+		return catalog.Person{}, nil
+	}
+	who, err := c.Who(ctx, c.token)
+	if errors.As(err, new(*silentError)) {
+		return catalog.Person{}, nil
+	}
+	return who, err
+}
+
 // mine returns what who runs the command says.
 func (c *Cluster) mine() (string, error) {
 	if c.token != "" {
@@ -106,7 +119,7 @@ func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error)
 		return before.who, nil
 	}
 	me, err := c.ask(ctx, token, "/me")
-	who := catalog.Person{Name: me.Name, Admin: me.Role == "admin"}
+	who := catalog.Person{Name: me.Name, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
 	if ok && errors.As(err, new(*silentError)) {
 		return before.who, nil
 	}

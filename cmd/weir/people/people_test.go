@@ -41,7 +41,7 @@ func TestWho(t *testing.T) {
 		want  catalog.Person
 		why   string
 	}{
-		{anna, catalog.Person{Name: "anna"}, ""},
+		{anna, catalog.Person{Name: "anna", Viewer: true}, ""},
 		{k.Secret, catalog.Person{Name: "cluster secret", Admin: true}, ""},
 		{"weir_x", catalog.Person{}, "revoked, or is of another cluster"},
 		{"", catalog.Person{}, "this cluster asks who you are"},
