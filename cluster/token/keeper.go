@@ -66,6 +66,8 @@ func (k *Keeper) Create(name string, role Role, last time.Duration) (string, err
 		return "", fmt.Errorf("a token cannot be named %q: take up to 64 letters, digits, and . _ @ - behind the first", name)
 	case new(Role).Set(string(role)) != nil:
 		return "", fmt.Errorf("there is no role %q: want %s", role, role.Type())
+	case name == openName && role.Allows(Submitter): // see Rights
+		return "", fmt.Errorf("the name %s stands for all users of a cluster without a secret: choose another --name", name)
 	case last < 0:
 		return "", fmt.Errorf("a token for %v would never count", last)
 	}

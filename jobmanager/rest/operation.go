@@ -2,12 +2,15 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
@@ -66,16 +69,38 @@ type savepointRequest struct {
 	Cancel     truth  `json:"cancel-job"` // of a savepoint
 	Target     string `json:"target-directory"`
 	StopTarget string `json:"targetDirectory"`
+
+	unknown []string // the names of fields that are not Flink's either
 }
 
-func (q *savepointRequest) read(body io.Reader) error { return json.NewDecoder(body).Decode(q) }
+// savepointFields are those of Flink's requests, in lower case.
+var savepointFields = []string{"drain", "cancel-job", "target-directory", "targetdirectory", "formattype", "triggerid"}
+
+func (q *savepointRequest) read(body io.Reader) error {
+	var raw json.RawMessage
+	if err := json.NewDecoder(body).Decode(&raw); err != nil {
+		return err
+	}
+	var given map[string]json.RawMessage
+	if err := cmp.Or(json.Unmarshal(raw, q), json.Unmarshal(raw, &given)); err != nil {
+		return err
+	}
+	q.unknown = slices.DeleteFunc(slices.Sorted(maps.Keys(given)), func(name string) bool {
+		return slices.Contains(savepointFields, strings.ToLower(name))
+	})
+	return nil
+}
 
 // warning says what is not done as it was asked for, "" if all is.
 func (q *savepointRequest) warning() string {
-	if q.Target == "" && q.StopTarget == "" {
-		return ""
+	var all []string
+	if q.Target != "" || q.StopTarget != "" {
+		all = append(all, "savepoints lie in the cluster's checkpoint store and nowhere else: leave out the target directory, and take the location from this answer")
 	}
-	return "savepoints lie in the cluster's checkpoint store and nowhere else: leave out the target directory, and take the location from this answer"
+	for _, name := range q.unknown {
+		all = append(all, fmt.Sprintf("the field %q is unknown and was ignored", name))
+	}
+	return strings.Join(all, "; ")
 }
 
 // readIfObject passes over any other body, such as scripts send only to make a POST.

@@ -182,7 +182,8 @@ func (a *api) upload(w http.ResponseWriter, r *http.Request) {
 func submitted(f func(*http.Request, jobmanager.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var v any
-		req, err := request(r)
+		var req jobmanager.Request
+		err := decodeBody(r, &req)
 		if err == nil {
 			v, err = f(r, req)
 		}
@@ -206,10 +207,17 @@ func (a *api) preview(r *http.Request, req jobmanager.Request) (any, error) {
 	return a.runner.Preview(r.Context(), req, r.PathValue("id"))
 }
 
-func request(r *http.Request) (req jobmanager.Request, err error) {
+// decodeBody reads a body that is one JSON value without unknown fields.
+func decodeBody(r *http.Request, v any) error {
 	dec := json.NewDecoder(r.Body)
 	dec.DisallowUnknownFields()
-	return req, dec.Decode(&req)
+	if err := dec.Decode(v); err != nil {
+		return err
+	}
+	if dec.More() {
+		return errors.New("the body has more than one JSON value: send one request for each")
+	}
+	return nil
 }
 
 // id resolves a job id or pipeline name to the job's id.

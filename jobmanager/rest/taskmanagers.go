@@ -2,8 +2,10 @@ package rest
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/jobmanager"
 )
@@ -47,7 +49,13 @@ func (a *api) nodes() []TaskManager {
 
 func (a *api) drainNode(undo bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !undo && r.URL.Query().Get("anyway") == "true" {
+		text := r.URL.Query().Get("anyway")
+		anyway, err := strconv.ParseBool(cmp.Or(text, "false"))
+		if err != nil {
+			answer(w, nil, fmt.Errorf("anyway=%q: want true or false", text))
+			return
+		}
+		if !undo && anyway {
 			answer(w, struct{}{}, a.jobs.LeaveNode(r.PathValue("id")))
 			return
 		}

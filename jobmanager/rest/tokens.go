@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
@@ -65,7 +64,7 @@ func (m *Mux) tokens(w http.ResponseWriter, _ *http.Request) {
 
 func (m *Mux) createToken(w http.ResponseWriter, r *http.Request) {
 	var t NewToken
-	err := json.NewDecoder(r.Body).Decode(&t)
+	err := decodeBody(r, &t)
 	if err == nil {
 		Note(r, "name", t.Name)
 		Note(r, "role", string(t.Role))

@@ -18,6 +18,7 @@ var viewerViews = map[string]view{
 	"GET /me":       nil,
 	"GET /metrics":  nil,
 	"GET /pools":    nil,
+	"GET /sinks":    nil,
 
 	"GET /jobmanagers":       nil,
 	"GET /taskmanagers":      fields{"refused": refusedNode.filter}.showing("taskmanagers").view,
