@@ -18,10 +18,11 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// lakeFlag adds --lake.
+// lakeFlag adds --lake, and --secrets for its references.
 func lakeFlag(cmd *cobra.Command, lake *string) {
 	cmd.Flags().StringVar(lake, "lake", filepath.Join("weir-data", "lake"), "folder or URL of the tables")
-	cli.ByVariable(cmd, "lake")
+	cli.LakeSecrets(cmd, lake)
+	cli.ByVariable(cmd, "lake", "secrets")
 }
 
 func catalogCommand() *cobra.Command {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // The verbs of weir catalog that look into tables or change them say a statement of SQL's: so the same
@@ -69,11 +70,20 @@ func quotedText(s string) string { return "'" + strings.ReplaceAll(s, "'", "''")
 
 // catalog opens that of the lake.
 func (s *saying) catalog(cmd *cobra.Command) (*catalog.Catalog, error) {
-	lake := s.lake
-	if !cmd.Flags().Changed("lake") {
-		lake = cmp.Or(os.Getenv(cli.Variable("lake")), lake)
+	setting := func(flag string) string {
+		value := cmd.Flag(flag).Value.String()
+		if cmd.Flags().Changed(flag) {
+			return value
+		}
+		return cmp.Or(os.Getenv(cli.Variable(flag)), value)
 	}
-	return catalog.Open(cmd.Context(), lake, clock.Wall())
+	secrets := secret.New(setting("secrets"))
+	lake, err := secrets.Reveal(setting("lake"))
+	if err != nil {
+		return nil, fmt.Errorf("--lake: %w", err)
+	}
+	c, err := catalog.Open(cmd.Context(), lake, clock.Wall())
+	return c, secrets.HideError(err)
 }
 
 // misspelt refuses the name of a new table whose database is not there and is called nearly like one that is.

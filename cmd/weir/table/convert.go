@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 )
 
 func convertCommand() *cobra.Command {
@@ -18,7 +17,7 @@ func convertCommand() *cobra.Command {
 		Long:    `Creates a Delta transaction log for the Parquet files in a folder. The files stay where they are.`,
 		Example: `  weir table convert exports/orders --partition-by 'day date'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			store, err := cloud.Open(cmd.Context(), args[0])
+			store, err := openStore(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

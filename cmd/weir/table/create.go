@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 )
 
 func createCommand() *cobra.Command {
@@ -35,7 +34,7 @@ default as identity. An identity column may add (start with N increment by N).`,
 			if err != nil {
 				return err
 			}
-			store, err := cloud.Open(cmd.Context(), args[0])
+			store, err := openStore(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

@@ -23,7 +23,6 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 )
 
 // flags are shared by the subcommands of weir table.
@@ -78,7 +77,7 @@ func Open(ctx context.Context, uri string) (*deltalake.Table, error) {
 
 // counted opens a table's store, which f.meter counts.
 func (f *flags) counted(ctx context.Context, uri string) error {
-	store, err := cloud.Open(ctx, uri)
+	store, err := openStore(ctx, uri)
 	if err == nil {
 		f.meter = newMeter(store)
 	}
