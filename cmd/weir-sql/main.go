@@ -47,6 +47,7 @@ func command() *cobra.Command {
 	var files, params, allow []string
 	var listen, remote string
 	var connections int
+	var escapeFormulas bool
 	door := new(people.Door)
 	format, on := format("table"), engine("duckdb")
 	cmd := &cobra.Command{
@@ -72,10 +73,13 @@ command serves PostgreSQL clients instead.`,
 			if listen != "" && len(allow) > 0 {
 				return errors.New("--allow is for the statements of one call: a server keeps to the lake")
 			}
+			if escapeFormulas && (format != "csv" || listen != "") {
+				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
+			}
 			if listen != "" {
 				return serve(cmd, door, listen, connections, o)
 			}
-			o.Person, o.Knows = door.Me, door.Knows
+			o.Person, o.Writer, o.Knows = door.Me, door.Writer, door.Knows
 			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
@@ -100,7 +104,7 @@ command serves PostgreSQL clients instead.`,
 				if err := s.Limit(cmd.Context(), text, allow...); err != nil {
 					return err
 				}
-				return s.Run(cmd.Context(), text, newPrinter(cmd.OutOrStdout(), format))
+				return s.Run(cmd.Context(), text, &printer{w: cmd.OutOrStdout(), as: format, escapeFormulas: escapeFormulas})
 			})
 			if broken, ok := errors.AsType[*sql.BrokenError](err); ok {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s\n", broken.Stack)
@@ -114,6 +118,7 @@ command serves PostgreSQL clients instead.`,
 	f.StringArrayVar(&allow, "allow", nil, "file or folder that views may read, in addition to those that the statements name; may be repeated")
 	f.StringVar(&o.Lake, "lake", "", "folder or URL of the tables (default ./weir-data/lake)")
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
+	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
 	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
 	f.StringVar(&o.Memory, "memory", "", "memory that queries may use before they spill to disk (default 1GiB)")
@@ -123,7 +128,8 @@ command serves PostgreSQL clients instead.`,
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
 	f.IntVar(&connections, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
-	cli.ByVariable(cmd, "lake")
+	cli.LakeSecrets(cmd, &o.Lake)
+	cli.ByVariable(cmd, "lake", "secrets")
 	door.AddFlags(cmd)
 	cli.SayUsage(cmd)
 	return cmd

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/sql"
 )
 
@@ -43,9 +44,9 @@ type printer struct {
 	draw *chart
 	csv  *csv.Writer
 	rows int
-}
 
-func newPrinter(w io.Writer, as format) *printer { return &printer{w: w, as: as} }
+	escapeFormulas bool
+}
 
 // Columns implements sql.Output, as do the others.
 func (p *printer) Columns(cols []sql.Column) error {
@@ -63,7 +64,7 @@ func (p *printer) Columns(cols []sql.Column) error {
 		p.grid = cli.NewGrid(p.w, head, widest)
 	case "csv":
 		p.csv = csv.NewWriter(p.w)
-		return p.csv.Write(head)
+		return p.writeCSV(head)
 	}
 	return nil
 }
@@ -94,9 +95,18 @@ func (p *printer) Row(values []any) error {
 		}
 	}
 	if p.as == "csv" {
-		return p.csv.Write(cells)
+		return p.writeCSV(cells)
 	}
 	return p.grid.Row(cells)
+}
+
+func (p *printer) writeCSV(cells []string) error {
+	if p.escapeFormulas {
+		for i := range cells {
+			cells[i] = cell.EscapeFormula(cells[i])
+		}
+	}
+	return p.csv.Write(cells)
 }
 
 // End ends a result.

@@ -266,6 +266,12 @@ func TargetFileSize(bytes int64) SinkOption {
 // header.
 func WriteHeader() SinkOption { return func(d *declaration) { d.options["header"] = "true" } }
 
+// EscapeFormulas puts an apostrophe before each string of a CSV file that a spreadsheet would evaluate, such as
+// =1+1. Option escape_formulas.
+func EscapeFormulas() SinkOption {
+	return func(d *declaration) { d.options["escape_formulas"] = "true" }
+}
+
 // LineBreaks takes texts of several lines too, in files of the format "raw". Without it they are refused: who
 // reads the file could not tell where they end.
 func LineBreaks() SinkOption { return func(d *declaration) { d.options["line_breaks"] = "true" } }

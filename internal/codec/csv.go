@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -20,6 +21,9 @@ type CSV struct {
 	elem    reflect.Type
 	cols    []Column
 	objects *objects // nil: rows are what the cells are read into
+
+	// EscapeFormulas makes Append write strings so that a spreadsheet does not evaluate them.
+	EscapeFormulas bool
 }
 
 // NewCSV returns the CSV codec of t, whose fields must be flat.
@@ -62,8 +66,12 @@ func (c *CSV) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 		case ColDouble:
 			dst = strconv.AppendFloat(dst, *(*float64)(v), 'g', -1, 64)
 		case ColString:
+			text := col.Bytes(v)
+			if c.EscapeFormulas {
+				text = []byte(cell.EscapeFormula(string(text)))
+			}
 			var err error
-			if dst, err = appendField(dst, col.Bytes(v)); err != nil {
+			if dst, err = appendField(dst, text); err != nil {
 				return dst, fmt.Errorf("field %s: %w", col.Path, err)
 			}
 		case ColTimestamp:

@@ -9,18 +9,20 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/sql"
 )
 
 var (
 	copiesOut  = regexp.MustCompile(`(?is)^\s*COPY\s+(.+)\s+TO\s+STDOUT\b(.*)$`)
 	copyTable  = regexp.MustCompile(`(?is)^([^(]+?)\s*(?:\(([^)]*)\))?$`)
-	copyOption = regexp.MustCompile(`(?i)^[\s,()]*(?:WITH\b\s*\(?\s*)?(?:(?:FORMAT\s+)?(CSV|TEXT)\b|(HEADER)\b(?:\s+(TRUE|ON|1|FALSE|OFF|0)\b)?|(DELIMITER|NULL)\s+(?:AS\s+)?(E?)'((?:[^']|'')*)')`)
+	copyOption = regexp.MustCompile(`(?i)^[\s,()]*(?:WITH\b\s*\(?\s*)?(?:(?:FORMAT\s+)?(CSV|TEXT)\b|(HEADER|ESCAPE_FORMULAS)\b(?:\s+(TRUE|ON|1|FALSE|OFF|0)\b)?|(DELIMITER|NULL)\s+(?:AS\s+)?(E?)'((?:[^']|'')*)')`)
 )
 
 // A copying is COPY … TO STDOUT: rows as lines of text.
 type copying struct {
 	csv, header     bool
+	escapeFormulas  bool
 	delimiter, null string
 }
 
@@ -36,7 +38,7 @@ func copyOut(text string) (*copying, string, error) {
 	for strings.Trim(rest, " \t\r\n,()") != "" {
 		o := copyOption.FindStringSubmatch(rest)
 		if o == nil {
-			return nil, "", fault("0A000", fmt.Errorf("COPY TO STDOUT knows FORMAT csv or text, HEADER, DELIMITER and NULL, not %s", strings.TrimSpace(rest)))
+			return nil, "", fault("0A000", fmt.Errorf("COPY TO STDOUT knows FORMAT csv or text, HEADER, DELIMITER, NULL and ESCAPE_FORMULAS, not %s", strings.TrimSpace(rest)))
 		}
 		rest = rest[len(o[0]):]
 		value := strings.ReplaceAll(o[6], "''", "'")
@@ -47,7 +49,12 @@ func copyOut(text string) (*copying, string, error) {
 		case o[1] != "":
 			c.csv = strings.EqualFold(o[1], "csv")
 		case o[2] != "":
-			c.header = !strings.Contains(" FALSE OFF 0 ", " "+strings.ToUpper(o[3])+" ")
+			on := !strings.Contains(" FALSE OFF 0 ", " "+strings.ToUpper(o[3])+" ")
+			if strings.EqualFold(o[2], "header") {
+				c.header = on
+			} else {
+				c.escapeFormulas = on
+			}
 		case strings.EqualFold(o[4], "null"):
 			c.null, null = value, true
 		case len(value) != 1:
@@ -87,6 +94,9 @@ func (c *copying) line(values [][]byte) *pgproto3.CopyData {
 			b.WriteString(c.delimiter)
 		}
 		text := string(v)
+		if c.escapeFormulas {
+			text = cell.EscapeFormula(text)
+		}
 		switch {
 		case v == nil:
 			b.WriteString(c.null)

@@ -36,6 +36,7 @@ func sinkOptions() []option.Option {
 		option.Option{Name: "path", Required: true},
 		option.Option{Name: "target_file_size", Type: option.Size, Min: 1},
 		option.Option{Name: "header", Type: option.Switch},
+		option.Option{Name: "escape_formulas", Type: option.Switch},
 		option.Option{Name: "line_breaks", Type: option.Switch},
 		option.BadRecords(),
 		option.Option{Name: "from"}, option.Option{Name: "from_password"}, option.Option{Name: "from_key"}, option.Option{Name: "from_host_key"}, option.Option{Name: "from_known_hosts"},
@@ -55,6 +56,7 @@ type sinkConfig struct {
 	ext      string
 	fileSize int64
 	header   bool
+	escape   bool // formulas, in CSV
 	breaks   bool // a text may have several lines
 }
 
@@ -67,6 +69,10 @@ func readSink(c dataflow.Connector) (*sinkConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	escape := o.Switch("escape_formulas", false)
+	if escape && c.Format != "csv" {
+		return nil, fmt.Errorf("%s: option \"escape_formulas\" needs the format csv, not %s", sinkWho, c.Format)
+	}
 	d, folder, err := diskOf(o)
 	if err == nil {
 		err = filesdecl.CheckSinkPath(folder) // the path may come from a secret or from an older pack
@@ -78,7 +84,7 @@ func readSink(c dataflow.Connector) (*sinkConfig, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: option \"from\": %w", sinkWho, err)
 	}
-	return &sinkConfig{disk: d, from: from, folder: folder, ext: ext, fileSize: o.Size("target_file_size", 128<<20), header: o.Switch("header", false) && c.Format == "csv", breaks: o.Switch("line_breaks", false)}, nil
+	return &sinkConfig{disk: d, from: from, folder: folder, ext: ext, escape: escape, fileSize: o.Size("target_file_size", 128<<20), header: o.Switch("header", false) && c.Format == "csv", breaks: o.Switch("line_breaks", false)}, nil
 }
 
 func (c *sinkConfig) close() error { return errors.Join(c.disk.Close(), c.from.Close()) }
@@ -142,9 +148,11 @@ func (s Sink) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.
 		return nil, err
 	}
 	if env.Connector.Format == "csv" {
-		if env.Value, err = codec.NewCSV(env.Elem); err != nil {
+		csv, err := codec.NewCSV(env.Elem)
+		if err != nil {
 			return nil, fmt.Errorf("%s: folder %q: %w", sinkWho, cfg.folder, err)
 		}
+		csv.EscapeFormulas, env.Value = cfg.escape, csv
 	}
 	if env.Value == nil && env.Connector.Format != wholeFormat {
 		return nil, fmt.Errorf("%s: folder %q: the format %q has no codec", sinkWho, cfg.folder, env.Connector.Format)
