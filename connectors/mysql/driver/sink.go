@@ -40,18 +40,25 @@ func (target) Dialect(name string, settings map[string]string, _ *slog.Logger) (
 			}
 			return "'" + mysql.Escape(text) + "'"
 		},
-		Unfit: unfit,
-		Conflict: func(key, others []string) string {
-			if others == nil {
-				others = key[:1]
-			}
-			var set []string
-			for _, name := range others {
-				set = append(set, name+" = VALUES("+name+")")
-			}
-			return " ON DUPLICATE KEY UPDATE " + strings.Join(set, ", ")
-		},
+		Unfit:    unfit,
+		Conflict: onDuplicate,
 	}, nil
+}
+
+// onDuplicate returns the end of an upsert. ON DUPLICATE KEY UPDATE reacts to every unique key, so the first assignment
+// checks that the row it found has the same key. SQL has no expression that raises an error, but in strict mode a failed
+// cast does, and its message quotes the text. The text depends on the row so that the server cannot evaluate it early.
+func onDuplicate(key, others []string) string {
+	var same []string
+	for _, name := range key {
+		same = append(same, name+" = VALUES("+name+")")
+	}
+	const text = "another row has the same value in a different unique key"
+	set := []string{fmt.Sprintf("%[1]s = IF(%[2]s OR CAST(CONCAT('%[3]s', COALESCE(LEFT(HEX(%[1]s), 0), '')) AS SIGNED), %[1]s, %[1]s)", key[0], strings.Join(same, " AND "), text)}
+	for _, name := range others {
+		set = append(set, name+" = VALUES("+name+")")
+	}
+	return " ON DUPLICATE KEY UPDATE " + strings.Join(set, ", ")
 }
 
 // unfit tells whether a value is at fault: those of SQLSTATE 22 and 23, and some that MySQL has no class for.
