@@ -49,7 +49,7 @@ func (s *Settings) rowsOf(kind string) stream.Source[[]byte] {
 	if tables := s.tablesOf(); tables != nil {
 		o["tables"] = strings.Join(tables, ",")
 	}
-	for _, name := range []string{"query", "connection", "growing", "every", "slot", "publication"} {
+	for _, name := range []string{"query", "connection", "growing", "every", "slot", "publication", "unlogged_changes"} {
 		if s.Has(name) {
 			o[name] = s.Text(name)
 		}
@@ -104,6 +104,8 @@ var postgresSource = Source{
 var mysqlSource = Source{
 	Name: "mysql", Doc: "MySQL or MariaDB tables and their changes (change data capture)", Timed: true, Tables: true,
 	Once: true, Why: "checkpoints hold the transactions of the database's log that were read, and never come within one. A flow may be stopped for as long as the server keeps its log (binlog_expire_logs_seconds)",
-	Settings: database("mysql"),
-	Open:     func(s *Settings) stream.Source[[]byte] { return s.rowsOf(mysql.Kind) },
+	Settings: database("mysql",
+		Setting{Name: "unlogged_changes", Type: Choice, Choices: []string{"snapshot", "stop", "ignore"}, Doc: "what happens when rows change without appearing in the binary log, as with a foreign key cascade or a dropped partition; snapshot by default in a mirror, otherwise stop"},
+	),
+	Open: func(s *Settings) stream.Source[[]byte] { return s.rowsOf(mysql.Kind) },
 }

@@ -71,6 +71,11 @@ func FromNow() Option { return set("start", "now") }
 // Once ends the source with the rows that there are when the job starts. Option once.
 func Once() Option { return set("once", "true") }
 
+// UnloggedChanges sets what happens when rows change without appearing in the binary log, as with a foreign key cascade
+// or a dropped partition: "stop" (the default), "snapshot" to read the whole table again after a truncate record, or
+// "ignore". Option unlogged_changes.
+func UnloggedChanges(action string) Option { return set("unlogged_changes", action) }
+
 // To declares a sink that writes rows to a table, exactly once: the rows of a checkpoint come in one transaction,
 // which notes the checkpoint in the table weir_epochs. They are added, or with Key changed where they are. Of the options
 // of sources it takes Connection. Option table.

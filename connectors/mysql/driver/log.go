@@ -4,344 +4,300 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
-	"github.com/weirstream/weir/stream/spi"
 )
 
-// follow reads the log until the connection breaks.
-func (r *reader) follow(ctx context.Context) error {
-	from, err := mysql.ParseGTIDSet(r.server.flavor, r.At.At)
-	if err != nil {
-		return err
-	}
-	syncer := replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
-		ServerID: 1<<31 | crc32.ChecksumIEEE([]byte(string(r.Env.Pipeline)+"/"+string(r.Env.Operator))), Flavor: r.server.flavor,
+// A transaction is the group of events under one GTID.
+type transaction struct {
+	buffer
+	gtid     string
+	at       changes.Moment
+	open     bool
+	explicit bool   // a commit ends it; otherwise its one statement does
+	resolves string // the XA transaction that it commits or rolls back
+
+	applied  map[*changes.Relation]bool // tables whose rows were passed on
+	stale    map[string]string          // tables that need a new snapshot, and why
+	cascaded bool                       // a foreign key is among the reasons
+	revive   bool                       // a table that is not followed may be back
+}
+
+// syncer returns a connection for reading the log. Those of one source that are open together need different numbers.
+func (r *reader) syncer(number uint32) *replication.BinlogSyncer {
+	return replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
+		ServerID: 1<<31 | crc32.ChecksumIEEE([]byte(string(r.Env.Pipeline)+"/"+string(r.Env.Operator))) ^ number, Flavor: r.server.flavor,
 		Host: r.cfg.host, Port: r.cfg.port, User: r.cfg.user, Password: r.cfg.password, TLSConfig: r.cfg.tls,
 		TimestampStringLocation: time.UTC, RenderJSONAsMySQLText: true, DisableRetrySync: true, HeartbeatPeriod: 10 * time.Second, ReadTimeout: time.Minute, Logger: r.Env.Log,
+		DiscardGTIDSet: true, VerifyChecksum: true, RowsEventDecodeFunc: deferDecoding,
 	})
-	defer syncer.Close()
-	log, err := syncer.StartSyncGTID(from)
+}
+
+// follow reads the log until the connection breaks or a table needs a snapshot.
+func (r *reader) follow(ctx context.Context) error {
+	err := r.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	r.open = false
+	r.position, err = parseGTIDs(r.server.flavor, r.At.At)
+	if err != nil {
+		return changes.Stop("the position %q of table %s does not belong to this kind of server: %s", r.At.At, r.tableList(), fresh)
+	}
+	syncer := r.syncer(0)
+	defer syncer.Close()
+	log, err := syncer.StartSyncGTID(r.position.Clone())
+	if err != nil {
+		return err
+	}
+	r.tx.open = false
 	r.Dry()
-	tables := map[uint64]*changes.Relation{}
+	return r.each(ctx, log, func(e *replication.BinlogEvent) error { return r.event(ctx, e) })
+}
+
+// prepare checks that the log continues the position, and reads what the log does not tell.
+func (r *reader) prepare(ctx context.Context) error {
+	c, err := r.session(ctx)
+	if err != nil {
+		return err
+	}
+	if r.At.At != noTransactions && c.flavor == mysql.MySQLFlavor { // MariaDB checks this when the log is requested
+		has, err := c.awaits(ctx, r.At.At)
+		if err != nil {
+			return err
+		}
+		if !has {
+			return changes.Stop("the server lacks transactions that were already read for table %s. It is another server, a lagging replica or an older backup. Connect to an up-to-date server, or %s", r.tableList(), fresh)
+		}
+	}
+	if r.charsets == nil {
+		r.charsets, err = loadCharsets(ctx, c)
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.revive(ctx); err != nil {
+		return err
+	}
+	return r.loadForeignKeys(ctx)
+}
+
+// each passes the events of a log to handle, those of compressed transactions one by one, until there is an error.
+func (r *reader) each(ctx context.Context, log *replication.BinlogStreamer, handle func(*replication.BinlogEvent) error) error {
+	checksum := false
 	for {
 		e, err := log.GetEvent(ctx)
-		if refused, ok := errors.AsType[*mysql.MyError](err); ok && refused.Code == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG {
-			return changes.Stop("the server does not have the log from the checkpoint on (%s): its files were deleted (binlog_expire_logs_seconds), or it was set back to an older state. Start the job without its state, and the tables are copied anew", refused.Message)
+		if isCode(err, mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG) {
+			return changes.Stop("the server cannot send the binary log for table %s from the checkpoint on (%w). Its files were deleted (binlog_expire_logs_seconds), or it was restored to an older state: %s", r.tableList(), err, fresh)
 		}
-		if err == nil {
-			err = r.event(ctx, e, tables)
+		if bad, ok := errors.AsType[*replication.EventError](err); ok {
+			return r.unreadable(bad.Header.EventType)
+		}
+		if err != nil {
+			return err
+		}
+		events := []*replication.BinlogEvent{e}
+		switch m := e.Event.(type) {
+		case *replication.FormatDescriptionEvent:
+			checksum = m.ChecksumAlgorithm == replication.BINLOG_CHECKSUM_ALG_CRC32
+		case *replication.ExecuteLoadQueryEvent:
+			e.Event = loadStatement(e.RawData, m, checksum)
+		case *replication.TransactionPayloadEvent:
+			events = m.Events
+		}
+		for _, e := range events {
+			if err := handle(e); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (r *reader) unreadable(kind replication.EventType) error {
+	return changes.Stop("the binary log has an event of type %d (%s) that Weir cannot read and that may change table %s: %s", kind, kind, r.tableList(), fresh)
+}
+
+// loadStatement returns the text of a LOAD DATA in statement format, which the library does not decode.
+func loadStatement(raw []byte, m *replication.ExecuteLoadQueryEvent, checksum bool) *replication.QueryEvent {
+	const fixed = replication.EventHeaderSize + 26
+	if checksum {
+		raw = raw[:len(raw)-replication.BinlogChecksumLength]
+	}
+	schema := fixed + int(m.StatusVars)
+	end := schema + int(m.SchemaLength)
+	return &replication.QueryEvent{StatusVars: raw[fixed:schema], Schema: raw[schema:end], Query: raw[end+1:]}
+}
+
+// A gtidEvent starts a transaction.
+type gtidEvent interface {
+	GTIDNext() (mysql.GTIDSet, error)
+}
+
+// event handles one event of the log.
+func (r *reader) event(ctx context.Context, e *replication.BinlogEvent) error {
+	switch m := e.Event.(type) {
+	case gtidEvent:
+		return r.begin(ctx, e, m)
+	case *replication.XIDEvent:
+		return r.commit(ctx)
+	case *replication.QueryEvent:
+		return r.query(ctx, e, m)
+	case *replication.RowsEvent:
+		if !r.matters(m.Table) {
+			return nil
+		}
+		return r.add(ctx, e)
+	case *replication.RotateEvent:
+		r.file = string(m.NextLogName)
+		clear(r.shapes) // a restarted server reuses table ids
+		return nil
+	}
+	switch e.Header.EventType {
+	case replication.XA_PREPARE_LOG_EVENT:
+		if onePhase(e) {
+			return r.commit(ctx)
+		}
+		r.prepared[r.tx.xid] = r.tx.buffer
+		return r.end(ctx)
+	case replication.INCIDENT_EVENT:
+		return changes.Stop("the server reports that changes are missing from its binary log, which may include those of table %s: %s", r.tableList(), fresh)
+	case replication.FORMAT_DESCRIPTION_EVENT, replication.STOP_EVENT, replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2,
+		replication.PREVIOUS_GTIDS_EVENT, replication.MARIADB_GTID_LIST_EVENT, replication.MARIADB_BINLOG_CHECKPOINT_EVENT,
+		replication.MARIADB_START_ENCRYPTION_EVENT, replication.TRANSACTION_CONTEXT_EVENT, replication.VIEW_CHANGE_EVENT, replication.IGNORABLE_EVENT:
+		return nil // these are about the log itself
+	case replication.TABLE_MAP_EVENT, replication.ROWS_QUERY_EVENT, replication.MARIADB_ANNOTATE_ROWS_EVENT, replication.INTVAR_EVENT, replication.RAND_EVENT,
+		replication.USER_VAR_EVENT, replication.BEGIN_LOAD_QUERY_EVENT, replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT:
+		return nil // these accompany the rows or the statement that follows
+	default:
+		if e.Header.Flags&replication.LOG_EVENT_IGNORABLE_F != 0 {
+			return nil
+		}
+		return r.unreadable(e.Header.EventType)
+	}
+}
+
+func (r *reader) begin(ctx context.Context, e *replication.BinlogEvent, m gtidEvent) error {
+	if e.Header.EventType == replication.ANONYMOUS_GTID_EVENT {
+		return changes.Stop("the binary log has a transaction without a GTID, which may change table %s. Set gtid_mode = ON, then %s", r.tableList(), fresh)
+	}
+	if r.tx.open {
+		return changes.Stop("transaction %s has no end in the binary log and may have changed table %s: %s", r.tx.gtid, r.tableList(), fresh)
+	}
+	set, err := m.GTIDNext()
+	if err != nil {
+		return r.unreadable(e.Header.EventType)
+	}
+	if r.keys.outdated {
+		if err := r.loadForeignKeys(ctx); err != nil {
+			return err
+		}
+	}
+	gtid := set.String()
+	version, err := strconv.ParseInt(gtid[strings.LastIndexAny(gtid, "-:")+1:], 10, 64)
+	if err != nil { // MariaDB's numbers are unsigned
+		version = r.tx.at.Version + 1
+	}
+	r.Reader.Open(gtid == r.tx.gtid)
+	r.server.tx = set
+	r.tx = transaction{
+		gtid: gtid, at: changes.Moment{Version: version, Micros: int64(e.Header.Timestamp) * 1e6}, open: true,
+		applied: map[*changes.Relation]bool{}, stale: map[string]string{},
+	}
+	if maria, ok := m.(*replication.MariadbGTIDEvent); ok {
+		r.tx.explicit = !maria.IsStandalone()
+	}
+	r.tx.xa = startsXA(e)
+	return nil
+}
+
+// query handles SQL text: the control of transactions, DDL, and DML in statement format.
+func (r *reader) query(ctx context.Context, e *replication.BinlogEvent, q *replication.QueryEvent) error {
+	verb, argument := controlOf(q)
+	r.tx.control(verb, argument)
+	switch verb {
+	case begin, xaStart:
+		r.tx.explicit = true
+	case commit:
+		return r.commit(ctx)
+	case rollback:
+		r.tx.events, r.tx.doubtful = nil, true
+		return r.commit(ctx)
+	case xaCommit:
+		return r.commitPrepared(ctx, argument)
+	case xaRollback:
+		r.tx.resolves = argument
+		return r.end(ctx)
+	case savepoint, rollbackTo, xaEnd:
+	default:
+		err := r.add(ctx, e)
+		if err != nil || r.tx.explicit {
+			return err
+		}
+		return r.end(ctx)
+	}
+	return nil
+}
+
+// add applies rows or a statement, or buffers them while they may still be rolled back.
+func (r *reader) add(ctx context.Context, e *replication.BinlogEvent) error {
+	r.tx.hold(e)
+	if r.tx.xa || len(r.tx.savepoints) > 0 && r.tx.bytes < savepointBytes {
+		return nil
+	}
+	return r.flush(ctx)
+}
+
+// flush applies the buffered events.
+func (r *reader) flush(ctx context.Context) error {
+	events := r.tx.events
+	r.tx.events, r.tx.savepoints, r.tx.bytes = nil, nil, 0
+	for _, e := range events {
+		var err error
+		switch m := e.Event.(type) {
+		case *replication.RowsEvent:
+			err = r.changed(ctx, e.Header.EventType, *m)
+		case *replication.QueryEvent:
+			err = r.statement(ctx, e.Header, m)
 		}
 		if err != nil {
 			return err
 		}
 	}
-}
-
-// event handles one of the log.
-func (r *reader) event(ctx context.Context, e *replication.BinlogEvent, tables map[uint64]*changes.Relation) error {
-	switch m := e.Event.(type) {
-	case *replication.GTIDEvent:
-		set, err := m.GTIDNext()
-		r.begin(e, set)
-		return err
-	case *replication.MariadbGTIDEvent:
-		set, err := m.GTIDNext()
-		r.begin(e, set)
-		return err
-	case *replication.TransactionPayloadEvent:
-		for _, inner := range m.Events {
-			if err := r.event(ctx, inner, tables); err != nil {
-				return err
-			}
-		}
-	case *replication.XIDEvent:
-		return r.ended(m.GSet)
-	case *replication.QueryEvent:
-		return r.statement(ctx, m)
-	case *replication.RowsEvent:
-		return r.changed(ctx, m, tables)
-	}
 	return nil
 }
 
-func (r *reader) begin(e *replication.BinlogEvent, tx mysql.GTIDSet) {
-	if tx == nil {
-		return
-	}
-	again := tx.String() == r.tx
-	r.Reader.Open(again)
-	r.tx, r.server.tx, r.open = tx.String(), tx, true
-	r.at = changes.Moment{Version: r.at.Version + 1, Micros: int64(e.Header.Timestamp) * 1e6}
-	if i := strings.LastIndexAny(r.tx, "-:"); i >= 0 {
-		if n, err := strconv.ParseInt(r.tx[i+1:], 10, 64); err == nil {
-			r.at.Version = n
+func (r *reader) commit(ctx context.Context) error {
+	err := r.flush(ctx)
+	if r.tx.doubtful {
+		for rel := range r.tx.applied {
+			err = cmp.Or(err, r.unlogged(rel, "a transaction rolled back changes that were already logged"))
 		}
-	}
-}
-
-func (r *reader) ended(at mysql.GTIDSet) error {
-	r.open = false
-	return r.Moved(at.String(), r.at)
-}
-
-// statement handles what the log has as text: the borders of transactions, and changes of tables.
-func (r *reader) statement(ctx context.Context, m *replication.QueryEvent) error {
-	sql := string(m.Query)
-	switch {
-	case strings.EqualFold(sql, "BEGIN") || strings.HasPrefix(strings.ToUpper(sql), "SAVEPOINT"):
-		return nil
-	case changing.MatchString(sql) && (string(m.Schema) == r.cfg.database || string(m.Schema) == ""):
-		return changes.Stop("the log has a statement instead of its rows, for a session had set binlog_format: %.200q. Start the job without its state, and the tables are copied anew", sql)
-	}
-	var anew []*changes.Relation
-	for _, f := range fatesOf(sql, string(m.Schema)) {
-		for _, rel := range r.Relations {
-			database, _, _ := strings.Cut(r.full(rel), ".")
-			if f.table != r.full(rel) && f.table != database+"." {
-				continue
-			}
-			if f.what == emptied {
-				if err := r.Emptied(ctx, rel, r.at); err != nil {
-					return err
-				}
-				continue
-			}
-			seen, err := r.Seen(rel)
-			there := r.At.Tables[rel.Name] == rel.ID
-			switch {
-			case err != nil:
-				return err
-			case seen || f.what == perhaps && there || f.what == dropped && !there:
-			default:
-				if r.Gone(rel); f.what != dropped {
-					anew = append(anew, rel)
-				}
-			}
-		}
-	}
-	err := r.ended(m.GSet)
-	for _, rel := range anew {
-		err = cmp.Or(err, r.Replaced(ctx, rel))
-	}
-	return err
-}
-
-// full returns the name of a table with its database.
-func (r *reader) full(rel *changes.Relation) string {
-	if strings.Contains(rel.Name, ".") {
-		return rel.Name
-	}
-	return r.cfg.database + "." + rel.Name
-}
-
-// named returns a table by its database and name.
-func (r *reader) named(full string) *changes.Relation {
-	return r.Relation(func(rel *changes.Relation) bool { return r.full(rel) == full })
-}
-
-// changed handles rows.
-func (r *reader) changed(ctx context.Context, m *replication.RowsEvent, tables map[uint64]*changes.Relation) error {
-	rel, is := tables[m.TableID]
-	if !is {
-		var err error
-		if rel, err = r.described(ctx, m.Table); err != nil {
-			return err
-		}
-		tables[m.TableID] = rel
-	}
-	if rel == nil {
-		return nil
-	}
-	d := decoderOf(m.Table)
-	switch m.Type() {
-	case replication.EnumRowsEventTypeUpdate:
-		for i := 0; i+1 < len(m.Rows); i += 2 {
-			if err := r.Changed(ctx, rel, r.at, changes.Change{Kind: changes.After, Old: d.row(rel, m.Rows[i]), New: d.row(rel, m.Rows[i+1])}); err != nil {
-				return err
-			}
-		}
-	case replication.EnumRowsEventTypeInsert, replication.EnumRowsEventTypeDelete:
-		for _, row := range m.Rows {
-			c := changes.Change{Kind: changes.Insert, New: d.row(rel, row)}
-			if m.Type() == replication.EnumRowsEventTypeDelete {
-				c = changes.Change{Kind: changes.Delete, Old: c.New}
-			}
-			if err := r.Changed(ctx, rel, r.at, c); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// described returns a table with the columns that the log's rows have; nil if nobody reads it. The server tells what the
-// log does not, as it is now, if the table is there.
-func (r *reader) described(ctx context.Context, t *replication.TableMapEvent) (*changes.Relation, error) {
-	known := r.named(string(t.Schema) + "." + string(t.Table))
-	if known == nil {
-		return nil, nil
-	}
-	if r.At.Tables[known.Name] != known.ID { // it was made anew, and could not be followed yet
-		return nil, r.Replaced(ctx, known)
-	}
-	c, err := r.Aside(ctx)
-	if err != nil {
-		return nil, err
-	}
-	now, err := r.server.Find(ctx, c, known.Name)
-	if errors.Is(err, spi.ErrStop) { // it is another one by now, or none
-		now, err = known, nil
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	out, d := &changes.Relation{Table: &changes.Table{Name: known.Name}, SQL: known.SQL}, decoderOf(t)
-	for i, name := range t.ColumnNameString() {
-		col, attr := columnOf(d.field(i)), changes.Attribute{}
-		for _, from := range []*changes.Relation{known, now} { // a column that is gone by now was known, perhaps
-			if k := slices.IndexFunc(from.Columns, func(n changes.Column) bool { return n.Name == name }); k >= 0 {
-				if attr = from.Attributes[k]; from.Columns[k].Logged != nil {
-					col = from.Columns[k]
-				}
-				col.Fill = from.Columns[k].Fill
-			}
-		}
-		col.Name, col.Key = name, slices.Contains(t.PrimaryKey, uint64(i))
-		out.Columns, out.Attributes = append(out.Columns, col), append(out.Attributes, attr)
-	}
-	for _, i := range t.PrimaryKey {
-		out.Key = append(out.Key, int(i))
-	}
-	return out, nil
+	return r.end(ctx)
 }
 
-// A decoder writes values of the log as queries have them.
-type decoder struct {
-	table      *replication.TableMapEvent
-	unsigned   map[int]bool
-	collations map[int]uint64
-	enums      map[int][]string
-	sets       map[int][]string
-}
-
-func decoderOf(t *replication.TableMapEvent) *decoder {
-	return &decoder{t, t.UnsignedMap(), t.CollationMap(), t.EnumStrValueMap(), t.SetStrValueMap()}
-}
-
-// field returns what a query would say of a column.
-func (d *decoder) field(i int) *mysql.Field {
-	f := &mysql.Field{Type: d.table.ColumnType[i], Charset: uint16(d.collations[i])}
-	if d.unsigned[i] {
-		f.Flag = mysql.UNSIGNED_FLAG
+// end moves the position past the transaction. It returns changes.ErrReplaced if a table needs a snapshot.
+func (r *reader) end(ctx context.Context) error {
+	if err := r.position.Update(r.tx.gtid); err != nil {
+		return err
 	}
-	if f.Type == mysql.MYSQL_TYPE_NEWDECIMAL {
-		f.ColumnLength, f.Decimal = uint32(d.table.ColumnMeta[i]>>8), uint8(d.table.ColumnMeta[i])
-		for _, more := range []bool{f.Decimal > 0, !d.unsigned[i]} {
-			if more {
-				f.ColumnLength++
-			}
-		}
+	r.tx.open = false
+	delete(r.prepared, r.tx.resolves)
+	if len(r.tx.stale) > 0 {
+		return r.snapshotAgain(ctx)
 	}
-	return f
-}
-
-func (d *decoder) row(rel *changes.Relation, values []any) []changes.Value {
-	out := make([]changes.Value, len(values))
-	for i, v := range values {
-		if out[i].Text = d.text(i, v); v != nil && rel.Columns[i].Logged != nil {
-			out[i].Text = rel.Columns[i].Logged(out[i].Text)
-		}
+	err := r.Moved(r.position.String(), r.tx.at)
+	if err != nil || !r.tx.revive {
+		return err
 	}
-	return out
-}
-
-// latin1 are the collations of that encoding.
-var latin1 = []uint64{5, 8, 15, 31, 47, 48, 49, 94}
-
-func (d *decoder) text(i int, v any) []byte {
-	switch v := v.(type) {
-	case nil:
-		return nil
-	case string:
-		return d.encoded(i, []byte(v))
-	case []byte:
-		return d.encoded(i, v)
-	case int8:
-		return d.whole(i, int64(v), uint64(uint8(v)))
-	case int16:
-		return d.whole(i, int64(v), uint64(uint16(v)))
-	case int32:
-		if d.table.ColumnType[i] == mysql.MYSQL_TYPE_INT24 {
-			return d.whole(i, int64(v), uint64(uint32(v)&0xffffff))
-		}
-		return d.whole(i, int64(v), uint64(uint32(v)))
-	case int64:
-		return d.whole(i, v, uint64(v))
-	case float32:
-		return strconv.AppendFloat(nil, float64(v), 'g', -1, 32)
-	case float64:
-		return strconv.AppendFloat(nil, v, 'g', -1, 64)
-	}
-	return fmt.Append(nil, v)
-}
-
-func (d *decoder) encoded(i int, b []byte) []byte {
-	if b == nil {
-		return []byte{}
-	}
-	if slices.Contains(latin1, d.collations[i]) {
-		if text, err := charmap.Windows1252.NewDecoder().Bytes(b); err == nil {
-			return text
-		}
-	}
-	if meta := d.table.ColumnMeta[i]; d.collations[i] == ofBytes && d.table.ColumnType[i] == mysql.MYSQL_TYPE_STRING && len(b) < int(meta&0xff) {
-		return append(slices.Clone(b), make([]byte, int(meta&0xff)-len(b))...) // the log leaves zeros out
-	}
-	return b
-}
-
-// whole writes a number, or what one stands for.
-func (d *decoder) whole(i int, signed int64, unsigned uint64) []byte {
-	if names, is := d.enums[i]; is {
-		if signed < 1 || int(signed) > len(names) {
-			return []byte{}
-		}
-		return []byte(names[signed-1])
-	}
-	if names, is := d.sets[i]; is {
-		var some []string
-		for k, name := range names {
-			if unsigned>>k&1 == 1 {
-				some = append(some, name)
-			}
-		}
-		return []byte(strings.Join(some, ","))
-	}
-	if d.table.ColumnType[i] == mysql.MYSQL_TYPE_BIT {
-		bits := int(d.table.ColumnMeta[i]>>8)*8 + int(d.table.ColumnMeta[i]&0xff)
-		var b []byte
-		for n := (bits + 7) / 8; n > 0; n-- {
-			b = append(b, byte(unsigned>>(8*(n-1))))
-		}
-		return b
-	}
-	if d.unsigned[i] {
-		return strconv.AppendUint(nil, unsigned, 10)
-	}
-	return strconv.AppendInt(nil, signed, 10)
+	return r.revive(ctx)
 }

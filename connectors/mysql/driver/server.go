@@ -24,6 +24,7 @@ import (
 // config is a checked declaration.
 type config struct {
 	changes.Options
+	unlogged                 string // the option unlogged_changes
 	host                     string
 	port                     uint16
 	user, password, database string
@@ -79,10 +80,11 @@ func connection(name string, settings map[string]string) (*config, error) {
 
 // A server is the changes.Server of a source.
 type server struct {
-	cfg    *config
-	flavor string
-	strict bool          // values that do not fit are refused, not bent
-	tx     mysql.GTIDSet // the transaction that is being read
+	cfg      *config
+	flavor   string
+	caseless bool          // the server ignores the case of table names
+	strict   bool          // values that do not fit are refused, not bent
+	tx       mysql.GTIDSet // the transaction that is being read
 }
 
 // A session is a connection.
@@ -106,11 +108,14 @@ func (s *server) connect(ctx context.Context) (*session, error) {
 	}
 	s.flavor = own.flavor
 	mode := map[bool]string{true: "STRICT_ALL_TABLES"}[s.strict]
-	for _, sql := range []string{"SET NAMES utf8mb4", "SET time_zone = '+00:00', sql_mode = '" + mode + "'"} {
-		if _, err := c.Execute(sql); err != nil {
-			own.Close()
-			return nil, err
-		}
+	// The server's defaults for these could cut results short, hide keys or keep a transaction and its locks open.
+	settings := "SET time_zone = '+00:00', sql_mode = '" + mode + "', autocommit = 1, sql_select_limit = 18446744073709551615, sql_quote_show_create = 1"
+	if own.flavor == mysql.MySQLFlavor {
+		settings += " /*!80030 , show_gipk_in_create_table_and_information_schema = ON */"
+	}
+	if err := own.do(ctx, "SET NAMES utf8mb4", settings); err != nil {
+		own.Close()
+		return nil, err
 	}
 	return own, nil
 }
@@ -137,7 +142,7 @@ func (s *session) Close() {
 func (s *session) Query(ctx context.Context, sql string, fields func([]changes.Column), row func(values [][]byte) error) error {
 	defer context.AfterFunc(ctx, func() { _ = s.Conn.Close() })() // it knows no context
 	var values [][]byte
-	var text []byte
+	text := []byte{} // not nil, or an empty value at its start would be null
 	err := s.ExecuteSelectStreaming(sql, new(mysql.Result), func(of []mysql.FieldValue) error {
 		values, text = values[:0], text[:0]
 		for i := range of {
@@ -199,62 +204,30 @@ func (s *session) one(ctx context.Context, sql string) (string, error) {
 	return rows[0][0], nil
 }
 
-// Freeze begins a transaction that sees one moment. MariaDB tells which; in MySQL all writers stop for it.
-func (s *server) Freeze(ctx context.Context, c changes.Session, logged bool) (seen, end string, err error) {
-	own := c.(*session)
-	lock := logged && own.flavor == mysql.MySQLFlavor
-	do := func(sql string) {
-		if err == nil {
-			_, err = own.Execute(sql)
+// do runs statements whose rows do not matter.
+func (s *session) do(ctx context.Context, statements ...string) error {
+	for _, sql := range statements {
+		if err := s.Query(ctx, sql, nil, func([][]byte) error { return nil }); err != nil {
+			return err
 		}
 	}
-	do("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
-	if lock {
-		do("FLUSH TABLES WITH READ LOCK")
-	}
-	do("START TRANSACTION WITH CONSISTENT SNAPSHOT")
-	switch {
-	case err != nil || !logged:
-	case lock:
-		if seen, err = own.one(ctx, "SELECT @@global.gtid_executed"); err == nil {
-			do("UNLOCK TABLES")
-		}
-	default:
-		var at [][]string
-		if at, err = own.all(ctx, "SHOW STATUS LIKE 'binlog_snapshot_%'"); err == nil {
-			place := map[string]string{}
-			for _, row := range at {
-				place[strings.ToLower(row[0])] = row[1]
-			}
-			seen, err = own.one(ctx, fmt.Sprintf("SELECT BINLOG_GTID_POS('%s', %s)", place["binlog_snapshot_file"], place["binlog_snapshot_position"]))
-		}
-	}
-	seen = strings.ReplaceAll(seen, "\n", "")
-	return seen, seen, err
+	return nil
 }
 
-// Has tells whether a moment has the transaction that is being read.
-func (s *server) Has(seen string) (bool, error) {
-	set, err := mysql.ParseGTIDSet(s.flavor, seen)
-	return err == nil && set.Contain(s.tx), err
-}
-
-// Reached compares places in the log.
-func (s *server) Reached(at, until string) bool {
-	a, err := mysql.ParseGTIDSet(s.flavor, at)
-	b, wrong := mysql.ParseGTIDSet(s.flavor, until)
-	return err == nil && wrong == nil && a.Contain(b)
-}
-
-// Settle lets a statement wait for rows that others have added and not committed.
+// Settle is needed only by sources. See logServer.
 func (s *server) Settle(context.Context, changes.Session) (string, error) {
-	return " LOCK IN SHARE MODE", nil
+	return "", errors.ErrUnsupported
+}
+
+// isCode tells whether an error is the server's and has one of some codes.
+func isCode(err error, codes ...uint16) bool {
+	e, ok := errors.AsType[*mysql.MyError](err)
+	return ok && slices.Contains(codes, e.Code)
 }
 
 // Lasting tells whether the server has refused for good, and not because it is ending or busy.
 func (s *server) Lasting(err error) bool {
-	e, ok := errors.AsType[*mysql.MyError](err)
-	return ok && !slices.Contains([]uint16{1040, 1053, 1077, 1079, 1159, 1161, 1205, 1213, 1317, 1927}, e.Code)
+	return errors.As(err, new(*mysql.MyError)) && !isCode(err, 1040, 1053, 1077, 1079, 1159, 1161, 1205, 1213, 1317, 1927)
 }
 
 // Quote returns a name for statements.

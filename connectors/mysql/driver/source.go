@@ -12,10 +12,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -29,7 +33,7 @@ type Source struct {
 }
 
 func read(c dataflow.Connector, settings map[string]string) (*config, error) {
-	o, _, err := changes.ReadOptions(who, c)
+	o, set, err := changes.ReadOptions(who, c, option.Option{Name: "unlogged_changes", Type: option.Choice, Choices: []string{takeSnapshot, stopFlow, ignore}})
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +44,7 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Options = o
+	cfg.Options, cfg.unlogged = o, set.Text("unlogged_changes", "")
 	return cfg, nil
 }
 
@@ -60,9 +64,19 @@ type reader struct {
 	*changes.Reader
 	cfg    *config
 	server *server
-	tx     string // the transaction that was begun last
-	open   bool   // it is being read
-	at     changes.Moment
+
+	position mysql.GTIDSet     // the transactions that were read
+	file     string            // of the log, which is being read
+	tx       transaction       // the one that was begun last
+	prepared map[string]buffer // XA transactions that wait for their outcome, by id
+
+	charsets charsets
+	keys     foreignKeys
+	schemas  map[string]*schema // by table
+	shapes   map[shapeKey]*shape
+
+	copying []*definition // the tables of the snapshot that is under way
+	rested  time.Duration // the earliest time of a snapshot for a cascade
 }
 
 // Open looks whether what is to be read is there, and begins to read it.
@@ -74,7 +88,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if !r.Owned() {
 		return r, nil
 	}
-	return r, r.Begin(r.Copy, r.follow)
+	return r, r.Begin(r.snapshot, r.follow)
 }
 
 func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (*reader, error) {
@@ -82,9 +96,12 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{cfg: cfg, server: &server{cfg: cfg}}
-	if r.Reader, err = changes.NewReader(who, r.server, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
+	r := &reader{cfg: cfg, server: &server{cfg: cfg}, prepared: map[string]buffer{}, schemas: map[string]*schema{}, shapes: map[shapeKey]*shape{}}
+	if r.Reader, err = changes.NewReader(who, logServer{r.server, r}, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
 		return r, err
+	}
+	if err := r.restoreSchemas(); err != nil {
+		return nil, err
 	}
 	c, err := r.server.connect(ctx)
 	if err != nil {
@@ -92,11 +109,20 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	}
 	defer c.Close()
 	if cfg.Logged() {
-		if err := loggable(ctx, c); err != nil {
+		if err := r.checkLog(ctx, c); err != nil {
 			return nil, err
 		}
 	}
 	return r, r.Look(ctx, c)
+}
+
+// session returns the connection for what the log does not tell.
+func (r *reader) session(ctx context.Context) (*session, error) {
+	c, err := r.Aside(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.(*session), nil
 }
 
 // Probe implements spi.Prober.
@@ -104,6 +130,39 @@ func (s Source) Probe(ctx context.Context, env spi.Env) error {
 	env.Index, env.Parallelism = 0, 1
 	if _, err := s.reader(ctx, env, nil, nil); err != nil {
 		return fmt.Errorf("%s: %w", who, err)
+	}
+	return nil
+}
+
+// checkLog refuses a server that does not log the rows of the captured tables.
+func (r *reader) checkLog(ctx context.Context, c *session) error {
+	if err := loggable(ctx, c); err != nil {
+		return err
+	}
+	lower, err := c.one(ctx, "SELECT @@lower_case_table_names")
+	if err != nil {
+		return err
+	}
+	r.server.caseless = lower != "0"
+	status, err := c.all(ctx, "SHOW BINARY LOG STATUS")
+	if isCode(err, mysql.ER_PARSE_ERROR) {
+		status, err = c.all(ctx, "SHOW MASTER STATUS")
+	}
+	if isCode(err, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR) {
+		r.Env.Log.Warn(who + ": binlog_do_db and binlog_ignore_db cannot be checked without the REPLICATION CLIENT privilege")
+		return nil
+	}
+	if err != nil || len(status) == 0 {
+		return err
+	}
+	only, except := status[0][2], status[0][3]
+	for _, table := range r.cfg.Tables {
+		listed := func(list string) bool {
+			return slices.Contains(strings.Split(list, ","), r.server.fold(r.server.nameOf(table)).database)
+		}
+		if only != "" && !listed(only) || only == "" && listed(except) {
+			return changes.Stop("the server does not log the changes of table %s: change binlog_do_db or binlog_ignore_db in my.cnf and restart it", table)
+		}
 	}
 	return nil
 }
