@@ -66,7 +66,7 @@ check, weir test, weir explain and weir run.`,
 .properties), and prints the equivalent flows.
 
 If the file uses something that flows cannot do, the command reports it with its line and writes
-nothing. Settings that are unknown or have no meaning in Weir are reported and ignored.`,
+nothing. Settings that do not change the records are reported and ignored.`,
 		Example: `  weir flow import nifi-flow.json -o flows
   weir flow import flume.conf --agent a1`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -208,6 +208,17 @@ func (x *part) text(name, def string) string {
 	return def
 }
 
+// expression returns a setting that is a regular expression. Without a default, the setting is required.
+func (x *part) expression(name, def string) string {
+	text := x.text(name, def)
+	if text == "" {
+		x.fault(name, "it is missing")
+	} else if err := expressed(text); err != nil {
+		x.fault(name, "%v", err)
+	}
+	return text
+}
+
 // lineOf is where a setting stands, or its part.
 func (x *part) lineOf(name string) int {
 	if p := x.f.all[x.at+name]; p != nil {
@@ -250,7 +261,8 @@ func (x *part) only(name, value, why string) {
 	}
 }
 
-// end notes what is left of the part.
+// end notes what is left of the part. Each setting that Flume has for it was translated, noted as idle or refused, so
+// Flume ignores these too.
 func (x *part) end() {
 	for _, key := range x.f.keys {
 		if name, ok := strings.CutPrefix(key, x.at); ok && !x.f.all[key].used {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -81,8 +82,14 @@ func (e *events) shown() string {
 
 func (e *events) intercept(x *part) {
 	set := func(name, value, preserve string) {
-		if _, ok := e.headers[name]; !ok || !strings.EqualFold(x.text("preserveExisting", preserve), "true") {
+		keeps := strings.EqualFold(x.text("preserveExisting", preserve), "true")
+		old, ok := e.headers[name]
+		_, fixed := constant(old)
+		switch {
+		case !ok || !keeps:
 			e.headers[name] = value
+		case !fixed && old != now && value != now: // only some events have the header
+			e.headers[name] = "coalesce(" + old + ", " + value + ")"
 		}
 	}
 	switch x.kind {
@@ -108,17 +115,18 @@ func (e *events) intercept(x *part) {
 	case "static":
 		set(x.text("key", "key"), literal(x.text("value", "value")), "true")
 	case "regex_filter":
-		condition := "regexp_like(line, " + literal(x.text("regex", ".*")) + ")"
+		condition := "regexp_like(line, " + literal(x.expression("regex", ".*")) + ")"
 		if strings.EqualFold(x.text("excludeEvents", "false"), "true") {
 			condition = "not " + condition
 		}
 		e.steps = append(e.steps, "where: "+quoted(condition))
 	case "regex_extractor":
-		regex := x.text("regex", "")
-		if regex == "" {
-			x.fault("regex", "it is missing")
+		regex := x.expression("regex", "")
+		serializers := strings.Fields(x.text("serializers", ""))
+		if compiled, err := regexp.Compile(regex); err == nil && regex != "" && compiled.NumSubexp() < len(serializers) {
+			x.fault("serializers", "the regular expression has only %d groups: remove the serializers that have none", compiled.NumSubexp())
 		}
-		for i, s := range strings.Fields(x.text("serializers", "")) {
+		for i, s := range serializers {
 			text := fmt.Sprintf("nullif(regexp_extract(line, %s, %d), '')", literal(regex), i+1)
 			switch kind := x.text("serializers."+s+".type", "default"); {
 			case strings.HasSuffix(kind, "RegexExtractorInterceptorMillisSerializer"):
@@ -128,12 +136,14 @@ func (e *events) intercept(x *part) {
 			}
 			if name := x.text("serializers."+s+".name", ""); name == "" {
 				x.fault("serializers."+s+".name", "it is missing")
+			} else if old, ok := e.headers[name]; ok && old != now { // it stays where the expression does not match
+				e.headers[name] = "coalesce(" + text + ", " + old + ")"
 			} else {
 				e.headers[name] = text
 			}
 		}
 	case "search_replace":
-		line := fmt.Sprintf("regexp_replace(line, %s, %s)", literal(x.text("searchPattern", "")), literal(x.text("replaceString", "")))
+		line := fmt.Sprintf("regexp_replace(line, %s, %s)", literal(x.expression("searchPattern", "")), literal(x.text("replaceString", "")))
 		e.steps = append(e.steps, "select: {line: "+quoted(line)+e.kept()+"}")
 		x.only("charset", "UTF-8", "lines are passed on as they are")
 	}

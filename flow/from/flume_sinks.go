@@ -101,6 +101,7 @@ func (f *flume) channel(name string) {
 func (f *flume) selector(x *part, e *events, channels []string, by map[string][]outlet) map[string]string {
 	switch kind := x.text("selector.type", "replicating"); kind {
 	case "replicating":
+		x.idle("every channel gets every event", "selector.optional")
 		return nil
 	case "multiplexing":
 	default:
@@ -114,6 +115,12 @@ func (f *flume) selector(x *part, e *events, channels []string, by map[string][]
 		return nil
 	}
 	rest := x.text("selector.default", "")
+	if rest != "" && !slices.Contains(channels, rest) {
+		x.fault("selector.default", "%s: want one channel of the source", rest)
+	}
+	for key := range x.below("selector.optional.") {
+		x.fault("selector.optional."+key, "optional channels cannot be translated: a flow sends each event to one sink here")
+	}
 	conditions := map[string]string{}
 	mapping := x.below("selector.mapping.")
 	for _, key := range slices.Sorted(maps.Keys(mapping)) {
@@ -165,6 +172,9 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 		p.end()
 		if p.kind != "failover" {
 			continue
+		}
+		if slices.ContainsFunc(members, func(s string) bool { return !on(s) }) {
+			p.fault("type", "the sinks of a failover group must all read the channel %s", channel)
 		}
 		slices.SortStableFunc(members, func(a, b string) int { return number(priority[b]) - number(priority[a]) })
 		var group outlet
@@ -257,7 +267,9 @@ func (x *part) kafka(e *events, needs map[string]string) string {
 		x.fault("kafka.topic", "%s is another topic from time to time: a sink writes to one", topic)
 	}
 	text := fmt.Sprintf("kafka: {topic: %s, value: line", quoted(topic))
-	if key, ok := e.headers["key"]; ok && key != now {
+	if key, ok := e.headers["key"]; key == now {
+		x.fault("type", "the header key is a timestamp, and a flow cannot use the time as a key")
+	} else if ok {
 		needs["key"] = key
 		text += ", key: key"
 	}
@@ -270,7 +282,15 @@ func (x *part) kafka(e *events, needs map[string]string) string {
 	for name := range x.below("header.") {
 		x.fault("header."+name, "records get no headers of events")
 	}
+	if p := x.f.all[x.at+"timestampHeader"]; p != nil && e.headers[p.value] != "" && e.headers[p.value] != now {
+		x.fault("timestampHeader", "records get the time of writing, not that of the header %s", p.value)
+	}
 	x.idle("records have the time of writing", "timestampHeader")
+	for name, usual := range map[string]string{"kafka.producer.key.serializer": "StringSerializer", "kafka.producer.value.serializer": "ByteArraySerializer"} {
+		if p := x.f.all[x.at+name]; p != nil && !strings.HasSuffix(p.value, "."+usual) {
+			x.fault(name, "only %s can be translated", usual)
+		}
+	}
 	x.idle("rows travel in batches of their own", "kafka.flumeBatchSize", "flumeBatchSize", "batchSize")
 	x.idle("rows are there exactly once, for which all replicas acknowledge them", "kafka.producer.acks", "requiredAcks")
 	x.idle("keys are text and values bytes", "kafka.producer.key.serializer", "kafka.producer.value.serializer", "serializer.class", "key.serializer.class")

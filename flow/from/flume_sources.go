@@ -81,9 +81,12 @@ func (f *flume) source(name string) (flows []Flow) {
 			ports = strings.Fields(x.text("ports", ""))
 		}
 		feeds = x.syslog(name, base, ports)
-		x.idle("messages are taken up to 64 KiB", "eventSize")
+		x.idle("messages are taken up to 1 MiB over TCP and 64 KiB over UDP", "eventSize")
 		x.idle("names of senders are not looked up: clientIPHeader has their address", "clientHostnameHeader")
-		x.idle("weir needs no threads for it", "numProcessors", "readBufferSize")
+		x.idle("weir needs no threads for it", "numProcessors", "readBufferSize", "readBufferBytes")
+		for name := range x.below("format.") {
+			x.fault("format."+name, "custom syslog formats cannot be translated: use a lines source with match in a flow")
+		}
 		x.only("charset.default", "UTF-8", "messages are passed on as they are")
 		for _, port := range ports {
 			x.only("charset.port."+port, "UTF-8", "messages are passed on as they are")
@@ -101,7 +104,10 @@ func (f *flume) source(name string) (flows []Flow) {
 		}
 		one(text + "}")
 		x.only("encoding", "utf-8", "lines are passed on as they are")
-		x.idle("lines are taken up to 16 MiB", "max-line-length")
+		x.idle("lines are taken up to 1 MiB", "max-line-length")
+		if header := x.text("remoteAddress", ""); header == "key" || header == "topic" { // other uses of it are refused there
+			x.fault("remoteAddress", "events do not have their sender in a header")
+		}
 		if x.text("remoteAddressHeader", "") != "" {
 			x.fault("remoteAddressHeader", "events do not have their sender in a header")
 		}
@@ -121,6 +127,7 @@ func (f *flume) source(name string) (flows []Flow) {
 		}
 		sinks := f.sinks(x, e)
 		e.tidy()
+		feed.name = f.flowName(feed.name)
 		var b strings.Builder
 		fmt.Fprintf(&b, "# made of %s, source %s of the agent %s\nflow: %s\nsources:\n", path.Base(f.file), name, f.agent, feed.name)
 		for _, s := range feed.sources {
@@ -268,7 +275,8 @@ func (x *part) spooldir() string {
 	x.only("trackingPolicy", "rename", "files that were read get another name")
 	x.only("deserializer", "LINE", "each line is an event")
 	x.only("inputCharset", "UTF-8", "lines are passed on as they are")
-	x.idle("lines are passed on as they are", "decodeErrorPolicy", "deserializer.outputCharset")
+	x.only("deserializer.outputCharset", "UTF-8", "lines are passed on as they are")
+	x.idle("lines are passed on as they are", "decodeErrorPolicy")
 	x.idle("a line is one event, however long it is", "deserializer.maxLineLength")
 	x.idle("files are read as they come, and what was read of them is known from checkpoints", "consumeOrder", "trackerDir", "pollDelay", "maxBackoff")
 	return fmt.Sprintf("files: {%s, format: text, exact: true, watch: 500ms, %s, suffix: %s}", which, after, quoted(suffix))

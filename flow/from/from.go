@@ -1,8 +1,8 @@
 // Package from makes flows of the files that users of other programs have: the properties of a Flume
 // agent, and the flow definitions of NiFi.
 //
-// What a file says and a flow cannot do is a fault, with its line. Settings that the other program would
-// not know either, and those that have no meaning here, are notes.
+// What a file says and a flow cannot do is a fault, with its line. Settings that do not change the records,
+// and those that Flume itself ignores, are notes.
 //
 // Concurrency: all functions may be called at once. Durability: none.
 package from
@@ -38,6 +38,18 @@ type reader struct {
 	faults yamlfile.Faults
 	notes  yamlfile.Faults
 	odd    yamlfile.Faults // notes of settings that nobody knows: where something is missing, one is often its cause
+
+	flowNames []string // in lower case, because they become file names
+}
+
+// flowName returns a name that no other flow of the file has.
+func (r *reader) flowName(wanted string) string {
+	name := wanted
+	for i := 2; slices.Contains(r.flowNames, strings.ToLower(name)); i++ {
+		name = fmt.Sprint(wanted, "-", i)
+	}
+	r.flowNames = append(r.flowNames, strings.ToLower(name))
+	return name
 }
 
 func (r *reader) fault(line int, format string, args ...any) {

@@ -24,15 +24,25 @@ func expressed(text string) error {
 	if _, err := regexp.Compile(text); err != nil {
 		return fmt.Errorf("%s is no regular expression that weir knows: %w", text, err)
 	}
+	if nestedClass.MatchString(escape.ReplaceAllString(text, "x")) {
+		return fmt.Errorf("%s is no regular expression that weir knows: a character class within another means something else in Java", text)
+	}
 	return nil
 }
 
-var expressive = regexp.MustCompile(`[][(){}|^$+?\\]`)
+var (
+	expressive  = regexp.MustCompile(`[][(){}|^$+?\\]`)
+	escape      = regexp.MustCompile(`\\.`)
+	nestedClass = regexp.MustCompile(`\[[^]]*(\[|&&)`)
+	// wildcard matches a repetition, or a dot that cannot be a forgotten escape before an extension.
+	wildcard = regexp.MustCompile(`\*|\.($|\W)`)
+	anything = regexp.MustCompile(`(\.\*)+`)
+)
 
 // pattern turns a regular expression into a pattern of the shell, if it has nothing but . and * and signs as they are.
 func pattern(name string) (string, bool) {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, "^"), "$")
 	name = strings.ReplaceAll(name, `\.`, "\x00")
-	name = strings.ReplaceAll(name, ".*", "*")
-	return strings.ReplaceAll(name, "\x00", "."), !expressive.MatchString(name)
+	plain := !expressive.MatchString(name) && !wildcard.MatchString(anything.ReplaceAllString(name, "-"))
+	return strings.ReplaceAll(anything.ReplaceAllString(name, "*"), "\x00", "."), plain
 }

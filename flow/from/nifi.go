@@ -6,7 +6,6 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -20,13 +19,12 @@ import (
 // A nifi is a flow definition: what NiFi downloads of a process group, without its groups.
 type nifi struct {
 	reader
-	all        []*processor
-	by         map[string]*processor
-	services   map[string]*processor // controller services
-	outside    map[string]string     // names of those that are not in the file
-	parameters map[string]string     // and variables, as properties name them
-	settings   map[string]string
-	servers    map[string]string
+	all      []*processor
+	by       map[string]*processor
+	services map[string]*processor // controller services
+	outside  map[string]string     // names of those that are not in the file
+	settings map[string]string
+	servers  map[string]string
 }
 
 // A processor is one, or a port or funnel that passes on what comes.
@@ -44,6 +42,13 @@ type processor struct {
 	mine  []string                // properties that users name, when they were asked for
 	out   map[string][]*processor // by relationship
 	in    int
+	scope scope
+
+	exit    bool // it is an output port
+	rules   bool // it has the advanced rules of UpdateAttribute
+	reached bool // a flow includes it
+	leftOut bool // no flow needs it
+	polled  bool // its schedule became the interval of a source
 }
 
 // A spot is where something stands: NiFi writes a definition as one line.
@@ -69,7 +74,7 @@ func (n *nifi) strange(at spot, format string, args ...any) {
 
 // NiFi makes a flow of each processor of a NiFi flow definition that brings something in.
 func NiFi(file string, text []byte) (*Result, error) {
-	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, parameters: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}}
+	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}}
 	if packed, err := gzip.NewReader(bytes.NewReader(text)); err == nil { // conf/flow.json.gz
 		if text, err = unpack(packed); err != nil {
 			n.fault(spot{1, 1}, "the file cannot be unpacked: %v", err)
@@ -89,20 +94,11 @@ func NiFi(file string, text []byte) (*Result, error) {
 		n.fault(spot{1, 1}, "the file has no flowContents: NiFi's menu of a process group has Download flow definition")
 		return n.result(nil, nil)
 	}
-	contexts := list(root, "parameterContexts")
-	for _, context := range yamlfile.Pairs(member(root, "parameterContexts")) {
-		contexts = append(contexts, context)
-	}
-	for _, context := range contexts {
-		for _, p := range list(context, "parameters") {
-			n.parameters["#{"+textOf(p, "name")+"}"] = textOf(p, "value")
-		}
-	}
 	for id, s := range yamlfile.Pairs(member(root, "externalControllerServices")) {
 		n.outside[id.Value] = textOf(s, "name")
 	}
-	n.serve(root)
-	n.group(contents)
+	n.serve(root, rootScope(root))
+	n.group(contents, rootScope(root))
 	n.connect(contents)
 	var flows []Flow
 	for _, p := range n.all {
@@ -114,17 +110,26 @@ func NiFi(file string, text []byte) (*Result, error) {
 			}
 		}
 	}
+	if len(n.faults) == 0 {
+		n.checkReached()
+	}
 	if len(flows) == 0 && len(n.faults) == 0 {
 		n.fault(spot{1, 1}, "the definition has no processor that brings something in")
 	}
 	for _, p := range n.all {
-		if p.kind != "" && !p.off && !known(p.kind) { // also behind something that has a fault
+		switch {
+		case p.kind == "" || p.off:
+		case !known(p.kind): // also behind something that has a fault
 			p.unlike()
+		case p.reached:
+			p.checkProperties()
+			p.checkSchedule()
 		}
-		p.rest()
 	}
 	for _, s := range n.services {
-		s.rest()
+		if s.reached {
+			s.checkProperties()
+		}
 	}
 	return n.result(flows, n.settings)
 }
@@ -166,8 +171,9 @@ func textOf(n *yaml.Node, name string) string {
 }
 
 // add reads a processor, a service or a port.
-func (n *nifi) add(x *yaml.Node, kind string) *processor {
+func (n *nifi) add(x *yaml.Node, kind string, in scope) *processor {
 	p := &processor{n: n, name: textOf(x, "name"), kind: kind[strings.LastIndex(kind, ".")+1:], at: spotOf(x), every: textOf(x, "schedulingPeriod"), cron: textOf(x, "schedulingStrategy") == "CRON_DRIVEN", off: textOf(x, "scheduledState") == "DISABLED", props: map[string]*yaml.Node{}, known: map[string]bool{}, out: map[string][]*processor{}}
+	p.scope, p.rules = in, strings.Contains(textOf(x, "annotationData"), "<rules>")
 	for key, value := range yamlfile.Pairs(member(x, "properties")) {
 		if value.Tag != "!!null" {
 			p.props[key.Value] = value
@@ -180,25 +186,27 @@ func (n *nifi) add(x *yaml.Node, kind string) *processor {
 }
 
 // serve takes the services of a group, or of the whole server.
-func (n *nifi) serve(g *yaml.Node) {
+func (n *nifi) serve(g *yaml.Node, in scope) {
 	for _, x := range list(g, "controllerServices") {
-		n.services[textOf(x, "identifier")] = n.add(x, textOf(x, "type"))
+		n.services[textOf(x, "identifier")] = n.add(x, textOf(x, "type"), in)
 	}
 }
 
 // group takes what a group has, and what the groups within have.
-func (n *nifi) group(g *yaml.Node) {
-	n.serve(g)
-	for key, value := range yamlfile.Pairs(member(g, "variables")) {
-		n.parameters["${"+key.Value+"}"] = value.Value
-	}
+func (n *nifi) group(g *yaml.Node, around scope) {
+	in := around.enter(g)
+	n.serve(g, in)
 	for _, x := range list(g, "processors") {
-		p := n.add(x, textOf(x, "type"))
+		p := n.add(x, textOf(x, "type"), in)
+		if p.kind == "" {
+			p.fault("", "the processor has no type")
+		}
 		n.all, n.by[textOf(x, "identifier")] = append(n.all, p), p
 	}
 	for _, passes := range []string{"inputPorts", "outputPorts", "funnels"} {
 		for _, x := range list(g, passes) {
-			p := n.add(x, "")
+			p := n.add(x, "", in)
+			p.exit = passes == "outputPorts"
 			n.all, n.by[textOf(x, "identifier")] = append(n.all, p), p
 		}
 	}
@@ -206,7 +214,7 @@ func (n *nifi) group(g *yaml.Node) {
 		n.fault(spotOf(x), "a remote process group is not to be had: let a Kafka topic be between the two")
 	}
 	for _, x := range list(g, "processGroups") {
-		n.group(x)
+		n.group(x, in)
 	}
 }
 
@@ -246,12 +254,9 @@ func (p *processor) text(def string, names ...string) string {
 	}
 	for _, name := range names {
 		if v := p.props[name]; v != nil {
-			text := v.Value
-			for key, value := range p.n.parameters {
-				text = strings.ReplaceAll(text, key, value)
-			}
-			if ref := parameter.FindString(text); ref != "" {
-				p.fault(name, "the file has no parameter %s", ref)
+			text, unresolved := p.scope.expand(v.Value)
+			if unresolved != "" {
+				p.fault(name, "the file has no value for the parameter %s in the context of this group", unresolved)
 			}
 			return text
 		}
@@ -259,10 +264,29 @@ func (p *processor) text(def string, names ...string) string {
 	return def
 }
 
-var parameter = regexp.MustCompile(`#\{[^}]*\}`)
+// word is a property that is the same for all records. It has no spaces around it, whatever was typed.
+func (p *processor) word(names ...string) string {
+	text := strings.TrimSpace(p.text("", names...))
+	if strings.Contains(text, "${") {
+		p.fault(p.has(names...), "%s uses the Expression Language, and a flow needs a fixed value here", text)
+	}
+	return text
+}
 
-// word is a property that has no spaces around it, whatever was typed.
-func (p *processor) word(names ...string) string { return strings.TrimSpace(p.text("", names...)) }
+// service returns the controller service that a property names, or nil if the property is not set or the file does not
+// have the service. It refuses a service that is not of one of the given types.
+func (p *processor) service(kinds []string, names ...string) *processor {
+	s := p.n.services[p.text("", names...)]
+	if s == nil {
+		return nil
+	}
+	if !slices.Contains(kinds, s.kind) {
+		p.fault(p.has(names...), "%s cannot be translated here, only %s", s.kind, strings.Join(kinds, " or "))
+		return s
+	}
+	s.reached = true
+	return s
+}
 
 // need is a word without which NiFi would not start the processor.
 func (p *processor) need(names ...string) string {
@@ -290,16 +314,6 @@ func (p *processor) fault(name, format string, args ...any) {
 	p.n.fault(p.spotOf(name), "%s: %s", at, fmt.Sprintf(format, args...))
 }
 
-// idle are properties that mean nothing here. Those that somebody has set are noted.
-func (p *processor) idle(names ...string) {
-	for _, name := range names {
-		if v := p.props[name]; v != nil && !p.known[name] && !untouched(name, v.Value) {
-			p.n.note(spotOf(v), "%s, %s = %s means nothing here", p.name, name, v.Value)
-		}
-		p.known[name] = true
-	}
-}
-
 // seen are properties of which nothing needs to be said.
 func (p *processor) seen(names ...string) {
 	for _, name := range names {
@@ -310,13 +324,13 @@ func (p *processor) seen(names ...string) {
 // unlike says that there is nothing like a processor.
 func (p *processor) unlike() {
 	p.fault("", "weir has no counterpart of %s", p.kind)
-	p.seen(slices.Collect(maps.Keys(p.props))...)
 }
 
 // own returns the properties that users name, by line.
 func (p *processor) own() []string {
 	if p.mine == nil {
-		p.mine = p.unread()
+		p.mine = slices.DeleteFunc(p.unread(), rulesOf[p.family()].listed)
+		p.seen(p.mine...)
 	}
 	return p.mine
 }
@@ -331,35 +345,7 @@ func (p *processor) unread() (names []string) {
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(p.props[a].Line-p.props[b].Line, p.props[a].Column-p.props[b].Column)
 	})
-	p.seen(names...)
 	return names
-}
-
-// rest notes the properties that nothing asked for.
-func (p *processor) rest() {
-	if p.kind == "" || len(p.known) == 0 {
-		return // it passes on, or has a fault
-	}
-	for _, name := range p.unread() {
-		p.n.strange(spotOf(p.props[name]), "%s, %s = %s has no counterpart and is passed over", p.name, name, p.props[name].Value)
-	}
-}
-
-// next returns where a relationship leads, behind ports and funnels.
-func (p *processor) next(relation string) (all []*processor) {
-	for _, to := range p.out[relation] {
-		if to.off {
-			continue
-		}
-		if to.kind != "" {
-			all = append(all, to)
-			continue
-		}
-		for r := range to.out {
-			all = append(all, to.next(r)...)
-		}
-	}
-	return all
 }
 
 // A path is what becomes of the records of one source on their way.
@@ -376,10 +362,43 @@ type way struct {
 	content    string            // the part of the record that EvaluateJsonPath left: $.items
 	asks       bool              // the records are answers of a server
 	items      string            // what of an answer is a record
+
+	failed   *processor      // that became the dead-letter output
+	byLine   bool            // the source splits its input into lines
+	single   bool            // in NiFi too, each line is a FlowFile of its own
+	unsplit  *processor      // after which a FlowFile holds many records that NiFi would send as one message
+	avro     *processor      // whose output is still Avro in NiFi
+	computed map[string]bool // expressions that are the result of arithmetic
+}
+
+// reshape adds a step that replaces the record. An attribute is an expression over the record that it was read from, so
+// only constant ones stay available.
+func (w *way) reshape(p *processor, step string) {
+	w.steps = append(w.steps, step)
+	for name, value := range w.attributes {
+		if _, ok := constant(value); !ok {
+			delete(w.attributes, name)
+			w.left[name] = fmt.Errorf("it was read before %s changed the record, so keep the value in the record and read it afterwards", p.name)
+		}
+	}
+}
+
+// noteFailures records what NiFi does with the records that a processor cannot use. A flow also rejects records that
+// some processors can use, such as arrays or those without a queried field, and it must keep them.
+func (w *way) noteFailures(p *processor) {
+	if !p.parses() {
+		return
+	}
+	arrays := p.kind == "SplitJson" && strings.Trim(p.text("", "JsonPath Expression"), "$.[*] ") == ""
+	if (p.kind == "EvaluateJsonPath" || p.kind == "SplitJson") && !arrays && slices.Contains(p.ends, "failure") {
+		w.drops = append(w.drops, p)
+	} else {
+		w.keeps = true
+	}
 }
 
 func newWay() *way {
-	return &way{attributes: map[string]string{}, left: map[string]error{}}
+	return &way{attributes: map[string]string{}, left: map[string]error{}, computed: map[string]bool{}}
 }
 
 // flow makes one of a processor that brings something in.
@@ -390,14 +409,11 @@ func (n *nifi) flow(p *processor) (f Flow, ok bool) {
 	if at == nil {
 		return f, false
 	}
-	if p.cron && !strings.Contains(source, ", every: ") {
-		n.note(p.at, "%s runs at the times %s: a flow takes what there is at once", p.name, p.every)
-	}
 	sinks := n.walk(at, w)
 	if len(n.faults) > before {
 		return f, false
 	}
-	f.Name = named(p.name)
+	f.Name = n.flowName(cmp.Or(named(p.name), p.family()))
 	var b strings.Builder
 	if w.items != "" {
 		source = strings.TrimSuffix(source, "}") + ", items: " + quoted(w.items) + "}"

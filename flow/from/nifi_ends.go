@@ -1,36 +1,24 @@
 package from
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
+	"math"
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // source reads a processor that brings something in. at is the one whose relationships lead on.
 func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 	before := len(n.faults)
-	at = p
-	kind, _, _ := strings.Cut(p.kind, "_") // ConsumeKafka_2_6
-	switch kind {
-	case "GetFile":
-		after := ", after: delete"
-		if p.text("false", "Keep Source File") == "true" {
-			after = ""
-		}
-		p.idle("Batch Size", "Polling Interval", "Ignore Hidden Files", "Minimum File Age")
-		if p.text("0 B", "Minimum File Size") != "0 B" {
-			delete(p.known, "Minimum File Size")
-		}
-		text = n.files(p, after, w, p)
-	case "GetSFTP":
-		after := ""
-		if p.text("true", "Delete Original") == "true" {
-			after = ", after: delete"
-		}
-		text = n.files(p, after, w, p)
+	at, p.reached = p, true
+	switch kind := p.family(); kind {
+	case "GetFile", "GetSFTP":
+		text = n.files(p, ", after: delete", w, p)
 	case "ListFile", "ListSFTP":
 		next, fetch := p.next("success"), "Fetch"+strings.TrimPrefix(kind, "List")
 		if len(next) != 1 || next[0].kind != fetch {
@@ -38,66 +26,27 @@ func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 			return "", nil
 		}
 		at = next[0]
-		after := ""
-		switch done := at.text("None", "Completion Strategy"); done {
-		case "None":
-		case "Delete File":
-			after = ", after: delete"
-		case "Move File":
-			after = ", after: move, move_to: " + quoted(at.text("", "Move Destination Directory"))
-		default:
-			at.fault("Completion Strategy", "%s is not to be had", done)
-		}
-		if kind == "ListSFTP" {
-			n.server(at, "/") // the same
-		}
-		at.idle("Remote File", "File to Fetch", "Move Conflict Strategy", "Log level when file not found", "Log level when permission denied", "Move Destination Directory")
-		p.idle("listing-strategy", "Listing Strategy", "Input Directory Location", "Include File Attributes", "Minimum File Age", "Ignore Hidden Files", "target-system-timestamp-precision", "Target System Timestamp Precision", "et-state-cache", "et-time-window",
-			"et-initial-listing-target", "et-node-identifier", "track-performance", "max-performance-metrics", "max-operation-time", "max-listing-time")
-		text = n.files(p, after, w, at)
+		n.onward(p, w)
+		text = n.files(p, n.fetch(p, at), w, at)
 	case "TailFile":
-		file := p.need("File to Tail")
-		which := "path: " + quoted(file)
-		if p.text("Single file", "tail-mode", "Tailing mode") == "Multiple files" {
-			// An expression for files of all folders is one for their paths.
-			below := p.text("false", "tailfile-recursive-lookup", "Recursive lookup") == "true" && strings.HasPrefix(file, ".*")
-			if below {
-				file = strings.TrimPrefix(file, ".*/")
-			}
-			folder, name := path.Split(path.Join(p.text("/", "tail-base-directory", "Base Directory"), file))
-			var err error
-			if which, err = some(folder, name, below); err != nil {
-				p.fault("File to Tail", "%v", err)
-			}
-		}
-		start := ""
-		if p.text("Beginning of File", "Initial Start Position") == "Current Time" {
-			start = ", start: end"
-		}
-		p.idle("Rolling Filename Pattern", "File Location", "tailfile-recursive-lookup", "Recursive lookup", "tailfile-lookup-frequency", "Lookup frequency", "tailfile-maximum-age", "Maximum age", "reread-on-nul", "Reread when NUL encountered",
-			"tailfile-post-rollover-tail-period", "Post-Rollover Tail Period", "pre-allocated-buffer-size", "max-buffer-length", "Max Buffer Size", "tail-base-directory", "Base Directory")
-		if begins := p.text("", "Line Start Pattern"); begins != "" {
-			start += ", begins: " + quoted(begins)
-		}
-		text = fmt.Sprintf("tail: {%s%s%s}", which, start, w.lines(p))
+		text = n.tail(p, w)
 	case "ConsumeKafka", "ConsumeKafkaRecord":
 		text = n.topics(p, w)
 	case "ListenHTTP":
 		text = fmt.Sprintf("webhook: {address: %s, path: %s%s}", quoted("127.0.0.1:"+p.need("Listening Port")), quoted("/"+strings.Trim(p.text("contentListener", "Base Path"), "/")), w.any(p))
 		n.note(p.at, "%s listens on this machine alone: other machines need a certificate, and a token or a key", p.name)
-		p.idle("health-check-port", "Return Code", "Max Data to Receive per Second", "Max Unconfirmed Flowfile Time", "multipart-request-max-size", "multipart-read-buffer-size", "max-thread-pool-size")
 	case "GenerateFlowFile": // the clock of one that asks
+		p.own() // a GET request has no content, and attributes are refused where they are used
 		next := p.next("success")
 		if len(next) != 1 || next[0].kind != "InvokeHTTP" {
 			p.fault("", "it makes nothing here but the times at which InvokeHTTP asks")
 			return "", p
 		}
 		at = next[0]
-		p.seen(slices.Collect(maps.Keys(p.props))...)
-		p.seen("")
-		text, w.asks = n.asks(at, p.every), true
+		n.onward(p, w)
+		text, w.asks = n.asks(at, p), true
 	case "InvokeHTTP":
-		text, w.asks = n.asks(p, p.every), true
+		text, w.asks = n.asks(p, p), true
 	case "ExecuteProcess":
 		text = strings.TrimSuffix(n.program(p), "}") + w.lines(p) + "}"
 	case "QueryDatabaseTable", "QueryDatabaseTableRecord":
@@ -109,8 +58,9 @@ func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 		}
 		text = fmt.Sprintf("lines: {address: %s, protocol: %s%s}", quoted("127.0.0.1:"+p.need("Port")), protocol, w.lines(p))
 		n.note(p.at, "%s listens on this machine alone: other machines need from, their networks", p.name)
-		p.idle(slices.Collect(maps.Keys(p.props))...)
+		w.single = p.text("1", "Max Batch Size") == "1"
 	default:
+		p.reached = false // its properties are of no interest
 		if known(p.kind) {
 			p.fault("", "weir has no source like %s", p.kind)
 		} else {
@@ -123,9 +73,69 @@ func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 	return text, at
 }
 
+// fetch translates the processor that fetches the files of a listing, and returns what becomes of a file afterwards.
+func (n *nifi) fetch(list, p *processor) (after string) {
+	p.reached = true
+	switch done := p.text("None", "Completion Strategy"); done {
+	case "None":
+		n.note(p.at, "%s keeps its files: unlike NiFi, a flow does not read a file again when it is overwritten", p.name)
+	case "Delete File":
+		after = ", after: delete"
+	case "Move File":
+		after = ", after: move, move_to: " + quoted(p.need("Move Destination Directory"))
+	default:
+		p.fault("Completion Strategy", "%s is not to be had", done)
+	}
+	if list.text("", "listing-strategy", "Listing Strategy") == "none" && after == "" {
+		list.fault(list.has("listing-strategy", "Listing Strategy"), "without tracking NiFi reads the same files again and again, and a flow reads each once")
+	}
+	if p.kind != "FetchSFTP" {
+		return after
+	}
+	for name, listed := range map[string]string{"Hostname": "${sftp.remote.host}", "Port": "${sftp.remote.port}", "Username": "${sftp.listing.user}"} {
+		if own := p.text(listed, name); own != listed && own != list.text("22", name) {
+			p.fault(name, "it differs from that of %s, and a flow lists and fetches with one account", list.name)
+		}
+	}
+	p.seen("Private Key Path", "Host Key File") // those of the listing log in to the same account
+	return after
+}
+
+// tail is a source that follows logs.
+func (n *nifi) tail(p *processor, w *way) string {
+	file := p.need("File to Tail")
+	which := "path: " + quoted(file)
+	if p.text("Single file", "tail-mode", "Tailing mode") != "Single file" {
+		// An expression for files of all folders is one for their paths.
+		below := p.text("false", "tailfile-recursive-lookup", "Recursive lookup") == "true" && strings.HasPrefix(file, ".*")
+		if below {
+			file = strings.TrimPrefix(file, ".*/")
+		}
+		folder, name := path.Split(file)
+		var err error
+		which, err = some(path.Join(cmp.Or(p.word("tail-base-directory", "Base Directory"), "/"), folder), name, below)
+		if err != nil {
+			p.fault("File to Tail", "%v", err)
+		} else if expressive.MatchString(folder) || strings.Contains(folder, "*") {
+			p.fault("File to Tail", "a regular expression can be translated only for the file's name, not for its folder")
+		}
+	}
+	start, rolled := "", p.text("", "Rolling Filename Pattern")
+	switch from := p.text("Beginning of File", "Initial Start Position"); {
+	case from == "Current Time":
+		start = ", start: end"
+	case from != "Beginning of File" && rolled != "":
+		p.fault("Initial Start Position", "%s cannot be translated: choose Beginning of File, then add the rotated files to the flow's path and set start: oldest", from)
+	}
+	if begins := p.expression("", "Line Start Pattern"); begins != "" {
+		start += ", begins: " + quoted(begins)
+	}
+	return fmt.Sprintf("tail: {%s%s%s}", which, start, w.lines(p))
+}
+
 // any returns the setting of a source that takes records of any content, if nothing looks into them.
 func (w *way) any(p *processor) string {
-	if p.kind == "ConsumeKafkaRecord" || !blind(p, map[*processor]bool{}) {
+	if p.family() == "ConsumeKafkaRecord" || p.props["Record Reader"] != nil || !blind(p) {
 		return ""
 	}
 	w.line, w.bodies = true, true
@@ -140,22 +150,28 @@ func (n *nifi) topics(p *processor, w *way) string {
 		topics = append(topics, quoted(strings.TrimSpace(t)))
 	}
 	start := ""
-	if p.text("latest", "auto.offset.reset") == "latest" {
+	switch reset := p.text("latest", "auto.offset.reset"); reset {
+	case "earliest":
+	case "latest":
 		start = ", start: latest"
+	default:
+		p.fault("auto.offset.reset", "%s cannot be translated, because the group's offsets are not imported: choose earliest or latest", reset)
 	}
 	if p.text("names", "topic_type", "Topic Format") != "names" {
 		p.fault("topic_type", "name the topics: patterns are not to be had")
 	}
-	p.idle("key-attribute-encoding", "Key Attribute Encoding", "Processing Strategy", "message-header-encoding", "Header Encoding", "max.poll.records", "max-uncommit-offset-wait", "Max Uncommitted Time", "Max Uncommitted Size",
-		"Communications Timeout", "Commit Offsets", "honor-transactions", "separate-by-key", "Output Strategy", "output-strategy", "key-format", "Key Format")
-	n.records(p)
-	p.seen("group.id", "Group ID") // places in topics are kept by the flow
+	n.records(p, w)
+	for _, to := range p.consumers() {
+		if to.family() == "PublishKafka" && to.props[to.has("kafka-key", "Kafka Key")] == nil {
+			n.note(to.at, "%s writes records without a key, while NiFi passes on the keys that %s read: if they have keys, set key in the flow's sink", to.name, p.name)
+		}
+	}
 	return fmt.Sprintf("kafka: {topic: [%s]%s%s%s}", strings.Join(topics, ", "), w.any(p), start, n.connection(p))
 }
 
 // files reads those of a folder, here or on a server. They stay whole if nothing looks into them.
 func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
-	filter, folder, login := p.text(`[^\.].*`, "File Filter", "File Filter Regex"), "", ""
+	filter, folder, login := p.expression(`[^\.].*`, "File Filter", "File Filter Regex"), "", ""
 	far := strings.HasSuffix(p.kind, "SFTP")
 	if far {
 		folder, login = n.server(p, p.word("Remote Path"))
@@ -173,77 +189,101 @@ func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
 	if only := p.text("", "Path Filter", "Path Filter Regex"); below && only != "" {
 		p.fault(p.has("Path Filter", "Path Filter Regex"), "%s: all folders below are read, or none", only)
 	}
-	as := ""
-	if next := at.next("success"); len(next) > 0 && !slices.ContainsFunc(next, func(x *processor) bool { return x.kind != "PutFile" && x.kind != "PutSFTP" }) {
-		as, w.whole = ", as: whole", true
-	} else {
-		if !slices.ContainsFunc(next, func(x *processor) bool { return !strings.HasPrefix(x.kind, "PublishKafka") }) {
-			n.note(p.at, "%s: each line of a file is a record", p.name)
-			as, w.line = ", format: text", true // nothing looks into them
-		} else {
-			n.note(p.at, "%s: each line of a file is a record: a document of several lines stops the flow, unless errors has a place for them", p.name)
-			w.errors = "fail" // NiFi could read what would be dropped
-		}
+	return fmt.Sprintf("files: {%s, watch: 10s%s%s%s}", which, n.content(p, at, w), after, login)
+}
+
+// content decides whether files are copied whole, read as text or read as JSON, and returns the setting for it.
+func (n *nifi) content(p, at *processor, w *way) string {
+	all := at.consumers()
+	puts := func(x *processor) bool { return x.kind == "PutFile" || x.kind == "PutSFTP" }
+	touches := func(x *processor) bool {
+		return !puts(x) && !x.logs() && x.kind != "UpdateAttribute" && x.kind != "RouteOnAttribute"
 	}
-	return fmt.Sprintf("files: {%s, watch: 10s%s%s%s}", which, as, after, login)
+	if slices.ContainsFunc(all, puts) && !slices.ContainsFunc(all, touches) {
+		w.whole = true
+		return ", as: whole"
+	}
+	if w.lines(at) != "" {
+		n.note(p.at, "%s: each line of a file is a record: a document of several lines stops the flow, unless errors has a place for them", p.name)
+		w.errors = "fail" // NiFi could read what would be dropped
+		return ""
+	}
+	w.unsplit = p
+	return ", format: text"
 }
 
 // asks is a source that reads an address.
-func (n *nifi) asks(p *processor, every string) string {
+func (n *nifi) asks(p, timer *processor) string {
+	p.reached = true
 	if m := p.text("GET", "HTTP Method"); m != "GET" {
 		p.fault("HTTP Method", "%s brings nothing in: only GET does", m)
 	}
 	n.web(p)
-	return fmt.Sprintf("http: {url: %s, every: %s}", quoted(p.need("HTTP URL", "Remote URL")), n.span(p, every))
+	return fmt.Sprintf("http: {url: %s, every: %s}", quoted(p.need("HTTP URL", "Remote URL")), n.span(timer))
 }
 
 func (n *nifi) web(p *processor) {
-	p.idle("use-etag", "etag-max-cache-size", "send-message-body", "set-form-filename", "Content-Encoding", "Content-Type", "idle-timeout", "max-idle-connections", "Use Chunked Encoding", "Follow Redirects", "flow-file-naming-strategy", "Useragent")
-	for _, name := range []string{"ignore-response-content", "Digest Authentication"} {
-		if p.text("false", name) != "false" {
-			p.fault(name, "it is not to be had")
-		}
-	}
+	p.seen("Request Password", "Basic Authentication Password")
 	for _, name := range []string{"Request Username", "Basic Authentication Username", "Request OAuth2 Access Token Provider", "oauth2-access-token-provider"} {
 		if p.text("", name) != "" {
 			p.fault(name, "definitions have no passwords: leave it out, and add user and password, or oauth2, to the flow")
 		}
 	}
-	for _, name := range slices.Collect(maps.Keys(p.props)) {
-		if strings.HasPrefix(name, "Response") || strings.HasPrefix(name, "Request") || strings.HasPrefix(name, "Socket") || strings.Contains(name, "Timeout") || strings.HasPrefix(name, "Proxy") || strings.HasPrefix(name, "Penalize") ||
-			strings.HasPrefix(name, "Always") || strings.HasPrefix(name, "HTTP/2") || strings.HasPrefix(name, "disable-") || strings.HasPrefix(name, "Max ") || strings.HasPrefix(name, "Add ") || strings.HasPrefix(name, "cookie") || strings.HasPrefix(name, "Include ") {
-			p.idle(name)
-		}
-	}
 }
 
-var period = regexp.MustCompile(`^(\d+)\s*(ms|milli|s|min|m|h|d)`)
+var period = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*([a-z]+)$`)
 
-// span is a time as NiFi writes it, as flows do.
-func (n *nifi) span(p *processor, text string) string {
-	m := period.FindStringSubmatch(strings.ToLower(text))
-	switch {
-	case m == nil:
-		p.fault("", "it runs %q: want a time such as 10 sec", text)
-		return "1m"
-	case m[1] == "0":
-		n.note(p.at, "%s asks without a pause: each second here", p.name)
-		return "1s"
-	case m[2] == "d":
-		return m[1] + "*24h"
+// timeUnits lists NiFi's names for each unit of time.
+var timeUnits = map[time.Duration]string{
+	time.Nanosecond: "ns nano nanos nanosecond nanoseconds", time.Millisecond: "ms milli millis millisecond milliseconds",
+	time.Second: "s sec secs second seconds", time.Minute: "m min mins minute minutes", time.Hour: "h hr hrs hour hours",
+	24 * time.Hour: "d day days", 7 * 24 * time.Hour: "w wk wks week weeks",
+}
+
+// parsePeriod reads a duration as NiFi writes it.
+func parsePeriod(text string) (time.Duration, bool) {
+	m := period.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	if m == nil {
+		return 0, false
 	}
-	return m[1] + map[string]string{"ms": "ms", "milli": "ms", "s": "s", "min": "m", "m": "m", "h": "h"}[m[2]]
+	count, err := strconv.ParseFloat(m[1], 64)
+	for unit, names := range timeUnits {
+		if slices.Contains(strings.Fields(names), m[2]) {
+			return time.Duration(count * float64(unit)), err == nil && count*float64(unit) < math.MaxInt64
+		}
+	}
+	return 0, false
+}
+
+// span returns the schedule of a processor as the polling interval of a source.
+func (n *nifi) span(p *processor) string {
+	p.polled = true
+	every, ok := parsePeriod(p.every)
+	switch {
+	case p.cron: // checkSchedule refuses it
+	case !ok:
+		p.fault("", "it runs %q: want a time such as 10 sec", p.every)
+	case every < time.Second:
+		n.note(p.at, "%s runs every %s: a flow polls at most once a second", p.name, p.every)
+	case every%time.Hour == 0:
+		return fmt.Sprintf("%dh", every/time.Hour)
+	case every%time.Minute == 0:
+		return fmt.Sprintf("%dm", every/time.Minute)
+	default:
+		return strconv.FormatFloat(every.Seconds(), 'f', -1, 64) + "s"
+	}
+	return "1s"
 }
 
 // connection returns the setting that names the Kafka of a processor.
 func (n *nifi) connection(p *processor) string {
 	own := map[string]string{}
 	at := p
-	if s := n.services[p.text("", "Kafka Connection Service")]; s != nil {
+	if s := p.service([]string{"Kafka3ConnectionService"}, "Kafka Connection Service"); s != nil {
 		at = s
 	}
 	for name, keys := range map[string][]string{"bootstrap.servers": {"bootstrap.servers"}, "security.protocol": {"security.protocol"}, "sasl.mechanism": {"sasl.mechanism"}, "sasl.username": {"sasl.username"}} {
-		if v := at.text("", keys...); v != "" {
+		if v := at.word(keys...); v != "" {
 			own[name] = v
 		}
 	}
@@ -251,7 +291,6 @@ func (n *nifi) connection(p *processor) string {
 		delete(own, "security.protocol")
 		delete(own, "sasl.mechanism")
 	}
-	p.idle("sasl.kerberos.service.name", "sasl.token.auth", "aws.profile.name", "ssl.context.service", "kerberos-credentials-service", "kerberos-user-service", "sasl.password")
 	if own["bootstrap.servers"] == "" {
 		p.fault("bootstrap.servers", "it is missing")
 	}
@@ -263,65 +302,99 @@ func (n *nifi) connection(p *processor) string {
 
 // sink reads a processor that writes; its text is empty for others.
 func (n *nifi) sink(p *processor, w *way) (o outlet) {
-	o.name = named(p.name)
-	kind, _, _ := strings.Cut(p.kind, "_")
-	switch kind {
+	o.name = cmp.Or(named(p.name), p.family())
+	avro := w.avro
+	switch p.family() {
 	case "PublishKafka", "PublishKafkaRecord":
-		topic := p.need("topic", "Topic Name")
-		if strings.Contains(topic, "${") {
-			p.fault("topic", "%s is another topic for each record: a sink writes to one topic", topic)
-		}
-		o.text = "kafka: {topic: " + quoted(topic)
-		if key := p.text("", "kafka-key", "Kafka Key"); key != "" {
-			value := fieldOf(n.expression(p, p.has("kafka-key", "Kafka Key"), w))
-			if !regexp.MustCompile(`^\w+$`).MatchString(value) {
-				p.fault(p.has("kafka-key", "Kafka Key"), "%s: a key is a field of the record", key)
-			}
-			o.text += ", key: " + value
-		}
-		if w.line {
-			o.text += ", value: line"
-		}
-		o.text += n.connection(p) + "}"
-		n.records(p)
-		p.idle("acks", "use-transactions", "transactional-id-prefix", "Transactions Enabled", "Transactional ID Prefix", "Failure Strategy", "attribute-name-regex", "message-header-encoding", "key-attribute-encoding", "Kafka Key Attribute Encoding", "max.request.size",
-			"ack.wait.time", "max.block.ms", "partitioner.class", "partition", "compression.type", "message-demarcator", "Message Demarcator", "Publish Strategy", "Record Metadata Strategy", "FlowFile Attribute Header Pattern", "Header Encoding")
+		branch := *w
+		n.records(p, &branch)
+		o.text, avro = n.publish(p, w), branch.avro
 	case "PutElasticsearchHttp", "PutElasticsearchJson":
 		o.text = n.search(p, w)
+		p.oneByOne(w)
 	case "PutFile", "PutSFTP":
-		folder, login := "", ""
-		if kind == "PutSFTP" {
-			folder, login = n.server(p, p.word("Remote Path"))
-		} else {
-			folder = p.need("Directory")
-		}
-		o.text = "files: {path: " + quoted(folder) + login
-		if w.whole {
-			o.text += ", as: whole"
-		} else if w.line {
-			o.text += ", format: text"
-		}
-		if w.bodies {
-			o.text += ", line_breaks: true"
-		}
-		o.text += "}"
-		if strings.Contains(folder, "${") {
-			p.fault(p.has("Directory", "Remote Path"), "it is another folder for each record: a sink writes to one")
-		}
-		p.idle("Conflict Resolution Strategy", "Create Missing Directories", "Maximum File Count", "Last Modified Time", "Permissions", "Owner", "Group")
+		o.text = n.put(p, w)
 	case "InvokeHTTP":
 		if m := p.text("GET", "HTTP Method"); m != "POST" {
 			p.fault("HTTP Method", "%s: records go to a server by POST", m)
+		} else if w.line {
+			p.fault("", "a flow posts JSON objects, and nothing before this processor reads its input as JSON")
 		}
 		n.web(p)
+		p.oneByOne(w)
 		o.text = "http: {url: " + quoted(p.need("HTTP URL", "Remote URL")) + ", batch: 1}"
 	case "LogAttribute", "LogMessage":
-		p.seen(slices.Collect(maps.Keys(p.props))...)
-		o.text = "console: {}"
+		p.own() // they only shape the log's text
+		o.text, avro = "console: {}", nil
 	default:
 		return outlet{}
 	}
+	if avro != nil {
+		p.fault("", "it gets Avro from %s, and a flow writes JSON: use QueryDatabaseTableRecord with a JSON writer", avro.name)
+	}
+	p.reached = true
 	return o
+}
+
+// oneByOne refuses a sink that would send separately what NiFi sends as one message.
+func (p *processor) oneByOne(w *way) {
+	if w.unsplit != nil {
+		p.fault("", "NiFi sends each FlowFile of %s as one message, and a flow sends each line: if that is what you want, put SplitText before this processor", w.unsplit.name)
+	}
+}
+
+// publish is a sink of Kafka.
+func (n *nifi) publish(p *processor, w *way) string {
+	text := "kafka: {topic: " + quoted(p.need("topic", "Topic Name"))
+	name := p.has("kafka-key", "Kafka Key")
+	key := p.word("message-key-field", "Message Key Field")
+	if attribute, set := w.attributes["kafka.key"]; key == "" && p.text("", name) != "" {
+		key = fieldOf(n.expression(p, name, w))
+	} else if key == "" && (set || w.left["kafka.key"] != nil) { // NiFi's default key
+		key = cmp.Or(fieldOf(attribute), "kafka.key")
+	}
+	if key != "" && !column.MatchString(key) {
+		p.fault(name, "%s: a key is a field of the record", key)
+	}
+	if key != "" {
+		text += ", key: " + key
+	}
+	if w.line {
+		text += ", value: line"
+	}
+	switch between := p.text("", "message-demarcator", "Message Demarcator"); {
+	case between != "" && (between != "\n" || !w.byLine && w.unsplit == nil):
+		p.fault(p.has("message-demarcator", "Message Demarcator"), "only a line break can be translated, and only for a source that reads lines")
+	case between == "" && !p.parses():
+		p.oneByOne(w)
+	}
+	return text + n.connection(p) + "}"
+}
+
+// put is a sink of files.
+func (n *nifi) put(p *processor, w *way) string {
+	folder, login := "", ""
+	if p.kind == "PutSFTP" {
+		folder, login = n.server(p, p.word("Remote Path"))
+	} else {
+		folder = p.need("Directory")
+	}
+	text := "files: {path: " + quoted(folder) + login
+	if w.whole {
+		text += ", as: whole"
+		if conflict := strings.ToLower(p.text("", "Conflict Resolution Strategy", "Conflict Resolution")); conflict == "replace" || conflict == "ignore" {
+			n.note(p.at, "%s: a flow does not %s a file whose name is taken: it keeps both, and adds a number to the new one", p.name, conflict)
+		}
+	} else if w.line {
+		text += ", format: text"
+	}
+	if w.unsplit != nil && !strings.HasPrefix(w.unsplit.kind, "Merge") {
+		p.fault("", "NiFi writes the files of %s whole, and this flow reads them as lines: copy them in a flow of their own, or put SplitText before this processor", w.unsplit.name)
+	}
+	if w.bodies {
+		text += ", line_breaks: true"
+	}
+	return text + "}"
 }
 
 // has returns the name under which a property is given.

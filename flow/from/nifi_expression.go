@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -51,6 +52,9 @@ type language struct {
 
 // all reads text with ${...} in it.
 func (x *language) all() (string, error) {
+	if strings.Contains(x.text, "$${") {
+		return "", errors.New("the escape $$ cannot be translated")
+	}
 	var parts []string
 	for x.at < len(x.text) {
 		i := strings.Index(x.text[x.at:], "${")
@@ -74,6 +78,9 @@ func (x *language) all() (string, error) {
 	case 1:
 		return parts[0], nil
 	}
+	if slices.ContainsFunc(parts, func(e string) bool { return x.way.computed[e] }) {
+		return "", errComputedText
+	}
 	return "concat(" + strings.Join(parts, ", ") + ")", nil
 }
 
@@ -92,7 +99,7 @@ func (x *language) reference() (string, error) {
 	x.at += len(m[0])
 	name := m[1] + m[2] + m[3]
 	value, ok := x.way.attributes[name]
-	if x.way.whole && !ok {
+	if x.way.whole && !ok && x.way.left[name] == nil {
 		value, ok = map[string]string{"filename": "name", "fileSize": "cast(size as string)"}[name]
 	}
 	if err := x.way.left[name]; err != nil && !ok {
@@ -116,7 +123,7 @@ func (x *language) reference() (string, error) {
 		x.at += len(f[0])
 		args, err := x.arguments()
 		if err == nil {
-			value, err = call(f[1], value, args)
+			value, err = x.call(f[1], value, args)
 		}
 		if err != nil {
 			return "", err
@@ -176,6 +183,39 @@ var functions = map[string]struct {
 
 // numeric are those that are called on numbers; attributes are text.
 var numeric = regexp.MustCompile(`^(gt|ge|lt|le|plus|minus|multiply|divide|mod)$`)
+
+var errComputedText = errors.New("the result of arithmetic is used as text, where NiFi writes 2 and a flow 2.0: add :toNumber() before")
+
+// call translates a function, unless it would give another result than in NiFi.
+func (x *language) call(name, on string, args []string) (string, error) {
+	compares := name == "equals" || name == "in"
+	texts := slices.ContainsFunc(args, func(a string) bool { return !digits.MatchString(a) })
+	switch {
+	case x.way.computed[on] && !numeric.MatchString(name) && name != "toNumber" && name != "toDecimal" && (!compares || texts):
+		return "", errComputedText
+	case name == "divide" && !strings.HasSuffix(on, " as double)") && (texts || !strings.Contains(strings.Join(args, ""), ".")):
+		return "", errors.New("divide cuts off the decimals in NiFi if both numbers are whole: add :toDecimal() before it")
+	case len(args) > 0 && (name == "find" || name == "matches" || name == "replaceAll"):
+		pattern, ok := constant(args[0])
+		if !ok {
+			return "", fmt.Errorf("the function %s needs a fixed regular expression", name)
+		}
+		if err := expressed(pattern); err != nil {
+			return "", err
+		}
+	case compares && !isNumber.MatchString(on): // NiFi compares a text with the text of a number
+		for i, a := range args {
+			if digits.MatchString(a) {
+				args[i] = literal(a)
+			}
+		}
+	}
+	out, err := call(name, on, args)
+	if slices.Contains([]string{"plus", "minus", "multiply", "divide", "mod"}, name) {
+		x.way.computed[out] = true
+	}
+	return out, err
+}
 
 func call(name, on string, args []string) (string, error) {
 	if name == "in" && len(args) > 0 {

@@ -36,7 +36,7 @@ func (n *nifi) jolt(p *processor, w *way) {
 		}
 		all = n.shift(p, name, "", s, all)
 	}
-	w.steps = append(w.steps, "select: {"+strings.Join(all, ", ")+"}")
+	w.reshape(p, "select: {"+strings.Join(all, ", ")+"}")
 }
 
 // shift adds the columns that a part of the specification makes of the field at.

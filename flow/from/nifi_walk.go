@@ -4,87 +4,33 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// refused are the relationships of what a processor cannot use.
-var refused = []string{"failure", "Failure", "No Retry", "Retry", "not.found", "permission.denied", "parse.failure", "parse failure"}
-
-// beside are those of the same content once more, in an older form.
-var beside = []string{"original", "Original"}
-
 // readers are the processors that look into records on their way.
-var readers = strings.Fields("EvaluateJsonPath SplitJson SplitRecord ConvertRecord QueryRecord JoltTransformJSON")
+var readers = strings.Fields("EvaluateJsonPath SplitJson SplitRecord ConvertRecord MergeRecord QueryRecord JoltTransformJSON PublishKafkaRecord PutElasticsearchHttp PutElasticsearchJson")
+
+// parses reports whether a processor reads its input as JSON.
+func (p *processor) parses() bool {
+	return slices.Contains(readers, p.family()) || p.kind == "PublishKafka" && p.props["Record Reader"] != nil
+}
 
 // blind tells whether nothing behind a processor looks into records, so that they can be anything.
-func blind(p *processor, seen map[*processor]bool) bool {
-	seen[p] = true
-	for r := range p.out {
-		if slices.Contains(refused, r) || slices.Contains(beside, r) {
-			continue
-		}
-		for _, to := range p.next(r) {
-			kind, _, _ := strings.Cut(to.kind, "_") // PublishKafka_2_6
-			keyed := to.props["kafka-key"] != nil || to.props["Kafka Key"] != nil
-			if !slices.Contains([]string{"UpdateAttribute", "MergeContent", "PutFile", "PutSFTP", "PublishKafka", "LogAttribute"}, kind) || keyed || !seen[to] && !blind(to, seen) {
-				return false
-			}
-		}
-	}
-	return true
+func blind(p *processor) bool {
+	return !slices.ContainsFunc(p.consumers(), func(x *processor) bool {
+		keyed := x.props["kafka-key"] != nil || x.props["Kafka Key"] != nil
+		return keyed || x.parses() || !slices.Contains([]string{"UpdateAttribute", "MergeContent", "PutFile", "PutSFTP", "PublishKafka", "LogAttribute", "LogMessage"}, x.family())
+	})
 }
 
 // lines tells that a source has lines of text, and returns the setting for those that something behind it reads as JSON.
 func (w *way) lines(p *processor) string {
-	if w.line = !read(p, map[*processor]bool{}); w.line {
+	w.byLine, w.line = true, !slices.ContainsFunc(p.consumers(), (*processor).parses)
+	if w.line {
 		return ""
 	}
 	return ", format: json"
-}
-
-// read tells whether something behind a processor reads records as JSON.
-func read(p *processor, seen map[*processor]bool) bool {
-	seen[p] = true
-	for r := range p.out {
-		if slices.Contains(refused, r) || slices.Contains(beside, r) {
-			continue
-		}
-		for _, to := range p.next(r) {
-			if slices.Contains(readers, to.kind) || strings.HasPrefix(to.kind, "PutElasticsearch") || !seen[to] && read(to, seen) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// onward returns where the records of a processor go, by relationship. What it refuses goes to errors.
-func (n *nifi) onward(p *processor, w *way) map[string][]*processor {
-	out := map[string][]*processor{}
-	if slices.Contains(readers, p.kind) {
-		if slices.ContainsFunc(p.ends, func(r string) bool { return slices.Contains(refused, r) }) {
-			w.drops = append(w.drops, p)
-		} else {
-			w.keeps = true
-		}
-	}
-	for r := range p.out {
-		to := p.next(r)
-		switch {
-		case len(to) == 0 || slices.Contains(to, p): // it tries again
-		case slices.Contains(beside, r):
-			n.note(p.at, "%s: what follows its relationship %s is left out", p.name, r)
-		case slices.Contains(refused, r):
-			if errors := n.sink(to[0], newWay()); errors.text != "" && !strings.HasPrefix(errors.text, "console") {
-				w.errors = "{" + errors.text + "}"
-			}
-		default:
-			out[r] = to
-		}
-	}
-	return out
 }
 
 // walk adds the steps behind a processor and returns the sinks.
@@ -121,18 +67,24 @@ func (n *nifi) walk(p *processor, w *way) (sinks []outlet) {
 			p = to[0]
 		}
 		if s := n.sink(p, w); s.text != "" {
-			if len(n.onward(p, w)) > 0 && p.kind != "LogAttribute" {
-				n.note(p.at, "%s: what follows when it succeeded is left out", p.name)
+			if !p.onlyLogs() && p.logs() {
+				continue // the records pass through it
 			}
-			if p.kind != "LogAttribute" || len(p.out) == 0 {
-				return []outlet{s}
-			}
-			continue // it looks on
+			n.close(p, w)
+			return []outlet{s}
 		}
 		n.step(p, w) // goes on after a fault, to name all
 	}
 	n.fault(p.at, "%s is part of a circle", p.name)
 	return nil
+}
+
+// close accounts for the connections of a processor that became a sink.
+func (n *nifi) close(p *processor, w *way) {
+	out := n.onward(p, w)
+	for _, r := range slices.Sorted(maps.Keys(out)) {
+		n.omit(p, r, out[r])
+	}
 }
 
 // end returns a sink behind a fork.
@@ -142,6 +94,8 @@ func (n *nifi) end(p *processor, w *way, others *[]outlet) outlet {
 		p.unlike()
 	} else if s.text == "" {
 		n.fault(p.at, "%s stands behind a fork: there only processors that write may follow, so give it a flow of its own", p.name)
+	} else {
+		n.close(p, w)
 	}
 	for _, o := range *others {
 		if o.name == s.name {
@@ -190,7 +144,12 @@ func (n *nifi) route(p *processor, w *way, out map[string][]*processor, sinks *[
 		none = append(none, "not coalesce("+conditions[name]+", false)")
 		whole = whole && len(out[name]) > 0
 	}
-	conditions[unmatched] = strings.Join(none, " and ")
+	conditions[unmatched] = cmp.Or(strings.Join(none, " and "), "true")
+	for name := range out {
+		if conditions[name] == "" {
+			p.fault("", "its relationship %s has no condition with this routing strategy", name)
+		}
+	}
 	var ways []string // a condition for each processor, the rest last
 	var to []*processor
 	for _, name := range append(names, unmatched) {
@@ -221,72 +180,39 @@ func (n *nifi) route(p *processor, w *way, out map[string][]*processor, sinks *[
 	return nil, false
 }
 
-var query = regexp.MustCompile(`(?is)^\s*select\s+(.*?)\s+from\s+flowfile(?:\s+where\s+(.*?))?\s*;?\s*$`)
-
 // step adds what a processor does.
 func (n *nifi) step(p *processor, w *way) {
+	p.reached = true
 	switch p.kind {
 	case "RouteOnAttribute": // walk looks where it leads
 	case "EvaluateJsonPath":
-		d := p.text("flowfile-content", "Destination")
-		skips := p.text("ignore", "Path Not Found Behavior") == "skip"
-		p.idle("Return Type", "Null Value Representation", "Max String Length")
-		if d != "flowfile-attribute" {
-			names := p.own()
-			if next := p.next("matched"); len(names) == 1 && len(next) == 1 && next[0].kind == "SplitJson" {
-				w.content = p.word(names[0])
-				break
-			}
-			p.fault("Destination", "%s is not to be had: take flowfile-attribute, or SplitJson for a part of the record", d)
-			break
-		}
-		for _, name := range p.own() {
-			if w.attributes[name] = "cast(optional(" + n.jsonPath(p, name) + ") as string)"; !skips {
-				w.attributes[name] = "coalesce(" + w.attributes[name] + ", '')" // what is missing is an empty text
-			}
-		}
+		n.evaluate(p, w)
 	case "UpdateAttribute":
-		p.idle("Delete Attributes Expression", "Store State", "Stateful Variables Initial Value", "Cache Value Lookup Cache Size", "canonical-value-lookup-cache-size")
-		for _, name := range p.own() {
-			x := language{text: p.text("", name), way: w}
-			delete(w.attributes, name)
-			if value, err := x.all(); err == nil {
-				w.attributes[name] = value
-			} else if w.left[name] = err; true { // files have names of their own, so that a common one is not missed
-				n.note(p.spotOf(name), "%s, %s = %s has no counterpart and is passed over: %v", p.name, name, x.text, err)
-			}
-		}
+		n.update(p, w)
 	case "SplitJson":
-		way := p.word("JsonPath Expression")
-		if w.content != "" {
-			way, w.content = w.content+strings.TrimPrefix(way, "$"), ""
+		n.split(p, w)
+	case "SplitText":
+		if !w.byLine {
+			p.fault("", "only files, logs, commands and sockets are split into lines: a flow keeps each message of this source whole")
 		}
-		way = strings.TrimSuffix(strings.TrimSuffix(way, ".*"), "[*]") + "[*]"
-		if w.asks && w.items == "" && len(w.steps) == 0 {
-			w.items = way
-		} else {
-			w.steps = append(w.steps, "each: "+quoted(way))
-		}
-		p.idle("Null Value Representation", "Max String Length")
-	case "SplitText", "SplitRecord":
-		n.records(p)
-		p.seen("Line Split Count", "Records Per Split")
-		p.idle(slices.Collect(maps.Keys(p.props))...) // each line is a record already
+		w.unsplit, w.single = nil, true
+	case "SplitRecord", "ConvertRecord":
+		n.records(p, w)
 	case "ReplaceText":
-		if !w.line || p.text("Regex Replace", "Replacement Strategy") != "Regex Replace" {
-			p.fault("Replacement Strategy", "only the text of lines, as TailFile has them, can be replaced, by a regular expression: a step select makes new records of others")
-		}
-		p.idle("Character Set", "Maximum Buffer Size", "Evaluation Mode", "Line-by-Line Evaluation Mode")
-		w.steps = append(w.steps, "select: {line: "+quoted(fmt.Sprintf("regexp_replace(line, %s, %s)", literal(p.text("(?s)(^.*$)", "Regular Expression", "Search Value")), literal(p.text("$1", "Replacement Value"))))+"}")
+		n.replace(p, w)
 	case "MergeContent", "MergeRecord":
 		n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
-		p.seen(slices.Collect(maps.Keys(p.props))...)
-	case "ConvertRecord":
-		n.records(p)
-		p.idle("include-zero-record-flowfiles", "Include Zero Record FlowFiles")
+		for _, name := range []string{"Demarcator File", "Demarcator"} {
+			if between := p.text("", name); between != "" && between != "\n" {
+				p.fault(name, "only a line break can be translated: a flow writes one record per line")
+			}
+		}
+		w.unsplit = p
+		if p.kind == "MergeRecord" {
+			n.records(p, w)
+		}
 	case "QueryRecord":
-		n.records(p)
-		p.idle("include-zero-record-flowfiles", "Include Zero Record FlowFiles", "cache-schema", "Default Decimal Precision", "Default Decimal Scale", "dbf-default-precision", "dbf-default-scale")
+		n.records(p, w)
 		names := p.own()
 		if len(names) > 1 {
 			break // walk looks where it leads
@@ -300,11 +226,10 @@ func (n *nifi) step(p *processor, w *way) {
 			w.steps = append(w.steps, "where: "+quoted(condition))
 		}
 		if columns != "*" {
-			n.columns(p, names[0], columns, w)
+			n.columns(p, names[0], standardSQL, columns, w)
 		}
 	case "JoltTransformJSON":
 		n.jolt(p, w)
-		p.idle("jolt-custom-class", "jolt-custom-modules", "Max String Length", "pretty_print", "Pretty Print", "Transform Cache Size")
 	default:
 		if !known(p.kind) {
 			p.unlike()
@@ -314,62 +239,9 @@ func (n *nifi) step(p *processor, w *way) {
 	}
 }
 
-var kinds = strings.Fields("GetFile ListFile FetchFile TailFile ConsumeKafka ConsumeKafkaRecord ListenHTTP InvokeHTTP GenerateFlowFile GetSFTP ListSFTP FetchSFTP ExecuteProcess QueryDatabaseTable QueryDatabaseTableRecord ListenSyslog ListenTCP ListenUDP " +
-	"RouteOnAttribute EvaluateJsonPath UpdateAttribute SplitJson SplitText SplitRecord ReplaceText MergeContent MergeRecord ConvertRecord QueryRecord JoltTransformJSON " +
-	"PublishKafka PublishKafkaRecord PutFile PutSFTP PutElasticsearchHttp PutElasticsearchJson LogAttribute LogMessage")
-
 // known tells whether there is something like a processor.
 func known(kind string) bool {
 	kind, _, _ = strings.Cut(kind, "_")
-	return slices.Contains(kinds, kind)
-}
-
-// query returns the condition of a query, and its columns.
-func (n *nifi) query(p *processor, name string) (condition, columns string) {
-	m := query.FindStringSubmatch(p.text("", name))
-	if m == nil || regexp.MustCompile(`(?i)\b(group by|order by|limit|join|count|sum|avg|min|max)\b`).MatchString(m[0]) {
-		p.fault(name, "only SELECT ... FROM FLOWFILE WHERE ... can be kept: write a step window for sums")
-		return "true", "*"
-	}
-	return cmp.Or(m[2], "true"), strings.TrimSpace(m[1])
-}
-
-// records looks how a processor reads and writes records.
-func (n *nifi) records(p *processor) {
-	for _, name := range []string{"record-reader", "Record Reader", "record-writer", "Record Writer"} {
-		id := p.text("", name)
-		if s := n.services[id]; s != nil && !strings.HasPrefix(s.kind, "Json") {
-			p.fault(name, "%s is not to be had: records are JSON on their way, and sources of files read CSV with format: csv", s.kind)
-		} else if s == nil && n.outside[id] != "" && !strings.Contains(strings.ToLower(n.outside[id]), "json") {
-			p.n.note(p.spotOf(name), "%s, %s: %s is not in the file: records are taken for JSON", p.name, name, n.outside[id])
-		}
-	}
-}
-
-var alias = regexp.MustCompile(`(?is)^(.*?)\s+as\s+"?(\w+)"?$`)
-
-// columns makes a select of those of a query.
-func (n *nifi) columns(p *processor, name, text string, w *way) {
-	var all []string
-	depth, from := 0, 0
-	for i, c := range text + "," {
-		switch {
-		case c == '(':
-			depth++
-		case c == ')':
-			depth--
-		case c == ',' && depth == 0:
-			column := strings.TrimSpace(text[from:i])
-			from = i + 1
-			if m := alias.FindStringSubmatch(column); m != nil {
-				all = append(all, m[2]+": "+quoted(m[1]))
-			} else if regexp.MustCompile(`^"?\w+"?$`).MatchString(column) {
-				column = strings.Trim(column, `"`)
-				all = append(all, column+": "+column)
-			} else {
-				p.fault(name, "%s needs a name: write %s as NAME", column, column)
-			}
-		}
-	}
-	w.steps = append(w.steps, "select: {"+strings.Join(all, ", ")+"}")
+	_, ok := rulesOf[kind]
+	return ok
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 )
 
 // A property is a line of a Java properties file.
@@ -81,8 +82,15 @@ func (r *reader) unescape(at int, text string) string {
 				r.fault(at, `\u wants four hexadecimal digits`)
 				return text
 			}
-			b.WriteRune(rune(code))
+			c := rune(code)
 			i += 4
+			if low, ok := strings.CutPrefix(text[min(i+1, len(text)):], `\u`); ok && utf16.IsSurrogate(c) && len(low) >= 4 {
+				if second, err := strconv.ParseUint(low[:4], 16, 16); err == nil {
+					c = utf16.DecodeRune(c, rune(second))
+					i += len(`\uDC00`)
+				}
+			}
+			b.WriteRune(c)
 		default:
 			b.WriteByte(c)
 		}

@@ -1,0 +1,154 @@
+package from
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A dialect is the SQL of a property.
+type dialect struct {
+	quote byte // of identifiers
+}
+
+var (
+	standardSQL = dialect{'"'} // of QueryRecord and PostgreSQL
+	mySQL       = dialect{'`'}
+)
+
+var (
+	sqlToken = regexp.MustCompile(`^(?s:\s+|'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `|\w+|--|\|\||.)`)
+	sqlWord  = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+	// sameFunctions mean in a flow what they mean in the dialects.
+	sameFunctions = strings.Fields("abs cast char_length character_length coalesce decimal lower mod nullif replace trim upper")
+	// beforeParenthesis are the keywords that a parenthesis can follow.
+	beforeParenthesis = strings.Fields("and between case else in like not or then when")
+	// otherClauses start something else than an expression over one row, or mean something else in a flow.
+	otherClauses = strings.Fields("distinct escape except fetch from group having intersect interval join limit offset order over select similar union where")
+	// sameTypes are the targets of a CAST that neither round nor truncate.
+	sameTypes = strings.Fields("bigint boolean date decimal double int integer timestamp varchar")
+)
+
+// tokens splits SQL into tokens, including the white space between them.
+func tokens(text string) (all []string) {
+	for text != "" {
+		token := sqlToken.FindString(text)
+		all, text = append(all, token), text[len(token):]
+	}
+	return all
+}
+
+// expression translates an SQL expression. It refuses what it does not know to mean the same in a flow.
+func (d dialect) expression(text string) (string, error) {
+	all := tokens(text)
+	var out strings.Builder
+	previous := ""
+	for i, token := range all {
+		word := strings.ToLower(token)
+		call := strings.HasPrefix(strings.TrimSpace(strings.Join(all[i+1:min(i+3, len(all))], "")), "(")
+		quoted := len(token) > 1 && strings.Contains("'\"`", token[:1])
+		switch {
+		case strings.TrimSpace(token) == "":
+			out.WriteString(" ")
+			continue
+		case quoted:
+			var err error
+			token, err = d.quoted(token, previous)
+			if err != nil {
+				return "", err
+			}
+		case slices.Contains(otherClauses, word), previous == "as" && !slices.Contains(sameTypes, word):
+			return "", fmt.Errorf("%s cannot be translated: only conditions and expressions over one record can", token)
+		case sqlWord.MatchString(token):
+			if call && !slices.Contains(sameFunctions, word) && !slices.Contains(beforeParenthesis, word) {
+				return "", fmt.Errorf("the function %s cannot be translated: add it to the imported flow by hand, and use a window step for aggregates", token)
+			}
+		case token == "/":
+			return "", fmt.Errorf("/ cannot be translated, because its result for integers differs between dialects: add it to the imported flow by hand")
+		case token == "||" && d != mySQL, len(token) == 1 && strings.Contains("()+-*%=<>!.,", token), token[0] >= '0' && token[0] <= '9':
+		default:
+			return "", fmt.Errorf("%s cannot be translated", token)
+		}
+		out.WriteString(token)
+		previous = word
+	}
+	return strings.TrimSpace(out.String()), nil
+}
+
+// quoted translates a quoted identifier or a string.
+func (d dialect) quoted(token, previous string) (string, error) {
+	mark := token[:1]
+	text := strings.ReplaceAll(token[1:len(token)-1], mark+mark, mark)
+	switch {
+	case token[0] == d.quote:
+		return "`" + strings.ReplaceAll(text, "`", "``") + "`", nil
+	case mark == "`":
+		return "", fmt.Errorf("%s cannot be translated", token)
+	case strings.Contains(text, `\`) && (d == mySQL || previous == "like"):
+		return "", fmt.Errorf("%s cannot be translated, because a backslash there differs between dialects", token)
+	}
+	return literal(text), nil
+}
+
+// splitList splits SQL at the commas that are outside of parentheses and quotes.
+func splitList(text string) []string {
+	parts, depth := []string{""}, 0
+	for _, token := range tokens(text) {
+		depth += map[string]int{"(": 1, ")": -1}[token]
+		if token == "," && depth == 0 {
+			parts = append(parts, "")
+			continue
+		}
+		parts[len(parts)-1] += token
+	}
+	return parts
+}
+
+var query = regexp.MustCompile(`(?is)^\s*select\s+(.*?)\s+from\s+flowfile(?:\s+where\s+(.*?))?\s*;?\s*$`)
+
+// query returns the translated condition of a query, and its columns as they are written.
+func (n *nifi) query(p *processor, name string) (condition, columns string) {
+	m := query.FindStringSubmatch(p.word(name))
+	switch {
+	case m == nil:
+		p.fault(name, "only SELECT ... FROM FLOWFILE WHERE ... can be kept: write a step window for sums")
+		return "true", "*"
+	case m[2] == "":
+		return "true", strings.TrimSpace(m[1])
+	}
+	return p.sql(name, standardSQL, m[2]), strings.TrimSpace(m[1])
+}
+
+// sql translates an expression of a property.
+func (p *processor) sql(name string, d dialect, text string) string {
+	out, err := d.expression(text)
+	if err != nil {
+		p.fault(name, "%v", err)
+	}
+	return out
+}
+
+var (
+	alias      = regexp.MustCompile("(?is)^(.*)\\s+as\\s+[\"`]?(\\w+)[\"`]?$")
+	identifier = regexp.MustCompile("^[\"`]?([A-Za-z_]\\w*)[\"`]?$")
+)
+
+// columns makes a select of those of a query.
+func (n *nifi) columns(p *processor, name string, d dialect, text string, w *way) {
+	var all []string
+	for _, column := range splitList(text) {
+		column = strings.TrimSpace(column)
+		if m := alias.FindStringSubmatch(column); m != nil {
+			all = append(all, m[2]+": "+quoted(p.sql(name, d, m[1])))
+		} else if m := identifier.FindStringSubmatch(column); m == nil {
+			p.fault(name, "%s needs a name: write %s as NAME", column, column)
+		} else if m[1] == column {
+			all = append(all, column+": "+column)
+		} else {
+			all = append(all, m[1]+": "+quoted(p.sql(name, d, column)))
+		}
+	}
+	w.reshape(p, "select: {"+strings.Join(all, ", ")+"}")
+}
