@@ -318,7 +318,7 @@ func (t *Text) Read(p []byte) (n int, err error) {
 	}
 	n, err = t.in.Read(p)
 	t.at += int64(n)
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil && err != io.EOF { //nolint:errorlint // an error of a conversion that wraps io.EOF is not the end of the text
 		err = t.cut(err)
 	}
 	return n, err

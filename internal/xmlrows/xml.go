@@ -25,21 +25,21 @@ import (
 const deepest = 100
 
 // Lines returns the elements of this name as lines of JSON. Those in lists are arrays also where
-// there is but one.
-func Lines(in io.Reader, element string, lists []string) (io.Reader, func()) {
+// there is but one. decoded says that in is UTF-8 already, whatever its XML declaration says.
+func Lines(in io.Reader, element string, lists []string, decoded bool) (io.Reader, func()) {
 	r, w := io.Pipe()
 	go func() {
 		out := bufio.NewWriterSize(w, 64<<10)
-		err := write(out, in, element, lists)
+		err := write(out, in, element, lists, decoded)
 		w.CloseWithError(errors.Join(err, out.Flush()))
 	}()
 	return r, func() { r.Close() }
 }
 
-func write(out *bufio.Writer, in io.Reader, element string, lists []string) error {
+func write(out *bufio.Writer, in io.Reader, element string, lists []string, decoded bool) error {
 	d := xml.NewDecoder(in)
 	d.CharsetReader = func(name string, in io.Reader) (io.Reader, error) {
-		if strings.HasPrefix(strings.ToLower(name), "utf-16") {
+		if decoded || strings.HasPrefix(strings.ToLower(name), "utf-16") {
 			return in, nil // it had a mark, and is decoded
 		}
 		e, err := htmlindex.Get(name)
@@ -50,7 +50,7 @@ func write(out *bufio.Writer, in io.Reader, element string, lists []string) erro
 	}
 	x := &reader{d: d, lists: lists}
 	seen := map[string]bool{}
-	found := false
+	found, text := false, false
 	for {
 		t, err := d.Token()
 		if errors.Is(err, io.EOF) {
@@ -58,6 +58,9 @@ func write(out *bufio.Writer, in io.Reader, element string, lists []string) erro
 		}
 		if err != nil {
 			return x.fault(err)
+		}
+		if data, ok := t.(xml.CharData); ok && len(bytes.Trim(data, "\ufeff \t\r\n")) > 0 {
+			text = true
 		}
 		start, ok := t.(xml.StartElement)
 		if !ok {
@@ -81,6 +84,9 @@ func write(out *bufio.Writer, in io.Reader, element string, lists []string) erro
 		if _, err := out.Write(line.Bytes()); err != nil {
 			return err
 		}
+	}
+	if !found && len(seen) == 0 && text {
+		return errors.New("it is not XML: it has text, but no element")
 	}
 	if !found && len(seen) > 0 {
 		var names []string

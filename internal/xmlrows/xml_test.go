@@ -13,11 +13,13 @@ func TestLines(t *testing.T) {
 		{"text beside others", `<order><price cur="EUR"> 1.5 </price><!-- x --><![CDATA[<b>]]></order>`, `{"price":{"cur":"EUR","text":"1.5"},"text":"\u003cb\u003e"}` + "\n"},
 		{"nothing but text", `<r><order>a</order></r>`, `{"text":"a"}` + "\n"},
 		{"another encoding", "<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?><order><a>K\xf6ln</a></order>", `{"a":"Köln"}` + "\n"},
+		{"decoded before", `<?xml version="1.0" encoding="ISO-8859-1"?><order><a>Köln</a></order>`, `{"a":"Köln"}` + "\n"},
+		{"another format", `{"order": 1}`, "it is not XML"},
 		{"nothing", "<orders></orders>", "no element \"order\", only orders"},
 		{"broken", "<orders>\n<order></orders>", "broken in line 2"},
 		{"deep", strings.Repeat("<order>", 200), "lie in one another"},
 	} {
-		r, done := Lines(strings.NewReader(tt.in), "order", []string{"line"})
+		r, done := Lines(strings.NewReader(tt.in), "order", []string{"line"}, tt.name == "decoded before")
 		got, err := io.ReadAll(r)
 		done()
 		if err != nil {

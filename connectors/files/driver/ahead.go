@@ -177,7 +177,9 @@ func (v *visit) run() error {
 		}
 		return v.anew()
 	}
-	text, err := textfile.New(file, v.form.Encoding, v.form.AnyBytes)
+	options := v.form
+	options.AnyBytes = options.AnyBytes && !v.split.decoded
+	text, err := textfile.New(file, options.Encoding, options.AnyBytes)
 	if errors.Is(err, textfile.ErrKind) {
 		return v.fault(err, true)
 	}
@@ -192,7 +194,7 @@ func (v *visit) run() error {
 	if v.size, err = text.Size(); err != nil {
 		return err
 	}
-	form, whole, err := text.Form(v.form)
+	form, whole, err := text.Form(options)
 	if err != nil {
 		return v.fault(err, v.final || !whole)
 	}

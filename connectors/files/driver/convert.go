@@ -19,7 +19,7 @@ func (v *visit) converter() textfile.Conversion {
 	switch v.content {
 	case "xml":
 		return func(in io.Reader) (io.Reader, func(), error) {
-			text, free := xmlrows.Lines(in, v.element, v.lists)
+			text, free := xmlrows.Lines(in, v.element, v.lists, v.form.Encoding != "")
 			return text, free, nil
 		}
 	case "parquet":

@@ -19,6 +19,8 @@ type position struct {
 	More bool  `json:"more,omitempty"` // the job was looking for more files
 	Mod  int64 `json:"mod,omitempty"`  // when the file was written last, of one that goes away when it was read
 	Held bool  `json:"held,omitempty"` // that one was perhaps still being written, and did not go by this checkpoint
+	// Decoded says that Next counts text in UTF-8 although the rows are bytes.
+	Decoded bool `json:"decoded,omitempty"`
 	// The file, whatever its name is.
 	File uint64 `json:"file,omitempty"`
 	Born int64  `json:"born,omitempty"`
@@ -62,6 +64,10 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended = s.before
+		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
+		if s.undecoded && !done {
+			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
+		}
 		if again {
 			s.done, s.again = false, true
 		}
@@ -91,6 +97,9 @@ func (s *split) position(more, goes bool) []byte {
 	}
 	if !s.raw {
 		text += `,"text":true`
+	}
+	if s.decoded {
+		text += `,"decoded":true`
 	}
 	if s.done && !s.pending {
 		text += fmt.Sprintf(`,"done":true,"of":%d,"sum":%d`, s.before.n, s.before.sum)

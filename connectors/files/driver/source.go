@@ -231,6 +231,8 @@ func (r *reader) codec(columns string) (err error) {
 		return errors.New("files source: no format is set for the lines: use json, csv or raw")
 	}
 	r.form.AnyBytes = r.content == "parquet" || r.elem.Kind() == reflect.Slice && r.content != "xml"
+	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
+	r.decodes = r.form.AnyBytes && r.content == "text" && named != nil
 	if r.form.Only {
 		r.env.Value, err = codec.Only(r.env.Value)
 	}
@@ -254,6 +256,9 @@ type split struct {
 	done  bool        // all that was there has been handed out
 	ended mark        // of the text before next, if the file ended there when it was read
 	of    samefile.ID // the file that next counts in, where another one may take its place; zero: id
+
+	decoded   bool // the reader decodes its bytes
+	undecoded bool // an older release began to read it and ignored the encoding, so its offsets count undecoded bytes
 
 	listed uint64 // inode number in the listing that size is from; 0: unknown
 
@@ -284,6 +289,7 @@ type reader struct {
 	lines   bool         // the row is a files.Line
 	csv     *codec.CSV   // nil: records are read by env.Value
 	spaces  bool         // a line of spaces holds nothing
+	decodes bool         // rows are bytes, and the option encoding names what they are converted from
 	maxLine int
 	after   string // what becomes of files that were read
 	moveTo  string
@@ -329,6 +335,7 @@ type task struct {
 
 // take makes a file one of ours, and reads it unless it is done.
 func (r *reader) take(s *split) {
+	s.decoded = r.decodes && !s.undecoded
 	s.at, r.known[s.path] = len(r.splits), s
 	if !s.done {
 		s.queued = true
