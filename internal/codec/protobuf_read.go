@@ -46,6 +46,9 @@ func (p *Protobuf) Resolve(text string, imports map[string]string, index []int) 
 	}
 	r := protoResolver{map[readerOf]*protoReader{}}
 	root, err := r.message(p.root, m)
+	if err == nil && len(root.fields) == 0 && m.Fields().Len() > 0 {
+		err = fmt.Errorf("codec: the message %s has none of the row's fields, so every row would be empty: fields are matched by name", m.FullName())
+	}
 	return &ProtobufDecoder{root}, err
 }
 

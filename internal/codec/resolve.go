@@ -27,6 +27,12 @@ func (d *Decoder) Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error {
 	return err
 }
 
+// SkipsAll reports whether the writer's schema has fields and the Go type has none of them, so that every value would
+// be zero.
+func (d *Decoder) SkipsAll() bool {
+	return len(d.prog.ops) > 0 && !slices.ContainsFunc(d.prog.ops, func(op decOp) bool { return op.code != dSkip })
+}
+
 // A resolver compiles the program that reads a wireType into a shape. The rules
 // are Avro's, with names of types ignored:
 //

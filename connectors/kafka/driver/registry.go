@@ -161,7 +161,7 @@ func (r *registered) learn(ctx context.Context, env spi.Env, clk clock.Clock, re
 func (r *registered) ask(ctx context.Context, key schemaKey) (how reading, err error) {
 	id := int(key.id)
 	s, err := r.client.SchemaByID(ctx, id)
-	if absent(err) {
+	if no, ok := errors.AsType[*sr.ResponseError](err); ok && no.ErrorCode/100 == http.StatusNotFound { // a plain 404 comes from a proxy or a wrong URL
 		return reading{err: fmt.Errorf("its schema %d is not in the registry %s", id, r.url)}, nil
 	}
 	if err != nil {

@@ -70,6 +70,9 @@ func (v avroValues) reader(s sr.Schema, others []named, _ []byte) (decoder, erro
 	if err != nil {
 		return nil, fmt.Errorf("%w (a field that may be null is read into a pointer)", err)
 	}
+	if dec.SkipsAll() {
+		return nil, errors.New("it has none of the row's fields, so every row would be empty: fields are matched by name")
+	}
 	return dec, nil
 }
 
