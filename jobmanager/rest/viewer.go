@@ -18,7 +18,6 @@ var viewerViews = map[string]view{
 	"GET /me":       nil,
 	"GET /metrics":  nil,
 	"GET /pools":    nil,
-	"GET /sinks":    nil,
 
 	"GET /jobmanagers":       nil,
 	"GET /taskmanagers":      fields{"refused": refusedNode.filter}.showing("taskmanagers").view,
@@ -46,7 +45,7 @@ var viewerViews = map[string]view{
 
 	"GET /dags":                                   fields{"dags": dagFields.filter}.view,
 	"GET /dags/{dag}":                             dagFields.view,
-	"GET /dags/{dag}/runs":                        fields{"runs": runFields.filter}.view,
+	"GET /dags/{dag}/runs":                        fields{"runs": runFields.filter}.showing("next").view,
 	"GET /dags/{dag}/runs/{run}":                  runFields.view,
 	"GET /dags/{dag}/runs/{run}/tasks/{task}/log": taskLog,
 }

@@ -33,6 +33,7 @@ func TestViewsHideWhatIsNotListed(t *testing.T) {
 		{"GET /new", `{"count":3,"text":"row","nested":{"pay":7}}`, `{"count":3}`},
 		{"GET /new", `no JSON`, `{"errors":["the request failed: H"]}`},
 		{"GET /dags/{dag}/runs/{run}", `{"tasks":[{"task":"a","new":"row","result":7,"reason":"ann/7: paid"}]}`, `{"tasks":[{"reason":"H","result":"H","task":"a"}]}`},
+		{"GET /dags/{dag}/runs", `{"runs":[],"next":"manual-7"}`, `{"next":"manual-7","runs":[]}`},
 		{"GET /jobs/{id}", `{"reason":"task manager tm1.2: in/0: operator \"pay\": bad row ann","watermark":-9223372036854775808}`,
 			`{"reason":"task manager tm1.2: in/0: operator \"pay\": H","watermark":-9223372036854775808}`},
 		{"GET /jobs/{id}", `{"params":{"a":"secret:db","b":"pw ${secret:db}","c":"${env:X}"}}`, `{"params":{"a":"secret:db","b":"H","c":"${env:X}"}}`},
