@@ -64,6 +64,9 @@ func Open(path string) (*Manifest, error) {
 		return nil, fmt.Errorf("pack %s: %w: a pack is what weir build writes", path, err)
 	}
 	defer z.Close()
+	if err := checkSizes(&z.Reader); err != nil {
+		return nil, fmt.Errorf("pack %s: %w", path, err)
+	}
 	f, err := z.Open(manifestName)
 	if err != nil {
 		return nil, fmt.Errorf("pack %s has no manifest: a pack is what weir build writes: %w", path, err)
