@@ -3,6 +3,7 @@ package driver
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,27 +22,7 @@ WHERE c.oid = $1::oid ORDER BY a.attnum`
 // Find implements changes.Server. It refuses a table whose log cannot be followed, if the log is to be read.
 func (s *server) Find(ctx context.Context, c changes.Session, name string) (*changes.Relation, error) {
 	own := c.(*session)
-	text, err := one(ctx, own, `SELECT coalesce(to_regclass($1), to_regclass(quote_ident($1)),
-		to_regclass(quote_ident(split_part($1, '.', 1)) || '.' || quote_ident(substr($1, strpos($1, '.') + 1))))::oid`, name)
-	if err != nil {
-		return nil, err
-	}
-	if text == "" {
-		db, err := one(ctx, own, `SELECT current_database()`)
-		hint := ": it may be of another schema, such as sales." + name
-		if strings.Contains(name, ".") {
-			hint = ""
-		}
-		if err != nil {
-			return nil, err
-		}
-		return nil, changes.MissingError{Err: changes.Stop("there is no table %s in database %s%s", name, db, hint)}
-	}
-	oid, err := strconv.ParseUint(text, 10, 32)
-	if err != nil {
-		return nil, err
-	}
-	rel, err := relationOf(ctx, own, uint32(oid), name)
+	rel, err := lookUp(ctx, own, name)
 	if err != nil || !s.cfg.Logged() {
 		return rel, err
 	}
@@ -53,6 +34,51 @@ func (s *server) Find(ctx context.Context, c changes.Session, name string) (*cha
 		return rel, t.refusal(name, s.mirrors)
 	}
 	return rel, nil
+}
+
+// resolveName is the OID of the table that people call $1.
+const resolveName = `coalesce(to_regclass($1), to_regclass(quote_ident($1)),
+	to_regclass(quote_ident(split_part($1, '.', 1)) || '.' || quote_ident(substr($1, strpos($1, '.') + 1))))::oid`
+
+// lookUp returns the table that has a name. It tries again if the table is renamed meanwhile.
+func lookUp(ctx context.Context, c *session, name string) (*changes.Relation, error) {
+	for range 5 {
+		text, err := one(ctx, c, "SELECT "+resolveName, name)
+		if err != nil {
+			return nil, err
+		}
+		if text == "" {
+			return nil, missing(ctx, c, name)
+		}
+		oid, err := strconv.ParseUint(text, 10, 32)
+		if err != nil {
+			return nil, err
+		}
+		rel, err := relationOf(ctx, c, uint32(oid), name)
+		if err != nil {
+			return nil, err
+		}
+		if rel.SQL == "" {
+			continue
+		}
+		still, err := one(ctx, c, "SELECT "+resolveName+" WHERE to_regclass($2)::oid = $3::oid", name, rel.SQL, text)
+		if err != nil || still == text {
+			return rel, err
+		}
+	}
+	return nil, fmt.Errorf("table %s has no columns, or is being renamed again and again", name)
+}
+
+func missing(ctx context.Context, c *session, name string) error {
+	db, err := one(ctx, c, `SELECT current_database()`)
+	if err != nil {
+		return err
+	}
+	hint := ": it may be of another schema, such as sales." + name
+	if strings.Contains(name, ".") {
+		hint = ""
+	}
+	return changes.MissingError{Err: changes.Stop("there is no table %s in database %s%s", name, db, hint)}
 }
 
 // relationOf reads the columns and the key that a table has now.

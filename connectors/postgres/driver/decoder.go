@@ -68,8 +68,9 @@ func (d *decoder) decode(ctx context.Context, m pglogrepl.Message) error {
 // describe notes a table's columns. Before the first row of a partition, the log describes the table and then the partition.
 func (d *decoder) describe(m *pglogrepl.RelationMessage) {
 	var t *loggedTable
-	if known := d.Relation(func(rel *changes.Relation) bool { return rel.ID == m.RelationID }); known != nil {
-		t = &loggedTable{message: m, known: known}
+	candidates := append(d.There(), d.Relations...) // a renamed table belongs to its new name, if that is read too
+	if i := slices.IndexFunc(candidates, func(rel *changes.Relation) bool { return rel.ID == m.RelationID }); i >= 0 {
+		t = &loggedTable{message: m, known: candidates[i]}
 	} else if d.last != nil {
 		d.partition = m.RelationID
 	}

@@ -102,6 +102,21 @@ func TestRewriteWhileDown(t *testing.T) {
 	d.want(d.mustOpen(at, "tables", "a").Rows(4), "insert id=2 n=2", "delete id=1", "truncate", "insert id=2 n=20")
 }
 
+// A table that takes the name of another listed table is followed under that name.
+func TestRenamedToListedName(t *testing.T) {
+	testenv.Part(t, "postgres")
+	d := realDatabase(t)
+	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
+	x := d.mustOpen(nil, "tables", "a,b")
+	x.Rows(1)
+	d.do("DROP TABLE b; ALTER TABLE a RENAME TO b")
+	d.want(x.Rows(2), "truncate _table=b", "insert _table=b id=1")
+	d.do("INSERT INTO b VALUES (2)")
+	d.want(x.Rows(1), "insert _table=b id=2")
+	d.do("CREATE TABLE a (id int PRIMARY KEY DEFERRABLE)")
+	wantStop(t, failure(x), "table a", "DEFERRABLE")
+}
+
 // A table whose log would be incomplete is refused, and the application can still change it.
 func TestRefusedTables(t *testing.T) {
 	testenv.Part(t, "postgres")

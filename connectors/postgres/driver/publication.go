@@ -18,6 +18,9 @@ func (c *config) publicationName() string { return cmp.Or(c.publication, c.slot)
 
 // publish brings Weir's own publication to the tables that are read, and refuses a publication that leaves changes out.
 func (r *reader) publish(ctx context.Context, c *session) error {
+	if err := r.checkDistinct(); err != nil {
+		return err
+	}
 	if r.cfg.publication == "" {
 		if err := r.publishOwn(ctx, c); err != nil {
 			return err
@@ -160,7 +163,7 @@ func (r *reader) unpublished(rel *changes.Relation, t *definition) error {
 	case err != nil:
 		return err
 	case t.Published == "":
-		return changes.Stop("there is no publication %s for table %s: let the table's owner create it, and %s", name, rel.Name, startAfresh)
+		return changes.Stop("there is no publication %s for %s: let the owner create it, and %s", name, r.tableNames(), startAfresh)
 	case t.Members[0].Kind == "p" && r.cfg.publication != "":
 		return changes.Stop("publication %s does not publish the partitioned table %s as one table: let its owner add %s if it is missing, and run ALTER PUBLICATION %[1]s SET (publish_via_partition_root = true)", name, rel.Name, rel.SQL)
 	case t.Listed:

@@ -25,6 +25,13 @@ func (w *watcher) prepareSnapshot(ctx context.Context, c *session) (republished 
 	if err := w.r.publish(ctx, c); err != nil {
 		return false, w.r.withdraw(ctx, c, err)
 	}
+	for _, rel := range w.uncopied() {
+		for _, other := range w.r.There() {
+			if other.ID == rel.ID && w.copied(other) { // the table had that name before, and must not be followed under both
+				w.r.Resnapshot(other)
+			}
+		}
+	}
 	tables := w.uncopied()
 	now, err := w.r.server.readCatalog(ctx, c, tables...)
 	if err != nil {
@@ -35,7 +42,7 @@ func (w *watcher) prepareSnapshot(ctx context.Context, c *session) (republished 
 		case t == nil:
 			w.r.Gone(rel)
 		case !t.is(rel):
-			if err := w.r.Replaced(ctx, rel); err != nil {
+			if err := w.replace(ctx, c, rel, t); err != nil {
 				return false, err
 			}
 		default:

@@ -85,11 +85,6 @@ func (r *reader) prepare(ctx context.Context, c *session) (err error) {
 	if err := r.look(ctx, c); err != nil {
 		return r.withdraw(ctx, c, err)
 	}
-	for _, rel := range r.There() {
-		if first := r.Relation(func(other *changes.Relation) bool { return other.ID == rel.ID }); first.Name != rel.Name {
-			return changes.Stop("%s and %s are the same table: list it once", first.Name, rel.Name)
-		}
-	}
 	if r.watch, err = newWatcher(ctx, r, c); err != nil {
 		return err
 	}
@@ -102,6 +97,18 @@ func (r *reader) prepare(ctx context.Context, c *session) (err error) {
 	}
 	r.durable.Store(uint64(parseLSN(r.At.At)))
 	return r.checkSlot(ctx, c)
+}
+
+// checkDistinct refuses two names for one table, because its changes would reach only one of them.
+func (r *reader) checkDistinct() error {
+	names := map[string]string{}
+	for _, rel := range r.There() {
+		if first, ok := names[rel.SQL]; ok && first != rel.Name {
+			return changes.Stop("%s and %s are the same table: list it once", first, rel.Name)
+		}
+		names[rel.SQL] = rel.Name
+	}
+	return nil
 }
 
 // Probe implements spi.Prober.

@@ -109,7 +109,7 @@ func (w *watcher) poll(ctx context.Context) error {
 		case t.is(rel) && w.copied(rel):
 			err = w.pollTable(ctx, c, rel, t, now)
 		case w.reached(rel, now.end): // the log of the old table is read first
-			if err = w.r.Replaced(ctx, rel); errors.Is(err, changes.ErrReplaced) {
+			if err = w.replace(ctx, c, rel, t); errors.Is(err, changes.ErrReplaced) {
 				replaced, err = true, nil
 			}
 		}
@@ -124,6 +124,17 @@ func (w *watcher) poll(ctx context.Context) error {
 		err = w.r.publishOwn(ctx, c)
 	}
 	return errors.Join(err, w.save())
+}
+
+// replace turns to the table that now has a relation's name. It waits while that has no key or is unlogged, as is usual
+// during a bulk load. Anything else that cannot be followed stops the job.
+func (w *watcher) replace(ctx context.Context, c *session, rel *changes.Relation, t *definition) error {
+	if t.ID != 0 && len(t.key()) > 0 && !t.Members[0].Unlogged {
+		if err := t.refusal(rel.Name, w.r.Keeps); err != nil {
+			return w.r.withdraw(ctx, c, err)
+		}
+	}
+	return w.r.Replaced(ctx, rel)
 }
 
 // reached reports whether the log has been read up to where it ended at the first call for a table.

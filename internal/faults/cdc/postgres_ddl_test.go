@@ -21,6 +21,9 @@ func (d *postgresDatabase) partitions(table string) (out []postgresPartition) {
 func statements(kind string, sql ...string) step { return step{kind: kind, sql: sql} }
 
 func (d *postgresDatabase) ddl() step {
+	if d.broken { // the table that may stop the flow keeps its name
+		return d.dml()
+	}
 	for {
 		table := pick(d.r, d.names...)
 		s := pick(d.r, d.columnDDL, d.columnDDL, d.partitionDDL, d.partitionDDL, d.tableDDL, d.keyDDL, d.otherDDL)(table)
@@ -105,6 +108,7 @@ func (d *postgresDatabase) partitionDDL(table string) step {
 func (d *postgresDatabase) tableDDL(table string) step {
 	rename := func(from, to string) string { return "ALTER TABLE " + from + " RENAME TO " + to }
 	aside := fmt.Sprintf("old%d", d.next())
+	d.replaced = true
 	var publish []string
 	if d.publication != "" && !d.allTables {
 		publish = []string{"ALTER PUBLICATION given ADD TABLE " + table}
@@ -202,7 +206,7 @@ func (d *postgresDatabase) unsupportedOn(table string) step {
 	switch n := d.r.IntN(10); {
 	case n == 0 && parts == nil:
 		return statements("inheritance", fmt.Sprintf("CREATE TABLE child () INHERITS (%s)", table), d.insert("child", d.columns(table), 9000, 9005, "true"))
-	case n == 1:
+	case n == 1 && !d.replaced: // the flow waits for the key of a new table, as documented
 		return statements("no key", keyless, d.insert(table, d.columns(table), 1, 9, "i % 4 = 0"))
 	case n == 2:
 		return statements("deferrable key", keyless+", ADD PRIMARY KEY ("+key+") DEFERRABLE", d.change(table))

@@ -124,6 +124,7 @@ type postgresDatabase struct {
 	publication string // "" if Weir creates it
 	allTables   bool   // the publication is FOR ALL TABLES
 	serial      int    // makes names and values unique
+	replaced    bool   // a name has passed to another table
 	broken      bool   // an unsupported step may make later statements fail
 }
 
