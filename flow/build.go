@@ -182,13 +182,17 @@ func (b *builder) added(rows stream.Stream[Row]) stream.Stream[Row] {
 func (b *builder) write(rows stream.Stream[Row], w writing) {
 	to := b.behind(&w)
 	drops := b.policy == "drop" && w.standby == nil
+	rejects := to.Driver == nil || b.keepsRejects(&w)
 	if w.sink.Refuses && drops && (w.sink.Sends || to.Driver != nil) {
-		to.Options[spi.BadRecordsOption] = string(stream.DropBad)
 		to.Hooks = append(slices.Clone(to.Hooks), stream.Hook{Name: "dropped", Elem: rowType, Dropped: func(n int, why error) { b.dropped.add(n, w.name, plain(why)) }})
-		drops = false
+		if b.keepsRejects(&w) {
+			to.Options["drop_rejected"] = "true"
+		} else {
+			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
+		}
 	}
 	written := stream.Write(rows, w.name, to)
-	if w.sink.Refuses && (b.policy == "" || drops) && to.Driver == nil {
+	if w.sink.Refuses && (b.policy == "" || drops) && rejects {
 		b.refused = append(b.refused, b.rejects(written.Rejects(), w.name, "", ""))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -19,6 +20,13 @@ import (
 // A restored checkpoint may hold batches that the sink staged directly, without a chooser: the flow had no dead-letter
 // output then, or an earlier version ran it. Typically the server rejects one of their rows, which is why the output was
 // added. The chooser adopts such batches as a part that the sink has prepared.
+
+// keepsRejects tells whether a sink has an operator for the rows that its writer refuses, although it needs none. That is
+// so for an http sink without retries, failover or buffer. Earlier versions planned it that way, and a stored plan only
+// runs if the flow still has the same operators and edges.
+func (b *builder) keepsRejects(w *writing) bool {
+	return w.to.Kind == http.Kind && w.standby == nil && b.buffer == 0 && (b.retry.times == 0 || b.policy != "")
+}
 
 // isDirect tells whether the objects of an epoch are batches of the sink's own outbox.
 func isDirect(n *note) bool { return len(n.Objects) > 0 && strings.HasSuffix(n.Objects[0], ".json") }

@@ -376,7 +376,11 @@ func (b *builder) behind(w *writing) stream.Sink {
 		}
 		return w.to
 	}
-	return s.declared(w.name)
+	to := s.declared(w.name)
+	if s.turned != nil && judges(w.to.Kind) { // the chooser adopts its batches, so its checkpoints may be restored
+		to.Options["continues"] = w.to.Kind
+	}
+	return to
 }
 
 // refusedBy makes of rows that a sink refused what the errors get.

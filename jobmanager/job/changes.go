@@ -68,7 +68,10 @@ func checkOperator(was, now *dataflow.Operator) error {
 		refuse("its bounds are %s and were %s", now.Bounds, was.Bounds),
 	}
 	if a, b := was.Connector, now.Connector; a != nil && b != nil {
-		errs = append(errs, refuse("its connector is %s and was %s", b.Kind, a.Kind))
+		// A sink that wraps another one names it in this option if it can commit what that one has prepared.
+		if !b.Own || b.Options["continues"] != a.Kind {
+			errs = append(errs, refuse("its connector is %s and was %s", b.Kind, a.Kind))
+		}
 		before, after := a.Options["topics"], b.Options["topics"]
 		if was.Kind == dataflow.KindSource && !slices.ContainsFunc(strings.Split(after, ","), func(t string) bool { return slices.Contains(strings.Split(before, ","), t) }) {
 			errs = append(errs, refuse("it reads %s and read %s", after, before))

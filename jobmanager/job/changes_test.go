@@ -37,6 +37,9 @@ func TestCheckRestore(t *testing.T) {
 		{"bounds", func(_, c, _ *dataflow.Operator) { c.Bounds = "2h0m0s" }, []string{`"count"`, "1h0m0s", "2h0m0s"}, false},
 		{"bounds, described by an older weir", func(_, c, _ *dataflow.Operator) { c.Bounds = "" }, nil, false},
 		{"connector", func(_, _, o *dataflow.Operator) { o.Connector.Kind = "z" }, []string{`"out"`, "is z and was y"}, false},
+		{"a connector that wraps the old one", func(_, _, o *dataflow.Operator) {
+			o.Connector = &dataflow.Connector{Kind: "z", Own: true, Options: map[string]string{"continues": "y"}}
+		}, nil, false},
 		{"one topic less", func(i, _, _ *dataflow.Operator) { i.Connector.Options["topics"] = "c,b" }, nil, false},
 		{"another topic", func(i, _, _ *dataflow.Operator) { i.Connector.Options["topics"] = "c" }, []string{`"in"`, "reads c and read a,b"}, false},
 		{"a field more", func(_, c, _ *dataflow.Operator) {

@@ -16,6 +16,9 @@ import (
 
 const sinkWho = "http sink"
 
+// dropRejected drops batches that the server rejects whatever the policy for bad records is.
+var dropRejected = option.Option{Name: "drop_rejected", Type: option.Switch}
+
 // Sink is the spi.SinkDriver of kind "http". The zero value is ready to use.
 type Sink struct{}
 
@@ -35,13 +38,13 @@ func readSink(who string, c dataflow.Connector, more ...option.Option) (option.S
 
 // Check refuses unknown options and wrong types.
 func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := readSink(sinkWho, c)
+	_, err := readSink(sinkWho, c, dropRejected)
 	return err
 }
 
 // OpenWriter opens the outbox.
 func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	o, err := readSink(sinkWho, env.Connector)
+	o, err := readSink(sinkWho, env.Connector, dropRejected)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +53,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 
 // OpenCommitter opens what sends batches.
 func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	o, err := readSink(sinkWho, env.Connector)
+	o, err := readSink(sinkWho, env.Connector, dropRejected)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +67,8 @@ func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error 
 	err := p.post(ctx, key, body)
 	no, ok := errors.AsType[*refused](err)
 	content := []int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
-	if !ok || !slices.Contains(content, no.status) || p.env.Connector.Options[spi.BadRecordsOption] != string(spi.BadDrop) {
+	drops := p.Switch(dropRejected.Name, false) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
+	if !ok || !drops || !slices.Contains(content, no.status) {
 		return err
 	}
 	rows, err := outbox.Rows(body)

@@ -3,6 +3,7 @@ package driver
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
@@ -35,7 +36,7 @@ func (target) Dialect(name string, settings map[string]string, log *slog.Logger)
 			}
 			return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 		},
-		Unfit:  func(err error) bool { return strings.HasPrefix(code(err), "22") || strings.HasPrefix(code(err), "23") },
+		Unfit:  unfit,
 		Settle: "SET CONSTRAINTS ALL IMMEDIATE",
 		Conflict: func(key, others []string) string {
 			if others == nil {
@@ -47,4 +48,10 @@ func (target) Dialect(name string, settings map[string]string, log *slog.Logger)
 			return " ON CONFLICT (" + strings.Join(key, ", ") + ") DO UPDATE SET " + strings.Join(others, ", ")
 		},
 	}, err
+}
+
+// unfit tells whether a row is at fault: its data (22), a constraint (23), a view's CHECK OPTION (44), a value that is too
+// large for an index (54000), or a trigger's RAISE EXCEPTION (P0001).
+func unfit(err error) bool {
+	return slices.ContainsFunc([]string{"22", "23", "44", "54000", "P0001"}, func(class string) bool { return strings.HasPrefix(code(err), class) })
 }
