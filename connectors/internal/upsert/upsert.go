@@ -35,6 +35,8 @@ type Dialect struct {
 	Unfit    func(err error) bool                     // whether a value is at fault, and nothing but it
 	// Settle checks at once, and from then on, what is otherwise checked at the end of a transaction; "" if there is nothing.
 	Settle string
+	// CheckKey refuses a table in which rows with some columns never conflict; nil if the database itself does.
+	CheckKey func(ctx context.Context, s changes.Session, table string, columns []string) error
 }
 
 // Options are those of a sink.
@@ -89,6 +91,9 @@ func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, chan
 		if err == nil && !slices.Contains(t.Columns, k) {
 			err = changes.Stop("key names %s, which the rows do not have", k)
 		}
+	}
+	if err == nil && len(o.Key) > 0 && d.CheckKey != nil {
+		err = d.CheckKey(ctx, s, o.Table, t.Columns)
 	}
 	if err != nil {
 		if s != nil {

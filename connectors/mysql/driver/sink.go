@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/internal/upsert"
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -29,8 +31,9 @@ func (target) Dialect(name string, settings map[string]string, _ *slog.Logger) (
 		return upsert.Dialect{}, err
 	}
 	cfg.Connection, cfg.Once = name, true // its log is not read
+	s := &server{cfg: cfg, strict: true}
 	return upsert.Dialect{
-		Server: &server{cfg: cfg, strict: true},
+		Server: s,
 		Literal: func(text string, t *column.Type) string {
 			switch t.Kind {
 			case column.KindBinary:
@@ -42,7 +45,41 @@ func (target) Dialect(name string, settings map[string]string, _ *slog.Logger) (
 		},
 		Unfit:    unfit,
 		Conflict: onDuplicate,
+		CheckKey: s.checkKey,
 	}, nil
+}
+
+// checkKey refuses a table in which an upsert would always insert. That is so if it has no unique key, apart from those
+// with an AUTO_INCREMENT column that the rows leave to the server.
+func (s *server) checkKey(ctx context.Context, c changes.Session, table string, written []string) error {
+	own, name := c.(*session), s.nameOf(table)
+	columns, err := own.columns(ctx, name)
+	if err != nil {
+		return err
+	}
+	parts, err := own.all(ctx, "SELECT index_name, column_name FROM information_schema.statistics"+name.where()+" AND non_unique = 0")
+	if err != nil {
+		return err
+	}
+	keys := map[string]bool{}
+	for _, part := range parts {
+		keys[part[0]] = true
+	}
+	for _, col := range columns {
+		for _, part := range parts {
+			if part[1] == col.name && strings.Contains(col.extra, "AUTO_INCREMENT") && !slices.Contains(written, col.name) {
+				delete(keys, part[0])
+			}
+		}
+	}
+	if len(keys) > 0 {
+		return nil
+	}
+	views, err := own.all(ctx, "SELECT 1 FROM information_schema.views"+name.where())
+	if len(views) > 0 || err != nil { // the keys of a view are those of its table
+		return err
+	}
+	return changes.Stop("table %s has no unique key on the rows' columns, so an upsert would insert duplicates: create one on the columns of key, or remove key", table)
 }
 
 // onDuplicate returns the end of an upsert. ON DUPLICATE KEY UPDATE reacts to every unique key, so the first assignment
