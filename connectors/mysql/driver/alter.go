@@ -58,6 +58,9 @@ func (a *alteration) options(all []*ast.TableOption) (why string) {
 			if a.Charset != "utf8mb4" {
 				why = "it was converted to a character set that may lack some characters"
 			}
+			if !isASCII([]byte(strings.Join(t.Members, ""))) { // the server keeps the members' bytes, and values then match none
+				why = "the members of an ENUM or SET were converted to another character set"
+			}
 			if blobBytes[t.Kind] > 0 {
 				t.Kind = tidb.TypeLongBlob // the server may choose a larger type
 			}

@@ -199,6 +199,14 @@ func TestSnapshotLock(t *testing.T) {
 			d.t.Errorf("behind a writer: got %v, want an error that is retried", err)
 		}
 		o.do("COMMIT")
+		d.do("DROP USER IF EXISTS reloader", "CREATE USER reloader", "GRANT SELECT, RELOAD ON *.* TO reloader")
+		defer d.do("DROP USER reloader")
+		if d.c.flavor == mysql.MySQLFlavor { // only MySQL needs the lock
+			cfg.user = "reloader"
+			if _, err := s.lockedSnapshot(t.Context(), d.c, []string{"a"}); err != nil {
+				d.t.Errorf("without LOCK TABLES: %v", err)
+			}
+		}
 	})
 }
 
@@ -230,5 +238,52 @@ func TestOtherUniqueKey(t *testing.T) {
 			}
 		}
 		d.want([]string{d.all("SELECT * FROM a ORDER BY id")}, "[[1 x 1 7] [2 x 2 0] [3 y 1 8]]")
+	})
+}
+
+// An upsert into a table in which it can find no row is refused.
+func TestUpsertNeedsKey(t *testing.T) {
+	testenv.Part(t, "databases")
+	onServers(t, func(d *database) {
+		s := &server{cfg: &config{database: d.settings["connections.mysql.default.database"]}}
+		for columns, refused := range map[string]bool{"sku int, KEY (sku)": true, "id serial, sku int": true, "id serial, sku int UNIQUE": false} {
+			d.do("DROP TABLE IF EXISTS a", "CREATE TABLE a ("+columns+")")
+			if err := s.checkKey(t.Context(), d.c, "a", []string{"sku"}); errors.Is(err, spi.ErrStop) != refused || !refused && err != nil {
+				d.t.Errorf("%s: got %v", columns, err)
+			}
+		}
+	})
+}
+
+// A value is the same in a snapshot and in the log.
+func TestValues(t *testing.T) {
+	testenv.Part(t, "databases")
+	onServers(t, func(d *database) {
+		texts := []string{"''", "' a '", "'ß€😀'", "_latin1 X'81ff'"}
+		times := []string{"'0000-00-00'", "'0000-01-01'", "'1000-01-01 00:00:00.05'", "'1970-01-01 00:00:01'", "'9999-12-31 23:59:59.4'"}
+		numbers := []string{"0", "-0.004", "1.005", "-1e30", "1e30"}
+		columns := map[string][]string{
+			"json":    {`'["<&>", "\\\\u003c", {"<k>": 1e30}]'`, "json_array(char(1, 8, 9, 10, 12, 13, 31, 47, 127, 0xe280a8 USING utf8mb4))", "json_array(1.50, 18446744073709551615, -0.0, cast('01:02:03' AS time))", "'null'"},
+			"time(3)": {"'00:00:00'", "'-00:00:00.001'", "'838:59:59'"}, "time(6)": {"'00:00:00'", "'-01:00:00'"}, "year": {"0", "2155"}, "bit(64)": {"0", "18446744073709551615"},
+			"char(255)": texts, "char(3) CHARSET latin1": texts, "tinytext CHARSET ascii": texts, "varchar(9) CHARSET utf8mb3": texts, "binary(255)": texts, "blob": texts,
+			"enum('','ß') CHARSET latin1": {"0", "1", "2"}, "set('ä','b') CHARSET latin1": {"0", "3"}, "enum('a','b') CHARSET binary": {"2"},
+			"date": times, "datetime(1)": times, "timestamp(6)": times,
+			"decimal(65,30)": numbers, "decimal(50,2) zerofill": numbers, "decimal(3,3)": numbers, "float(7,2)": numbers, "double(20,2)": numbers, "mediumint unsigned": numbers,
+		}
+		for kind, values := range columns {
+			d.do("DROP TABLE IF EXISTS a", "CREATE TABLE a (id int PRIMARY KEY, n int, v "+kind+" NOT NULL)")
+			for i, value := range values {
+				d.do(fmt.Sprintf("INSERT IGNORE INTO a VALUES (%d, 0, %s)", i, value))
+			}
+			x := d.open(nil, "tables", "a")
+			copied := x.Rows(len(strings.Fields(d.all("SELECT id FROM a"))))
+			d.do("DELETE FROM a ORDER BY id")
+			for i, row := range x.Rows(len(copied)) {
+				if got, want := strings.TrimPrefix(row, "delete"), strings.TrimPrefix(copied[i], "insert"); got != want {
+					d.t.Errorf("%s: the log has %q, the snapshot %q", kind, got, want)
+				}
+			}
+			x.Close()
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -95,13 +96,20 @@ func (d *decoder) text(i int, v any) []byte {
 	return fmt.Append(nil, v) // unsigned integers and years
 }
 
+// withoutHTMLEscapes undoes the escapes that the library adds to JSON strings and the server does not.
+var withoutHTMLEscapes = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&", `\u2028`, "\u2028", `\u2029`, "\u2029")
+
 func (d *decoder) encoded(i int, b []byte) []byte {
 	kind, digits := d.table.ColumnType[i], int(d.table.ColumnMeta[i])
 	switch {
 	case kind == mysql.MYSQL_TYPE_JSON && len(b) == 0: // what a lenient session stores for a missing value
 		return []byte("null")
+	case kind == mysql.MYSQL_TYPE_JSON:
+		return []byte(withoutHTMLEscapes.Replace(string(b)))
 	case kind == mysql.MYSQL_TYPE_TIME2 && digits > 0 && !slices.Contains(b, '.'): // the library leaves out a fraction of zero
 		return []byte(string(b) + "." + strings.Repeat("0", digits))
+	case kind == mysql.MYSQL_TYPE_TIMESTAMP2 && isZeroDate(b) && bytes.ContainsAny(b, "123456789"): // MariaDB can store the first second of 1970
+		return append([]byte("1970-01-01"), b[len("0000-00-00"):]...)
 	case len(b) < d.width(i): // the log leaves out trailing zeros
 		return append(slices.Clone(b), make([]byte, d.width(i)-len(b))...)
 	case b == nil:

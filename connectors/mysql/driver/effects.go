@@ -153,7 +153,8 @@ func (r *reader) alter(s statement, clauses []*ast.AlterTableSpec, rel *changes.
 	}
 	a := &alteration{schema: own, mirror: r.Keeps, strict: s.mode&(tidb.ModeStrictAllTables|tidb.ModeStrictTransTables) != 0}
 	why := a.apply(clauses)
-	if why == "" && own != r.schemas[rel.Name] && len(a.added)+len(a.Dropped) > 0 {
+	// A schema that was read without a snapshot does not tell which dropped columns a mirror still has.
+	if why == "" && (own != r.schemas[rel.Name] && len(a.added)+len(a.Dropped) > 0 || own.AsOf != "" && len(a.added) > 0) {
 		why = a.forMirror("its columns were changed while their earlier definitions were not known")
 	}
 	err := r.storeSchemas()

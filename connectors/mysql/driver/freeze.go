@@ -109,12 +109,15 @@ func (s *server) lockedSnapshot(ctx context.Context, c *session, tables []string
 // lockServer takes the global read lock, for users who may not lock tables. That lock waits for running queries, so it is
 // not requested while a slow one is visible.
 func (s *session) lockServer(ctx context.Context) error {
-	slow, err := s.one(ctx, "SELECT id FROM information_schema.processlist WHERE command IN ('Query', 'Execute') AND time > 0 AND info IS NOT NULL AND id <> connection_id()")
+	connections, err := s.all(ctx, "SHOW PROCESSLIST") // its table in information_schema fails on queries that have emoji
 	if err != nil {
 		return err
 	}
-	if slow != "" {
-		return fmt.Errorf("the global read lock would wait for the query of connection %s: grant LOCK TABLES to avoid it", slow)
+	for _, row := range connections {
+		id, command, seconds, query := row[0], row[4], row[5], row[7]
+		if (command == "Query" || command == "Execute") && seconds != "0" && query != "" && query != "SHOW PROCESSLIST" {
+			return fmt.Errorf("the global read lock would wait for the query of connection %s: grant LOCK TABLES to avoid it", id)
+		}
 	}
 	err = s.do(ctx, "FLUSH TABLES WITH READ LOCK")
 	if isCode(err, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR) {

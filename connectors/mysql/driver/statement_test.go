@@ -118,3 +118,11 @@ func TestReach(t *testing.T) {
 		}
 	}
 }
+
+// Converting a table damages the members of an ENUM that are not ASCII, and with them its values.
+func TestConvertedMembers(t *testing.T) {
+	a := &alteration{schema: &schema{Columns: map[string]columnType{"e": parseType("enum('ñ')", "latin1")}}}
+	if a.apply(statement{sql: "ALTER TABLE t CONVERT TO CHARACTER SET utf8mb4"}.effects()[0].clauses) == "" {
+		t.Error("the conversion counts as harmless")
+	}
+}

@@ -51,6 +51,7 @@ func columnOf(f *mysql.Field) changes.Column {
 			c.Type = column.DecimalOf(digits, int(f.Decimal))
 			return c
 		}
+		c.Parse = parseLongDecimal
 	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_NEWDATE:
 		kind, c.Parse = column.KindDate, parseTime
 	case mysql.MYSQL_TYPE_DATETIME, mysql.MYSQL_TYPE_DATETIME2:
@@ -98,6 +99,15 @@ func (r *reader) guardKey(rel *changes.Relation) {
 			return parseTime(v, text)
 		}
 	}
+}
+
+// parseLongDecimal leaves out the zeros that queries put before the value of a ZEROFILL column, as the log does.
+func parseLongDecimal(v *column.Vector, text []byte) error {
+	for len(text) > 1 && text[0] == '0' && text[1] != '.' {
+		text = text[1:]
+	}
+	v.AppendBytes(text)
+	return nil
 }
 
 // parseJSON leaves out the spaces that queries have and the log has not.

@@ -145,6 +145,9 @@ func (d *mysqlDatabase) ddl() step {
 			d.disguise("RENAME TABLE " + target + " TO " + old + ", " + shadow + " TO " + target), "DROP TABLE " + old,
 		}}
 	case 15:
+		if len(d.query("SELECT 'x' FROM %s", progressTable)) == 0 {
+			break // before its first checkpoint, a flow rightly refuses a table that is missing
+		}
 		return step{kind: "DROP and CREATE", sql: append([]string{d.disguise("DROP TABLE " + target)}, d.createTable(table)...)}
 	case 16:
 		return alter("table option", pick(d.r, "CONVERT TO CHARACTER SET utf8mb4", "CONVERT TO CHARACTER SET latin1", "DEFAULT CHARACTER SET latin1", "ENGINE = InnoDB", "COMMENT 'x'", "FORCE"))

@@ -175,8 +175,16 @@ func (d *mysqlDatabase) reconnect() (err error) {
 }
 
 func (d *mysqlDatabase) disconnect() error {
-	for _, row := range d.query("SELECT concat(id) FROM information_schema.processlist WHERE user = '%s'", d.name) {
-		_, err := d.judge.Execute("KILL " + row[0])
+	connections, err := d.judge.Execute("SHOW PROCESSLIST")
+	if err != nil {
+		return err
+	}
+	defer connections.Close()
+	for _, row := range connections.Values {
+		if string(row[1].AsString()) != d.name {
+			continue
+		}
+		_, err := d.judge.Execute(fmt.Sprint("KILL ", row[0].AsUint64()))
 		if e, ok := errors.AsType[*mysql.MyError](err); err != nil && (!ok || e.Code != mysql.ER_NO_SUCH_THREAD) {
 			return err
 		}
