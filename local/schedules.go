@@ -319,6 +319,7 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	if err := d.Check(); err != nil {
 		return err
 	}
+	c.awaitLevel(ctx, control.Schedules)
 	for _, channel := range slices.Concat(d.Alerts.Failure, d.Alerts.Late) {
 		if !slices.Contains(c.alerts.Names(), channel) {
 			return fmt.Errorf("%s wants to alert %s, and the cluster has no such channel: start it with --set alerts.%s.mail=..., slack, webhook or pagerduty", d.Name, channel, channel)

@@ -56,6 +56,16 @@ func (j *JobManager) raise() {
 	}
 }
 
+// awaitLevel gives a cluster that has just started the time to raise its log to a level. If an older job manager
+// prevents that, it returns all the same, and the command that needs the level is refused.
+func (c *Cluster) awaitLevel(ctx context.Context, level int) {
+	for range 3 * announceEvery / lookEvery {
+		if c.level() >= level || clock.Sleep(ctx, clock.Wall(), lookEvery) != nil {
+			return
+		}
+	}
+}
+
 func (j *JobManager) raiseOnce() error {
 	j.standbys.mu.Lock() // nobody is let in meanwhile
 	defer j.standbys.mu.Unlock()
