@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/internal/kernel"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // A changelog is what the graph says about a stream of changes. It decides how an operator finds the
@@ -89,16 +90,17 @@ func traceChanges(in input, trusted bool) changelog {
 		return o.changelog()
 	case o.kind == dataflow.KindSource: // a static table begins with all of its rows
 		return changelog{ordered: trusted, complete: o.connector.Options["rows"] == "static"}
-	case !slices.Contains([]string{"map", "filter", "flatmap", "process", "call", "lookup"}, o.typ):
+	case !slices.Contains([]string{"map", "filter", "flatmap", "process", "call", "lookup", spi.RetimerType}, o.typ):
 		return changelog{ordered: trusted}
 	}
 	before := o.ins[0]
 	c := traceChanges(before, trusted)
-	if c.appends && o.typ != "filter" {
+	sameRows := o.typ == "filter" || o.typ == spi.RetimerType
+	if c.appends && !sameRows {
 		return changelog{}
 	}
 	c.ordered = c.ordered && keepsOrder(o) && (trusted || before.elem.Implements(reflect.TypeFor[changing]()))
-	c.mapped = c.mapped || o.typ != "filter"
+	c.mapped = c.mapped || !sameRows
 	if before.elem != in.elem || o.typ == "flatmap" || o.typ == "process" {
 		c.key = nil
 	}

@@ -11,9 +11,9 @@ import "sync"
 //	byID := stream.KeyBy(priced, func(c stream.Change[Priced]) int64 { return c.Row.ID })
 //	stream.Write(stream.RetractByKey(byID, "priced by id"), "out", delta.Table("gold/prices", delta.Key("id")))
 //
-// A source must deliver a row before its retraction, as it does when both are in one partition. The
-// operator stores every current row. A retraction whose key has no row passes unchanged, and counts in
-// unmatched_retractions_total.
+// The source or actor that makes the changes must emit a row before its retraction, from one subtask, as a
+// source does when both are in one partition. The operator stores every current row. A retraction whose
+// key has no row passes unchanged, and counts in unmatched_retractions_total.
 func RetractByKey[K comparable, T any](s Keyed[K, Change[T]], name string) Stream[Change[T]] {
 	input := sync.OnceValue(func() changelog { return changelog{ordered: traceChanges(s.in(), true).ordered} })
 	rows := newBag[T]("rows", input)

@@ -252,7 +252,7 @@ func (l lateUse[T]) use(g *Graph, o *opSpec) { l.tag.use(g, o) }
 
 func (lateUse[T]) String() string { return fmt.Sprintf("LateTo of a tag of %v", reflect.TypeFor[T]()) }
 
-// checkOneLateTo refuses a second tag for late rows, since only one would get them.
+// checkOneLateTo refuses a second tag for late rows, for operators that emit them to only one.
 func checkOneLateTo[T any](uses []Use) error {
 	var first *Tag[T]
 	for _, u := range uses {
@@ -297,7 +297,7 @@ func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Win
 	}
 	if add == nil || merge == nil || result == nil {
 		g.fault("operator %q lacks one of its functions: pass add, merge and result", name)
-	} else if err := cmp.Or(checkMerge(merge), checkRepeats(op.ins[0], w, add, result), checkOneLateTo[In](uses)); err != nil {
+	} else if err := cmp.Or(checkMerge(merge), checkRepeats(op.ins[0], w, add, result)); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
 	spec := kernel.WindowSpec[K, In, Acc, Out]{
