@@ -9,7 +9,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark airflow deploy kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	real-kills relays edge metastore speed
+	tables real-kills relays edge metastore speed
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -148,6 +148,9 @@ test-cdc-mysql: build ## 200 random histories of change data capture from MySQL
 
 test-cdc-mariadb: build ## 200 random histories of change data capture from MariaDB
 	$(CDC) $(WITH) mariadb -- $(PART) -v
+
+test-tables: build ## 40 random histories of jobs, SQL sessions and commands on the same tables, judged by delta-rs
+	$(PART) -v -parallel 3
 
 test-real-kills: $(BIN)/faults.wj ## kills of Weir, Apache Kafka and an S3 server, also judged by Spark
 	$(SPARK) $(PART) -v

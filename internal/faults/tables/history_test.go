@@ -98,7 +98,7 @@ func (h *history) play(seed uint64) {
 			wg.Go(func() {
 				for range 8 {
 					h.statement(r, c, contested+int64(round))
-					time.Sleep(time.Duration(r.IntN(80)) * time.Millisecond)
+					pause(time.Duration(r.IntN(80)) * time.Millisecond)
 				}
 			})
 		}
@@ -204,7 +204,7 @@ func (h *history) disturb(r *rand.Rand, informed, unaware *pgx.Conn) {
 		} else {
 			h.sql(c, "alter table %s rename to old%d", name, id)
 		}
-		time.Sleep(time.Duration(r.IntN(3)) * 200 * time.Millisecond)
+		pause(time.Duration(r.IntN(3)) * 200 * time.Millisecond)
 		h.sql(c, "create table if not exists %s (id bigint)", name)
 	}
 	switch r.IntN(9) {
@@ -260,7 +260,7 @@ func (h *history) judge(python string) {
 				missing = slices.DeleteFunc(slices.Clone(versions[len(versions)-1].IDs), func(id int64) bool { return copied[id] })
 			}
 			if len(missing) > 0 {
-				time.Sleep(time.Second)
+				pause(time.Second)
 				return fmt.Sprintf("%s of table %s is %s (%s), and lacks %v", s.name, s.table, j.Phase, j.Reason, missing)
 			}
 		}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A world is a cluster, its lake, and two SQL servers, of which one knows the cluster.
@@ -102,7 +104,7 @@ func (w *world) start(ready string, args ...string) (said string, kill func()) {
 // await waits until missing returns "".
 func (w *world) await(missing func() string) {
 	w.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); ; pause(200 * time.Millisecond) {
 		what := missing()
 		if what == "" {
 			return
@@ -176,3 +178,6 @@ func (w *world) jobs() map[string]job {
 	}
 	return newest
 }
+
+// pause lets the real processes work.
+func pause(d time.Duration) { _ = clock.Sleep(context.Background(), clock.Wall(), d) }
