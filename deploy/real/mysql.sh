@@ -31,7 +31,7 @@ spawn() {
 	local own=()
 	[ "$(id -u)" != 0 ] || own=(--user=root)
 	[ -d "$dir/data/mysql" ] || "$bin/mysqld" --no-defaults "${own[@]}" --initialize-insecure --datadir="$dir/data" >>"$dir/log" 2>&1
-	nohup setsid "$bin/mysqld" --no-defaults "${own[@]}" --datadir="$dir/data" --bind-address=127.0.0.1 --port="$port" --socket="$dir/sock" --mysqlx=OFF \
+	nohup setsid "$bin/mysqld" --no-defaults "${own[@]}" --datadir="$dir/data" --tmpdir="$dir" --bind-address=127.0.0.1 --port="$port" --socket="$dir/sock" --mysqlx=OFF \
 		--server-id=1 --gtid-mode=ON --enforce-gtid-consistency=ON --binlog-row-metadata=FULL >"$dir/log" 2>&1 8>&- </dev/null &
 	echo $!
 }
