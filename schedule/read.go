@@ -1,12 +1,10 @@
 package schedule
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"path/filepath"
@@ -28,7 +26,6 @@ func Parse(file string, text []byte, open func(name string) ([]byte, error)) (*D
 	r := &reader{Reader: yamlfile.Reader{File: file}, open: open, dag: &DAG{Files: map[string]string{}, Parameters: map[string]string{}}, tasks: map[string]*yaml.Node{}}
 	if root := r.Parse(text, "the file holds no DAG: it begins with dag: NAME"); root != nil {
 		r.root(root)
-		r.oneDocument(text)
 	}
 	return r.dag, r.Result()
 }
@@ -47,22 +44,6 @@ type reader struct {
 type script struct {
 	process    *Process
 	task, text string
-}
-
-// oneDocument refuses a file that goes on after its first YAML document.
-func (r *reader) oneDocument(text []byte) {
-	documents := yaml.NewDecoder(bytes.NewReader(text))
-	for first := true; ; first = false {
-		doc := yaml.Node{Line: 1, Column: 1}
-		err := documents.Decode(&doc)
-		if errors.Is(err, io.EOF) {
-			return
-		}
-		if err != nil || !first && len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
-			r.At(&doc, "the file has a second YAML document: put each DAG into a file of its own")
-			return
-		}
-	}
 }
 
 // parts reads a mapping whose keys are those of known.

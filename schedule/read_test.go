@@ -57,8 +57,11 @@ func TestParse(t *testing.T) {
 		t.Errorf("files %v, alerts %+v", d.Files, d.Alerts)
 	}
 	v := Values{Start: time.Date(2026, 1, 30, 2, 0, 0, 0, time.UTC), Parameters: map[string]string{"region": "eu"}}
-	if got := v.Expand(d.Tasks[0].Job.Parameters["day"] + " ${region} ${secret:k}"); got != "2026-01-30 eu secret:k" {
+	if got := v.Expand(d.Tasks[0].Job.Parameters["day"] + " ${region} ${secret:k}"); got != "2026-01-30 eu ${secret:k}" {
 		t.Errorf("Expand = %q", got)
+	}
+	if got := v.Expand("${secret:k}"); got != "secret:k" {
+		t.Errorf("Expand of a whole reference = %q", got)
 	}
 }
 
@@ -92,7 +95,7 @@ func TestMistakes(t *testing.T) {
 		{"two rules", "dag: d\nschedule: {cron: '0 2 * * *', every: 1h}\ntasks: {a: {shell: ls}}", "cron or every, not both"},
 		{"an end of a data trigger", "dag: d\nschedule: {table: x, end: 2026-01-01}\ntasks: {a: {shell: ls}}", "apply only to schedules with cron or every"},
 		{"an end before the start", "dag: d\nschedule: {every: 1h, start: 2026-02-01, end: 2026-01-01}\ntasks: {a: {shell: ls}}", "ends before it starts"},
-		{"two documents", task("{shell: ls}\n---\ndag: e"), "a second YAML document"},
+		{"two documents", task("{shell: ls}\n---\ndag: e"), "x.yaml:6:1: a second document begins here"},
 		{"a variable twice", task("{shell: ls, env: {A: x, A: y}}"), "A is given twice"},
 		{"variables of a job", task("{job: f.yaml, env: {A: x}}"), "no process of its own"},
 		{"parameters of a wait", task("{wait: {for: 1s}, parameters: {a: x}}"), "do not apply to wait tasks"},
