@@ -17,6 +17,9 @@ func (s *Session) alter(ctx context.Context, p *parser, out Output) error {
 	if err := p.need("table"); err != nil {
 		return err
 	}
+	if err := s.notTemporary(ctx, p); err != nil {
+		return err
+	}
 	path, err := p.table()
 	if err != nil {
 		return err

@@ -131,3 +131,28 @@ func TestReplaceRedefines(t *testing.T) {
 		}
 	}
 }
+
+// A name means the same table in a statement that writes as in a query, and no statement only pretends to write.
+func TestTemporaryNameHidesTable(t *testing.T) {
+	const temporary = "temporary table or view"
+	checkMeanings(t, "create table t as select 1 as n; create temp table t as select 2 as n",
+		"create temp table if not exists t (n int); drop table t; select n from t", []meaning{
+			{"delete from t", "done the temporary table t is dropped 1", temporary},
+			{"insert overwrite T select 3", "done the temporary table t is dropped 1", temporary},
+			{"merge into t using (select 1 as n) s on t.n = s.n when matched then delete", "done the temporary table t is dropped 1", temporary},
+			{"alter table t rename to u", "done the temporary table t is dropped 1", temporary},
+			{"drop table t", "done the temporary table t is dropped 1", ""},
+			{"update default.t set n = 4", "done the temporary table t is dropped 4", ""},
+			{"drop table default.t; create table t as select 5 as n", "done the temporary table t is dropped 5", ""},
+			{"comment on table t is 'x'", "done the temporary table t is dropped 1", "COMMENT ON"},
+		})
+}
+
+// Numbers of different types are equal in a MERGE where they are in a join.
+func TestMergeKeysOfOtherTypes(t *testing.T) {
+	const clauses = " s on s.given = t.k when matched then update set n = 1 when not matched then insert (k, n) values (s.given, 2)"
+	checkMeanings(t, "create table t as select 0.3::float as k, 0 as n", "select n from t order by n", []meaning{
+		{"merge into t using (select 0.3 as given)" + clauses, "1", ""},
+		{"merge into t using (select 0.3::double as given)" + clauses, "0 2", ""},
+	})
+}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,9 +58,9 @@ func (s *Session) sourceQuery(ctx context.Context, p *parser, m *deltalake.Merge
 	return s.prepare(ctx, p, from, to)
 }
 
-// mergeSource runs the source's query. A hash join needs keys of equal types. So where m.On equates two columns of
-// one name and different types, it is pointed at a converted copy of the source's, unless that changes a value: 1.4
-// is not the row 1.
+// mergeSource runs the source's query. Where m.On equates columns of different types, it is pointed at a copy of the
+// source's in the type of the target's, unless that changes a value: 1.4 is not the row 1. The join then finds the
+// rows that a query would, and can use a hash table.
 func (s *Session) mergeSource(ctx context.Context, q query, m *deltalake.Merge, target *deltalake.Schema) (*mergeSource, error) {
 	r := &shape{}
 	if err := s.answer(ctx, query{"SELECT * FROM (" + q.text + "\n) LIMIT 0", q.args}, r); err != nil {
@@ -69,25 +70,25 @@ func (s *Session) mergeSource(ctx context.Context, q query, m *deltalake.Merge, 
 	var converted, copies []string
 	for _, c := range r.cols {
 		src.names = append(src.names, c.Name)
-		i := target.Index(c.Name)
-		if i < 0 || !target.Fields[i].Type.Primitive() {
-			continue
+		as, err := primitiveType(target, c.Name)
+		switch {
+		case err != nil:
+			return nil, err
+		case as == "" || c.Type == spelled(as):
+		case convertsUnseen(c.Type, as):
+			converted = append(converted, fmt.Sprintf("CAST(%[1]s AS %[2]s) AS %[1]s", ident(c.Name), as))
+		default:
+			src.alike = false
 		}
-		as, err := duckType(target.Fields[i].Type)
+	}
+	for _, k := range joinKeys(m.On, cmp.Or(m.SourceAlias, "source"), src.names) {
+		c, other := r.cols[k.column], k.target.Name[len(k.target.Name)-1]
+		as, err := primitiveType(target, other)
 		if err != nil {
 			return nil, err
 		}
-		cast := fmt.Sprintf("CAST(%s AS %s) AS ", ident(c.Name), as)
-		if c.Type == spelled(as) {
-			continue
-		}
-		if convertsUnseen(c.Type, as) {
-			converted = append(converted, cast+ident(c.Name))
-			continue
-		}
-		src.alike = false
-		keys := joinKeys(m.On, m.SourceAlias, c.Name)
-		if len(keys) == 0 {
+		namesake := strings.EqualFold(c.Name, other)
+		if as == "" || c.Type == spelled(as) || namesake && convertsUnseen(c.Type, as) || !namesake && !(isNumber(c.Type) && isNumber(as)) {
 			continue
 		}
 		if lost, err := s.changesValues(ctx, q, c, as); err != nil {
@@ -95,10 +96,9 @@ func (s *Session) mergeSource(ctx context.Context, q query, m *deltalake.Merge, 
 		} else if lost {
 			continue
 		}
-		copies = append(copies, ", "+cast+ident(keyCopy+c.Name))
-		for _, k := range keys {
-			k.Name = []string{k.Name[0], keyCopy + c.Name}
-		}
+		name := fmt.Sprint(keyCopy, len(copies))
+		copies = append(copies, fmt.Sprintf(", CAST(%s AS %s) AS %s", ident(c.Name), as, ident(name)))
+		k.source.Name, src.alike = []string{cmp.Or(m.SourceAlias, "source"), name}, false
 	}
 	all := "*"
 	if len(converted) > 0 {
@@ -110,21 +110,40 @@ func (s *Session) mergeSource(ctx context.Context, q query, m *deltalake.Merge, 
 	return src, err
 }
 
-// joinKeys returns the references to a source column that a condition equates with the target's column of that name.
-func joinKeys(on *deltalake.Expr, source, name string) []*deltalake.Expr {
+// primitiveType returns DuckDB's type of a table's column, or "" if there is no such column or it is nested.
+func primitiveType(table *deltalake.Schema, name string) (string, error) {
+	i := table.Index(name)
+	if i < 0 || !table.Fields[i].Type.Primitive() {
+		return "", nil
+	}
+	return duckType(table.Fields[i].Type)
+}
+
+// A joinKey is an equality between a column of a MERGE's source and one of its target.
+type joinKey struct {
+	source, target *deltalake.Expr
+	column         int // of the source
+}
+
+// joinKeys returns the equalities of that kind that a condition requires. The source has an alias and columns.
+func joinKeys(on *deltalake.Expr, alias string, columns []string) []joinKey {
 	if on.Op == "and" {
-		return append(joinKeys(on.Args[0], source, name), joinKeys(on.Args[1], source, name)...)
+		return append(joinKeys(on.Args[0], alias, columns), joinKeys(on.Args[1], alias, columns)...)
 	}
-	other := func(e *deltalake.Expr) bool {
-		return e.Op != "col" || len(e.Name) != 2 || !strings.EqualFold(e.Name[1], name)
-	}
-	if on.Op != "=" || slices.ContainsFunc(on.Args, other) {
+	if on.Op != "=" || slices.ContainsFunc(on.Args, func(e *deltalake.Expr) bool { return e.Op != "col" || len(e.Name) != 2 }) {
 		return nil
 	}
-	if source == "" {
-		source = "source"
+	for i, e := range on.Args {
+		column := slices.IndexFunc(columns, func(name string) bool { return strings.EqualFold(name, e.Name[1]) })
+		if other := on.Args[1-i]; column >= 0 && strings.EqualFold(e.Name[0], alias) && !strings.EqualFold(other.Name[0], alias) {
+			return []joinKey{{e, other, column}}
+		}
 	}
-	return slices.DeleteFunc(slices.Clone(on.Args), func(e *deltalake.Expr) bool { return !strings.EqualFold(e.Name[0], source) })
+	return nil
+}
+
+func isNumber(of string) bool {
+	return slices.Contains(wholeTypes, of) || of == "FLOAT" || of == "DOUBLE" || of == "HUGEINT" || strings.HasPrefix(of, "DECIMAL") && strings.HasSuffix(of, ")")
 }
 
 var wholeTypes = []string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT"}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,12 +71,22 @@ func (s *Session) enter(ctx context.Context, path []string, e catalog.Entry) err
 // drop is DROP TABLE.
 func (s *Session) drop(ctx context.Context, p *parser, out Output) error {
 	lenient := p.is("if exists")
+	temporary, err := s.temporaryName(ctx, p)
+	if err != nil {
+		return err
+	}
 	path, err := p.table()
 	if err == nil {
 		err = p.end()
 	}
 	if err != nil {
 		return err
+	}
+	if temporary != "" {
+		if err := s.exec(ctx, query{text: "DROP TABLE temp.main." + ident(temporary)}); err != nil {
+			return err
+		}
+		return out.Done("the temporary table "+temporary+" is dropped", 0)
 	}
 	c, err := s.lake.naming(ctx, path)
 	if err != nil {
@@ -121,7 +132,7 @@ func (s *Session) forget(ctx context.Context, path []string) error {
 	}
 	view := t.view()
 	maps.DeleteFunc(s.views, func(name string, _ shownAt) bool { return strings.EqualFold(name, view) })
-	return s.exec(ctx, query{text: "DROP VIEW IF EXISTS " + view})
+	return s.exec(ctx, query{text: "DROP VIEW IF EXISTS memory." + view})
 }
 
 // apart tells a table from those of the session whose names differ in the case of letters alone: DuckDB does not.
@@ -144,4 +155,26 @@ func (s *Session) apart(ctx context.Context, t ref) (ref, error) {
 		s.places[key][t.twin] = at
 	}
 	return t, nil
+}
+
+// temporaryName returns the name that the statement has next, if a temporary table or view of the session has it. In a
+// query, that hides the lake's table of the same name.
+func (s *Session) temporaryName(ctx context.Context, p *parser) (string, error) {
+	if !p.peek().named() || p.toks[p.i+1].is(".") {
+		return "", nil
+	}
+	if hidden, err := s.hides(ctx, p.peek().text); !hidden || err != nil {
+		return "", err
+	}
+	return p.peek().text, nil
+}
+
+// notTemporary refuses to change the lake's table under a name that means a temporary one.
+func (s *Session) notTemporary(ctx context.Context, p *parser) error {
+	name, err := s.temporaryName(ctx, p)
+	if name == "" {
+		return err
+	}
+	return fmt.Errorf("%[1]s is a temporary table or view of this session, and %[2]s changes only tables of the lake: use CREATE OR REPLACE TEMP TABLE, or write %[3]s.%[1]s for the lake's table",
+		name, strings.ToUpper(p.toks[0].text), cmp.Or(p.within, catalog.Default))
 }

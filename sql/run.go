@@ -267,6 +267,11 @@ func (s *Session) history(ctx context.Context, p *parser, out Output) error {
 
 // target opens the table that a statement names next, for what needs some rights.
 func (s *Session) target(ctx context.Context, p *parser, need ...catalog.Right) (name string, t *deltalake.Table, err error) {
+	if slices.Contains(need, catalog.Modify) {
+		if err := s.notTemporary(ctx, p); err != nil {
+			return "", nil, err
+		}
+	}
 	path, err := p.table()
 	if err != nil {
 		return "", nil, err

@@ -18,6 +18,7 @@ var aside = []struct{ words, cure string }{
 	{"msck repair table", "a Delta table knows its partitions: leave the statement out"},
 	{"cache table", "nothing is kept in memory between statements: CREATE TEMP TABLE … AS SELECT keeps rows for those of one call"},
 	{"uncache table", "nothing is kept in memory between statements: leave it out"},
+	{"comment on", "COMMENT ON is not supported: write COMMENT 'text' in CREATE TABLE, or ALTER TABLE t ALTER COLUMN c COMMENT 'text'"},
 	{"show functions", "queries have DuckDB's functions: SELECT * FROM duckdb_functions() lists them"},
 	{"set temp_directory", "--temp says where queries put what does not fit into memory"},
 	{"set allowed_directories", "--allow opens a folder to the statements, beside what they name"},

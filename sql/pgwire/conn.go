@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -50,7 +51,25 @@ type conn struct {
 type statement struct {
 	text   string
 	params []uint32
-	cols   []sql.Column
+	cols   []sql.Column // as they were described
+	ran    []sql.Column // of its first result
+}
+
+// plainName matches the name of a table's column, as opposed to the text of an expression.
+var plainName = regexp.MustCompile(`^[\pL_][\pL\pN_ ]*$`)
+
+// stillGives tells whether a result has the columns that the client expects of the statement. A table may have got
+// others since it was prepared.
+func (st *statement) stillGives(cols []sql.Column) bool {
+	if st.ran == nil {
+		st.ran = cols
+	}
+	described := func(told, now sql.Column) bool { // a repeated name is described with a number behind it
+		number, ok := strings.CutPrefix(told.Name, now.Name)
+		return ok && strings.Trim(number, "_:0123456789") == "" || !plainName.MatchString(now.Name)
+	}
+	typed := func(first, now sql.Column) bool { return first.Type == now.Type || len(st.params) > 0 }
+	return len(st.cols) == 0 || slices.EqualFunc(st.cols, cols, described) && slices.EqualFunc(st.ran, cols, typed)
 }
 
 // A portal is a statement with its parameters.
@@ -457,12 +476,13 @@ func (c *conn) execute(ctx context.Context, m *pgproto3.Execute) error {
 		c.Send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	}
-	return c.run(ctx, all[0], p.args, &answer{c: c, formats: p.formats})
+	return c.run(ctx, all[0], p.args, &answer{c: c, of: p.of, formats: p.formats})
 }
 
 // An answer sends what a statement answers.
 type answer struct {
 	c       *conn
+	of      *statement // nil: it was not prepared
 	verb    string
 	head    bool // the columns are told with the rows
 	formats []int16
@@ -473,6 +493,9 @@ type answer struct {
 
 // Columns implements sql.Output, as do the others.
 func (a *answer) Columns(cols []sql.Column) error {
+	if a.of != nil && slices.Contains([]string{"SELECT", "WITH", "FROM", "TABLE"}, a.verb) && !a.of.stillGives(cols) {
+		return fault("0A000", errors.New("cached plan must not change result type")) // drivers know this text, and prepare again
+	}
 	if a.cols = cols; a.copy != nil {
 		a.formats = nil
 		a.copy.begin(a.c, cols)

@@ -85,3 +85,27 @@ func TestStartupSettings(t *testing.T) {
 		t.Errorf("a connection with a role: %v", err)
 	}
 }
+
+// A prepared statement does not return other columns under the names that it was described with.
+func TestPreparedStatementOfReplacedTable(t *testing.T) {
+	c := connect(t, serve(t, 1))
+	for _, columns := range []string{"2 as paid, 1 as owed", "1 as owed, 'x' as paid", "1 as owed"} {
+		sqlState(t, c, "create or replace table t as select 1 as owed, 2 as paid")
+		text := "select *, owed from t -- " + strings.ReplaceAll(columns, "'", "")
+		run := func() error {
+			rows, _ := c.Query(t.Context(), text)
+			rows.Close()
+			return rows.Err()
+		}
+		if err := run(); err != nil {
+			t.Fatal(err)
+		}
+		sqlState(t, c, "create or replace table t as select "+columns)
+		if err := run(); err == nil || !strings.Contains(err.Error(), "cached plan") {
+			t.Errorf("%s: %v", columns, err)
+		}
+		if err := run(); err != nil {
+			t.Errorf("%s, prepared again: %v", columns, err)
+		}
+	}
+}
