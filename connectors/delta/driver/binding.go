@@ -21,8 +21,13 @@ import (
 // identityTimeout bounds how long a checkpoint waits to learn which table is at the sink's path.
 const identityTimeout = 10 * time.Second
 
-// replacedCure tells how a job whose table was replaced can run again.
-const replacedCure = "put the table back (a dropped one is in the lake's folder _trash), write to another table, or start the job from scratch with --fresh"
+// How a job whose table was replaced can run again. A mirror needs all rows of its table, so another one does not help.
+const (
+	putBack    = "put the table back (a dropped one is in the lake's folder _trash)"
+	sinkCure   = putBack + ", write to another table, or start the job from scratch with weir run --fresh"
+	mirrorCure = putBack + ", or take a new snapshot with weir run --fresh"
+	sourceCure = putBack + ", or cancel the job and start it from scratch with weir run --fresh"
+)
 
 // A binding is the table that a sink has written, as the sink's checkpoint has it. Checkpoints of older versions
 // have none, and adopt the table that is there.
@@ -39,9 +44,9 @@ func (b *binding) holdsFor(env spi.Env, path tablePath) bool {
 }
 
 // stopIfReplaced turns a *ReplacedError into an error that stops the job.
-func stopIfReplaced(path tablePath, err error) error {
+func stopIfReplaced(path tablePath, cure string, err error) error {
 	if errors.As(err, new(*deltalake.ReplacedError)) {
-		return fmt.Errorf("%q is not the table that the job has written: %w: %s: %w", path, err, replacedCure, spi.ErrStop)
+		return fmt.Errorf("%q is not the table that the job has written: %w: %s: %w", path, err, cure, spi.ErrStop)
 	}
 	return nil
 }
@@ -225,7 +230,7 @@ func (m *mirror) checkBound(ctx context.Context, name string, portions []portion
 	if after := portions[len(portions)-1].After; err == nil && after != nil {
 		err = after.Check(ctx, k.store)
 	}
-	return cmp.Or(stopIfReplaced(tablePath(k.path), err), err)
+	return cmp.Or(stopIfReplaced(tablePath(k.path), mirrorCure, err), err)
 }
 
 // firstMissing returns the path of the first of some files that is not in the store, or "".

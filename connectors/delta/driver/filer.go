@@ -398,7 +398,7 @@ func (f *filer) takes(spec *deltalake.FileSpec) bool {
 
 // explain names the table and the cure of what a store may answer.
 func explain(cfg *config, err error) error {
-	if stop := stopIfReplaced(cfg.path, err); stop != nil {
+	if stop := stopIfReplaced(cfg.path, sinkCure, err); stop != nil {
 		return fmt.Errorf("%s: %w", who, stop)
 	}
 	cure := ""

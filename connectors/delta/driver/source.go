@@ -121,6 +121,9 @@ func (s Source) Check(c dataflow.Connector, settings map[string]string) error {
 // Open opens the table, refuses rows that do not fit it, and starts to read.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
 	r, err := s.reader(ctx, env)
+	if errors.Is(err, deltalake.ErrNotFound) && len(restored) > 0 {
+		return nil, fmt.Errorf("%s: table %q, which the job was reading, was dropped, renamed or deleted: %s", readWho, tablePath(env.Connector.Options["path"]), sourceCure)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +268,7 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 			return fmt.Errorf("restored state of split %q is damaged: %q", st.Split, st.Position)
 		}
 		if id := r.table.Latest().Metadata().ID; p.Table != id {
-			return fmt.Errorf("the checkpoint was reading table %s, and this is another one, %s, made anew in its place: start the job without its state", p.Table, id)
+			return fmt.Errorf("the checkpoint was reading table %s, and this is another one, %s, made anew in its place: %s", p.Table, id, sourceCure)
 		}
 		if p.Seen != nil && !checked[*p.Seen] {
 			if err := p.Seen.Check(ctx, r.table.Store()); err != nil {
@@ -316,7 +319,7 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 // withReadCure adds to a *ReplacedError how the job can run again.
 func withReadCure(err error) error {
 	if errors.As(err, new(*deltalake.ReplacedError)) {
-		return fmt.Errorf("%w: put the table back, or start the job from scratch with --fresh", err)
+		return fmt.Errorf("%w: %s", err, sourceCure)
 	}
 	return err
 }

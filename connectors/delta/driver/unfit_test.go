@@ -37,7 +37,7 @@ func TestCellsThatAreNotUTF8(t *testing.T) {
 			t.Errorf("the table has the rows %v", got)
 		}
 		if len(letters) != 2 || !strings.Contains(string(letters[0].Value), `"m\xfcnchen-01"`) || !strings.Contains(letters[1].Error, "words.element") {
-			t.Errorf("the dead letters are %q", letters)
+			t.Errorf("the dead letters are %+v", letters)
 		}
 	}
 }
