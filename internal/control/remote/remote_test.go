@@ -297,8 +297,8 @@ func TestRefusals(t *testing.T) {
 		_ = remote.Refer(c, o.address())
 	})
 	newer, none := named("b"), named("c")
-	newer.Speaks, none.Slots = control.Versions{Least: 8, Most: 9}, 0
-	upgrade := fmt.Sprintf(`task manager "b" speaks versions 8 to 9 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
+	newer.Speaks, none.Slots = control.Versions{Least: 98, Most: 99}, 0
+	upgrade := fmt.Sprintf(`task manager "b" speaks versions 98 to 99 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
 	for want, m := range map[string]remote.Member{"already: give this one another name": named("a"), upgrade: newer, "at least one slot": none} {
 		var refused *remote.RefusedError
 		if err := take(t, join(t, m, follower.Addr().String()).ended); !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
