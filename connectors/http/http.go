@@ -125,7 +125,8 @@ func Parameter(name, value string) SourceOption {
 }
 
 // OnlyChanged asks for an answer only if it is another than the last one, where the server
-// tells (ETag, Last-Modified). Option only_changed.
+// tells (ETag, Last-Modified). With pagination, every page is requested, and those with the same
+// items as in the previous poll are skipped. Option only_changed.
 func OnlyChanged() SourceOption { return func(d *declaration) { d.options["only_changed"] = "true" } }
 
 // Bearer sends a token as Authorization: Bearer. It should name a secret, as in

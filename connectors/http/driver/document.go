@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -58,9 +60,16 @@ func (f *config) checkDocument(got *page) error {
 	case f.items == nil || len(got.items) > 0:
 		return nil
 	}
+	if hasErrorCode(got.doc) {
+		return &errorPage{"the response reports an error", got.body}
+	}
 	switch container.(type) {
-	case nil, []any, map[string]any:
+	case []any, map[string]any:
 		return nil
+	case nil:
+		if f.Switch("items_optional", false) || !hasComplaint(got.doc) {
+			return nil
+		}
 	case missing:
 		if f.Switch("items_optional", false) || isBlank(got.doc) {
 			return nil
@@ -111,6 +120,44 @@ func reportsError(doc any) bool {
 		}
 	}
 	return false
+}
+
+// bodyCode returns the status that many APIs repeat in the body, as a number or as a string of digits.
+func bodyCode(doc any) (code int, ok bool) {
+	object, _ := doc.(map[string]any)
+	for _, name := range []string{"code", "status", "status_code", "statusCode"} {
+		if code, err := strconv.Atoi(fmt.Sprint(object[name])); err == nil {
+			return code, true
+		}
+	}
+	return 0, false
+}
+
+// hasErrorCode reports whether the body has an HTTP error status other than those that can mean "no such page".
+func hasErrorCode(doc any) bool {
+	code, _ := bodyCode(doc)
+	return code >= 400 && code < 600 && code != http.StatusNotFound && code != http.StatusRequestedRangeNotSatisfiable
+}
+
+// hasComplaint reports whether a document has a message and nothing that says that the request succeeded.
+func hasComplaint(doc any) (found bool) {
+	if code, ok := bodyCode(doc); ok && (code == 0 || code == http.StatusOK) {
+		return false
+	}
+	object, _ := doc.(map[string]any)
+	for name, value := range object {
+		text, _ := value.(string)
+		fine := strings.EqualFold(text, "ok") || strings.EqualFold(text, "success")
+		switch strings.ToLower(name) {
+		case "ok", "success", "status":
+			if fine || value == true {
+				return false
+			}
+		case "message", "msg", "detail", "error_message", "errormessage":
+			found = found || text != "" && !fine
+		}
+	}
+	return found
 }
 
 // hasMore returns the flag by which many APIs say whether another page follows.

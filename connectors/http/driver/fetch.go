@@ -134,9 +134,15 @@ func (p *poller) accept(at position, got *page) (wait time.Duration, err error) 
 	}
 	wait, err = refusal(got, p.clock.Now())
 	if err != nil {
+		if at.More {
+			err = fmt.Errorf("the previous page announced more, but %w", err)
+		}
 		return wait, err
 	}
-	return retryAfter(got, p.clock.Now()), p.parse(got)
+	if err = p.parse(got); err == nil {
+		err = p.checkComplete(at, got)
+	}
+	return retryAfter(got, p.clock.Now()), err
 }
 
 // gaveUp is the fault of a reading that is not made any more.
@@ -255,7 +261,7 @@ func (p *poller) request(at position) (*http.Request, error) {
 	if user := p.Text("user", ""); user != "" {
 		req.SetBasicAuth(user, p.Text("password", ""))
 	}
-	if !at.Later && p.Switch("only_changed", false) {
+	if !p.paged() && p.Switch("only_changed", false) {
 		if at.Tag != "" {
 			req.Header.Set("If-None-Match", at.Tag)
 		}

@@ -23,14 +23,14 @@ func (f *config) paged() bool { return f.numbered() || f.next != nil || f.Switch
 
 // pastLastPage reports whether a status says that the counted pages have ended.
 func (f *config) pastLastPage(at position, status int) bool {
-	return f.numbered() && at.Later && (status == http.StatusNotFound || status == http.StatusRequestedRangeNotSatisfiable)
+	return f.numbered() && at.Later && !at.More && (status == http.StatusNotFound || status == http.StatusRequestedRangeNotSatisfiable)
 }
 
 // nextNumber returns the position of the counted page after at.
 func (f *config) nextNumber(at position) position {
 	at.Number++
 	at.Page = webclient.WithParameter(at.Page, f.Text("page_parameter", ""), strconv.FormatInt(at.Number, 10))
-	at.Later = true
+	at.Later, at.More = true, false
 	return at
 }
 
@@ -42,6 +42,45 @@ func digest(items [][]byte) string {
 		h.Write([]byte{'\n'})
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// skipUnchanged empties a page that has the same items as in the previous poll. It takes the place of conditional
+// requests, because a 304 says nothing about the following pages and does not link to them.
+func (a *answer) skipUnchanged(at position) {
+	sum := digest(a.items)
+	switch {
+	case at.Index >= len(at.Digests):
+		a.after.Digests = append(slices.Clip(at.Digests), sum)
+	case at.Digests[at.Index] == sum:
+		a.items = nil
+	default:
+		a.after.Digests = slices.Clone(at.Digests)
+		a.after.Digests[at.Index] = sum
+	}
+	if a.after.Later {
+		a.after.Index = at.Index + 1
+	} else {
+		a.after.forgetPagesFrom(at.Index + 1)
+	}
+}
+
+// forgetPagesFrom drops the digests of pages that the server no longer has.
+func (p *position) forgetPagesFrom(index int) { p.Digests = p.Digests[:min(index, len(p.Digests))] }
+
+// checkComplete returns an errorPage if a successful response stands in for a page that has yet to come.
+func (f *config) checkComplete(at position, got *page) error {
+	empty := f.items != nil && len(got.items) == 0
+	if got.status == http.StatusAccepted && (empty || f.items == nil && at.Later) {
+		return &errorPage{"it answers 202 Accepted, so the page is not ready: poll an address that returns the finished result", got.body}
+	}
+	if _, known := hasMore(got.doc); !empty || !at.More || known || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional", false) {
+		return nil
+	}
+	switch container, _ := containerOf(f.items, got.doc); container.(type) {
+	case nil, missing:
+		return &errorPage{"the previous page announced more, but the response has no list of items: set items_optional if the server omits an empty list", got.body}
+	}
+	return nil
 }
 
 // repeatsLastPage reports whether the server answers every higher page number with its last page. Two pages can be

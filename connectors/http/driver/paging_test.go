@@ -27,6 +27,16 @@ func TestEndOfPages(t *testing.T) {
 		{"404 after the last number", number, []string{page(1, ""), page(2, ""), "404 gone"}, "A1 A2", ""},
 		{"404 on the first page", number, []string{"404 gone"}, "", "404 Not Found"},
 		{"404 for a cursor", cursor, []string{page(1, `,"next":"x"`), "404 expired"}, "A1", "404 Not Found"},
+		{"404 for an announced page", number, []string{page(1, `,"has_more":true`), "404 gone"}, "A1", "announced more, but it answers 404"},
+		{"404 after no more", number, []string{page(1, `,"has_more":true`), page(2, `,"has_more":false`), "404 gone"}, "A1 A2", ""},
+		{"blank announced page", number, []string{page(1, `,"has_more":true`), `{}`}, "A1", "announced more"},
+		{"empty announced page", number, []string{page(1, `,"has_more":true`), `{"data":[]}`}, "A1", ""},
+		{"error code", number, []string{page(1, ""), `{"data":[],"code":503}`}, "A1", "reports an error"},
+		{"null list with a complaint", number, []string{page(1, ""), `{"data":null,"message":"too fast"}`}, "A1", "too fast"},
+		{"passing null list", number, []string{page(1, ""), `{"data":null,"code":429}`, page(2, ""), `{"data":null,"code":0,"msg":"done"}`}, "A1 A2", ""},
+		{"null list with success", number, []string{page(1, ""), `{"data":null,"message":"OK"}`}, "A1", ""},
+		{"passing 202", number, []string{page(1, ""), "202 {}", "202 " + page(2, ""), "204 "}, "A1 A2", ""},
+		{"lasting 202", cursor, []string{page(1, `,"next":"x"`), "202 "}, "A1", "202 Accepted"},
 		{"no content", number, []string{page(1, ""), "204 "}, "A1", ""},
 		{"null list", number, []string{page(1, ""), `{"data":null,"page":2}`}, "A1", ""},
 		{"blank object", number, []string{page(1, ""), `{"ok":true,"total":0}`}, "A1", ""},
@@ -66,6 +76,36 @@ func TestEndOfPages(t *testing.T) {
 				t.Errorf("got %q and %v, want %q and %q", skus(rows), err, tt.rows, tt.err)
 			}
 		})
+	}
+}
+
+// With only_changed, a change on a later page arrives although the first page is the same. The source starts from a
+// position with the validator of the first page, as older versions wrote it, and is restarted after each poll.
+func TestOnlyChangedPages(t *testing.T) {
+	var last atomic.Int64
+	s := newStage(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Header.Get("If-None-Match") != "":
+			w.WriteHeader(http.StatusNotModified)
+		case r.FormValue("after") == "":
+			w.Header().Set("ETag", `"first"`)
+			fmt.Fprintf(w, `{"data":[%s],"next":"x"}`, items(1, 1))
+		default:
+			fmt.Fprintf(w, `{"data":[%s]}`, items(int(last.Load()), 1))
+		}
+	})
+	state := []dataflow.SplitState{{Split: family, Position: []byte(`{"tick":1772366760000000,"etag":"\"first\""}`)}}
+	for i, want := range []string{"A1 A2", "A3", "A4"} {
+		last.Store(int64(i + 2))
+		r, err := open[price](s, state, httpdecl.Items("$.data[*]"), httpdecl.Cursor("$.next", "after"), httpdecl.OnlyChanged(), httpdecl.Every(time.Minute))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rows, err := take[price](s, r, len(strings.Fields(want))); err != nil || skus(rows) != want {
+			t.Fatalf("got %s and %v, want %s", skus(rows), err, want)
+		}
+		state = r.Snapshot()
+		r.Close()
 	}
 }
 

@@ -83,7 +83,7 @@ func (p *poller) page(at position) (*answer, error) {
 	if err == nil && got.fault == nil {
 		repeated, err = p.repeatsLastPage(at, got)
 	}
-	a := &answer{tick: at.Tick, url: at.Page, after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified}}
+	a := &answer{tick: at.Tick, url: at.Page, after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests}}
 	if err == nil && got.fault != nil && p.paged() {
 		err = &gaveUp{fmt.Errorf("%s: %w (%.200q); the pages after it are not read", at.Page, got.fault, got.body)}
 	}
@@ -94,13 +94,14 @@ func (p *poller) page(at position) (*answer, error) {
 	case err != nil:
 		return nil, err
 	case repeated || got.status >= http.StatusMultipleChoices: // not modified, or past the last page
+		a.after.forgetPagesFrom(at.Index)
 		return a, nil
 	case got.fault != nil:
 		a.items, a.fault = [][]byte{got.body}, got.fault
 		return a, nil
 	}
 	a.items = got.items
-	if !at.Later {
+	if !p.paged() {
 		a.after.Tag, a.after.Modified = got.header.Get("ETag"), got.header.Get("Last-Modified")
 	}
 	if !p.numbered() {
@@ -108,8 +109,12 @@ func (p *poller) page(at position) (*answer, error) {
 	} else if more, _ := hasMore(got.doc); more || len(got.items) > 0 {
 		next := p.nextNumber(at)
 		a.after.Page, a.after.Number, a.after.Previous = next.Page, next.Number, digest(got.items)
+		a.after.More = more
 	}
 	a.after.Later = a.after.Page != ""
+	if p.paged() && p.Switch("only_changed", false) {
+		a.skipUnchanged(at)
+	}
 	return a, err
 }
 

@@ -184,7 +184,12 @@ type position struct {
 	Tag      string `json:"etag,omitempty"`     // of the first page when it was read last
 	Modified string `json:"modified,omitempty"` // the same
 	Previous string `json:"previous,omitempty"` // digest of the items of the page before, where pages are counted
+	More     bool   `json:"more,omitempty"`     // the page before announced Page, where pages are counted
 	Rest     *rest  `json:"rest,omitempty"`
+
+	// With only_changed and several pages:
+	Digests []string `json:"digests,omitempty"` // of the items of each page when it was last read; never changed in place
+	Index   int      `json:"index,omitempty"`   // of Page in Digests
 }
 
 type rest struct {
