@@ -66,21 +66,14 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 	if err != nil {
 		return nil, nil, err
 	}
-	known, lines := map[string]int{}, map[string]string{} // how many steps are before it; what it reads
+	known, lines := p.entries(), map[string]string{} // lines: what a source reads
 	for _, r := range p.sources {
-		known[r.name] = 0
 		if r.source.Asks {
 			known[r.name+unread] = 0
 		}
 		if r.set.csv() {
 			lines[r.name+" lines"] = map[string]string{"csv": "lines of CSV files", "excel": "rows of workbooks"}[r.set.Text("format")]
 		}
-	}
-	for i, s := range p.steps {
-		known[s.name] = i
-	}
-	for _, s := range p.sinks {
-		known[s.name] = len(p.steps)
 	}
 	by := map[string][]Refusal{}
 	for _, r := range all {
@@ -97,6 +90,10 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the flow no longer has that step: choose another with --at", step, n))
 			continue
 		}
+		if i, sink := slices.IndexFunc(p.steps[at:], func(s passage) bool { return s.sums }), p.upsertSink(); i >= 0 && sink != "" {
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the window %q would aggregate only them, and the sink %q keeps one row per key, so it would discard that partial result or overwrite the full one: correct the stored results yourself or recompute them from the source, then use weir errors done", step, n, p.steps[at+i].name, sink))
+			continue
+		}
 		if i := slices.IndexFunc(p.steps[at:], func(s passage) bool { return s.counts }); i >= 0 && !apart {
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because they would pass the stateful step %q without the state of the running flow: --apart allows that", step, n, p.steps[at+i].name))
 			continue
@@ -104,6 +101,33 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 		can = append(can, by[step]...)
 	}
 	return can, stay, nil
+}
+
+// entries returns the number of steps before each source, step and sink.
+func (p *plan) entries() map[string]int {
+	before := map[string]int{}
+	for _, r := range p.sources {
+		before[r.name] = 0
+	}
+	for i, s := range p.steps {
+		before[s.name] = i
+	}
+	for _, s := range p.sinks {
+		before[s.name] = len(p.steps)
+	}
+	return before
+}
+
+// upsertSink returns the name of a sink that keeps one row per key, itself or in its failover, or "".
+func (p *plan) upsertSink() string {
+	for _, first := range p.sinks {
+		for w := &first; w != nil; w = w.standby {
+			if w.sink.upsertBy != "" && w.set.Has(w.sink.upsertBy) {
+				return first.name
+			}
+		}
+	}
+	return ""
 }
 
 // Again returns the text of a flow that reads nothing but refused records, and puts each back at

@@ -51,7 +51,7 @@ var redisSource = Source{
 
 // redisSink writes to a stream, or to keys.
 var redisSink = Sink{
-	Name: "redis", Doc: "a stream of Redis or Valkey, or a key for each row", Refuses: true, Sends: true,
+	Name: "redis", Doc: "a stream of Redis or Valkey, or a key for each row", upsertBy: "key", Refuses: true, Sends: true,
 	Once: true, Why: "a batch of a stream is known by a mark beside it, and the row of a key is the same however often it is written",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the server, such as redis://127.0.0.1:6379/0; rediss:// for TLS"},
@@ -156,7 +156,7 @@ var mqttSink = Sink{
 
 // searchSink puts rows into an index.
 var searchSink = Sink{
-	Name: "opensearch", Doc: "an index of OpenSearch or Elasticsearch", Refuses: true, Sends: true,
+	Name: "opensearch", Doc: "an index of OpenSearch or Elasticsearch", upsertBy: "id", Refuses: true, Sends: true,
 	Once: true, Why: "a document has the same id however often it is sent",
 	Settings: []Setting{
 		{Name: "url", Type: Text, Required: true, Doc: "the server, such as https://search.example.com:9200"},

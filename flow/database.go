@@ -66,7 +66,7 @@ func (s *Settings) rowsOf(kind string) stream.Source[[]byte] {
 // databaseSink writes to tables of a kind of database.
 func databaseSink(kind, name string) Sink {
 	return Sink{
-		Name: kind, Doc: "a table of " + name + ", exactly once", Typed: true, Refuses: true, Sends: true,
+		Name: kind, Doc: "a table of " + name + ", exactly once", upsertBy: "key", Typed: true, Refuses: true, Sends: true,
 		Once: true, Why: "the rows of a checkpoint come in one transaction, which notes the checkpoint in the table weir_epochs",
 		Settings: []Setting{
 			{Name: "table", Type: Text, Required: true, Doc: "a table that there is, with the columns of the rows"},

@@ -30,6 +30,8 @@ type passage struct {
 	name   string
 	in     *shape
 	counts bool // what it makes of a row depends on others
+	sums   bool // it emits aggregates of several rows
+	keeps  bool // the rows that it emits are unchanged
 	asks   bool // another system, which may not answer
 	calls  bool // a program or a lookup, which must see each row once
 	add    stage
@@ -433,7 +435,7 @@ func (c *compiler) steps(p *plan, list *yaml.Node, in *shape) *shape {
 		if c.again { // what follows would ask for the wrong things
 			return nil
 		}
-		p.steps = append(p.steps, passage{x.name, in, all[at].counts, all[at].asks, all[at].calls, stage})
+		p.steps = append(p.steps, passage{x.name, in, all[at].counts, all[at].sums, all[at].keeps, all[at].asks, all[at].calls, stage})
 		if in = out; in == nil {
 			in = lost
 		}

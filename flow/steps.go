@@ -21,6 +21,8 @@ type Step struct {
 	Settings  []Setting // of a Block
 	State     bool      // it needs a name
 	counts    bool      // what it makes of a row depends on others
+	sums      bool      // it emits aggregates of several rows
+	keeps     bool      // the rows that it emits are unchanged
 	asks      bool      // another system, which may not answer
 	calls     bool      // a program or a lookup, which must see each row once
 	Why       string    // what of it may not be as one thinks after a failure or a delay; "": nothing
@@ -31,17 +33,17 @@ type Step struct {
 // Steps returns what flows do with rows.
 func Steps() []Step {
 	return []Step{
-		{Name: "where", Type: Expression, Doc: "keeps the rows for which the condition is true", compile: (*step).where},
+		{Name: "where", Type: Expression, keeps: true, Doc: "keeps the rows for which the condition is true", compile: (*step).where},
 		{Name: "select", Type: Fields, Doc: "makes rows of these columns: {name: expression}, or a list of those that stay", compile: (*step).selection},
 		{Name: "each", Type: Text, Doc: "makes a row of each element of an array: \"$.items[*]\"; {item: \"$.items[*]\"} keeps the other fields beside it", compile: (*step).each},
 		{Name: "enrich", Type: Block, Settings: enrichSettings, State: true, asks: true, calls: true, Doc: "adds columns from a table, a file or a server, by the value of a column", Why: "the server or file may be asked again after a failure, and answer otherwise", compile: (*step).enrich},
 		{Name: "script", Type: Block, Settings: scriptSettings, State: true, calls: true, Doc: "sends each row to a program and emits the rows that it returns", Why: "the program may be asked again after a failure: it should answer the same then", compile: (*step).script},
-		{Name: "limit", Type: Block, Settings: limitSettings, State: true, Doc: "lets rows go on at a rate", compile: (*step).limit},
-		{Name: "sample", Type: Text, Doc: "keeps a share of the rows, such as 10%", compile: (*step).sample},
-		{Name: "dedupe", Type: Block, Settings: dedupeSettings, State: true, counts: true, Doc: "keeps the first row for each value of the key columns", Why: "a duplicate that arrives after the period set by within counts as new", compile: (*step).dedupe},
-		{Name: "window", Type: Block, Settings: windowSettings, State: true, counts: true, Doc: "counts and sums rows by time and by the values of columns", Why: "rows that arrive later than out_of_order allows are late: they are in no result, and go to the dead-letter queue if there is one", compile: (*step).window},
-		{Name: "route", Type: Fields, Doc: "sends each row to the first sink whose condition is true: {cheap: price < 10, dear: otherwise}; or to each such sink: {all: {cheap: price < 10, small: weight < 1}}", compile: (*step).route},
-		{Name: "spread", Type: List, Doc: "sends each row to one of the sinks: evenly, or by the value of columns, so that rows that are alike there go to the same one", compile: (*step).spread},
+		{Name: "limit", Type: Block, Settings: limitSettings, State: true, keeps: true, Doc: "lets rows go on at a rate", compile: (*step).limit},
+		{Name: "sample", Type: Text, keeps: true, Doc: "keeps a share of the rows, such as 10%", compile: (*step).sample},
+		{Name: "dedupe", Type: Block, Settings: dedupeSettings, State: true, counts: true, keeps: true, Doc: "keeps the first row for each value of the key columns", Why: "a duplicate that arrives after the period set by within counts as new", compile: (*step).dedupe},
+		{Name: "window", Type: Block, Settings: windowSettings, State: true, counts: true, sums: true, Doc: "counts and sums rows by time and by the values of columns", Why: "rows that arrive later than out_of_order allows are late: they are in no result, and go to the dead-letter queue if there is one", compile: (*step).window},
+		{Name: "route", Type: Fields, keeps: true, Doc: "sends each row to the first sink whose condition is true: {cheap: price < 10, dear: otherwise}; or to each such sink: {all: {cheap: price < 10, small: weight < 1}}", compile: (*step).route},
+		{Name: "spread", Type: List, keeps: true, Doc: "sends each row to one of the sinks: evenly, or by the value of columns, so that rows that are alike there go to the same one", compile: (*step).spread},
 	}
 }
 

@@ -82,6 +82,8 @@ type Sink struct {
 	Once      bool // each row arrives exactly once
 	Why       string
 	Open      func(s *Settings) stream.Sink // Settings.Rows are its columns
+
+	upsertBy string // the setting with which a row replaces an earlier one; "": there is none
 }
 
 // Sinks are what flows write to.
@@ -110,7 +112,7 @@ var Sinks = []Sink{
 		},
 	},
 	{
-		Name: "delta", Doc: "a Delta table, exactly once; it is created if it does not exist", Typed: true, Refuses: true,
+		Name: "delta", Doc: "a Delta table, exactly once; it is created if it does not exist", upsertBy: "key", Typed: true, Refuses: true,
 		Once: true, Why: "each checkpoint commits one table version, which records the checkpoint's number",
 		Settings: []Setting{
 			{Name: "table", Type: Text, Required: true, Doc: "its name as in SQL, such as bronze.orders, its path below the cluster's lake, or a URL. Rows that come from a database without a step between keep it as it is there; {table} is its name then"},

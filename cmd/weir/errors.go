@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -203,13 +202,17 @@ that cannot be replayed stays pending, and the command says why.`,
 				}
 			}
 			some = slices.DeleteFunc(slices.Clone(some), func(x flow.Refusal) bool { return step != "" && x.Step != step })
-			for i := range some {
-				some[i].Step = cmp.Or(at, some[i].Step)
+			var misplaced []string
+			if at != "" {
+				if some, misplaced, err = r.flow.Redirect(r.params, some, at); err != nil {
+					return err
+				}
 			}
 			some, stay, err := r.flow.Back(r.params, some, apart)
 			if err != nil {
 				return err
 			}
+			stay = append(misplaced, stay...)
 			if len(some) == 0 && len(stay) > 0 {
 				return errors.New(strings.Join(stay, "\n"))
 			}
@@ -230,7 +233,7 @@ that cannot be replayed stays pending, and the command says why.`,
 		},
 	}
 	cmd.Flags().StringVar(&step, "step", "", "replay only the records that this step rejected")
-	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead")
+	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead, such as one that was renamed; they must be input of that step")
 	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which start with empty state and see only the replayed records")
 	return cmd
 }

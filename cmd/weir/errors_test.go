@@ -78,6 +78,10 @@ func putBack(t *testing.T, output, brokers string) {
 		t.Error(said)
 	}
 
+	if _, _, err := weir(t, "errors", "replay", file, "--at", "sink", "--job-manager", c.api); err == nil || !strings.Contains(err.Error(), "without --at") {
+		t.Errorf("replayed past a step: %v", err)
+	}
+
 	write("prices.yaml", places.Replace(strings.Replace(mended, "PRICE", `replace(price, ',', '.')`, 1)))
 	if said := run("errors", "replay", file); said != "replayed: 3, pending: 2\n" {
 		t.Error(said)
