@@ -425,7 +425,7 @@ func (a dagAPI) clear(r *http.Request) (any, error) {
 	if err := decode(r, &q); err != nil {
 		return nil, err
 	}
-	c := &book.Clear{Tasks: q.Tasks}
+	c := book.Clear{Tasks: q.Tasks}
 	err := runHistory(a).find(r, func(_ *book.State, run *book.Run, restore *book.Restore) error {
 		c.Run, c.Restore = run.Key(), restore
 		if len(c.Tasks) == 0 { // those that went wrong
@@ -444,7 +444,7 @@ func (a dagAPI) clear(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.do(book.Command{Clear: c})
+	return struct{}{}, a.c.ClearRun(r.Context(), r.PathValue("dag"), c)
 }
 
 func (a dagAPI) cancel(r *http.Request) (any, error) {

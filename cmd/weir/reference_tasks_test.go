@@ -27,7 +27,7 @@ var taskEnvironment = []entry{
 	{"WEIR_TRY", "the number of this try, from 1."},
 	{"WEIR_RETRIES_LEFT", "the number of retries that remain after this try."},
 	{"WEIR_TRY_BEGAN", "when this try started, in RFC 3339. It stays the same when a sensor is rescheduled."},
-	{"WEIR_ONCE", "an idempotency key for `weir sql --once`. It is the same in every try, and changes when a task that succeeded is cleared."},
+	{"WEIR_ONCE", "an idempotency key for `weir sql --once`. It is the same in every try, and changes when the task is cleared after it succeeded or together with an upstream task."},
 	{"WEIR_ITEM", "in a mapped task, the element. A string is given without quotes, and any other value as JSON."},
 	{"WEIR_ITEM_JSON", "in a mapped task, the element as JSON."},
 	{"WEIR_RESULTS", "the path of a JSON file with the results of earlier tasks, by task name. The result of a mapped task is an array."},

@@ -117,6 +117,11 @@ type (
 		Run     string   `json:"run"`
 		Tasks   []string `json:"tasks"`
 		Restore *Restore `json:"restore,omitempty"` // for a run that is archived
+		// Renew gives new idempotency keys also to tasks that had not succeeded, if their writes are
+		// out of date. Entries of older versions lack it, and version 1 of the state ignores it.
+		Renew bool `json:"renew,omitempty"`
+		// Repeatable are those of Tasks that add nothing when they repeat their writes.
+		Repeatable []string `json:"repeatable,omitempty"`
 	}
 	// Cancel ends a run.
 	Cancel struct {
@@ -462,7 +467,7 @@ func (s *State) clear(c *Clear, at int64) error {
 			for _, x := range t.Items {
 				t.Try = max(t.Try, x.Try)
 			}
-			if t.Phase == Succeeded {
+			if t.Phase == Succeeded || c.Renew && s.Upgraded() && c.outdated(find(def, name), behind, now != r.Definition) {
 				t.Redone++
 			}
 			tasks[name] = &Task{Phase: Waiting, Try: t.Try, Tries: t.Tries, Redone: t.Redone}
@@ -475,6 +480,14 @@ func (s *State) clear(c *Clear, at int64) error {
 	s.admit(r.DAG)
 	s.settle(r, at)
 	return nil
+}
+
+// outdated reports whether a cleared task must repeat the writes that it committed before it failed.
+// That is so if an upstream task runs again. After a change of the definition it is so only for a
+// repeatable task: correcting a later statement must not repeat an INSERT.
+func (c *Clear) outdated(t *schedule.Task, cleared map[string]bool, redefined bool) bool {
+	return slices.ContainsFunc(t.After, func(upstream string) bool { return cleared[upstream] }) ||
+		redefined && slices.Contains(c.Repeatable, t.Name)
 }
 
 func (s *State) cancel(key string, at int64) error {

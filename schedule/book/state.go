@@ -141,7 +141,7 @@ type Task struct {
 	Try    int             `json:"try,omitempty"`    // from 1, over all retries and clearings
 	Spare  int             `json:"spare,omitempty"`  // retries that are left
 	Again  int             `json:"again,omitempty"`  // processes that asked for another one, in this try
-	Redone int             `json:"redone,omitempty"` // how often it was cleared after it had succeeded
+	Redone int             `json:"redone,omitempty"` // how often clearing gave it a new idempotency key
 	Node   string          `json:"node,omitempty"`   // where its process is
 	Since  int64           `json:"since_us,omitempty"`
 	First  int64           `json:"first_us,omitempty"` // when this try began

@@ -292,7 +292,8 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 }
 
 // once names a task among all, however often it is tried: what it wrote into a table under that
-// name is not written again. Once it has succeeded and is cleared it gets another one.
+// name is not written again. Clearing gives it another one if it had succeeded, or if its writes are
+// out of date.
 func once(of book.Of, t *book.Task) string {
 	of.Try = 0
 	return fmt.Sprintf("%s.%d", Key(of, 0), t.Redone)
