@@ -191,6 +191,11 @@ func (t *Times) dayZone() *time.Location {
 	return t.Zone
 }
 
+// SameDay reports whether two instants have the same date, in the zone in which runs have their days.
+func (t *Times) SameDay(a, b time.Time) bool {
+	return a.In(t.dayZone()).Format(time.DateOnly) == b.In(t.dayZone()).Format(time.DateOnly)
+}
+
 // LastDue is like Last, but returns nothing after the end of the schedule.
 func (t *Times) LastDue(at time.Time) time.Time {
 	last := t.Last(at)

@@ -20,6 +20,15 @@ func (v Intervals) Covers(start, end int64) bool {
 	return i < len(v) && v[i][0] <= min(start, end-1)
 }
 
+// Reached returns the end of the last stretch that starts before an instant, if there is one.
+func (v Intervals) Reached(before int64) (int64, bool) {
+	i := sort.Search(len(v), func(i int) bool { return v[i][0] >= before })
+	if i == 0 {
+		return 0, false
+	}
+	return v[i-1][1], true
+}
+
 // with returns v with one more interval. It does not change v, so readers may keep that.
 func (v Intervals) with(start, end int64) Intervals {
 	start = min(start, end-1)

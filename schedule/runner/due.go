@@ -63,14 +63,10 @@ func room(b *book.State, name string, def *schedule.DAG) bool {
 // maxPassed bounds how many intervals one step passes over, so that it does not hold the state for long.
 const maxPassed = 10_000
 
-// notRun returns the first due time from end on whose interval has not run. The search stops at limit.
-func notRun(b *book.State, name string, times schedule.Times, end, limit int64) int64 {
+// firstWanted returns the first due time from end on that needs a run. The search stops at limit.
+func firstWanted(times schedule.Times, end, limit int64, wanted func(end int64) bool) int64 {
 	for range maxPassed {
-		if end == 0 || end >= limit {
-			break
-		}
-		start, _ := times.Interval(time.UnixMicro(end))
-		if !b.HasRun(name, start.UnixMicro(), end) {
+		if end == 0 || end >= limit || wanted(end) {
 			break
 		}
 		end = micros(times.Next(time.UnixMicro(end)))
@@ -81,7 +77,11 @@ func notRun(b *book.State, name string, times schedule.Times, end, limit int64) 
 // due begins the run of an interval that has ended.
 func (s *step) due(b *book.State, name string, d *book.DAG) {
 	def, times := b.Definitions[d.Definition], s.r.timesOf(b, d.Definition)
-	if next := notRun(b, name, times, d.Next, math.MaxInt64); next != d.Next {
+	wanted := func(end int64) bool {
+		_, ok := scheduledStart(b, name, times, end)
+		return ok
+	}
+	if next := firstWanted(times, d.Next, math.MaxInt64, wanted); next != d.Next {
 		s.do = append(s.do, book.Command{Pass: &book.Pass{DAG: name, Due: d.Next, Next: next}})
 		return
 	}
@@ -101,8 +101,8 @@ func (s *step) due(b *book.State, name string, d *book.DAG) {
 		s.do = append(s.do, book.Command{Pass: &book.Pass{DAG: name, Due: d.Next, Next: micros(next)}})
 		return
 	}
-	start, _ := times.Interval(end)
-	s.do = append(s.do, book.Command{Begin: &book.Begin{DAG: name, ID: book.RunOf(d.Next), Kind: book.Scheduled, Start: start.UnixMicro(), End: d.Next, Next: micros(next)}})
+	start, _ := scheduledStart(b, name, times, d.Next)
+	s.do = append(s.do, book.Command{Begin: &book.Begin{DAG: name, ID: book.RunOf(d.Next), Kind: book.Scheduled, Start: start, End: d.Next, Next: micros(next)}})
 }
 
 // backfill begins the next run of a backfill.
@@ -122,7 +122,10 @@ func (s *step) backfill(b *book.State, name string, d *book.DAG) {
 	end, scheduled := time.UnixMicro(fill.Next), s.r.timesOf(b, d.Definition)
 	times := scheduled.ForBackfill(end)
 	if !fill.Rerun {
-		fill.Next = notRun(b, name, times, fill.Next, fill.To)
+		fill.Next = firstWanted(times, fill.Next, fill.To, func(end int64) bool {
+			start, _ := times.Interval(time.UnixMicro(end))
+			return !b.HasRun(name, start.UnixMicro(), end)
+		})
 	}
 	switch {
 	case fill.Next == d.Backfill.Next:
