@@ -74,11 +74,14 @@ func explain(w io.Writer, parts []flow.Part) {
 	fmt.Fprintf(w, "\n%s\n", flow.Verdict(parts))
 }
 
+// upgrades is how the JSON output names an upgrade. Scripts depend on the value.
+const upgrades = "go on"
+
 // A change is what weir apply does with one flow.
 type change struct {
 	File    string              `json:"file"`
 	Flow    string              `json:"flow"`
-	Does    string              `json:"does"` // start, go on, nothing, refused or failed
+	Does    string              `json:"does"` // start, upgrades, nothing, refused or failed
 	Why     string              `json:"why,omitempty"`
 	Preview *jobmanager.Preview `json:"state,omitempty"`
 
@@ -149,11 +152,14 @@ unless --forget names it. One that was never given takes the value in the file.`
 			err = c.print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "FILE\tFLOW\tDOES\tWHY")
 				for _, x := range all {
-					why := x.Why
+					does, why := x.Does, x.Why
+					if does == upgrades {
+						does = "upgrade"
+					}
 					if x.flow != nil { // else it has a mistake a line
 						why = firstLine(why)
 					}
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.File, cmp.Or(x.Flow, "-"), x.Does, strings.ReplaceAll(cmp.Or(why, "-"), "\n", "\n\t\t\t"))
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.File, cmp.Or(x.Flow, "-"), does, strings.ReplaceAll(cmp.Or(why, "-"), "\n", "\n\t\t\t"))
 				}
 			})
 			if err == nil && bad > 0 {
@@ -232,7 +238,7 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	if err := c.offer(cmd.Context(), cmd.ErrOrStderr(), x.File, jobmanager.Request{Params: x.flow.Given(params), Forget: x.forget}, "/jobs/"+url.PathEscape(x.Flow)+"/plan", x.Preview); err != nil {
 		x.Preview.Refused = err.Error()
 	}
-	if x.Does, x.Why = "go on", "it runs as another version"; x.Preview.Refused != "" {
+	if x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"; x.Preview.Refused != "" {
 		const drop = "--allow-non-restored-state"
 		x.Does, x.Why = "refused", strings.ReplaceAll(x.Preview.Refused, drop, fmt.Sprintf("weir upgrade %s %s %s", x.Flow, x.File, drop))
 	}
@@ -262,7 +268,7 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 		var err error
 		x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req)
 		return err
-	case "go on":
+	case upgrades:
 		return c.upgradeTo(ctx, cmd.ErrOrStderr(), x)
 	}
 	return nil

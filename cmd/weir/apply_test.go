@@ -42,15 +42,15 @@ func TestApply(t *testing.T) {
 		{"a dry run", "", "", []string{"--dry-run"}, []string{"start", "start"}, ""},
 		{"the first", "", "", nil, []string{"start", "start"}, ""},
 		{"the same", "", "", nil, []string{"nothing", "nothing"}, ""},
-		{"another parameter", "", "", []string{"--", "least=2"}, []string{"go on", "go on"}, ""},
+		{"another parameter", "", "", []string{"--", "least=2"}, []string{"upgrade", "upgrade"}, ""},
 		{"without the parameter", "", "", nil, []string{"nothing", "nothing"}, ""},
-		{"the file's again", "", "", []string{"--forget", "least"}, []string{"go on", "go on"}, ""},
-		{"a change", "a.yaml", strings.NewReplacer("NAME", "a", "KEY", "n", "n >", "n >=").Replace(flow), nil, []string{"go on", "nothing"}, ""},
-		{"a loss beside a change", "b.yml", strings.NewReplacer("NAME", "b", "KEY", "[n, at]").Replace(flow), []string{"--", "least=3"}, []string{"go on", "refused"}, "1 of 2 flows"},
-		{"a mistake beside a change", "b.yml", "flow: b\nsorce: {}\n", []string{"--forget", "least"}, []string{"go on", "refused"}, "1 of 2 flows"},
-		{"one that does not start", "b.yml", strings.NewReplacer("NAME", "c", "KEY", "n", "watch: 1s, ", "").Replace(flow), []string{"--", "least=4"}, []string{"go on", "failed"}, "1 of 2 flows"},
+		{"the file's again", "", "", []string{"--forget", "least"}, []string{"upgrade", "upgrade"}, ""},
+		{"a change", "a.yaml", strings.NewReplacer("NAME", "a", "KEY", "n", "n >", "n >=").Replace(flow), nil, []string{"upgrade", "nothing"}, ""},
+		{"a loss beside a change", "b.yml", strings.NewReplacer("NAME", "b", "KEY", "[n, at]").Replace(flow), []string{"--", "least=3"}, []string{"upgrade", "refused"}, "1 of 2 flows"},
+		{"a mistake beside a change", "b.yml", "flow: b\nsorce: {}\n", []string{"--forget", "least"}, []string{"upgrade", "refused"}, "1 of 2 flows"},
+		{"one that does not start", "b.yml", strings.NewReplacer("NAME", "c", "KEY", "n", "watch: 1s, ", "").Replace(flow), []string{"--", "least=4"}, []string{"upgrade", "failed"}, "1 of 2 flows"},
 		{"a flow behind it", "z.yml", strings.NewReplacer("NAME", "z", "KEY", "n").Replace(flow), nil, []string{"nothing", "failed", "start"}, "1 of 3 flows"},
-		{"two of one name", "b.yml", strings.NewReplacer("NAME", "a", "KEY", "n").Replace(flow), []string{"--", "least=5"}, []string{"refused", "refused", "go on"}, "2 of 3 flows"},
+		{"two of one name", "b.yml", strings.NewReplacer("NAME", "a", "KEY", "n").Replace(flow), []string{"--", "least=5"}, []string{"refused", "refused", "upgrade"}, "2 of 3 flows"},
 	} {
 		if tt.file != "" {
 			write(tt.file, tt.text)

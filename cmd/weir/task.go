@@ -79,14 +79,14 @@ func expectTask(cmd *cobra.Command, table string, rules []string) error {
 		names[i] = `"` + strings.ReplaceAll(names[i], `"`, `""`) + `"`
 	}
 	var out, why bytes.Buffer
-	ask := exec.CommandContext(cmd.Context(), exe, append([]string{"--output", "json", "SELECT " + strings.Join(columns, ", ") + " FROM " + strings.Join(names, ".")}, params...)...)
+	ask := exec.CommandContext(cmd.Context(), exe, append([]string{"--output", "json", "SELECT " + strings.Join(columns, ", ") + " FROM " + strings.Join(names, ".") + " LIMIT 2"}, params...)...)
 	ask.Stdout, ask.Stderr = &out, &why
 	if err := ask.Run(); err != nil {
 		return fmt.Errorf("table %s could not be asked: %s", table, strings.TrimSpace(strings.TrimPrefix(why.String(), "weir sql: ")))
 	}
-	answers := map[string]any{}
-	if err := json.Unmarshal(out.Bytes(), &answers); err != nil {
-		return fmt.Errorf("a rule gives one answer for the whole table, such as count(*) > 0: %w", err)
+	answers, err := ruleAnswers(&out)
+	if err != nil {
+		return fmt.Errorf("table %s: %s: %w", table, strings.Join(rules, "; "), err)
 	}
 	var broken []string
 	for i, r := range rules {
@@ -100,6 +100,18 @@ func expectTask(cmd *cobra.Command, table string, rules []string) error {
 		return fmt.Errorf("table %s: %s", table, strings.Join(broken, "; "))
 	}
 	return nil
+}
+
+var errRowRule = errors.New("a rule must give one answer for the whole table, not one for each row: " +
+	"count the rows that violate the condition, as in count_if(id <= 3) = 0")
+
+// ruleAnswers reads the result of the query for the rules, which must be a single JSON row.
+func ruleAnswers(rows io.Reader) (answers map[string]any, err error) {
+	d := json.NewDecoder(rows)
+	if err = d.Decode(&answers); errors.Is(err, io.EOF) || err == nil && d.More() {
+		return nil, errRowRule
+	}
+	return answers, err
 }
 
 // httpTask sends one request and fails unless it is taken.

@@ -40,7 +40,7 @@ func TestSigned(t *testing.T) {
 	changed(t, at("ours.wj"), at("changed.wj"))
 	for file, want := range map[string]string{
 		"ours.wj":     "",
-		"unsigned.wj": "job shop is not signed, and this cluster runs signed packs only: build it with weir build --sign KEY",
+		"unsigned.wj": "job shop is not signed, and this cluster runs signed packs only: build it with weir build --sign KEY, using a key that the job managers' --signers name, then start or upgrade the job with weir run PACK.wj",
 		"theirs.wj":   "job shop is signed by " + names["theirs"] + ", which this cluster does not trust",
 		"changed.wj":  "was changed after " + names["ours"] + " signed it",
 	} {
