@@ -94,6 +94,7 @@ func interruptible(ctx context.Context, conn redis.UniversalClient) (stop func()
 func (c *client) connect(ctx context.Context) error {
 	conn := redis.NewClient(c.options().Simple())
 	defer interruptible(ctx, conn)()
+	//lint:ignore SA1019 Redis 6 does not have its successor, CLUSTER SHARDS
 	slots, err := conn.ClusterSlots(ctx).Result()
 	if _, answered := errors.AsType[redis.Error](err); err != nil && !answered {
 		_ = conn.Close() // it has no working connection

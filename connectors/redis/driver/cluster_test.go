@@ -87,6 +87,7 @@ func TestCluster(t *testing.T) {
 	await(t, func() bool { return replica.ClusterReplicate(ctx, first.ClusterMyID(ctx).Val()).Err() == nil })
 	for _, n := range []*node{first, second, replica} {
 		await(t, func() bool {
+			//lint:ignore SA1019 the client uses the same command
 			slots := n.ClusterSlots(ctx).Val()
 			replicated := slices.ContainsFunc(slots, func(s goredis.ClusterSlot) bool { return len(s.Nodes) == 2 })
 			first.Publish(ctx, "tick", "")
