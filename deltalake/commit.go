@@ -54,6 +54,7 @@ type Commit struct {
 
 	create     bool            // version 0 or nothing
 	redefines  bool            // the new properties hold for the new rows alone
+	revives    bool            // Adds are files of older versions, and must stay if the commit fails
 	rearranges bool            // no row changes: optimize
 	preserves  bool            // rows that are updated or copied keep their ids
 	replaces   map[string]bool // partitions, by FileSpec.partitionOf, whose rows are replaced whole

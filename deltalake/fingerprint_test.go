@@ -203,3 +203,22 @@ func TestReadSet(t *testing.T) {
 		}
 	}
 }
+
+// A restore that loses a race keeps the old files that it was bringing back, and is made again.
+func TestRestoreAfterConflict(t *testing.T) {
+	ctx, store := t.Context(), &racedStore{Store: deltalake.NewMemoryStore(nil)}
+	tbl := parcels(t, store, 1, 2)
+	_, err := tbl.Delete(ctx, nil)
+	noError(t, err)
+	store.before = func() { parcels(t, store.Store, 3) }
+	m, err := tbl.Restore(ctx, 2)
+	noError(t, err)
+	rows := 0
+	for b, err := range tbl.Latest().Scan(ctx, deltalake.ScanOptions{}) {
+		noError(t, err)
+		rows += b.Len
+	}
+	if rows != 2 || m.ConflictTries != 1 {
+		t.Errorf("%d rows after %d conflicts, want 2 after 1", rows, m.ConflictTries)
+	}
+}

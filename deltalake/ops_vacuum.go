@@ -195,7 +195,7 @@ func (t *Table) Restore(ctx context.Context, version int64) (*Metrics, error) {
 				d.remove(a, now)
 			}
 		}
-		c := &Commit{Operation: "RESTORE", Parameters: map[string]string{"version": fmt.Sprint(version)}, ReadAll: true}
+		c := &Commit{Operation: "RESTORE", Parameters: map[string]string{"version": fmt.Sprint(version)}, ReadAll: true, revives: true}
 		meta, err := keepMarks(old.metadata, s.metadata)
 		if err != nil {
 			return nil, d, err

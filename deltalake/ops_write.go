@@ -243,7 +243,7 @@ func (t *Table) finish(ctx context.Context, c Commit, spec *FileSpec, meta *Meta
 	}
 	c.preserves = true
 	r, err := t.Commit(ctx, c)
-	if err != nil && certain(err) {
+	if err != nil && certain(err) && !c.revives {
 		err = errors.Join(err, t.dropMade(ctx, s, c.Adds, c.Changes))
 	}
 	if err != nil {
