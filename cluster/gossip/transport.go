@@ -182,7 +182,9 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // Shutdown implements memberlist.Transport.
 func (t *transport) Shutdown() error {
+	t.mu.Lock() // WriteToAddress starts no goroutine from here on
 	t.stop()
+	t.mu.Unlock()
 	err := errors.Join(t.listeners[0].Close(), t.listeners[1].Close())
 	t.wg.Wait()
 	return err
