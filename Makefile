@@ -11,7 +11,7 @@ TEST       = $(GO) run ./internal/testenv/run
 # Packages that are tested at once. Many tests mostly wait, so this is more than the number of cores.
 TEST_PACKAGES ?= $(shell echo $$((2 + $$(getconf _NPROCESSORS_ONLN))))
 # These wait longest, so they start first.
-WAITING   := ./local ./cmd/weir ./bench ./internal/faults
+WAITING   := ./node ./cmd/weir ./bench ./test/faults
 EVERY_PACKAGE = -p $(TEST_PACKAGES) $(WAITING) ./...
 JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
@@ -47,10 +47,10 @@ $(PACKS): $(BIN)/%.wj: $(BIN)/weir
 	@$(BIN)/weir build ./examples/retail/$* -o $@
 
 $(BIN)/faults.wj: $(BIN)/weir
-	@$(BIN)/weir build ./internal/faults/job --name faults -o $@
+	@$(BIN)/weir build ./test/faults/job --name faults -o $@
 
 $(BIN)/bad.wj: $(BIN)/weir
-	@$(BIN)/weir build ./internal/faults/bad -o $@
+	@$(BIN)/weir build ./test/faults/bad -o $@
 
 dist: tools ## a release archive with both programs, and its checksum, in dist/ (VERSION=v1.2.3 names it)
 	@deploy/dist.sh "$(DIST_DIR)" $(VERSION)
@@ -71,7 +71,7 @@ test: build $(BIN)/faults.wj ## the tests of every package, and the built weir u
 
 include .ci/parts.mk
 
-lint: tools ## formatting, vet, staticcheck and the rules of internal/lint
+lint: tools ## formatting, vet, staticcheck and the rules of test/lint
 	@deploy/real/lint.sh
 
 bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 20 min)

@@ -42,9 +42,9 @@ test-plugins: packs ## Go jobs are built as plugins, from this module and from o
 test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, with their negative controls
 	$(PART) -parallel 3
 
-CONCURRENT := ./local/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
+CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
-	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./internal/broker/... \
+	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
 	./internal/inbox/...
 RACE = $(TEST) -race -tags invariants,pebblegozstd -short -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
@@ -67,7 +67,7 @@ test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short:
 	$(TEST) -timeout 30m $(EVERY_PACKAGE)
 
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
-	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./internal/minicluster/... \
+	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./test/minicluster/... \
 		./schedule/airflow ./schedule/calendar
 
 test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers
@@ -89,7 +89,7 @@ test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers a
 	WEIR_FAULTS=full $(PART) -v
 
 # Both run in a network namespace, so everything is fetched and built first.
-OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./internal/faults >/dev/null &&
+OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./test/faults >/dev/null &&
 test-storm: $(BIN)/faults.wj ## 200 kills, 60 zombies and 30 network partitions of a cluster
 	$(OFFLINE) WEIR_STORM=$(STORM) deploy/real/netns.sh $(PART) -v
 
@@ -103,9 +103,9 @@ test-install: ## go install as the README has it, the release archive, and stati
 	$(PART)
 
 test-sim: ## 20,000 seeds of the simulated cluster, its planted bugs, and one job run in 50 ways
-	WEIR_SIM_SEEDS=20000 $(TEST) -timeout 60m -run Simulation -v ./internal/minicluster
+	WEIR_SIM_SEEDS=20000 $(TEST) -timeout 60m -run Simulation -v ./test/minicluster
 	WEIR_STRESS_SEEDS=500 $(TEST) -timeout 60m -run SimulatedCluster ./stream
-	WEIR_WAYS=50 $(TEST) -timeout 60m -run EveryWay ./local
+	WEIR_WAYS=50 $(TEST) -timeout 60m -run EveryWay ./node
 
 test-fuzz: ## every fuzz target for FUZZTIME (default 10s); a failing input is kept under testdata/fuzz
 	@failed=; for p in $$(git grep -l '^func Fuzz' -- '*_test.go' | xargs -n 1 dirname | sort -u); do \
@@ -135,7 +135,7 @@ test-kubernetes: build ## the Helm chart on a real API server, with its pods as 
 
 # These packages also have tests that use a real server where there is one, and otherwise a fake.
 test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
-	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./internal/broker
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)

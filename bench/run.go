@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -74,15 +74,15 @@ func Run(ctx context.Context, j Job) (u Usage, err error) {
 	if j.Poll == 0 {
 		j.Poll = 50 * time.Millisecond
 	}
-	c, err := local.Start(ctx, local.Options{Dir: j.Dir, StateBudget: j.StateBudget, Log: j.Log, Slots: max(6, j.Parallelism),
-		Settings: j.Settings, Jobs: map[string]local.Build{j.Name: j.Build}})
+	c, err := node.Start(ctx, node.Options{Dir: j.Dir, StateBudget: j.StateBudget, Log: j.Log, Slots: max(6, j.Parallelism),
+		Settings: j.Settings, Jobs: map[string]node.Build{j.Name: j.Build}})
 	if err != nil {
 		return u, err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	wall := clock.Wall()
 	at, began, cpu := wall.Now(), wall.Monotonic(), cpuTime()
-	id, err := c.Run(ctx, local.RunRequest{Pack: j.Name, Params: j.Params, Parallelism: j.Parallelism,
+	id, err := c.Run(ctx, node.RunRequest{Pack: j.Name, Params: j.Params, Parallelism: j.Parallelism,
 		Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: j.Interval}, MaxRestarts: -1}})
 	if err != nil {
 		return u, err

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -81,7 +81,7 @@ func (v *visitor) OnTimer(ctx stream.Context[visit], _ string, _ time.Time) {
 
 // soakJobs are a copy of the rows, sums by the minute, and visits: state that comes and
 // goes, and tables that only grow.
-func soakJobs(rate float64, from time.Time) map[string]local.Build {
+func soakJobs(rate float64, from time.Time) map[string]node.Build {
 	sales := func(g *stream.Graph) stream.Stream[sale] {
 		make := func(i int64) sale {
 			at := from.Add(time.Duration(float64(i) / rate * float64(time.Second))).Truncate(time.Microsecond) // as a table holds it
@@ -90,7 +90,7 @@ func soakJobs(rate float64, from time.Time) map[string]local.Build {
 		return stream.Read(g, "sales", gen.Sequence(gen.Forever, make, gen.Rate(rate)),
 			stream.EventTime(func(s sale) time.Time { return s.At }, time.Second))
 	}
-	return map[string]local.Build{
+	return map[string]node.Build{
 		"copy": func(g *stream.Graph) error {
 			stream.Write(sales(g), "table", delta.Table("soak/sales"))
 			return nil
@@ -120,13 +120,13 @@ func Soak(ctx context.Context, o SoakOptions, tell func(SoakSample)) (err error)
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	wall := clock.Wall()
 	jobs := soakJobs(o.Rate/3, wall.Now())
-	c, err := local.Start(ctx, local.Options{Dir: dir, StateBudget: o.Budget, Log: o.Log, Jobs: jobs})
+	c, err := node.Start(ctx, node.Options{Dir: dir, StateBudget: o.Budget, Log: o.Log, Jobs: jobs})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	for name := range jobs {
-		if _, err := c.Run(ctx, local.RunRequest{Pack: name, Name: name, Parallelism: 1, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: cmp.Or(o.Epochs, time.Second)}}}); err != nil {
+		if _, err := c.Run(ctx, node.RunRequest{Pack: name, Name: name, Parallelism: 1, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: cmp.Or(o.Epochs, time.Second)}}}); err != nil {
 			return err
 		}
 	}

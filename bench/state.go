@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -114,7 +114,7 @@ func (k *keyed) Receive(_ stream.Context[touch], t touch) {
 
 // build makes a job whose source has a name of its own, so that each run starts
 // its source anew over the same state.
-func (j *stateJob) build(source string, rate float64, key func(i int64) int64) local.Build {
+func (j *stateJob) build(source string, rate float64, key func(i int64) int64) node.Build {
 	return func(g *stream.Graph) error {
 		options := []gen.Option{gen.Splits(2)}
 		if rate > 0 {
@@ -138,7 +138,7 @@ func State(ctx context.Context, o StateOptions) (r StateResult, err error) {
 	j := &stateJob{wall: clock.Wall()}
 	perEpoch := float64(o.Touched) / o.Interval.Seconds()
 	uniform := func(i int64) int64 { return uniform(i, o.Keys) }
-	c, err := local.Start(ctx, local.Options{Dir: dir, StateBudget: o.Budget, Log: o.Log, Slots: max(6, o.Parallelism), Jobs: map[string]local.Build{
+	c, err := node.Start(ctx, node.Options{Dir: dir, StateBudget: o.Budget, Log: o.Log, Slots: max(6, o.Parallelism), Jobs: map[string]node.Build{
 		"load":  j.build("load", 0, func(i int64) int64 { return i % o.Keys }),
 		"touch": j.build("touch", perEpoch, uniform),
 		"probe": j.build("probe", probeRows, uniform),
@@ -203,8 +203,8 @@ func (r *StateResult) sum(stats []checkpoint.Stat) {
 
 // run runs one of the jobs over the pipeline's state and returns its completed
 // epochs in order.
-func (j *stateJob) run(ctx context.Context, c *local.Cluster, o StateOptions, job string, count int64, interval time.Duration) ([]checkpoint.Stat, error) {
-	id, err := c.Run(ctx, local.RunRequest{Pack: job, Name: "state", Parallelism: o.Parallelism, SkipState: true,
+func (j *stateJob) run(ctx context.Context, c *node.Cluster, o StateOptions, job string, count int64, interval time.Duration) ([]checkpoint.Stat, error) {
+	id, err := c.Run(ctx, node.RunRequest{Pack: job, Name: "state", Parallelism: o.Parallelism, SkipState: true,
 		Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: interval}, MaxRestarts: -1}})
 	if err != nil {
 		return nil, err

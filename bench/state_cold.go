@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -106,7 +106,7 @@ func coldRows(ctx context.Context, dir string, o ColdOptions, budget int64, look
 		stream.Discard(stream.Actors(byKey, "entries", j.entry), "nothing")
 		return nil
 	}
-	c, err := local.Start(ctx, local.Options{Dir: dir, StateBudget: budget, Slots: max(6, o.Parallelism), Jobs: map[string]local.Build{"cold": build}})
+	c, err := node.Start(ctx, node.Options{Dir: dir, StateBudget: budget, Slots: max(6, o.Parallelism), Jobs: map[string]node.Build{"cold": build}})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -131,8 +131,8 @@ func coldRows(ctx context.Context, dir string, o ColdOptions, budget int64, look
 
 // runUntil runs a job until enough, which is asked all the time, and stops it with a
 // checkpoint.
-func runUntil(ctx context.Context, c *local.Cluster, pack string, parallelism int, enough func() bool) error {
-	id, err := c.Run(ctx, local.RunRequest{Pack: pack, Name: pack, Parallelism: parallelism,
+func runUntil(ctx context.Context, c *node.Cluster, pack string, parallelism int, enough func() bool) error {
+	id, err := c.Run(ctx, node.RunRequest{Pack: pack, Name: pack, Parallelism: parallelism,
 		Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: time.Second}, MaxRestarts: -1}})
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -67,7 +67,7 @@ func Restart(ctx context.Context, o ColdOptions, budget int64) (r RestartResult,
 		stream.Discard(stream.Actors(byKey, "mapped", func() *mapped { return &mapped{entries: entries, rows: rows} }, entries), "nothing")
 		return nil
 	}
-	c, err := local.Start(ctx, local.Options{Dir: dir, StateBudget: budget, Slots: max(6, o.Parallelism), Jobs: map[string]local.Build{"restart": build}})
+	c, err := node.Start(ctx, node.Options{Dir: dir, StateBudget: budget, Slots: max(6, o.Parallelism), Jobs: map[string]node.Build{"restart": build}})
 	if err != nil {
 		return r, err
 	}

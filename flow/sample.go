@@ -9,10 +9,10 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/builtin"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/secret"

@@ -13,9 +13,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/builtin"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"

@@ -26,13 +26,13 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // agentOptions is what only the command line of weir agent says.
 type agentOptions struct {
 	devOptions
-	buffer local.ByteSize
+	buffer node.ByteSize
 	key    string
 	flume  string // the agent, where a file of Flume's has several
 }
@@ -102,7 +102,7 @@ func (o *agentOptions) agentSettings(secrets *secret.Store) ([]string, error) {
 }
 
 func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer) (err error) {
-	_ = local.ForgetProgram() // its start read much that is not read again
+	_ = node.ForgetProgram() // its start read much that is not read again
 	keys, err := cluster.LoadKeys(o.keys)
 	if err == nil && o.listen != "" {
 		err = cluster.CheckListen("listen", o.listen, keys)
@@ -119,7 +119,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	if err != nil {
 		return err
 	}
-	local.TuneSmall()
+	node.TuneSmall()
 	o.settings, o.slots, o.keepJobs, o.onDemand = slices.Concat(buffer, found.settings, o.settings), max(1, o.parallelism), 1, true
 	log, lines, leave, err := moveIn("state", o.dir, o.logFile, nil, secrets)
 	if err != nil {
@@ -145,7 +145,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	if err := a.submit(ctx, found); err != nil {
 		return err
 	}
-	forget := time.AfterFunc(settles, func() { _ = local.ForgetProgram() }) // it goes without
+	forget := time.AfterFunc(settles, func() { _ = node.ForgetProgram() }) // it goes without
 	defer forget.Stop()
 	return a.watch(ctx, interrupted, again)
 }

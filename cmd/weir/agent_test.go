@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // An agent runs what is named, as it is written now: neither a flow that fails and is not named any
@@ -43,7 +43,7 @@ func TestAgentStartsAnew(t *testing.T) {
 	changed := write("changed.yaml", "flow: changed\nsource: {files: {path: DIR/*.jsonl, fields: {id: long}, watch: 20ms}}\nsteps: [{select: {id: id}}]\nsink: {files: DIR/changed}\n")
 	bad := write("bad.yaml", "flow: bad\nsource: {files: {path: DIR/bad.txt, format: json, fields: {id: long}}}\nsink: {files: DIR/bad}\n")
 
-	c, err := local.Start(t.Context(), local.Options{Dir: at("state"), CheckpointInterval: 20 * time.Millisecond})
+	c, err := node.Start(t.Context(), node.Options{Dir: at("state"), CheckpointInterval: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestAgentStartsAnew(t *testing.T) {
 		if err := packFlow(path, at(name+".wj"), ""); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Run(t.Context(), local.RunRequest{Pack: at(name + ".wj")}); err != nil {
+		if _, err := c.Run(t.Context(), node.RunRequest{Pack: at(name + ".wj")}); err != nil {
 			t.Fatal(err)
 		}
 	}

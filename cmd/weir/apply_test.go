@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // A folder of flows is brought to a cluster: what does not run starts, what changed goes on with its
 // state. One that would lose some, has a mistake or does not start keeps no other back. A dry run changes nothing.
 func TestApply(t *testing.T) {
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // benchCommand runs the workloads of package bench.
@@ -35,7 +35,7 @@ func benchCommand() *cobra.Command {
 type benchFlags struct {
 	output                      cli.Format
 	cpuProfile, memProfile, log string
-	budget                      local.ByteSize
+	budget                      node.ByteSize
 }
 
 // add gives them to cmd; format is cli.AddFormat, or what also takes html.
@@ -101,7 +101,7 @@ func benchNexmarkCommand() *cobra.Command {
 				return f.nexmarkBeyond(cmd, query, beyond)
 			}
 			o.Events, o.Density, o.StateBudget = int64(events), int64(density), int64(f.budget)
-			local.TuneMemory(o.StateBudget)
+			node.TuneMemory(o.StateBudget)
 			clean, err := nexmarkBeside(cmd, beside, python, &o)
 			if err != nil {
 				return err

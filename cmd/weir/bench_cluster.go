@@ -10,12 +10,12 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 func benchClusterCommand() *cobra.Command {
 	o := bench.ClusterOptions{}
-	state, output := local.ByteSize(1<<30), cli.Format("")
+	state, output := node.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Measure recovery time after killing the processes of a cluster", Args: cobra.NoArgs,
 		Long: `Starts three job managers, three task managers and a job with keyed state on this machine. It kills
@@ -78,6 +78,6 @@ const clusterJobName = "cluster-job"
 func benchClusterJobCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: clusterJobName, Hidden: true, DisableFlagParsing: true,
-		RunE: func(_ *cobra.Command, args []string) error { return local.RunJob(bench.ClusterJob, args) },
+		RunE: func(_ *cobra.Command, args []string) error { return node.RunJob(bench.ClusterJob, args) },
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -62,7 +62,7 @@ func benchDAGs(ctx context.Context, f *dagFigures) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	c, err := local.Start(ctx, local.Options{Dir: dir})
+	c, err := node.Start(ctx, node.Options{Dir: dir})
 	if err != nil {
 		return err
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 func benchDistanceCommand() *cobra.Command {
 	o := bench.DistanceOptions{}
-	events, budget, output := cli.Count(10e6), local.ByteSize(1<<30), cli.Format("")
+	events, budget, output := cli.Count(10e6), node.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "distance", Short: "Measure the cost of shuffling rows between processes", Args: cobra.NoArgs,
 		Long: `Runs Nexmark queries in one process, and then on two task managers on this machine, each with half
@@ -30,7 +30,7 @@ its processes and runs.`,
 			if o.Repeat < 1 {
 				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
 			}
-			if err := local.CheckJobLimits(0, o.CPUs); err != nil {
+			if err := node.CheckJobLimits(0, o.CPUs); err != nil {
 				return err
 			}
 			if o.Weir, err = os.Executable(); err != nil {
@@ -85,7 +85,7 @@ func benchNexmarkJobCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return local.RunJob(q.Build, args[1:])
+			return node.RunJob(q.Build, args[1:])
 		},
 	}
 }

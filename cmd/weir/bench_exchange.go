@@ -12,13 +12,13 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 const exchangeFarName = "exchange-far"
 
 func benchExchangeCommand() *cobra.Command {
-	amount, output := local.ByteSize(8<<30), cli.Format("")
+	amount, output := node.ByteSize(8<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "exchange", Short: "Measure the throughput of data exchange between two processes", Args: cobra.NoArgs,
 		Long: `Sends checksummed frames of 64 KiB to another process on this machine, over a Unix socket and over

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 func benchSoakCommand() *cobra.Command {
@@ -24,7 +24,7 @@ usage, to show what grows.`,
 		Example: `  weir bench soak --for 10m`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Budget = int64(f.budget)
-			local.TuneMemory(o.Budget)
+			node.TuneMemory(o.Budget)
 			log, done, err := bench.LogTo(f.log)
 			if err != nil {
 				return err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/weirstream/weir/internal/broker"
+	"github.com/weirstream/weir/broker"
 )
 
 // brokerCommand is the embedded Kafka broker, in a process of its own: weir dev

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/pack"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 func buildCommand() *cobra.Command {
@@ -128,6 +128,6 @@ const runPluginName = "run-plugin"
 func runPluginCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: runPluginName + " FILE ARGUMENT...", Hidden: true, Args: cobra.MinimumNArgs(2),
-		RunE: func(_ *cobra.Command, args []string) error { return local.RunPlugin(args[0], args[1:]) },
+		RunE: func(_ *cobra.Command, args []string) error { return node.RunPlugin(args[0], args[1:]) },
 	}
 }

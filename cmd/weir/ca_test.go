@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // A renewal or rotation that makes no sense is refused, and creates no authority.
@@ -56,7 +56,7 @@ func TestKeysOfOneProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := keys.Secret()
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), Secret: old, ClusterSecrets: keys.Secrets})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Secret: old, ClusterSecrets: keys.Secrets})
 	if err != nil {
 		t.Fatal(err)
 	}

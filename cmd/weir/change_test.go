@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // A flow that counts is rescaled, and goes on with a new version that has one more result: what it had
 // counted is in the results. One that would count by other columns is refused, and nothing is lost by it.
 func TestFlowChanges(t *testing.T) {
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
 )
 
 // dagAPI answers for schedules.
-type dagAPI struct{ c *local.Cluster }
+type dagAPI struct{ c *node.Cluster }
 
 // maxDAGBytes is the largest body that it takes.
 const maxDAGBytes = 64 << 20

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/internal/history"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/history"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
@@ -26,7 +26,7 @@ import (
 // runRetention says how much of the run history a cluster keeps.
 type runRetention struct {
 	age   cli.Span
-	bytes local.ByteSize
+	bytes node.ByteSize
 }
 
 func (k *runRetention) flags(f *pflag.FlagSet) {
@@ -35,7 +35,7 @@ func (k *runRetention) flags(f *pflag.FlagSet) {
 }
 
 // A runHistory finds the runs of DAGs, whether the Raft state still has them or they are archived.
-type runHistory struct{ c *local.Cluster }
+type runHistory struct{ c *node.Cluster }
 
 // historyError is the error for a run history that cannot be read.
 type historyError struct{ error }

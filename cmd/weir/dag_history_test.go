@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -21,8 +21,8 @@ func TestArchivedRuns(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	start := func() (c *local.Cluster, stop func()) {
-		c, err := local.Start(t.Context(), local.Options{Dir: filepath.Join(dir, "data")})
+	start := func() (c *node.Cluster, stop func()) {
+		c, err := node.Start(t.Context(), node.Options{Dir: filepath.Join(dir, "data")})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
@@ -108,7 +108,7 @@ No alerts are sent.`,
 			}
 			defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 			known := secret.New(secrets)
-			c, err := local.Start(cmd.Context(), local.Options{Dir: dir, Lake: cmp.Or(lake, filepath.Join(dir, "lake")), Secrets: known, CheckpointInterval: time.Second})
+			c, err := node.Start(cmd.Context(), node.Options{Dir: dir, Lake: cmp.Or(lake, filepath.Join(dir, "lake")), Secrets: known, CheckpointInterval: time.Second})
 			if err != nil {
 				return err
 			}
@@ -125,7 +125,7 @@ No alerts are sent.`,
 }
 
 // testDAG runs a DAG once and shows what its tasks print.
-func testDAG(ctx context.Context, out io.Writer, c *local.Cluster, d *schedule.DAG, dir string, q newRun) error {
+func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DAG, dir string, q newRun) error {
 	for i := range d.Tasks {
 		if j := d.Tasks[i].Job; j != nil {
 			path, remove, err := packOf(ctx, out, filepath.Join(dir, j.Pack))

@@ -31,7 +31,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // devOptions is what the command line of weir dev says.
@@ -43,7 +43,7 @@ type devOptions struct {
 	keepDropped                                                            cli.Span
 	keepRuns                                                               runRetention
 	interval, timeout, commitTimeout                                       time.Duration
-	stateBudget                                                            local.ByteSize
+	stateBudget                                                            node.ByteSize
 	settings, params, older                                                []string
 	keys                                                                   cluster.KeyFiles
 }
@@ -89,7 +89,7 @@ code.`,
 	addMetricsKeys(f, &o.metricsKeys)
 	o.keepRuns.flags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
-	o.stateBudget = local.DefaultStateBudget()
+	o.stateBudget = node.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
 	f.StringArrayVar(&o.older, "older-weir", nil, "older weir executable that runs the jobs in --dir that were built for it; may be repeated")
 	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
@@ -104,7 +104,7 @@ type dev struct {
 	opts    devOptions
 	started time.Time
 	out     *status
-	cluster *local.Cluster
+	cluster *node.Cluster
 	log     *kept
 	brokers string
 
@@ -120,7 +120,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	if o.keepJobs == 0 {
 		return errKeepNone
 	}
-	if err := local.CheckStateBudget(o.stateBudget); err != nil {
+	if err := node.CheckStateBudget(o.stateBudget); err != nil {
 		return err
 	}
 	keys, err := cluster.LoadKeys(o.keys)
@@ -130,7 +130,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	if err != nil {
 		return err
 	}
-	local.TuneMemory(int64(o.stateBudget))
+	node.TuneMemory(int64(o.stateBudget))
 	d := &dev{opts: o, started: time.Now(), out: newStatus(out)}
 	if o.fresh {
 		if err := emptyDir(o.dir); err != nil {
@@ -293,7 +293,7 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 			return fmt.Errorf("--older-weir: %w", err)
 		}
 	}
-	d.cluster, err = local.Start(ctx, local.Options{
+	d.cluster, err = node.Start(ctx, node.Options{
 		CheckpointInterval: d.opts.interval, Held: held,
 		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped),
 		KeepRuns: time.Duration(d.opts.keepRuns.age), KeepRunBytes: int64(d.opts.keepRuns.bytes), Secret: keys.Secret(), ClusterSecrets: keys.Secrets,
@@ -338,7 +338,7 @@ func (d *dev) packs(ctx context.Context, jobs []string) ([]packed, error) {
 
 // submit starts the jobs given. Those that already live go on as they are given.
 func (d *dev) submit(ctx context.Context, jobs []packed) error {
-	if s := local.SmallStateBudget(d.opts.stateBudget, d.opts.parallelism); s != "" && len(jobs) > 0 {
+	if s := node.SmallStateBudget(d.opts.stateBudget, d.opts.parallelism); s != "" && len(jobs) > 0 {
 		d.out.Linef("%s", s)
 	}
 	params := map[string]string{}
@@ -368,7 +368,7 @@ func (d *dev) submit(ctx context.Context, jobs []packed) error {
 
 // begin submits a job, unless its pipeline has one that lives and is the same.
 func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[string]string) error {
-	req := local.RunRequest{Pack: job.path, Params: params}
+	req := node.RunRequest{Pack: job.path, Params: params}
 	if live == nil {
 		req.Parallelism, req.Options.Checkpoint = d.opts.parallelism, checkpointOptions(d.opts)
 		req.Fresh = d.opts.fresh && !d.opts.takeOver && d.opts.checkpoints != "" // these were not deleted with the folder
@@ -486,7 +486,7 @@ func firstFailure(infos []jobmanager.Info) error {
 
 // suspend stops all jobs with a checkpoint; a second interrupt ends it. again is the
 // command that resumes them.
-func suspend(ctx context.Context, c *local.Cluster, out *status, interrupted <-chan os.Signal, again string) error {
+func suspend(ctx context.Context, c *node.Cluster, out *status, interrupted <-chan os.Signal, again string) error {
 	out.Linef("stopping with a checkpoint; Ctrl-C again exits at once, losing nothing that was committed")
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

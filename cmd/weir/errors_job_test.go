@@ -18,18 +18,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/broker"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -37,7 +37,7 @@ import (
 type lettersRig struct {
 	*testing.T
 	dir, brokers string
-	build        local.Build
+	build        node.Build
 	hangUp, stop func() // close the API, and the cluster too
 	served
 }
@@ -64,7 +64,7 @@ func (r *lettersRig) start() {
 	if r.stop != nil {
 		r.stop()
 	}
-	c, err := local.Start(r.Context(), local.Options{Dir: r.path("data"), CheckpointInterval: 20 * time.Millisecond, Jobs: map[string]local.Build{"shop": r.build},
+	c, err := node.Start(r.Context(), node.Options{Dir: r.path("data"), CheckpointInterval: 20 * time.Millisecond, Jobs: map[string]node.Build{"shop": r.build},
 		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": r.brokers}})
 	r.must(err)
 	audit, err := rest.NewAudit(r.path("audit"), io.Discard, slog.New(slog.DiscardHandler))
@@ -86,7 +86,7 @@ func (r *lettersRig) must(err error) {
 }
 
 func (r *lettersRig) submit(pack string, restart fsm.Restart) {
-	_, err := r.Cluster.Run(r.Context(), local.RunRequest{Pack: pack, Parallelism: 2, Options: fsm.Options{Restart: restart}})
+	_, err := r.Cluster.Run(r.Context(), node.RunRequest{Pack: pack, Parallelism: 2, Options: fsm.Options{Restart: restart}})
 	r.must(err)
 }
 

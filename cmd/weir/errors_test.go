@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/broker"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 const mended = `flow: prices
@@ -104,14 +104,14 @@ func putBack(t *testing.T, output, brokers string) {
 
 // A served cluster has the address of its API.
 type served struct {
-	*local.Cluster
+	*node.Cluster
 	api string
 }
 
 // clusterFor starts a cluster and returns what runs weir against it.
 func clusterFor(t *testing.T, settings map[string]string) (c served, run func(args ...string) string) {
 	t.Helper()
-	cluster, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond, Settings: settings})
+	cluster, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/history"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/history"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -33,7 +33,7 @@ type happened struct {
 const mostEvents = 10_000
 
 // serveHistory tells what jobs, tasks and tables did.
-func serveHistory(c *local.Cluster) http.HandlerFunc {
+func serveHistory(c *node.Cluster) http.HandlerFunc {
 	lake, err := c.Lake()
 	if err != nil {
 		return func(w http.ResponseWriter, _ *http.Request) { rest.Refuse(w, http.StatusInternalServerError, err) }

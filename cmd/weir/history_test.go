@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/history"
+	"github.com/weirstream/weir/node/history"
 )
 
 // The history tells nobody of tables in databases that he has no right to read.

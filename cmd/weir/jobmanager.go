@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // managerOptions is what the command line of weir jobmanager says.
@@ -104,7 +104,7 @@ same jobs.`,
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(local.RecoverJobManager(dir), unlock()); err != nil {
+			if err := errors.Join(node.RecoverJobManager(dir), unlock()); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "the job manager in %s is now the only member of its cluster: start it\n", dir)
@@ -181,7 +181,7 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 }
 
 // answers lets the job manager that leads answer users, but each tells its own figures and readiness.
-func answers(jm *local.JobManager, keys *cluster.Keys, readiness *health.Status, metricsKeys bool) http.Handler {
+func answers(jm *node.JobManager, keys *cluster.Keys, readiness *health.Status, metricsKeys bool) http.Handler {
 	mux := rest.NewMux(jm.Tokens(keys.Secret()), nil)
 	mux.Handle("/", jm)
 	rest.ServeProbes(mux, readiness.State)
@@ -190,7 +190,7 @@ func answers(jm *local.JobManager, keys *cluster.Keys, readiness *health.Status,
 }
 
 // leading returns what has the jobs while this job manager leads, and nil while another does.
-func leading(jm *local.JobManager) func() *jobmanager.Manager {
+func leading(jm *node.JobManager) func() *jobmanager.Manager {
 	return func() *jobmanager.Manager {
 		if c := jm.Leads(); c != nil {
 			return c.Jobs
@@ -199,7 +199,7 @@ func leading(jm *local.JobManager) func() *jobmanager.Manager {
 	}
 }
 
-func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logger, secrets *secret.Store) (*local.JobManager, error) {
+func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logger, secrets *secret.Store) (*node.JobManager, error) {
 	o := m.opts
 	if o.broker != "" {
 		m.settings["connections.kafka.default.bootstrap.servers"] = o.broker
@@ -216,14 +216,14 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 		return nil, err
 	}
 	budget := int64(64 << 20) // nothing keyed runs here
-	local.TuneMemory(budget)
-	var jm *local.JobManager
-	jm, err = local.StartJobManager(ctx, local.JobManagerOptions{
-		Options: local.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
+	node.TuneMemory(budget)
+	var jm *node.JobManager
+	jm, err = node.StartJobManager(ctx, node.JobManagerOptions{
+		Options: node.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
 			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped),
 			KeepRuns: time.Duration(o.keepRuns.age), KeepRunBytes: int64(o.keepRuns.bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
-		API: func(c *local.Cluster) http.Handler {
+		API: func(c *node.Cluster) http.Handler {
 			return apiOf(c, jm, keys, filepath.Join(o.dir, "packs"), m.log, o.metricsKeys)
 		},
 	})
@@ -231,7 +231,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 }
 
 // watch shows the status until the process is asked to end.
-func (m *manager) watch(ctx context.Context, jm *local.JobManager, interrupted <-chan os.Signal) error {
+func (m *manager) watch(ctx context.Context, jm *node.JobManager, interrupted <-chan os.Signal) error {
 	tick := time.NewTimer(clock.InStep(clock.Wall(), time.Second))
 	defer tick.Stop()
 	for started, leader := time.Now(), ""; ; {

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 var (
@@ -16,8 +16,8 @@ var (
 	keysRejected      = declareMetric("weir_node_key_reload_failed", "1 while the node's certificate or secret files are invalid, so that it uses their previous content.", keyLabels)
 )
 
-// nodeKeys is local.JobManager.NodeKeys, or the same for a cluster of one process if jm is nil.
-func nodeKeys(ctx context.Context, jm *local.JobManager, keys *cluster.Keys, all bool) []cluster.NodeKeys {
+// nodeKeys is node.JobManager.NodeKeys, or the same for a cluster of one process if jm is nil.
+func nodeKeys(ctx context.Context, jm *node.JobManager, keys *cluster.Keys, all bool) []cluster.NodeKeys {
 	if jm != nil {
 		return jm.NodeKeys(ctx, all)
 	}
@@ -29,7 +29,7 @@ func nodeKeys(ctx context.Context, jm *local.JobManager, keys *cluster.Keys, all
 
 // keyCollector reports on the keys of this job manager and, if it leads, on those of the task managers.
 type keyCollector struct {
-	jm   *local.JobManager // nil in a cluster of one process
+	jm   *node.JobManager // nil in a cluster of one process
 	keys *cluster.Keys
 }
 

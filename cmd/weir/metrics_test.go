@@ -10,14 +10,14 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
 // Each job manager tells Prometheus its own figures, and only the one that leads those of
 // the cluster: else three that are scraped would count everything three times.
 func TestMetricsOfLeaderAlone(t *testing.T) {
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), Slots: 3})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Slots: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestMetricsNameHotKeys(t *testing.T) {
 		stream.Discard(stream.Last(byShop, "last", nil), "out")
 		return nil
 	}
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir(), Jobs: map[string]local.Build{"shops": build}})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Jobs: map[string]node.Build{"shops": build}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestMetricsNameHotKeys(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if _, err := c.Run(t.Context(), local.RunRequest{Pack: "shops"}); err != nil {
+	if _, err := c.Run(t.Context(), node.RunRequest{Pack: "shops"}); err != nil {
 		t.Fatal(err)
 	}
 	scrape := func(keys bool) string {

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/jobmanager/job"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // unguarded starts a cluster of one process that asks nobody who he is, and lets commands go there.
-func unguarded(t *testing.T) (*local.Cluster, *httptest.Server) {
+func unguarded(t *testing.T) (*node.Cluster, *httptest.Server) {
 	t.Helper()
-	c, err := local.Start(t.Context(), local.Options{Dir: t.TempDir()})
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func checkDocumented(t *testing.T, list string, inCode, documented []string) {
 }
 
 // notProduct are folders whose code users do not run.
-var notProduct = []string{"bench", "deploy", "docs", "examples", "internal/faults", "internal/minicluster", "internal/testenv"}
+var notProduct = []string{"bench", "deploy", "docs", "examples", "test/faults", "test/minicluster", "internal/testenv"}
 
 var commentLine = regexp.MustCompile(`(?m)^\s*(//|#).*$`)
 

@@ -17,14 +17,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/pack"
-	"github.com/weirstream/weir/internal/savepoint"
-	"github.com/weirstream/weir/internal/statetable"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/state/statetable"
 )
 
 func (c *client) runCommand() *cobra.Command {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/savepoint"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager/rest"
 )

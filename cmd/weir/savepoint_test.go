@@ -24,12 +24,12 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // A savingCluster is a cluster with tokens and an audit log, to which the commands of a test go as an admin.
 type savingCluster struct {
-	*local.Cluster
+	*node.Cluster
 	t      *testing.T
 	keeper *token.Keeper
 	api    *rest.Mux
@@ -44,7 +44,7 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func startSaving(t *testing.T, opts local.Options) *savingCluster {
+func startSaving(t *testing.T, opts node.Options) *savingCluster {
 	t.Helper()
 	secret := filepath.Join(t.TempDir(), "secret")
 	noError(t, os.WriteFile(secret, []byte("the secret of this cluster"), 0o600))
@@ -52,7 +52,7 @@ func startSaving(t *testing.T, opts local.Options) *savingCluster {
 	noError(t, err)
 	opts.CheckpointInterval = time.Hour
 	c := &savingCluster{t: t}
-	c.Cluster, err = local.Start(t.Context(), opts)
+	c.Cluster, err = node.Start(t.Context(), opts)
 	noError(t, err)
 	file, err := os.Create(filepath.Join(opts.Dir, "audit.log"))
 	noError(t, err)
@@ -152,7 +152,7 @@ func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
 // nor the same leader once it is accepted.
 func TestSavepointFolder(t *testing.T) {
 	f, old, dir := newIDFlow(t), t.TempDir(), t.TempDir()
-	c := startSaving(t, local.Options{Dir: old})
+	c := startSaving(t, node.Options{Dir: old})
 	c.ok("run", f.file, "-d", "--max-parallelism", "16")
 	f.feed(c, 1, 10)
 	c.refused("not empty", "stop", "ids", "--to", f.in)
@@ -166,7 +166,7 @@ func TestSavepointFolder(t *testing.T) {
 	c.stop()
 	noError(t, errors.Join(os.RemoveAll(old), os.Rename(dir+"/first", dir+"/moved")))
 
-	next := local.Options{Dir: t.TempDir()}
+	next := node.Options{Dir: t.TempDir()}
 	c = startSaving(t, next)
 	summary, err := os.ReadFile(dir + "/moved/savepoint.json")
 	noError(t, err)
@@ -191,7 +191,7 @@ func TestSavepointFolder(t *testing.T) {
 func TestSavepointFolderNeedsAdminWithSigners(t *testing.T) {
 	out, _, err := weir(t, "key", "new", filepath.Join(t.TempDir(), "key"))
 	noError(t, err)
-	c := startSaving(t, local.Options{Dir: t.TempDir(), Signers: []string{strings.TrimSpace(out)}})
+	c := startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{strings.TrimSpace(out)}})
 	c.refused("needs the role admin", "savepoint", "ids", "--to", t.TempDir(), c.as(token.Submitter))
 }
 
@@ -206,17 +206,17 @@ func TestSavepointInS3(t *testing.T) {
 	options := "?region=us-east-1&access_key=testkey&secret_key=" + key + "&endpoint=" + testenv.Server(t, "s3", "WEIR_S3_ENDPOINT")
 	f, root, first, second := newIDFlow(t), "s3://"+bucket, t.TempDir(), t.TempDir()
 
-	c := startSaving(t, local.Options{Dir: t.TempDir(), Checkpoints: root + "/store" + options})
+	c := startSaving(t, node.Options{Dir: t.TempDir(), Checkpoints: root + "/store" + options})
 	c.ok("run", f.file, "-d")
 	f.feed(c, 1, 10)
 	manifest := c.ok("stop", "ids")
-	c = startSaving(t, local.Options{Dir: first})
+	c = startSaving(t, node.Options{Dir: first})
 	c.ok("run", f.file, "-d", "--restore", root+"/store/"+manifest+options)
 	f.feed(c, 5, 20)
 	if got := c.ok("stop", "ids", "--to", root+"/folder"+options); got != root+"/folder" {
 		t.Errorf("the savepoint is at %s", got)
 	}
-	c = startSaving(t, local.Options{Dir: second})
+	c = startSaving(t, node.Options{Dir: second})
 	c.ok("run", f.file, "-d", "--restore", root+"/folder"+options)
 	if rows := f.feed(c, 2, 30); rows != 30 {
 		t.Errorf("the output has %d rows, want 30", rows)

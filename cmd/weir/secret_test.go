@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -77,7 +77,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 		}
 	}()
 	settings := map[string]string{"connections.kafka.other.sasl.password": param}
-	c, err := local.Start(t.Context(), local.Options{Dir: dir, Jobs: map[string]local.Build{"canary": canaryJob}, Settings: settings, Secrets: store, Log: log, JobLogs: lines.jobs})
+	c, err := node.Start(t.Context(), node.Options{Dir: dir, Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings, Secrets: store, Log: log, JobLogs: lines.jobs})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // serve starts the REST API and the page and returns what stops them.
@@ -63,7 +63,7 @@ func serveAPI(listen string, keys *cluster.Keys, h http.Handler) (stop func(), a
 
 // apiOf is what users ask of a cluster. jm is nil where there is one job manager, in this
 // process; uploads go to dir.
-func apiOf(c *local.Cluster, jm *local.JobManager, keys *cluster.Keys, dir string, log *kept, metricsKeys bool) *rest.Mux {
+func apiOf(c *node.Cluster, jm *node.JobManager, keys *cluster.Keys, dir string, log *kept, metricsKeys bool) *rest.Mux {
 	mux := rest.NewMux(c.Tokens(keys.Secret()), log.audit)
 	mux.Route("GET /connections", token.Viewer, connections(c.Settings()))
 	mux.Route("GET /jobmanagers", token.Viewer, func(w http.ResponseWriter, _ *http.Request) {
@@ -165,7 +165,7 @@ func (c *client) connection(ctx context.Context, kind, name string) (connection,
 // runner opens packs for the REST API. An upload lasts until it is run once, taken
 // or refused; the next start removes those that never were.
 type runner struct {
-	cluster *local.Cluster
+	cluster *node.Cluster
 	dir     string
 }
 
@@ -173,7 +173,7 @@ func (r runner) Upload(_ context.Context, body io.Reader) (path string, err erro
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return "", err
 	}
-	f, err := os.CreateTemp(r.dir, local.UploadPattern)
+	f, err := os.CreateTemp(r.dir, node.UploadPattern)
 	if err != nil {
 		return "", err
 	}
@@ -187,22 +187,22 @@ func (r runner) Processes() map[string]int { return r.cluster.Processes() }
 
 func (r runner) Run(ctx context.Context, q jobmanager.Request) (dataflow.JobID, error) {
 	defer r.used(q)
-	return r.cluster.Run(ctx, local.RunRequest(q))
+	return r.cluster.Run(ctx, node.RunRequest(q))
 }
 
 func (r runner) Upgrade(ctx context.Context, q jobmanager.Request, job string) (dataflow.JobID, error) {
 	defer r.used(q)
-	return r.cluster.Upgrade(ctx, local.RunRequest(q), job)
+	return r.cluster.Upgrade(ctx, node.RunRequest(q), job)
 }
 
 func (r runner) Preview(ctx context.Context, q jobmanager.Request, job string) (*jobmanager.Preview, error) {
 	defer r.used(q)
-	return r.cluster.Preview(ctx, local.RunRequest(q), job)
+	return r.cluster.Preview(ctx, node.RunRequest(q), job)
 }
 
 // used removes an upload: the cluster keeps a copy under the pack's checksum.
 func (r runner) used(q jobmanager.Request) {
-	if ours, _ := filepath.Match(local.UploadPattern, filepath.Base(q.Pack)); ours && filepath.Dir(q.Pack) == filepath.Clean(r.dir) {
+	if ours, _ := filepath.Match(node.UploadPattern, filepath.Base(q.Pack)); ours && filepath.Dir(q.Pack) == filepath.Clean(r.dir) {
 		os.Remove(q.Pack)
 	}
 }

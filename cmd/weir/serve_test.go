@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // An upload is gone once it was asked to run; a pack that somebody keeps stays.
 func TestUploadsAreRemoved(t *testing.T) {
 	dir := t.TempDir()
-	c, err := local.Start(t.Context(), local.Options{Dir: dir})
+	c, err := node.Start(t.Context(), node.Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // serveSinks lists where unfinished jobs write Delta tables, so that DROP and RENAME can refuse those.
-func serveSinks(c *local.Cluster) http.HandlerFunc {
+func serveSinks(c *node.Cluster) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		lake, err := c.Lake()
 		if err != nil {

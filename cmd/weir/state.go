@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/internal/savepoint"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/statetable"
 	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/state/statetable"
 )
 
 func (c *client) stateCommand() *cobra.Command {

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // The state of a flow is read, exported, repaired in the table, and given back to the flow.
 func TestStateCommands(t *testing.T) {
 	f, dir := newIDFlow(t), t.TempDir()
-	c := startSaving(t, local.Options{Dir: dir})
+	c := startSaving(t, node.Options{Dir: dir})
 	c.ok("run", f.file, "-d", "-p", "2")
 	c.refused("has no checkpoint", "state", "list", "ids")
 	f.feed(c, 1, 5)
@@ -66,13 +66,13 @@ func TestStateCommands(t *testing.T) {
 func TestStateKeepsPositionsOfAnotherCluster(t *testing.T) {
 	testenv.Part(t, "operations")
 	f, store, totals := newIDFlow(t), t.TempDir(), t.TempDir()
-	c := startSaving(t, local.Options{Dir: t.TempDir(), Checkpoints: store})
+	c := startSaving(t, node.Options{Dir: t.TempDir(), Checkpoints: store})
 	c.ok("run", f.file, "-d")
 	f.feed(c, 1, 5)
 	saved := c.ok("stop", "ids")
 	exported(c, totals)
 	c.stop()
-	c = startSaving(t, local.Options{Dir: t.TempDir(), Checkpoints: store})
+	c = startSaving(t, node.Options{Dir: t.TempDir(), Checkpoints: store})
 	c.refused("--restore "+saved, "run", f.file, "--state", "once="+totals)
 	c.ok("run", f.file, "-d", "--state", "once="+totals, "--restore", saved)
 	if rows := f.feed(c, 3, 8); rows != 8 {

@@ -20,16 +20,16 @@ import (
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 func taskManagerCommand() *cobra.Command {
-	o := local.TaskManagerOptions{Health: new(health.Status)}
+	o := node.TaskManagerOptions{Health: new(health.Status)}
 	var keys cluster.KeyFiles
 	var secrets, probes string
 	var members []string
 	var leaveWithin time.Duration
-	budget, memory := local.ByteSize(512<<20), local.ByteSize(0)
+	budget, memory := node.ByteSize(512<<20), node.ByteSize(0)
 	cmd := &cobra.Command{
 		Use: "taskmanager", Short: "Run a task manager, which executes jobs and DAG tasks", Args: cobra.NoArgs,
 		Long: `Joins a cluster and runs the subtasks and DAG tasks that the job manager assigns to it. If the job
@@ -42,7 +42,7 @@ checkpoint.`,
 		Example: `  weir taskmanager --job-manager 127.0.0.1:6123 --slots 4
   weir taskmanager --config taskmanager.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if err := local.CheckJobLimits(memory, o.JobCPUs); err != nil {
+			if err := node.CheckJobLimits(memory, o.JobCPUs); err != nil {
 				return err
 			}
 			if leaveWithin < 0 {
@@ -69,7 +69,7 @@ checkpoint.`,
 			}
 			defer func() { err = errors.Join(err, unlock()) }()
 			o.StateBudget, o.JobMemory = int64(budget), int64(memory)
-			local.TuneMemory(o.StateBudget)
+			node.TuneMemory(o.StateBudget)
 			o.Secrets = secret.New(secrets)
 			o.Log = slog.New(o.Secrets.Handler(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 			o.JobLogs = joblog.NewRecorder(clock.Wall(), o.Secrets.HideLine)
@@ -80,7 +80,7 @@ checkpoint.`,
 			ctx, end := afterGrace(told, leaveWithin)
 			defer end(nil)
 			o.Leave = told.Done()
-			return local.RunTaskManager(ctx, o)
+			return node.RunTaskManager(ctx, o)
 		},
 	}
 	f := cmd.Flags()

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // guarded starts a cluster of one process that asks for a token, and returns its
@@ -22,7 +22,7 @@ import (
 func guarded(t *testing.T, audit *rest.Audit) (keeper *token.Keeper, api *rest.Mux, secretFile string) {
 	t.Helper()
 	dir := t.TempDir()
-	c, err := local.Start(t.Context(), local.Options{Dir: dir})
+	c, err := node.Start(t.Context(), node.Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

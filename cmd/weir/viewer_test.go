@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rest"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/stream"
@@ -39,7 +39,7 @@ func markedCluster(t *testing.T) (*token.Keeper, *rest.Mux) {
 	t.Cleanup(empty.Close)
 	logs := joblog.NewRecorder(clock.Wall(), func(line string) string { return line })
 	log := logs.Logger(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
-	jobs := map[string]local.Build{
+	jobs := map[string]node.Build{
 		"broken": func(g *stream.Graph) error {
 			stream.Param(g, "password", "")
 			stream.Param(g, "fallback", "MARK-default")
@@ -57,7 +57,7 @@ func markedCluster(t *testing.T) (*token.Keeper, *rest.Mux) {
 			return nil
 		},
 	}
-	c, err := local.Start(t.Context(), local.Options{Dir: dir, Jobs: jobs, Log: log, JobLogs: logs})
+	c, err := node.Start(t.Context(), node.Options{Dir: dir, Jobs: jobs, Log: log, JobLogs: logs})
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -66,8 +66,8 @@ func markedCluster(t *testing.T) (*token.Keeper, *rest.Mux) {
 	}
 	must(nil, err)
 	t.Cleanup(func() { must(nil, c.Close()) })
-	must(c.Run(t.Context(), local.RunRequest{Pack: "broken", Params: map[string]string{"password": "MARK-parameter"}, Options: fsm.Options{MaxRestarts: -1}}))
-	must(c.Run(t.Context(), local.RunRequest{Pack: "live"}))
+	must(c.Run(t.Context(), node.RunRequest{Pack: "broken", Params: map[string]string{"password": "MARK-parameter"}, Options: fsm.Options{MaxRestarts: -1}}))
+	must(c.Run(t.Context(), node.RunRequest{Pack: "live"}))
 	shell := func(script string) *schedule.Process {
 		return &schedule.Process{Command: []string{"/bin/sh", "-c", strings.ReplaceAll(script, "@", `MARK""-`) + " # MARK-command"}}
 	}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # lint.sh runs every static check: gofmt, go vet, staticcheck, shellcheck and actionlint
-# at pinned versions, and the rules of internal/lint. It reports all of them before it
+# at pinned versions, and the rules of test/lint. It reports all of them before it
 # fails. shellcheck and actionlint come from conda-forge and need micromamba.
 #
 #	deploy/real/lint.sh [PACKAGE...]     ./... if none is given
@@ -49,7 +49,7 @@ check gofmt gofmt -l "${files[@]}"
 check "go vet" go vet "$@"
 # ST1005: errors of options begin with the name of the field, which is exported.
 check staticcheck "$bin" -checks inherit,-ST1005 "$@"
-check "house rules" go test -count=1 ./internal/lint
+check "house rules" go test -count=1 ./test/lint
 linters=$root/.real/$(IFS=-; echo "${SCRIPT_LINTERS[*]//=/-}")
 if [ ! -e "$linters/.done" ] && command -v micromamba >/dev/null; then
 	micromamba create -y -q -p "$linters" -c conda-forge "${SCRIPT_LINTERS[@]}" >&2 && touch "$linters/.done"

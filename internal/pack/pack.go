@@ -171,7 +171,7 @@ func sumOf(path string) (string, error) {
 type Loader struct {
 	Dir   string                                  // for unpacked plugins
 	Flow  FlowFunc                                // opens flows; nil: none
-	Apart []string                                // command that runs a plugin's job in a process of its own, given the file (local.RunPlugin); may be nil
+	Apart []string                                // command that runs a plugin's job in a process of its own, given the file (node.RunPlugin); may be nil
 	Alone bool                                    // every plugin is run by Apart, also where this process could open it
 	Fetch func(sum string) (io.ReadCloser, error) // returns the executable of another weir, nil if nobody has it; may be nil
 

@@ -18,7 +18,7 @@ import (
 )
 
 // The first arguments by which the process of a job is asked things; local.Main and
-// local.RunPlugin answer them.
+// node.RunPlugin answer them.
 const (
 	InspectArg = "weir-inspect" // FILE PARAMS: what InspectJob does
 	CheckArg   = "weir-check"   // PARAMS: what CheckJob does, the old states on standard input

@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/savepoint"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )

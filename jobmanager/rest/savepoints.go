@@ -13,9 +13,9 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/savepoint"
 	"github.com/weirstream/weir/jobmanager"
 )
 

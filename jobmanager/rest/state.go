@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/savepoint"
 )
 
 // A StateRequest names state in a checkpoint of a job.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/broker"
+	"github.com/weirstream/weir/broker"
 )
 
 // world is a broker, and a cluster that names it.

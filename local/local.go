@@ -1,0 +1,21 @@
+package local
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/node"
+)
+
+type (
+	// Options configures a Cluster. Only Dir is required.
+	Options = node.Options
+	// A Cluster is a running cluster in one process.
+	Cluster = node.Cluster
+	// Build is a job's build function.
+	Build = node.Build
+	// A RunRequest asks a Cluster for a job.
+	RunRequest = node.RunRequest
+)
+
+// Start starts a cluster and resumes the jobs that had not ended.
+func Start(ctx context.Context, opts Options) (*Cluster, error) { return node.Start(ctx, opts) }

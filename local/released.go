@@ -1,0 +1,65 @@
+package local
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/node"
+)
+
+// These names were released here, so they stay. Their documentation is in package node.
+
+type (
+	// ByteSize is node.ByteSize.
+	ByteSize = node.ByteSize
+	// JobManager is node.JobManager.
+	JobManager = node.JobManager
+	// JobManagerOptions is node.JobManagerOptions.
+	JobManagerOptions = node.JobManagerOptions
+	// TaskManagerOptions is node.TaskManagerOptions.
+	TaskManagerOptions = node.TaskManagerOptions
+)
+
+// UploadPattern is node.UploadPattern.
+const UploadPattern = node.UploadPattern
+
+// StartJobManager is node.StartJobManager.
+func StartJobManager(ctx context.Context, o JobManagerOptions) (*JobManager, error) {
+	return node.StartJobManager(ctx, o)
+}
+
+// RecoverJobManager is node.RecoverJobManager.
+func RecoverJobManager(dir string) error { return node.RecoverJobManager(dir) }
+
+// RunTaskManager is node.RunTaskManager.
+func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
+	return node.RunTaskManager(ctx, o)
+}
+
+// RunPlugin is node.RunPlugin.
+func RunPlugin(file string, args []string) error { return node.RunPlugin(file, args) }
+
+// RunJob is node.RunJob.
+func RunJob(build Build, args []string) error { return node.RunJob(build, args) }
+
+// DefaultStateBudget is node.DefaultStateBudget.
+func DefaultStateBudget() ByteSize { return node.DefaultStateBudget() }
+
+// CheckStateBudget is node.CheckStateBudget.
+func CheckStateBudget(b ByteSize) error { return node.CheckStateBudget(b) }
+
+// SmallStateBudget is node.SmallStateBudget.
+func SmallStateBudget(b ByteSize, parallelism int) string {
+	return node.SmallStateBudget(b, parallelism)
+}
+
+// CheckJobLimits is node.CheckJobLimits.
+func CheckJobLimits(memory ByteSize, cpus int) error { return node.CheckJobLimits(memory, cpus) }
+
+// TuneMemory is node.TuneMemory.
+func TuneMemory(stateBudget int64) { node.TuneMemory(stateBudget) }
+
+// TuneSmall is node.TuneSmall.
+func TuneSmall() { node.TuneSmall() }
+
+// ForgetProgram is node.ForgetProgram.
+func ForgetProgram() error { return node.ForgetProgram() }

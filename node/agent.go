@@ -1,0 +1,178 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"sync"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/busy"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/taskmanager"
+	"github.com/weirstream/weir/taskmanager/attempt"
+	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// An agent runs subtasks, in this process and in worker processes of its own. It is the
+// control.Link down to all of them.
+type agent struct {
+	*process.Workers
+	tm    *taskmanager.Manager
+	tasks *process.Tasks
+	keep  func() bool // what the one before tm left
+	up    control.Link
+
+	hosted *hosted
+	logs   *joblog.Recorder
+
+	mu     sync.Mutex
+	ledger attempt.Ledger // guarded by mu
+	closed bool           // likewise
+
+	secrets *secret.Store
+	passes  *taskPasses
+	dir     string // of all that it keeps
+}
+
+// startAgent starts one in opts.Dir. node names it in the cluster, in the names of objects
+// that it writes too; rows carries the rows of other task managers, nil if there are none.
+func startAgent(opts Options, node string, store objstore.Store, jobs *loader, rows *exchange.Hub, up control.Link) (*agent, error) {
+	if opts.command == nil {
+		opts.command = jobs.command
+	}
+	a := &agent{up: up, hosted: newHosted(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
+	a.passes = newTaskPasses(opts.ClusterSecrets)
+	settings, err := opts.Secrets.RevealAll(opts.Settings)
+	if err != nil {
+		return nil, err
+	}
+	if opts.Checkpoints, err = opts.Secrets.Reveal(opts.Checkpoints); err != nil {
+		return nil, err
+	}
+	if settings["node.dir"], err = filepath.Abs(opts.Dir); err != nil {
+		return nil, err
+	}
+	settings["node.task_user"] = opts.taskUser
+	var lend func(control.To, *net.UnixConn)
+	if rows != nil {
+		lend = func(to control.To, c *net.UnixConn) { rows.Lend(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
+	}
+	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
+		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.leased, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
+		return nil, err
+	}
+	state := filepath.Join(opts.Dir, "state")
+	former, keep, err := process.SetAside(state)
+	if err != nil {
+		a.Workers.Close()
+		return nil, fmt.Errorf("local state: %w", err)
+	}
+	a.keep = keep
+	if a.tm, err = taskmanager.New(taskmanager.Options{
+		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
+		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: opts.Log,
+	}); err != nil {
+		a.Workers.Close()
+		return nil, err
+	}
+	a.Attach(a.tm)
+	lake := settings["lake.root"]
+	if err := absolute(&lake); err != nil { // processes run elsewhere
+		return nil, errors.Join(err, a.Close())
+	}
+	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,
+		Env: []string{"WEIR_LAKE=" + lake}, API: a.passes.renewing(opts.asked), User: opts.taskUser, Log: opts.Log}); err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	return a, nil
+}
+
+// Send implements control.Link.
+func (a *agent) Send(m control.Message) {
+	a.mu.Lock()
+	m = a.ledger.Down(m)
+	a.mu.Unlock()
+	var err error
+	switch m := m.(type) {
+	case nil:
+	case control.FlushLog:
+		go a.flushLog(m)
+	case control.Deploy:
+		a.hosted.deploy(m)
+		if m, err = reveal(a.secrets, m); err != nil {
+			upward{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
+			return
+		}
+		a.Workers.Send(m)
+	case control.Prepare:
+		a.hosted.prepare(m.Deploy)
+		if m.Deploy, err = reveal(a.secrets, m.Deploy); err != nil {
+			upward{a}.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
+			return
+		}
+		a.Workers.Send(m)
+	case control.RunTask:
+		a.passes.begin(m)
+		a.tasks.Run(m)
+	case control.EndTask:
+		a.tasks.End(m)
+		a.passes.end(m.Job)
+	default:
+		a.Workers.Send(m)
+	}
+}
+
+// flushLog answers when the lines of a job are in the store.
+func (a *agent) flushLog(m control.FlushLog) {
+	ctx, cancel := context.WithTimeout(context.Background(), flushWithin)
+	defer cancel()
+	answer := control.Diagnosis{To: m.To, ID: m.ID}
+	if err := a.logs.Flush(ctx, m.Job, m.Folder); err != nil {
+		answer.Error = a.secrets.Hide(err.Error())
+	}
+	upward{a}.Send(answer)
+}
+
+// upward is the way to the job manager.
+type upward struct{ a *agent }
+
+func (u upward) Send(m control.Message) {
+	if s, ok := m.(control.Stopped); ok {
+		u.a.hosted.stopped(s.To)
+	}
+	m = reword(m, u.a.say)
+	u.a.mu.Lock()
+	m = u.a.ledger.Up(m)
+	u.a.mu.Unlock()
+	u.a.up.Send(m)
+}
+
+// Running says what runs here, to a job manager that did not deploy it.
+func (a *agent) Running() []control.Message {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.closed {
+		return nil
+	}
+	return a.ledger.Running()
+}
+
+// Close stops all attempts and waits for them.
+func (a *agent) Close() error {
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
+	if a.tasks != nil {
+		a.tasks.Close()
+	}
+	a.Workers.Close()
+	a.keep()
+	return a.tm.Close()
+}

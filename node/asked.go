@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/conns"
+	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// Serve lets the processes of scheduled tasks ask the cluster through an API, each with its own
+// token, whether they run here or on task managers that joined.
+func (c *Cluster) Serve(api http.Handler) { c.api.Store(&api) }
+
+// asked answers the processes of tasks.
+func (c *Cluster) asked(w http.ResponseWriter, r *http.Request) {
+	api := c.api.Load()
+	if api == nil {
+		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("this cluster answers no requests: start it with --listen"))
+		return
+	}
+	(*api).ServeHTTP(w, r)
+}
+
+// answerTasks answers those of task managers that joined, until the port is closed.
+func (c *Cluster) answerTasks() {
+	s := conns.HTTP(http.HandlerFunc(c.asked))
+	_ = s.Serve(c.port.Take(apiKind))
+}
+
+// toAPI is how a task manager reaches what users ask: through the job manager that it works for, else any that is known.
+// Another one may stand still, or be of another cluster by now.
+func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, known []string) http.RoundTripper {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		var errs []error
+		for _, address := range slices.Concat(strings.Fields(leader()), others(), known) {
+			c, err := cluster.Dial(ctx, o.Keys, address, apiKind)
+			if err == nil {
+				return c, nil
+			}
+			errs = append(errs, err)
+		}
+		return nil, errors.Join(errs...)
+	}
+	return &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
+}
+
+// ask is what the processes of a task manager reach the cluster by.
+func ask(api http.RoundTripper) http.Handler {
+	return &httputil.ReverseProxy{
+		Transport: api,
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", "cluster"
+			r.Out.Header.Set(fromUser, r.In.RemoteAddr) // it may ask what users may
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			rest.Refuse(w, http.StatusServiceUnavailable, fmt.Errorf("no job manager answers: ask again: %w", err))
+		},
+		FlushInterval: -1,
+	}
+}
+
+// keeper is who gives out tokens by a log, to tasks too.
+func keeper(tokens *token.Book, log token.Log, secret string, secrets func() []string, runs *book.Book) *token.Keeper {
+	return &token.Keeper{Book: tokens, Log: log, Secret: secret, Secrets: secrets, Runs: func(task string) (is bool) {
+		var of book.Of
+		if json.Unmarshal([]byte(task), &of) == nil {
+			runs.Look(func(s *book.State) { is = s.Running(of) })
+		}
+		return is
+	}}
+}
+
+// passes returns the token of a try, by which it may what its submitter may.
+func passes(k *token.Keeper) func(by string, of book.Of) string {
+	return func(by string, of book.Of) string {
+		text, err := json.Marshal(of)
+		if err != nil {
+			panic(err) // texts and numbers
+		}
+		return k.Pass(by, string(text))
+	}
+}
+
+// mayRun returns why the tasks that somebody submitted are not to run any more.
+func mayRun(k *token.Keeper) func(by string) error {
+	return func(by string) error {
+		role, err := k.Rights(by)
+		if err == nil && !role.Allows(token.Submitter) {
+			err = fmt.Errorf("%s has the role %s now", by, role)
+		}
+		return err
+	}
+}

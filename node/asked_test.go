@@ -1,0 +1,91 @@
+package node
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// A task asks the cluster as who submitted its DAG, wherever it runs; when the token of that user
+// is revoked, his DAGs do no more.
+func TestTasksAskAsTheirSubmitter(t *testing.T) {
+	for name, here := range map[string]bool{"in the same process": true, "on a task manager": false} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Dir: t.TempDir(), Secret: "sesame", Slots: -1, TaskManagers: "127.0.0.1:0", Log: testLog(t)}
+			if here {
+				o.Slots = 1
+			}
+			c, err := Start(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			users := c.Tokens(o.Secret)
+			mux := rest.NewMux(users, nil)
+			mux.Route("GET /who", token.Submitter, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "it is "+rest.Who(r)) })
+			mux.Route("GET /secrets", token.Admin, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "a secret") })
+			c.Serve(mux)
+			if !here {
+				taskManager(t, c, "a", 1)
+			}
+			if _, err := users.Create("anna", token.Submitter, 0); err != nil {
+				t.Fatal(err)
+			}
+			said := filepath.Join(t.TempDir(), "said")
+			script := `for path in who secrets; do
+				at=${WEIR_JOB_MANAGER#http://}; exec 3<>/dev/tcp/${at/://}
+				printf 'GET /%s HTTP/1.0\r\nAuthorization: Bearer %s\r\n\r\n' $path "$WEIR_TOKEN" >&3; cat <&3 >>` + said + `
+			done`
+			d := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "ask", Process: &schedule.Process{Command: []string{"/bin/bash", "-c", script}}}}}
+			if err := c.SubmitDAG(t.Context(), d, "anna"); err != nil {
+				t.Fatal(err)
+			}
+			run := func(id string) string {
+				if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: id, Kind: book.Manual}}); err != nil {
+					t.Fatal(err)
+				}
+				return awaitRun(t, c, "d/"+id)
+			}
+			if got := run("1"); !strings.HasPrefix(got, "success") {
+				t.Error(got)
+			}
+			if b, err := os.ReadFile(said); err != nil || !strings.Contains(string(b), "it is anna") || !strings.Contains(string(b), "anna has the role submitter, and this needs the role admin") {
+				t.Errorf("it was told %s, %v", b, err)
+			}
+			if err := users.Revoke("anna"); err != nil {
+				t.Fatal(err)
+			}
+			if got := run("2"); !strings.HasPrefix(got, "failed, ask=failed anna submitted d") {
+				t.Error(got)
+			}
+		})
+	}
+}
+
+// A task manager asks the job manager that it works for, though one of another cluster is known and answers.
+func TestOwnJobManagerIsAsked(t *testing.T) {
+	own := newCouncil(t, 1, nil)
+	defer own.close()
+	own.leader()
+	stray := &council{t: t, dir: t.TempDir(), keys: own.keys, ctx: t.Context()}
+	j, err := stray.start("stray", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	for leader, want := range map[string]*JobManager{own.all[0].Address(): own.all[0], "": j} {
+		api := TaskManagerOptions{Keys: own.keys}.toAPI(func() string { return leader }, func() []string { return []string{j.Address()} }, own.addresses())
+		f, said := forwarder{http: &http.Client{Transport: api}}, agreement{}
+		if err := f.ask(t.Context(), "GET", "cluster", "/cluster", nil, &said); err != nil || said.Cluster != want.log.Self().Cluster {
+			t.Errorf("working for %q it asked cluster %s: %v", leader, said.Cluster, err)
+		}
+	}
+}

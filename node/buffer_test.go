@@ -1,0 +1,106 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/seal"
+	"github.com/weirstream/weir/jobmanager"
+)
+
+// Rows of files that are gone wait on the disk, encrypted, while their sink is away, also through a kill; then it gets
+// each once.
+func TestRowsWaitOnDisk(t *testing.T) {
+	var mu sync.Mutex
+	got, away := map[int]int{}, true
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var rows []struct{ N int }
+		text, err := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		if away || err != nil || json.Unmarshal(text, &rows) != nil {
+			http.Error(w, "later", http.StatusServiceUnavailable)
+			return
+		}
+		for _, row := range rows {
+			got[row.N]++
+		}
+	}))
+	defer server.Close()
+	dir, in := t.TempDir(), filepath.Join(t.TempDir(), "in.jsonl")
+	var text strings.Builder
+	for n := range 1000 {
+		fmt.Fprintf(&text, `{"n":%d,"note":"plain words"}`+"\n", n)
+	}
+	if err := os.WriteFile(in, []byte(text.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, err := flow.Parse("edge.yaml", []byte(strings.NewReplacer("IN", in, "URL", server.URL).Replace(`
+flow: edge
+source: {files: {path: "IN", after: delete}}
+sink: {http: {url: "URL"}}
+`)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Buffer(1 << 20)
+	opts := Options{Dir: dir, Jobs: map[string]Build{"edge": f.Graph}, CheckpointInterval: 20 * time.Millisecond, Log: testLog(t),
+		Settings: map[string]string{seal.DirSetting: dir, seal.KeySetting: "a secret of some length"}}
+	c, err := Start(t.Context(), opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Run(t.Context(), RunRequest{Pack: "edge"}); err != nil {
+		t.Fatal(err)
+	}
+	ctx, gone := context.WithCancel(t.Context())
+	_ = c.Wait(ctx, 10*time.Millisecond, func([]jobmanager.Info) { // until the file is gone
+		if _, err := os.Stat(in); err != nil {
+			gone()
+		}
+	})
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if bytes.Contains(text, []byte("plain words")) {
+			t.Errorf("%s can be read", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mu.Lock()
+	away = false
+	mu.Unlock()
+	if c, err = Start(t.Context(), opts); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.Wait(t.Context(), 10*time.Millisecond, nil); err != nil {
+		t.Fatal(err)
+	}
+	for n := range 1000 {
+		if got[n] != 1 {
+			t.Fatalf("row %d arrived %d times, %d rows in all", n, got[n], len(got))
+		}
+	}
+}

@@ -1,0 +1,560 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/gossip"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/schedule/alert"
+	"github.com/weirstream/weir/schedule/archive"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/schedule/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// Options configures a Cluster. A zero field means its default.
+type Options struct {
+	Dir          string            // for the Raft log, packs and local state; required
+	Checkpoints  string            // folder or URL; Dir/checkpoints
+	Lake         string            // folder or URL of tables; Dir/lake
+	Slots        int               // 6; negative: none here, for task managers that join
+	StateBudget  int64             // bytes for all keyed subtasks, also those in worker processes of static packs; DefaultStateBudget
+	KeepJobs     int               // jobs that are over to remember, the newest; 50; negative: all
+	KeepDropped  time.Duration     // after which files of tables that were dropped are deleted; 30 days
+	KeepRuns     time.Duration     // for which ended runs of DAGs stay in the run history; 90 days
+	KeepRunBytes int64             // of the run history with its logs; 10 GiB
+	Settings     map[string]string // named connections
+	Jobs         map[string]Build  // jobs linked into this process, by name
+	Apart        []string          // command that runs RunPlugin(FILE, ARGUMENTS), for plugins that this process cannot open beside others; may be nil
+	Log          *slog.Logger
+	Signers      []string      // keys, as weir key new prints them, one of which must have signed a pack; none: any pack runs
+	Secrets      *secret.Store // what parameters and settings name as secret:NAME and env:NAME; files of /run/secrets
+
+	JobLogs *joblog.Recorder // that Log already writes to; nil: one is put in front of Log
+
+	Secret string // of the cluster, whose users have tokens; "": nobody is asked who he is
+	// ClusterSecrets returns the secrets that are accepted in place of Secret while it is rotated. The first is the one
+	// to use. It is nil if Secret never changes.
+	ClusterSecrets func() []string
+
+	CheckpointInterval time.Duration // of jobs that do not say; 10s
+
+	// TaskManagers is the address where task managers of other processes join
+	// (RunTaskManager); empty: none do.
+	TaskManagers string
+	Lease        time.Duration // after which one that is silent is lost, and stops what it runs; 8s
+	StayPut      bool          // running jobs do not spread over those that join
+	Build        string        // checksum of this binary
+	Version      string        // of this binary, for people
+
+	// Held reports whether the job of a pipeline, which the last cluster in Dir left live, waits for
+	// Jobs.Continue or for a newer pack; nil: all go on at once.
+	Held func(dataflow.Pipeline) bool
+
+	command   func(pack string) ([]string, error) // of a job's process, for tests; the pack says
+	batchRows int                                 // for tests; 0: as taskmanager.Options has it
+	speaks    control.Versions                    // for tests; 0: as control.Speaks has it
+	limits    process.Limits                      // likewise
+	leased    time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
+	taskUser  string                              // as TaskManagerOptions has it
+	asked     http.Handler                        // answers the processes of tasks
+}
+
+// Build is a job's build function.
+type Build func(*stream.Graph) error
+
+// A Cluster is a running one-process cluster.
+type Cluster struct {
+	Jobs *jobmanager.Manager
+
+	opts    Options
+	log     *cluster.Log  // nil if it is not this one's to close
+	port    *cluster.Port // likewise
+	store   objstore.Store
+	agent   *agent          // nil if no subtasks run here
+	rows    *exchange.Hub   // nil if they do, but none elsewhere
+	members *remote.Members // nil if nobody may join
+	loader  *loader
+	tokens  *token.Book
+	decides *cluster.Log // log, whosever it is
+	level   func() int   // of the log
+	down    control.Link // to all task managers
+	book    *book.Book
+	history *archive.Archive              // of the runs that have left book
+	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
+	alerts  *alert.Channels
+	backups *backups                     // of tokens, DAGs and ended jobs
+	idle    idleness                     // of the jobs of tasks
+	gossip  *gossip.Gossip               // nil: there is none
+	api     atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
+	sharing sync.RWMutex                 // read-locked from where a pack is shared until the log names it
+	tidying func()                       // ends what tidies; nil: nothing does
+
+	diagnostics *diagnostics
+	recording   func() // ends the recording of job logs; nil: it has not begun
+}
+
+// link is a control.Link whose far end is known later than its near end.
+type link struct{ to atomic.Pointer[control.Link] }
+
+func (l *link) Send(m control.Message) {
+	if p := l.to.Load(); p != nil {
+		(*p).Send(m)
+	}
+}
+
+// Start brings a cluster up and resumes the jobs that were not over.
+func Start(ctx context.Context, opts Options) (c *Cluster, err error) {
+	if opts, err = opts.withDefaults(); err != nil {
+		return nil, err
+	}
+	c = newCluster(opts)
+	started := c // what a return of nil does not forget
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, started.Close())
+		}
+	}()
+	if opts.TaskManagers != "" {
+		if c.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "task-managers", Listen: opts.TaskManagers, Log: opts.Log}); err != nil {
+			return nil, err
+		}
+	}
+	decided := newState(speaks(opts.speaks).Most)
+	if c.log, err = cluster.OpenLog(ctx, cluster.LogOptions{Dir: filepath.Join(opts.Dir, "raft"), Logger: opts.Log}, decided.machines); err != nil {
+		return nil, err
+	}
+	if err := c.lead(ctx, decided, c.log, nil); err != nil {
+		return nil, err
+	}
+	c.Jobs.Resume()
+	c.schedule()
+	if c.port != nil {
+		go welcome(c.port, func(conn net.Conn) { c.members.Take(conn) })
+		go c.answerTasks()
+	}
+	return c, nil
+}
+
+// withDefaults fills in what is not given and makes the folder.
+func (o Options) withDefaults() (_ Options, err error) {
+	if o.Dir == "" {
+		return o, errors.New("Options.Dir is empty")
+	}
+	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
+		return o, err
+	}
+	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+		return o, err
+	}
+	if o.KeepRuns < 0 || o.KeepRunBytes < 0 {
+		return o, errors.New("Options.KeepRuns and KeepRunBytes cannot be negative")
+	}
+	for _, key := range o.Signers {
+		if err := pack.CheckKeyName(key); err != nil {
+			return o, fmt.Errorf("signers: %w", err)
+		}
+	}
+	o.Checkpoints = cmp.Or(o.Checkpoints, filepath.Join(o.Dir, "checkpoints"))
+	o.Lake = cmp.Or(o.Lake, filepath.Join(o.Dir, "lake"))
+	o.Slots = cmp.Or(o.Slots, 6)
+	o.Lease = cmp.Or(o.Lease, remote.DefaultLease)
+	o.StateBudget = cmp.Or(o.StateBudget, int64(DefaultStateBudget()))
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if o.Secrets == nil {
+		o.Secrets = secret.New("")
+		o.Log = slog.New(o.Secrets.Handler(o.Log.Handler()))
+	}
+	o.JobLogs, o.Log = recorded(o.JobLogs, o.Log, o.Secrets)
+	settings := map[string]string{"lake.root": o.Lake}
+	maps.Copy(settings, o.Settings)
+	o.Settings = settings
+	if o.Lake, err = o.Secrets.Reveal(o.Lake); err != nil { // others are told the setting, which keeps the names
+		return o, fmt.Errorf("lake: %w", err)
+	}
+	return o, nil
+}
+
+func newCluster(opts Options) *Cluster {
+	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Flow: flow.Job(flowSettings(opts.Secrets, opts.Settings))}}}
+}
+
+func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
+
+// lead makes the job manager of the term in which this node was elected. It decides
+// nothing before Jobs.Resume. others returns where all job managers are, nil if there is one.
+func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
+	opts := c.opts
+	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
+	if c.alerts, err = channels(opts); err != nil {
+		return err
+	}
+	if c.store, err = openStore(ctx, opts.Secrets, opts.Checkpoints); err != nil {
+		return err
+	}
+	up, down := new(link), new(link)
+	joined := opts.TaskManagers != ""
+	if !joined || opts.Slots > 0 {
+		if joined {
+			if c.rows, err = exchange.Listen(exchange.Options{Log: opts.Log}); err != nil {
+				return err
+			}
+			c.rows.SetSilence(opts.Lease / 2)
+		}
+		opts.asked = http.HandlerFunc(c.asked)
+		if c.agent, err = startAgent(opts, "", c.store, c.loader, c.rows, up); err != nil {
+			return err
+		}
+	}
+	c.history = archive.New(archive.Options{Store: c.store, Age: opts.KeepRuns, Bytes: opts.KeepRunBytes, Delete: c.unshare, Log: opts.Log})
+	c.level, c.down = decided.level.Now, down
+	if others == nil {
+		c.level = decided.level.Known
+	}
+	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level}, decided.jobs, log, down); err != nil {
+		return err
+	}
+	c.diagnostics = newDiagnostics(c, log.Self().Node)
+	c.recording = c.diagnostics.record()
+	jm := c.diagnostics.up(splitLink{c.Jobs, c.runner.Load})
+	up.to.Store(&jm)
+	c.backups = newBackups(c)
+	var tms control.Link = c.agent
+	if joined {
+		if err := c.openMembers(ctx, up, markOf(log), others); err != nil {
+			return err
+		}
+		tms = c.members
+	}
+	tms = c.diagnostics.down(tms)
+	down.to.Store(&tms)
+	named := c.Jobs.Packs()
+	maps.Copy(named, scheduledPacks(c.book))
+	if err := prunePacks(opts.Dir, named); err != nil {
+		opts.Log.Warn("packs that no job names stay", "error", err)
+	}
+	if err := os.RemoveAll(opts.sortDir()); err != nil {
+		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
+	}
+	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
+	c.tidying = func() { tidying(); doors() }
+	return nil
+}
+
+// Close stops everything without ending jobs: as after a kill, the next Start
+// resumes them from their last complete epoch.
+func (c *Cluster) Close() error {
+	var errs []error
+	if c.backups != nil {
+		c.backups.close()
+	}
+	if r := c.runner.Load(); r != nil {
+		r.Close()
+	}
+	if c.tidying != nil {
+		c.tidying()
+	}
+	if c.Jobs != nil {
+		c.Jobs.Close()
+	}
+	if c.members != nil {
+		c.members.Close()
+	}
+	if c.port != nil {
+		errs = append(errs, c.port.Close())
+	}
+	if c.agent != nil {
+		errs = append(errs, c.agent.Close())
+	}
+	if c.recording != nil {
+		c.recording()
+	}
+	if c.rows != nil {
+		errs = append(errs, c.rows.Close())
+	}
+	if c.log != nil {
+		errs = append(errs, c.log.Close())
+	}
+	if c.store != nil {
+		errs = append(errs, c.store.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// Settings are the named connections and where the lake is; secrets have their names.
+func (c *Cluster) Settings() map[string]string { return c.opts.Settings }
+
+// Lake returns where the tables are, with the values of secrets: it is to be opened, not shown.
+func (c *Cluster) Lake() (string, error) { return c.opts.Secrets.Reveal(c.opts.Settings["lake.root"]) }
+
+// Suspend stops every job with a checkpoint, from which the next Start resumes it;
+// retention gives it up when the job has newer ones.
+func (c *Cluster) Suspend(ctx context.Context) error { return c.Jobs.Suspend(ctx) }
+
+// A RunRequest asks for a job.
+type RunRequest jobmanager.Request
+
+// Run submits a job. The pack is copied, so its file may go. Unless the request is Fresh, the job keeps
+// the parameters that the last job of its pipeline was given.
+func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error) {
+	return c.run(ctx, r, nil)
+}
+
+// run submits a job, in place of old where that is given.
+func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
+	var s jobmanager.Submission
+	if old == nil {
+		s, err = c.firstSubmission(ctx, r)
+	} else {
+		s, err = c.submission(ctx, r, old)
+	}
+	if err != nil {
+		return "", err
+	}
+	c.dropLayouts(ctx, &s.Graph)
+	c.sharing.RLock()
+	defer c.sharing.RUnlock()
+	if s.PackHash != "" {
+		if err := errors.Join(c.loader.packs.KeepHost(s.Pack), c.share(ctx, s.Pack)); err != nil {
+			return "", err
+		}
+	}
+	return c.submit(ctx, r, s)
+}
+
+// Preview says what would become of the state of a job, named by its id or pipeline, if it
+// went on with the pack of a request. It starts nothing.
+func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*jobmanager.Preview, error) {
+	old, err := c.Jobs.Job(against)
+	if err != nil {
+		return nil, err
+	}
+	if _, external := c.restoreKey(r.Restore); external || len(r.State) > 0 {
+		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
+	}
+	r.Name = string(old.Pipeline)
+	s, err := c.submission(ctx, r, nil)
+	c.sharing.RLock()
+	defer c.sharing.RUnlock()
+	if err == nil && s.PackHash != "" {
+		err = c.share(ctx, s.Pack)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.Jobs.Preview(ctx, s, old.ID)
+}
+
+// submission opens the pack of a request, which takes the place of old where that is given.
+func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
+	flow := false
+	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
+	s.Restore, _ = c.restoreKey(r.Restore)
+	if c.opts.Jobs[r.Pack] == nil {
+		m, err := pack.Open(r.Pack)
+		if err != nil {
+			return s, err
+		}
+		if err := pack.CheckSigned(r.Pack, m.Name, c.opts.Signers); err != nil {
+			return s, err
+		}
+		if s.Pack, err = c.keepPack(r.Pack, m.Sum); err != nil {
+			return s, err
+		}
+		flow = m.Kind == pack.KindFlow
+		s.PackHash, s.Pipeline = m.Sum, dataflow.Pipeline(cmp.Or(r.Name, m.Name))
+		if old == nil {
+			old = c.older(&s)
+		}
+	}
+	given := r.Params
+	if old != nil {
+		if err := succeed(&s, old); err != nil {
+			return s, err
+		}
+		r = RunRequest(s.Request)
+	}
+	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
+	if flow && s.Options.Checkpoint.CommitTimeout == 0 {
+		s.Options.Checkpoint.CommitTimeout = -1 // nobody watches over it: it waits until its sinks are back
+	}
+	apart, err := c.loader.command(s.Pack)
+	if err != nil {
+		return s, err
+	}
+	if apart != nil {
+		a, err := pack.DescribeApart(ctx, apart, r.Params)
+		if err != nil {
+			return s, inherited(err, old, given)
+		}
+		s.Graph, s.Together = a.Graph, !a.Spreads
+		s.CheckStates = func(old []dataflow.StateInfo) error {
+			return pack.CheckApart(context.Background(), apart, r.Params, old)
+		}
+	} else {
+		job, err := c.loader.Load(s.Pack, r.Params)
+		if err != nil {
+			return s, inherited(err, old, given)
+		}
+		if s.Graph, err = pack.Describe(job); err != nil {
+			return s, err
+		}
+		s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckStates(job, old) }
+	}
+	if err := c.check(&s.Graph, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
+		return s, err
+	}
+	return s, c.mayTouch(ctx, &s)
+}
+
+// check asks the drivers whether they take the connectors of a graph, in a job with a
+// checkpoint every so often.
+func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) error {
+	sources, sinks := builtin.Sources(), builtin.Sinks()
+	settings, err := c.opts.Secrets.RevealAll(c.opts.Settings)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, op := range g.Operators {
+		if op.Connector == nil {
+			continue
+		}
+		waiter := op.Connector.AwaitedBy
+		op.Connector.AwaitedBy = "" // the log does not need it, and an older job manager would not know it
+		if op.Connector.Own {
+			continue // a connector of the job is asked by the worker that loads the job
+		}
+		var d interface {
+			Check(dataflow.Connector, map[string]string) error
+		}
+		if op.Kind == dataflow.KindSource {
+			if s, ok := sources[op.Connector.Kind]; ok {
+				d = s
+			}
+		} else if s, ok := sinks[op.Connector.Kind]; ok {
+			d = s
+		}
+		if d == nil {
+			errs = append(errs, fmt.Errorf("operator %q: this weir has no %s connector of kind %q", op.Name, op.Kind, op.Connector.Kind))
+			continue
+		}
+		err := d.Check(*op.Connector, settings)
+		if paced, ok := d.(spi.PacedSink); ok && err == nil {
+			var more map[string]string
+			if more, err = paced.Pace(*op.Connector, settings, every); len(more) > 0 {
+				maps.Copy(op.Connector.Options, more)
+			}
+		}
+		if ends, ok := d.(spi.Bounder); ok && err == nil {
+			err = checkEnd(ends, op.Connector, bounded, waiter)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
+		}
+	}
+	return c.opts.Secrets.HideError(errors.Join(errs...))
+}
+
+// Wait waits until no job is live, and returns their last infos.
+func (c *Cluster) Wait(ctx context.Context, every time.Duration, seen func([]jobmanager.Info)) error {
+	t := time.NewTicker(every)
+	defer t.Stop()
+	for {
+		infos := c.Jobs.Jobs()
+		if seen != nil {
+			seen(infos)
+		}
+		live := false
+		for _, i := range infos {
+			live = live || !i.Phase.Terminal()
+		}
+		if !live {
+			return nil
+		}
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// loader opens linked jobs by name and packs by path.
+type loader struct {
+	jobs  map[string]Build
+	kept  string // folder of the packs that jobs name
+	packs pack.Loader
+	bring func(pack string) (string, error) // fetches a pack of another process; nil: it is here
+
+	pruner pruner
+}
+
+// find returns the path of a pack.
+func (l *loader) find(name string) (string, error) {
+	if l.bring == nil {
+		return l.at(name), nil
+	}
+	return l.bring(name)
+}
+
+// at returns where a pack lies that may have been recorded before its folder was moved.
+func (l *loader) at(path string) string {
+	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		return filepath.Join(l.kept, filepath.Base(path))
+	}
+	return path
+}
+
+// command returns the command of the process that a job needs for itself, nil for
+// what Load takes.
+func (l *loader) command(name string) ([]string, error) {
+	if l.jobs[name] != nil {
+		return nil, nil
+	}
+	path, err := l.find(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.packs.Command(path)
+}
+
+func (l *loader) Load(name string, params map[string]string) (spi.Job, error) {
+	if b := l.jobs[name]; b != nil {
+		return stream.Build(params, b)
+	}
+	path, err := l.find(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.packs.Load(path, params)
+}

@@ -1,0 +1,117 @@
+package node
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// lose ends a job manager and removes its folder. The next that starts has its address.
+func (c *council) lose(i int, name string) {
+	c.t.Helper()
+	c.listen = c.all[i].Address()
+	if err := c.all[i].Close(); err != nil {
+		c.t.Fatal(err)
+	}
+	c.all = slices.Delete(c.all, i, i+1)
+	if err := os.RemoveAll(filepath.Join(c.dir, "jm"+name)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *council) addresses() (all []string) {
+	for _, j := range c.all {
+		all = append(all, j.Address())
+	}
+	return all
+}
+
+// refuses starts a job manager, for some seconds at most, and wants to hear why it may not.
+func (c *council) refuses(name, want string) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
+	defer cancel()
+	c.ctx = ctx
+	j, err := c.start(name, "")
+	if c.ctx = c.t.Context(); err == nil {
+		c.all = append(c.all, j)
+		c.t.Fatalf("it starts in cluster %s, want %q", j.log.Self().Cluster, want)
+	}
+	if !strings.Contains(err.Error(), want) {
+		c.t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+// The job manager that began a cluster loses its folder. With --join or without, it begins no second one.
+func TestFirstLosesItsFolder(t *testing.T) {
+	c := newCouncil(t, 3, nil)
+	defer func() { c.close() }()
+	list, cluster := c.addresses(), c.all[0].log.Self().Cluster
+	waitFor(t, "the store names all", func() bool {
+		lines, _ := os.ReadFile(filepath.Join(c.dir, "checkpoints", sharedManagers))
+		return len(strings.Fields(string(lines))) == 3
+	})
+	c.lose(0, "0")
+
+	c.join = []string{}
+	c.refuses("0", "say --join 127.0.0.1:")
+	c.join = list
+	c.refuses("0", "say weir nodes remove node-1 and start it again")
+	waitFor(t, "its name is taken out", func() bool { at, _ := c.leader(); return c.all[at].RemoveJobManager("node-1") == nil })
+	waitFor(t, "all know it", func() bool { return len(c.all[0].others())+len(c.all[1].others()) == 2 })
+	j, err := c.start("0", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.all = append(c.all, j); j.log.Self().Cluster != cluster {
+		t.Fatalf("it is in cluster %s, the others in %s", j.log.Self().Cluster, cluster)
+	}
+	waitFor(t, "it follows", j.log.KeepsUp)
+}
+
+// The first of a list begins without the others only in a store that no cluster has used. In one that was, it does
+// when they have lost their folders, too.
+func TestAllLoseTheirFolders(t *testing.T) {
+	c := newCouncil(t, 1, nil)
+	defer func() { c.close() }()
+	c.leader()
+	j, err := c.start("1", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.all = append(c.all, j)
+	c.join = c.addresses()
+	c.lose(1, "1")
+	c.lose(0, "0")
+	c.refuses("0", c.join[1]+" do not answer: start them; to begin a new cluster without them, leave --join out")
+
+	elsewhere, err := c.start("elsewhere", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := elsewhere.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	second, started := *c, make(chan *JobManager)
+	second.listen = c.join[1]
+	go func() {
+		j, err := second.start("1", "")
+		if err != nil {
+			t.Error(err)
+		}
+		started <- j
+	}()
+	first, err := c.start("0", "")
+	if err != nil {
+		t.Error(err)
+	}
+	c.all = slices.DeleteFunc([]*JobManager{first, <-started}, func(j *JobManager) bool { return j == nil })
+	if len(c.all) == 2 && c.all[0].log.Self().Cluster != c.all[1].log.Self().Cluster {
+		t.Error("they are in two clusters")
+	}
+}

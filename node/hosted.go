@@ -1,0 +1,99 @@
+package node
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// hosted knows which attempts a node runs, and with which packs. It tells the recorder of job logs, and it is the
+// taskmanager.Loader of this process, so that it sees whose code runs here.
+type hosted struct {
+	loader *loader
+	logs   *joblog.Recorder
+
+	mu       sync.Mutex
+	attempts map[control.To]string // their packs
+	goCode   map[string]bool       // of each pack that was loaded here, whether it is a Go job
+}
+
+func newHosted(l *loader, logs *joblog.Recorder) *hosted {
+	return &hosted{loader: l, logs: logs, attempts: map[control.To]string{}, goCode: map[string]bool{}}
+}
+
+func (h *hosted) prepare(d control.Deploy) {
+	h.logs.Describe(d.Job, joblog.Job{Folder: d.Log, Pipeline: d.Pipeline})
+}
+
+func (h *hosted) deploy(d control.Deploy) {
+	h.prepare(d)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if d.Beside == nil { // the attempts before it end
+		h.logs.Describe(d.Job, joblog.Job{Attempt: d.Attempt})
+		maps.DeleteFunc(h.attempts, func(to control.To, _ string) bool { return to.Job == d.Job && to.Attempt < d.Attempt })
+	}
+	h.logs.Running(d.Job, true)
+	h.attempts[control.To{Job: d.Job, Attempt: d.Attempt}] = d.Pack
+	h.logs.InProcess(d.Job, h.goCode[d.Pack])
+}
+
+// stopped forgets an attempt. An older one may still run, if this one only had a head start on it.
+func (h *hosted) stopped(to control.To) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.attempts, control.To{Job: to.Job, Attempt: to.Attempt})
+	for other := range h.attempts {
+		if other.Job == to.Job {
+			return
+		}
+	}
+	h.logs.Running(to.Job, false)
+}
+
+// packs returns the checksums of the packs that are in use.
+func (h *hosted) packs() map[string]bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	used := map[string]bool{}
+	for _, path := range h.attempts {
+		used[checksumOf(path)] = true
+	}
+	return used
+}
+
+// Load implements taskmanager.Loader.
+func (h *hosted) Load(name string, params map[string]string) (spi.Job, error) {
+	h.mu.Lock()
+	isGo, known := h.goCode[name]
+	h.mu.Unlock()
+	if !known {
+		isGo = !h.loader.isFlow(name)
+	}
+	h.mu.Lock()
+	h.goCode[name] = isGo
+	for to, path := range h.attempts {
+		if path == name {
+			h.logs.InProcess(to.Job, isGo)
+		}
+	}
+	h.mu.Unlock()
+	return h.loader.Load(name, params)
+}
+
+// isFlow reports whether a name is that of the pack of a flow, or of a pack that cannot be opened.
+func (l *loader) isFlow(name string) bool {
+	if l.jobs[name] != nil {
+		return false
+	}
+	path, err := l.find(name)
+	if err != nil {
+		return true
+	}
+	m, err := pack.Open(path)
+	return err != nil || m.Kind == pack.KindFlow
+}

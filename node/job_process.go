@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/busy"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager"
+	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// RunPlugin makes this process, for the job of a plugin, what the executable of a
+// static pack is for its own: weir asks it what is in it, or runs it as a worker.
+func RunPlugin(file string, args []string) error {
+	job, err := pack.OpenPlugin(file)
+	if err != nil {
+		return err
+	}
+	return runJob(job, args)
+}
+
+// RunJob is RunPlugin for a job that is linked into this process.
+func RunJob(build Build, args []string) error {
+	return runJob(jobOf(build), args)
+}
+
+// AnswerWeir does what weir asks of the process of a job, and reports whether args were such a request.
+func AnswerWeir(build Build, args []string) (asked bool, err error) {
+	return answerWeir(jobOf(build), args)
+}
+
+func jobOf(build Build) func(map[string]string) (spi.Job, error) {
+	return func(params map[string]string) (spi.Job, error) { return stream.Build(params, build) }
+}
+
+func runJob(job func(map[string]string) (spi.Job, error), args []string) error {
+	asked, err := answerWeir(job, args)
+	if !asked {
+		return fmt.Errorf("%q is no question to a job", args)
+	}
+	return err
+}
+
+// answerWeir does what weir asks of the process of a job, if args are such a question.
+func answerWeir(job func(map[string]string) (spi.Job, error), args []string) (asked bool, err error) {
+	if len(args) == 0 {
+		return false, nil
+	}
+	switch args[0] {
+	case pack.InspectArg:
+		if len(args) != 3 {
+			return true, fmt.Errorf("%s wants FILE PARAMS", pack.InspectArg)
+		}
+		return true, pack.InspectJob(job, args[1], args[2])
+	case pack.CheckArg:
+		if len(args) != 2 {
+			return true, fmt.Errorf("%s wants PARAMS", pack.CheckArg)
+		}
+		return true, pack.CheckJob(job, args[1], os.Stdin)
+	case process.Arg:
+		return true, process.Serve(func(c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
+			return startWorker(job, c, rows, up)
+		})
+	}
+	return false, nil
+}
+
+// startWorker starts the task manager of a worker process.
+func startWorker(job func(map[string]string) (spi.Job, error), c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
+	tuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
+	store, err := builtin.Openers().Open(context.Background(), c.Checkpoints)
+	if err != nil {
+		return nil, err
+	}
+	a := workerAgent{store: store, memory: c.Memory}
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	if rows != nil {
+		a.rows = exchange.Through(rows, c.Direct || c.Sealed, log)
+	}
+	if a.Manager, err = taskmanager.New(taskmanager.Options{
+		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: up, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
+		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: log,
+	}); err != nil {
+		return nil, errors.Join(err, a.end())
+	}
+	return a, nil
+}
+
+// A workerAgent is a task manager that has its process and its store for itself.
+type workerAgent struct {
+	*taskmanager.Manager
+	store  io.Closer
+	memory int64         // as process.Config has it
+	rows   *exchange.Hub // nil: the job runs on this node alone
+}
+
+// SetStateBudget tunes the collector as well.
+func (a workerAgent) SetStateBudget(bytes int64) {
+	tuneWorker(bytes, a.memory)
+	a.Manager.SetStateBudget(bytes)
+}
+
+func (a workerAgent) Close() error { return errors.Join(a.Manager.Close(), a.end()) }
+
+func (a workerAgent) end() error {
+	if a.rows == nil {
+		return a.store.Close()
+	}
+	return errors.Join(a.rows.Close(), a.store.Close())
+}
+
+// only is the loader of a program that holds one job.
+type only func(map[string]string) (spi.Job, error)
+
+func (f only) Load(_ string, params map[string]string) (spi.Job, error) { return f(params) }

@@ -1,0 +1,301 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/gossip"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/conns"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/jobmanager"
+)
+
+// JobManagerOptions configures a job manager in a process of its own. Options.Dir and
+// Options.TaskManagers are required; the latter is where all other processes of the cluster
+// reach it.
+type JobManagerOptions struct {
+	Options
+	Advertise string   // host or host:port by which others reach it; as it listens
+	Join      []string // job managers of the cluster to join, one is enough; none: it begins one, or goes on
+	Keys      *cluster.Keys
+	// SettingsVersion lets this job manager join with other shared settings than those that have a lower one.
+	SettingsVersion uint
+	// API makes what users speak to while this job manager leads.
+	API func(*Cluster) http.Handler
+}
+
+// A JobManager is one of several that agree on what the cluster does. One of them leads, the
+// others know all that it decided and pass on to it what users ask them.
+type JobManager struct {
+	opts   JobManagerOptions
+	speaks control.Versions
+	port   *cluster.Port
+	log    *cluster.Log
+	state  *state
+	stop   context.CancelFunc
+	ctx    context.Context
+	wg     sync.WaitGroup
+	begun  chan struct{} // closed when all above is there
+	left   chan struct{} // closed when it governs no more
+
+	removed chan struct{}
+	failed  chan error
+	inner   *http.Server // for the other job managers
+	gossip  *gossip.Gossip
+	ahead   forwarder
+
+	office   atomic.Pointer[office] // nil while another one leads, or none
+	standbys standbys
+
+	directory directory
+}
+
+// office is what a job manager has while it leads.
+type office struct {
+	*Cluster
+	api http.Handler
+}
+
+// StartJobManager joins a cluster or begins one.
+func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, err error) {
+	if o.Options, err = o.Options.withDefaults(); err != nil {
+		return nil, err
+	}
+	o.Secret, o.ClusterSecrets = o.Keys.Secret(), o.Keys.Secrets
+	if _, err := o.shared(); err != nil { // makes folders absolute
+		return nil, err
+	}
+	j = &JobManager{opts: o, speaks: speaks(o.speaks)}
+	j.state = newState(j.speaks.Most)
+	j.begun, j.left, j.removed, j.failed = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	j.ctx, j.stop = context.WithCancel(context.Background())
+	started := j
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, started.Close())
+		}
+	}()
+	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "cluster", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.refused}); err != nil {
+		return nil, err
+	}
+	j.ahead = newForwarder(j)
+	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log, Isolated: true}
+	log.Join = func() (string, error) { return j.enter(ctx) }
+	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
+		return nil, err
+	}
+	if all, err := j.log.Voters(); err != nil || len(all) == 0 && len(o.Join) == 0 {
+		return nil, errors.Join(err, fmt.Errorf("the job manager in %s has not been let into its cluster yet: say --join and the address of one that is", o.Dir))
+	}
+	j.directory.locate(o.Secrets, o.Checkpoints, j.log.Self().Cluster)
+	if j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds}); err != nil {
+		return nil, err
+	}
+	close(j.begun)
+	j.inner = conns.HTTP(j.innerAPI())
+	j.wg.Go(func() { _ = j.inner.Serve(j.port.Take(apiKind)) }) // until it is closed
+	j.wg.Go(func() { welcome(j.port, j.takeTaskManager) })
+	j.wg.Go(j.takePart)
+	j.wg.Go(func() { j.directory.publish(j.ctx, j.log.Self().Node, j.Address()) })
+	j.wg.Go(func() { j.directory.watch(j.ctx, j.log.Leader) })
+	j.wg.Go(j.noteManagers)
+	j.wg.Go(j.raise)
+	j.wg.Go(j.shareKept)
+	j.wg.Go(func() {
+		defer close(j.left)
+		j.govern()
+	})
+	return j, nil
+}
+
+// RecoverJobManager makes the job manager whose data is in dir the only one of its cluster,
+// which lost more than half of them for good. Its next start leads.
+func RecoverJobManager(dir string) error {
+	return cluster.Recover(filepath.Join(dir, "raft"), newState(control.Speaks().Most).machines)
+}
+
+// Address is where the other processes of the cluster reach this one.
+func (j *JobManager) Address() string { return j.port.Address() }
+
+// Leads returns the cluster as this job manager leads it, nil while it does not.
+func (j *JobManager) Leads() *Cluster {
+	if o := j.office.Load(); o != nil {
+		return o.Cluster
+	}
+	return nil
+}
+
+// Leader returns the address of the job manager that leads, "" while none is known.
+func (j *JobManager) Leader() string { return j.log.Leader() }
+
+// Removed is closed when the others have removed this job manager.
+func (j *JobManager) Removed() <-chan struct{} { return j.removed }
+
+// Failed tells why this job manager cannot go on in its cluster: it is to be closed.
+func (j *JobManager) Failed() <-chan error { return j.failed }
+
+func (j *JobManager) fail(err error) {
+	select {
+	case j.failed <- err:
+		j.opts.Log.Error("this job manager cannot go on", "err", err)
+	default:
+	}
+}
+
+// others returns the addresses of all job managers but this one.
+func (j *JobManager) others() []string {
+	all, err := j.log.Voters()
+	if err != nil {
+		return nil
+	}
+	return j.without(addresses(all))
+}
+
+func addresses(all []cluster.Voter) (out []string) {
+	for _, v := range all {
+		if v.Address != "" {
+			out = append(out, v.Address)
+		}
+	}
+	return out
+}
+
+// Alone reports whether jobs stop when this job manager does.
+func (j *JobManager) Alone() bool { return len(j.others()) == 0 }
+
+// takeTaskManager lets a task manager join, or tells it where to.
+func (j *JobManager) takeTaskManager(c net.Conn) {
+	if o := j.office.Load(); o != nil {
+		o.members.Take(c)
+		return
+	}
+	_ = remote.Refer(c, j.log.Leader()) // it asks again
+}
+
+// lookEvery is how often it is looked who leads, besides when Raft tells.
+const lookEvery = 100 * time.Millisecond
+
+// govern takes the office when this job manager is elected, and leaves it when another
+// is, or when it was elected anew: in between somebody else may have decided.
+func (j *JobManager) govern() {
+	var c *Cluster
+	resumed := make(chan struct{}, 8)
+	leave := func() {
+		if c != nil {
+			j.office.Store(nil)
+			if err := c.Close(); err != nil {
+				j.opts.Log.Warn("leaving the office", "err", err)
+			}
+			c = nil
+		}
+	}
+	defer leave()
+	tick := time.NewTimer(lookEvery)
+	defer tick.Stop()
+	for was := false; j.ctx.Err() == nil; { // in the cluster: before it is told so, the log of a new one says it is not
+		if all, err := j.log.Voters(); err == nil {
+			in := slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == j.log.Self().Node })
+			if was && !in {
+				leave()
+				close(j.removed)
+				return
+			}
+			was = was || in
+		}
+		term, leads := j.log.Leads()
+		if c != nil && (!leads || uint64(c.Jobs.Term()) != term) {
+			j.opts.Log.Warn("this job manager does not lead any more", "term", c.Jobs.Term())
+			leave()
+		}
+		if err := j.state.machines.Err(); err != nil {
+			j.fail(err)
+			return
+		}
+		if c == nil && leads {
+			if c = j.take(); c != nil {
+				go func(jobs *jobmanager.Manager) { // until it is closed
+					jobs.Resume()
+					resumed <- struct{}{}
+				}(c.Jobs)
+			}
+		}
+		if c != nil && j.office.Load() == nil && c.Jobs.Leads() {
+			c.schedule()
+			j.office.Store(&office{c, j.opts.API(c)})
+		}
+		if tick.Reset(lookEvery); j.office.Load() != nil { // the log tells when that ends
+			tick.Reset(clock.InStep(clock.Wall(), announceEvery))
+		}
+		select {
+		case <-resumed:
+		case <-j.log.LeaderChanges():
+		case <-tick.C:
+		case <-j.ctx.Done():
+		}
+	}
+}
+
+// take makes the cluster that this job manager leads. It returns nil if that failed; the
+// next try follows.
+func (j *JobManager) take() *Cluster {
+	ctx, cancel := context.WithTimeout(j.ctx, 10*time.Second)
+	defer cancel()
+	if err := j.log.Lead(ctx); err != nil {
+		return nil
+	}
+	if err := j.log.Admit(j.log.Self().Node, j.Address()); err != nil { // it may have moved
+		j.opts.Log.Warn("the others are not told where this job manager is", "err", err)
+	}
+	if j.Alone() { // a new cluster writes journals from its first job on
+		if err := j.raiseOnce(); err != nil {
+			return nil
+		}
+	}
+	c := newCluster(j.opts.Options)
+	c.gossip = j.gossip
+	if err := c.lead(ctx, j.state, j.log, j.others); err != nil {
+		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
+		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second)
+		return nil
+	}
+	j.opts.Log.Info("this job manager leads", "term", c.Jobs.Term())
+	return c
+}
+
+// Close leaves the cluster to the other job managers. If there are none, its jobs go on
+// until their task managers have missed it for a lease, and the next start resumes them.
+func (j *JobManager) Close() error {
+	var errs []error
+	if j.log != nil && j.Leads() != nil && !j.Alone() {
+		if err := j.log.Resign(); err != nil {
+			j.opts.Log.Warn("no other job manager took over at once", "err", err)
+		}
+	}
+	j.stop()
+	if j.inner != nil {
+		<-j.left
+		errs = append(errs, j.inner.Close())
+	}
+	if j.gossip != nil {
+		errs = append(errs, j.gossip.Close())
+	}
+	if j.log != nil {
+		errs = append(errs, j.log.Close())
+	}
+	if j.port != nil {
+		errs = append(errs, j.port.Close())
+	}
+	j.wg.Wait()
+	return errors.Join(errs...)
+}

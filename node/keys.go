@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+	"sync"
+
+	"github.com/weirstream/weir/cluster"
+)
+
+// NodeKeys says which keys this job manager uses and, if it leads, each task manager. With all, it also asks the other
+// job managers. It returns nothing for a cluster without keys.
+func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys {
+	if j.opts.Keys == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerWithin)
+	defer cancel()
+	self := j.log.Self().Node
+	nodes := []cluster.NodeKeys{{Node: self, Role: cluster.JobManagerRole, KeyStatus: j.opts.Keys.Status()}}
+	at := []string{j.Address()}
+	voters, _ := j.log.Voters() // none if the log is closed
+	for _, v := range voters {
+		if all && v.Node != self {
+			nodes, at = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(at, v.Address)
+		}
+	}
+	if c := j.Leads(); c != nil {
+		for _, m := range c.members.List() {
+			nodes, at = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole}), append(at, m.Rows)
+		}
+	}
+	var asked sync.WaitGroup
+	for i := 1; i < len(nodes); i++ {
+		asked.Go(func() {
+			var err error
+			nodes[i].KeyStatus, err = j.port.KeysAt(ctx, at[i])
+			if err != nil {
+				nodes[i].Error = err.Error()
+			}
+		})
+	}
+	asked.Wait()
+	return nodes
+}

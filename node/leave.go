@@ -1,0 +1,97 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
+)
+
+// leaveEvery is how often a task manager that leaves looks whether it is empty.
+const leaveEvery = 200 * time.Millisecond
+
+// A leaving is a task manager that drains itself, by the API that users have for that.
+type leaving struct {
+	agent  *agent
+	api    http.RoundTripper
+	secret func() string
+}
+
+// handOver returns when no job runs on a task manager any more, but those that cannot leave it.
+func (o TaskManagerOptions) handOver(ctx context.Context, a *agent, api http.RoundTripper) {
+	if a == nil || len(a.Running()) == 0 {
+		return
+	}
+	o.Log.Info("jobs are leaving this task manager, which ends then")
+	if err := (leaving{a, api, o.Keys.Secret}).run(ctx); err != nil {
+		o.Log.Warn("not all jobs were handed over: they restart from their last checkpoint", "reason", cmp.Or(context.Cause(ctx), err))
+	}
+}
+
+// run has the node drained, and waits. It outlasts an election, but not its lease: nothing runs then.
+func (l leaving) run(ctx context.Context) error {
+	for drained := false; len(l.agent.Running()) > 0; {
+		var err error
+		if drained {
+			err = l.stays(ctx)
+		} else {
+			drained, err = l.ask(ctx, "POST", "/taskmanagers/"+url.PathEscape(l.agent.ledger.Node)+"/drain?anyway=true", new(struct{}))
+		}
+		if err == nil {
+			err = clock.Sleep(ctx, clock.Wall(), leaveEvery)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stays returns why the jobs that are still here cannot leave, nil while one of them may.
+func (l leaving) stays(ctx context.Context) error {
+	var why []error
+	for _, m := range l.agent.Running() {
+		var j struct{ Pipeline, Stays string }
+		if _, err := l.ask(ctx, "GET", "/jobs/"+string(m.Target().Job), &j); err != nil || j.Stays == "" {
+			return err
+		}
+		cause, _, _ := strings.Cut(j.Stays, "; ") // what follows is advice for a node that lives on
+		why = append(why, fmt.Errorf("%s: %s", j.Pipeline, cause))
+	}
+	return errors.Join(why...)
+}
+
+// ask reports whether a job manager has done something. The error is its refusal; without either none has answered.
+func (l leaving) ask(ctx context.Context, method, path string, answer any) (done bool, refusal error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, "http://cluster"+path, nil)
+	if err != nil {
+		return false, err
+	}
+	req.Header.Set("Authorization", "Bearer "+l.secret())
+	req.Header.Set(fromUser, url.PathEscape(l.agent.ledger.Node))
+	resp, err := l.api.RoundTrip(req)
+	if err != nil {
+		return false, nil
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusOK {
+		return json.NewDecoder(resp.Body).Decode(answer) == nil, nil
+	}
+	var no struct{ Errors []string }
+	_ = json.NewDecoder(resp.Body).Decode(&no) // the status says enough
+	text := cmp.Or(strings.Join(no.Errors, "; "), resp.Status)
+	if resp.StatusCode >= http.StatusInternalServerError || strings.HasPrefix(text, jobmanager.ErrNoNode.Error()) { // it has yet to find the one that was elected
+		return false, nil
+	}
+	return false, errors.New(text)
+}

@@ -1,0 +1,106 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// shared is what a cluster's task managers begin with.
+type shared struct {
+	Checkpoints string            `json:"checkpoints"`
+	Settings    map[string]string `json:"settings"`
+	Mark        string            `json:"mark"` // what a weir looks for that knows nothing of markOf
+	Lease       time.Duration     `json:"lease"`
+}
+
+// Where the store of a cluster of several processes has what is no checkpoint.
+const (
+	sharedPacks = "cluster/packs/"
+	sharedMark  = "cluster/mark"
+)
+
+// openMembers makes room for task managers of other processes.
+func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string, others func() []string) error {
+	if err := cmp.Or(putMark(ctx, c.store, sharedMark), putMark(ctx, c.store, mark)); err != nil {
+		return err
+	}
+	config, err := c.opts.shared()
+	if err != nil {
+		return err
+	}
+	c.loader.bring = func(kept string) (string, error) { return c.loader.fetch(context.Background(), c.store, kept) }
+	c.loader.packs.Fetch = fetchWeir(c.store)
+	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: speaks(c.opts.speaks), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
+		c.Jobs.SetNodes(c.nodesOf(all))
+	}}
+	o.Ended = func(ctx context.Context, m remote.Member) bool { return cluster.Vacant(ctx, m.Rows) } // its workers die with it
+	if c.opts.Slots > 0 {
+		o.Here, o.HereSelf = c.agent, remote.Member{Name: "job manager", Slots: c.opts.Slots, Rows: c.rows.Address()}
+	}
+	c.members = remote.NewMembers(o)
+	c.Jobs.SetNodes(c.nodesOf(c.members.List()))
+	return nil
+}
+
+// shared returns what task managers begin with, in words that mean the same everywhere.
+func (o *Options) shared() ([]byte, error) {
+	lake := o.Settings["lake.root"]
+	if err := errors.Join(absolute(&o.Checkpoints), absolute(&lake)); err != nil {
+		return nil, err
+	}
+	o.Settings = maps.Clone(o.Settings) // others read the one before
+	o.Settings["lake.root"] = lake
+	return json.Marshal(shared{o.Checkpoints, o.Settings, sharedMark, o.Lease})
+}
+
+// taskManagers is what task managers say to a port that they want.
+const taskManagers = "control"
+
+// welcome hands on the task managers that connect, until the port is closed.
+func welcome(port *cluster.Port, take func(net.Conn)) {
+	for l := port.Take(taskManagers); ; {
+		c, err := l.Accept()
+		if err != nil {
+			return
+		}
+		take(c)
+	}
+}
+
+// absolute makes a folder mean the same to processes that run elsewhere.
+func absolute(location *string) (err error) {
+	if !strings.Contains(*location, "://") {
+		*location, err = filepath.Abs(*location)
+	}
+	return err
+}
+
+func (c *Cluster) nodesOf(all []remote.Member) (nodes []job.Node) {
+	for _, m := range all {
+		nodes = append(nodes, job.Node{Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Address: m.Rows, Foreign: m.Build != "" && m.Build != c.opts.Build})
+	}
+	return nodes
+}
+
+// Members returns the address where task managers join, and those that are there.
+func (c *Cluster) Members() (address string, all []remote.Member) {
+	if c.members == nil {
+		return "", nil
+	}
+	if c.port != nil { // else it is the JobManager's
+		address = c.port.Address()
+	}
+	return address, c.members.List()
+}

@@ -1,0 +1,251 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/journal"
+	"github.com/weirstream/weir/jobmanager/rest"
+)
+
+// recoveriesAtOnce is how many pipelines are taken over at a time.
+const recoveriesAtOnce = 16
+
+// A storedCluster is another cluster as the checkpoint store has it.
+type storedCluster struct {
+	rest.RecoveredCluster
+	backup *backedUp // nil if it has none, or if a cluster has taken it over already
+	active bool      // it has a live job, or a DAG that is not paused
+}
+
+// Recover takes over the work of another cluster from the checkpoint store: its pipelines with their
+// jobs, its DAGs with their runs, and its tokens. If that cluster still runs, it can no longer commit.
+// After an error, Recover may be called again and does what is left.
+func (c *Cluster) Recover(ctx context.Context, r rest.RecoveryRequest) (done rest.Recovery, err error) {
+	if c.awaitLevel(ctx, control.Recovery); c.level() < control.Recovery {
+		return done, errors.New("not all job managers can recover a cluster yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
+	}
+	if err := c.backups.open(); err != nil {
+		return done, err
+	}
+	all, err := c.storedClusters(ctx, r.From)
+	if err != nil {
+		return done, err
+	}
+	if done.Unjournaled, err = c.Jobs.Journals().Unjournaled(ctx); err != nil {
+		return done, err
+	}
+	chosen, err := c.choose(all, r.From, len(done.Unjournaled) > 0)
+	if err != nil {
+		return done, err
+	}
+	if chosen != nil && chosen.backup != nil {
+		if err := c.backups.state().mayTake(*chosen.backup); err != nil {
+			return done, err
+		}
+	}
+	if chosen != nil && !r.DryRun {
+		err = c.takeOver(ctx, chosen)
+	}
+	for _, s := range all {
+		if s == chosen {
+			done.Cluster = &s.RecoveredCluster
+		} else {
+			done.Others = append(done.Others, s.RecoveredCluster)
+		}
+	}
+	return done, err
+}
+
+// storedClusters returns the other clusters that have something to recover. named is the one that the
+// user asks for, or "".
+func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCluster, error) {
+	byID := map[string]*storedCluster{}
+	cluster := func(id string, seen time.Time) *storedCluster {
+		if byID[id] == nil {
+			byID[id] = &storedCluster{RecoveredCluster: rest.RecoveredCluster{ID: id}}
+		}
+		if seen.After(byID[id].LastSeen) {
+			byID[id].LastSeen = seen.UTC()
+		}
+		return byID[id]
+	}
+	histories, err := c.Jobs.Histories(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range histories {
+		if !h.Own {
+			s := cluster(h.Cluster, h.At)
+			s.Pipelines, s.active = append(s.Pipelines, describe(h.Record)), s.active || h.Live()
+		}
+	}
+	backups, err := c.backups.journal.Others(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range backups {
+		continued := slices.ContainsFunc(backups, func(next journal.Stored) bool { return slices.Contains(next.Recovered, b.Cluster) })
+		if b.Taken || continued && b.Cluster != named {
+			continue
+		}
+		state, err := readBackup(b.Machines)
+		if err != nil {
+			return nil, fmt.Errorf("cluster %s: %w", b.Cluster, err)
+		}
+		s, dags := cluster(b.Cluster, b.At), state.dags()
+		s.backup, s.DAGs, s.Tokens = &state, slices.Sorted(maps.Keys(dags)), state.tokens.Names()
+		for _, d := range dags {
+			s.active = s.active || !d.Paused
+		}
+		for _, name := range c.tokens.Names() {
+			if slices.Contains(s.Tokens, name) && !c.Jobs.Journals().Succeeds(b.Backup) {
+				s.TokensKept = append(s.TokensKept, name)
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b *storedCluster) int { return cmp.Compare(a.ID, b.ID) }), nil
+}
+
+func describe(r journal.Record) rest.RecoveredPipeline {
+	p := rest.RecoveredPipeline{Name: r.Pipeline.Name}
+	if last := r.Pipeline.Latest(); last != nil {
+		p.Checkpoint = last.Epoch
+	}
+	if j := r.Job; j != nil {
+		p.Job, p.Phase, p.Resumes = j.ID, j.Phase, r.Live()
+	}
+	return p
+}
+
+// choose returns the cluster to recover, or nil if there is nothing left to do. older tells that the
+// store has pipelines without a journal.
+func (c *Cluster) choose(all []*storedCluster, named string, older bool) (*storedCluster, error) {
+	recovered := c.Jobs.Journals().Recovered()
+	var active []*storedCluster
+	var known []string
+	for _, s := range all {
+		if s.ID == named {
+			return s, nil
+		}
+		// After a recovery, only its remainder is chosen without being named: the others may be at work.
+		if s.active && len(recovered) == 0 || len(s.Pipelines) > 0 && slices.Contains(recovered, s.ID) {
+			active = append(active, s)
+		}
+		known = append(known, fmt.Sprintf("%s (last seen at %s; pipelines: %d, DAGs: %d)", s.ID, s.LastSeen.Format(time.RFC3339), len(s.Pipelines), len(s.DAGs)))
+	}
+	store := objstore.Redact(c.opts.Checkpoints)
+	switch {
+	case named != "" && slices.Contains(recovered, named):
+		return nil, nil
+	case named != "":
+		return nil, fmt.Errorf("%s has nothing to recover from a cluster %q; it has: %s", store, named, cmp.Or(strings.Join(known, ", "), "no other cluster"))
+	case len(active) == 1:
+		return active[0], nil
+	case len(active) == 0 && len(recovered) > 0:
+		return nil, nil
+	case len(all) == 1:
+		return all[0], nil
+	case len(all) > 1:
+		return nil, fmt.Errorf("%s has several other clusters, so name one with --from: %s", store, strings.Join(known, ", "))
+	case older:
+		return nil, fmt.Errorf("the pipelines in %s were written by an older weir, which kept no jobs there: resume each with weir run --take-over", store)
+	}
+	return nil, fmt.Errorf("%s has no other cluster to recover: start the job managers with the --checkpoints of the lost cluster", store)
+}
+
+// takeOver recovers a cluster, and updates its description with the outcome. Pipelines come first,
+// because runs of DAGs wait for their jobs.
+func (c *Cluster) takeOver(ctx context.Context, s *storedCluster) error {
+	var g errgroup.Group
+	g.SetLimit(recoveriesAtOnce)
+	for i := range s.Pipelines {
+		g.Go(func() error {
+			c.takePipeline(ctx, s.ID, &s.Pipelines[i])
+			return nil
+		})
+	}
+	_ = g.Wait() // each pipeline has its outcome
+	c.opts.Log.Warn("this cluster takes over from another one", "from_cluster", s.ID, "pipelines", len(s.Pipelines), "dags", len(s.DAGs))
+	return c.backups.journal.TakeOver(ctx, s.ID, s.backup != nil)
+}
+
+func (c *Cluster) takePipeline(ctx context.Context, from string, p *rest.RecoveredPipeline) {
+	c.sharing.RLock()
+	defer c.sharing.RUnlock()
+	err := c.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {
+		if h.Cluster != from {
+			return h
+		}
+		unfit, err := c.unfit(ctx, h.Record)
+		if unfit != "" {
+			h.End(fsm.Failed, unfit)
+		}
+		*p = describe(h.Record)
+		p.Problem = unfit
+		return err
+	})
+	if err != nil {
+		p.Resumes, p.Problem = false, "it was not taken over: "+err.Error()
+	} else if j, err := c.Jobs.Job(string(p.Name)); err == nil {
+		p.Job = j.ID
+	}
+}
+
+// unfit returns why this cluster can never resume the live job of a record, or "".
+func (c *Cluster) unfit(ctx context.Context, r journal.Record) (string, error) {
+	const cure = ": submit the job again with weir run, and it resumes from its checkpoint"
+	if !r.Live() || r.Job.PackHash == "" && c.opts.Jobs[r.Job.Pack] != nil {
+		return "", nil
+	}
+	if r.Job.PackHash == "" {
+		return "its code was linked into another program" + cure, nil
+	}
+	kept, err := c.loader.fetch(ctx, c.store, r.Job.Pack)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return "the checkpoint store does not have its code" + cure, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := pack.CheckSigned(kept, string(r.Pipeline.Name), c.opts.Signers); err != nil {
+		return err.Error() + cure, nil
+	}
+	return "", nil
+}
+
+// storedUses returns the packs that journals name, and the schedules in the backups of other clusters.
+// A recovery needs what they refer to, even if this cluster's log knows nothing of it.
+func (c *Cluster) storedUses(ctx context.Context) (packs map[string]bool, others []backedUp, err error) {
+	if packs, err = c.Jobs.StoredPacks(ctx); err != nil {
+		return nil, nil, err
+	}
+	backups, err := c.backups.journal.Others(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, b := range backups {
+		if b.Taken {
+			continue
+		}
+		state, err := readBackup(b.Machines)
+		if err != nil {
+			return nil, nil, err
+		}
+		others = append(others, state)
+		maps.Copy(packs, scheduledPacks(state.schedules))
+	}
+	return packs, others, nil
+}

@@ -1,0 +1,125 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// Upgrade lets a live job, named by its id or pipeline, go on with the pack of a request. What
+// that does not say stays as it was.
+func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (dataflow.JobID, error) {
+	i, err := c.Jobs.Job(job)
+	if err != nil {
+		return "", err
+	}
+	old := c.Jobs.Live(i.Pipeline)
+	switch {
+	case old == nil || old.ID != i.ID:
+		return "", fmt.Errorf("job %s is %s: weir run starts a new one, which goes on from its last checkpoint", i.ID, i.Phase)
+	case r.Restore != "" || r.Fresh || len(r.State) > 0:
+		return "", fmt.Errorf("job %s goes on from where it is: to begin elsewhere, cancel it and run the pack", i.ID)
+	}
+	r.Name = string(i.Pipeline)
+	return c.run(ctx, r, old)
+}
+
+// Renew lets a live job, which has the code of a request, go on with the parameters of that, and
+// reports whether they say anything new.
+func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, error) {
+	i, err := c.Jobs.Job(job)
+	if err != nil {
+		return false, err
+	}
+	for name, value := range r.Params {
+		if had, given := i.Params[name]; !given || had != value {
+			_, err := c.Upgrade(ctx, r, job)
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// older returns the live job of a submission's pipeline if that runs an older version of the
+// same code, else nil.
+func (c *Cluster) older(s *jobmanager.Submission) *fsm.Job {
+	old := c.Jobs.Live(s.Pipeline)
+	if old == nil || s.Restore != "" || len(s.State) > 0 || old.PackHash == s.PackHash || !c.loader.replaces(old.Pack, s.Pack) {
+		return nil
+	}
+	return old
+}
+
+// succeed lets a submission take over a live job. What it does not say stays as it was.
+func succeed(s *jobmanager.Submission, old *fsm.Job) error {
+	s.Replaces = old.ID
+	params := map[string]string{}
+	maps.Copy(params, old.Params)
+	for _, name := range s.Forget {
+		if _, given := old.Params[name]; !given {
+			return fmt.Errorf("%s was never given a parameter %q, so there is none to forget: weir info shows what it has", old.Pipeline, name)
+		}
+		delete(params, name)
+	}
+	maps.Copy(params, s.Params)
+	s.Params = params
+	for _, op := range old.Graph.Operators {
+		for _, chain := range old.Plan.Chains {
+			if s.Parallelism == 0 && op.Parallelism == 0 && chain.Operators[0] == op.Name {
+				s.Parallelism = chain.Parallelism
+			}
+		}
+	}
+	s.Options = unsaid(s.Options, old.Options)
+	return nil
+}
+
+// inherited adds to the refusal of a parameter that it comes from the version before, if it does. The
+// refusal may be that of another process, and so is known by its text.
+func inherited(refusal error, old *fsm.Job, given map[string]string) error {
+	if old == nil {
+		return refusal
+	}
+	for _, name := range slices.Sorted(maps.Keys(old.Params)) {
+		if _, again := given[name]; !again && strings.Contains(refusal.Error(), fmt.Sprintf("no parameter %q", name)) {
+			return fmt.Errorf("%w; the version before was given it: say weir upgrade --forget %s", refusal, name)
+		}
+	}
+	return refusal
+}
+
+// unsaid takes from old what now leaves at its default.
+func unsaid(now, old fsm.Options) fsm.Options {
+	n, o := &now.Checkpoint, &old.Checkpoint
+	n.Interval, n.Timeout = cmp.Or(n.Interval, o.Interval), cmp.Or(n.Timeout, o.Timeout)
+	n.MinPause, n.Tolerable = cmp.Or(n.MinPause, o.MinPause), cmp.Or(n.Tolerable, o.Tolerable)
+	n.MaxUnfinished, n.RepeatCommit = cmp.Or(n.MaxUnfinished, o.MaxUnfinished), cmp.Or(n.RepeatCommit, o.RepeatCommit)
+	n.CommitTimeout = cmp.Or(n.CommitTimeout, o.CommitTimeout)
+	now.Retain, now.MaxRestarts = cmp.Or(now.Retain, old.Retain), cmp.Or(now.MaxRestarts, old.MaxRestarts)
+	now.Restart = cmp.Or(now.Restart, old.Restart)
+	now.RetainOnCancel = now.RetainOnCancel || old.RetainOnCancel
+	return now
+}
+
+// replaces reports whether the second pack holds other code of the job in the first, or the
+// first is one that this weir cannot load.
+func (l *loader) replaces(first, second string) bool {
+	first, err := l.find(first)
+	if err != nil {
+		return false
+	}
+	old, err := pack.Open(first)
+	now, nerr := pack.Open(second)
+	if err != nil || nerr != nil || old.Package != now.Package {
+		return false
+	}
+	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.packs.Loads(first, old)
+}

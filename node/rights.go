@@ -1,0 +1,137 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/rest"
+)
+
+// looksInto returns the tables that steps of a flow read: no source and no sink of its graph names them.
+func looksInto(s *jobmanager.Submission) ([]string, error) {
+	if s.PackHash == "" { // linked into this program
+		return nil, nil
+	}
+	m, err := pack.Open(s.Pack)
+	if err != nil || m.Kind != pack.KindFlow {
+		return nil, err
+	}
+	file, text, err := pack.ReadFlow(s.Pack, m)
+	if err != nil {
+		return nil, err
+	}
+	f, err := flow.Parse(file, text)
+	if err != nil {
+		return nil, err
+	}
+	return f.Tables(s.Params)
+}
+
+// mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts
+// one within this process has the lake's files anyway.
+func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error {
+	asker, ok := rest.AskerOf(ctx)
+	if !ok || asker.Role.Allows(token.Admin) {
+		return nil
+	}
+	names, err := catalog.Open(ctx, c.opts.Lake, clock.Wall())
+	if err != nil {
+		return err
+	}
+	rights, err := names.Rights(ctx)
+	if err != nil || len(rights.Databases) == 0 {
+		return err
+	}
+	looks, err := looksInto(s)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	may := func(does, path string, need ...catalog.Right) {
+		errs = append(errs, c.may(ctx, names, rights, asker.Name, does, path, need))
+	}
+	for _, op := range s.Graph.Operators {
+		switch to := op.Connector; {
+		case to == nil || to.Own || to.Kind != delta.Kind && to.Kind != delta.MirrorKind:
+		case op.Kind == dataflow.KindSink:
+			may(fmt.Sprintf("operator %q writes", op.Name), to.Options["path"], catalog.Modify)
+		default:
+			may(fmt.Sprintf("operator %q reads", op.Name), to.Options["path"], catalog.Select)
+		}
+	}
+	for _, table := range looks {
+		may("the flow looks into", table, catalog.Select)
+	}
+	return errors.Join(errs...)
+}
+
+// may returns why somebody may not do something with the table at a path, or nil.
+func (c *Cluster) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who, does, path string, need []catalog.Right) error {
+	table := c.inLake(path)
+	if len(table) == 0 {
+		return nil
+	}
+	database, name := catalog.Default, table[len(table)-1]
+	if len(table) > 1 {
+		database = strings.Join(table[:len(table)-1], ".")
+	}
+	if strings.Contains(catalog.Top(database), "{") {
+		return fmt.Errorf("%s %s: some databases here are open to some alone, so say which one it is, as in bronze.{table}", does, path)
+	}
+	if !rights.Binds(database) {
+		return nil
+	}
+	// A job makes a folder in the very letters that it names, beside one in others.
+	if e, err := names.Table(ctx, database, name); need[0] == catalog.Modify && (errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database) {
+		need = append(need, catalog.Create)
+	}
+	if err := rights.May(catalog.Person{Name: who}, database, need...); err != nil {
+		return fmt.Errorf("%s %s: %w", does, strings.Join(table, "."), err)
+	}
+	return nil
+}
+
+// placeOf writes a folder or URL so that equal ones are alike.
+func placeOf(at string) string {
+	at, _, _ = strings.Cut(at, "?") // options
+	if at = strings.TrimPrefix(at, "file://"); strings.Contains(at, "://") {
+		return strings.TrimSuffix(at, "/")
+	}
+	if abs, err := filepath.Abs(at); err == nil {
+		at = abs
+	}
+	return filepath.ToSlash(at)
+}
+
+// inLake returns the folders of a table below the lake that a job names by a path, a URL or as SQL does; none
+// for one elsewhere.
+func (c *Cluster) inLake(path string) []string {
+	at, err := driver.Locate(path, c.opts.Lake)
+	if err != nil {
+		return nil // its connector says so
+	}
+	rest, below := strings.CutPrefix(placeOf(at), placeOf(c.opts.Lake)+"/")
+	if !below {
+		return nil
+	}
+	parts := strings.FieldsFunc(rest, func(r rune) bool { return r == '/' })
+	if len(parts) == 1 {
+		parts = strings.Split(rest, ".")
+	}
+	if len(parts) == 2 && (strings.EqualFold(parts[0], catalog.Default) || strings.EqualFold(parts[0], "main")) {
+		parts = parts[1:]
+	}
+	return parts
+}

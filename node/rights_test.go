@@ -1,0 +1,91 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/rest"
+)
+
+// A job reads and writes tables by the rights of who submits it, however it names them.
+func TestRightsOfJobs(t *testing.T) {
+	lake := t.TempDir()
+	names, err := catalog.Open(t.Context(), lake, clock.Wall())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &Cluster{opts: Options{Lake: lake}}
+	graph := func(kind dataflow.OpKind, path string) *jobmanager.Submission {
+		return &jobmanager.Submission{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "orders", Kind: kind, Connector: &dataflow.Connector{Kind: delta.Kind, Options: map[string]string{"path": path}}}}}}
+	}
+	anna := rest.For(t.Context(), token.Caller{Name: "anna", Role: token.Submitter})
+	if err := c.mayTouch(anna, graph(dataflow.KindSink, "silver/orders")); err != nil {
+		t.Errorf("a lake without rights: %v", err)
+	}
+	root := catalog.Person{Name: "root", Admin: true}
+	for _, database := range []string{"silver", "gold"} {
+		if err := names.Create(t.Context(), catalog.Entry{Database: database}); err != nil {
+			t.Fatal(err)
+		}
+		if err := names.ChangeRights(t.Context(), root, database, func(g *catalog.Grants) { g.Owner = "bob"; g.Grant([]string{"carl"}, catalog.AllRights) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := names.ChangeRights(t.Context(), root, "gold", func(g *catalog.Grants) { g.Grant([]string{"anna"}, []catalog.Right{catalog.Select, catalog.Modify}) }); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		kind       dataflow.OpKind
+		path, want string
+	}{
+		{dataflow.KindSink, "silver/orders", `operator "orders" writes silver.orders: anna has no right to modify in database silver: bob or an admin can say GRANT MODIFY ON DATABASE silver TO anna`},
+		{dataflow.KindSink, "silver.orders", "GRANT MODIFY ON DATABASE silver"},
+		{dataflow.KindSink, lake + "/silver/orders", "GRANT MODIFY ON DATABASE silver"},
+		{dataflow.KindSink, "file://" + lake + "/gold/../silver/orders", "GRANT MODIFY ON DATABASE silver"},
+		{dataflow.KindSink, "silver/{table}", "GRANT MODIFY ON DATABASE silver"},
+		{dataflow.KindSink, "{table}", ""},
+		{dataflow.KindSink, "{table}.new", "say which one it is"},
+		{dataflow.KindSource, "Silver/deep/orders", `reads Silver.deep.orders: anna has no right to select in database silver`},
+		{dataflow.KindSource, "gold/orders", ""},
+		{dataflow.KindSink, "gold/orders", "GRANT CREATE ON DATABASE gold"}, // there is no such table
+		{dataflow.KindSink, "bronze/orders", ""},
+		{dataflow.KindSink, "orders", ""},
+		{dataflow.KindSink, "/elsewhere/silver/orders", ""},
+	} {
+		g := graph(tt.kind, tt.path)
+		if strings.Contains(tt.path, "{") {
+			g.Graph.Operators[0].Connector.Kind = delta.MirrorKind
+		}
+		if err := c.mayTouch(anna, g); tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			t.Errorf("%s %s: %v, want %s", tt.kind, tt.path, err, tt.want)
+		}
+		for _, who := range []token.Caller{{Name: "bob", Role: token.Submitter}, {Name: "anyone", Role: token.Admin}} {
+			if err := c.mayTouch(rest.For(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
+				t.Errorf("%s: %v", who.Name, err)
+			}
+		}
+		if err := c.mayTouch(t.Context(), g); err != nil {
+			t.Errorf("who starts the cluster: %v", err)
+		}
+	}
+	file, packed := filepath.Join(lake, "f.yaml"), filepath.Join(lake, "f.weir")
+	err = os.WriteFile(file, []byte("flow: f\nsource: {files: {path: in, format: json}}\nsteps: [{name: people, enrich: {by: id, table: silver.people, add: {name: string}}}]\nsink: {console: {}}\n"), 0o600)
+	if err == nil {
+		err = pack.WriteFlow(packed, "f", file, "", dataflow.Graph{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: packed}, PackHash: "f"}); err == nil || !strings.Contains(err.Error(), "the flow looks into silver.people: anna has no right to select") {
+		t.Errorf("a flow that looks into a table: %v", err)
+	}
+}

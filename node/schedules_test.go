@@ -1,0 +1,194 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/stream"
+)
+
+// awaitRun waits until a run of a DAG is over and returns it as text.
+func awaitRun(t *testing.T, c *Cluster, key string) (out string) {
+	t.Helper()
+	waitFor(t, "the DAG", func() bool {
+		c.Book().Look(func(s *book.State) {
+			r := s.Runs[key]
+			if r == nil || !r.Phase.Over() {
+				return
+			}
+			all := []string{string(r.Phase)}
+			for _, d := range s.Definitions[r.Definition].Tasks {
+				all = append(all, d.Name+"="+string(r.Tasks[d.Name].Phase)+" "+r.Tasks[d.Name].Reason)
+			}
+			out = strings.Join(all, ", ")
+		})
+		return out != ""
+	})
+	return out
+}
+
+// A DAG's processes and jobs run in the cluster, once, also when that is stopped in between.
+func TestSchedules(t *testing.T) {
+	dir, lake := t.TempDir(), t.TempDir()
+	count, gate := filepath.Join(dir, "count"), filepath.Join(dir, "gate")
+	opts := Options{Dir: filepath.Join(dir, "data"), Lake: lake, CheckpointInterval: 100 * time.Millisecond, Log: testLog(t), Jobs: map[string]Build{"numbers": func(g *stream.Graph) error {
+		stream.Write(stream.Read(g, "in", gen.Sequence(100, func(i int64) number { return number{i} })), "out", delta.Table("numbers"))
+		return nil
+	}}}
+	c, err := Start(t.Context(), opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := schedule.DAG{Name: "d", Tasks: []schedule.Task{
+		{Name: "clean", Job: &schedule.Job{Pack: "numbers"}},
+		{Name: "count", After: []string{"clean"}, Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "echo x >>" + count}}},
+		{Name: "gate", After: []string{"count"}, Wait: &schedule.Wait{File: gate}},
+		{Name: "last", After: []string{"gate"}, Process: &schedule.Process{Command: []string{"/bin/sh", "-c", `test "$(cat f)" = text`}}},
+	}, Files: map[string]string{"f": "text"}}
+	if err := c.SubmitDAG(t.Context(), d, "me"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}}); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "the DAG", func() bool { b, err := os.ReadFile(count); return err == nil && len(b) > 0 }) // the shell makes the file before it writes
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if c, err = Start(t.Context(), opts); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	got := awaitRun(t, c, "d/r")
+	b, err := os.ReadFile(count)
+	if err := c.tidySchedules(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	kept := 0
+	for _, err := range objstore.All(t.Context(), c.store, schedulesFolder, "") {
+		if kept++; err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := c.Schedules().Do(book.Command{Remove: &book.Remove{DAG: "d"}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.tidySchedules(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	for info, err := range objstore.All(t.Context(), c.store, schedulesFolder, "") {
+		t.Errorf("%s stays, %v", info.Key, err)
+	}
+	if kept == 0 {
+		t.Error("files of a DAG that is there were deleted")
+	}
+	// Its process may have been killed before its end was written down: then it failed, and ran once all the same.
+	if err != nil || string(b) != "x\n" || !strings.Contains(got, "clean=success") {
+		t.Errorf("%s; the task ran %q, %v", got, b, err)
+	}
+}
+
+// The job of a task reads what is new since its last run, and ends.
+func TestScheduledJobGoesOn(t *testing.T) {
+	folder, lake := t.TempDir(), t.TempDir()
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f, err := flow.Parse("f.yaml", []byte(`
+flow: f
+source: {files: {path: "`+folder+`", watch: 100ms, fields: {n: long}}}
+steps: [{select: {n: n}}]
+sink: {delta: {table: silver/numbers}}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Lake: filepath.Join(lake, "lake"), CheckpointInterval: 100 * time.Millisecond, Log: testLog(t), Jobs: map[string]Build{"f": f.Graph}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "load", Job: &schedule.Job{Pack: "f"}}}}, ""); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []int64{2, 3, 3} {
+		switch i {
+		case 0:
+			write("a.jsonl", "{\"n\": 1}\n{\"n\": 2}\n")
+		case 1:
+			write("b.jsonl", "{\"n\": 3}\n")
+		}
+		id := fmt.Sprint(i)
+		if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: id, Kind: book.Manual}}); err != nil {
+			t.Fatal(err)
+		}
+		if got := awaitRun(t, c, "d/"+id); got != "success, load=success " {
+			t.Fatalf("run %d: %s", i, got)
+		}
+		if got := rowsIn(t, lake, "silver/numbers"); got != want {
+			t.Errorf("after run %d the table has %d rows, want %d", i, got, want)
+		}
+	}
+}
+
+// A topic ends behind its records; one that is not there is named.
+func TestTopicEnds(t *testing.T) {
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Settings: map[string]string{"connections.kafka.default.bootstrap.servers": broker(t, 5)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if end, err := (lakeLook{c}).Topic(t.Context(), "events"); err != nil || end != 5 {
+		t.Errorf("it ends at %d, %v", end, err)
+	}
+	if _, err := (lakeLook{c}).Topic(t.Context(), "evnts"); err == nil || !strings.Contains(err.Error(), "evnts") {
+		t.Errorf("another topic: %v", err)
+	}
+}
+
+// A job has read all there is when nothing new came since it was asked before. Its windows may wait
+// a while for a partition without records.
+func TestIdleness(t *testing.T) {
+	info := func(out, watermark int64, window string) *jobmanager.Info {
+		i := &jobmanager.Info{ID: "j", Phase: fsm.Running, Operators: []jobmanager.OperatorInfo{{Operator: "in", LagKnown: true, Out: out, Watermark: watermark}}}
+		i.Plan.Graph.Operators = []dataflow.Operator{{Name: "in", Kind: dataflow.KindSource}, {Name: "sums", Window: window}}
+		return i
+	}
+	for name, tt := range map[string]struct {
+		window    string
+		watermark int64
+		want      time.Duration
+	}{
+		"no windows":            {"", dataflow.MinTime, 4 * time.Second},
+		"windows":               {"tumbling 10s", 5, 4 * time.Second},
+		"windows that are held": {"tumbling 10s", dataflow.MinTime, 2*time.Second + windowsWait},
+	} {
+		i := idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
+		at := time.Duration(0)
+		for rows := int64(7); !i.is(info(rows, tt.watermark, tt.window), at); at += 2 * time.Second {
+			rows = 8
+		}
+		if at != tt.want {
+			t.Errorf("%s: idle after %v, want %v", name, at, tt.want)
+		}
+	}
+}

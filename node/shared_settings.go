@@ -1,0 +1,124 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/objstore"
+)
+
+// Any job manager may become the leader, and jobs then run with its settings. So all must have the same, except while
+// an operator changes them one job manager at a time, which a higher settings version announces.
+
+// A difference is a shared setting in which two job managers differ. Values of settings may be secrets, so it has none.
+type difference struct {
+	flag  string
+	text  string
+	moves bool // data would go to another place, which two leaders must never disagree on
+}
+
+const kafkaSetting = "connections.kafka.default.bootstrap.servers"
+
+// differences lists how the shared settings of this job manager differ from those of another.
+func (ours agreement) differences(theirs agreement) (all []difference) {
+	location := func(flag, here, there string) {
+		if here == there {
+			return
+		}
+		text := fmt.Sprintf("%s is %s here and %s there", flag, objstore.Redact(here), objstore.Redact(there))
+		if objstore.Redact(here) == objstore.Redact(there) {
+			text = fmt.Sprintf("%s has other options or credentials for %s", flag, objstore.Redact(here))
+		}
+		all = append(all, difference{flag, text, withoutAccess(here) != withoutAccess(there)})
+	}
+	location("--checkpoints", ours.Checkpoints, theirs.Checkpoints)
+	location("--lake", ours.Settings["lake.root"], theirs.Settings["lake.root"])
+	if ours.Lease != theirs.Lease {
+		all = append(all, difference{flag: "--lease", text: fmt.Sprintf("--lease is %v here and %v there", ours.Lease, theirs.Lease)})
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(ours.Signers)), slices.Sorted(slices.Values(theirs.Signers))) {
+		all = append(all, difference{flag: "--signers", text: "--signers has other keys"})
+	}
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(ours.Settings)), maps.Keys(theirs.Settings))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		switch {
+		case key == "lake.root" || ours.Settings[key] == theirs.Settings[key]:
+		case key == kafkaSetting:
+			all = append(all, difference{flag: "--kafka", text: "--kafka differs"})
+		default:
+			all = append(all, difference{flag: "--set", text: "the setting " + key + " differs"})
+		}
+	}
+	return all
+}
+
+// urlLogin matches a user and password. A name without a password stays, because in Azure's URLs it is the container.
+var urlLogin = regexp.MustCompile(`://[^@/:]*:[^@]*@`)
+
+// withoutAccess returns a location without the credentials and options by which it is reached.
+func withoutAccess(location string) string {
+	location, _, _ = strings.Cut(location, "?")
+	return urlLogin.ReplaceAllString(location, "://")
+}
+
+// conflict returns why this job manager may not join the one at an address because of its settings, or nil.
+func (ours agreement) conflict(address string, theirs agreement) error {
+	all := ours.differences(theirs)
+	moves := slices.ContainsFunc(all, func(d difference) bool { return d.moves })
+	if len(all) == 0 || !moves && ours.SettingsVersion > theirs.SettingsVersion {
+		return nil
+	}
+	var flags, texts []string
+	for _, d := range all {
+		flags, texts = append(flags, d.flag), append(texts, d.text)
+	}
+	slices.Sort(flags)
+	cure := fmt.Sprintf("to change settings on purpose, restart one job manager after the other with the new ones and --settings-version %d", theirs.SettingsVersion+1)
+	if moves {
+		cure = "to move the checkpoints or the lake on purpose, stop all job managers first"
+	} else if ours.SettingsVersion < theirs.SettingsVersion {
+		cure = fmt.Sprintf("the other one has the newer --settings-version %d", theirs.SettingsVersion)
+	}
+	return fmt.Errorf("this job manager has other shared settings than the one at %s: %s: give all of them the same %s; %s",
+		address, strings.Join(texts, "; "), strings.Join(slices.Compact(flags), " and "), cure)
+}
+
+// mayConnect decides whether a job manager that has just started may take part in elections, given what others of its
+// cluster said, by address. It may if one that already takes part has compatible settings and none has conflicting
+// ones. While all are starting, a majority of the voters must have exactly its settings. An error is a conflict.
+func (ours agreement) mayConnect(others map[string]agreement, voters []string) (bool, error) {
+	vouched, alike := false, map[string]bool{ours.Node: true}
+	for _, address := range slices.Sorted(maps.Keys(others)) {
+		theirs := others[address]
+		if theirs.Starting {
+			alike[theirs.Node] = len(ours.differences(theirs)) == 0
+			continue
+		}
+		err := ours.conflict(address, theirs)
+		unchecked := theirs.Node == "" && theirs.Leader != address // a follower with an older weir may be the wrong one
+		if err != nil && !unchecked {
+			return false, err
+		}
+		vouched = vouched || err == nil
+	}
+	agree := 0
+	for _, node := range voters {
+		if alike[node] {
+			agree++
+		}
+	}
+	return vouched || 2*agree > len(voters), nil
+}
+
+// mayFollow returns why a job manager that is running may not stay under a new leader, or nil. The leader's settings
+// win, because a majority has elected it. That does not hold for an older weir, which is elected without a comparison.
+func (ours agreement) mayFollow(address string, leader agreement) error {
+	if leader.Node == "" || leader.conflict(address, ours) == nil {
+		return nil
+	}
+	return ours.conflict(address, leader)
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// state is what a cluster's log decides.
+type state struct {
+	machines  *cluster.Machines // all of the following
+	jobs      *jobmanager.Replica
+	tokens    *token.Book
+	level     *cluster.Level
+	schedules *book.Book
+}
+
+// newState returns that of a process that knows entries up to a version.
+func newState(known int) *state {
+	s := &state{jobs: jobmanager.NewReplica(), tokens: new(token.Book), level: cluster.NewLevel(known), schedules: book.New()}
+	s.machines = cluster.NewMachines(s.jobs)
+	s.machines.Add(token.Machine, s.tokens)
+	s.machines.Add(cluster.LevelMachine, s.level)
+	s.machines.Add(book.Machine, s.schedules)
+	s.machines.Add(restoreMachine, backedUp{s.tokens, s.schedules})
+	return s
+}
+
+// Tokens returns who keeps the users' tokens. secret is the cluster's own; without one nobody
+// is asked for anything.
+func (c *Cluster) Tokens(secret string) *token.Keeper {
+	return keeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
+}
+
+// Tokens is as that of Cluster, on a job manager that need not lead.
+func (j *JobManager) Tokens(secret string) *token.Keeper {
+	return keeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
+}

@@ -1,0 +1,175 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/checkpoint/savepoint"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/state/statetable"
+)
+
+// stateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
+type stateTables struct{ c *Cluster }
+
+// State returns what reads the keyed state in the checkpoints of the cluster's jobs.
+func (c *Cluster) State() rest.StateReader { return stateTables{c} }
+
+// source returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
+func (t stateTables) source(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
+	i, err := t.c.Jobs.Job(job)
+	switch {
+	case err != nil || string(i.Pipeline) == job: // a pipeline outlives its jobs
+		return t.c.Jobs.Source(ctx, dataflow.Pipeline(job), epoch)
+	case epoch == 0 && len(i.Epochs) == 0:
+		return nil, fmt.Errorf("no checkpoint of %s is kept", job)
+	case epoch == 0:
+		epoch = i.Epochs[len(i.Epochs)-1].Epoch
+	}
+	return t.c.Jobs.Source(ctx, i.Pipeline, epoch)
+}
+
+func (t stateTables) ListState(ctx context.Context, job string, r rest.StateRequest) (any, error) {
+	from, err := t.source(ctx, job, r.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	return statetable.List(from.Manifest)
+}
+
+func (t stateTables) GetState(ctx context.Context, job string, r rest.StateRequest) (any, error) {
+	from, err := t.source(ctx, job, r.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	return statetable.Get(ctx, from, r.Operator, r.Key)
+}
+
+func (t stateTables) ExportState(ctx context.Context, job string, r rest.StateRequest) (done any, err error) {
+	from, err := t.source(ctx, job, r.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	err = t.c.Jobs.WhileLeading(ctx, func(ctx context.Context) error {
+		return t.withTable(ctx, r.To, "the export writes", catalog.Modify, func(to deltalake.Store) (err error) {
+			done, err = statetable.Export(ctx, from, r.Operator, to)
+			return err
+		})
+	})
+	return done, err
+}
+
+// withTable calls f with the store of a table, which is named as for the Delta connector. A table outside the lake
+// needs the role that withLocation asks for, and one inside it needs the grant.
+func (t stateTables) withTable(ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error) error {
+	use := func(table string) error {
+		if err := t.mayUse(ctx, table, does, need); err != nil {
+			return err
+		}
+		at, err := driver.Find(ctx, table, t.c.opts.Lake, nil)
+		if err != nil {
+			return err
+		}
+		store, err := cloud.Open(ctx, at)
+		if err != nil {
+			return err
+		}
+		return f(store)
+	}
+	switch {
+	case table == "" || table == ".":
+		return fmt.Errorf("%s a table, but none is named", does)
+	case savepoint.IsURL(table) || filepath.IsAbs(table) || secret.Refers(table):
+		return t.c.withLocation(ctx, table, use)
+	}
+	return t.c.opts.Secrets.HideError(savepoint.HideCredentials(t.c.opts.Lake, use(table)))
+}
+
+func (t stateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
+	asker, ok := rest.AskerOf(ctx)
+	if !ok || asker.Role.Allows(token.Admin) {
+		return nil
+	}
+	names, err := catalog.Open(ctx, t.c.opts.Lake, clock.Wall())
+	if err != nil {
+		return err
+	}
+	rights, err := names.Rights(ctx)
+	if err != nil || len(rights.Databases) == 0 {
+		return err
+	}
+	return t.c.may(ctx, names, rights, asker.Name, does, table, []catalog.Right{need})
+}
+
+// sortDir holds the rows of tables while they are sorted.
+func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
+
+// submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
+func (t stateTables) submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
+	numbered := t.c.Jobs.Numbering(s.Pipeline)
+	opts := statetable.BootstrapOptions{
+		Pipeline: s.Pipeline, Graph: s.Graph, KeyGroups: cmp.Or(s.KeyGroups, numbered.KeyGroups), States: numbered.States, Epoch: numbered.Epoch,
+		Base: base, Tables: map[dataflow.OperatorID]*deltalake.Snapshot{}, Dir: t.c.opts.sortDir(),
+	}
+	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
+		return "", err
+	}
+	err = t.withTables(ctx, s.State, opts.Tables, func() error {
+		b, err := statetable.NewBootstrap(opts)
+		if err != nil {
+			return err
+		}
+		from := jobmanager.Import{Manifest: b.Manifest, Committed: true, Copy: b.Copy}
+		if base != nil {
+			from.Committed, from.Resumes = base.Committed, base.Manifest.Epoch
+		}
+		id, err = t.c.Jobs.SubmitFrom(ctx, s, from)
+		return err
+	})
+	return id, err
+}
+
+// withTables opens the tables that are not in opened yet, each within the withTable of the one before, and calls f.
+func (t stateTables) withTables(ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error) error {
+	if len(opened) == len(tables) {
+		return f()
+	}
+	op := slices.Sorted(maps.Keys(tables))[len(opened)]
+	return t.withTable(ctx, tables[op], fmt.Sprintf("operator %q starts from", op), catalog.Select, func(store deltalake.Store) error {
+		table, err := deltalake.Open(ctx, store, deltalake.TableOptions{})
+		if err != nil {
+			return fmt.Errorf("table %s for operator %q: %w", savepoint.Public(tables[op]), op, err)
+		}
+		opened[op] = table.Latest()
+		return t.withTables(ctx, tables, opened, f)
+	})
+}
+
+// dropLayouts leaves the layouts of states out of a graph while older job managers could not record them.
+func (c *Cluster) dropLayouts(ctx context.Context, g *dataflow.Graph) {
+	if !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
+		return
+	}
+	if c.awaitLevel(ctx, control.Recovery); c.level() >= control.Recovery {
+		return
+	}
+	for i := range g.Operators {
+		g.Operators[i].Layout = nil
+	}
+}

@@ -1,0 +1,199 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/gossip"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// TaskManagerOptions configures a task manager in a process of its own. JobManager and
+// Dir are required.
+type TaskManagerOptions struct {
+	JobManager  string           // host:port of any member of the cluster, as Options.TaskManagers or Rows says; more behind commas
+	Name        string           // of this one, unique in the cluster; the process id
+	Dir         string           // for packs and local state
+	Slots       int              // 6
+	StateBudget int64            // 512 MiB
+	JobMemory   int64            // bytes that the process of a job may have; no limit
+	JobCPUs     int              // processors that it may use at a time; all
+	Rows        string           // where it takes the rows of others, as --rows says; a free port of 127.0.0.1
+	Advertise   string           // host or host:port by which they reach that; as it listens
+	Keys        *cluster.Keys    // of the cluster; nil: it has none
+	Build       string           // checksum of this binary
+	Version     string           // of this binary, for people
+	Jobs        map[string]Build // jobs linked into this process, by name
+	Apart       []string         // as in Options; with it each plugin has a process of its own
+	TaskUser    string           // of the machine, as whom the processes of scheduled tasks run; this process's own
+	Log         *slog.Logger     // discards
+	Secrets     *secret.Store    // as in Options
+	JobLogs     *joblog.Recorder // likewise
+	Labels      []string         // ingress, or ingress=HOST:PORT: takes webhooks also of jobs that do not run
+
+	// Leave is closed when it is to hand its jobs over to other task managers, and end; nil: never. Its job managers
+	// must serve the REST API.
+	Leave <-chan struct{}
+
+	Health *health.Status // follows the readiness of this task manager; may be nil
+
+	command func(pack string) ([]string, error) // as in Options
+	speaks  control.Versions                    // likewise
+}
+
+// RunTaskManager runs subtasks for a job manager until ctx is done, or it has left. When the job
+// manager is gone it stops them and waits for the next one.
+func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
+	if o.JobManager == "" || o.Dir == "" {
+		return errors.New("a task manager needs the address of its job manager, and a folder")
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if o.Secrets == nil {
+		o.Secrets = secret.New("")
+		o.Log = slog.New(o.Secrets.Handler(o.Log.Handler()))
+	}
+	o.JobLogs, o.Log = recorded(o.JobLogs, o.Log, o.Secrets)
+	ingress, _, err := ingressOf(o.Labels)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+		return err
+	}
+	var in entrance
+	defer in.close()
+	rows, err := exchange.Listen(exchange.Options{Name: o.name(), Listen: o.Rows, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log})
+	if err != nil {
+		return err
+	}
+	known := strings.Split(o.JobManager, ",")
+	var stored directory
+	others, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, stored.addresses()) }, Load: machineLoad})
+	if err != nil {
+		return errors.Join(err, rows.Close())
+	}
+	ctx, end := context.WithCancel(ctx)
+	var m *remote.Membership
+	var now atomic.Pointer[agent]
+	api := o.toAPI(func() string { return m.Leader() }, others.JobManagers, known)
+	m = remote.NewMembership(remote.JoinOptions{
+		JobManagers: known, Discover: func() []string { return slices.Concat(others.JobManagers(), stored.addresses()) }, Log: o.Log,
+		Dial:   o.dial,
+		Member: remote.Member{Name: o.name(), Slots: cmp.Or(o.Slots, 6), Rows: rows.Address(), Build: o.Build, Version: o.Version, Speaks: speaks(o.speaks)},
+		Begin: func(node string, config []byte, mark string) (remote.Worker, error) {
+			var s shared
+			if err := json.Unmarshal(config, &s); err != nil {
+				return nil, fmt.Errorf("the job manager's configuration: %w", err)
+			}
+			s.Mark = cmp.Or(mark, s.Mark)
+			j, err := o.begin(ctx, node, s, rows, m, ask(api))
+			if err != nil {
+				return nil, err
+			}
+			if id, ok := strings.CutPrefix(s.Mark, sharedMark+"-"); ok {
+				stored.locate(o.Secrets, s.Checkpoints, id)
+			}
+			in.follow(&o, s.Settings)
+			now.Store(j.agent)
+			return j, nil
+		},
+	})
+	status := cmp.Or(o.Health, new(health.Status))
+	status.Follow(func() health.State {
+		return taskManagerView{joined: now.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load()}.readiness()
+	})
+	var running sync.WaitGroup
+	running.Go(func() { stored.watch(ctx, m.Leader) })
+	running.Go(func() {
+		defer end()
+		err = m.Run(ctx)
+	})
+	select {
+	case <-o.Leave:
+		status.Stop()
+		o.handOver(ctx, now.Load(), api)
+	case <-ctx.Done():
+	}
+	end()
+	running.Wait()
+	return errors.Join(err, others.Close(), rows.Close())
+}
+
+func (o TaskManagerOptions) name() string { return cmp.Or(o.Name, fmt.Sprint("tm-", os.Getpid())) }
+
+func (o TaskManagerOptions) dial(ctx context.Context, address string) (net.Conn, error) {
+	c, err := cluster.DialAs(ctx, o.Keys, o.name(), address, taskManagers)
+	if refused(err) {
+		return nil, &remote.RefusedError{Reason: err.Error()}
+	}
+	return c, err
+}
+
+// begin starts what runs subtasks for a cluster.
+func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, rows *exchange.Hub, up control.Link, asked http.Handler) (*joined, error) {
+	store, err := openStore(ctx, o.Secrets, s.Checkpoints)
+	if err != nil {
+		return nil, fmt.Errorf("the cluster's checkpoints: %w", err)
+	}
+	if err := seeMark(ctx, store, s.Mark, "task manager", s.Checkpoints); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	rows.SetSilence(s.Lease / 2)
+	own := flowSettings(o.Secrets, s.Settings)
+	own[flow.UserSetting] = o.TaskUser
+	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
+	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Flow: flow.Job(own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
+	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
+	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	pruning := periodically(pruneEvery, func(context.Context, int) { // the store has a copy of each pack
+		if err := jobs.pruner.pass(o.Dir, a.hosted.packs(), clock.Wall().Now()); err != nil {
+			o.Log.Warn("unused packs were not removed", "err", err)
+		}
+	})
+	return &joined{a, store, o.Log, pruning, o.JobLogs.Start(joblog.Destination{Store: store, Node: o.name()})}, nil
+}
+
+// joined is the agent of a task manager.
+type joined struct {
+	*agent
+	store objstore.Store
+	log   *slog.Logger
+
+	endPruning, endRecording func()
+}
+
+// End implements remote.Worker.
+func (j joined) End() {
+	j.endPruning()
+	err := j.agent.Close()
+	j.endRecording()
+	if err = errors.Join(err, j.store.Close()); err != nil {
+		j.log.Warn("subtasks did not stop cleanly", "err", err)
+	}
+}

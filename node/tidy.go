@@ -1,0 +1,213 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/schedule/archive"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// Besides checkpoints the processes of a cluster share packs, and the executables of weir that
+// plugins were built for. What no job, savepoint or schedule names any more goes after a while.
+const (
+	tidyEvery = time.Hour
+	sharedFor = 24 * time.Hour // at least, since it was put there
+
+	// logsFor is how long the log of a job stays after its last line, if this cluster does not list the job. Another
+	// cluster on the same store may.
+	logsFor = 7 * 24 * time.Hour
+
+	keepDropped = 30 * 24 * time.Hour
+)
+
+// keepTidy tidies now and then until end is called.
+func (c *Cluster) keepTidy() (end func()) {
+	const passes = int(tidyEvery / pruneEvery)
+	return periodically(pruneEvery, func(ctx context.Context, n int) {
+		now := clock.Wall().Now()
+		err := c.prune(ctx, now)
+		if n%passes == 1 { // also in a process that never runs for long
+			err = errors.Join(err, c.tidyLogs(ctx, now.Add(-logsFor)))
+		}
+		if before := now.Add(-sharedFor); n%passes == 0 {
+			err = errors.Join(err, c.tidy(ctx, before), c.tidySchedules(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
+		}
+		if err != nil && ctx.Err() == nil {
+			c.opts.Log.Warn("shared files that nobody names stay for now", "err", err)
+		}
+	})
+}
+
+// neededPacks returns the checksums of the packs that jobs, retained checkpoints, savepoints and DAGs need.
+func (c *Cluster) neededPacks(ctx context.Context) (map[string]bool, error) {
+	packs, err := c.Jobs.NamedPacks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(packs, scheduledPacks(c.book))
+	return packs, nil
+}
+
+// prune removes the packs that are no longer needed from the folder of this job manager.
+func (c *Cluster) prune(ctx context.Context, now time.Time) error {
+	if !c.sharing.TryLock() { // a pack is on its way into the log
+		return nil
+	}
+	defer c.sharing.Unlock()
+	packs, err := c.neededPacks(ctx)
+	if err != nil {
+		return err
+	}
+	if c.agent != nil {
+		maps.Copy(packs, c.agent.hosted.packs())
+	}
+	return c.loader.pruner.pass(c.opts.Dir, packs, now)
+}
+
+// tidyLogs deletes the logs of forgotten jobs whose last line was written before a time.
+func (c *Cluster) tidyLogs(ctx context.Context, before time.Time) error {
+	listed := map[string]bool{}
+	for _, j := range c.Jobs.Jobs() {
+		listed[joblog.Folder(j.ID, j.Submitted)] = true
+	}
+	return joblog.Expire(ctx, c.store, listed, before)
+}
+
+// tidy deletes shared packs and executables that nobody names and that were put before a time.
+// What cannot be found out keeps everything.
+func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
+	if !c.sharing.TryLock() { // a pack is on its way from there into the log
+		return nil
+	}
+	defer c.sharing.Unlock()
+	packs, err := c.neededPacks(ctx)
+	if err != nil {
+		return err
+	}
+	stored, _, err := c.storedUses(ctx)
+	if err != nil {
+		return err
+	}
+	maps.Copy(packs, stored)
+	hosts := map[string]bool{}
+	for info, err := range objstore.All(ctx, c.store, sharedPacks, "") {
+		if err != nil {
+			return err
+		}
+		if !packs[checksumOf(info.Key)] && info.ModTime.Before(before) {
+			if err := c.unshare(ctx, info.Key); err != nil {
+				return err
+			}
+			continue
+		}
+		kept, err := c.loader.fetch(ctx, c.store, info.Key)
+		if err != nil {
+			return err
+		}
+		host, err := c.loader.packs.Host(kept)
+		if err != nil {
+			return err
+		}
+		hosts[host] = true
+	}
+	for info, err := range objstore.All(ctx, c.store, sharedWeirs, "") {
+		if err == nil && !hosts[path.Base(info.Key)] && info.ModTime.Before(before) {
+			err = c.unshare(ctx, info.Key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tidySchedules deletes what tasks of forgotten runs printed, and files that no DAG has any more,
+// if they were put there before a time.
+func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
+	if !c.sharing.TryLock() {
+		return nil
+	}
+	defer c.sharing.Unlock()
+	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
+	files, logs := map[string]bool{}, map[string]bool{}
+	_, others, err := c.storedUses(ctx)
+	if err != nil {
+		return err
+	}
+	for _, of := range append(others, c.backups.state()) {
+		of.schedules.Look(func(s *book.State) {
+			for _, r := range s.Runs {
+				logs[archive.RefOf(s, r, "").Logs()] = true
+			}
+			for _, d := range s.Definitions {
+				for _, hash := range d.Files {
+					files[hash] = true
+				}
+			}
+		})
+	}
+	if len(others) > 0 { // they may have archived runs since the index was built
+		if err := c.history.Reload(ctx); err != nil {
+			return err
+		}
+	}
+	archived, err := c.history.LogFolders(ctx)
+	if err != nil {
+		return err
+	}
+	maps.Copy(logs, archived)
+	for info, err := range objstore.All(ctx, c.store, schedulesFolder, "") {
+		if err != nil {
+			return err
+		}
+		named := true // the history expires its own objects
+		if hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles); isFile {
+			named = files[hash]
+		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
+			parts := strings.SplitAfter(log, "/")
+			named = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
+		}
+		if !named && info.ModTime.Before(before) {
+			if err := c.unshare(ctx, info.Key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// emptyTrash deletes the files of tables that were dropped long ago, if this job manager leads.
+func (c *Cluster) emptyTrash(ctx context.Context) error {
+	if c.decides.Verify() != nil {
+		return nil
+	}
+	names, err := catalog.Open(ctx, c.opts.Lake, clock.Wall())
+	if err != nil {
+		return err
+	}
+	return names.EmptyTrash(ctx, cmp.Or(c.opts.KeepDropped, keepDropped))
+}
+
+// schedulesFolder has all that is kept for schedules beside the log.
+const schedulesFolder = "schedules/"
+
+// unshare deletes an object, as long as no other job manager can have found a use for it.
+func (c *Cluster) unshare(ctx context.Context, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Lease/2)
+	defer cancel()
+	if err := errors.Join(c.decides.Verify(), ctx.Err()); err != nil {
+		return err
+	}
+	return c.store.Delete(ctx, key)
+}

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/schedule"
+)
+
+// Packs and executables that nobody names go, but not while they are young, or while one is
+// between its place in the store and the log.
+func TestTidy(t *testing.T) {
+	dir := t.TempDir()
+	c, err := Start(t.Context(), Options{Dir: dir, TaskManagers: "127.0.0.1:0", Log: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	file, sum := packOf(t, "code")
+	other, gone := packOf(t, "other code")
+	if err := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Job: &schedule.Job{Pack: file}}}}, "anna"); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{sharedPacks + gone + pack.Suffix, sharedWeirs + gone} {
+		f, err := os.Open(other)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.store.Put(t.Context(), key, f, -1); err != nil {
+			t.Fatal(err)
+		}
+		f.Close()
+	}
+	left := func(before time.Time) (keys []string) {
+		t.Helper()
+		if err := c.tidy(t.Context(), before); err != nil {
+			t.Fatal(err)
+		}
+		all, err := c.store.List(t.Context(), "cluster/", "", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, info := range all {
+			keys = append(keys, info.Key)
+		}
+		return keys
+	}
+	later := time.Now().Add(time.Hour)
+	if got := left(time.Now().Add(-time.Hour)); len(got) != 4 {
+		t.Errorf("young ones went: %v are left", got)
+	}
+	c.sharing.RLock()
+	if got := left(later); len(got) != 4 {
+		t.Errorf("beside a submission some went: %v are left", got)
+	}
+	c.sharing.RUnlock()
+	if got, want := left(later), []string{sharedMark, sharedPacks + sum + pack.Suffix}; !slices.Equal(got, want) {
+		t.Errorf("%v are left, want %v", got, want)
+	}
+}
+
+// What a job manager could not do since it leads no more is no answer to the question.
+func TestAnswerOfOneThatLeft(t *testing.T) {
+	for _, tt := range []struct {
+		left       bool
+		code, want int
+	}{{false, 400, 400}, {true, 400, 503}, {true, 200, 200}} {
+		w := httptest.NewRecorder()
+		a := &answering{ResponseWriter: w, left: func() bool { return tt.left }}
+		rest.Refuse(a, tt.code, http.ErrServerClosed)
+		if said := w.Body.String(); w.Code != tt.want || strings.Contains(said, "ask again") != (tt.want == 503) || strings.Count(said, "errors") != 1 {
+			t.Errorf("left: %v, refused with %d: the user hears %d %s", tt.left, tt.code, w.Code, said)
+		}
+	}
+}

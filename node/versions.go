@@ -1,0 +1,134 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobmanager"
+)
+
+// Processes of one cluster may be neighbouring builds of weir: docs/rfc/20261223-rolling-upgrade.md.
+
+// speaks returns what a process says that it speaks: told, if a test told it something.
+func speaks(told control.Versions) control.Versions {
+	var env control.Versions
+	env.Least, env.Most = failpoint.Speaks()
+	return cmp.Or(told, env, control.Speaks())
+}
+
+// meets refuses to be in one cluster with the job manager that said theirs.
+func (j *JobManager) meets(address string, theirs agreement) error {
+	if err := j.speaks.Meet("this job manager", "the one at "+address, theirs.Speaks.OrFirst()); err != nil {
+		return err
+	}
+	return knows("this job manager", j.speaks, theirs.Level)
+}
+
+// knows refuses a job manager that would not understand the log.
+func knows(who string, v control.Versions, level int) error {
+	if v.Most < level {
+		return fmt.Errorf("%s knows the cluster's log up to version %d, and it may have entries of version %d by now: start the newer weir there that the others run", who, v.Most, level)
+	}
+	return nil
+}
+
+// tell lets users see, through the leader at an address, why this job manager cannot join. It reports whether that has
+// worked; the log here has the reason in any case.
+func (j *JobManager) tell(address string, why error) bool {
+	ctx, cancel := context.WithTimeout(j.ctx, askWithin)
+	defer cancel()
+	return j.ahead.ask(ctx, "POST", address, "/cluster/refused", jobmanager.Refusal{Name: j.Address(), Reason: why.Error()}, nil) == nil
+}
+
+// raise lets the log have what is new as soon as every job manager knows it.
+func (j *JobManager) raise() {
+	for clock.Rest(j.ctx, announceEvery) == nil {
+		if j.Leads() != nil && j.state.level.Now() < j.speaks.Most {
+			_ = j.raiseOnce() // one that does not answer may come back as an older weir
+		}
+	}
+}
+
+// awaitLevel gives a cluster that has just started the time to raise its log to a level. If an older job manager
+// prevents that, it returns all the same, and the command that needs the level is refused.
+func (c *Cluster) awaitLevel(ctx context.Context, level int) {
+	for range 3 * announceEvery / lookEvery {
+		if c.level() >= level || clock.Sleep(ctx, clock.Wall(), lookEvery) != nil {
+			return
+		}
+	}
+}
+
+func (j *JobManager) raiseOnce() error {
+	j.standbys.mu.Lock() // nobody is let in meanwhile
+	defer j.standbys.mu.Unlock()
+	all, err := j.log.Voters()
+	if err != nil {
+		return err
+	}
+	to := j.speaks.Most
+	for _, v := range all {
+		if v.Node == j.log.Self().Node {
+			continue
+		}
+		var theirs agreement
+		if err := j.ahead.ask(j.ctx, "GET", v.Address, "/cluster", nil, &theirs); err != nil {
+			return err
+		}
+		to = min(to, theirs.Speaks.OrFirst().Most)
+	}
+	if to <= j.state.level.Now() {
+		return nil
+	}
+	if _, err := j.log.Append(cluster.RaiseLevel(to)); err != nil {
+		return err
+	}
+	j.opts.Log.Info("every job manager knows this version: the log may use it from now on", "version", to)
+	return nil
+}
+
+// sharedWeirs is where the store has executables of weir, by checksum: each runs the plugins
+// that were built for it, also on task managers that are newer.
+const sharedWeirs = "cluster/weir/"
+
+// shareWeirs puts the executables that are kept in a folder where every node finds them.
+func shareWeirs(ctx context.Context, store objstore.Store, dir string) error {
+	kept, err := pack.KeptWeirs(dir)
+	for sum, exe := range kept {
+		f, oerr := os.Open(exe)
+		if oerr != nil {
+			return errors.Join(err, oerr)
+		}
+		err = errors.Join(err, putByChecksum(ctx, store, sharedWeirs+sum, f, -1), f.Close())
+	}
+	return err
+}
+
+// shareKept shares what this job manager kept for the jobs that it took when it was older.
+func (j *JobManager) shareKept() {
+	err := j.withStore(j.ctx, func(s objstore.Store) error { return shareWeirs(j.ctx, s, j.opts.plugins()) })
+	if err != nil && j.ctx.Err() == nil {
+		j.opts.Log.Warn("jobs that an older weir runs may find no task manager that has it", "err", err)
+	}
+}
+
+// fetchWeir returns what brings an executable of weir from the store, for pack.Loader.
+func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
+	return func(sum string) (io.ReadCloser, error) {
+		r, _, err := store.Get(context.Background(), sharedWeirs+sum)
+		if errors.Is(err, objstore.ErrNotFound) {
+			return nil, nil
+		}
+		return r, err
+	}
+}
