@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	failoversink "github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
@@ -59,9 +60,8 @@ func (c *compiler) retries(p *plan) {
 	}
 }
 
-// pause returns how long to wait before try n, from 1 on, after the first.
-func (r retry) pause(n int) time.Duration {
-	return time.Duration(float64(r.within) * float64(uint64(1)<<(n-1)) / float64(uint64(1)<<r.times-1))
+func (r retry) policy() failoversink.Retry {
+	return failoversink.Retry{Times: r.times, Within: r.within}
 }
 
 // call does what a step asks of another system until it succeeds or no try is left.
@@ -76,7 +76,7 @@ func (r retry) call(ctx context.Context, ask func(ctx context.Context) error) er
 		if n > r.times {
 			return fmt.Errorf("%w (tried %d times within %v)", err, n, r.within)
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), r.pause(n)); err != nil {
+		if err := clock.Sleep(ctx, clock.Wall(), r.policy().Pause(n)); err != nil {
 			return err
 		}
 	}

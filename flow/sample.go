@@ -172,7 +172,7 @@ type discreetWriter struct {
 // Write hides secrets in all texts.
 func (w *discreetWriter) Write(b spi.Batch, from int) (int, error) {
 	all := column.NewBatch(sampleSchema)
-	for _, r := range unsafe.Slice((*Row)(b.Base()), b.Len())[from:] {
+	for _, r := range unsafe.Slice((*Row)(b.Base()), b.Len()) {
 		all.Len++
 		for i, v := range r.Batch.Columns {
 			if v.Type.Kind == column.KindString {
@@ -182,7 +182,13 @@ func (w *discreetWriter) Write(b spi.Batch, from int) (int, error) {
 			}
 		}
 	}
-	out := &rowBatch{rows: record.All(all)}
-	out.head.Times = b.Head().Times[from:]
-	return w.Writer.Write(out, 0)
+	return w.Writer.Write(maskedBatch{b, record.All(all)}, from)
 }
+
+// A maskedBatch is a batch whose rows were replaced, one for one.
+type maskedBatch struct {
+	spi.Batch
+	rows []Row
+}
+
+func (b maskedBatch) Base() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b.rows)) }

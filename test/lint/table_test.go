@@ -99,6 +99,7 @@ var houses = []house{
 	{row: 5, path: "internal/intake", never: engine},
 	{row: 5, path: "internal/pack"},
 	{row: 5, path: "state/statetable"},
+	{row: 5, path: "connectors/failover", never: engine},
 	{row: 5, path: "connectors/builtin"},
 	{row: 4, path: "catalog", never: engine},
 	{row: 5, path: "sql", never: engine},

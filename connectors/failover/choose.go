@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"cmp"
@@ -11,11 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/connectors/http"
-	"github.com/weirstream/weir/connectors/mqtt"
-	"github.com/weirstream/weir/connectors/mysql"
-	"github.com/weirstream/weir/connectors/postgres"
-	"github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
@@ -27,9 +22,11 @@ const (
 	longestRest = time.Minute
 	// longestAlone is the same where nothing but waiting is left.
 	longestAlone = 10 * time.Second
+	// askTimeout is how long a sink that was down may take to show that it is back.
+	askTimeout = 30 * time.Second
 )
 
-// A chooser is the spi.Committer of a standby.
+// A chooser is the spi.Committer of a chain.
 //
 // Invariants:
 //   - rows go to a sink only when nothing that it prepared before is open, and those before it refuse them;
@@ -37,13 +34,12 @@ const (
 //   - what a sink has prepared is made visible only when the decision for it is in the lake, and of an epoch
 //     there is one decision.
 type chooser struct {
-	*standby
+	*chain
 	env   spi.Env
 	store deltalake.Store
 	place string
 	sides []*side
 	queue []*note // by epoch
-	drops *teller // as in buffer
 	clock clock.Clock
 
 	// adopting tells that direct batches of further epochs may follow, which the first sink's writer would delete when it opens.
@@ -51,12 +47,12 @@ type chooser struct {
 }
 
 // OpenCommitter implements spi.SinkDriver.
-func (s *standby) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s *chain) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	return s.chooser(ctx, env)
 }
 
-func (s *standby) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
-	c := &chooser{standby: s, env: env, clock: clock.Wall()}
+func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
+	c := &chooser{chain: s, env: env, clock: clock.Wall()}
 	var err error
 	if c.store, c.place, err = outbox(ctx, &env); err != nil {
 		return nil, err
@@ -69,7 +65,7 @@ func (s *standby) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 		c.sides = append(c.sides, x)
 	}
 	for _, x := range c.sides {
-		if x.last || !judgesAtOnce(x) { // a table that is not there is told at once
+		if x.last || x.rejects != RejectsInTransaction { // a table that is not there is told at once
 			continue
 		}
 		w, err := x.driver.OpenWriter(ctx, x.env, nil)
@@ -150,7 +146,7 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 	}
 	switch why := c.sides[0].why; {
 	case why != nil && c.alone:
-		result = fmt.Sprintf("rows of %d checkpoints wait for %s: %s", len(c.queue), c.names[0], plain(why))
+		result = fmt.Sprintf("rows of %d checkpoints wait for %s: %s", len(c.queue), c.sinks[0].Name, plain(why))
 	case why != nil:
 		result = c.instead()
 	case len(c.queue) > 0:
@@ -218,8 +214,8 @@ func (c *chooser) down(x *side, err error) {
 	rest := min(firstRest<<min(x.tries-1, 10), longestRest)
 	if c.alone {
 		rest = min(rest, longestAlone)
-	} else if x.tries <= c.patience.times {
-		rest = c.patience.pause(x.tries)
+	} else if x.tries <= c.patience.Times {
+		rest = c.patience.Pause(x.tries)
 	}
 	x.next = c.clock.Monotonic() + rest
 }
@@ -301,7 +297,7 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		x := c.sides[k]
 		if x.why == nil {
 			p, others, err := c.offer(ctx, n, k, left)
-			if judgesAtOnce(x) && errors.Is(err, spi.ErrStop) {
+			if x.rejects == RejectsInTransaction && errors.Is(err, spi.ErrStop) {
 				return nil, false, err
 			}
 			if err == nil {
@@ -313,7 +309,7 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 			}
 			c.down(x, err)
 		}
-		if c.alone || x.tries <= c.patience.times && !last && len(parts) == 0 {
+		if c.alone || x.tries <= c.patience.Times && !last && len(parts) == 0 {
 			return nil, true, nil
 		}
 		left.whys = []error{x.why}
@@ -336,7 +332,7 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		if k > 1 {
 			refuse = " refuse"
 		}
-		return nil, false, fmt.Errorf("%s%s rows (%w), and so does %s: %w", strings.Join(c.names[:k], " and "), refuse, left.whys[0], c.names[k], err)
+		return nil, false, fmt.Errorf("%s%s rows (%w), and so does %s: %w", strings.Join(c.names(k), " and "), refuse, left.whys[0], c.sinks[k].Name, err)
 	}
 	c.env.Count("standby_rows_total", int64(rows.Len()))
 	return append(parts, part{Sink: k, Kind: c.sinks[k].Kind, Handles: p.Handles}), false, nil
@@ -391,14 +387,14 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 	var never []int
 	var whys []error
 	from, some := 0, slices.Collect(slices.Chunk(p.Handles, 1))
-	if judgesAtOnce(x) {
+	if x.rejects == RejectsInTransaction {
 		some = [][][]byte{p.Handles}
 	}
 	for i, handles := range some {
 		_, err := x.commit(ctx, n.Epoch, handles)
 		refused := new(spi.RowsError)
 		is := errors.As(err, &refused)
-		if err != nil && !is && (judgesAtOnce(x) || !errors.Is(err, spi.ErrStop)) {
+		if err != nil && !is && (x.rejects == RejectsInTransaction || !errors.Is(err, spi.ErrStop)) {
 			if i > 0 && errors.Is(err, spi.ErrNotSent) { // but batches before this one were
 				err = errors.New(err.Error())
 			}
@@ -439,18 +435,6 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 		return "", nil, fmt.Errorf("%w: %w", err, errSecond)
 	}
 	return result, more, nil
-}
-
-// judges tells whether the sinks of a kind send batches to a system that may refuse them, or rows of them, for good.
-func judges(kind string) bool {
-	return slices.Contains([]string{http.Kind, http.BulkKind, redis.Kind, mqtt.Kind, postgres.Kind, mysql.Kind}, kind)
-}
-
-// judgesAtOnce tells whether all rows of a checkpoint are one transaction of a database. What it refuses but for a value
-// stops the flow.
-func judgesAtOnce(x *side) bool {
-	kind := x.env.Connector.Kind
-	return kind == postgres.Kind || kind == mysql.Kind
 }
 
 // errSecond marks a fault of the last sink.
@@ -502,7 +486,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 		}
 		var said string
 		var more []part // of rows that the sink's server refused
-		if !x.last && judges(x.env.Connector.Kind) {
+		if !x.last && x.rejects != RejectsOnWrite {
 			said, more, err = c.post(ctx, n, p)
 		} else {
 			said, err = x.commit(ctx, n.Epoch, p.Handles)
@@ -542,4 +526,39 @@ func (c *chooser) through(ctx context.Context, n *note) error {
 	}
 	c.queue = slices.DeleteFunc(c.queue, func(q *note) bool { return q == n })
 	return nil
+}
+
+// move gives the rows of a part whose sink cannot have any, for it was never reached, to those behind it.
+func (c *chooser) move(ctx context.Context, n *note, last bool) (bool, error) {
+	for i, p := range n.parts {
+		x := c.sides[p.Sink]
+		if !p.fresh || x.why == nil || x.last || c.alone || x.tries <= c.patience.Times && !last {
+			continue
+		}
+		all, err := c.rows(ctx, n)
+		if err != nil {
+			return false, err
+		}
+		left := p.of(all)
+		left.whys = []error{x.why}
+		more, wait, err := c.give(ctx, n, p.Sink+1, left, last)
+		if wait || err != nil {
+			return false, err
+		}
+		return true, c.keep(ctx, n, slices.Concat(n.parts[:i], more, n.parts[i+1:]))
+	}
+	return false, nil
+}
+
+// instead says which sink has the rows, and why.
+func (c *chooser) instead() string {
+	var names, whys []string
+	to := 0
+	for ; c.sides[to].why != nil; to++ {
+		names, whys = append(names, c.sinks[to].Name), append(whys, plain(c.sides[to].why))
+	}
+	if to == 1 {
+		return fmt.Sprintf("%s%s rows go to %s, for it refuses them: %s", dataflow.Standby, names[0], c.sinks[to].Name, whys[0])
+	}
+	return fmt.Sprintf("%s%s rows go to %s, for they refuse them: %s", dataflow.Standby, strings.Join(names, dataflow.StandbyNext), c.sinks[to].Name, strings.Join(whys, "; "))
 }

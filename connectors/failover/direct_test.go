@@ -1,9 +1,10 @@
-package flow
+package failover
 
 import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,7 +15,8 @@ import (
 	weirhttp "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // Batches that a sink staged without a chooser are sent once with their keys, also over an outage and a restart, and
@@ -34,16 +36,23 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	b := &builder{json: jsonOf()}
+	asJSON, err := codec.ForFormat("json", reflect.TypeFor[Row]())
+	if err != nil {
+		t.Fatal(err)
+	}
 	var letters []string
-	s := &standby{sinks: []stream.Sink{weirhttp.To(server.URL), files.Sink(t.TempDir(), "json")}, names: []string{"http", "the errors"}, alone: true, most: 1 << 20}
+	s := &chain{sinks: targets("http,the errors", weirhttp.To(server.URL), files.Sink(t.TempDir(), "json")), alone: true, most: 1 << 20}
 	s.turned = func(rows []Row, whys []error) []Row {
 		for _, r := range rows {
-			letters = append(letters, b.text(r))
+			text, err := asJSON.Append(nil, spi.Pointer(&r))
+			if err != nil {
+				t.Error(err)
+			}
+			letters = append(letters, string(text))
 		}
-		return b.refusedBy("sink")(rows, whys)
+		return rows
 	}
-	_, c := openStandby(t, s)
+	_, c := openChain(t, s)
 	now := clock.NewFake(time.Unix(0, 0))
 	c.clock = now
 	for key, body := range map[string]string{"0-b": `[{"n":1},{"n":2}]`, "0-c": `[{"n":-3},{"n":4}]`, "0-d": `{"n":5}`, "0-e": `[{"n":6}]`} {
@@ -64,7 +73,7 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 	first := []string{`0-a.json","rows":9}`, `0-b.json","rows":2}`, `0-c.json","rows":2}`} // 0-a was sent before
 	commit(1, first...)
 	c.Close()
-	c, err := s.chooser(t.Context(), c.env)
+	c, err = s.chooser(t.Context(), c.env)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,34 +95,5 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 	}
 	for o, err := range c.store.List(t.Context(), "_outbox/", "") {
 		t.Errorf("%s is left, %v", o.Path, err)
-	}
-}
-
-// Every sink whose server judges rows at the commit gets the dead-letter output behind it.
-func TestJudgedSinksHaveDeadLetters(t *testing.T) {
-	kinds := map[string]string{"opensearch": weirhttp.BulkKind}
-	for _, s := range Sinks {
-		if (judges(s.Name) || judges(kinds[s.Name])) != s.Sends {
-			t.Errorf("%s: Sends is %v", s.Name, s.Sends)
-		}
-	}
-}
-
-// Plans that earlier versions stored for an http sink name these operators, and their checkpoints are of the kind http.
-func TestHTTPSinkKeepsItsOperators(t *testing.T) {
-	for policy, want := range map[string]string{"drop": "drop_rejected=true", "{files: /refused}": "continues=http"} {
-		f, err := Parse("f.yaml", []byte("flow: f\nsource: {kafka: in}\nsink: {http: 'http://127.0.0.1:1'}\nerrors: "+policy))
-		if err != nil {
-			t.Fatal(err)
-		}
-		job, err := f.Build(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		g := job.Graph()
-		option, value, _ := strings.Cut(want, "=")
-		if options := g.Operator("sink").Connector.Options; g.Operator("sink refused") == nil || options[option] != value {
-			t.Errorf("errors: %s: the sink has the options %v, and its rejects go to %v", policy, options, g.Operator("sink refused"))
-		}
 	}
 }

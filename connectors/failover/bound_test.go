@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"errors"
@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/stream"
 )
 
 // After a restart, a Delta sink with a failover does not create a table in place of the one that it has written. It does
@@ -28,8 +27,8 @@ func TestFailoverChainKnowsItsTable(t *testing.T) {
 	table := filepath.Join(t.TempDir(), "table")
 	to := delta.Table(table)
 	to.Options["columns"] = `{"type":"struct","fields":[{"name":"text","type":"string","nullable":true,"metadata":{}}]}`
-	s := &standby{sinks: []stream.Sink{to, files.Sink(t.TempDir(), "json")}, names: []string{"delta", "files"}, most: 1 << 20}
-	w, first := openStandby(t, s)
+	s := &chain{sinks: targets("delta,files", to, files.Sink(t.TempDir(), "json")), most: 1 << 20}
+	w, first := openChain(t, s)
 	env := first.env
 	env.Now = func() int64 { return 1 }
 	run := func(restored, epoch dataflow.Epoch) string {

@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -21,13 +20,6 @@ import (
 // output then, or an earlier version ran it. Typically the server rejects one of their rows, which is why the output was
 // added. The chooser adopts such batches as a part that the sink has prepared.
 
-// keepsRejects tells whether a sink has an operator for the rows that its writer refuses, although it needs none. That is
-// so for an http sink without retries, failover or buffer. Earlier versions planned it that way, and a stored plan only
-// runs if the flow still has the same operators and edges.
-func (b *builder) keepsRejects(w *writing) bool {
-	return w.to.Kind == http.Kind && w.standby == nil && b.buffer == 0 && (b.retry.times == 0 || b.policy != "")
-}
-
 // isDirect tells whether the objects of an epoch are batches of the sink's own outbox.
 func isDirect(n *note) bool { return len(n.Objects) > 0 && strings.HasSuffix(n.Objects[0], ".json") }
 
@@ -35,7 +27,7 @@ func isDirect(n *note) bool { return len(n.Objects) > 0 && strings.HasSuffix(n.O
 // the sink deletes a batch when it has sent it. The batches keep their keys. It returns nil if all were sent before.
 func (c *chooser) adopt(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*note, error) {
 	if c.turned == nil && !c.alone {
-		return nil, fmt.Errorf("rows of checkpoint %d were staged for %s before it had a failover: remove the failover until it has them: %w", epoch, c.names[0], spi.ErrStop)
+		return nil, fmt.Errorf("rows of checkpoint %d were staged for %s before it had a failover: remove the failover until it has them: %w", epoch, c.sinks[0].Name, spi.ErrStop)
 	}
 	n := &note{Epoch: epoch}
 	own := part{Kind: c.sinks[0].Kind}

@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"cmp"
@@ -12,43 +12,12 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// BufferSetting is the setting of a process that lets rows wait on its disk for sinks that others
-// serve: as many bytes for each as it says.
-const BufferSetting = "buffer.bytes"
-
-// away are the sinks that a machine may lose sight of.
-var away = []string{"kafka", "delta", "http", "redis", "mqtt", "opensearch"}
-
 // A buffer is the driver of a sink that gets its rows from the disk: their checkpoint is complete as soon as they
-// are there, so that their sources need not keep them. Otherwise it is a standby without a second sink.
-type buffer struct {
-	standby
-	drops *teller // of rows that the sink can never write; nil: they go to the second, or stop the flow
-}
-
-// Buffer lets rows wait on the disk for sinks that others serve, so many bytes for each; 0: none do.
-func (f *Flow) Buffer(bytes int64) { f.buffer = bytes }
-
-// buffered puts a buffer before a sink, if the flow has one and the sink is one that may be away.
-func (b *builder) buffered(w *writing) (to stream.Sink, ok bool) {
-	if b.buffer == 0 || b.test || w.standby != nil || !w.keeps() || !slices.Contains(away, w.sink.Name) {
-		return to, false
-	}
-	s := &buffer{standby: standby{sinks: []stream.Sink{w.to, {}}, names: []string{w.sink.Name, "the errors"}, alone: true, most: b.buffer}}
-	if b.policy == "drop" {
-		s.drops = b.dropped
-	}
-	if b.policy == "" && b.errors.keeps() {
-		s.sinks[1], s.turned = b.errors.to, b.refusedBy(w.name)
-	}
-	to = s.declared(w.name)
-	to.Driver = s
-	return to, true
-}
+// are there, so that their sources need not keep them. Otherwise it is a chain without a second sink.
+type buffer struct{ *chain }
 
 // OpenWriter implements spi.SinkDriver.
 func (s *buffer) OpenWriter(ctx context.Context, env spi.Env, state map[int][]byte) (spi.Writer, error) {
@@ -84,7 +53,7 @@ func (s *buffer) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer,
 	if err != nil {
 		return nil, err
 	}
-	c.drops, c.sides[0].within = s.drops, bufferedTake
+	c.sides[0].within = bufferedTake
 	if own := c.sides[0].env.Connector; own.Kind == kafka.Kind && own.Options["buffer_bytes"] == "" {
 		own.Options["buffer_bytes"] = "2MiB" // what waits does so on the disk
 	}
@@ -136,7 +105,7 @@ func (f *forwarder) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		}
 	}
 	if f.failed == nil && (is && full || last && f.left > 0) {
-		return "", fmt.Errorf("%s: %d MB of %d checkpoints", cmp.Or(f.said, "rows wait on the disk for "+c.names[0]), f.bytes>>20, f.left)
+		return "", fmt.Errorf("%s: %d MB of %d checkpoints", cmp.Or(f.said, "rows wait on the disk for "+c.sinks[0].Name), f.bytes>>20, f.left)
 	}
 	return f.said, f.failed
 }
@@ -165,21 +134,21 @@ func (f *forwarder) run() {
 		case errors.Is(err, spi.ErrStop):
 			f.failed = err
 		case err != nil:
-			f.said = fmt.Sprintf("rows wait on the disk for %s: %s", c.names[0], plain(err))
+			f.said = fmt.Sprintf("rows wait on the disk for %s: %s", c.sinks[0].Name, plain(err))
 		default:
 			f.said = said
 		}
 		f.mu.Unlock()
 		switch {
 		case errors.Is(err, spi.ErrStop): // the job hears of it with its next checkpoint, and there may be none for long
-			c.env.Log.Error("rows wait on the disk for a sink that refuses them for good", "sink", c.names[0], "error", plain(err))
+			c.env.Log.Error("rows wait on the disk for a sink that refuses them for good", "sink", c.sinks[0].Name, "error", plain(err))
 			return
 		case err != nil:
 			rest := firstRest
 			if x := c.sides[0]; x.why != nil {
 				rest = max(0, x.next-c.clock.Monotonic())
 			} else if f.ctx.Err() == nil {
-				c.env.Log.Warn("rows that wait on the disk were not forwarded", "sink", c.names[0], "error", err)
+				c.env.Log.Warn("rows that wait on the disk were not forwarded", "sink", c.sinks[0].Name, "error", err)
 			}
 			_ = clock.Sleep(f.ctx, c.clock, rest) // the loop looks at the context
 		case !more:
@@ -208,10 +177,10 @@ func (f *forwarder) Close() error {
 
 // lose gives up rows that the sink can never write, if the flow says so.
 func (c *chooser) lose(rows *rowBatch, why error) error {
-	if c.drops == nil {
-		return fmt.Errorf("%s can never take the row %s: %w: errors: drop, or a sink behind errors, lets the flow go on: %w", c.names[0], rows.rows[0], why, spi.ErrStop)
+	if c.dropped == nil {
+		return fmt.Errorf("%s can never take the row %s: %w: errors: drop, or a sink behind errors, lets the flow go on: %w", c.sinks[0].Name, rows.rows[0], why, spi.ErrStop)
 	}
 	c.env.Count("bad_records_total", int64(rows.Len()))
-	c.drops.add(rows.Len(), string(c.env.Operator), plain(why))
+	c.dropped(rows.Len(), why)
 	return nil
 }

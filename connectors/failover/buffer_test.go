@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 // That a sink refuses for good what waits on the disk is said at once: the machine may have no further row.
 func TestBufferTellsOfRefusal(t *testing.T) {
 	var log strings.Builder
-	c := &chooser{standby: &standby{names: []string{"http", "the errors"}}, env: spi.Env{Log: slog.New(slog.NewTextHandler(&log, nil))},
+	c := &chooser{chain: &chain{sinks: []Target{{Name: "http"}, {Name: "the errors"}}}, env: spi.Env{Log: slog.New(slog.NewTextHandler(&log, nil))},
 		sides: []*side{{why: fmt.Errorf("it answers 401 Unauthorized: %w", spi.ErrStop)}}}
 	f := &forwarder{chooser: c, ctx: context.Background()}
 	f.run()

@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"context"
@@ -42,7 +42,7 @@ type rowBatch struct {
 
 func (b *rowBatch) Len() int             { return len(b.rows) }
 func (b *rowBatch) Head() *spi.Head      { return &b.head }
-func (b *rowBatch) Elem() reflect.Type   { return rowType }
+func (b *rowBatch) Elem() reflect.Type   { return reflect.TypeFor[Row]() }
 func (b *rowBatch) Base() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b.rows)) }
 
 // size returns roughly the memory that rows take.
@@ -145,11 +145,11 @@ type stager struct {
 }
 
 // OpenWriter implements spi.SinkDriver.
-func (s *standby) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s *chain) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	return s.stager(ctx, env)
 }
 
-func (s *standby) stager(ctx context.Context, env spi.Env) (*stager, error) {
+func (s *chain) stager(ctx context.Context, env spi.Env) (*stager, error) {
 	w := &stager{env: env, rows: new(rowBatch), most: stagedBytes, room: make(chan struct{}, stagedAway), epoch: new(sync.WaitGroup), objects: new([]*staged)}
 	w.waits.Most = s.most / 2 / int64(env.Parallelism)
 	var err error

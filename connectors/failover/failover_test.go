@@ -1,4 +1,4 @@
-package flow
+package failover
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/files"
 	weirhttp "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
@@ -44,8 +46,8 @@ func TestWaitingRowsAreBounded(t *testing.T) {
 		came.Add(int64(len(rows)))
 	}))
 	defer server.Close()
-	s := &standby{sinks: []stream.Sink{weirhttp.To(server.URL, weirhttp.Batch(100)), files.Sink(t.TempDir(), "json")}, names: []string{"http", "files"}, patience: retry{times: 30, within: time.Hour}, most: 1 << 20}
-	w, c := openStandby(t, s)
+	s := &chain{sinks: targets("http,files", weirhttp.To(server.URL, weirhttp.Batch(100)), files.Sink(t.TempDir(), "json")), patience: Retry{Times: 30, Within: time.Hour}, most: 1 << 20}
+	w, c := openChain(t, s)
 	now := clock.NewFake(time.Unix(0, 0))
 	c.clock = now
 
@@ -84,16 +86,28 @@ func TestWaitingRowsAreBounded(t *testing.T) {
 	}
 }
 
-// openStandby opens both halves of a sink with another one behind it, for http.
-func openStandby(t *testing.T, s *standby) (spi.Bounded, *chooser) {
+// targets gives sinks their names, which are separated by commas.
+func targets(names string, sinks ...stream.Sink) (all []Target) {
+	for i, name := range strings.Split(names, ",") {
+		all = append(all, Target{Name: name, Sink: sinks[i]})
+		if sinks[i].Kind == weirhttp.Kind {
+			all[i].Rejects = RejectsBatches
+		}
+	}
+	return all
+}
+
+// openChain opens both halves of a sink with another one behind it, for http.
+func openChain(t *testing.T, s *chain) (spi.Bounded, *chooser) {
 	t.Helper()
+	s.drivers = Drivers{Sink: func(kind string) spi.SinkDriver { return builtin.Sinks()[kind] }, Codec: builtin.ValueCodec}
 	for i := range s.sinks {
 		if s.sinks[i].Err != nil {
 			t.Fatal(s.sinks[i].Err)
 		}
 	}
-	env := spi.Env{Pipeline: "p", Operator: "sink", Parallelism: 1, Elem: rowType, Settings: map[string]string{"lake.root": t.TempDir()},
-		Connector: dataflow.Connector{Kind: StandbyKind + "http", Options: s.declared("http").Options}, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Wake: func() {}, Count: func(string, int64) {}}
+	env := spi.Env{Pipeline: "p", Operator: "sink", Parallelism: 1, Elem: reflect.TypeFor[Row](), Settings: map[string]string{"lake.root": t.TempDir()},
+		Connector: dataflow.Connector{Kind: KindPrefix + "http", Options: s.declared("http").Options}, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Wake: func() {}, Count: func(string, int64) {}}
 	w, err := s.stager(t.Context(), env)
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +156,7 @@ func TestWriterAndServerRefuse(t *testing.T) {
 	}))
 	defer server.Close()
 	refused := map[string]string{}
-	s := &standby{sinks: []stream.Sink{weirhttp.To(server.URL, weirhttp.Batch(1)), files.Sink(t.TempDir(), "json")}, names: []string{"http", "the errors"}, alone: true, most: 1 << 20,
+	s := &chain{sinks: targets("http,the errors", weirhttp.To(server.URL, weirhttp.Batch(1)), files.Sink(t.TempDir(), "json")), alone: true, most: 1 << 20,
 		turned: func(rows []Row, whys []error) []Row {
 			out := column.NewBatch(&column.Schema{Fields: []column.Field{column.Col("text", column.Of(column.KindString))}})
 			for i, r := range rows {
@@ -152,7 +166,7 @@ func TestWriterAndServerRefuse(t *testing.T) {
 			}
 			return record.All(out)
 		}}
-	w, c := openStandby(t, s)
+	w, c := openChain(t, s)
 	made := column.NewBatch(&column.Schema{Fields: []column.Field{column.Col("x", column.Of(column.KindDouble))}})
 	for _, x := range []float64{1, math.NaN(), 2, -3, math.Inf(1), 4, -5} {
 		made.Columns[0].AppendDouble(x)
@@ -209,8 +223,8 @@ func rowsGoDown(t *testing.T, dies bool) {
 		urls = append(urls, server.URL)
 	}
 	third := t.TempDir()
-	s := &standby{sinks: []stream.Sink{weirhttp.To(urls[0], weirhttp.Batch(1)), weirhttp.To(urls[1], weirhttp.Batch(1)), files.Sink(third, "json")}, names: []string{"a", "b", "files"}, most: 1 << 20}
-	w, c := openStandby(t, s)
+	s := &chain{sinks: targets("a,b,files", weirhttp.To(urls[0], weirhttp.Batch(1)), weirhttp.To(urls[1], weirhttp.Batch(1)), files.Sink(third, "json")), most: 1 << 20}
+	w, c := openChain(t, s)
 	now := clock.NewFake(time.Unix(0, 0))
 	c.clock = now
 	epoch := dataflow.Epoch(0)
@@ -302,15 +316,15 @@ func TestNeverReached(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		gone     bool
-		patience retry
+		patience Retry
 		want     int // rows in the files
 	}{
-		{"it may have them", false, retry{}, 0}, {"nobody listens", true, retry{}, 2}, {"nobody listens yet", true, retry{times: 3, within: time.Hour}, 0},
+		{"it may have them", false, Retry{}, 0}, {"nobody listens", true, Retry{}, 2}, {"nobody listens yet", true, Retry{Times: 3, Within: time.Hour}, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			second := t.TempDir()
-			s := &standby{sinks: []stream.Sink{weirhttp.To(server.URL, weirhttp.Batch(1)), files.Sink(second, "json")}, names: []string{"http", "files"}, patience: tt.patience, most: 1 << 20}
-			w, c := openStandby(t, s)
+			s := &chain{sinks: targets("http,files", weirhttp.To(server.URL, weirhttp.Batch(1)), files.Sink(second, "json")), patience: tt.patience, most: 1 << 20}
+			w, c := openChain(t, s)
 			now := clock.NewFake(time.Unix(0, 0))
 			c.clock = now
 			made := column.NewBatch(&column.Schema{Fields: []column.Field{column.Col("x", column.Of(column.KindDouble))}})

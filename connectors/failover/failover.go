@@ -1,0 +1,190 @@
+// Package failover puts several sinks behind one operator. Each sink takes the rows while those before it are down or
+// reject them, and the last one may be a dead-letter output. The same mechanism with one sink is the agent's disk buffer.
+//
+// Subtasks stage their rows in the outbox. When a checkpoint is complete, one committer offers its rows to the sinks in
+// order, and records which sink has which rows before any of them become visible.
+//
+// Concurrency: a writer belongs to its subtask and a committer to one goroutine. Durability: that of the lake, or of the
+// agent's disk. The stored objects are described in docs/format/outbox.md.
+package failover
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// KindPrefix begins the connector kind of a failover sink, and the operator's name follows. Stored graphs contain it.
+const KindPrefix = "standby."
+
+// Row is the type of the rows that a failover sink takes.
+type Row = record.Row
+
+// Rejects says when a sink finds out that it can never write a row.
+type Rejects uint8
+
+const (
+	// RejectsOnWrite is a sink whose writer finds all such rows.
+	RejectsOnWrite Rejects = iota
+	// RejectsBatches is a sink whose server may also reject a batch, or rows of it, at the commit.
+	RejectsBatches
+	// RejectsInTransaction is a sink that commits a checkpoint as one database transaction. The database may reject
+	// rows for their values. Any other permanent error stops the job.
+	RejectsInTransaction
+)
+
+// A Target is one of the sinks of a failover sink.
+type Target struct {
+	stream.Sink
+	Name    string // for messages
+	Rejects Rejects
+	Remote  bool // it may be unreachable, so it gets the disk buffer if there is one
+}
+
+// Retry says how often a failed call is repeated, and over what time. Each pause is twice as long as the one before.
+type Retry struct {
+	Times  int
+	Within time.Duration
+}
+
+// Pause returns how long to wait before retry n, counted from 1.
+func (r Retry) Pause(n int) time.Duration {
+	return time.Duration(float64(r.Within) * float64(uint64(1)<<(n-1)) / float64(uint64(1)<<r.Times-1))
+}
+
+// DeadLetters is the output for the rows that a sink does not take.
+type DeadLetters struct {
+	Sink stream.Sink
+	// Convert returns a dead letter for each row. There is a reason for each row, or one for all.
+	Convert func(rows []Row, reasons []error) []Row
+}
+
+// Drivers finds the implementations of the targets.
+type Drivers struct {
+	Sink  func(kind string) spi.SinkDriver
+	Codec func(op dataflow.Operator, elem reflect.Type) (spi.Codec, error) // of a connector's format
+}
+
+// A Config describes a sink and what happens when it does not take rows.
+type Config struct {
+	Targets []Target // one or more, the preferred one first
+	Retry   Retry    // of each target, before the next one takes over
+	Drivers Drivers
+
+	// The rest applies only if there is one target.
+
+	DeadLetters *DeadLetters           // may be nil
+	Buffer      int64                  // the size of the disk buffer in bytes; 0 means none
+	Dropped     func(n int, why error) // if set, buffered rows that can never be written are reported here and dropped
+}
+
+// defaultQuota is about how many bytes of rows may wait until a sink has them.
+const defaultQuota = 1 << 30
+
+// Declare returns the sink for the operator of the given name. That is the first target itself if the configuration
+// needs no failover sink.
+func Declare(operator string, c Config) stream.Sink {
+	first := c.Targets[0]
+	s := &chain{sinks: slices.Clone(c.Targets), drivers: c.Drivers, patience: c.Retry, most: defaultQuota}
+	if len(c.Targets) > 1 {
+		return s.declared(operator)
+	}
+	last := Target{Name: "the errors"}
+	if c.DeadLetters != nil {
+		last.Sink, s.turned = c.DeadLetters.Sink, c.DeadLetters.Convert
+	}
+	s.sinks = append(s.sinks, last)
+	switch {
+	case c.DeadLetters != nil && c.Retry.Times > 0:
+	case c.DeadLetters != nil && c.Buffer == 0 && first.Rejects != RejectsOnWrite:
+		s.alone = true
+		if n, err := spi.ParseSize(first.Options["quota"]); err == nil { // Check reports a wrong size
+			s.most = n
+		}
+	case c.Buffer > 0 && first.Remote:
+		s.alone, s.patience, s.most, s.dropped = true, Retry{}, c.Buffer, c.Dropped
+		to := s.declared(operator)
+		to.Driver = &buffer{s}
+		return to
+	default:
+		return first.Sink
+	}
+	to := s.declared(operator)
+	if first.Rejects != RejectsOnWrite { // the chooser adopts its batches, so its checkpoints may be restored
+		to.Options["continues"] = first.Kind
+	}
+	return to
+}
+
+// A chain is the driver of a failover sink. Its writers are in staged.go, and its committer is in choose.go.
+type chain struct {
+	sinks    []Target // two or more, the preferred one first
+	drivers  Drivers
+	patience Retry                                // with each but the last, before the next takes over
+	alone    bool                                 // the second gets only what the first can never write; its Kind may be ""
+	turned   func(rows []Row, whys []error) []Row // makes the rows of the last sink; nil: it gets the rows as they are
+	dropped  func(n int, why error)               // nil: a row that no sink can write stops the job
+	most     int64                                // bytes of rows that may wait, about
+}
+
+// ordinal names a sink, counted from 0, in options, operators and stored objects.
+func ordinal(k int) string {
+	if k < 3 {
+		return [...]string{"first", "second", "third"}[k]
+	}
+	return strconv.Itoa(k+1) + "th"
+}
+
+// names returns the names of the first n sinks.
+func (s *chain) names(n int) (all []string) {
+	for _, t := range s.sinks[:n] {
+		all = append(all, t.Name)
+	}
+	return all
+}
+
+// declared returns the declaration of the chain. It has the options of all sinks, because secrets are resolved there.
+func (s *chain) declared(name string) stream.Sink {
+	all := map[string]string{}
+	var errs []error
+	for k, to := range s.sinks {
+		for option, value := range to.Options {
+			all[ordinal(k)+"."+option] = value
+		}
+		errs = append(errs, to.Err)
+	}
+	return stream.Sink{Kind: KindPrefix + name, Options: all, Driver: s, Err: errors.Join(errs...)}
+}
+
+// connector takes the declaration of one sink out of that of the chain.
+func (s *chain) connector(k int, c dataflow.Connector) dataflow.Connector {
+	own := map[string]string{}
+	for option, value := range c.Options {
+		if name, ok := strings.CutPrefix(option, ordinal(k)+"."); ok {
+			own[name] = value
+		}
+	}
+	return dataflow.Connector{Kind: s.sinks[k].Kind, Options: own, Format: s.sinks[k].Format}
+}
+
+// Check implements spi.SinkDriver.
+func (s *chain) Check(c dataflow.Connector, settings map[string]string) error {
+	var errs []error
+	for k, to := range s.sinks {
+		if to.Kind != "" {
+			errs = append(errs, s.drivers.Sink(to.Kind).Check(s.connector(k, c), settings))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// plain returns the message of an error without the prefix of the Delta library.
+func plain(err error) string { return strings.ReplaceAll(err.Error(), "deltalake: ", "") }
