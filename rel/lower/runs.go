@@ -1,0 +1,80 @@
+package lower
+
+import (
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+)
+
+// A runFunc processes a run of rows, the first of which is rows[from]. It emits nothing if it returns an error.
+type runFunc func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error
+
+// byRuns adds an operator that calls f for each run of its input. Where f fails, the rows at fault are rejected.
+func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) Rows {
+	step := b.step
+	var process runFunc
+	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		err := f(out, rows, from, run)
+		if err == nil {
+			return nil
+		}
+		half := len(run.At) / 2
+		if half == 0 {
+			out.For(from)
+			return b.reject(out, step, text(rows[from]), rows[from].From, err)
+		}
+		if err := process(out, rows, from, record.Run{Batch: run.Batch, At: run.At[:half]}); err != nil {
+			return err
+		}
+		return process(out, rows, from+half, record.Run{Batch: run.Batch, At: run.At[half:]})
+	}
+	return b.rejecting(stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
+		for from, run := range record.Runs(rows) {
+			if err := process(out, rows, from, run); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, append(b.uses(), uses...)...))
+}
+
+// keep adds an operator that emits the rows whose positions in a run are returned by which.
+func (b *builder) keep(rows Rows, name string, which func(run record.Run) ([]int32, error)) Rows {
+	b.trial.add(func(r Row) ([]Row, error) {
+		kept, err := which(alone(r))
+		return []Row{r}[:len(kept)], err
+	})
+	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		kept, err := which(run)
+		if err != nil {
+			return err
+		}
+		for _, i := range kept {
+			out.For(from + int(i))
+			out.Emit(rows[from+int(i)])
+		}
+		return nil
+	})
+}
+
+// compute adds an operator that makes one row of each row.
+func (b *builder) compute(rows Rows, name string, made func(run record.Run) (*column.Batch, error)) Rows {
+	b.trial.add(func(r Row) ([]Row, error) {
+		batch, err := made(alone(r))
+		return rowsOf(r, batch, err)
+	})
+	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		batch, err := made(run)
+		if err != nil {
+			return err
+		}
+		for i := range batch.Len {
+			out.For(from + i)
+			out.Emit(Row{Batch: batch, At: int32(i), From: rows[from+i].From})
+		}
+		return nil
+	})
+}
+
+// alone returns a row as a run.
+func alone(r Row) record.Run { return record.Run{Batch: r.Batch, At: []int32{r.At}} }

@@ -1,0 +1,87 @@
+package rel
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// A Plan is a directed acyclic graph of nodes.
+type Plan struct {
+	Nodes  []*Node // each after its inputs
+	Errors Errors
+}
+
+// A Node is an operator with its inputs, and what is known about the rows that it emits.
+type Node struct {
+	// Name identifies the node's state across restarts and upgrades, and names the step in dead letters.
+	Name   string
+	Op     Op
+	Inputs []*Node
+
+	Schema *column.Schema
+	Key    []string // columns that identify a row; nil if none are known to
+	Mode   Mode
+}
+
+// An Op is a relational operator. The types of this package are all that there are.
+type Op interface {
+	// String describes the operator in one line.
+	String() string
+
+	// arity returns the number of inputs, or -1 for one or more.
+	arity() int
+
+	// derive checks the operator against the inputs of n, and sets the schema, key and mode of n.
+	derive(n *Node) error
+}
+
+// A Mode says how the result of a node changes over time.
+type Mode uint8
+
+const (
+	Append  Mode = iota // rows are only added
+	Upsert              // a row replaces or deletes the earlier row with its key
+	Retract             // a row is added, or an earlier row is taken back with all its values
+)
+
+func (m Mode) String() string { return [...]string{"append", "upsert", "retract"}[m] }
+
+// Add appends a node. It returns an error, and adds nothing, if the operator does not fit its inputs.
+func (p *Plan) Add(name string, op Op, inputs ...*Node) (*Node, error) {
+	if want := op.arity(); want != len(inputs) && (want >= 0 || len(inputs) == 0) {
+		return nil, fmt.Errorf("%s cannot have %d inputs", op, len(inputs))
+	}
+	n := &Node{Name: name, Op: op, Inputs: inputs}
+	if err := op.derive(n); err != nil {
+		return nil, err
+	}
+	p.Nodes = append(p.Nodes, n)
+	return n, nil
+}
+
+// keepRows gives n the schema, key and mode of its first input.
+func (n *Node) keepRows() {
+	in := n.Inputs[0]
+	n.Schema, n.Key, n.Mode = in.Schema, in.Key, in.Mode
+}
+
+// Indexes returns the positions of columns in the node's schema.
+func (n *Node) Indexes(names []string) ([]int, error) {
+	at := make([]int, len(names))
+	for i, name := range names {
+		if at[i] = n.Schema.Index(name); at[i] < 0 {
+			return nil, fmt.Errorf("the rows of %q have no column %q", n.Name, name)
+		}
+	}
+	return at, nil
+}
+
+// addField appends a column to a schema that is being derived.
+func addField(to *column.Schema, f column.Field) error {
+	if to.Index(f.Name) >= 0 {
+		return fmt.Errorf("two columns are named %q: rename one", f.Name)
+	}
+	to.Fields = append(to.Fields, f)
+	return nil
+}

@@ -1,0 +1,110 @@
+package rel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+)
+
+// Input stands for a stream of rows that the caller of package lower supplies under the node's name.
+type Input struct {
+	Schema *column.Schema
+	Key    []string
+}
+
+func (Input) String() string { return "Input" }
+func (Input) arity() int     { return 0 }
+
+func (o Input) derive(n *Node) error {
+	n.Schema, n.Key = o.Schema, o.Key
+	_, err := n.Indexes(o.Key)
+	return err
+}
+
+// Union emits the rows of all its inputs, which have the same columns.
+type Union struct{}
+
+func (Union) String() string { return "Union" }
+func (Union) arity() int     { return -1 }
+
+func (Union) derive(n *Node) error {
+	n.Schema = n.Inputs[0].Schema
+	for _, in := range n.Inputs {
+		if !in.Schema.Struct().Equal(n.Schema.Struct()) {
+			return fmt.Errorf("%q and %q have different columns, so their rows cannot be merged", n.Inputs[0].Name, in.Name)
+		}
+		n.Mode = max(n.Mode, in.Mode)
+	}
+	return nil
+}
+
+// Filter emits the rows for which a condition is true.
+type Filter struct{ Condition *expr.Expr }
+
+func (o Filter) String() string { return fmt.Sprint("Filter ", o.Condition) }
+func (Filter) arity() int       { return 1 }
+
+func (o Filter) derive(n *Node) error {
+	n.keepRows()
+	return checkCondition(o.Condition, n.Schema)
+}
+
+// Project computes new columns for each row.
+type Project struct {
+	Columns []Column
+}
+
+// A Column is a named expression.
+type Column struct {
+	Name  string
+	Value *expr.Expr
+}
+
+func (c Column) String() string {
+	if c.Value.String() == c.Name {
+		return c.Name
+	}
+	return fmt.Sprint(c.Value, " AS ", c.Name)
+}
+
+func (o Project) String() string { return "Project " + list(o.Columns) }
+func (Project) arity() int       { return 1 }
+
+func (o Project) derive(n *Node) error {
+	in := n.Inputs[0]
+	n.Schema, n.Mode = new(column.Schema), in.Mode
+	for _, c := range o.Columns {
+		t, err := TypeOf(c.Value, in.Schema)
+		if err != nil {
+			return err
+		}
+		if err := addField(n.Schema, column.Col(c.Name, t)); err != nil {
+			return err
+		}
+	}
+	n.Key = o.key(in)
+	return nil
+}
+
+// key returns the new names of the input's key columns, or nil if one of them is not kept.
+func (o Project) key(in *Node) (key []string) {
+	for _, name := range in.Key {
+		i := slices.IndexFunc(o.Columns, func(c Column) bool { return columnOf(c.Value, in.Schema) == in.Schema.Index(name) })
+		if i < 0 {
+			return nil
+		}
+		key = append(key, o.Columns[i].Name)
+	}
+	return key
+}
+
+func list[T any](all []T) string {
+	texts := make([]string, len(all))
+	for i, x := range all {
+		texts[i] = fmt.Sprint(x)
+	}
+	return strings.Join(texts, ", ")
+}
