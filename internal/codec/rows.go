@@ -82,7 +82,11 @@ func (c *rowJSON) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 				text, jerr := x.MarshalJSON()
 				return append(dst, text...), errors.Join(err, jerr)
 			}
-			if rest := v.Bytes(at); len(rest) > 0 {
+			rest, err := Members(v, at)
+			if err != nil {
+				return nil, err
+			}
+			if len(rest) > 0 {
 				if !first {
 					w.b = append(w.b, ',')
 				}
@@ -182,6 +186,8 @@ func (w *jsonWriter) cell(v *column.Vector, i int) error {
 			}
 		}
 		w.b = append(w.b, ']')
+	case column.KindMap:
+		return w.entries(v, i)
 	default:
 		return fmt.Errorf("JSON has no %s", t)
 	}

@@ -45,7 +45,7 @@ func NewRowReader(schema *column.Schema, spare []bool) *RowReader {
 			x.rest = i
 		}
 	}
-	x.whole = x.rest >= 0 && schema.Fields[x.rest].Type.IsVariant()
+	x.whole = x.rest >= 0 && len(schema.Fields) == 1 && schema.Fields[x.rest].Type.IsVariant()
 	return x
 }
 
@@ -119,8 +119,7 @@ func (x *RowReader) spelt(end int, b *column.Batch) int {
 		}
 		taken[f], x.seen[f] = clip(key), true
 		if x.value(m.value, x.schema.Fields[f], b.Columns[f]) < 0 {
-			r.path = x.fields[f].name
-			return -1
+			return r.in(x.fields[f].name)
 		}
 	}
 	if x.odd = kept; taken != nil && x.rest >= 0 {
@@ -154,7 +153,9 @@ func (x *RowReader) lacking(b *column.Batch) error {
 	for i, seen := range x.seen {
 		switch {
 		case i == x.rest:
-			b.Columns[i].AppendBytes(x.others)
+			if err := AppendMembers(b.Columns[i], x.others); err != nil {
+				return err
+			}
 		case seen:
 		case x.spare == nil || !x.spare[i]:
 			return x.without(i)
@@ -243,8 +244,7 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 			}
 			x.seen[f] = true
 			if i = x.value(i, x.schema.Fields[f], b.Columns[f]); i < 0 {
-				r.path = x.fields[f].name
-				return -1
+				return r.in(x.fields[f].name)
 			}
 		}
 		if i = skipSpace(src, i); i >= len(src) {
@@ -288,8 +288,10 @@ func (x *RowReader) value(i int, f column.Field, v *column.Vector) int {
 		} else if n.simple && appendParts(v, n) {
 			return n.end
 		}
-	case k == column.KindStruct:
+	case f.Type.IsVariant():
 		return x.variant(i, v)
+	case !f.Type.Primitive():
+		return x.nested(i, v)
 	}
 	return x.rare(i, f.Type, v)
 }
