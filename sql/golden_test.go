@@ -1,0 +1,165 @@
+package sql
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var rewrite = flag.Bool("rewrite", false, "rewrite the answers in testdata/golden")
+
+// TestGolden runs each file of testdata/golden in a lake of its own. A line of such a file is one of these:
+//
+//	# text         a comment
+//	STATEMENT      runs; ↵ stands for a line break
+//	? STATEMENT    runs, and only its success is recorded, because its answer differs from run to run
+//	@ QUERY        runs after each following statement, and its rows are recorded when they change; @ alone ends that
+//	= EXPRESSION   is assigned to a string column of the table f by an UPDATE
+//	    ANSWER     belongs to the line above; -rewrite writes it
+//
+// The wording of a refusal is not recorded.
+func TestGolden(t *testing.T) {
+	files, err := filepath.Glob("testdata/golden/*.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %d files: %v", len(files), err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			want, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			lake := t.TempDir()
+			params := map[string]string{"n": "2", "day": "2026-01-02", "name": "x' OR 1=1 --", "ids": "[1, 3]", "names": "[a, c]"}
+			g := &goldenRun{t: t, s: begin(t, Options{Lake: lake, Params: params, Threads: 1}), lake: lake}
+			g.file(string(want))
+			got := strings.Join(g.out, "\n")
+			if *rewrite {
+				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+					t.Fatal(err)
+				}
+				return
+			}
+			wanted := goldenEntries(string(want))
+			for i, entry := range goldenEntries(got) {
+				if entry != wanted[i] {
+					t.Errorf("got\n%s\nwant\n%s", entry, wanted[i])
+				}
+			}
+		})
+	}
+}
+
+const answerIndent = "    "
+
+// goldenEntries returns the lines of a file, each with its answer.
+func goldenEntries(text string) (entries []string) {
+	for line := range strings.SplitSeq(text, "\n") {
+		if strings.HasPrefix(line, answerIndent) {
+			entries[len(entries)-1] += "\n" + line
+		} else {
+			entries = append(entries, line)
+		}
+	}
+	return entries
+}
+
+// A goldenRun runs one file and collects it again with the answers of this run.
+type goldenRun struct {
+	t    *testing.T
+	s    *Session
+	lake string
+	out  []string
+}
+
+func (g *goldenRun) file(text string) {
+	var watch, seen string
+	var expressions []string
+	for _, entry := range goldenEntries(text) {
+		line, _, _ := strings.Cut(entry, "\n")
+		if e, ok := strings.CutPrefix(line, "= "); ok {
+			expressions = append(expressions, e)
+			continue
+		}
+		g.values(expressions)
+		expressions = nil
+		g.out = append(g.out, line)
+		switch {
+		case line == "" || line[0] == '#':
+		case line[0] == '@':
+			watch = line[1:]
+		default:
+			statement, unstable := strings.CutPrefix(line, "? ")
+			lines, ok := g.run(statement)
+			if unstable && ok {
+				lines = []string{"ok"}
+			}
+			g.answer(lines...)
+			if watch == "" {
+				continue
+			}
+			rows, _ := g.run(watch)
+			if now := "→ " + strings.Join(rows, "; "); now != seen {
+				g.answer(now)
+				seen = now
+			}
+		}
+	}
+}
+
+// values assigns expressions, as many in one UPDATE as succeed together.
+func (g *goldenRun) values(expressions []string) {
+	const columns = 24 // r0 to r23
+	if len(expressions) == 0 {
+		return
+	}
+	var sets, shown []string
+	for i, e := range expressions {
+		sets = append(sets, fmt.Sprintf("r%d = %s", i, e))
+		shown = append(shown, fmt.Sprintf("string_agg(coalesce(r%d, 'NULL'), '; ' order by id)", i))
+	}
+	var lines []string
+	ok := len(expressions) <= columns
+	if ok {
+		lines, ok = g.run("update f set " + strings.Join(sets, ", ") + "; select concat_ws('¦', " + strings.Join(shown, ", ") + ") from f")
+	}
+	if !ok && len(expressions) > 1 {
+		g.values(expressions[:len(expressions)/2])
+		g.values(expressions[len(expressions)/2:])
+		return
+	}
+	for i, value := range strings.Split(lines[len(lines)-1], "¦") {
+		g.out = append(g.out, "= "+expressions[i])
+		g.answer(value)
+	}
+}
+
+// sizes are the metrics of a commit that depend on the Parquet encoder.
+var sizes = regexp.MustCompile(`"num\w+Bytes":"\d+",?`)
+
+// run returns the answer of a statement. Of DESCRIBE HISTORY it leaves out times, writers and sizes.
+func (g *goldenRun) run(statement string) (lines []string, ok bool) {
+	r := &record{}
+	if err := g.s.Run(g.t.Context(), strings.ReplaceAll(statement, "↵", "\n"), r); err != nil {
+		g.t.Logf("%s: %v", statement, err)
+		return []string{"refused"}, false
+	}
+	for i, line := range r.lines {
+		if cells := strings.Split(line, "|"); strings.HasPrefix(statement, "describe history") {
+			line = sizes.ReplaceAllString(strings.Join(cells[2:len(cells)-1], "|"), "")
+		}
+		r.lines[i] = strings.ReplaceAll(line, g.lake, "LAKE")
+	}
+	return r.lines, true
+}
+
+func (g *goldenRun) answer(lines ...string) {
+	for _, line := range lines {
+		g.out = append(g.out, answerIndent+strings.NewReplacer("\n", "↵", "\r", "␍").Replace(line))
+	}
+}
