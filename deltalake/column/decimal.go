@@ -81,45 +81,17 @@ func DecimalFromBig(b *big.Int) (Decimal, bool) {
 
 // Fits tells whether the unscaled value has at most precision digits.
 func (d Decimal) Fits(precision int) bool {
-	if precision >= 38 {
-		precision = 38
-	}
-	a := d
-	if a.Hi < 0 {
-		a = a.Neg()
-	}
+	a := d.Abs()
 	return a.Hi >= 0 && a.Cmp(Pow10(precision)) < 0
 }
 
 // Pow10 returns 10^n for n up to 38.
-func Pow10(n int) Decimal {
-	d := Decimal{0, 1}
-	for range n {
-		hi, lo := bits.Mul64(d.Lo, 10)
-		d = Decimal{d.Hi*10 + int64(hi), lo}
-	}
-	return d
-}
+func Pow10(n int) Decimal { return powersOfTen[min(max(n, 0), MaxPrecision)] }
 
 // Text writes the value with scale digits after the point.
 func (d Decimal) Text(scale int) string {
-	var s string
-	if d.Hi == int64(d.Lo)>>63 {
-		s = fmt.Sprint(int64(d.Lo))
-	} else {
-		s = d.Big().String()
-	}
-	if scale == 0 {
-		return s
-	}
-	sign := ""
-	if s[0] == '-' {
-		sign, s = "-", s[1:]
-	}
-	if len(s) <= scale {
-		s = strings.Repeat("0", scale-len(s)+1) + s
-	}
-	return sign + s[:len(s)-scale] + "." + s[len(s)-scale:]
+	var buf [48]byte
+	return string(d.AppendText(buf[:0], scale))
 }
 
 // ParseDecimal reads a decimal number and brings it to the given scale. It fails
@@ -164,14 +136,12 @@ func (d Decimal) Rescale(from, to int) (Decimal, bool) {
 		return d, true
 	}
 	if to < from {
-		b := d.Big()
-		p := Pow10(from - to).Big()
-		var rest big.Int
-		b.QuoRem(b, p, &rest)
-		out, ok := DecimalFromBig(b)
-		return out, ok && rest.Sign() == 0
+		q, rest := d.QuoRem(Pow10(from - to))
+		return q, rest == Decimal{}
 	}
-	return DecimalFromBig(new(big.Int).Mul(d.Big(), Pow10(to-from).Big()))
+	w, ok := magnitude(d).shift(to - from)
+	out, _ := w.decimal(d.Hi < 0)
+	return out, ok && w[1]>>63|w[2]|w[3] == 0
 }
 
 // DecimalFromBytes reads a big-endian two's complement integer.
