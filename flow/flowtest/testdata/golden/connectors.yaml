@@ -1,0 +1,37 @@
+# Parts of flows, as text. TestGoldenConnectorGraphs combines each source and sink with each error policy.
+errors:
+  fail: fail
+  drop: drop
+  queue: '{files: /dead}'
+  retry: '{retry: {times: 3, within: 10m}, then: {delta: dead}}'
+sources:
+  kafka: 'kafka: {topic: in, connection: shop, start: latest, until_end: true}'
+  delta: 'delta: {table: bronze.in, changes: feed, until_end: true}'
+  files: 'files: {path: /in, watch: 10s, after: move, move_to: /done, names: "json$", except: "^x"}'
+  csv: 'files: {path: /in, format: csv, separator: ";", decimal: ",", dates: day-first, encoding: latin1, fields: {id: long, at: timestamp}}'
+  parquet: 'files: {path: /in, format: parquet, fields: {id: long, at: timestamp}}'
+  excel: 'files: {path: /in, format: excel, sheet: sales, fields: {id: long, at: timestamp}}'
+  xml: 'files: {path: /in, format: xml, element: sale, lists: [item]}'
+  sftp: 'files: {path: "sftp://ann@bank.example/out", watch: 1m, after: delete, key: "${secret:key}"}'
+  tail: 'tail: {path: /app.log, begins: "[0-9]", match: "(?P<n>.*)", start: end}'
+  http: 'http: {url: "https://api.example/a", every: 15m, items: "$.items[*]", pages: {next: "$.next"}, bearer: "${secret:t}"}'
+  webhook: 'webhook: {address: "127.0.0.1:8443", path: /in, hmac: "${secret:key}"}'
+  syslog: 'syslog: {address: "127.0.0.1:5514", from: 10.0.0.0/8, zone: Europe/Oslo}'
+  lines: 'lines: {address: "127.0.0.1:5515", acknowledge: true}'
+  exec: 'exec: {command: [date, -u], every: 1m, format: json, env: {A: b}}'
+  redis: 'redis: {url: "redis://127.0.0.1:6379/0", stream: in, field: body}'
+  mqtt: 'mqtt: {url: "mqtt://127.0.0.1:1883", topics: [a/+, b]}'
+  postgres: 'postgres: {connection: shop, table: orders, fields: {id: long, at: timestamp}}'
+  mysql: 'mysql: {connection: shop, table: orders, growing: id, every: 10s}'
+sinks:
+  kafka: 'kafka: {topic: out, key: id}'
+  delta: 'delta: {table: silver.out, partition_by: id, add_columns: true}'
+  keyed delta: 'delta: {table: silver.out, key: id, newest_by: at}'
+  files: 'files: {path: /out}'
+  http: 'http: {url: "https://api.example/a", batch: 500, headers: {X-Key: "${secret:key}"}}'
+  redis: 'redis: {url: "redis://127.0.0.1:6379/0", key: "row:{id}", expire: 24h}'
+  mqtt: 'mqtt: {url: "mqtt://127.0.0.1:1883", topic: out, retain: true}'
+  opensearch: 'opensearch: {url: "https://search.example", index: out, id: id, newest_by: at}'
+  postgres: 'postgres: {connection: shop, table: out, key: id}'
+  mysql: 'mysql: {connection: shop, table: out}'
+  console: 'console: {}'
