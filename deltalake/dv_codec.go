@@ -99,6 +99,18 @@ func (s *rowSet) add(row int64) bool {
 	return true
 }
 
+// addAll puts the rows of another set into the set.
+func (s *rowSet) addAll(other *rowSet) {
+	for k, c := range other.chunks {
+		c.toBits()
+		for w, word := range c.bits {
+			for ; word != 0; word &= word - 1 {
+				s.add(int64(k<<16) + int64(w*64+bits.TrailingZeros64(word)))
+			}
+		}
+	}
+}
+
 // clone copies the set.
 func (s *rowSet) clone() *rowSet {
 	out := &rowSet{chunks: make(map[uint64]*rowChunk, len(s.chunks)), count: s.count}

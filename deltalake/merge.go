@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/internal/plainjson"
 )
 
 // MergeAction is what a clause of a merge does.
@@ -153,25 +153,27 @@ type merging struct {
 // joinKey is one equality between a target and a source expression.
 type joinKey struct{ target, source *Expr }
 
-func (mg *merging) run(ctx context.Context) (*Commit, error) {
-	for _, c := range mg.m.Clauses {
-		if c.Action != NotMatchedInsert {
-			if err := mg.s.checkRemoval("MERGE"); err != nil {
-				return nil, err
-			}
-			break
+// begin checks that the table allows the clauses, gives it the columns of add that it lacks, and opens the writers.
+func (mg *merging) begin(ctx context.Context, operation string, add *Schema) (err error) {
+	if slices.ContainsFunc(mg.m.Clauses, func(c MergeClause) bool { return c.Action != NotMatchedInsert }) {
+		if err := mg.s.checkRemoval(operation); err != nil {
+			return err
 		}
 	}
-	if err := mg.evolve(); err != nil {
-		return nil, err
+	if err := mg.evolve(add); err != nil {
+		return err
 	}
-	base := mg.s
-	var err error
-	if mg.ids, err = mg.s.spec.filler(); err != nil {
+	mg.rw = newRewriter(ctx, mg.t, mg.s, mg.d, mg.m.Options)
+	mg.ids, err = mg.s.spec.filler()
+	return err
+}
+
+func (mg *merging) run(ctx context.Context) (*Commit, error) {
+	if err := mg.begin(ctx, "MERGE", mg.added()); err != nil {
 		return nil, err
 	}
 	mg.matched = make([]bool, mg.src.Len)
-	on, err := mg.qualify(mg.m.On, base.spec.schema)
+	on, err := mg.qualify(mg.m.On, mg.s.spec.schema)
 	if err != nil {
 		return nil, err
 	}
@@ -185,8 +187,6 @@ func (mg *merging) run(ctx context.Context) (*Commit, error) {
 	if err != nil {
 		return nil, err
 	}
-	rw := newRewriter(ctx, mg.t, mg.s, mg.d, mg.m.Options)
-	mg.rw = rw
 	prune, err := mg.prune(on)
 	if err != nil {
 		return nil, err
@@ -196,37 +196,32 @@ func (mg *merging) run(ctx context.Context) (*Commit, error) {
 			continue
 		}
 		if err := mg.file(ctx, a, p); err != nil {
-			return nil, errors.Join(err, rw.abort())
+			return nil, errors.Join(err, mg.rw.abort())
 		}
 	}
 	if err := mg.inserts(); err != nil {
-		return nil, errors.Join(err, rw.abort())
+		return nil, errors.Join(err, mg.rw.abort())
 	}
-	adds, err := rw.out.Close()
-	if err == nil && rw.feed != nil {
-		mg.d.changes, err = rw.feed.close()
-	}
-	if err == nil {
-		err = rw.writeVectors(ctx)
-	}
+	return mg.finish(ctx, "MERGE", mg.m.On.String(), prune)
+}
+
+// finish closes the writers and returns the commit, or nil if nothing has changed. All rows that were read satisfy
+// the filter.
+func (mg *merging) finish(ctx context.Context, operation, predicate string, filter *Expr) (*Commit, error) {
+	err := mg.rw.close(ctx)
 	if err != nil {
-		return nil, errors.Join(err, rw.abort())
+		return nil, err
 	}
-	mg.d.adds = append(mg.d.adds, adds...)
-	mg.d.m.FilesAdded += len(adds)
 	if mg.ids.used() {
 		if mg.meta, err = mg.ids.marked(mg.s.metadata); err != nil {
-			return nil, errors.Join(err, rw.abort())
+			return nil, errors.Join(err, mg.rw.abort())
 		}
 	}
 	if len(mg.d.adds)+len(mg.d.removes) == 0 && mg.meta == nil {
 		return nil, nil
 	}
-	c := &Commit{Operation: "MERGE", Parameters: map[string]string{"predicate": plainjson.Text([]string{mg.m.On.String()})}, Metadata: mg.meta,
+	c := &Commit{Operation: operation, Parameters: predicateParameter(predicate), Metadata: mg.meta, Filter: filter, ReadAll: filter == nil,
 		AppID: mg.m.Options.AppID, AppVersion: mg.m.Options.AppVersion, UserMetadata: mg.m.Options.UserMetadata}
-	if c.Filter = mg.unbound(prune); c.Filter == nil {
-		c.ReadAll = true
-	}
 	if mg.meta != nil {
 		if c.Protocol, err = mg.s.raised(mg.s.spec.schema, mg.meta.Configuration); err != nil {
 			return nil, errors.Join(err, mg.t.dropMade(ctx, mg.s, mg.d.adds, mg.d.changes))
@@ -235,20 +230,23 @@ func (mg *merging) run(ctx context.Context) (*Commit, error) {
 	return c, nil
 }
 
-// unbound returns the pruning condition for conflict checks; binding it again is
-// harmless.
-func (mg *merging) unbound(e *Expr) *Expr { return e }
+// added returns the columns that the table gets if it lacks them, or nil.
+func (mg *merging) added() *Schema {
+	all := slices.ContainsFunc(mg.m.Clauses, func(c MergeClause) bool {
+		return c.Set == nil && (c.Action == MatchedUpdate || c.Action == NotMatchedInsert)
+	})
+	switch {
+	case len(mg.src.Schema.Fields) == 0:
+		return nil
+	case mg.m.EvolveSchema && all:
+		return mg.src.Schema
+	}
+	return mg.m.Adds
+}
 
-// evolve widens the schema for clauses that take all source columns.
-func (mg *merging) evolve() error {
-	add, all := mg.m.Adds, false
-	for _, c := range mg.m.Clauses {
-		all = all || c.Set == nil && (c.Action == MatchedUpdate || c.Action == NotMatchedInsert)
-	}
-	if mg.m.EvolveSchema && all {
-		add = mg.src.Schema
-	}
-	if add == nil || len(mg.src.Schema.Fields) == 0 {
+// evolve widens the schema by the columns of add, which may be nil.
+func (mg *merging) evolve(add *Schema) error {
+	if add == nil {
 		return nil
 	}
 	m, err := MergeSchema(mg.s.metadata, add)

@@ -23,10 +23,8 @@ func (mg *merging) patch(b *Batch, first int64, alive []int32, todo []verdict, u
 	out := &Batch{Schema: b.Schema, Len: b.Len, Columns: append([]*Vector{}, b.Columns...)}
 	var gone []int32
 	updated := 0
-	trows, srows := make([][]int32, len(mg.m.Clauses)), make([][]int32, len(mg.m.Clauses))
+	trows, srows := mg.byClause(todo, first)
 	for _, v := range todo {
-		trows[v.clause] = append(trows[v.clause], int32(v.row-first))
-		srows[v.clause] = append(srows[v.clause], v.source)
 		if act := mg.m.Clauses[v.clause].Action; act == MatchedDelete || act == NotMatchedBySourceDelete {
 			gone = append(gone, int32(v.row-first))
 		} else {
@@ -37,8 +35,7 @@ func (mg *merging) patch(b *Batch, first int64, alive []int32, todo []verdict, u
 		if len(trows[c]) == 0 {
 			continue
 		}
-		before := NewBatch(b.Schema)
-		before.Gather(b, trows[c])
+		before := rowsOf(b, trows[c])
 		after, err := mg.change(c, updates, before, srows[c])
 		if err != nil {
 			return err
@@ -76,6 +73,9 @@ func (mg *merging) patch(b *Batch, first int64, alive []int32, todo []verdict, u
 
 // spliced returns v with the given rows, in order, replaced by those of by.
 func spliced(v, by *Vector, rows []int32) *Vector {
+	if len(rows) == v.Len {
+		return by
+	}
 	out := NewVector(v.Type)
 	if v.Type.Primitive() {
 		out.Reserve(v.Len)

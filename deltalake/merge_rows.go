@@ -54,14 +54,7 @@ func (mg *merging) file(ctx context.Context, a *AddFile, p *pairing) error {
 		return err
 	}
 	if vectors && !whole {
-		all := newRowSet()
-		if old != nil {
-			all = old.clone()
-		}
-		for _, v := range todo {
-			all.add(v.row)
-		}
-		rw.vectors = append(rw.vectors, pendingVector{a, all})
+		rw.mark(a, old, hit)
 	}
 	return nil
 }
@@ -238,37 +231,53 @@ func (mg *merging) carryOut(ctx context.Context, a *AddFile, old *rowSet, todo [
 		}
 	}
 	return mg.s.readRows(ctx, a, old, full, filter, defaultBatchRows, func(b *Batch, first int64, alive []int32) error {
-		if rest != nil && mg.patches() {
-			from := next
-			for next < len(todo) && todo[next].row < first+int64(b.Len) {
-				next++
-			}
-			return mg.patch(b, first, alive, todo[from:next], updates)
+		from := next
+		for next < len(todo) && todo[next].row < first+int64(b.Len) {
+			next++
 		}
-		if err := mg.rw.copyBatch(b, first, alive, rest); err != nil {
+		return mg.changeBatch(b, first, alive, todo[from:next], rest, updates)
+	})
+}
+
+// changeBatch carries out the verdicts on the rows of one batch, and copies its live rows that are not in rest; nil
+// copies none.
+func (mg *merging) changeBatch(b *Batch, first int64, alive []int32, todo []verdict, rest *rowSet, updates []func(*Batch, *Batch) (*Batch, error)) error {
+	if rest != nil && mg.patches() {
+		return mg.patch(b, first, alive, todo, updates)
+	}
+	if err := mg.rw.copyBatch(b, first, alive, rest); err != nil {
+		return err
+	}
+	trows, srows := mg.byClause(todo, first)
+	for c := range mg.m.Clauses {
+		if len(trows[c]) == 0 {
+			continue
+		}
+		if err := mg.apply(c, updates, rowsOf(b, trows[c]), srows[c]); err != nil {
 			return err
 		}
-		byClause := map[int][]int{}
-		for ; next < len(todo) && todo[next].row < first+int64(b.Len); next++ {
-			byClause[todo[next].clause] = append(byClause[todo[next].clause], next)
-		}
-		for c := range mg.m.Clauses {
-			if len(byClause[c]) == 0 {
-				continue
-			}
-			var trows, srows []int32
-			for _, i := range byClause[c] {
-				trows = append(trows, int32(todo[i].row-first))
-				srows = append(srows, todo[i].source)
-			}
-			before := NewBatch(full)
-			before.Gather(b, trows)
-			if err := mg.apply(c, updates, before, srows); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	}
+	return nil
+}
+
+// byClause returns for each clause the rows of a batch that it changes, and their source rows.
+func (mg *merging) byClause(todo []verdict, first int64) (trows, srows [][]int32) {
+	trows, srows = make([][]int32, len(mg.m.Clauses)), make([][]int32, len(mg.m.Clauses))
+	for _, v := range todo {
+		trows[v.clause] = append(trows[v.clause], int32(v.row-first))
+		srows[v.clause] = append(srows[v.clause], v.source)
+	}
+	return trows, srows
+}
+
+// rowsOf returns some rows of a batch, which are distinct and ascend.
+func rowsOf(b *Batch, rows []int32) *Batch {
+	if len(rows) == b.Len {
+		return b
+	}
+	out := NewBatch(b.Schema)
+	out.Gather(b, rows)
+	return out
 }
 
 // apply carries out one clause on rows of the table.
@@ -364,42 +373,50 @@ func (mg *merging) updater(clause *MergeClause) (func(before, src *Batch) (*Batc
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range sets {
-		if f := &mg.s.spec.schema.Fields[s.column]; isIdentity(f) {
-			return nil, fmt.Errorf("deltalake: merge: identity column %q cannot be updated; name the columns to set", f.Name)
-		}
-	}
 	return func(before, src *Batch) (*Batch, error) {
-		out := &Batch{Schema: before.Schema, Len: before.Len, Columns: append([]*Vector{}, before.Columns...)}
 		rows := column.AllRows(before.Len)
-		pairs := pairBatch(pair, before, rows, src, rows)
-		set := map[int]bool{}
-		for _, s := range sets {
-			v, err := mg.value(s.expr, pairs, before.Schema.Fields[s.column])
-			if err != nil {
-				return nil, err
-			}
-			out.Columns[s.column] = v
-			set[s.column] = true
+		values, err := mg.values(sets, pairBatch(pair, before, rows, src, rows))
+		if err != nil {
+			return nil, err
 		}
-		mg.s.spec.emptyPartitions(out)
-		return out, mg.generate(out, set)
+		return mg.assign(before, values)
 	}, nil
 }
 
-// generate computes the generated columns that a clause does not set.
-func (mg *merging) generate(b *Batch, set map[int]bool) error {
-	for i, f := range b.Schema.Fields {
-		if _, ok := f.Metadata["delta.generationExpression"]; !ok || set[i] {
+// values evaluates setters over pairs. The result has an entry for each column of the table, nil if it is not set.
+func (mg *merging) values(sets []setter, pairs *Batch) (values []*Vector, err error) {
+	fields := mg.s.spec.schema.Fields
+	values = make([]*Vector, len(fields))
+	for _, s := range sets {
+		if values[s.column], err = mg.value(s.expr, pairs, fields[s.column]); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
+}
+
+// assign returns rows with the values that are not nil, and computes the other generated columns again.
+func (mg *merging) assign(before *Batch, values []*Vector) (out *Batch, err error) {
+	out = &Batch{Schema: before.Schema, Len: before.Len, Columns: slices.Clone(before.Columns)}
+	for i, v := range values {
+		if v == nil {
 			continue
 		}
-		v, err := mg.s.spec.generated(i, b)
-		if err != nil {
-			return err
+		if f := &out.Schema.Fields[i]; isIdentity(f) {
+			return nil, fmt.Errorf("deltalake: identity column %q cannot be updated; name the columns to set", f.Name)
 		}
-		b.Columns[i] = v
+		out.Columns[i] = v
 	}
-	return nil
+	mg.s.spec.emptyPartitions(out)
+	for i, v := range values {
+		if _, ok := out.Schema.Fields[i].Metadata["delta.generationExpression"]; !ok || v != nil {
+			continue
+		}
+		if out.Columns[i], err = mg.s.spec.generated(i, out); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 func (mg *merging) caster() column.Caster {
@@ -475,18 +492,24 @@ func (mg *merging) insert(clause *MergeClause, pair *Schema, pairs *Batch, n int
 	if err != nil {
 		return err
 	}
-	for _, s := range sets {
-		if err := mg.ids.given(s.column); err != nil {
+	values, err := mg.values(sets, pairs)
+	if err != nil {
+		return err
+	}
+	return mg.insertValues(values, n)
+}
+
+// insertValues writes n new rows. A column whose values are nil gets its default, identity or generated value.
+func (mg *merging) insertValues(values []*Vector, n int) error {
+	for i, v := range values {
+		if v == nil {
+			continue
+		}
+		if err := mg.ids.given(i); err != nil {
 			return err
 		}
 	}
-	full := mg.s.spec.schema
-	out := &Batch{Schema: full, Len: n, Columns: make([]*Vector, len(full.Fields))}
-	for _, s := range sets {
-		if out.Columns[s.column], err = mg.value(s.expr, pairs, full.Fields[s.column]); err != nil {
-			return err
-		}
-	}
+	out := &Batch{Schema: mg.s.spec.schema, Len: n, Columns: values}
 	if err := mg.s.spec.complete(out, mg.ids); err != nil {
 		return err
 	}

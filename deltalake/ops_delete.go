@@ -145,12 +145,20 @@ func (t *Table) rewritten(ctx context.Context, op string, where *Expr, update fu
 		if err != nil || len(d.removes) == 0 {
 			return nil, d, err
 		}
-		params := map[string]string{"predicate": "[]"}
+		text := ""
 		if where != nil {
-			params["predicate"] = plainjson.Text([]string{where.String()})
+			text = where.String()
 		}
-		return &Commit{Operation: op, Parameters: params, Filter: where, ReadAll: where == nil}, d, nil
+		return &Commit{Operation: op, Parameters: predicateParameter(text), Filter: where, ReadAll: where == nil}, d, nil
 	})
+}
+
+// predicateParameter returns the parameters under which the history shows a condition; "" is none.
+func predicateParameter(text string) map[string]string {
+	if text == "" {
+		return map[string]string{"predicate": "[]"}
+	}
+	return map[string]string{"predicate": plainjson.Text([]string{text})}
 }
 
 // rewrite takes the rows of a condition out of their files, and puts back what
@@ -174,19 +182,7 @@ func (t *Table) rewrite(ctx context.Context, s *Snapshot, where *Expr, opts Writ
 			return d, errors.Join(err, rw.abort())
 		}
 	}
-	adds, err := rw.out.Close()
-	if err == nil && rw.feed != nil {
-		d.changes, err = rw.feed.close()
-	}
-	if err == nil {
-		err = rw.writeVectors(ctx)
-	}
-	if err != nil {
-		return d, errors.Join(err, rw.abort())
-	}
-	d.adds = append(d.adds, adds...)
-	d.m.FilesAdded += len(adds)
-	return d, nil
+	return d, rw.close(ctx)
 }
 
 // rewriter applies a row change to files, one after the other.
@@ -215,6 +211,33 @@ func newRewriter(ctx context.Context, t *Table, s *Snapshot, d *changes, opts Wr
 type pendingVector struct {
 	add  *AddFile
 	rows *rowSet
+}
+
+// close finishes the data files, the change feed and the deletion vectors. After an error none of them is left.
+func (rw *rewriter) close(ctx context.Context) error {
+	adds, err := rw.out.Close()
+	if err == nil && rw.feed != nil {
+		rw.d.changes, err = rw.feed.close()
+	}
+	if err == nil {
+		err = rw.writeVectors(ctx)
+	}
+	if err != nil {
+		return errors.Join(err, rw.abort())
+	}
+	rw.d.adds = append(rw.d.adds, adds...)
+	rw.d.m.FilesAdded += len(adds)
+	return nil
+}
+
+// mark gives a file a deletion vector with the rows of its old one and those that are hit.
+func (rw *rewriter) mark(a *AddFile, old, hit *rowSet) {
+	all := hit
+	if old != nil {
+		all = old.clone()
+		all.addAll(hit)
+	}
+	rw.vectors = append(rw.vectors, pendingVector{a, all})
 }
 
 func (rw *rewriter) abort() error {
@@ -283,21 +306,7 @@ func (rw *rewriter) file(ctx context.Context, a *AddFile) error {
 		return nil
 	}
 	if rw.s.usesVectors() {
-		all := hit
-		if old != nil {
-			all = old.clone()
-			for k, c := range hit.chunks {
-				c.toBits()
-				for w, word := range c.bits {
-					for bit := range 64 {
-						if word>>bit&1 == 1 {
-							all.add(int64(k<<16) + int64(w*64+bit))
-						}
-					}
-				}
-			}
-		}
-		rw.vectors = append(rw.vectors, pendingVector{a, all})
+		rw.mark(a, old, hit)
 		return nil
 	}
 	return rw.copyRest(ctx, a, old, hit)

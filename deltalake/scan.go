@@ -21,7 +21,14 @@ type ScanOptions struct {
 	BatchRows   int      // rows of a batch at most; 16,384
 	RowIDs      bool     // add RowID and RowCommitVersion; the table must track rows
 	Parallelism int      // files read at once; TableOptions.Parallelism, less where memory is short
+	Positions   bool     // add FileNumber and RowNumber, by which RowChanges names a row
 }
+
+// Columns that ScanOptions.Positions adds behind all others. They identify a row within one version of a table.
+const (
+	FileNumber = "_metadata.file_number" // integer: the index of the row's file in Snapshot.Files
+	RowNumber  = "_metadata.row_number"  // long: the index of the row in its file, deleted rows included
+)
 
 const defaultBatchRows = 16_384
 
@@ -34,6 +41,8 @@ type scan struct {
 	filter *Expr   // bound to read; nil
 	files  []*AddFile
 	rows   int
+
+	numbers map[fileKey]int32 // of the files; nil without ScanOptions.Positions
 }
 
 func (s *Snapshot) prepare(o ScanOptions) (*scan, error) {
@@ -103,6 +112,13 @@ func (s *Snapshot) prepare(o ScanOptions) (*scan, error) {
 		sc.read.Fields = append(sc.read.Fields, Col(s.metadata.Configuration[rowIDProperty], Of(KindLong)), Col(s.metadata.Configuration[rowVersionProperty], Of(KindLong)))
 		sc.out.Fields = append(sc.out.Fields, Field{Name: RowID, Type: Of(KindLong)}, Field{Name: RowCommitVersion, Type: Of(KindLong)})
 		sc.pick = append(sc.pick, n, n+1)
+	}
+	if o.Positions {
+		sc.out.Fields = append(sc.out.Fields, Field{Name: FileNumber, Type: Of(KindInteger)}, Field{Name: RowNumber, Type: Of(KindLong)})
+		sc.numbers = map[fileKey]int32{}
+		for i, a := range s.Files() {
+			sc.numbers[a.key()] = int32(i)
+		}
 	}
 	return sc, nil
 }
@@ -195,7 +211,7 @@ func (sc *scan) run(ctx context.Context, parallel int, yield func(*Batch, error)
 
 // file yields one file's rows of the result.
 func (sc *scan) file(ctx context.Context, a *AddFile, fn func(*Batch) error) error {
-	return sc.s.readFile(ctx, a, sc.read, sc.filter, sc.rows, func(b *Batch, _ int64, live []int32) error {
+	return sc.s.readFile(ctx, a, sc.read, sc.filter, sc.rows, func(b *Batch, first int64, live []int32) error {
 		rows, err := liveMatches(b, live, sc.filter)
 		if err != nil || len(rows) == 0 {
 			return err
@@ -209,6 +225,14 @@ func (sc *scan) file(ctx context.Context, a *AddFile, fn func(*Batch) error) err
 				v = g
 			}
 			out.Columns = append(out.Columns, v)
+		}
+		if sc.numbers != nil {
+			files := &Vector{Type: Of(KindInteger), Len: len(rows), Ints: slices.Repeat([]int32{sc.numbers[a.key()]}, len(rows))}
+			numbers := &Vector{Type: Of(KindLong), Len: len(rows), Longs: make([]int64, len(rows))}
+			for i, r := range rows {
+				numbers.Longs[i] = first + int64(r)
+			}
+			out.Columns = append(out.Columns, files, numbers)
 		}
 		return fn(out)
 	})
