@@ -1,11 +1,13 @@
 package expr
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Expr is an expression over the columns of a table, in the part of Spark's SQL
@@ -24,6 +26,7 @@ type Expr struct {
 	Into  []column.Step // of a bound column: what it reads within a variant
 	Maybe bool          // of a column: what is not there within a variant is null, not an error
 	Text  string
+	Pos   int // byte offset in the text that it was parsed from
 
 	fn     *Function // that is called
 	prog   *Program  // of a bound expression
@@ -60,27 +63,27 @@ func Parse(text string) (*Expr, error) { return builtin.Parse(text) }
 
 // Parse reads an expression that can call these functions.
 func (f Functions) Parse(text string) (*Expr, error) {
-	return (&exprParser{text: text, functions: f}).whole()
+	return (&binder{functions: f, portable: true}).parse(text)
 }
 
 // ParseCasts is Parse for a text that may write CAST as a::int. It is not for what a table keeps: others that
 // read it lack that.
-func (f Functions) ParseCasts(text string) (*Expr, error) {
-	return (&exprParser{text: text, functions: f, casts: true}).whole()
-}
+func (f Functions) ParseCasts(text string) (*Expr, error) { return (&binder{functions: f}).parse(text) }
 
-func (p *exprParser) whole() (*Expr, error) {
-	if err := p.scan(); err != nil {
-		return nil, err
-	}
-	e, err := p.or(0)
-	if err == nil && p.pos < len(p.toks) {
-		err = p.fail("%q is not expected", p.toks[p.pos].text)
+func (b *binder) parse(text string) (*Expr, error) {
+	x, err := syntax.ParseExpr(text, syntax.Spark)
+	if at := (*syntax.Error)(nil); errors.As(err, &at) {
+		at.Line = 0 // the message names the character instead
+		return nil, fmt.Errorf("deltalake: expression %.200q: %w at character %d", text, at, at.Pos+1)
 	}
 	if err != nil {
 		return nil, err
 	}
-	e.Text = p.text
+	e, err := b.expr(x)
+	if err != nil {
+		return nil, err
+	}
+	e.Text = text
 	return e, nil
 }
 
@@ -141,7 +144,7 @@ func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 		c.Args[i] = b
 	}
 	if e.Op == "param" {
-		return nil, fmt.Errorf("deltalake: parameter :%s has no value", e.Name[0])
+		return nil, errorAt(MissingParameter, e.Pos, e.Name[0], "parameter :%s has no value", e.Name[0])
 	}
 	if e.Op == "col" {
 		fields := schema.Fields
@@ -152,11 +155,12 @@ func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 				break
 			}
 			if depth > 0 && c.Field.IsVariant() {
-				return nil, fmt.Errorf("deltalake: column %q is a variant, into which expressions cannot look", strings.Join(e.Name[:depth], "."))
+				return nil, errorAt(Unsupported, e.Pos, e.Name[0], "column %q is a variant, into which expressions cannot look", strings.Join(e.Name[:depth], "."))
 			}
 			i := column.FieldIndex(fields, n)
 			if i < 0 {
-				return nil, fmt.Errorf("deltalake: column %q is not in the table", strings.Join(e.Name[:depth+1], "."))
+				name := strings.Join(e.Name[:depth+1], ".")
+				return nil, errorAt(UnknownColumn, e.Pos, name, "column %q is not in the table", name)
 			}
 			c.Path, c.Field = append(c.Path, i), fields[i].Type
 			fields = fields[i].Type.Fields
@@ -193,7 +197,7 @@ func (e *Expr) misquoted(schema *column.Schema) error {
 	}
 	for _, a := range e.Args {
 		if a.quoted && schema.Index(a.Val.Str) >= 0 {
-			return fmt.Errorf("deltalake: \"%s\" is a text, as in Spark; the column of this name is written `%s`", a.Val.Str, a.Val.Str)
+			return errorAt(BadLiteral, a.Pos, a.Val.Str, "\"%s\" is a text, as in Spark; the column of this name is written `%s`", a.Val.Str, a.Val.Str)
 		}
 	}
 	return nil

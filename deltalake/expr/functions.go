@@ -1,7 +1,6 @@
 package expr
 
 import (
-	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -124,33 +123,4 @@ func firstValue(a []column.Scalar, _ Mode) (column.Scalar, error) {
 		}
 	}
 	return column.Scalar{}, nil
-}
-
-// call makes the expression that calls a function. Forms that do not need all of their
-// arguments are CASE and tests for null.
-func (f Functions) call(name string, args []*Expr) (*Expr, error) {
-	fn := f[name]
-	switch name {
-	case "isnull", "isnotnull":
-		fn = &Function{Least: 1, Most: 1}
-	case "if", "nvl2":
-		fn = &Function{Least: 3, Most: 3}
-	}
-	if fn == nil {
-		return nil, fmt.Errorf("deltalake: function %q is not supported in expressions", name)
-	}
-	if len(args) < fn.Least || len(args) > fn.Most {
-		return nil, fmt.Errorf("deltalake: function %q does not take %d arguments", name, len(args))
-	}
-	switch name {
-	case "isnull":
-		return &Expr{Op: "isnull", Args: args}, nil
-	case "isnotnull":
-		return &Expr{Op: "not", Args: []*Expr{{Op: "isnull", Args: args}}}, nil
-	case "if":
-		return &Expr{Op: "case", Args: args}, nil
-	case "nvl2":
-		return &Expr{Op: "case", Args: []*Expr{{Op: "isnull", Args: args[:1]}, args[2], args[1]}}, nil
-	}
-	return &Expr{Op: "fn:" + name, Args: args, fn: fn}, nil
 }

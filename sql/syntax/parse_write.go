@@ -1,0 +1,167 @@
+package syntax
+
+func (p *parser) statement() Statement {
+	from, start := p.pos(), p.i
+	with := p.with()
+	var s Statement
+	switch {
+	case with == nil && p.accept("INSERT"):
+		s = p.insert()
+	case p.accept("UPDATE"):
+		s = p.update(with)
+	case p.accept("DELETE"):
+		s = p.delete(with)
+	case p.accept("MERGE"):
+		s = p.merge(with)
+	case p.err != nil && p.err.Code != Unexpected:
+		return &Raw{}
+	default:
+		p.i, p.err = start, nil
+		if raw := p.orRaw(func() { s = p.query() }); raw != nil {
+			return raw
+		}
+	}
+	return finish(p, from, s)
+}
+
+// exprOrRaw reads a condition or value of a writing statement, which ends at one of the stop words.
+func (p *parser) exprOrRaw(stops ...string) Expr {
+	var x Expr
+	if raw := p.orRaw(func() { x = p.expr() }, stops...); raw != nil {
+		return raw
+	}
+	return x
+}
+
+func (p *parser) where(stops ...string) Expr {
+	if !p.accept("WHERE") {
+		return nil
+	}
+	return p.exprOrRaw(stops...)
+}
+
+func (p *parser) insert() *Insert {
+	s := &Insert{Overwrite: p.accept("OVERWRITE")}
+	if !s.Overwrite {
+		p.expect("INTO")
+	}
+	p.accept("TABLE")
+	s.Table = p.tableName()
+	for {
+		switch {
+		case s.Partition == nil && p.accept("PARTITION"):
+			s.Partition = parenList(p, p.partitionValue)
+		case p.accept("BY NAME"):
+			s.ByName = true
+		case s.ReplaceWhere == nil && p.accept("REPLACE WHERE"):
+			s.ReplaceWhere = p.expr()
+		case s.Columns == nil && p.at("(") && !p.atSubquery():
+			s.Columns = p.distinctColumns()
+		default:
+			s.Query = p.queryOrRaw()
+			return s
+		}
+	}
+}
+
+func (p *parser) partitionValue() *Assignment {
+	a := &Assignment{Column: Name{p.columnName()}}
+	if p.accept("=") {
+		a.Value = p.expr()
+	}
+	return finish(p, a.Column[0].From, a)
+}
+
+func (p *parser) update(with *With) *Update {
+	s := &Update{With: with, Table: p.tableName(), Alias: p.alias()}
+	p.expect("SET")
+	s.Set = p.assignments(",", "FROM", "WHERE")
+	s.From = p.tablesAfter("FROM")
+	s.Where = p.where()
+	return s
+}
+
+func (p *parser) assignments(stops ...string) []*Assignment {
+	seen := map[string]bool{}
+	return commaList(p, func() *Assignment {
+		from := p.pos()
+		a := &Assignment{Column: p.name("the name of a column")}
+		p.once(seen, a.Column.String(), from)
+		p.expect("=")
+		a.Value = p.exprOrRaw(stops...)
+		return finish(p, from, a)
+	})
+}
+
+func (p *parser) delete(with *With) *Delete {
+	p.expect("FROM")
+	return &Delete{With: with, Table: p.tableName(), Alias: p.alias(), Using: p.tablesAfter("USING"), Where: p.where()}
+}
+
+func (p *parser) merge(with *With) *Merge {
+	s := &Merge{With: with, EvolveSchema: p.accept("WITH SCHEMA EVOLUTION")}
+	p.expect("INTO")
+	s.Table, s.Alias = p.tableName(), p.alias()
+	p.expect("USING")
+	s.Source = p.table()
+	p.expect("ON")
+	s.On = p.exprOrRaw("WHEN")
+	for len(s.Clauses) == 0 || p.at("WHEN") {
+		s.Clauses = append(s.Clauses, p.mergeClause())
+	}
+	return s
+}
+
+func (p *parser) mergeClause() *MergeClause {
+	c, from := &MergeClause{}, p.pos()
+	p.expect("WHEN")
+	switch {
+	case p.accept("MATCHED"):
+		c.Match = Matched
+	case p.accept("NOT MATCHED BY SOURCE"):
+		c.Match = NotMatchedBySource
+	case p.accept("NOT MATCHED BY TARGET"), p.accept("NOT MATCHED"):
+		c.Match = NotMatched
+	default:
+		p.expected("MATCHED or NOT MATCHED")
+	}
+	if p.accept("AND") {
+		c.If = p.exprOrRaw("THEN")
+	}
+	p.expect("THEN")
+	switch {
+	case c.Match == NotMatched:
+		c.Action = "INSERT"
+		p.expect("INSERT")
+		if !p.accept("*") {
+			c.Set = p.insertedValues()
+		}
+	case p.accept("DELETE"):
+		c.Action = "DELETE"
+	case p.accept("UPDATE SET"):
+		c.Action = "UPDATE"
+		if !p.accept("*") {
+			c.Set = p.assignments(",", "WHEN")
+		}
+	default:
+		p.expected("UPDATE SET or DELETE")
+	}
+	return finish(p, from, c)
+}
+
+// insertedValues reads (a, b) VALUES (x, y). Each assignment has the span of its value.
+func (p *parser) insertedValues() []*Assignment {
+	columns := p.distinctColumns()
+	p.expect("VALUES")
+	from := p.pos()
+	values := parenList(p, func() Expr { return p.exprOrRaw(",") })
+	if len(values) != len(columns) {
+		p.fail(Unexpected, from, "there are %d columns and %d values", len(columns), len(values))
+		return nil
+	}
+	set := make([]*Assignment, len(columns))
+	for i, v := range values {
+		set[i] = &Assignment{Span: v.Pos(), Column: Name{columns[i]}, Value: v}
+	}
+	return set
+}
