@@ -173,7 +173,7 @@ func (p *parser) expect(words string) {
 func (p *parser) expected(what string) {
 	t := p.peek()
 	if t.Kind == EndToken {
-		p.fail(Unexpected, t.From, "expected %s, but the text ends", what)
+		p.fail(Unexpected, t.From, "%s is missing", what)
 		return
 	}
 	p.fail(Unexpected, t.From, "expected %s, found %.40q", what, t.Of(p.src))
