@@ -28,12 +28,12 @@ func (c *chooser) Check(ctx context.Context, restored dataflow.Epoch) error {
 		if c.sinks[k].Kind != delta.Kind {
 			continue
 		}
-		x.tableObject = c.place + ordinal(k) + ".table"
+		x.tableObject = c.box.Folder + ordinal(k) + ".table"
 		var err error
 		if restored == 0 {
-			err = c.store.Delete(ctx, x.tableObject)
+			err = c.box.Delete(ctx, x.tableObject)
 		} else {
-			x.table, err = c.store.Get(ctx, x.tableObject)
+			x.table, err = c.box.Get(ctx, x.tableObject)
 		}
 		if errors.Is(err, deltalake.ErrNotFound) {
 			continue
@@ -59,7 +59,7 @@ func (c *chooser) rememberTable(ctx context.Context, x *side) error {
 	if err != nil || bound.Table == nil || bytes.Equal(text, x.table) {
 		return err
 	}
-	if err := c.store.Put(ctx, x.tableObject, text); err != nil {
+	if err := c.box.Put(ctx, x.tableObject, text); err != nil {
 		return err
 	}
 	x.table = text

@@ -20,12 +20,12 @@ import (
 type buffer struct{ *chain }
 
 // OpenWriter implements spi.SinkDriver.
-func (s *buffer) OpenWriter(ctx context.Context, env spi.Env, state map[int][]byte) (spi.Writer, error) {
-	w, err := s.stager(ctx, env)
+func (s *buffer) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+	w, err := s.writer(ctx, env, bufferedBytes, bufferedAway)
 	if err != nil {
 		return nil, err
 	}
-	w.quiet, w.most, w.room = true, bufferedBytes, make(chan struct{}, bufferedAway)
+	w.quiet = true
 	return w, nil
 }
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -36,8 +36,7 @@ const (
 type chooser struct {
 	*chain
 	env   spi.Env
-	store deltalake.Store
-	place string
+	box   *outbox.Box
 	sides []*side
 	queue []*note // by epoch
 	clock clock.Clock
@@ -54,7 +53,7 @@ func (s *chain) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, 
 func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 	c := &chooser{chain: s, env: env, clock: clock.Wall()}
 	var err error
-	if c.store, c.place, err = outbox(ctx, &env); err != nil {
+	if c.box, err = outbox.OpenBox(ctx, env, folderSuffix); err != nil {
 		return nil, err
 	}
 	for k := range s.sinks {
@@ -79,7 +78,7 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 			c.env.Log.Warn("a sink is not there yet", "sink", x.name, "error", err)
 		}
 	}
-	c.queue, err = noted(ctx, c.store, c.place)
+	c.queue, err = noted(ctx, c.box)
 	for _, n := range c.queue {
 		for _, p := range n.parts {
 			if p.Sink >= len(c.sinks) || p.Kind != "" && p.Kind != c.sinks[p.Sink].Kind {
@@ -167,16 +166,13 @@ func (c *chooser) full() bool {
 
 // note writes down that an epoch is complete; false if it went through before.
 func (c *chooser) note(ctx context.Context, n *note) (bool, error) {
-	_, err := c.store.Stat(ctx, n.Objects[len(n.Objects)-1]) // it goes last
-	if errors.Is(err, deltalake.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
+	has, err := c.box.Has(ctx, n.Objects[len(n.Objects)-1]) // it goes last
+	if !has {
 		return false, err
 	}
 	text, err := json.Marshal(n)
 	if err == nil {
-		err = c.store.Put(ctx, n.path(c.place, noteEnd), text)
+		err = c.box.Put(ctx, n.path(c.box.Folder, noteEnd), text)
 	}
 	return err == nil, err
 }
@@ -264,7 +260,7 @@ func (c *chooser) batches(ctx context.Context, n *note) iter.Seq2[*rowBatch, err
 	return func(yield func(*rowBatch, error) bool) {
 		for _, object := range n.Objects {
 			rows := new(rowBatch)
-			text, err := c.store.Get(ctx, object)
+			text, err := c.box.Get(ctx, object)
 			if err == nil {
 				err = rows.add(text)
 			}
@@ -402,9 +398,9 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 		}
 		count := 0
 		for _, h := range handles {
-			var batch struct{ Rows int }
-			if err := json.Unmarshal(h, &batch); err != nil {
-				return "", nil, fmt.Errorf("%w: %q: %w", errStaged, h, spi.ErrStop)
+			batch, err := outbox.ParseHandle(h)
+			if err != nil {
+				return "", nil, err
 			}
 			count += batch.Rows
 		}
@@ -444,7 +440,7 @@ var errSecond = errors.New("no sink takes the rows")
 func (c *chooser) keep(ctx context.Context, n *note, parts []part) error {
 	text, err := json.Marshal(parts)
 	if err == nil {
-		err = c.store.Put(ctx, n.path(c.place, decidedEnd), text)
+		err = c.box.Put(ctx, n.path(c.box.Folder, decidedEnd), text)
 	}
 	if err == nil {
 		n.parts = parts
@@ -460,10 +456,10 @@ func (c *chooser) decide(ctx context.Context, n *note, last bool) (wait bool, er
 	}
 	text, err := json.Marshal(append([]part{}, parts...))
 	if err == nil {
-		err = c.store.PutIfAbsent(ctx, n.path(c.place, decidedEnd), text)
+		err = c.box.PutIfAbsent(ctx, n.path(c.box.Folder, decidedEnd), text)
 	}
 	if err == nil {
-		_, err = c.store.Stat(ctx, n.path(c.place, noteEnd)) // gone if another process was faster, all the way
+		_, err = c.box.Stat(ctx, n.path(c.box.Folder, noteEnd)) // gone if another process was faster, all the way
 	}
 	if err != nil {
 		return false, errors.Join(err, c.Close(), spi.ErrStop)
@@ -519,10 +515,9 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 
 // through forgets an epoch whose rows are all visible.
 func (c *chooser) through(ctx context.Context, n *note) error {
-	for _, object := range slices.Concat(n.Direct, n.Objects, []string{n.path(c.place, noteEnd), n.path(c.place, decidedEnd)}) {
-		if err := c.store.Delete(ctx, object); err != nil {
-			return err
-		}
+	marks := []string{n.path(c.box.Folder, noteEnd), n.path(c.box.Folder, decidedEnd)}
+	if err := c.box.Remove(ctx, slices.Concat(n.Direct, n.Objects, marks)...); err != nil {
+		return err
 	}
 	c.queue = slices.DeleteFunc(c.queue, func(q *note) bool { return q == n })
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -33,11 +34,11 @@ func (c *chooser) adopt(ctx context.Context, epoch dataflow.Epoch, handles []dat
 	own := part{Kind: c.sinks[0].Kind}
 	rows := column.NewBatch(column.NewSchema(column.Col(record.Rest, column.Of(column.KindString))))
 	for _, h := range handles {
-		var batch staged
-		if err := json.Unmarshal(h.Data, &batch); err != nil {
-			return nil, fmt.Errorf("%w: %q: %w", errStaged, h.Data, spi.ErrStop)
+		batch, err := outbox.ParseHandle(h.Data)
+		if err != nil {
+			return nil, err
 		}
-		body, err := c.store.Get(ctx, batch.Object)
+		body, err := c.box.Get(ctx, batch.Object)
 		if errors.Is(err, deltalake.ErrNotFound) {
 			continue // it was sent
 		}
@@ -56,8 +57,8 @@ func (c *chooser) adopt(ctx context.Context, epoch dataflow.Epoch, handles []dat
 	if err != nil {
 		return nil, err
 	}
-	n.Objects, n.Bytes = []string{fmt.Sprintf("%sdirect-%d.rows", c.place, epoch)}, int64(len(text))
-	if err := c.store.Put(ctx, n.Objects[0], text); err != nil {
+	n.Objects, n.Bytes = []string{fmt.Sprintf("%sdirect-%d.rows", c.box.Folder, epoch)}, int64(len(text))
+	if err := c.box.Put(ctx, n.Objects[0], text); err != nil {
 		return nil, err
 	}
 	if err := c.keep(ctx, n, []part{own}); err != nil {

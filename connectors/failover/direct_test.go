@@ -56,7 +56,7 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 	now := clock.NewFake(time.Unix(0, 0))
 	c.clock = now
 	for key, body := range map[string]string{"0-b": `[{"n":1},{"n":2}]`, "0-c": `[{"n":-3},{"n":4}]`, "0-d": `{"n":5}`, "0-e": `[{"n":6}]`} {
-		if err := c.store.Put(t.Context(), "_outbox/p/sink/"+key+".json", []byte(body)); err != nil {
+		if err := c.box.Put(t.Context(), "_outbox/p/sink/"+key+".json", []byte(body)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 	if !slices.Equal(got, []string{`0-b [{"n":1},{"n":2}]`, `0-d {"n":5}`, `0-e [{"n":6}]`}) || !slices.Equal(letters, []string{`{"n":-3}`, `{"n":4}`}) {
 		t.Errorf("the server has %v, and the dead letters are %v", got, letters)
 	}
-	for o, err := range c.store.List(t.Context(), "_outbox/", "") {
+	for o, err := range c.box.List(t.Context(), "_outbox/", "") {
 		t.Errorf("%s is left, %v", o.Path, err)
 	}
 }

@@ -108,7 +108,7 @@ func openChain(t *testing.T, s *chain) (spi.Bounded, *chooser) {
 	}
 	env := spi.Env{Pipeline: "p", Operator: "sink", Parallelism: 1, Elem: reflect.TypeFor[Row](), Settings: map[string]string{"lake.root": t.TempDir()},
 		Connector: dataflow.Connector{Kind: KindPrefix + "http", Options: s.declared("http").Options}, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Wake: func() {}, Count: func(string, int64) {}}
-	w, err := s.stager(t.Context(), env)
+	w, err := s.writer(t.Context(), env, stagedBytes, stagedAway)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -288,11 +288,11 @@ func rowsGoDown(t *testing.T, dies bool) {
 	}
 
 	put := func(name, text string) {
-		if err := c.store.Put(t.Context(), c.place+name, []byte(text)); err != nil {
+		if err := c.box.Put(t.Context(), c.box.Folder+name, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	put("00000000000000000099.note", `{"epoch":99,"objects":["`+c.place+`0-gone.rows"],"bytes":9}`)
+	put("00000000000000000099.note", `{"epoch":99,"objects":["`+c.box.Folder+`0-gone.rows"],"bytes":9}`)
 	for decided, want := range map[string]string{
 		`[{"sink":1,"handles":[]}]`:                              "",
 		`[{"sink":1,"kind":"kafka","handles":[]}]`:               "rows of checkpoint 99 wait for kafka, which was its second sink",

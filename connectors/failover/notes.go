@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/stream/spi"
 )
 
 // A note is an epoch whose rows are not visible yet. Its object appears before the epoch counts as committed, and
@@ -73,8 +73,8 @@ const (
 func (n *note) path(place, end string) string { return fmt.Sprintf("%s%020d%s", place, n.Epoch, end) }
 
 // noted returns the epochs that wait, oldest first.
-func noted(ctx context.Context, store deltalake.Store, place string) (all []*note, err error) {
-	for o, err := range store.List(ctx, place, "") {
+func noted(ctx context.Context, box *outbox.Box) (all []*note, err error) {
+	for o, err := range box.List(ctx, box.Folder, "") {
 		if err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func noted(ctx context.Context, store deltalake.Store, place string) (all []*not
 			continue
 		}
 		n := new(note)
-		text, err := store.Get(ctx, o.Path)
+		text, err := box.Get(ctx, o.Path)
 		if errors.Is(err, deltalake.ErrNotFound) {
 			continue // it is through
 		}
@@ -90,7 +90,7 @@ func noted(ctx context.Context, store deltalake.Store, place string) (all []*not
 			err = json.Unmarshal(text, n)
 		}
 		if err == nil {
-			text, err = store.Get(ctx, n.path(place, decidedEnd))
+			text, err = box.Get(ctx, n.path(box.Folder, decidedEnd))
 		}
 		if err == nil {
 			err = json.Unmarshal(text, &n.parts)
@@ -107,9 +107,9 @@ func noted(ctx context.Context, store deltalake.Store, place string) (all []*not
 func noteOf(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (n *note, last bool, err error) {
 	n = &note{Epoch: epoch}
 	for _, h := range handles {
-		var s staged
-		if err := json.Unmarshal(h.Data, &s); err != nil {
-			return nil, false, fmt.Errorf("%w: %q: %w", errStaged, h.Data, spi.ErrStop)
+		s, err := outbox.ParseHandle(h.Data)
+		if err != nil {
+			return nil, false, err
 		}
 		if last = last || s.Last; s.Object != "" {
 			n.Objects, n.Bytes = append(n.Objects, s.Object), n.Bytes+s.Bytes

@@ -3,27 +3,16 @@ package failover
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
-	"net/url"
-	"path"
 	"reflect"
 	"slices"
-	"strconv"
-	"strings"
-	"sync"
 	"unsafe"
 
-	"github.com/google/uuid"
-
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/backlog"
 	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -110,87 +99,60 @@ func (b *rowBatch) add(text []byte) error {
 	return err
 }
 
-// outbox returns where the rows of a sink wait.
-func outbox(ctx context.Context, env *spi.Env) (deltalake.Store, string, error) {
-	store, err := seal.Outbox(ctx, env.Settings)
-	return store, path.Join("_outbox", url.PathEscape(string(env.Pipeline)), url.PathEscape(string(env.Operator))+".standby") + "/", err
-}
+// folderSuffix tells the outbox of a chain from that of its first sink, which has the same operator name.
+const folderSuffix = ".standby"
 
-// A staged is what a checkpoint holds of rows that wait.
-type staged struct {
-	Object string `json:"object,omitempty"`
-	Bytes  int64  `json:"bytes,omitempty"` // of the object
-	Last   bool   `json:"last,omitempty"`  // no row follows
-}
-
-// A stager is the spi.Writer of a subtask: it puts rows into the lake.
-type stager struct {
-	env   spi.Env
-	store deltalake.Store
-	place string
+// A writer is the spi.Writer of a subtask. It stages rows in the outbox.
+type writer struct {
+	*outbox.Stager
+	box   *outbox.Box
 	rows  *rowBatch
-	bytes int64           // of rows
-	most  int64           // of one object, about
-	waits backlog.Backlog // rows that the committer has not taken
-	room  chan struct{}
-	wg    sync.WaitGroup
-	quiet bool // an epoch without rows has no handle
-
-	mu      sync.Mutex // guards the rest
-	waiting bool       // for room
-	failure error
-	written int             // bytes that are not in waits yet
-	epoch   *sync.WaitGroup // objects of the epoch
-	objects *[]*staged
+	bytes int64 // of rows
+	most  int64 // of one object, about
+	quiet bool  // an epoch without rows has no handle
 }
 
 // OpenWriter implements spi.SinkDriver.
 func (s *chain) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	return s.stager(ctx, env)
+	return s.writer(ctx, env, stagedBytes, stagedAway)
 }
 
-func (s *chain) stager(ctx context.Context, env spi.Env) (*stager, error) {
-	w := &stager{env: env, rows: new(rowBatch), most: stagedBytes, room: make(chan struct{}, stagedAway), epoch: new(sync.WaitGroup), objects: new([]*staged)}
-	w.waits.Most = s.most / 2 / int64(env.Parallelism)
-	var err error
-	w.store, w.place, err = outbox(ctx, &env)
-	return w, err
+// writer returns one that makes objects of about the given size. It gets half of the quota, and the committer the rest.
+func (s *chain) writer(ctx context.Context, env spi.Env, objectBytes int64, pending int) (*writer, error) {
+	box, err := outbox.OpenBox(ctx, env, folderSuffix)
+	if err != nil {
+		return nil, err
+	}
+	stager := outbox.NewStager(box, env, outbox.Staging{Who: s.sinks[0].Name, Extension: ".rows", Pending: pending, Quota: s.most / 2})
+	return &writer{Stager: stager, box: box, rows: new(rowBatch), most: objectBytes}, nil
 }
 
 // Start removes rows that former attempts left and no complete checkpoint has: others are the committer's, which
 // has noted them.
-func (w *stager) Start(ctx context.Context) error {
-	kept := map[string]bool{}
-	all, err := noted(ctx, w.store, w.place)
+func (w *writer) Start(ctx context.Context) error {
+	all, err := noted(ctx, w.box)
 	if err != nil {
 		return err
 	}
+	keep := map[string]bool{}
 	for _, n := range all {
 		for _, object := range n.Objects {
-			kept[object] = true
+			keep[object] = true
 		}
 	}
-	for o, err := range w.store.List(ctx, w.place, "") {
-		if err != nil {
-			return err
-		}
-		index, _, _ := strings.Cut(strings.TrimPrefix(o.Path, w.place), "-")
-		if n, err := strconv.Atoi(index); err == nil && strings.HasSuffix(o.Path, ".rows") && n%w.env.Parallelism == w.env.Index && !kept[o.Path] {
-			if err := w.store.Delete(ctx, o.Path); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return w.Clean(ctx, keep)
 }
 
 // Write keeps rows, which do not change, until there are enough for an object.
-func (w *stager) Write(b spi.Batch, from int) (int, error) {
-	if err := w.count(); err != nil {
+func (w *writer) Write(b spi.Batch, from int) (int, error) {
+	if err := w.Err(); err != nil {
 		return 0, err
 	}
-	if (len(w.rows.rows) >= stagedRows || w.bytes >= w.most) && (w.waits.Full() || !w.away(false)) {
-		return 0, nil
+	if w.rows.Len() >= stagedRows || w.bytes >= w.most {
+		if !w.Ready() {
+			return 0, nil
+		}
+		w.flush()
 	}
 	rows := unsafe.Slice((*Row)(b.Base()), b.Len())[from:]
 	w.rows.rows, w.rows.head.Times = append(w.rows.rows, rows...), append(w.rows.head.Times, b.Head().Times[from:]...)
@@ -198,103 +160,20 @@ func (w *stager) Write(b spi.Batch, from int) (int, error) {
 	return len(rows), nil
 }
 
-// count adds what went to the lake to what waits.
-func (w *stager) count() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.waits.Add(w.written)
-	w.written = 0
-	return w.failure
-}
-
-// away sends the rows to the lake; false if there is no room now.
-func (w *stager) away(always bool) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	taken := false
-	select {
-	case w.room <- struct{}{}:
-		taken = true
-	default:
-		if w.waiting = !always; !always {
-			return false
-		}
+func (w *writer) flush() {
+	if w.rows.Len() > 0 {
+		w.Add(w.rows.Len(), w.bytes, w.rows.encode)
+		w.rows, w.bytes = new(rowBatch), 0
 	}
-	rows, done, objects := w.rows, w.epoch, w.objects
-	object := &staged{Object: fmt.Sprintf("%s%d-%s.rows", w.place, w.env.Index, uuid.NewString())}
-	*objects, w.rows, w.bytes = append(*objects, object), new(rowBatch), 0
-	done.Add(1)
-	w.wg.Go(func() {
-		defer done.Done()
-		text, err := rows.encode()
-		if err == nil {
-			object.Bytes = int64(len(text))
-			err = w.store.Put(context.Background(), object.Object, text)
-		}
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.written += len(text)
-		if err != nil {
-			w.failure = err
-		}
-		if taken {
-			<-w.room
-		}
-		if w.waiting || err != nil {
-			w.waiting = false
-			w.env.Wake()
-		}
-	})
-	return true
 }
 
 // Prepare answers when all rows are in the lake. Each epoch has a handle, so that the committer looks after what waits.
-func (w *stager) Prepare(e dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
-	if len(w.rows.rows) > 0 {
-		w.away(true)
-	}
-	w.mu.Lock()
-	w.waits.Add(w.written)
-	w.written = 0
-	w.waits.Cut(e)
-	epoch, objects := w.epoch, w.objects
-	w.epoch, w.objects = new(sync.WaitGroup), new([]*staged)
-	w.mu.Unlock()
-	w.wg.Go(func() {
-		epoch.Wait()
-		var p spi.Prepared
-		all := *objects
-		if len(all) == 0 && !w.quiet || last {
-			all = append(all, new(staged))
+func (w *writer) Prepare(e dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
+	w.flush()
+	w.Seal(e, func(handles []outbox.Handle, err error) {
+		if len(handles) == 0 && !w.quiet || last {
+			handles = append(handles, outbox.Handle{Last: last})
 		}
-		for _, object := range all {
-			object.Last = last
-			text, err := json.Marshal(object)
-			if err != nil {
-				panic(err) // it is of plain fields
-			}
-			p.Handles = append(p.Handles, text)
-		}
-		w.mu.Lock()
-		err := w.failure
-		w.mu.Unlock()
-		done(p, err)
+		done(outbox.Prepared(handles), err)
 	})
-}
-
-// Completed implements spi.Bounded.
-func (w *stager) Completed(e dataflow.Epoch) { w.waits.Completed(e) }
-
-// Finished makes room: the committer has the rows.
-func (w *stager) Finished(e dataflow.Epoch) {
-	full := w.waits.Full()
-	if w.waits.Finished(e); full && !w.waits.Full() {
-		w.env.Wake()
-	}
-}
-
-// Close waits for what is under way. The next Start removes it.
-func (w *stager) Close() error {
-	w.wg.Wait()
-	return nil
 }

@@ -82,7 +82,16 @@ const (
 	KafkaAfterEndTxn   Point = "kafka-after-endtxn"  // EndTxn has answered, nobody was told
 )
 
-// Points returns every fault point in the order in which an epoch passes them.
+// The fault points of the outbox. Only jobs with a sink that stages its rows there pass them.
+const (
+	OutboxStaged  Point = "outbox-staged"  // an object is durable, and no checkpoint refers to it
+	OutboxRemoved Point = "outbox-removed" // a delivered object is deleted, and others of its epoch may be left
+)
+
+// OutboxPoints returns the fault points of the outbox.
+func OutboxPoints() []Point { return []Point{OutboxStaged, OutboxRemoved} }
+
+// Points returns the fault points of a job with a Delta and a Kafka sink, in the order in which an epoch passes them.
 func Points() []Point {
 	return []Point{
 		OffsetsSnapshotted, PartFrozen, PartWritten, DeltaFilesClosed, KafkaPrepared, PartUploaded,
@@ -217,6 +226,7 @@ func current() *armed {
 func parse(points, guards string) (*armed, error) {
 	s := &armed{points: map[Point]*target{}, off: map[Guard]bool{}}
 	var errs []error
+	known := slices.Concat(Points(), OutboxPoints())
 	for word := range words(points) {
 		name, count, counted := strings.Cut(word, ":")
 		n := int64(1)
@@ -227,8 +237,8 @@ func parse(points, guards string) (*armed, error) {
 				continue
 			}
 		}
-		if !slices.Contains(Points(), Point(name)) {
-			errs = append(errs, fmt.Errorf("failpoint: %s: no point %q: want one of %s", EnvPoints, name, list(Points())))
+		if !slices.Contains(known, Point(name)) {
+			errs = append(errs, fmt.Errorf("failpoint: %s: no point %q: want one of %s", EnvPoints, name, list(known)))
 			continue
 		}
 		if s.points[Point(name)] != nil {

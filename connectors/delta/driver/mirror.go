@@ -6,20 +6,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net/url"
-	"path"
 	"slices"
 	"strings"
-	"sync"
 	"unsafe"
-
-	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
@@ -50,16 +45,6 @@ func (Mirror) Check(c dataflow.Connector, settings map[string]string) error {
 	return err
 }
 
-// mirrorOutbox opens where rows wait.
-func mirrorOutbox(ctx context.Context, env spi.Env) (deltalake.Store, string, error) {
-	root := env.Settings["lake.root"]
-	if root == "" {
-		return nil, "", fmt.Errorf("%s: rows wait in the lake for their checkpoint, and lake.root is not set", mirrorWho)
-	}
-	store, err := cloud.Open(ctx, root)
-	return store, path.Join("_outbox", url.PathEscape(string(env.Pipeline)), url.PathEscape(string(env.Operator))) + "/", err
-}
-
 // A portion is some of what became of a table's rows, as a checkpoint has it.
 type portion struct {
 	Table  string         `json:"table"`
@@ -79,22 +64,14 @@ type mirrored struct {
 
 // A mirrorWriter is the spi.Writer of a Mirror. It is one alone, for rows have an order.
 type mirrorWriter struct {
+	*outbox.Stager
 	env   spi.Env
-	store deltalake.Store
-	place string
-	room  chan struct{}
-	wg    sync.WaitGroup
 	bound mirrorBindings
 
 	// Owned by the turn.
-	state   mirrored
-	made    []portion // of the epoch
-	open    []*gathering
-	objects *sync.WaitGroup // of the epoch
-
-	mu      sync.Mutex // guards the rest
-	waiting bool       // for room
-	failure error
+	state mirrored
+	made  []portion // of the epoch
+	open  []*gathering
 }
 
 // A gathering is the rows of a portion that is not full.
@@ -124,7 +101,7 @@ func (Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	if !codec.IsRow(env.Elem) || env.Parallelism != 1 {
 		return nil, fmt.Errorf("%s: it takes the rows of a database's tables from one subtask, not %v from %d", mirrorWho, env.Elem, env.Parallelism)
 	}
-	w := &mirrorWriter{env: env, room: make(chan struct{}, mirrorAway), objects: new(sync.WaitGroup)}
+	w := &mirrorWriter{env: env}
 	if text := restored[0]; len(text) > 0 {
 		if err := json.Unmarshal(text, &w.state); err != nil {
 			return nil, fmt.Errorf("%s: restored state is damaged: %w", mirrorWho, err)
@@ -132,38 +109,39 @@ func (Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	}
 	w.bound.tables, w.bound.prepared, w.bound.changed = map[string]*binding{}, map[dataflow.Epoch][]string{}, map[string]bool{}
 	maps.Copy(w.bound.tables, w.state.Tables)
-	var err error
-	w.store, w.place, err = mirrorOutbox(ctx, env)
-	return w, err
+	box, err := outbox.OpenBox(ctx, env, "")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
+	}
+	// There is no quota: the commit of a snapshot takes long, and the database would have to keep its log meanwhile.
+	w.Stager = outbox.NewStager(box, env, outbox.Staging{Who: mirrorWho, Extension: ".rows", Pending: mirrorAway})
+	return w, nil
 }
 
 // Start removes rows that former attempts left and no complete checkpoint has.
 func (w *mirrorWriter) Start(ctx context.Context) error {
-	for o, err := range w.store.List(ctx, w.place, "") {
-		if err == nil && !slices.ContainsFunc(w.state.Held, func(p portion) bool { return p.Object == o.Path }) {
-			err = w.store.Delete(ctx, o.Path)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", mirrorWho, err)
-		}
+	held := map[string]bool{}
+	for _, p := range w.state.Held {
+		held[p.Object] = true
 	}
-	return nil
+	return w.Clean(ctx, held)
 }
 
 // Write gathers rows by table.
 func (w *mirrorWriter) Write(b spi.Batch, from int) (consumed int, err error) {
-	w.mu.Lock()
-	err = w.failure
-	w.mu.Unlock()
-	if err != nil {
+	if err := w.Err(); err != nil {
 		return 0, err
 	}
 	rows := unsafe.Slice((*record.Row)(b.Base()), b.Len())[from:]
 	for at, run := range record.Runs(rows) {
 		for _, g := range slices.Clone(w.open) {
-			if g.bytes >= portionSize && !w.away(g, false) {
+			if g.bytes < portionSize {
+				continue
+			}
+			if !w.Ready() {
 				return at, nil
 			}
+			w.stage(g)
 		}
 		for some := rows[at : at+len(run.At)]; len(some) > 0; {
 			n := alike(some)
@@ -203,7 +181,7 @@ func (w *mirrorWriter) take(rows []record.Row) {
 	case changes.Begin:
 		w.state.Copying = true
 		for _, g := range slices.Clone(w.open) {
-			w.away(g, true)
+			w.stage(g)
 		}
 		w.made = append(w.made, portion{Table: table, Begin: b.Schema})
 		return
@@ -217,65 +195,26 @@ func (w *mirrorWriter) take(rows []record.Row) {
 	g.rows, g.bytes = append(g.rows, rows...), g.bytes+b.Bytes()*int64(len(rows))/int64(b.Len)
 }
 
-// away sends a portion to the lake; false if there is no room now.
-func (w *mirrorWriter) away(g *gathering, always bool) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	taken := false
-	select {
-	case w.room <- struct{}{}:
-		taken = true
-	default:
-		if w.waiting = !always; !always {
-			return false
-		}
-	}
-	p := portion{Table: g.table, Copy: g.copy, Object: w.place + uuid.NewString() + ".rows"}
-	w.made = append(w.made, p)
+// stage hands a portion to the outbox.
+func (w *mirrorWriter) stage(g *gathering) {
+	w.made = append(w.made, portion{Table: g.table, Copy: g.copy, Object: w.Add(len(g.rows), g.bytes, g.encode)})
 	w.open = slices.DeleteFunc(w.open, func(o *gathering) bool { return o == g })
-	epoch := w.objects
-	epoch.Add(1)
-	w.wg.Go(func() {
-		defer epoch.Done()
-		text, err := g.encode()
-		if err == nil {
-			err = w.store.Put(context.Background(), p.Object, text)
-		}
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if err != nil {
-			w.failure = fmt.Errorf("%s: %w", mirrorWho, err)
-		}
-		if taken {
-			<-w.room
-		}
-		if w.waiting || err != nil {
-			w.waiting = false
-			w.env.Wake()
-		}
-	})
-	return true
 }
 
 // Prepare answers when all rows are in the lake.
 func (w *mirrorWriter) Prepare(number dataflow.Epoch, _ bool, done func(spi.Prepared, error)) {
 	for _, g := range slices.Clone(w.open) {
-		w.away(g, true)
+		w.stage(g)
 	}
 	w.state.Held = append(w.state.Held, w.made...)
 	w.made = nil
-	state, epoch := w.state, w.objects
-	w.objects = new(sync.WaitGroup)
+	state := w.state
 	var give []portion
 	if !state.Copying {
 		give, state.Held, w.state.Held = state.Held, nil, nil
 	}
 	state.Held = slices.Clone(state.Held)
-	w.wg.Go(func() {
-		epoch.Wait()
-		w.mu.Lock()
-		err := w.failure
-		w.mu.Unlock()
+	w.Seal(number, func(_ []outbox.Handle, err error) {
 		p := spi.Prepared{}
 		state.Tables = w.bound.prepare(w.env, number, give)
 		if err == nil && len(give) > 0 {
@@ -291,12 +230,9 @@ func (w *mirrorWriter) Prepare(number dataflow.Epoch, _ bool, done func(spi.Prep
 }
 
 // Finished notes which tables have new versions. The committer has removed the rows.
-func (w *mirrorWriter) Finished(epoch dataflow.Epoch) { w.bound.finished(epoch) }
-
-// Close waits for what is under way. The next Start removes it.
-func (w *mirrorWriter) Close() error {
-	w.wg.Wait()
-	return nil
+func (w *mirrorWriter) Finished(epoch dataflow.Epoch) {
+	w.bound.finished(epoch)
+	w.Stager.Finished(epoch)
 }
 
 // batchesOf reads the rows of a portion.

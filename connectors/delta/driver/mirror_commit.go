@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -23,7 +24,7 @@ import (
 type mirror struct {
 	env    spi.Env
 	app    string
-	store  deltalake.Store
+	box    *outbox.Box
 	clock  clock.Clock
 	tables map[string]*kept
 }
@@ -38,10 +39,11 @@ type kept struct {
 
 // OpenCommitter opens the outbox. Tables are opened when they change.
 func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	m := &mirror{env: env, app: appID(env), clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{}}
-	var err error
-	m.store, _, err = mirrorOutbox(ctx, env)
-	return m, err
+	box, err := outbox.OpenBox(ctx, env, "")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
+	}
+	return &mirror{env: env, app: appID(env), box: box, clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{}}, nil
 }
 
 // Check has nothing to compare: what is done again changes nothing.
@@ -86,7 +88,7 @@ func (m *mirror) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dat
 	}
 	for _, p := range all {
 		if p.Object != "" {
-			if err := m.store.Delete(ctx, p.Object); err != nil {
+			if err := m.box.Remove(ctx, p.Object); err != nil {
 				return "", fmt.Errorf("%s: %w", mirrorWho, err)
 			}
 		}
@@ -135,7 +137,7 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 		}
 		have = slices.DeleteFunc(slices.Clone(s.Schema().Fields), func(f column.Field) bool { return since(f, epoch) }) // they come again
 	}
-	s, err := sumUp(ctx, m.store, name, have, portions)
+	s, err := sumUp(ctx, m.box, name, have, portions)
 	if err != nil {
 		return 0, err
 	}
@@ -146,15 +148,15 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 	case k.table == nil:
 		k.table, err = deltalake.CreateFrom(once, k.store, deltalake.CreateOptions{
 			Schema: s.schema, Properties: map[string]string{"delta.enableDeletionVectors": "true"}, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true},
-		}, s.whole(ctx, m.store), deltalake.WriteOptions{})
+		}, s.whole(ctx, m.box), deltalake.WriteOptions{})
 	case s.begun != nil:
-		_, err = k.table.Overwrite(once, s.whole(ctx, m.store), deltalake.OverwriteOptions{Schema: s.schema})
+		_, err = k.table.Overwrite(once, s.whole(ctx, m.box), deltalake.OverwriteOptions{Schema: s.schema})
 	default:
 		if err = m.evolve(ctx, k.table, s.schema, epoch); err != nil {
 			return 0, err
 		}
 		if s.empty {
-			_, err = k.table.Overwrite(once, s.whole(ctx, m.store), deltalake.OverwriteOptions{})
+			_, err = k.table.Overwrite(once, s.whole(ctx, m.box), deltalake.OverwriteOptions{})
 		} else {
 			err = m.merge(ctx, once, k.table, s, epoch)
 		}

@@ -70,7 +70,7 @@ func TestSinkWaitsForServer(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if at += n; n == 0 && w.waits.Full() {
+			if at += n; n == 0 && w.overQuota() {
 				return from + at
 			} else if n == 0 {
 				<-wake // the lake is slower than we
@@ -100,7 +100,7 @@ func TestSinkWaitsForServer(t *testing.T) {
 		t.Error("everything was taken while the server stood still")
 	}
 	size := int64(0)
-	for o, err := range w.store.List(t.Context(), w.place, "") {
+	for o, err := range w.box.List(t.Context(), w.box.Folder, "") {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,10 +23,10 @@ type Committer struct {
 	// in the outbox, and sending it whole after later batches would overwrite newer rows.
 	MarkTaken bool
 
-	who   string
-	store deltalake.Store
-	send  func(ctx context.Context, key string, body []byte) error
-	end   func() error
+	who  string
+	box  *Box
+	send func(ctx context.Context, key string, body []byte) error
+	end  func() error
 }
 
 // Taken stands in a batch for a row that the system already has.
@@ -35,8 +35,11 @@ const Taken = "false"
 // Send returns the committer of a sink. send sends a batch, a JSON array, whose key is the same however often it is
 // sent; an error of class spi.ErrStop is one that another try does not change. end is called by Close.
 func Send(ctx context.Context, who string, env spi.Env, send func(ctx context.Context, key string, body []byte) error, end func() error) (*Committer, error) {
-	store, _, err := open(ctx, who, env)
-	return &Committer{who: who, store: store, send: send, end: end}, err
+	box, err := OpenBox(ctx, env, "")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
+	}
+	return &Committer{who: who, box: box, send: send, end: end}, nil
 }
 
 // Check has nothing to compare: what was sent has its keys.
@@ -47,13 +50,13 @@ func (c *Committer) Close() error { return c.end() }
 
 // Commit sends the batches of an epoch, in order. One that is gone was sent before.
 func (c *Committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
+	batches, err := parseBatches(handles)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", c.who, err)
+	}
 	rows := 0
-	for _, ch := range handles {
-		var h handle
-		if err := json.Unmarshal(ch.Data, &h); err != nil || !strings.HasPrefix(h.Object, "_outbox/") {
-			return "", fmt.Errorf("%s: a batch's handle is damaged: %q: %w", c.who, ch.Data, spi.ErrStop)
-		}
-		body, err := c.store.Get(ctx, h.Object)
+	for _, h := range batches {
+		body, err := c.box.Get(ctx, h.Object)
 		if errors.Is(err, deltalake.ErrNotFound) {
 			continue
 		}
@@ -64,7 +67,7 @@ func (c *Committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 			err = cmp.Or(c.markTaken(ctx, h.Object, body, some.Rows), err)
 		}
 		if err == nil {
-			err = c.store.Delete(ctx, h.Object)
+			err = c.box.Remove(ctx, h.Object)
 		}
 		if err != nil {
 			return "", fmt.Errorf("%s: epoch %d: %d rows in %s: %w", c.who, epoch, h.Rows, h.Object, err)
@@ -84,7 +87,7 @@ func (c *Committer) markTaken(ctx context.Context, object string, body []byte, r
 	for _, i := range refused {
 		left[i] = rows[i]
 	}
-	return c.store.Put(ctx, object, fmt.Appendf(nil, "[%s]", bytes.Join(left, []byte{','})))
+	return c.box.Put(ctx, object, fmt.Appendf(nil, "[%s]", bytes.Join(left, []byte{','})))
 }
 
 // Rows returns the rows of a batch.

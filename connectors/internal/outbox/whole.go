@@ -15,22 +15,22 @@ import (
 
 // An Epoch has the batches of a checkpoint, for a system that takes them all at once.
 type Epoch struct {
-	store   deltalake.Store
+	box     *Box
 	objects []string
 }
 
 // EpochOf returns the batches that handles name.
 func EpochOf(ctx context.Context, who string, env spi.Env, handles []dataflow.CommitHandle) (*Epoch, error) {
-	e := &Epoch{}
-	var err error
-	if e.store, _, err = open(ctx, who, env); err != nil {
+	box, err := OpenBox(ctx, env, "")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
+	}
+	batches, err := parseBatches(handles)
+	if err != nil {
 		return nil, err
 	}
-	for _, ch := range handles {
-		var h handle
-		if err := json.Unmarshal(ch.Data, &h); err != nil {
-			return nil, fmt.Errorf("a batch's handle is damaged: %q: %w", ch.Data, spi.ErrStop)
-		}
+	e := &Epoch{box: box}
+	for _, h := range batches {
 		e.objects = append(e.objects, h.Object)
 	}
 	return e, nil
@@ -41,17 +41,14 @@ func (e *Epoch) Taken(ctx context.Context) (bool, error) {
 	if len(e.objects) == 0 {
 		return true, nil
 	}
-	_, err := e.store.Stat(ctx, e.objects[0])
-	if errors.Is(err, deltalake.ErrNotFound) {
-		return true, nil
-	}
-	return false, err
+	has, err := e.box.Has(ctx, e.objects[0])
+	return !has && err == nil, err
 }
 
 // Each reads the batches in order.
 func (e *Epoch) Each(ctx context.Context, take func(body []byte) error) error {
 	for _, object := range e.objects {
-		body, err := e.store.Get(ctx, object)
+		body, err := e.box.Get(ctx, object)
 		if errors.Is(err, deltalake.ErrNotFound) {
 			return fmt.Errorf("%s is gone, which has rows of the checkpoint: %w", object, spi.ErrStop)
 		}
@@ -81,7 +78,7 @@ func (e *Epoch) Note(ctx context.Context, no *Refused) error {
 	if err != nil {
 		return err
 	}
-	return e.store.Put(ctx, e.objects[0]+refusedEnd, text)
+	return e.box.Put(ctx, e.objects[0]+refusedEnd, text)
 }
 
 // Noted returns what Note has written.
@@ -89,7 +86,7 @@ func (e *Epoch) Noted(ctx context.Context, no *Refused) error {
 	if len(e.objects) == 0 {
 		return nil
 	}
-	text, err := e.store.Get(ctx, e.objects[0]+refusedEnd)
+	text, err := e.box.Get(ctx, e.objects[0]+refusedEnd)
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return nil
 	}
@@ -108,15 +105,8 @@ func (e *Epoch) Forget(ctx context.Context) error {
 	if len(e.objects) == 0 {
 		return nil
 	}
-	return e.store.Delete(ctx, e.objects[0]+refusedEnd)
+	return e.box.Delete(ctx, e.objects[0]+refusedEnd)
 }
 
 // Delete removes the batches, which were taken.
-func (e *Epoch) Delete(ctx context.Context) error {
-	for _, object := range e.objects {
-		if err := e.store.Delete(ctx, object); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (e *Epoch) Delete(ctx context.Context) error { return e.box.Remove(ctx, e.objects...) }
