@@ -175,12 +175,17 @@ func (f *forwarder) Close() error {
 	return f.chooser.Close()
 }
 
-// lose gives up rows that the sink can never write, if the flow says so.
-func (c *chooser) lose(rows *rowBatch, why error) error {
-	if c.dropped == nil {
-		return fmt.Errorf("%s can never take the row %s: %w: errors: drop, or a sink behind errors, lets the flow go on: %w", c.sinks[0].Name, rows.rows[0], why, spi.ErrStop)
+// drop reports whether rows that the sink can never write are dropped, and counts them if so.
+func (c *chooser) drop(rows int, why error) bool {
+	if c.dropped == nil || c.sinks[1].Kind != "" {
+		return false
 	}
-	c.env.Count("bad_records_total", int64(rows.Len()))
-	c.dropped(rows.Len(), why)
-	return nil
+	c.env.Count("bad_records_total", int64(rows))
+	c.dropped(rows, why)
+	return true
+}
+
+// unwritable returns the error that stops a job whose rejected rows have nowhere to go.
+func (c *chooser) unwritable(left share) error {
+	return fmt.Errorf("%s can never take the row %s: %w: errors: drop, or a sink behind errors, lets the flow go on: %w", c.sinks[0].Name, left.rows.rows[0], left.whys[0], spi.ErrStop)
 }

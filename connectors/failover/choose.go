@@ -315,8 +315,11 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 			}
 		}
 	}
-	if c.alone && c.sinks[k].Kind == "" {
-		return parts, false, c.lose(left.rows, left.whys[0])
+	if c.drop(left.rows.Len(), left.whys[0]) {
+		return parts, false, nil
+	}
+	if c.sinks[k].Kind == "" {
+		return nil, false, c.unwritable(left)
 	}
 	rows := left.rows
 	if c.turned != nil {
@@ -373,13 +376,9 @@ func (c *chooser) offer(ctx context.Context, n *note, k int, all share) (own par
 }
 
 // post sends the batches of an epoch to a server, and gives those that it refuses for good to the sinks behind it.
+// It reads the epoch's rows only to pass them on: after a crash in through, the epoch comes again without them.
 func (c *chooser) post(ctx context.Context, n *note, p part) (result string, more []part, err error) {
 	x := c.sides[p.Sink]
-	all, err := c.rows(ctx, n)
-	if err != nil {
-		return "", nil, err
-	}
-	rows := p.of(all)
 	var never []int
 	var whys []error
 	from, some := 0, slices.Collect(slices.Chunk(p.Handles, 1))
@@ -422,10 +421,17 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 	if result = fmt.Sprintf("%d rows", from-len(never)); len(never) == 0 {
 		return result, nil, nil
 	}
-	left := rows.some(never)
+	if c.drop(len(never), whys[0]) {
+		return result, nil, nil
+	}
+	all, err := c.rows(ctx, n)
+	if err != nil {
+		return "", nil, err
+	}
+	left := p.of(all).some(never)
 	left.whys = whys
-	if c.alone && c.sinks[1].Kind == "" {
-		return result, nil, c.lose(left.rows, whys[0])
+	if c.sinks[p.Sink+1].Kind == "" {
+		return "", nil, c.unwritable(left)
 	}
 	if more, _, err = c.give(ctx, n, p.Sink+1, left, true); err != nil {
 		return "", nil, fmt.Errorf("%w: %w", err, errSecond)
