@@ -62,7 +62,6 @@ func (s *buffer) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer,
 		f.newest, f.bytes = max(f.newest, n.Epoch), f.bytes+n.Bytes
 	}
 	f.ctx, f.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	f.wg.Go(f.run)
 	return f, nil
 }
 
@@ -75,8 +74,14 @@ const (
 // bufferedTake is how long a sink may need for the rows of a checkpoint: nothing waits for it but the next ones.
 const bufferedTake = 15 * time.Minute
 
-// Check has nothing to compare: which epochs are through is on the disk.
-func (f *forwarder) Check(context.Context, dataflow.Epoch) error { return nil }
+// Check tells a Delta sink which table it has written. Only then may rows be forwarded.
+func (f *forwarder) Check(ctx context.Context, restored dataflow.Epoch) error {
+	if err := f.chooser.Check(ctx, restored); err != nil {
+		return err
+	}
+	f.wg.Go(f.run)
+	return nil
+}
 
 // Commit implements spi.Committer. It takes nothing while too much waits, and behind the last row waits until the sink
 // has all.

@@ -123,7 +123,9 @@ func (x *side) take(ctx context.Context, epoch dataflow.Epoch, all iter.Seq2[*ro
 	x.writer.Prepare(epoch, false, func(p spi.Prepared, err error) { done <- answer{p, err} })
 	select {
 	case a := <-done:
-		x.state = a.p.Writer
+		if a.err == nil { // otherwise the next writer would forget its table
+			x.state = a.p.Writer
+		}
 		return a.p, false, a.err
 	case <-ctx.Done():
 		return p, false, ctx.Err()
