@@ -38,7 +38,6 @@ var houses = []house{
 	{row: 0, path: "sql/syntax", only: []string{}, never: io},
 	{row: 0, path: "deltalake/expr", also: []string{"deltalake/column", "sql/syntax"}, only: within("deltalake/column", "sql/syntax")},
 	{row: 0, path: "deltalake/internal/parquet", also: []string{"deltalake/column", "deltalake/expr", "deltalake/internal/plainjson"}, never: within("dataflow", "internal")},
-	{row: 1, path: "internal/backlog", only: within("dataflow"), never: io},
 	{row: 0, path: "internal/busy", only: []string{}},
 	{row: 0, path: "internal/cell", never: io},
 	{row: 0, path: "internal/child", only: []string{}},
