@@ -1,0 +1,408 @@
+package expr
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// AggregateNames are the aggregate functions.
+var AggregateNames = []string{"count", "sum", "avg", "min", "max"}
+
+var (
+	// ErrNoAggregate is returned for a name that is none of AggregateNames.
+	ErrNoAggregate = errors.New("the aggregate functions are " + strings.Join(AggregateNames, ", "))
+
+	// ErrOverflow is returned for a sum or an average that its type cannot hold.
+	ErrOverflow = errors.New("overflow")
+)
+
+// An AggregateCall says which function is computed over which values.
+type AggregateCall struct {
+	Function string
+	Argument *column.Type
+	Distinct bool // equal values count once
+	Retracts bool // values may be taken back
+}
+
+// An Aggregate computes an aggregate function in the slots that it is given. It ignores nulls, so FILTER is an
+// argument that is null where the condition does not hold. It is safe for concurrent use on different slots.
+type Aggregate struct {
+	AggregateCall
+	Type *column.Type // of the result, as in Spark
+
+	method  foldMethod
+	largest bool // of extremes: max
+	counted bool // Tail.Values has all values
+}
+
+// A foldMethod is how values are folded into a slot.
+type foldMethod uint8
+
+const (
+	countOnly foldMethod = iota
+	exactSum
+	realSum
+	exactExtreme
+	realExtreme
+	textExtreme
+)
+
+// A Slot is the fixed part of the state of one function for one group. The zero Slot has seen no value.
+type Slot struct {
+	Count int64 // values that are not null
+
+	// An exact sum, minimum or maximum is Carry * 2^64 + Int. A decimal is unscaled.
+	//
+	// A floating-point sum keeps the values that are not finite apart, so that they can be taken back. Int counts
+	// Infinity and Carry counts -Infinity. NaN counts as both.
+	Int, Carry int64
+
+	// A floating-point sum is Real + Error, with twice the digits of a double. A minimum or maximum is Real.
+	Real, Error float64
+}
+
+// A Tail is the part of the state whose size varies. Functions that are Fixed have none.
+type Tail struct {
+	Text   string           // the minimum or maximum of strings; of nested values, its key
+	Values map[string]int64 // how often each value is there: a string as it is, anything else as its key
+
+	order *valueHeap `state:"-"` // built when it is first needed
+}
+
+// NewAggregate checks a call and returns its function.
+func NewAggregate(c AggregateCall) (*Aggregate, error) {
+	a, t := &Aggregate{AggregateCall: c, counted: c.Distinct}, c.Argument
+	floating := t.Kind == column.KindFloat || t.Kind == column.KindDouble
+	switch c.Function {
+	case "count":
+		a.Type = column.Of(column.KindLong)
+	case "sum", "avg":
+		switch {
+		case t.Kind < column.KindByte || t.Kind > column.KindDecimal:
+			return nil, fmt.Errorf("%s takes numbers, and its argument is a %s", c.Function, t)
+		case t.Kind == column.KindDecimal && c.Function == "sum":
+			a.method, a.Type = exactSum, column.DecimalOf(min(t.Precision+10, column.MaxPrecision), t.Scale)
+		case t.Kind == column.KindDecimal:
+			a.method, a.Type = exactSum, column.DecimalOf(min(t.Precision+4, column.MaxPrecision), min(t.Scale+4, column.MaxPrecision))
+		case floating || c.Function == "avg":
+			a.method, a.Type = realSum, column.Of(column.KindDouble)
+		default:
+			a.method, a.Type = exactSum, column.Of(column.KindLong)
+		}
+	case "min", "max":
+		a.method, a.Type, a.largest, a.counted = exactExtreme, t, c.Function == "max", c.Retracts
+		if a.counted || holdsBytes(t) || !t.Primitive() {
+			a.method = textExtreme
+		} else if floating {
+			a.method = realExtreme
+		}
+	default:
+		return nil, fmt.Errorf("%q is no aggregate function: %w", c.Function, ErrNoAggregate)
+	}
+	if (a.counted || a.method == textExtreme) && !t.Ordered() {
+		return nil, fmt.Errorf("%s must compare its values, and those of a %s have no order: cast them", c.Function, t)
+	}
+	return a, nil
+}
+
+func holdsBytes(t *column.Type) bool {
+	return t.Kind == column.KindString || t.Kind == column.KindBinary
+}
+
+// Fixed reports whether the whole state is in the Slot. The Tail may then be nil.
+func (a *Aggregate) Fixed() bool { return !a.counted && a.method != textExtreme }
+
+// Add adds row i of v.
+func (a *Aggregate) Add(s *Slot, t *Tail, v *column.Vector, i int) error {
+	return a.update(s, t, v, i, 1)
+}
+
+// Retract takes back a value that was added. The call must have Retracts set.
+func (a *Aggregate) Retract(s *Slot, t *Tail, v *column.Vector, i int) error {
+	return a.update(s, t, v, i, -1)
+}
+
+func (a *Aggregate) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64) error {
+	if v.Null(i) {
+		return nil
+	}
+	if a.Fixed() {
+		return a.fold(s, v, i, sign)
+	}
+	var buf [32]byte
+	var value []byte
+	if holdsBytes(v.Type) {
+		value = v.Bytes(i)
+	} else {
+		value = v.AppendSortKey(buf[:0], i, column.Order{})
+	}
+	switch {
+	case !a.counted:
+		if s.Count++; s.Count == 1 || a.largest && string(value) > t.Text || !a.largest && string(value) < t.Text {
+			t.Text = string(value)
+		}
+	case t.count(string(value), sign):
+		return a.fold(s, v, i, sign)
+	}
+	return nil
+}
+
+// fold updates the slot for a value that is not null.
+func (a *Aggregate) fold(s *Slot, v *column.Vector, i int, sign int64) error {
+	switch a.method {
+	case exactSum:
+		x := exactValue(v, i)
+		if sign < 0 {
+			x = x.Neg()
+		}
+		if err := a.addExact(s, x); err != nil {
+			return err
+		}
+	case realSum:
+		s.addReal(realValue(v, i), sign)
+	case exactExtreme:
+		a.keepExact(s, exactValue(v, i))
+	case realExtreme:
+		a.keepReal(s, realValue(v, i))
+	}
+	if s.Count += sign; s.Count == 0 {
+		*s = Slot{} // without what rounding has left
+	}
+	return nil
+}
+
+func exactValue(v *column.Vector, i int) column.Decimal {
+	switch v.Type.Kind {
+	case column.KindDecimal:
+		return v.Decimals[i]
+	case column.KindLong, column.KindTimestamp, column.KindTimestampNTZ:
+		return column.DecimalFromInt64(v.Longs[i])
+	case column.KindBoolean:
+		return column.DecimalFromInt64(column.BoolOf(v.Bools[i]).Int)
+	}
+	return column.DecimalFromInt64(int64(v.Ints[i]))
+}
+
+func realValue(v *column.Vector, i int) float64 {
+	switch v.Type.Kind {
+	case column.KindDouble:
+		return v.Doubles[i]
+	case column.KindFloat:
+		return float64(v.Floats[i])
+	}
+	return float64(int64(exactValue(v, i).Lo))
+}
+
+func (s *Slot) exact() column.Decimal {
+	return column.Decimal{Hi: s.Carry + s.Int>>63, Lo: uint64(s.Int)}
+}
+
+func (s *Slot) setExact(x column.Decimal) { s.Int, s.Carry = int64(x.Lo), x.Hi-int64(x.Lo)>>63 }
+
+func (a *Aggregate) addExact(s *Slot, x column.Decimal) error {
+	sum, ok := s.exact().Add(x)
+	if !ok {
+		return fmt.Errorf("%w: the sum of %s and %s has more than 38 digits: cast the values to double", ErrOverflow, s.exact().Text(a.Argument.Scale), x.Text(a.Argument.Scale))
+	}
+	s.setExact(sum)
+	return nil
+}
+
+// addReal adds with Knuth's two-sum, which also yields the rounding error.
+func (s *Slot) addReal(x float64, sign int64) {
+	if x-x != 0 { // not finite
+		if x != math.Inf(-1) {
+			s.Int += sign
+		}
+		if x != math.Inf(1) {
+			s.Carry += sign
+		}
+		return
+	}
+	x *= float64(sign)
+	sum := s.Real + x
+	part := sum - s.Real
+	if lost := (s.Real - (sum - part)) + (x - part); !math.IsNaN(lost) {
+		s.Error += lost
+	}
+	s.Real = sum
+}
+
+func (s *Slot) realSum() float64 {
+	sum := s.Real + s.Error
+	if s.Int > 0 {
+		sum += math.Inf(1)
+	}
+	if s.Carry > 0 {
+		sum += math.Inf(-1)
+	}
+	return sum
+}
+
+func (a *Aggregate) keepExact(s *Slot, x column.Decimal) {
+	if s.Count == 0 || (x.Cmp(s.exact()) > 0) == a.largest {
+		s.setExact(x)
+	}
+}
+
+// keepReal takes NaN as the largest number.
+func (a *Aggregate) keepReal(s *Slot, x float64) {
+	if s.Count == 0 || a.largest && (x > s.Real || math.IsNaN(x)) || !a.largest && (x < s.Real || math.IsNaN(s.Real)) {
+		s.Real = x
+	}
+}
+
+// Merge adds what another slot and tail have seen, and leaves those as they are.
+func (a *Aggregate) Merge(s *Slot, t *Tail, other *Slot, otherTail *Tail) error {
+	switch {
+	case other.Count == 0:
+		return nil
+	case a.counted:
+		return a.mergeValues(s, t, otherTail.Values)
+	}
+	switch a.method {
+	case exactSum:
+		if err := a.addExact(s, other.exact()); err != nil {
+			return err
+		}
+	case realSum:
+		s.addReal(other.Real, 1)
+		s.Int, s.Carry, s.Error = s.Int+other.Int, s.Carry+other.Carry, s.Error+other.Error
+	case exactExtreme:
+		a.keepExact(s, other.exact())
+	case realExtreme:
+		a.keepReal(s, other.Real)
+	case textExtreme:
+		if s.Count == 0 || (otherTail.Text > t.Text) == a.largest {
+			t.Text = otherTail.Text
+		}
+	}
+	s.Count += other.Count
+	return nil
+}
+
+func (a *Aggregate) mergeValues(s *Slot, t *Tail, values map[string]int64) error {
+	var added []string
+	for value, n := range values {
+		if t.count(value, n) {
+			added = append(added, value)
+		}
+	}
+	slices.Sort(added) // so that a floating-point sum is the same each time
+	v := column.NewVector(a.Argument)
+	for i, value := range added {
+		if err := appendStored(v, value); err != nil {
+			return err
+		}
+		if err := a.fold(s, v, i, 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// appendStored adds a value in the form that a Tail holds.
+func appendStored(to *column.Vector, value string) (err error) {
+	if holdsBytes(to.Type) {
+		to.AppendString(value)
+	} else {
+		_, err = to.AppendFromKey(value)
+	}
+	return err
+}
+
+// Result adds the function's value to a column of its Type, or of a wider decimal with the same scale.
+func (a *Aggregate) Result(to *column.Vector, s *Slot, t *Tail) error {
+	switch {
+	case a.method == countOnly:
+		to.AppendLong(s.Count)
+	case s.Count <= 0:
+		to.AppendNull()
+	case a.counted && a.method == textExtreme:
+		return appendStored(to, t.first(a.largest))
+	case a.method == textExtreme:
+		return appendStored(to, t.Text)
+	case a.method == realSum && a.Function == "avg":
+		to.AppendDouble(s.realSum() / float64(s.Count))
+	case a.method == realSum:
+		to.AppendDouble(s.realSum())
+	case to.Type.Kind == column.KindDouble:
+		to.AppendDouble(s.Real)
+	case to.Type.Kind == column.KindFloat:
+		to.AppendFloat(float32(s.Real))
+	default:
+		return a.exactResult(to, s)
+	}
+	return nil
+}
+
+func (a *Aggregate) exactResult(to *column.Vector, s *Slot) error {
+	x, ok := s.exact(), true
+	if a.Function == "avg" {
+		x, ok = x.Div(column.DecimalFromInt64(s.Count), to.Type.Scale-a.Argument.Scale)
+	}
+	switch to.Type.Kind {
+	case column.KindDecimal:
+		if !ok || !x.Fits(to.Type.Precision) {
+			return fmt.Errorf("%w: the %s of %d values that add up to %s does not fit a %s: cast them to a wider decimal or to double",
+				ErrOverflow, a.Function, s.Count, s.exact().Text(a.Argument.Scale), to.Type)
+		}
+		to.AppendDecimal(x)
+	case column.KindLong, column.KindTimestamp, column.KindTimestampNTZ:
+		if s.Carry != 0 {
+			return fmt.Errorf("%w: the sum %s is beyond a long: cast the values to decimal(38,0)", ErrOverflow, x.Text(0))
+		}
+		to.AppendLong(s.Int)
+	case column.KindBoolean:
+		to.AppendBool(s.Int != 0)
+	default:
+		to.AppendInt(int32(s.Int))
+	}
+	return nil
+}
+
+// Partial returns the sum, the minimum or the maximum of a state, for Resume. It is null for count, for a state
+// without values, and where the state is more than one value.
+func (a *Aggregate) Partial(s *Slot, t *Tail) column.Scalar {
+	switch {
+	case s.Count == 0 || a.counted || a.method == countOnly:
+		return column.Scalar{}
+	case a.method == exactSum:
+		return column.Scalar{Kind: column.DecimalScalar, Decimal: s.exact(), Scale: a.Argument.Scale}
+	case a.method == realSum:
+		return column.Scalar{Kind: column.FloatScalar, Real: s.realSum()}
+	}
+	v := column.NewVector(a.Type)
+	if a.Result(v, s, t) != nil {
+		return column.Scalar{}
+	}
+	return column.ScalarAt(v, 0)
+}
+
+// Resume fills an empty state from count values of any type, whose sum, minimum or maximum is partial. It returns
+// false, and leaves the state empty, if partial cannot be cast or the function needs the single values.
+func (a *Aggregate) Resume(s *Slot, t *Tail, count int64, partial column.Scalar) bool {
+	if a.counted {
+		return false
+	}
+	if a.method != countOnly {
+		as := a.Argument
+		switch a.method {
+		case exactSum:
+			as = column.DecimalOf(column.MaxPrecision, as.Scale)
+		case realSum:
+			as = a.Type
+		}
+		v := column.NewVector(as)
+		if !v.AppendScalar(partial) || v.Null(0) || a.Add(s, t, v, 0) != nil {
+			return false
+		}
+	}
+	s.Count = count
+	return true
+}
