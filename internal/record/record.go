@@ -17,6 +17,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 )
 
@@ -26,9 +27,10 @@ const Rest = "*"
 
 // A Row is row At of a batch, which nobody changes any more.
 type Row struct {
-	Batch *column.Batch
-	At    int32
-	From  *Origin // nil: nobody asked for it, or it is made of several
+	Batch  *column.Batch
+	At     int32
+	Change dataflow.ChangeKind // of a result that changes; otherwise Insert
+	From   *Origin             // nil: nobody asked for it, or it is made of several
 }
 
 // Value returns the value of column i, also where that is a variant.

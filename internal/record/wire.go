@@ -16,7 +16,7 @@ func AppendRows(dst []byte, rows []Row) ([]byte, error) {
 	if len(rows) == 0 {
 		return dst, nil
 	}
-	b := withOrigins(Gather(rows), rows)
+	b := withChanges(withOrigins(Gather(rows), rows), rows)
 	schema, err := b.Schema.MarshalJSON()
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func ReadRows(src []byte, n int) ([]Row, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	return takeOrigins(b), nil
+	return takeChanges(b)
 }
 
 type reader struct {

@@ -70,7 +70,7 @@ func (b *builder) compute(rows Rows, name string, made func(run record.Run) (*co
 		}
 		for i := range batch.Len {
 			out.For(from + i)
-			out.Emit(Row{Batch: batch, At: int32(i), From: rows[from+i].From})
+			out.Emit(Row{Batch: batch, At: int32(i), Change: rows[from+i].Change, From: rows[from+i].From})
 		}
 		return nil
 	})

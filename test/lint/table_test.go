@@ -68,7 +68,7 @@ var houses = []house{
 	{row: 2, path: "stream/internal/kernel", only: within("dataflow", "stream/spi"), never: io},
 	{row: 2, path: "internal/codec", also: []string{"internal/record"}},
 	{row: 2, path: "broker", never: append(within("stream", "connectors"), engine...)},
-	{row: 2, path: "internal/record", only: within("deltalake/column"), never: io},
+	{row: 2, path: "internal/record", only: within("dataflow", "deltalake/column"), never: io},
 	{row: 2, path: "internal/objstore/s3"},
 	{row: 2, path: "internal/objstore/gcs"},
 	{row: 2, path: "internal/objstore/azure"},
