@@ -52,3 +52,10 @@ func lateReason(late stream.Late) string {
 	return fmt.Sprintf("the record is late: its event time is %s, and the watermark %s had already closed its window",
 		late.Time().Format(time.RFC3339Nano), late.Watermark().Format(time.RFC3339Nano))
 }
+
+// collectLate sends the dead letters of a window operator to the dead-letter queue.
+func collectLate[T any](l lateRows, results stream.Stream[T]) {
+	if l.kept() {
+		l.b.rejected = append(l.b.rejected, stream.Side(results, rejectedRows))
+	}
+}

@@ -73,6 +73,10 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.filter(n, op, in[0])
 	case rel.Project:
 		return b.project(n, op, in[0])
+	case rel.Aggregate:
+		return b.aggregate(n, op, in[0])
+	case rel.Deduplicate:
+		return b.deduplicate(n, op, in[0])
 	default:
 		return Rows{}, fmt.Errorf("the operator %T cannot run", op)
 	}

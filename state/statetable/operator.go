@@ -117,6 +117,9 @@ func (o *operator) open(infos []dataflow.StateInfo) (err error) {
 		if err := s.parse(declared); err != nil {
 			return fmt.Errorf("state %q: %w", declared.Name, err)
 		}
+		if _, isFlow := olderFlowColumns(o.def); isFlow { // it runs the task manager's code, which may be newer than its graph
+			s.current = len(s.stored) - 1
+		}
 		s.expiring = o.def.Layout != nil && slices.Contains(o.def.Layout.Expiring, declared.Name)
 		o.states, o.windowed = append(o.states, s), o.windowed || s.role == roleWindow
 	}

@@ -1,0 +1,251 @@
+package lower
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// An aggregation is a rel.Aggregate that is compiled. Its keyed operator gets rows of values: the keys, and then the
+// argument of each call. Task managers of different versions exchange these rows, so a flow's must stay as they are.
+type aggregation struct {
+	name    string
+	in, out *column.Schema
+	keys    []int // in the input
+	calls   []call
+	values  *column.Schema
+	keeps   string
+}
+
+// A call is an aggregate function with what computes its argument.
+type call struct {
+	*expr.Aggregate
+	label
+	argument, filter *term // nil: count(*); all rows
+}
+
+func newAggregation(n *rel.Node, op rel.Aggregate) (*aggregation, error) {
+	in := n.Inputs[0]
+	keys, err := in.Indexes(op.Keys)
+	if err != nil {
+		return nil, err
+	}
+	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema), keeps: fmt.Sprint("by ", op.Keys)}
+	if !op.TextKeys {
+		a.keeps += " " + typesOf(a.in, keys)
+	}
+	for _, i := range keys {
+		a.values.Fields = append(a.values.Fields, a.in.Fields[i])
+	}
+	for _, c := range op.Calls {
+		compiled, err := compileCall(c, in)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Name, err)
+		}
+		a.calls = append(a.calls, compiled)
+		a.values.Fields = append(a.values.Fields, column.Col(c.Name, compiled.Argument))
+	}
+	return a, nil
+}
+
+func compileCall(c rel.Call, in *rel.Node) (compiled call, err error) {
+	if compiled.Aggregate, err = c.Bind(in); err != nil {
+		return compiled, err
+	}
+	compiled.label = labelOf(c.Name, compiled.Aggregate)
+	if c.Argument != nil {
+		compiled.argument, err = compile(c.Argument, in.Schema)
+	}
+	if c.Filter != nil && err == nil {
+		compiled.filter, err = compile(c.Filter, in.Schema)
+	}
+	return compiled, err
+}
+
+// column computes the argument. It is null, and is not evaluated, where the filter does not hold.
+func (c *call) column(in *column.Batch) (*column.Vector, error) {
+	if c.filter == nil {
+		return c.unfiltered(in)
+	}
+	kept, err := c.filter.program.Rows(in)
+	if err != nil {
+		return nil, err
+	}
+	out := column.NewVector(c.Argument)
+	if len(kept) > 0 {
+		v, err := c.unfiltered(record.Run{Batch: in, At: kept}.Pick(needs(in.Schema, c.argument)))
+		if err != nil {
+			return nil, err
+		}
+		for i, at := range kept {
+			out.AppendNulls(int(at) - out.Len)
+			out.AppendFrom(v, i)
+		}
+	}
+	out.AppendNulls(in.Len - out.Len)
+	return out, nil
+}
+
+func (c *call) unfiltered(in *column.Batch) (*column.Vector, error) {
+	if c.argument == nil {
+		return &column.Vector{Type: c.Argument, Len: in.Len, Bools: make([]bool, in.Len)}, nil
+	}
+	return c.argument.column(in, column.Col(c.Name, c.Argument))
+}
+
+// failed names the call in an error of its function.
+func (c *call) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", c.Name, err)
+}
+
+// values adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
+func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
+	var terms []*term
+	for _, c := range a.calls {
+		terms = append(terms, c.argument, c.filter)
+	}
+	need, whole := needs(a.in, terms...), len(schema.Fields) > len(a.values.Fields)
+	for i := range need {
+		need[i] = need[i] || whole || slices.Contains(a.keys, i)
+	}
+	return b.compute(rows, a.name+" values", func(run record.Run) (*column.Batch, error) {
+		in := run.Pick(need)
+		made := &column.Batch{Schema: schema, Len: in.Len, Columns: make([]*column.Vector, 0, len(schema.Fields))}
+		for _, i := range a.keys {
+			made.Columns = append(made.Columns, in.Columns[i])
+		}
+		for i := range a.calls {
+			v, err := a.calls[i].column(in)
+			if err != nil {
+				return nil, err
+			}
+			made.Columns = append(made.Columns, v)
+		}
+		if whole {
+			made.Columns = append(made.Columns, in.Columns...)
+		}
+		return made, nil
+	})
+}
+
+func (b *builder) aggregate(n *rel.Node, op rel.Aggregate, rows Rows) (Rows, error) {
+	a, err := newAggregation(n, op)
+	if err != nil {
+		return rows, err
+	}
+	if op.Window == nil {
+		return a.updating(b.values(a, rows, a.values)), nil
+	}
+	late := lateRows{b, n.Name, a.in}
+	rows = b.trial.before(b, b.values(a, b.withTime(rows), late.schema(a.values)), true)
+	if op.TextKeys {
+		return a.flowWindows(rows, windowOf(op.Window), late), nil
+	}
+	return a.windows(rows, windowOf(op.Window), late), nil
+}
+
+func windowOf(w *rel.Window) stream.Window { return stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)) }
+
+// A pane is the accumulator of a window that has closed.
+type pane[A any] struct {
+	Key        string
+	Start, End int64
+	Acc        A
+}
+
+// windows adds the keyed operator of windows with binary keys.
+func (a *aggregation) windows(values Rows, w stream.Window, late lateRows) Rows {
+	first := len(a.keys)
+	return paneRows(a, values, w, late, a.keeps,
+		func(s *slots, r Row) { must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) },
+		func(s *slots, other slots) { must(s.merge(a, &other)) },
+		func(s *slots, to []*column.Vector) error { return s.results(a, to) })
+}
+
+// paneRows adds a window operator with accumulators of type A, and the operator that turns them into rows.
+func paneRows[A any](a *aggregation, values Rows, w stream.Window, late lateRows, keeps string,
+	add func(*A, Row), merge func(*A, A), results func(*A, []*column.Vector) error) Rows {
+	keys := len(a.keys)
+	panes := stream.Windowed(stream.KeyBy(values, binaryKeyOf(firstColumns(keys))), a.name, w, add, merge, func(p stream.Pane[string], acc A) pane[A] {
+		return pane[A]{p.Key, p.Start.UnixMicro(), p.End.UnixMicro(), acc}
+	}, late.use()).Keeps(keeps)
+	collectLate(late, panes)
+	return unpack(panes, a.name, a.out, nil, func(to []*column.Vector, panes []pane[A]) error {
+		for i := range panes {
+			p := &panes[i]
+			to[keys].AppendLong(p.Start)
+			to[keys+1].AppendLong(p.End)
+			if err := cmp.Or(unpackKey(to[:keys], p.Key), results(&p.Acc, to[keys+2:])); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// A scratch holds one row while a keyed operator needs it as columns.
+type scratch struct {
+	*column.Batch
+	buf []byte
+}
+
+// scratches lends them to the subtasks of an operator.
+type scratches struct{ sync.Pool }
+
+func newScratches(s *column.Schema) *scratches {
+	return &scratches{sync.Pool{New: func() any { return &scratch{Batch: column.NewBatch(s)} }}}
+}
+
+// get returns an empty scratch, which must be put back.
+func (p *scratches) get() *scratch {
+	s := p.Get().(*scratch)
+	s.Reset()
+	return s
+}
+
+// updating adds the operators of an aggregation without windows.
+func (a *aggregation) updating(values Rows) Rows {
+	keys := firstColumns(len(a.keys))
+	in, out := column.NewLayout(a.values), column.NewLayout(a.out)
+	inputs, outputs := newScratches(a.values), newScratches(a.out)
+	packed := pack(values, a.name+" packed", func(p *rowPacker, r Row) (stream.Change[keyedRow], bool) {
+		return stream.Change[keyedRow]{Kind: r.Change, Row: keyedRow{p.key(r, keys), p.row(r, in)}}, true
+	})
+	add := func(s *slots, c stream.Change[keyedRow]) {
+		row := inputs.get()
+		defer inputs.Put(row)
+		must(in.Unpack(row.Columns, c.Row.Row))
+		must(s.update(a, row.Columns[len(keys):], 0, c.Gone()))
+	}
+	result := func(p stream.Pane[string], s slots) column.Packed {
+		row := outputs.get()
+		defer outputs.Put(row)
+		must(cmp.Or(unpackKey(row.Columns[:len(keys)], p.Key), s.results(a, row.Columns[len(keys):])))
+		row.buf = out.Append(row.buf[:0], row.Columns, 0)
+		return column.Packed(row.buf)
+	}
+	// The state has the row that was emitted last, so the calls cannot change.
+	changes := stream.Aggregate(stream.KeyBy(packed, keyOfChange), a.name, stream.AllTime(), add, result).Keeps(a.keepsCalls())
+	return unpack(changes, a.name, a.out, kindOf, func(to []*column.Vector, changes []stream.Change[column.Packed]) error {
+		return unpackEach(to, out, changes, func(c *stream.Change[column.Packed]) column.Packed { return c.Row })
+	})
+}
+
+// keepsCalls says what state depends on if it cannot follow a change of the calls.
+func (a *aggregation) keepsCalls() string {
+	text := a.keeps
+	for _, c := range a.calls {
+		text += fmt.Sprintf(", %s(%s) as %s", c.Method, c.Of, c.Type)
+	}
+	return text
+}
