@@ -49,5 +49,5 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 
 // copy copies one object, with patience.
 func (o Objects) copy(ctx context.Context, dst, src string) error {
-	return o.wait().Rewrite(ctx, func() error { return o.Store.Copy(ctx, dst, src) })
+	return o.Backoff().Rewrite(ctx, func() error { return o.Store.Copy(ctx, dst, src) })
 }

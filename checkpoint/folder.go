@@ -37,7 +37,7 @@ var (
 
 // CheckEmpty returns ErrNotEmpty if the store holds any object.
 func (o Objects) CheckEmpty(ctx context.Context) error {
-	return o.wait().Do(ctx, func() error {
+	return o.Backoff().Do(ctx, func() error {
 		page, err := o.Store.List(ctx, "", "", 1)
 		if err == nil && len(page) > 0 {
 			return ErrNotEmpty
@@ -130,7 +130,7 @@ func (o Objects) ReadFolder(ctx context.Context) (*Source, error) {
 }
 
 func (o Objects) readAll(ctx context.Context, key string) (b []byte, err error) {
-	err = o.wait().Do(ctx, func() (err error) {
+	err = o.Backoff().Do(ctx, func() (err error) {
 		b, err = objstore.ReadAll(ctx, o.Store, key)
 		return err
 	})
@@ -138,5 +138,5 @@ func (o Objects) readAll(ctx context.Context, key string) (b []byte, err error) 
 }
 
 func (o Objects) replace(ctx context.Context, key string, b []byte) error {
-	return o.wait().Rewrite(ctx, func() error { return objstore.PutBytes(ctx, o.Store, key, b) })
+	return o.Backoff().Rewrite(ctx, func() error { return objstore.PutBytes(ctx, o.Store, key, b) })
 }

@@ -34,11 +34,8 @@ type Objects struct {
 	Jitter func() float64
 }
 
-// Backoff is for the other objects that a job manager keeps in the store.
-func (o Objects) Backoff() objstore.Backoff { return o.wait() }
-
-// wait is how often and how far apart calls are tried.
-func (o Objects) wait() objstore.Backoff {
+// Backoff is how often and how far apart calls to the store are tried.
+func (o Objects) Backoff() objstore.Backoff {
 	b := objstore.Backoff{Jitter: o.Jitter, Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
 	if o.Clock != nil {
 		b.Sleep = clock.Sleeper(o.Clock)
@@ -93,7 +90,7 @@ func (o Objects) Finished(ctx context.Context, p dataflow.Pipeline, ref Ref) (bo
 
 // putOnce puts b at key, or finds that the same bytes are already there.
 func (o Objects) putOnce(ctx context.Context, key string, b []byte) error {
-	err := o.wait().PutOnce(ctx, o.Store, key, b)
+	err := o.Backoff().PutOnce(ctx, o.Store, key, b)
 	if errors.Is(err, objstore.ErrExists) {
 		return fmt.Errorf("%s holds other bytes: %w", key, ErrFenced)
 	}
@@ -105,7 +102,7 @@ func (o Objects) putOnce(ctx context.Context, key string, b []byte) error {
 func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	var b []byte
 	mayPass := func(err error) bool { return objstore.Retryable(err) || errors.As(err, new(*CorruptError)) }
-	err := o.wait().While(ctx, mayPass, func() (err error) {
+	err := o.Backoff().While(ctx, mayPass, func() (err error) {
 		if b, err = objstore.ReadAll(ctx, o.Store, ref.Key); err != nil {
 			return fmt.Errorf("checkpoint: manifest %s: %w", ref.Key, err)
 		}

@@ -79,7 +79,7 @@ func repack(m *Manifest, folder string) (*Manifest, []*packed) {
 func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Manifest, error) {
 	own, objects := repack(s.Manifest, folder)
 	for _, p := range objects {
-		err := to.wait().Rewrite(ctx, func() error {
+		err := to.Backoff().Rewrite(ctx, func() error {
 			body := &verifiedFiles{ctx: ctx, from: s, files: p.files}
 			defer body.close()
 			err := to.Store.Put(ctx, p.key, body, p.size)
