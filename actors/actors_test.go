@@ -121,7 +121,7 @@ func (b *boss) Declined(s dataflow.SubtaskID, e dataflow.Epoch, err error) {
 	b.a.Abort(e)
 }
 
-func (b *boss) Committed(sink dataflow.OperatorID, e dataflow.Epoch, result string) {
+func (b *boss) Committed(sink dataflow.OperatorID, e dataflow.Epoch, result string, _ int) {
 	done := false
 	b.locked(func() {
 		b.commits[e]++

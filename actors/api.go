@@ -62,8 +62,8 @@ type Events interface {
 	// Declined: the subtask takes no part in the epoch. The job goes on.
 	Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error)
 	// Committed answers Commit: everything of sink up to epoch is visible. result
-	// is for people.
-	Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string)
+	// is for people. bypassed is what a spi.Failover reports, 0 for other sinks.
+	Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string, bypassed int)
 	// CommitRetry: a commit failed for the tries-th time and is tried again.
 	CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, tries int, err error)
 	// Failed: the subtask is dead, and the attempt with it. stop tells that no

@@ -25,10 +25,11 @@ type commits struct {
 
 	mu struct {
 		sync.Mutex
-		queue   []commit // the first is being committed while running
-		running bool
-		last    dataflow.Epoch // newest that was committed
-		result  string         // of last
+		queue    []commit // the first is being committed while running
+		running  bool
+		last     dataflow.Epoch // newest that was committed
+		result   string         // of last
+		bypassed int            // likewise
 	}
 }
 
@@ -50,9 +51,9 @@ func (c *commits) submit(e dataflow.Epoch, handles []dataflow.CommitHandle) {
 	})
 	c.mu.Lock()
 	if e <= c.mu.last {
-		result := c.mu.result
+		result, bypassed := c.mu.result, c.mu.bypassed
 		c.mu.Unlock()
-		c.d.a.opts.Events.Committed(c.sink, e, result)
+		c.d.a.opts.Events.Committed(c.sink, e, result, bypassed)
 		return
 	}
 	if slices.ContainsFunc(c.mu.queue, func(q commit) bool { return q.epoch == e }) {
@@ -95,11 +96,15 @@ func (c *commits) run(ctx context.Context) {
 			c.d.a.send(c.d, died{c.sink, err})
 			return
 		}
+		bypassed := 0
+		if f, ok := c.committer.(spi.Failover); ok && len(next.handles) > 0 {
+			bypassed = f.Bypassed()
+		}
 		c.mu.Lock()
 		c.mu.queue = slices.Delete(c.mu.queue, 0, 1)
-		c.mu.last, c.mu.result = next.epoch, result
+		c.mu.last, c.mu.result, c.mu.bypassed = next.epoch, result, bypassed
 		c.mu.Unlock()
-		c.d.a.opts.Events.Committed(c.sink, next.epoch, result)
+		c.d.a.opts.Events.Committed(c.sink, next.epoch, result, bypassed)
 	}
 }
 

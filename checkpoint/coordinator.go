@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -208,7 +207,11 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 		if c.pending == nil || c.pending.epoch != ev.Epoch || c.pending.publishing {
 			return nil // late: that epoch was given up, or has every part
 		}
-		return c.abort(now, fmt.Sprintf("%s declined: %s", ev.Subtask, ev.Reason))
+		reason := fmt.Sprintf("%s declined: %s", ev.Subtask, ev.Reason)
+		if ev.StillOpen { // a consequence must not hide its cause
+			return c.abortFor(now, reason, cmp.Or(c.aborted, reason))
+		}
+		return c.abort(now, reason)
 	case Published:
 		return c.published(now, ev)
 	case Completed:
@@ -535,10 +538,15 @@ func (c *Coordinator) subtaskEnded(now time.Time, ev Ended) []Effect {
 }
 
 func (c *Coordinator) abort(now time.Time, reason string) []Effect {
+	return c.abortFor(now, reason, reason)
+}
+
+// abortFor gives up the pending epoch for a reason. Trouble reports the cause.
+func (c *Coordinator) abortFor(now time.Time, reason, cause string) []Effect {
 	p := c.pending
 	c.pending, c.end = nil, now
-	if c.failures++; !c.mending && (c.aborted == "" || !strings.Contains(reason, dataflow.StillOpen)) {
-		c.aborted = reason
+	if c.failures++; !c.mending {
+		c.aborted = cause
 	}
 	c.record(p, now, "aborted", reason, 0, 0)
 	out := []Effect{Abort{Attempt: c.attempt, Epoch: p.epoch, Reason: reason}}

@@ -73,6 +73,8 @@ type (
 		Epoch   dataflow.Epoch
 		Subtask dataflow.SubtaskID
 		Reason  string
+		// StillOpen says that the cause is dataflow.ErrStillOpen.
+		StillOpen bool
 	}
 	// Published says where the manifest lies.
 	Published struct {

@@ -240,7 +240,7 @@ func TestTroubleOfCheckpoints(t *testing.T) {
 		c.Step(now, Tick{})
 		c.Step(now, Opened{Attempt: 1, Epoch: e})
 		if e == 3 { // what follows from the cause does not hide it
-			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: dataflow.StillOpen + ": epoch 2"})
+			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: "in any words", StillOpen: true})
 		} else if want != "" {
 			c.Step(now, Declined{Epoch: e, Subtask: s, Reason: "the disk of b is full"})
 		} else {

@@ -230,11 +230,15 @@ func (k *Keys) stranger(err error) error {
 		return err
 	case errors.As(err, &record):
 		return &strangerError{reason: "it does not speak TLS: give it --tls-ca, --tls-cert and --tls-key, as all of the cluster have"}
-	case strings.Contains(err.Error(), "certificate"):
+	case aboutCertificate(err):
 		return &strangerError{reason: "it has no certificate of this cluster's authority: make one with weir ca (" + err.Error() + ")"}
 	}
 	return err
 }
+
+// aboutCertificate reports whether a handshake failed for a missing or refused certificate. crypto/tls has no
+// error values for most such failures.
+func aboutCertificate(err error) bool { return strings.Contains(err.Error(), "certificate") }
 
 // explain says what a failure to greet probably means.
 func (k *Keys) explain(err error) error {
@@ -246,7 +250,7 @@ func (k *Keys) explain(err error) error {
 		return fmt.Errorf("%w: its certificate is of another cluster: give every process the same --tls-ca", err)
 	case sealed && errors.As(err, &record):
 		return fmt.Errorf("%w: it does not speak TLS: give every process certificates, or none", err)
-	case !sealed && (errors.Is(err, io.EOF) || strings.HasPrefix(err.Error(), "no greeting")):
+	case !sealed && (errors.Is(err, io.EOF) || errors.Is(err, errNoGreeting)):
 		return fmt.Errorf("%w: it may ask for TLS: give this process --tls-ca, --tls-cert and --tls-key as well", err)
 	}
 	return err

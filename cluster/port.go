@@ -266,6 +266,9 @@ func refuse(c net.Conn, start, reason string) error {
 	return errors.New(reason)
 }
 
+// errNoGreeting reports a first line that is too long to be a greeting.
+var errNoGreeting = errors.New("no greeting")
+
 // readLine reads no byte behind the line's end.
 func readLine(c net.Conn) (string, error) {
 	var line []byte
@@ -277,7 +280,7 @@ func readLine(c net.Conn) (string, error) {
 			return string(line), nil
 		}
 		if line = append(line, b[0]); len(line) > maxGreeting {
-			return "", errors.New("no greeting")
+			return "", errNoGreeting
 		}
 	}
 }

@@ -188,10 +188,15 @@ func voting(err error) error {
 // Resign lets another voter lead, if there is one.
 func (l *Log) Resign() error {
 	err := l.raft.LeadershipTransfer().Error()
-	if err != nil && strings.Contains(err.Error(), "cannot find peer") {
+	if noOtherVoter(err) {
 		return nil
 	}
 	return err
+}
+
+// noOtherVoter reports whether Raft found nobody to take over. It has no error value for that.
+func noOtherVoter(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "cannot find peer")
 }
 
 // Votes returns which of the standbys that keep up are to vote now. The number of voters

@@ -22,9 +22,6 @@ type FileRef struct {
 	Largest  []byte    `json:"largest"` // inclusive
 }
 
-// StillOpen begins the reason of a subtask that declines an epoch only for the trouble that an earlier one has.
-const StillOpen = "the part of an earlier epoch is still being made"
-
 // A SplitState is the position of one split, opaque to all but its connector.
 type SplitState struct {
 	Split    string `json:"split"`

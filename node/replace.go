@@ -3,10 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/pack"
@@ -82,14 +82,13 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	return nil
 }
 
-// inherited adds to the refusal of a parameter that it comes from the version before, if it does. The
-// refusal may be that of another process, and so is known by its text.
+// inherited adds to the refusal of a parameter that it comes from the version before, if it does.
 func inherited(refusal error, old *fsm.Job, given map[string]string) error {
 	if old == nil {
 		return refusal
 	}
 	for _, name := range slices.Sorted(maps.Keys(old.Params)) {
-		if _, again := given[name]; !again && strings.Contains(refusal.Error(), fmt.Sprintf("no parameter %q", name)) {
+		if _, again := given[name]; !again && errors.Is(refusal, dataflow.UnknownParameterError(name)) {
 			return fmt.Errorf("%w; the version before was given it: say weir upgrade --forget %s", refusal, name)
 		}
 	}

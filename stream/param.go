@@ -72,13 +72,14 @@ func (g *Graph) checkParams() {
 		if _, ok := g.params[key]; ok {
 			continue
 		}
+		unknown := dataflow.UnknownParameterError(key)
 		switch near := dataflow.Nearest(key, known); {
 		case near != "":
-			g.fault("the job has no parameter %q: did you mean %q?", key, near)
+			g.fault("%w: did you mean %q?", unknown, near)
 		case len(known) > 0:
-			g.fault("the job has no parameter %q: it has %s", key, strings.Join(known, ", "))
+			g.fault("%w: it has %s", unknown, strings.Join(known, ", "))
 		default:
-			g.fault("the job has no parameter %q: it has none at all", key)
+			g.fault("%w: it has none at all", unknown)
 		}
 	}
 }

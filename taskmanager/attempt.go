@@ -418,11 +418,12 @@ func (e events) Passed(epoch dataflow.Epoch, part dataflow.Part, speed float64) 
 func (e events) CaughtUp(s dataflow.SubtaskID) { e.a.inbox.Put(decide.CaughtUp{Subtask: s}) }
 
 func (e events) Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error) {
-	e.a.send(control.Declined{To: e.a.deploy.To, Epoch: epoch, Subtask: s, Reason: err.Error()})
+	stillOpen := errors.Is(err, dataflow.ErrStillOpen)
+	e.a.send(control.Declined{To: e.a.deploy.To, Epoch: epoch, Subtask: s, Reason: err.Error(), StillOpen: stillOpen})
 }
 
-func (e events) Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string) {
-	e.a.inbox.Put(decide.Committed{Committed: control.Committed{Epoch: epoch, Sink: sink, Result: result}})
+func (e events) Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string, bypassed int) {
+	e.a.inbox.Put(decide.Committed{Committed: control.Committed{Epoch: epoch, Sink: sink, Result: result, Bypassed: bypassed}})
 }
 
 func (e events) CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, tries int, err error) {

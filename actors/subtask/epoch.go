@@ -168,8 +168,6 @@ func (m *Machine) decline(e dataflow.Epoch, why error) {
 	m.fx.Declined(e, why)
 }
 
-var errOpen = errors.New(dataflow.StillOpen)
-
 // barrier cuts the epoch that is due: no row waits in the chain.
 func (m *Machine) barrier() {
 	e := m.due
@@ -178,7 +176,7 @@ func (m *Machine) barrier() {
 		return
 	}
 	if m.open != nil {
-		m.decline(e, fmt.Errorf("%w: epoch %d", errOpen, m.open.epoch))
+		m.decline(e, fmt.Errorf("%w: epoch %d", dataflow.ErrStillOpen, m.open.epoch))
 		return
 	}
 	m.lastCut, m.young = e, false

@@ -551,15 +551,23 @@ func (c *chooser) move(ctx context.Context, n *note, last bool) (bool, error) {
 	return false, nil
 }
 
+// Bypassed implements spi.Failover.
+func (c *chooser) Bypassed() (n int) {
+	for !c.alone && c.sides[n].why != nil {
+		n++
+	}
+	return n
+}
+
 // instead says which sink has the rows, and why.
 func (c *chooser) instead() string {
 	var names, whys []string
-	to := 0
-	for ; c.sides[to].why != nil; to++ {
-		names, whys = append(names, c.sinks[to].Name), append(whys, plain(c.sides[to].why))
+	to := c.Bypassed()
+	for k := range to {
+		names, whys = append(names, c.sinks[k].Name), append(whys, plain(c.sides[k].why))
 	}
 	if to == 1 {
-		return fmt.Sprintf("%s%s rows go to %s, for it refuses them: %s", dataflow.Standby, names[0], c.sinks[to].Name, whys[0])
+		return fmt.Sprintf("instead of %s rows go to %s, for it refuses them: %s", names[0], c.sinks[to].Name, whys[0])
 	}
-	return fmt.Sprintf("%s%s rows go to %s, for they refuse them: %s", dataflow.Standby, strings.Join(names, dataflow.StandbyNext), c.sinks[to].Name, strings.Join(whys, "; "))
+	return fmt.Sprintf("instead of %s rows go to %s, for they refuse them: %s", strings.Join(names, " and "), c.sinks[to].Name, strings.Join(whys, "; "))
 }

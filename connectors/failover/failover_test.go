@@ -243,6 +243,10 @@ func rowsGoDown(t *testing.T, dies bool) {
 		if err != nil || !strings.HasPrefix(said, want) {
 			t.Errorf("epoch %d: %q, %v, want %s", epoch, said, err, want)
 		}
+		bypassed := map[string]int{"instead of a rows go to b": 1, "instead of a and b rows go to files": 2}[want]
+		if got := spi.Failover(c).Bypassed(); got != bypassed {
+			t.Errorf("epoch %d bypassed %d sinks, want %d", epoch, got, bypassed)
+		}
 		if dies { // what it knew is in the lake
 			if c, err = s.chooser(t.Context(), c.env); err != nil {
 				t.Fatal(err)

@@ -268,6 +268,8 @@ type (
 		Epoch   dataflow.Epoch     `json:"epoch"`
 		Subtask dataflow.SubtaskID `json:"subtask"`
 		Reason  string             `json:"reason"`
+		// StillOpen says that the cause is dataflow.ErrStillOpen. It is sent even if false: see released.go.
+		StillOpen bool `json:"still_open"`
 	}
 	// Committed answers Commit.
 	Committed struct {
@@ -275,6 +277,8 @@ type (
 		Epoch  dataflow.Epoch      `json:"epoch"`
 		Sink   dataflow.OperatorID `json:"sink"`
 		Result string              `json:"result,omitempty"`
+		// Bypassed is what spi.Failover reports. It is sent even if 0: see released.go.
+		Bypassed int `json:"bypassed"`
 	}
 	// CommitFailed says that a commit failed and is tried again.
 	CommitFailed struct {

@@ -105,6 +105,11 @@ func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 	return built, write(built.Path, m, file, key)
 }
 
+// outsideModule reports whether the go command found no module for a folder.
+func outsideModule(err error) bool {
+	return strings.Contains(err.Error(), "go.mod file not found") || strings.Contains(err.Error(), "outside main module")
+}
+
 // findJob returns the package in dir, which must export Build.
 func findJob(ctx context.Context, tools *toolchain, dir string) (job goPackage, err error) {
 	if st, err := os.Stat(dir); err != nil || !st.IsDir() {
@@ -112,7 +117,7 @@ func findJob(ctx context.Context, tools *toolchain, dir string) (job goPackage, 
 	}
 	out, err := tools.run(ctx, dir, "list", "-find", listFields, ".")
 	if err != nil {
-		if strings.Contains(err.Error(), "go.mod file not found") || strings.Contains(err.Error(), "outside main module") {
+		if outsideModule(err) {
 			return job, fmt.Errorf("pack: %s is not in a Go module: run go mod init there", dir)
 		}
 		return job, fmt.Errorf("pack: %s is not a Go package: %w", dir, err)

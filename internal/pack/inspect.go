@@ -128,7 +128,7 @@ func InspectJob(build func(map[string]string) (spi.Job, error), out, params stri
 	}
 	job, err := build(p)
 	if err != nil {
-		return err
+		return errors.Join(err, writeRefusal(out, err, p))
 	}
 	g, err := Describe(job)
 	if err != nil {

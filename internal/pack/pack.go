@@ -273,10 +273,15 @@ func extract(path, name, file string) error {
 	return WriteWhole(file, r, 0o644)
 }
 
+// notMapped reports whether the dynamic loader could not map a plugin, as on a disk that is mounted with noexec.
+func notMapped(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "failed to map segment")
+}
+
 // OpenPlugin loads a plugin into this process and returns what builds its job.
 func OpenPlugin(so string) (func(map[string]string) (spi.Job, error), error) {
 	p, err := plugin.Open(so)
-	if err != nil && strings.Contains(err.Error(), "failed to map segment") {
+	if notMapped(err) {
 		return nil, fmt.Errorf("no program can be run from %s: mount its disk without noexec, or take another --dir: the system failed to map the plugin", filepath.Dir(so))
 	}
 	if err != nil {

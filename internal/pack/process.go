@@ -89,7 +89,7 @@ func DescribeApart(ctx context.Context, command []string, params map[string]stri
 		return a, err
 	}
 	if err := ask(ctx, command, nil, InspectArg, answer.Name(), string(p)); err != nil {
-		return a, err
+		return a, readRefusal(answer.Name(), err, params)
 	}
 	b, err := os.ReadFile(answer.Name())
 	if err != nil {

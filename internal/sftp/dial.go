@@ -90,7 +90,7 @@ func (o *Options) login(ctx context.Context, address string, c *ssh.ClientConfig
 		if errors.As(err, new(*ssh.AlgorithmNegotiationError)) {
 			return nil, err
 		}
-		if strings.Contains(err.Error(), "unable to authenticate") { // it has no type
+		if loginRefused(err) {
 			return nil, &RefusedError{o.User, err}
 		}
 		return nil, fmt.Errorf("%w before the login: %v: servers turn an address away for a while after logins that failed, so see that the key or the password of %s is right", ErrLost, err, o.User) // not what it wraps: that may be io.EOF
@@ -215,3 +215,6 @@ type noKey struct{ ssh.PublicKey }
 
 func (noKey) Type() string    { return "none" }
 func (noKey) Marshal() []byte { return nil }
+
+// loginRefused reports whether the server accepted none of the credentials. Package ssh has no error value for that.
+func loginRefused(err error) bool { return strings.Contains(err.Error(), "unable to authenticate") }

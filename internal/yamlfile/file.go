@@ -51,20 +51,7 @@ var yamlLine = regexp.MustCompile(`line (\d+): (.*)`)
 func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
 	doc, second, err := documents(text)
 	if err != nil {
-		at := &yaml.Node{Line: 1, Column: 1}
-		said := strings.TrimPrefix(err.Error(), "yaml: ")
-		if m := yamlLine.FindStringSubmatch(said); m != nil {
-			at.Line, _ = strconv.Atoi(m[1]) //nolint:errcheck // digits
-			said = m[2]
-		}
-		if strings.Contains(said, "mapping values are not allowed") || strings.Contains(said, "did not find expected") {
-			said += ": text with a colon, braces, brackets, # or * in it needs quotes"
-		}
-		if tab := tabNear(text, at.Line, said); tab != nil {
-			at, said = tab, "a tab stands before the text: indent with spaces"
-		} else if strings.Contains(said, "cannot start any token") {
-			said = "text that begins with @, % or ` needs quotes"
-		}
+		at, said := syntaxError(text, err)
 		r.At(at, "this is not valid YAML: %s", said)
 		return nil
 	}
@@ -81,6 +68,25 @@ func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
 		return nil
 	}
 	return doc.Content[0]
+}
+
+// syntaxError returns the place and an explanation of an error of the YAML library, which gives both only as text.
+func syntaxError(text []byte, err error) (*yaml.Node, string) {
+	at := &yaml.Node{Line: 1, Column: 1}
+	said := strings.TrimPrefix(err.Error(), "yaml: ")
+	if m := yamlLine.FindStringSubmatch(said); m != nil {
+		at.Line, _ = strconv.Atoi(m[1]) //nolint:errcheck // digits
+		said = m[2]
+	}
+	if strings.Contains(said, "mapping values are not allowed") || strings.Contains(said, "did not find expected") {
+		said += ": text with a colon, braces, brackets, # or * in it needs quotes"
+	}
+	if tab := tabNear(text, at.Line, said); tab != nil {
+		at, said = tab, "a tab stands before the text: indent with spaces"
+	} else if strings.Contains(said, "cannot start any token") {
+		said = "text that begins with @, % or ` needs quotes"
+	}
+	return at, said
 }
 
 // documents returns the first document of a text, and the content of the next one that is not empty.

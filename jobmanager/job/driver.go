@@ -355,7 +355,7 @@ func (d *Driver) message(m control.Message) {
 		d.pass(control.Cut{Epoch: m.Epoch, Part: m.Part})
 		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part})
 	case control.Declined:
-		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason})
+		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason, StillOpen: m.StillOpen})
 	case control.Committed:
 		d.step(checkpoint.Committed{Epoch: m.Epoch, Sink: m.Sink})
 	case control.CommitFailed:

@@ -24,8 +24,8 @@ import (
 type mend struct {
 	subtasks []dataflow.SubtaskID
 	as       dataflow.Attempt
-	reason   string
-	counted  bool // the log has the failure
+	reasons  []string // of the failures, each once
+	counted  bool     // the log has the failure
 	step     mendStep
 	since    time.Time // of step
 	told     time.Time
@@ -35,6 +35,9 @@ type mend struct {
 	parted   []string // nodes to which a connection was lost
 	resume   control.Resume
 }
+
+// reason is the text for users.
+func (m *mend) reason() string { return strings.Join(m.reasons, "; ") }
 
 type mendStep int
 
@@ -71,7 +74,7 @@ func (d *Driver) Mending() string {
 	if d.mend == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason)
+	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason())
 	if wait := d.mend.retryAt.Sub(d.now); d.mend.step == resting && wait > 2*time.Second {
 		text += fmt.Sprintf("; by its restart strategy at %s", d.mend.retryAt.UTC().Format(time.RFC3339))
 	}
@@ -91,11 +94,11 @@ func (d *Driver) restarted() int {
 
 // mendRegion restarts a region, together with those that are not running again yet.
 func (d *Driver) mendRegion(f control.Failed, reason string, mv *move) {
-	was, m := d.mend, &mend{subtasks: slices.Clone(f.Region), as: d.nextAttempt(), reason: reason}
+	was, m := d.mend, &mend{subtasks: slices.Clone(f.Region), as: d.nextAttempt(), reasons: []string{reason}}
 	if d.joins() {
-		m.reason, m.counted, m.retryAt, m.parted = was.reason, was.counted || was.step == noting, was.retryAt, was.parted
-		if mv != nil && !strings.Contains(m.reason, reason) { // it is no echo
-			m.reason += "; " + reason
+		m.reasons, m.counted, m.retryAt, m.parted = was.reasons, was.counted || was.step == noting, was.retryAt, was.parted
+		if mv != nil && !slices.Contains(m.reasons, reason) {
+			m.reasons = append(m.reasons, reason)
 		}
 	} else {
 		m.retryAt = d.now.Add(d.backoff())
@@ -152,7 +155,7 @@ func (d *Driver) noteMend() {
 	d.append(fsm.Command{Reserve: c}, func(a Done) {
 		m.counted = true
 		if a.Err != nil && d.stage == running && d.mend != nil { // some job manager does not know of this yet
-			d.end(ending{phase: fsm.Restarting, reason: m.reason})
+			d.end(ending{phase: fsm.Restarting, reason: m.reason()})
 		} else if d.mend == m {
 			d.insist(BeforeDeploy, func() {
 				if d.mend == m {
@@ -275,7 +278,7 @@ func (d *Driver) restartAllFor(reason string) {
 	}
 	e := ending{phase: fsm.Restarting, reason: reason}
 	if d.planned = m.counted || m.step == noting; !d.planned {
-		e.reason = cmp.Or(reason, m.reason)
+		e.reason = cmp.Or(reason, m.reason())
 	}
 	d.end(e)
 }

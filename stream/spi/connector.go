@@ -242,3 +242,10 @@ type Committer interface {
 	Check(ctx context.Context, restored dataflow.Epoch) error
 	Close() error
 }
+
+// A Failover is a Committer that has several sinks, and writes to the first one that takes rows.
+type Failover interface {
+	Committer
+	// Bypassed returns how many sinks come before the one that gets the rows. It is called after a successful Commit.
+	Bypassed() int
+}

@@ -232,8 +232,8 @@ func (m *Machine) Step(ev Event) []Effect {
 		for _, msg := range m.again {
 			m.send(msg)
 		}
-		for _, msg := range m.broken {
-			m.send(msg)
+		for _, f := range m.broken {
+			m.send(f.Failed)
 		}
 	default:
 		panic(fmt.Sprintf("attempt: unhandled event %T", ev))

@@ -72,7 +72,7 @@ func Neighbours(p *dataflow.Plan, some []dataflow.SubtaskID) (others []dataflow.
 // that restarts them knows by the number that this is no news; another one restarts them anew.
 type mending struct {
 	as        map[dataflow.SubtaskID]dataflow.Attempt // that a subtask was opened under; none: the attempt's
-	broken    []control.Failed
+	broken    []failure
 	committed map[dataflow.OperatorID]control.Committed // the newest of each sink
 
 	halt    control.Halt         // the newest
@@ -80,6 +80,12 @@ type mending struct {
 	step    mendStep
 	waiting []dataflow.SubtaskID // not opened yet
 	opened  []dataflow.Attempt   // numbers under which subtasks wait for their Start
+}
+
+// A failure is repeated to the job manager until its region restarts.
+type failure struct {
+	control.Failed
+	ordered bool // nothing failed here: it stands for a Halt whose Start has yet to come
 }
 
 type mendStep int
@@ -101,9 +107,9 @@ func (m *Machine) closed(s dataflow.SubtaskID) bool {
 // failRegion tells of the first failure in a region.
 func (m *Machine) failRegion(f control.Failed) {
 	f.To, f.As = m.to, m.as[f.Subtask]
-	echo := func(o control.Failed) bool { return o.As >= f.As && slices.Contains(o.Region, f.Subtask) }
+	echo := func(o failure) bool { return o.As >= f.As && slices.Contains(o.Region, f.Subtask) }
 	if !m.failed && !m.closed(f.Subtask) && !slices.ContainsFunc(m.broken, echo) {
-		m.broken = append(m.broken, f)
+		m.broken = append(m.broken, failure{Failed: f})
 		m.send(f)
 	}
 }
@@ -120,7 +126,8 @@ func (m *Machine) haltRegion(h control.Halt) {
 	m.halt, m.step = h, halting
 	m.mine = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool { return !slices.Contains(h.Subtasks, s) })
 	m.forget(h)
-	m.broken = append(m.broken, control.Failed{To: m.to, Reason: NotRestarted, Region: h.Subtasks, As: h.As - 1})
+	notRestarted := control.Failed{To: m.to, Reason: NotRestarted, Region: h.Subtasks, As: h.As - 1}
+	m.broken = append(m.broken, failure{Failed: notRestarted, ordered: true})
 	m.again = slices.DeleteFunc(m.again, func(msg control.Message) bool {
 		e, ok := msg.(control.Ended)
 		return ok && slices.Contains(m.mine, e.Subtask)
@@ -150,7 +157,7 @@ func (m *Machine) forget(h control.Halt) {
 	for i, f := range m.broken {
 		m.broken[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool { return slices.Contains(h.Subtasks, s) })
 	}
-	m.broken = slices.DeleteFunc(m.broken, func(f control.Failed) bool {
+	m.broken = slices.DeleteFunc(m.broken, func(f failure) bool {
 		return !slices.ContainsFunc(f.Region, func(s dataflow.SubtaskID) bool { return slices.Contains(m.subtasks, s) })
 	})
 }
@@ -193,7 +200,7 @@ func (m *Machine) regionReady(s dataflow.SubtaskID) {
 func (m *Machine) startRegion(as dataflow.Attempt) {
 	if i := slices.Index(m.opened, as); i >= 0 {
 		m.opened = slices.Delete(m.opened, i, i+1)
-		m.broken = slices.DeleteFunc(m.broken, func(f control.Failed) bool { return f.As == as-1 && f.Reason == NotRestarted })
+		m.broken = slices.DeleteFunc(m.broken, func(f failure) bool { return f.As == as-1 && f.ordered })
 		m.order(control.Start{To: m.to, As: as})
 	}
 }

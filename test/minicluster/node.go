@@ -94,7 +94,7 @@ func (n *node) Cut(e dataflow.Epoch, p dataflow.Part) {
 }
 
 // Declined tells the job manager.
-func (n *node) Declined(e dataflow.Epoch, err error) { n.at.declined(e, n.id, err.Error()) }
+func (n *node) Declined(e dataflow.Epoch, err error) { n.at.declined(e, n.id, err) }
 
 // Ended tells the job manager.
 func (n *node) Ended(waits bool) {

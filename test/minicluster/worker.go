@@ -287,8 +287,9 @@ func (a *attempt) put(up *checkpoint.Upload) {
 	a.inbox = append(a.inbox, decide.Uploaded{Upload: up, Err: err})
 }
 
-func (a *attempt) declined(e dataflow.Epoch, s dataflow.SubtaskID, reason string) {
-	a.w.send(control.Declined{To: a.deploy.To, Epoch: e, Subtask: s, Reason: reason})
+func (a *attempt) declined(e dataflow.Epoch, s dataflow.SubtaskID, err error) {
+	stillOpen := errors.Is(err, dataflow.ErrStillOpen)
+	a.w.send(control.Declined{To: a.deploy.To, Epoch: e, Subtask: s, Reason: err.Error(), StillOpen: stillOpen})
 }
 
 func (a *attempt) fail(s dataflow.SubtaskID, err error) {

@@ -139,3 +139,11 @@ func overruled(to, from []deltalake.Field) (out []string) {
 	}
 	return out
 }
+
+// lacksColumns reports whether the rows have a column, or a member of a struct, that the table does not have.
+func lacksColumns(table, rows []deltalake.Field) bool {
+	return slices.ContainsFunc(rows, func(f deltalake.Field) bool {
+		i := slices.IndexFunc(table, func(t deltalake.Field) bool { return strings.EqualFold(t.Name, f.Name) })
+		return i < 0 || table[i].Type.Kind == deltalake.KindStruct && lacksColumns(table[i].Type.Fields, f.Type.Fields)
+	})
+}

@@ -164,7 +164,7 @@ func (o *opened) fit(ctx context.Context, env spi.Env, schema *deltalake.Schema)
 	}
 	if bad := mismatches(o.snap.Schema().Fields, schema.Fields, ""); len(bad) > 0 {
 		cure := "change the rows, or write to a new table"
-		if !o.cfg.merge && slices.ContainsFunc(bad, func(s string) bool { return strings.HasSuffix(s, "is not in the table") }) {
+		if !o.cfg.merge && lacksColumns(o.snap.Schema().Fields, schema.Fields) {
 			cure = "set merge_schema, in a flow add_columns, to add columns, or change the rows"
 		}
 		return fmt.Errorf("%s: table %q does not fit rows of %v: %s: %s", who, o.cfg.path, env.Elem, strings.Join(bad, "; "), cure)

@@ -76,7 +76,7 @@ func Read(who string, known []Option, given map[string]string, also func(name, v
 			errs = append(errs, Unknown(who, name, names))
 			continue
 		}
-		if err := o.check(given[name]); err != nil {
+		if err := o.Check(given[name]); err != nil {
 			errs = append(errs, fmt.Errorf("%s: option %q is %q: %w", who, name, given[name], err))
 		}
 	}
@@ -96,7 +96,8 @@ func Unknown(who, name string, known []string) error {
 	return fmt.Errorf("%s: unknown option %q: known are %s", who, name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
 }
 
-func (o Option) check(v string) error {
+// Check returns what is wrong with a value of the option, without naming either.
+func (o Option) Check(v string) error {
 	switch o.Type {
 	case Whole:
 		n, err := strconv.ParseInt(v, 10, 64)

@@ -150,11 +150,8 @@ func checkProperty(mine side, name, v string) (handled bool, err error) {
 	if mine != anySide && p.side != anySide && p.side != mine {
 		return true, fmt.Errorf("client property %q is for %s only", name, map[side]string{sourceSide: "sources", sinkSide: "sinks"}[p.side])
 	}
-	o := p.opt
-	o.Name = name
-	if _, err := option.Read("", []option.Option{o}, map[string]string{name: v}, nil); err != nil {
-		_, why, _ := strings.Cut(err.Error(), fmt.Sprintf("is %q: ", v))
-		return true, fmt.Errorf("client property %q is %q: %s", name, v, why)
+	if err := p.opt.Check(v); err != nil {
+		return true, fmt.Errorf("client property %q is %q: %w", name, v, err)
 	}
 	return true, nil
 }

@@ -1,0 +1,65 @@
+package pack
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A refusedBuild is the error of a job's process that could not build its graph. The text arrives on standard error.
+// The exported fields arrive in the answer file, and restore the error values that callers ask for.
+type refusedBuild struct {
+	text    error
+	Unknown []dataflow.UnknownParameterError `json:"unknown_parameters"`
+}
+
+func (r *refusedBuild) Error() string { return r.text.Error() }
+
+func (r *refusedBuild) Unwrap() []error {
+	all := []error{r.text}
+	for _, unknown := range r.Unknown {
+		all = append(all, unknown)
+	}
+	return all
+}
+
+// writeRefusal writes to the answer file which of the parameters err refuses.
+func writeRefusal(answer string, err error, params map[string]string) error {
+	var r refusedBuild
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if unknown := dataflow.UnknownParameterError(name); errors.Is(err, unknown) {
+			r.Unknown = append(r.Unknown, unknown)
+		}
+	}
+	b, err := json.Marshal(&r)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(answer, b, 0o644)
+}
+
+// readRefusal adds what writeRefusal wrote to the error of the job's process.
+func readRefusal(answer string, text error, params map[string]string) error {
+	r := &refusedBuild{text: text}
+	if b, err := os.ReadFile(answer); err != nil || json.Unmarshal(b, r) != nil {
+		r.Unknown = releasedUnknownParameters(text, params)
+	}
+	return r
+}
+
+// releasedUnknownParameters reads the refusal of a job that was built with a released version, which leaves the answer
+// file empty. The sentence is that of programs that already exist, so it must not follow today's wording.
+func releasedUnknownParameters(text error, params map[string]string) (unknown []dataflow.UnknownParameterError) {
+	for name := range params {
+		if strings.Contains(text.Error(), fmt.Sprintf("no parameter %q", name)) {
+			unknown = append(unknown, dataflow.UnknownParameterError(name))
+		}
+	}
+	return unknown
+}
