@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager"
 )
 
 // leaveEvery is how often a task manager that leaves looks whether it is empty.
@@ -87,11 +86,21 @@ func (l leaving) ask(ctx context.Context, method, path string, answer any) (done
 	if resp.StatusCode == http.StatusOK {
 		return json.NewDecoder(resp.Body).Decode(answer) == nil, nil
 	}
-	var no struct{ Errors []string }
+	var no struct {
+		Errors []string
+		Code   string
+	}
 	_ = json.NewDecoder(resp.Body).Decode(&no) // the status says enough
 	text := cmp.Or(strings.Join(no.Errors, "; "), resp.Status)
-	if resp.StatusCode >= http.StatusInternalServerError || strings.HasPrefix(text, jobmanager.ErrNoNode.Error()) { // it has yet to find the one that was elected
+	unknownNode := no.Code == "not_found" && method == http.MethodPost || no.Code == "" && releasedUnknownNode(text)
+	if resp.StatusCode >= http.StatusInternalServerError || unknownNode { // it has yet to find the one that was elected
 		return false, nil
 	}
 	return false, errors.New(text)
+}
+
+// releasedUnknownNode reads the refusal of a released job manager, which sends no code. The sentence is that of
+// programs that already exist, so it must not follow today's wording.
+func releasedUnknownNode(reason string) bool {
+	return strings.HasPrefix(reason, "there is no task manager")
 }

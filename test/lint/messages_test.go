@@ -15,6 +15,7 @@ import (
 var textReaders = map[string]string{
 	"internal/control/released.go:fromReleased":          "released workers and task managers send only text",
 	"internal/pack/refusal.go:releasedUnknownParameters": "jobs built with a released version send only text",
+	"node/leave.go:releasedUnknownNode":                  "released job managers send only text",
 
 	"cluster/keys.go:aboutCertificate":            "crypto/tls has no error values for its alerts",
 	"cluster/voters.go:noOtherVoter":              "hashicorp/raft has no error value for it",
@@ -40,7 +41,6 @@ var stillReadText = map[string]string{
 	"flow/refuse.go":         "the line number in a reason of the files source",
 	"flow/shape.go":          "errors of expressions",
 	"jobmanager/why.go":      "the kind of a job's trouble",
-	"node/leave.go":          "the REST API's refusal of an unknown node",
 	"sql/tables.go":          "errors of DuckDB",
 	"sql/write.go":           "errors of DuckDB",
 }
