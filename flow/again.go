@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
@@ -68,12 +70,10 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 	}
 	known, lines := p.entries(), map[string]string{} // lines: what a source reads
 	for _, r := range p.sources {
-		if r.source.Asks {
+		if r.source.Polls() {
 			known[r.name+unread] = 0
 		}
-		if r.set.csv() {
-			lines[r.name+" lines"] = map[string]string{"csv": "lines of CSV files", "excel": "rows of workbooks"}[r.set.Text("format")]
-		}
+		lines[r.name+" lines"] = r.input.Tabular
 	}
 	by := map[string][]Refusal{}
 	for _, r := range all {
@@ -122,7 +122,7 @@ func (p *plan) entries() map[string]int {
 func (p *plan) upsertSink() string {
 	for _, first := range p.sinks {
 		for w := &first; w != nil; w = w.standby {
-			if w.sink.upsertBy != "" && w.set.Has(w.sink.upsertBy) {
+			if w.out.Keyed() {
 				return first.name
 			}
 		}
@@ -173,23 +173,20 @@ func (b *builder) putBack(all []Refusal) {
 	}
 }
 
-var refusals = form[Refusal]{
-	record: func(r *Refusal) []byte { return []byte(r.Record) },
-	place: func(string) func(r *Refusal) record.Origin {
-		return func(r *Refusal) record.Origin {
-			return record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset}
-		}
-	},
+// letter is the scan.Letter of refused records.
+func letter(r *Refusal) (string, record.Origin) {
+	return r.Record, record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset}
 }
 
 // readAgain returns the records that a source had refused, and what its server answers now where it gave no
 // answer.
 func (b *builder) readAgain(r *reading, all []Refusal) (rows []stream.Stream[Row]) {
 	if raw, ok := b.again[r.name]; ok {
+		s := b.scan(r, r.input)
 		if r.time != "" { // the time may be what the flow could not read before it was corrected
-			raw = stream.AssignTime(raw, r.name+" time", stream.EventTime(timeOf(b, r, refusals), replayLag))
+			raw = stream.AssignTime(raw, r.name+" time", stream.EventTime(scan.ReplayTime(s, r.time, letter), replayLag))
 		}
-		rows = append(rows, fields(b, r, raw, r.name+" fields", refusals))
+		rows = append(rows, b.conformed(r, scan.Replay(s, raw, r.name+" fields", letter)))
 	}
 	asked := map[string]bool{}
 	for _, x := range all {
@@ -199,7 +196,7 @@ func (b *builder) readAgain(r *reading, all []Refusal) (rows []stream.Stream[Row
 		asked[x.Record] = true
 		once := *r
 		once.again = fmt.Sprint(" ", len(asked))
-		rows = append(rows, b.open(&once, r.set.reading(x.Record)))
+		rows = append(rows, b.open(&once, r.input.Reread(x.Record)))
 	}
 	return rows
 }
@@ -214,5 +211,6 @@ func (b *builder) rowsAgain(name string, in *shape) []stream.Stream[Row] {
 	for i := range all.Fields {
 		all.Fields[i].Nullable = true // whoever checks that has done so
 	}
-	return []stream.Stream[Row]{fields(b, &reading{name: name, schema: all}, raw, name+" again", refusals)}
+	s := b.scan(&reading{name: name, schema: all}, new(spec.Input))
+	return []stream.Stream[Row]{b.added(scan.Replay(s, raw, name+" again", letter))}
 }

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
@@ -18,6 +21,8 @@ import (
 
 // Row is a row of a flow.
 type Row = record.Row
+
+var rowType = reflect.TypeFor[Row]()
 
 // UserSetting is the setting that names the user of the machine as whom the processes of jobs run.
 const UserSetting = "node.task_user"
@@ -80,7 +85,7 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	if p.mirror {
 		return f.keep(g, p)
 	}
-	b := &builder{g: g, policy: p.refused.word, test: test, lake: f.lake, user: f.user, buffer: f.buffer, json: jsonOf(), places: p.places, retry: p.refused.retry, errors: &p.refused.sink, dropped: &teller{flow: f.Name, clock: clock.Wall()}}
+	b := &builder{g: g, connectors: f.connectors, policy: p.refused.word, test: test, lake: f.lake, user: f.user, buffer: f.buffer, json: jsonOf(), places: p.places, retry: p.refused.retry, errors: &p.refused.sink, dropped: &teller{flow: f.Name, clock: clock.Wall()}}
 	if test {
 		b.policy, b.retry.within = "", 0
 	}
@@ -139,25 +144,26 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 
 // A builder makes the graph of a plan.
 type builder struct {
-	g       *stream.Graph
-	policy  string // as of a plan
-	test    bool
-	places  bool                 // rows know where they come from
-	sample  *sampler             // nil: nobody is shown what steps make
-	shown   []stream.Stream[Row] // what they make of the sample
-	retry   retry
-	errors  *writing // the sink of refused records, if policy is ""
-	dropped *teller  // if policy is drop
-	late    *teller  // of late rows, unless policy is ""
-	trial   *trial   // nil: rejected rows have no bearing on event time
-	lake    string   // where tables are that steps look into
-	user    string   // as whom programs run that steps ask
-	buffer  int64    // bytes that may wait on the disk for each sink; 0: none do
-	json    spi.Codec
-	step    string                            // that is being added
-	again   map[string]stream.Stream[Refusal] // what enters a step of a replay
-	refused []stream.Stream[Row]
-	routes  map[string]stream.Stream[Row] // by sink; nil: each gets all rows
+	g          *stream.Graph
+	connectors *spec.Registry
+	policy     string // as of a plan
+	test       bool
+	places     bool                 // rows know where they come from
+	sample     *sampler             // nil: nobody is shown what steps make
+	shown      []stream.Stream[Row] // what they make of the sample
+	retry      retry
+	errors     *writing // the sink of refused records, if policy is ""
+	dropped    *teller  // if policy is drop
+	late       *teller  // of late rows, unless policy is ""
+	trial      *trial   // nil: rejected rows have no bearing on event time
+	lake       string   // where tables are that steps look into
+	user       string   // as whom programs run that steps ask
+	buffer     int64    // bytes that may wait on the disk for each sink; 0: none do
+	json       spi.Codec
+	step       string                            // that is being added
+	again      map[string]stream.Stream[Refusal] // what enters a step of a replay
+	refused    []stream.Stream[Row]
+	routes     map[string]stream.Stream[Row] // by sink; nil: each gets all rows
 }
 
 var refusedRows = stream.NewTag[Row]("refused")
@@ -183,16 +189,16 @@ func (b *builder) write(rows stream.Stream[Row], w writing) {
 	to := b.behind(&w)
 	drops := b.policy == "drop" && w.standby == nil
 	rejects := to.Driver == nil || b.keepsRejects(&w)
-	if w.sink.Refuses && drops && (w.sink.Sends || to.Driver != nil) {
+	if w.sink.BadRecords && drops && (w.sink.Rejects != spec.RejectsNothing || to.Driver != nil) {
 		to.Hooks = append(slices.Clone(to.Hooks), stream.Hook{Name: "dropped", Elem: rowType, Dropped: func(n int, why error) { b.dropped.add(n, w.name, plain(why)) }})
 		if b.keepsRejects(&w) {
-			to.Options["drop_rejected"] = "true"
+			to.Options[spec.DropRejectedOption] = "true"
 		} else {
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
 	}
 	written := stream.Write(rows, w.name, to)
-	if w.sink.Refuses && (b.policy == "" || drops) && rejects {
+	if w.sink.BadRecords && (b.policy == "" || drops) && rejects {
 		b.refused = append(b.refused, b.rejects(written.Rejects(), w.name, "", ""))
 	}
 }
@@ -306,5 +312,10 @@ func jsonOf() spi.Codec {
 }
 
 func missing(name string) error { return fmt.Errorf("there is no %s", name) }
+
+// plain drops the names of packages, which mean nothing to the reader.
+func plain(err error) string {
+	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(err.Error())
+}
 
 func noArray(name string) error { return fmt.Errorf("%s is no array", cmp.Or(name, "the record")) }

@@ -5,9 +5,8 @@
 // ordinary job of it with package stream. Rows are record.Rows, over whose columns the steps
 // compute (package deltalake/expr).
 //
-// What a flow can read from, write to and do is in three tables, Sources, Sinks and Steps.
-// They also make the descriptions and the JSON Schema for editors. A new connector is one
-// more entry.
+// What a flow can read from and write to comes from the Specs of its connectors (package connectors/spec), and what it
+// can do from Steps. They also make the descriptions and the JSON Schema for editors.
 //
 // Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps
 // (docs/format/flow.md).

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -39,7 +40,7 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	}
 	var out []Part
 	for _, r := range p.sources {
-		out = append(out, Part{Name: r.name, Kind: r.source.Name, Does: "reads " + r.source.Doc, To: behind(0), Once: r.source.Once, Why: r.source.Why})
+		out = append(out, Part{Name: r.name, Kind: r.source.Name, Does: "reads " + r.source.Doc, To: behind(0), Once: r.source.ExactlyOnce, Why: r.source.Guarantee})
 	}
 	kinds := Steps()
 	i := 0
@@ -56,19 +57,18 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 		}
 	}
 	for _, w := range p.sinks {
-		x := Part{Name: w.name, Kind: w.sink.Name, Does: "writes " + w.sink.Doc, Once: w.sink.Once, Why: w.sink.Why}
+		x := Part{Name: w.name, Kind: w.sink.Name, Does: "writes " + w.sink.Doc, Once: w.out.ExactlyOnce, Why: w.out.Guarantee}
 		if p.mirror {
 			x.Does = "mirrors each source table into a Delta table (change data capture)"
-			x.Why = "each checkpoint is a state that the database had, and one version of each table that changed since the last"
 		}
 		after := ""
 		for second := range w.standby.chain() {
 			x.Does += "; " + second.sink.Name + " while " + cmp.Or(after, "it refuses rows")
-			x.Once, after = x.Once && second.sink.Once, "those before it do"
+			x.Once, after = x.Once && second.out.ExactlyOnce, "those before it do"
 		}
-		if w.standby == nil && (p.refused.retry.times > 0 || w.sink.Sends) && p.refused.word == "" && w.keeps() && p.refused.sink.keeps() {
+		if w.standby == nil && (p.refused.retry.times > 0 || w.sink.Rejects != spec.RejectsNothing) && p.refused.word == "" && w.keeps() && p.refused.sink.keeps() {
 			x.Does += "; the errors while it refuses rows"
-			x.Once, after = x.Once && p.refused.sink.sink.Once, "it does"
+			x.Once, after = x.Once && p.refused.sink.out.ExactlyOnce, "it does"
 		}
 		if after != "" {
 			x.Why += "; the sink of each checkpoint's rows is recorded before they become visible, so each row is in exactly one sink. A batch whose outcome is unknown stays queued for the failed sink"
@@ -82,7 +82,7 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 		out = append(out, Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"})
 	default:
 		w := p.refused.sink
-		out = append(out, Part{Name: "errors", Kind: w.sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.sink.Once, Why: w.sink.Why})
+		out = append(out, Part{Name: "errors", Kind: w.sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.out.ExactlyOnce, Why: w.out.Guarantee})
 	}
 	return out, nil
 }

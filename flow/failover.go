@@ -2,15 +2,11 @@ package flow
 
 import (
 	"iter"
-	"slices"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	failoversink "github.com/weirstream/weir/connectors/failover"
-	"github.com/weirstream/weir/connectors/http"
-	"github.com/weirstream/weir/connectors/mysql"
-	"github.com/weirstream/weir/connectors/postgres"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
@@ -60,7 +56,7 @@ func (c *compiler) standby(name string, first *writing, n *yaml.Node, in *shape)
 }
 
 // keeps tells whether a sink can be one of several of which one has a row.
-func (w *writing) keeps() bool { return w.sink.Refuses && !w.set.whole() }
+func (w *writing) keeps() bool { return w.sink.BadRecords && !w.out.WholeFiles }
 
 // chain yields a sink and those behind it.
 func (w *writing) chain() iter.Seq[*writing] {
@@ -72,15 +68,7 @@ func (w *writing) chain() iter.Seq[*writing] {
 
 // target describes a sink and its abilities to package failover.
 func (w *writing) target() failoversink.Target {
-	t := failoversink.Target{Name: w.sink.Name, Sink: w.to}
-	t.Remote = slices.Contains([]string{"kafka", "delta", "http", "redis", "mqtt", "opensearch"}, w.sink.Name)
-	switch {
-	case w.to.Kind == postgres.Kind || w.to.Kind == mysql.Kind:
-		t.Rejects = failoversink.RejectsInTransaction
-	case w.sink.Sends:
-		t.Rejects = failoversink.RejectsBatches
-	}
-	return t
+	return failoversink.Target{Name: w.sink.Name, Sink: w.to, Remote: w.sink.Remote, Rejects: failoversink.Rejects(w.sink.Rejects)}
 }
 
 // behind declares a sink together with its failover, retries, dead-letter output and disk buffer.
@@ -89,7 +77,7 @@ func (b *builder) behind(w *writing) stream.Sink {
 		return w.to
 	}
 	c := failoversink.Config{Retry: b.retry.policy(), Buffer: b.buffer}
-	c.Drivers = failoversink.Drivers{Sink: func(kind string) spi.SinkDriver { return builtin.Sinks()[kind] }, Codec: builtin.ValueCodec}
+	c.Drivers = failoversink.Drivers{Sink: func(kind string) spi.SinkDriver { return b.connectors.SinkDrivers()[kind] }, Codec: b.connectors.ValueCodec}
 	for x := range w.chain() {
 		c.Targets = append(c.Targets, x.target())
 	}
@@ -106,7 +94,7 @@ func (b *builder) behind(w *writing) stream.Sink {
 // so for an http sink without retries, failover or buffer. Earlier versions planned it that way, and a stored plan only
 // runs if the flow still has the same operators and edges.
 func (b *builder) keepsRejects(w *writing) bool {
-	return w.to.Kind == http.Kind && w.standby == nil && b.buffer == 0 && (b.retry.times == 0 || b.policy != "")
+	return w.sink.Stores(spec.DropRejectedOption) && w.standby == nil && b.buffer == 0 && (b.retry.times == 0 || b.policy != "")
 }
 
 // refusedBy makes of rows that a sink refused what the errors get.

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 )
@@ -37,11 +38,11 @@ func TestManualIsWhole(t *testing.T) {
 		names("connectors/README.md", name, nil)
 		names("connectors/"+name+".md", name, settings)
 	}
-	for _, s := range flow.Sources {
-		connector(s.Name, s.Settings)
+	for _, s := range builtin.Connectors().Sources() {
+		connector(s.Name, nil)
 	}
-	for _, s := range flow.Sinks {
-		connector(s.Name, s.Settings)
+	for _, s := range builtin.Connectors().Sinks() {
+		connector(s.Name, nil)
 	}
 	for _, s := range flow.Steps() {
 		names(flows, s.Name, s.Settings)

@@ -69,7 +69,7 @@ func (s *Settings) columns(name string) (at []int) {
 // timed reports a step that needs to know when records happened, where nobody says.
 func (x *step) timed(what string) {
 	for _, r := range x.p.sources {
-		if r.time == "" && !r.source.Timed {
+		if r.time == "" && !r.source.RecordTime {
 			r.set.Fault("", "%s needs event time: name the field that holds it, time: FIELD", what)
 		}
 	}

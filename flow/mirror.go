@@ -4,9 +4,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -15,23 +14,22 @@ import (
 
 // mirrors tells whether a sink keeps the tables of the flow's source.
 func (c *compiler) mirrors(p *plan, w *writing) bool {
-	return w.sink.Name == "delta" && len(p.sources) == 1 && p.sources[0].source.Tables && c.flow.steps == nil &&
-		!p.sources[0].set.Has("fields") && !p.sources[0].set.Has("growing") && !p.sources[0].set.Has("query")
+	return w.sink.Mirror != nil && len(p.sources) == 1 && p.sources[0].input.Captured != nil && c.flow.steps == nil && !p.sources[0].set.Has("fields")
 }
 
 // mirror makes the sink that keeps tables, and refuses what it has no use for.
 func (c *compiler) mirror(p *plan, w *writing) {
-	from := p.sources[0].set
-	for _, name := range slices.Sorted(maps.Keys(w.set.nodes)) {
-		if name != "table" {
+	values := spec.Values{}
+	for _, name := range slices.Sorted(maps.Keys(w.set.values)) {
+		if slices.ContainsFunc(w.sink.Mirror.Options, func(o spec.Option) bool { return o.Name == name }) {
+			values[name] = w.set.values[name]
+		} else {
 			w.set.Fault(name, "change data capture without steps takes columns and keys from the database: leave %s out, or add steps", name)
 		}
 	}
-	if len(from.tablesOf()) > 1 && !strings.Contains(w.set.Text("table"), "{table}") {
-		w.set.Fault("table", "each table of the database needs one here: write {table} for its name, such as \"bronze.{table}\"")
-	}
-	if from.Text("start") == "now" {
-		from.Fault("start", "a table that is kept needs the rows that there are: leave start out, or add steps")
+	c.open(w, w.sink.Mirror, values)
+	if no := p.sources[0].input.NoMirror; no != nil {
+		p.sources[0].set.Fault(no.Option, "%s", no.Text)
 	}
 	if c.flow.tests != nil {
 		c.at(c.flow.tests, "the tables are kept as they are in the database, and there is nothing to test: leave tests out")
@@ -42,7 +40,7 @@ func (c *compiler) mirror(p *plan, w *writing) {
 	if !c.flow.oneSink && len(c.flow.sinks.Content) > 2 {
 		c.at(c.flow.sinks, "the tables are kept as they are in the database: give %s a flow of its own, or add steps", w.name)
 	}
-	w.to, p.mirror = delta.Mirror(w.set.Text("table")), true
+	p.mirror = true
 }
 
 // keep adds a source and a sink that keep tables.
@@ -50,8 +48,8 @@ func (f *Flow) keep(g *stream.Graph, p *plan) error {
 	if f.buffer > 0 { // it could not hold them back
 		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
 	}
-	src := p.sources[0].source.Open(p.sources[0].set)
-	rows := stream.Read(g, p.sources[0].name, stream.Source[Row]{Kind: src.Kind, Options: src.Options, Err: src.Err})
+	in := p.sources[0].input
+	rows := stream.Read(g, p.sources[0].name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
 	stream.Write(rows.Parallelism(1), p.sinks[0].name, p.sinks[0].to).Parallelism(1)
 	return nil
 }

@@ -10,6 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/yamlfile"
@@ -35,19 +37,6 @@ func originText(o *record.Origin) string {
 
 // rowsMark stands in the origin of a window's result between the number of its rows and where they were read.
 const rowsMark = " rows: "
-
-// tickMark stands in the split of an answer between its address and the time for which it was read.
-const tickMark = " at "
-
-// tickOf returns the time for which a record was read.
-func tickOf(split string) (time.Time, bool) {
-	i := strings.LastIndex(split, tickMark)
-	if i < 0 {
-		return time.Time{}, false
-	}
-	at, err := time.Parse(time.RFC3339, split[i+len(tickMark):])
-	return at, err == nil
-}
 
 // marked adds the columns of origin() and tick() to the rows that a select gets, if it has these functions.
 func (x *step) marked() stage {
@@ -95,7 +84,7 @@ func withOrigins(schema *column.Schema, run record.Run, rows []Row) *column.Batc
 		origin.AppendString(originText(r.From))
 		if r.From.Split != split {
 			split = r.From.Split
-			at, ok = tickOf(split)
+			_, at, ok = scan.CutTick(split)
 		}
 		if ok {
 			tick.AppendLong(at.UnixMicro())
@@ -131,21 +120,6 @@ func (f *Flow) Marks() (names []string) {
 	return names
 }
 
-// given is the form of records that a test gives.
-func given(r *reading) form[[]byte] {
-	split := "given"
-	if r.source.Ticks {
-		split += tickMark + "2026-01-01T00:00:00Z"
-	}
-	return form[[]byte]{record: bare.record, place: func(source string) func(row *[]byte) record.Origin {
-		n := int64(-1)
-		return func(*[]byte) record.Origin {
-			n++
-			return record.Origin{Source: source, Split: split, Offset: n}
-		}
-	}}
-}
-
 // A Place is where a row was read, as origin() tells it.
 type Place struct {
 	Source string    `json:"source"`
@@ -158,7 +132,7 @@ type Place struct {
 func (p Place) String() string {
 	o := record.Origin{Source: p.Source, Split: p.Split, Offset: p.Offset}
 	if !p.Tick.IsZero() {
-		o.Split += tickMark + p.Tick.Format(time.RFC3339)
+		o.Split = scan.WithTick(o.Split, p.Tick)
 	}
 	return originText(&o)
 }
@@ -178,9 +152,7 @@ func PlaceOf(text string) (p Place, ok bool) {
 	if p.Offset, err = strconv.ParseInt(rest[i+1:], 10, 64); err != nil {
 		return p, false
 	}
-	if at, ok := tickOf(p.Split); ok {
-		p.Split, p.Tick = p.Split[:strings.LastIndex(p.Split, tickMark)], at
-	}
+	p.Split, p.Tick, _ = scan.CutTick(p.Split)
 	return p, true
 }
 
@@ -191,8 +163,10 @@ func (f *Flow) Table(params map[string]string, sink string) (name, path string, 
 		return "", "", err
 	}
 	for _, w := range p.sinks {
-		if w.sink.Typed && (sink == "" || sink == w.name) {
-			return w.name, w.to.Options["path"], nil
+		for _, d := range w.out.Datasets() {
+			if d.Kind == spec.LakeTable && (sink == "" || sink == w.name) {
+				return w.name, d.Name, nil
+			}
 		}
 	}
 	return "", "", fmt.Errorf("%s writes no table where a row could be looked up: give what its origin column says, in quotes", f.file)

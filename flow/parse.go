@@ -10,6 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
@@ -17,6 +19,8 @@ import (
 // A Flow is a file that was read.
 type Flow struct {
 	Name string // of the pipeline
+
+	connectors *spec.Registry
 
 	file   string
 	lake   string // where tables are that steps look into
@@ -43,7 +47,12 @@ var flowNames = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 // Parse reads a flow; file names it in faults. All mistakes are found, those that only
 // parameters without a default could show excepted. The error is Faults.
 func Parse(file string, text []byte) (*Flow, error) {
-	f, c := &Flow{file: file, text: text}, &compiler{faults: faultsOf(file)}
+	return ParseWith(builtin.Connectors(), file, text)
+}
+
+// ParseWith is Parse for a flow that may use other connectors than Weir's own.
+func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
+	f, c := &Flow{connectors: connectors, file: file, text: text}, &compiler{faults: faultsOf(file)}
 	c.flow = f
 	text, err := f.cutAgain()
 	if err == nil {

@@ -2,12 +2,14 @@ package flow
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/yamlfile"
@@ -43,11 +45,11 @@ type stage func(b *builder, rows stream.Stream[Row]) stream.Stream[Row]
 // A reading is a source with the fields that the flow wants.
 type reading struct {
 	name    string
-	source  *Source
+	source  *spec.Source
+	input   *spec.Input
 	set     *Settings
 	schema  *column.Schema
 	spare   []bool
-	plain   bool   // records are lines of text
 	time    string // a field; "": the connector's
 	again   string // behind the names of its operators, where a replay has several
 	conform stage  // to the columns that all sources have; nil: they are its own
@@ -56,10 +58,13 @@ type reading struct {
 
 // A writing is a sink.
 type writing struct {
-	name string
-	sink *Sink
-	set  *Settings
-	to   stream.Sink
+	name   string
+	sink   *spec.Sink
+	key    *yaml.Node // the name of the connector
+	set    *Settings
+	faulty bool // the settings have faults, which hide those that the Spec would find
+	out    *spec.Output
+	to     stream.Sink
 	// standby takes the rows while the sink refuses them; nil: none does.
 	standby *writing
 }
@@ -174,19 +179,27 @@ func (c *compiler) sources(p *plan) *shape {
 
 func (c *compiler) source(p *plan, name string, n *yaml.Node) *shape {
 	var known []string
-	for _, s := range Sources {
+	for _, s := range c.flow.connectors.Sources() {
 		known = append(known, s.Name)
 	}
 	key, value := c.single(n, "source", known)
 	if key == nil {
 		return nil
 	}
-	r := reading{name: name, source: &Sources[slices.Index(known, key.Value)]}
+	r := reading{name: name, source: c.flow.connectors.Source(key.Value)}
 	before := len(c.All)
-	r.set = c.settings(value, key.Value, append(slices.Clone(r.source.Settings), common...))
+	r.set = c.settings(value, key.Value, append(r.source.Offered(), common...))
 	fields, spare := c.fields(r.set.nodes["fields"])
-	if r.plain = r.source.Plain != nil && r.source.Plain(r.set) && r.set.plain(); r.plain {
-		fields = withLine(fields, spare)
+	values := maps.Clone(r.set.values)
+	for _, k := range common {
+		delete(values, k.Name)
+	}
+	var err error
+	if r.input, err = r.source.Open(values, fields); len(c.All) == before {
+		r.set.report(key, err)
+	}
+	if r.input.Encoding == spec.TextLines && column.FieldIndex(fields, spec.LineField) < 0 {
+		fields, spare[spec.LineField] = append(fields, column.Col(spec.LineField, column.Of(column.KindString))), true
 	}
 	o := c.origins[name]
 	if o == nil {
@@ -194,7 +207,7 @@ func (c *compiler) source(p *plan, name string, n *yaml.Node) *shape {
 		c.origins[name] = o
 	}
 	s := &shape{schema: &column.Schema{Fields: fields}, origin: o, loose: map[string]bool{}}
-	if r.set.csv() {
+	if r.input.Tabular != "" {
 		s.origin = nil
 	}
 	if r.time = r.set.Text("time"); r.time != "" {
@@ -203,10 +216,16 @@ func (c *compiler) source(p *plan, name string, n *yaml.Node) *shape {
 		}
 	}
 	r.checkTime()
+	for _, m := range r.input.Metadata {
+		s.schema.Fields, spare[m.Column] = append(s.schema.Fields, column.Col(m.Column, m.Type)), true
+	}
 	if o.whole {
 		s.schema, s.inside, s.origin = &column.Schema{Fields: []column.Field{anything(record.Rest)}}, true, nil
 		if len(fields) > 0 {
 			r.set.Fault("fields", "the records are arrays, whose elements have the fields: cast them where they are used, and leave fields out")
+		}
+		if len(r.input.Metadata) > 0 {
+			r.set.Fault(spec.MetadataOption, "the records are arrays, which have no place for further columns: leave metadata out")
 		}
 	} else {
 		for _, f := range o.extra {
@@ -224,9 +243,6 @@ func (c *compiler) source(p *plan, name string, n *yaml.Node) *shape {
 		r.spare = append(r.spare, o.spare[f.Name])
 	}
 	r.schema = s.schema
-	if src := r.source.Open(r.set); src.Err != nil && len(c.All) == before {
-		c.at(key, "%s", src.Err)
-	}
 	p.sources = append(p.sources, r)
 	if len(c.All) > before {
 		return nil
@@ -241,7 +257,7 @@ func (c *compiler) merge(p *plan, all []*shape) *shape {
 	for _, r := range p.sources {
 		switch o := c.origins[r.name]; {
 		case o.whole == whole:
-		case r.set.csv():
+		case r.input.Tabular != "":
 			c.at(c.flow.sources, "the records of source %s are lines of cells and no arrays, whose elements a step wants: give it a flow of its own", r.name)
 			return nil
 		default:
@@ -277,7 +293,7 @@ func (c *compiler) share(p *plan, all []*shape, from, to int) bool {
 		case !loose:
 			c.at(c.flow.sources, "source %s does not declare the field %s, which %s does", b, f.Name, a)
 			return false
-		case p.sources[to].set.csv():
+		case p.sources[to].input.Tabular != "":
 			c.at(c.flow.sources, "source %s does not declare the field %s, which a step wants: lines of cells have only those declared", b, f.Name)
 			return false
 		default:
@@ -317,7 +333,7 @@ func conform(to, from *column.Schema) stage {
 // sink reads where rows go.
 func (c *compiler) sink(p *plan, to *[]writing, name string, n *yaml.Node, in *shape) {
 	var known []string
-	for _, s := range Sinks {
+	for _, s := range c.flow.connectors.Sinks() {
 		known = append(known, s.Name)
 	}
 	n, spare := behind(n)
@@ -331,9 +347,10 @@ func (c *compiler) sink(p *plan, to *[]writing, name string, n *yaml.Node, in *s
 	if key == nil {
 		return
 	}
-	w := writing{name: name, sink: &Sinks[slices.Index(known, key.Value)]}
-	w.set = c.settings(value, key.Value, w.sink.Settings)
-	w.set.in = in
+	w := writing{name: name, sink: c.flow.connectors.Sink(key.Value), key: key}
+	before := len(c.All)
+	w.set = c.settings(value, key.Value, w.sink.Offered())
+	w.set.in, w.faulty = in, len(c.All) > before
 	switch {
 	case in.lost:
 		return
@@ -359,14 +376,29 @@ func (c *compiler) sink(p *plan, to *[]writing, name string, n *yaml.Node, in *s
 			return
 		}
 	}
-	before := len(c.All)
-	if w.to = w.sink.Open(w.set); w.to.Err != nil && len(c.All) == before {
-		c.at(key, "%s", w.to.Err)
+	before = len(c.All)
+	for _, ref := range w.sink.Columns(w.set.values) {
+		w.set.column(ref.Option, ref.Column)
 	}
+	w.faulty = w.faulty || c.again || len(c.All) > before
+	c.open(&w, w.sink, w.set.values)
 	if spare != nil {
 		w.standby = c.standby(name, &w, spare, in)
 	}
 	*to = append(*to, w)
+}
+
+// open declares a sink with these values.
+func (c *compiler) open(w *writing, sink *spec.Sink, values spec.Values) {
+	rows := spec.Rows{Schema: w.set.in.schema}
+	for _, r := range c.read {
+		rows.Sources = append(rows.Sources, spec.NamedInput{Name: r.name, Input: r.input})
+	}
+	var err error
+	if w.out, err = sink.Open(values, rows); !w.faulty {
+		w.set.report(w.key, err)
+	}
+	w.to = w.out.Stream()
 }
 
 func (c *compiler) refusals(p *plan) {
@@ -384,9 +416,12 @@ func (c *compiler) refusals(p *plan) {
 		var to []writing
 		c.sink(new(plan), &to, "errors", n, &shape{schema: refusedSchema})
 		if len(to) > 0 {
-			if p.refused.sink = to[0]; to[0].sink.Typed && to[0].to.Options != nil {
-				to[0].to.Options["merge_schema"] = "true" // a later version may tell more of a record
+			w := &to[0]
+			if add := w.sink.AddColumnsOption; add != "" { // a later version may tell more of a record
+				w.set.values[add], w.faulty = []string{"true"}, len(c.All) > 0
+				c.open(w, w.sink, w.set.values)
 			}
+			p.refused.sink = *w
 		}
 	}
 }

@@ -1,172 +1,82 @@
 package flow
 
 import (
-	"fmt"
+	"slices"
 	"sync"
-	"time"
 
-	"github.com/weirstream/weir/connectors/files"
-	"github.com/weirstream/weir/connectors/http"
-	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
 )
 
 // read adds a source.
 func (b *builder) read(r *reading) stream.Stream[Row] {
-	src := r.source.Open(r.set)
-	if r.source.Asks && b.retry.times > 0 {
-		src.Options["retries"], src.Options["retry_within"] = fmt.Sprint(b.retry.times), b.retry.within.String()
-	}
-	return b.open(r, src)
+	return b.open(r, r.input.WithRetries(b.retry.times, b.retry.within))
 }
 
 // open adds a source as the flow's errors and steps want it.
-func (b *builder) open(r *reading, src stream.Source[[]byte]) stream.Stream[Row] {
-	if b.test && b.places {
-		return readAs(b, r, src, given(r))
-	}
-	if (b.policy == "" || b.places || r.set.whole()) && !b.test { // who keeps what is refused wants to know where it comes from
-		switch r.source.Name {
-		case "kafka":
-			of := messages
-			of.plain = r.plain
-			return readAs(b, r, kafka.Messages(src), of)
-		case "files", "tail", "delta", "postgres", "mysql":
-			of := lines
-			of.plain = r.plain
-			return readAs(b, r, files.Lines(src), of)
-		case "http", "webhook", "syslog", "lines", "exec", "redis", "mqtt":
-			of := answers
-			of.plain = r.plain
-			return readAs(b, r, http.Answers(src), of)
-		}
-	}
-	of := bare
-	of.plain = r.plain && !b.test
-	return readAs(b, r, src, of)
-}
-
-// A form tells of the rows of a connector what the record is and where it was read.
-type form[T any] struct {
-	record func(row *T) []byte
-	plain  bool // it is text and no JSON
-	// place returns a function for one batch of a source, which keeps what is the same for many
-	// rows. nil: nobody wants to know.
-	place func(source string) func(row *T) record.Origin
-}
-
-var bare = form[[]byte]{record: func(row *[]byte) []byte { return *row }}
-
-var messages = form[kafka.Message[[]byte]]{
-	record: func(m *kafka.Message[[]byte]) []byte { return m.Value },
-	place: func(source string) func(m *kafka.Message[[]byte]) record.Origin {
-		topic, partition, split := "", int32(0), ""
-		return func(m *kafka.Message[[]byte]) record.Origin {
-			if split == "" || m.Partition != partition || m.Topic != topic {
-				topic, partition, split = m.Topic, m.Partition, fmt.Sprint(m.Topic, "/", m.Partition)
-			}
-			return record.Origin{Source: source, Split: split, Offset: m.Offset}
-		}
-	},
-}
-
-var lines = form[files.Line[[]byte]]{
-	record: func(l *files.Line[[]byte]) []byte { return l.Value },
-	place: func(source string) func(l *files.Line[[]byte]) record.Origin {
-		return func(l *files.Line[[]byte]) record.Origin {
-			return record.Origin{Source: source, Split: l.File, Offset: l.Number}
-		}
-	},
-}
-
-var answers = form[http.Answer[[]byte]]{
-	record: func(a *http.Answer[[]byte]) []byte { return a.Value },
-	place: func(source string) func(a *http.Answer[[]byte]) record.Origin {
-		url, tick, split := "", time.Time{}, ""
-		return func(a *http.Answer[[]byte]) record.Origin {
-			if split == "" || !a.Tick.Equal(tick) || a.URL != url {
-				url, tick, split = a.URL, a.Tick, a.URL+tickMark+a.Tick.Format(time.RFC3339)
-			}
-			return record.Origin{Source: source, Split: split, Offset: a.Number}
-		}
-	},
-}
-
-// readAs adds a source whose rows hold the records.
-func readAs[T any](b *builder, r *reading, src stream.Source[T], of form[T]) stream.Stream[Row] {
-	raw := stream.Read(b.g, r.name+r.again, src, timeRules(b, r, of)...)
-	if r.source.Refuses && b.policy != "fail" {
+func (b *builder) open(r *reading, in *spec.Input) stream.Stream[Row] {
+	s := b.scan(r, in)
+	s.Time = b.eventTime(r)
+	if b.policy != "fail" {
 		step := r.name
-		if r.set.csv() {
+		if in.Tabular != "" {
 			step += " lines" // which mean nothing without their header
 		}
-		b.refused = append(b.refused, b.rejects(stream.Rejects(raw), step, r.name, r.again))
+		s.Undecodable = func(all stream.Stream[stream.Rejected]) {
+			b.refused = append(b.refused, b.rejects(all, step, r.name, r.again))
+		}
 	}
-	return fields(b, r, raw, r.name+r.again+" fields", of)
+	return b.conformed(r, s.Read(b.g, r.name+r.again))
 }
 
-// fields makes rows of records.
-func fields[T any](b *builder, r *reading, raw stream.Stream[T], name string, of form[T]) stream.Stream[Row] {
-	if of.plain {
-		rows := texts(b, r, raw, name, of)
-		if r.conform != nil {
-			rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json, trial: r.trial}, rows)
-		}
-		return rows
+// scan says what the flow wants of the records of a source.
+func (b *builder) scan(r *reading, in *spec.Input) *scan.Scan {
+	return &scan.Scan{
+		Source: r.name, Input: in, Schema: r.schema, Optional: r.spare,
+		Provenance: b.places || b.policy == "" && !b.test, // dead letters say where they come from
+		Sample:     b.sample.take, Test: b.test, Uses: b.uses(),
+		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
+			return b.refuse(out, r.name, text, from, why)
+		},
 	}
-	readers := sync.Pool{New: func() any { return codec.NewRowReader(r.schema, r.spare) }}
-	outside := b.outside(r)
-	rows := b.added(stream.ProcessMany(raw, name, func(out stream.Emitter[Row], records []T) error {
-		x, _ := readers.Get().(*codec.RowReader)
-		defer readers.Put(x)
-		made, at := column.NewBatch(r.schema), make([]int, 0, len(records))
-		for _, c := range made.Columns {
-			if c.Type.Primitive() {
-				c.Reserve(len(records))
-			}
-		}
-		from := origins(r.name, records, of, b.sample)
-		for i := range records {
-			rec := of.record(&records[i])
-			object, err := outside(rec)
-			if err == nil {
-				err = x.Read(object, made)
-			}
-			if err == nil {
-				at = append(at, i)
-				continue
-			}
-			out.For(i)
-			if err = b.refuse(out, r.name, string(rec), from(i), err); err != nil {
-				return err
-			}
-		}
-		for k, i := range at {
-			out.For(i)
-			out.Emit(Row{Batch: made, At: int32(k), From: from(i)})
-		}
-		return nil
-	}, b.uses()...))
+}
+
+// conformed notes the operator that has made the rows of a source, and gives them the columns that all sources have.
+func (b *builder) conformed(r *reading, rows stream.Stream[Row]) stream.Stream[Row] {
+	rows = b.added(rows)
 	if r.conform != nil {
 		rows = r.conform(&builder{g: b.g, policy: "fail", json: b.json, trial: r.trial}, rows)
 	}
 	return rows
 }
 
-// origins returns where each record was read, nil where nobody wants to know.
-func origins[T any](source string, records []T, of form[T], sample *sampler) func(i int) *record.Origin {
-	if of.place == nil {
-		return func(int) *record.Origin { return nil }
+// accepted returns the function that tries a row of a source.
+func (b *builder) accepted(r *reading) func(Row) bool {
+	own, shared := &trial{untried: -1}, b.trial
+	r.trial = own
+	steps := sync.OnceValue(func() []trialStep { return slices.Concat(own.steps, shared.steps[:shared.needed]) })
+	return func(row Row) bool { return passes(row, steps()) }
+}
+
+// Datasets returns what the sources of the flow read and what its sinks write.
+func (f *Flow) Datasets(params map[string]string) (all []spec.Dataset, err error) {
+	p, err := f.compile(params)
+	if err != nil {
+		return nil, err
 	}
-	place, all := of.place(source), make([]record.Origin, len(records))
-	for i := range records {
-		all[i] = place(&records[i])
+	for _, r := range p.sources {
+		all = append(all, r.input.Datasets()...)
 	}
-	for i := range sample.take(len(all)) {
-		all[i].Sampled = true
+	sinks := slices.Clone(p.sinks)
+	if p.refused.word == "" {
+		sinks = append(sinks, p.refused.sink)
 	}
-	return func(i int) *record.Origin { return &all[i] }
+	for i := range sinks {
+		for w := range sinks[i].chain() {
+			all = append(all, w.out.Datasets()...)
+		}
+	}
+	return all, nil
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 // Redirect returns the dead letters that can enter the flow at the source, step or sink named at, with that name as
@@ -77,5 +79,5 @@ func (p *plan) hasSink(name string) bool {
 
 // readsText reports whether name is a source whose records are lines of text.
 func (p *plan) readsText(name string) bool {
-	return slices.ContainsFunc(p.sources, func(r reading) bool { return r.name == name && r.plain })
+	return slices.ContainsFunc(p.sources, func(r reading) bool { return r.name == name && r.input.Encoding == spec.TextLines })
 }

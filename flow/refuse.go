@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
@@ -126,7 +127,7 @@ func (b *builder) rejects(all stream.Stream[stream.Rejected], step, source, agai
 		if source != "" {
 			r.Source, r.Split, r.Offset = source, x.Split, x.Offset
 			if strings.Contains(x.Source, "://") {
-				r.Split = x.Source + tickMark + x.Split
+				r.Split = x.Source + scan.TickMark + x.Split
 			}
 			if len(x.Key) > 0 && string(x.Key) == x.Source {
 				r.Step += unread

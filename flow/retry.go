@@ -42,7 +42,7 @@ func (c *compiler) errorsOf(n *yaml.Node) (r retry, then *yaml.Node) {
 				s.Fault("times", "retry tries again 1 to 30 times, not %d", r.times)
 			}
 			r.times = min(max(r.times, 1), 30)
-		case slices.ContainsFunc(Sinks, func(s Sink) bool { return s.Name == key.Value }):
+		case c.flow.connectors.Sink(key.Value) != nil:
 			c.at(key, "with retry, the sink goes under then: write then: {%s: ...}", key.Value)
 		default:
 			c.Unknown(key, "part of errors", errorsParts)
@@ -53,7 +53,7 @@ func (c *compiler) errorsOf(n *yaml.Node) (r retry, then *yaml.Node) {
 
 // retries refuses to try again where nothing can fail in a way that passes.
 func (c *compiler) retries(p *plan) {
-	can := slices.ContainsFunc(p.sources, func(r reading) bool { return r.source.Asks }) ||
+	can := slices.ContainsFunc(p.sources, func(r reading) bool { return r.source.Polls() }) ||
 		slices.ContainsFunc(p.steps, func(s passage) bool { return s.asks }) || slices.ContainsFunc(p.sinks, func(w writing) bool { return w.keeps() })
 	if n, ok := find(c.flow.errors, "retry"); ok && !can && len(c.All) == 0 {
 		c.at(n, "no step or sink here calls another system, and an expression has the same result on every try: remove retry")

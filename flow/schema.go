@@ -3,24 +3,30 @@ package flow
 import (
 	"encoding/json"
 	"maps"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 type object = map[string]any
 
 // Schema returns the JSON Schema of flows, by which editors complete and check them.
-func Schema() ([]byte, error) {
+func Schema() ([]byte, error) { return SchemaWith(builtin.Connectors()) }
+
+// SchemaWith is Schema for flows that may use other connectors than Weir's own.
+func SchemaWith(connectors *spec.Registry) ([]byte, error) {
 	sources, sinks, steps := object{}, object{}, object{"name": object{"type": "string", "description": "by which what the step keeps is found again"}}
-	for _, s := range Sources {
-		sources[s.Name] = settingsSchema(s.Doc, append(s.Settings[:len(s.Settings):len(s.Settings)], common...))
+	for _, s := range connectors.Sources() {
+		sources[s.Name] = settingsSchema(s.Doc, append(s.Offered(), common...))
 	}
-	for _, s := range Sinks {
-		sinks[s.Name] = settingsSchema(s.Doc, s.Settings)
+	for _, s := range connectors.Sinks() {
+		sinks[s.Name] = settingsSchema(s.Doc, s.Offered())
 	}
 	for _, s := range Steps() {
 		if s.Settings != nil {
 			steps[s.Name] = settingsSchema(s.Doc, s.Settings)
 		} else {
-			steps[s.Name] = Setting{Type: s.Type, Doc: s.Doc}.schema()
+			steps[s.Name] = settingSchema(Setting{Type: s.Type, Doc: s.Doc})
 		}
 	}
 	one := func(of object) object {
@@ -52,32 +58,40 @@ func Schema() ([]byte, error) {
 func settingsSchema(doc string, known []Setting) object {
 	properties, required := object{}, []string{}
 	for _, s := range known {
-		properties[s.Name] = s.schema()
-		if s.Required {
+		properties[s.Name] = settingSchema(s)
+		if s.Required && s.Unless == "" {
 			required = append(required, s.Name)
 		}
 	}
 	types := []string{"object", "null"}
-	if len(required) == 1 {
+	if len(needed(known)) == 1 {
 		types = []string{"object", "string", "number", "array"} // that one alone
 	}
 	return object{"description": doc, "type": types, "properties": properties, "required": required, "additionalProperties": false}
 }
 
-func (s Setting) schema() object {
+func settingSchema(s Setting) object {
 	out := object{"description": s.Doc}
-	switch s.Type {
-	case Whole:
+	if s.Default != "" {
+		out["description"] = s.Doc + " The default is " + s.Default + "."
+	}
+	switch t := s.Type; {
+	case t == Block && s.Options != nil:
+		return settingsSchema(s.Doc, s.Options)
+	case t == Block: // whoever has the setting reads it
+	case t == Whole || t == spec.Size:
 		out["type"] = []string{"integer", "string"} // "${name}"
-	case Switch:
+	case t == spec.Boolean:
 		out["type"] = []string{"boolean", "string"}
-	case Choice:
+	case t == spec.Choice:
 		out["enum"] = s.Choices
-	case List:
+	case t.IsList():
 		out["type"] = []string{"string", "array"}
-	case Fields:
+	case t.IsMap():
+		out["type"] = "object"
+	case t == Fields:
 		out["type"] = []string{"object", "array"}
-	case Text, Span, Expression:
+	default:
 		out["type"] = []string{"string", "number", "boolean", "object"}
 	}
 	return out

@@ -1,6 +1,9 @@
 package flow
 
 import (
+	"cmp"
+	"errors"
+	"iter"
 	"regexp"
 	"slices"
 	"strconv"
@@ -9,42 +12,35 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
+// A Setting is an option of a step, or of another part of a flow. Those of sources and sinks come from their Specs.
+type Setting = spec.Option
+
 // A Type says what a setting takes.
-type Type string
+type Type = spec.Type
 
 // The types of settings.
 const (
-	Text       Type = "text"
-	Whole      Type = "whole number"
-	Switch     Type = "true or false"
-	Span       Type = "duration" // 500ms, 10s, 1h30m
-	Choice     Type = "choice"   // one of Setting.Choices
-	List       Type = "list"     // a text or several
+	Text            = spec.Text
+	Whole           = spec.Integer
+	Span            = spec.Duration
+	List            = spec.List
+	Block           = spec.Block // without Setting.Options, whoever has the setting reads it
 	Expression Type = "expression"
 	Fields     Type = "fields" // names with a type or an expression each
-	Block      Type = "block"  // read by whoever has the setting
 )
-
-// A Setting is what can be said of a source, a step or a sink.
-type Setting struct {
-	Name     string
-	Type     Type
-	Doc      string
-	Choices  []string // of a Choice
-	Required bool
-	Secret   bool // "${secret:NAME}" and "${env:NAME}" may stand for the value
-}
 
 // Settings are those that a file gives, checked.
 type Settings struct {
-	c     *compiler
-	at    *yaml.Node // what has them, for faults
-	nodes map[string]*yaml.Node
-	in    *shape // rows that come, of a sink
+	c      *compiler
+	at     *yaml.Node            // what has them, for faults
+	nodes  map[string]*yaml.Node // by path, as values
+	values spec.Values
+	in     *shape // rows that come, of a sink
 }
 
 // Has tells whether the file gives a setting.
@@ -73,9 +69,6 @@ func (s *Settings) List(name string) (out []string) {
 	return out
 }
 
-// Switch returns a setting of type Switch.
-func (s *Settings) Switch(name string) bool { return s.Text(name) == "true" }
-
 // Whole returns a setting of type Whole, or def.
 func (s *Settings) Whole(name string, def int) int {
 	if n, err := strconv.Atoi(s.Text(name)); err == nil {
@@ -103,22 +96,21 @@ func (s *Settings) Fault(name, format string, args ...any) {
 
 // settings checks a mapping against what is known. what names its owner in faults.
 func (c *compiler) settings(n *yaml.Node, what string, known []Setting) *Settings {
-	s := &Settings{c: c, at: n, nodes: map[string]*yaml.Node{}}
+	s := &Settings{c: c, at: n, nodes: map[string]*yaml.Node{}, values: spec.Values{}}
 	if n.Kind != yaml.MappingNode {
 		one := needed(known)
 		switch {
 		case n.Kind == yaml.ScalarNode && n.Tag == "!!null" && len(one) == 0:
 			return s
 		case n.Kind != yaml.MappingNode && n.Tag != "!!null" && len(one) == 1: // kafka: orders
-			s.nodes[one[0].Name] = n
-			c.typed(n, one[0])
+			s.add(one[0].Name, n, one[0])
 			return s
 		}
-		var names []string
-		for _, k := range known {
-			names = append(names, k.Name)
+		if len(known) == 0 {
+			c.at(n, "%s takes no settings", what)
+		} else {
+			c.at(n, "%s takes settings, such as %s: ...", what, known[0].Name)
 		}
-		c.at(n, "%s takes settings, such as %s: %s", what, names[0], "...")
 		return s
 	}
 	names := make([]string, len(known))
@@ -133,17 +125,93 @@ func (c *compiler) settings(n *yaml.Node, what string, known []Setting) *Setting
 		case s.nodes[key.Value] != nil:
 			c.at(key, "%s is given twice", key.Value)
 		default:
-			s.nodes[key.Value] = value
-			c.typed(value, known[i])
+			s.add(key.Value, value, known[i])
 		}
 	}
 	for _, k := range known {
-		if k.Required && s.nodes[k.Name] == nil {
-			c.at(n, "%s needs %s: %s", what, k.Name, k.Doc)
+		if k.Required && !s.Has(k.Name) && !s.Has(k.Unless) {
+			c.at(n, "%s", k.Missing(what))
 			s.nodes[k.Name] = &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Column: n.Column}
 		}
 	}
 	return s
+}
+
+// add checks the value of a setting and notes it under its path.
+func (s *Settings) add(path string, n *yaml.Node, k Setting) {
+	s.nodes[path] = n
+	switch {
+	case k.Type == Block && k.Options != nil:
+		inner := s.c.settings(n, k.Name, k.Options)
+		s.values[path] = nil
+		for name, value := range inner.values {
+			s.nodes[path+"."+name], s.values[path+"."+name] = inner.nodes[name], value
+		}
+	case k.Type.IsMap():
+		if n.Kind != yaml.MappingNode {
+			s.c.at(n, "%s takes names with their values: write %s: {NAME: VALUE}", path, path)
+		}
+		for key, value := range yamlfile.Pairs(n) {
+			if s.Has(path + "." + key.Value) {
+				s.c.at(key, "%s is given twice", key.Value)
+			}
+			s.add(path+"."+key.Value, value, Setting{Name: key.Value, Secret: k.Secret})
+		}
+	case k.Type != Block && k.Type != Fields && k.Type != Expression:
+		s.c.typed(n, k)
+		s.values[path] = s.List(path)
+	}
+}
+
+// report puts the faults that a Spec has found at the settings that they name, or else at the connector's name.
+func (s *Settings) report(name *yaml.Node, err error) {
+	faults, _ := errors.AsType[spec.Faults](err)
+	for _, f := range faults {
+		s.c.at(cmp.Or(s.nodes[f.Option], name), "%s", f.Text)
+	}
+}
+
+// named yields names with their values, which may be secrets. want says what a setting takes that is something else.
+func (s *Settings) named(setting, want string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		if n := s.nodes[setting]; n != nil && n.Kind != yaml.MappingNode {
+			s.Fault(setting, "%s", want)
+		}
+		for key, value := range yamlfile.Pairs(s.nodes[setting]) {
+			if text, ok := s.c.scalar(value, Setting{Name: key.Value, Secret: true}); ok && !yield(key.Value, text) {
+				return
+			}
+		}
+	}
+}
+
+// program returns a program with its arguments.
+func (s *Settings) program() []string {
+	command := s.List("command")
+	if err := spec.CheckCommand(command); err != nil {
+		s.Fault("command", "%v", err)
+	}
+	return command
+}
+
+// Column makes sure that the rows have the columns that a setting names.
+func (s *Settings) Column(name string) {
+	for _, col := range s.List(name) {
+		s.column(name, col)
+	}
+}
+
+func (s *Settings) column(setting, col string) {
+	switch {
+	case s.in.schema.Index(col) >= 0:
+	case s.in.inside:
+		s.Fault(setting, "the rows are JSON as it came: add a step select, which makes the column %s", col)
+	case s.in.origin != nil:
+		s.in.origin.ask(col, false)
+		s.c.again = true
+	default:
+		s.c.noColumn(s.nodes[setting], col, s.in)
+	}
 }
 
 // needed returns the settings that must be given. One alone may stand for all of them.
@@ -156,46 +224,24 @@ func needed(known []Setting) (out []Setting) {
 	return out
 }
 
-// typed checks the value of a setting.
+// typed checks a setting that is one value or a list.
 func (c *compiler) typed(n *yaml.Node, k Setting) {
-	switch k.Type {
-	case Block, Fields, Expression:
-		return
-	case List:
-		if n.Kind == yaml.SequenceNode {
-			for _, e := range n.Content {
-				c.scalar(e, k)
-			}
-			return
+	if k.Type.IsList() && n.Kind == yaml.SequenceNode {
+		for _, e := range n.Content {
+			c.scalar(e, k)
 		}
-	}
-	text, ok := c.scalar(n, k)
-	if !ok {
 		return
 	}
-	switch k.Type {
-	case Whole:
-		if _, err := strconv.Atoi(text); err != nil {
-			c.at(n, "%s is %q: want a whole number", k.Name, text)
-		}
-	case Switch:
-		if text != "true" && text != "false" {
-			c.at(n, "%s is %q: want true or false", k.Name, text)
-		}
-	case Span:
-		if d, err := time.ParseDuration(text); err != nil || d <= 0 {
-			c.at(n, "%s is %q: want a duration such as 10s, 15m or 1h30m", k.Name, text)
-		}
-	case Choice:
-		if !slices.Contains(k.Choices, text) {
-			c.at(n, "%s is %q: want %s", k.Name, text, strings.Join(k.Choices, " or "))
+	if text, ok := c.scalar(n, k); ok {
+		if err := k.Check(text); err != nil {
+			c.at(n, "%s is %q: %v", k.Name, text, err)
 		}
 	}
 }
 
 func (c *compiler) scalar(n *yaml.Node, k Setting) (string, bool) {
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-		c.at(n, "%s wants a %s", k.Name, k.Type)
+		c.at(n, "%s wants a value of type %s", k.Name, k.Type)
 		return "", false
 	}
 	for _, m := range reference.FindAllStringSubmatch(n.Value, -1) {

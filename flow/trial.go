@@ -2,11 +2,9 @@ package flow
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
 )
@@ -78,33 +76,6 @@ func passes(r Row, steps []trialStep) bool {
 	}
 	made, err := steps[0](r)
 	return err == nil && (len(made) == 0 || slices.ContainsFunc(made, func(r Row) bool { return passes(r, steps[1:]) }))
-}
-
-// accepted returns the function that tries a record of a source.
-func accepted[T any](b *builder, r *reading, of form[T]) func(T) bool {
-	readers := sync.Pool{New: func() any { return codec.NewRowReader(r.schema, r.spare) }}
-	outside := b.outside(r)
-	read := func(records []T) (*column.Batch, error) {
-		if of.plain {
-			return textBatch(r, records, of)
-		}
-		object, err := outside(of.record(&records[0]))
-		if err != nil {
-			return nil, err
-		}
-		x, _ := readers.Get().(*codec.RowReader)
-		defer readers.Put(x)
-		made := column.NewBatch(r.schema)
-		return made, x.Read(object, made)
-	}
-	own, shared := &trial{untried: -1}, b.trial
-	r.trial = own
-	steps := sync.OnceValue(func() []trialStep { return slices.Concat(own.steps, shared.steps[:shared.needed]) })
-	return func(row T) bool {
-		records := []T{row}
-		made, err := read(records)
-		return err == nil && passes(Row{Batch: made, From: origins(r.name, records, of, nil)(0)}, steps())
-	}
 }
 
 // alone returns a row as a run.

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 func servers(connection string) string {
@@ -42,20 +44,21 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 		if err != nil {
 			return err
 		}
-		all, err := f.Kafka(f.Given(params))
+		all, err := f.Datasets(f.Given(params))
 		if err != nil {
 			return err
 		}
-		for _, options := range all {
-			name := cmp.Or(options["connection"], "default")
+		for _, set := range all {
+			if set.Kind != spec.Topic && set.Kind != spec.TopicPattern {
+				continue
+			}
+			name := set.Connection
 			if said[servers(name)] != "" {
 				continue // it is another Kafka
 			}
 			names = append(names, name)
-			for _, name := range strings.Split(cmp.Or(options["topic"], options["topics"]), ",") {
-				if name != "" {
-					topics = append(topics, name)
-				}
+			if set.Kind == spec.Topic {
+				topics = append(topics, set.Name)
 			}
 		}
 	}

@@ -65,14 +65,22 @@ func ServerPath(path string) (user, host, at string, ok bool, err error) {
 }
 
 func (d *declaration) checkServer() {
-	_, _, _, far, err := ServerPath(d.options["path"])
-	set := func(name string) bool { return d.options[name] != "" }
+	if err := CheckServer(d.options); err != nil {
+		d.errs = append(d.errs, err)
+	}
+}
+
+// CheckServer refuses the options of a declaration whose path and SFTP account do not belong together.
+func CheckServer(options map[string]string) error {
+	_, _, _, far, err := ServerPath(options["path"])
+	set := func(name string) bool { return options[name] != "" }
 	switch {
 	case err != nil:
-		d.fault("files: %w", err)
+		return fmt.Errorf("files: %w", err)
 	case far && !set("password") && !set("key"):
-		d.fault("files: an SFTP server wants a password or a key: give one of them")
+		return errors.New("files: an SFTP server wants a password or a key: give one of them")
 	case !far && (set("password") || set("key") || set("host_key") || set("known_hosts")):
-		d.fault("files: password, key, host_key and known_hosts are for paths such as sftp://user@host/folder")
+		return errors.New("files: password, key, host_key and known_hosts are for paths such as sftp://user@host/folder")
 	}
+	return nil
 }

@@ -26,13 +26,13 @@ type Sink struct{}
 
 // Check refuses unknown options and wrong types.
 func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := option.Read(who, outbox.Options(), c.Options, nil)
+	_, err := option.Read(who, options, c.Options, nil)
 	return err
 }
 
 // OpenWriter opens the outbox.
 func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	o, err := option.Read(who, outbox.Options(), env.Connector.Options, nil)
+	o, err := option.Read(who, options, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ type Mirror struct {
 
 // Check refuses unknown options, and paths that cannot be resolved.
 func (Mirror) Check(c dataflow.Connector, settings map[string]string) error {
-	o, err := option.Read(mirrorWho, []option.Option{{Name: "path", Required: true}}, c.Options, nil)
+	o, err := option.Read(mirrorWho, mirrorOptions, c.Options, nil)
 	if err == nil {
 		_, err = Locate(o.Text("path", ""), settings["lake.root"])
 	}

@@ -5,28 +5,27 @@ import (
 	"reflect"
 	"unsafe"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// An objector makes JSON objects of a table's rows.
+// An objector makes rows that have all columns of a table: record.Rows, or JSON objects.
 type objector struct {
-	json  spi.Codec
-	value uintptr // where an object lies in the row
-	lines bool    // the row is a files.Line
+	json  spi.Codec // nil: the rows are record.Rows
+	shape located.Shape
 	text  []byte
 }
 
 func newObjector(elem reflect.Type) (x *objector, err error) {
-	x = &objector{}
-	if value, ok := filesdecl.ValueField(elem); ok {
-		x.value, x.lines, elem = value.Offset, true, value.Type
+	x = &objector{shape: located.ShapeOf(elem)}
+	if codec.IsRow(elem) {
+		return x, nil
 	}
-	if elem != reflect.TypeFor[[]byte]() {
-		return nil, fmt.Errorf("JSON objects are rows of []byte, not %v", elem)
+	if x.shape.Elem != reflect.TypeFor[[]byte]() {
+		return nil, fmt.Errorf("JSON objects are rows of []byte, not %v", x.shape.Elem)
 	}
 	x.json, err = codec.ForFormat("json", reflect.TypeFor[record.Row]())
 	return x, err
@@ -36,17 +35,24 @@ func newObjector(elem reflect.Type) (x *objector, err error) {
 func (r *reader) objects(b *deltalake.Batch, from, n int, at place) (spi.Batch, error) {
 	x, out := r.json, r.gen.NewBatch(n)
 	base, size := out.Extend(n), out.Elem().Size()
-	for i, row := range record.All(b)[from : from+n] {
+	split := fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File)
+	if x.json == nil {
+		rows, origins := unsafe.Slice((*record.Row)(base), n), make([]record.Origin, n)
+		for i := range rows {
+			origins[i] = record.Origin{Split: split, Offset: at.Row + int64(i) + 1}
+			rows[i] = record.Row{Batch: b, At: int32(from + i), From: &origins[i]}
+		}
+		return out, nil
+	}
+	for i := range n {
 		var err error
+		row := record.Row{Batch: b, At: int32(from + i)}
 		if x.text, err = x.json.Append(x.text[:0], spi.Pointer(&row)); err != nil {
 			return nil, err
 		}
 		p := unsafe.Add(base, uintptr(i)*size)
-		*(*[]byte)(unsafe.Add(p, x.value)) = r.arena.Bytes(x.text)
-		if x.lines {
-			line := (*filesdecl.Line[struct{}])(p)
-			line.File, line.Number = fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File), at.Row+int64(i)+1
-		}
+		*(*[]byte)(x.shape.Value(p)) = r.arena.Bytes(x.text)
+		x.shape.Locate(p, split, at.Row+int64(i)+1)
 	}
 	return out, nil
 }

@@ -19,30 +19,6 @@ import (
 
 const who = "delta sink"
 
-// The options of a declaration, besides table properties, whose names have dots.
-func options() []option.Option {
-	return []option.Option{
-		{Name: "path", Required: true},
-		{Name: "named", Type: option.Switch},
-		{Name: "partition_by"},
-		{Name: "columns"},
-		{Name: "upsert_version"},
-		{Name: "upsert_key"},
-		{Name: "upsert_deleted"},
-		{Name: "merge_schema", Type: option.Switch},
-		{Name: "target_file_size", Type: option.Size, Min: 1 << 10},
-		{Name: "commit_interval", Type: option.Span},
-		{Name: "table_name"},
-		{Name: "table_description"},
-		{Name: "compression", Type: option.Choice, Choices: []string{"snappy", "zstd", "none"}},
-		{Name: "max_open_files", Type: option.Whole, Min: 1},
-		{Name: "write_buffer", Type: option.Size, Min: 64 << 10},
-		{Name: "auto_compact", Type: option.Switch},
-		{Name: "compact_min_files", Type: option.Whole, Min: 2},
-		option.BadRecords(),
-	}
-}
-
 // config is a checked declaration.
 type config struct {
 	path        tablePath
@@ -77,7 +53,7 @@ var knownPrefixes = []string{"delta.", "weir.", "spark."}
 // read checks a declaration and reports all faults at once.
 func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	properties := map[string]string{}
-	o, err := option.Read(who, options(), c.Options, func(name, v string) (bool, error) {
+	o, err := option.Read(who, sinkOptions, c.Options, func(name, v string) (bool, error) {
 		if !strings.Contains(name, ".") {
 			return false, nil
 		}

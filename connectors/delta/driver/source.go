@@ -38,22 +38,6 @@ type Source struct {
 	Clock clock.Clock                                                         // of looks for new commits; nil: the wall clock
 }
 
-func readOptions() []option.Option {
-	return []option.Option{
-		{Name: "path", Required: true},
-		{Name: "start_version", Type: option.Whole},
-		{Name: "start_time", Type: option.Moment},
-		{Name: "start", Type: option.Choice, Choices: []string{"now"}},
-		{Name: "once", Type: option.Switch},
-		{Name: "changes", Type: option.Choice, Choices: []string{"fail", "skip", "added", feed}},
-		{Name: "look_interval", Type: option.Span},
-		{Name: "rows", Type: option.Choice, Choices: []string{"json", static}},
-		{Name: "refresh", Type: option.Span},
-		{Name: "max_files", Type: option.Whole, Min: 1},
-		{Name: "max_bytes", Type: option.Size, Min: 1},
-	}
-}
-
 // reading is a checked declaration.
 type reading struct {
 	path     tablePath
@@ -69,7 +53,7 @@ type reading struct {
 }
 
 func readReading(c dataflow.Connector, settings map[string]string) (*reading, error) {
-	o, err := option.Read(readWho, readOptions(), c.Options, nil)
+	o, err := option.Read(readWho, sourceOptions, c.Options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +80,7 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 			return placeOf(c), err
 		}
 	}
-	if o.Has("start") {
+	if o.Text("start", "") == "now" {
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().End()), nil }
 	}

@@ -52,9 +52,7 @@ type plan struct {
 }
 
 func read(c dataflow.Connector) (p plan, err error) {
-	p.Set, err = option.Read(who, []option.Option{
-		{Name: "command", Required: true}, {Name: "every", Type: option.Span}, {Name: "folder"}, {Name: "match"}, option.BadRecords(),
-	}, c.Options, func(name, value string) (bool, error) {
+	p.Set, err = option.Read(who, options, c.Options, func(name, value string) (bool, error) {
 		name, ok := strings.CutPrefix(name, "env.")
 		p.env = append(p.env, name+"="+value)
 		return ok, nil

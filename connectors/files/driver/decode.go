@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -120,22 +119,19 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 		p := unsafe.Add(base, uintptr(n)*size)
 		empty, e := true, error(nil)
 		if !skipping || !r.skips(h, line, record) {
-			empty, e = r.row(h.rows, record, unsafe.Add(p, r.value))
+			empty, e = r.row(h.rows, record, r.shape.Value(p))
 		}
 		if e != nil {
 			reflect.NewAt(b.Elem(), p).Elem().SetZero()
 			at := h.at + int64(len(h.data)-len(data))
-			if err = r.reject(h, at, record, fmt.Errorf("cannot decode the line%s: %w", option.As(r.elem), e), bad); err != nil {
+			if err = r.reject(h, at, record, fmt.Errorf("cannot decode the line%s: %w", option.As(r.shape.Elem), e), bad); err != nil {
 				break
 			}
 		} else if !empty {
-			if r.lines {
-				at := (*filesdecl.Line[struct{}])(p)
-				at.File, at.Number = h.path, line+1
-			}
+			r.shape.Locate(p, h.path, line+1)
 			n++
 		}
-		if line >= 0 && (r.lines || skipping) {
+		if line >= 0 && (r.shape.Located || skipping) {
 			line += count(data[:whole], form.End)
 		}
 		data = data[whole:]
@@ -184,7 +180,7 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 	if h.fault == nil && !utf8.Valid(record) && r.form.Encoding == "" && !r.form.AnyBytes {
 		why = fmt.Errorf("%w: set the option encoding to the file's, such as windows-1252", why)
 	}
-	if h.rows != nil && h.rows.cells == nil && !r.lines && len(record) > 0 && bytes.IndexByte([]byte("[]"), record[0]) >= 0 {
+	if h.rows != nil && h.rows.cells == nil && !r.shape.Located && len(record) > 0 && bytes.IndexByte([]byte("[]"), record[0]) >= 0 {
 		why = fmt.Errorf("%w: records stand one a line, without the brackets of an array: weir sql \"select * from 'FILE'\" -o json writes them so", why)
 	}
 	where, hint := fmt.Sprintf("at byte %d", at), ""
@@ -209,7 +205,7 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 	if h.rows == nil { // the file as a whole
 		return fmt.Errorf("%s: %s: %w", sourceWho, path, why)
 	}
-	return fmt.Errorf("%s: %s %s: %w: %s%s", sourceWho, path, where, why, option.Cure("files", r.elem), hint)
+	return fmt.Errorf("%s: %s %s: %w: %s%s", sourceWho, path, where, why, option.Cure("files", r.shape.Elem), hint)
 }
 
 func count(data []byte, end byte) int64 { return int64(bytes.Count(data, []byte{end})) }

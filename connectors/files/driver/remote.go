@@ -17,11 +17,6 @@ import (
 
 const remoteScheme = "sftp://"
 
-// remoteOptions tell how an SFTP server and its user are known to each other.
-func remoteOptions() []option.Option {
-	return []option.Option{{Name: "password"}, {Name: "key"}, {Name: "host_key"}, {Name: "known_hosts"}}
-}
-
 // remote is the disk of an SFTP server. Its files' names are those there, or URLs without the user.
 type remote struct {
 	*sftp.Server

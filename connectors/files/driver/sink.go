@@ -31,18 +31,6 @@ const (
 // Sink is the spi.SinkDriver of kind "files". The zero value is ready to use.
 type Sink struct{}
 
-func sinkOptions() []option.Option {
-	return append(remoteOptions(),
-		option.Option{Name: "path", Required: true},
-		option.Option{Name: "target_file_size", Type: option.Size, Min: 1},
-		option.Option{Name: "header", Type: option.Switch},
-		option.Option{Name: "escape_formulas", Type: option.Switch},
-		option.Option{Name: "line_breaks", Type: option.Switch},
-		option.BadRecords(),
-		option.Option{Name: "from"}, option.Option{Name: "from_password"}, option.Option{Name: "from_key"}, option.Option{Name: "from_host_key"}, option.Option{Name: "from_known_hosts"},
-	)
-}
-
 // Check refuses unknown options and wrong types.
 func (s Sink) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := readSink(c)
@@ -61,7 +49,7 @@ type sinkConfig struct {
 }
 
 func readSink(c dataflow.Connector) (*sinkConfig, error) {
-	o, err := option.Read(sinkWho, sinkOptions(), c.Options, nil)
+	o, err := option.Read(sinkWho, sinkOptions, c.Options, nil)
 	ext, ok := map[string]string{"json": "jsonl", "csv": "csv", "raw": "txt", wholeFormat: ""}[c.Format]
 	if !ok {
 		err = errors.Join(err, fmt.Errorf("%s: format %q: want json, csv, raw or whole", sinkWho, c.Format))

@@ -16,7 +16,7 @@ import (
 
 // ListSplits implements spi.Skipper.
 func (Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err error) {
-	o, err := option.Read(sourceWho, sourceOptions(), env.Connector.Options, nil)
+	o, err := option.Read(sourceWho, sourceOptions, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}

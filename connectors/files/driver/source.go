@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/connectors/internal/samefile"
@@ -34,29 +34,9 @@ type Source struct {
 	Clock clock.Clock // of the watch interval; nil: the wall clock
 }
 
-func sourceOptions() []option.Option {
-	return slices.Concat(remoteOptions(), option.FileNames(), []option.Option{
-		{Name: "path", Required: true},
-		{Name: "watch_interval", Type: option.Span},
-		{Name: "bad_records", Type: option.Choice, Choices: []string{string(spi.BadFail), string(spi.BadDrop), string(spi.BadRoute)}},
-		{Name: "header", Type: option.Switch},
-		{Name: "max_record_bytes", Type: option.Size, Min: 1},
-		{Name: "columns"},
-		{Name: "encoding"},
-		{Name: "separator"},
-		{Name: "decimal", Type: option.Choice, Choices: []string{".", ","}},
-		{Name: "dates"},
-		{Name: "extra_columns", Type: option.Choice, Choices: []string{"ignore", "refuse"}},
-		{Name: "content", Type: option.Choice, Choices: []string{"text", "xml", "parquet", "whole"}},
-		{Name: "element"}, {Name: "lists"}, {Name: "sheet"},
-		{Name: "after", Type: option.Choice, Choices: []string{afterKeep, afterDelete, afterRename, afterMove}}, {Name: "move_to"}, {Name: "suffix"},
-		{Name: "exact", Type: option.Switch},
-	})
-}
-
 // Check refuses unknown options and wrong types.
 func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
-	o, err := option.Read(sourceWho, sourceOptions(), c.Options, nil)
+	o, err := option.Read(sourceWho, sourceOptions, c.Options, nil)
 	if err == nil {
 		_, err = formOptions(o)
 	}
@@ -132,7 +112,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 }
 
 func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.SplitState) (_ *reader, err error) {
-	o, err := option.Read(sourceWho, sourceOptions(), env.Connector.Options, nil)
+	o, err := option.Read(sourceWho, sourceOptions, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -147,10 +127,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.form, err = formOptions(o); err != nil {
 		return nil, err
 	}
-	r.named, r.elem = o.Named(), env.Elem
-	if value, ok := filesdecl.ValueField(env.Elem); ok {
-		r.elem, r.value, r.lines = value.Type, value.Offset, true
-	}
+	r.named, r.shape = o.Named(), located.ShapeOf(env.Elem)
 	if err := r.codec(o.Text("columns", "")); err != nil {
 		return nil, err
 	}
@@ -218,10 +195,10 @@ func (r *reader) codec(columns string) (err error) {
 			r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), "the record"
 			return nil
 		}
-		if r.csv, err = codec.NewCSV(r.elem); err != nil {
+		if r.csv, err = codec.NewCSV(r.shape.Elem); err != nil {
 			return fmt.Errorf("%s: %w", sourceWho, err)
 		}
-		r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), r.elem.String()
+		r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), r.shape.Elem.String()
 		r.form.Cure = "; a tag such as weir:\"order_no\" names a field's column, which may be missing for pointers and with the tag omitempty"
 		return nil
 	case "json":
@@ -230,7 +207,7 @@ func (r *reader) codec(columns string) (err error) {
 	if r.env.Value == nil {
 		return errors.New("files source: no format is set for the lines: use json, csv or raw")
 	}
-	r.form.AnyBytes = r.content == "parquet" || r.elem.Kind() == reflect.Slice && r.content != "xml"
+	r.form.AnyBytes = r.content == "parquet" || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
 	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
 	r.decodes = r.form.AnyBytes && r.content == "text" && named != nil
 	if r.form.Only {
@@ -284,12 +261,10 @@ type reader struct {
 	watch   time.Duration
 	bad     spi.BadRecords
 	form    textfile.Options
-	elem    reflect.Type // of a record
-	value   uintptr      // where it lies in the row
-	lines   bool         // the row is a files.Line
-	csv     *codec.CSV   // nil: records are read by env.Value
-	spaces  bool         // a line of spaces holds nothing
-	decodes bool         // rows are bytes, and the option encoding names what they are converted from
+	shape   located.Shape
+	csv     *codec.CSV // nil: records are read by env.Value
+	spaces  bool       // a line of spaces holds nothing
+	decodes bool       // rows are bytes, and the option encoding names what they are converted from
 	maxLine int
 	after   string // what becomes of files that were read
 	moveTo  string

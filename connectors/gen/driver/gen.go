@@ -38,17 +38,9 @@ const (
 	leastNap = time.Millisecond // rows of a fast rate come in runs of this length
 )
 
-func options() []option.Option {
-	return []option.Option{
-		{Name: "splits", Type: option.Whole, Min: 1},
-		{Name: "count", Type: option.Whole}, // of all splits; missing: without end
-		{Name: "rate", Type: option.Fraction},
-	}
-}
-
 // Check refuses unknown options and wrong types.
 func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := option.Read(who, options(), c.Options, nil)
+	_, err := option.Read(who, options, c.Options, nil)
 	return err
 }
 
@@ -68,7 +60,7 @@ func (Source) Separable(dataflow.Connector) bool { return true }
 
 // Open makes the reader of the splits that the subtask owns.
 func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
-	o, err := option.Read(who, options(), env.Connector.Options, nil)
+	o, err := option.Read(who, options, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}

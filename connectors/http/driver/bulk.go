@@ -27,7 +27,7 @@ const (
 type Bulk struct{}
 
 func readBulk(c dataflow.Connector) (option.Set, error) {
-	o, err := readSink(bulkWho, c, option.Option{Name: "index", Required: true}, option.Option{Name: "id"}, option.Option{Name: "version"})
+	o, err := readSink(bulkWho, c, bulkOptions)
 	if err == nil && o.Has("version") && !o.Has("id") {
 		err = fmt.Errorf("%s: option \"version\" compares rows that have the same id: give option \"id\", too", bulkWho)
 	}

@@ -195,7 +195,7 @@ func (g *Ingress) begin(ctx context.Context, text string) (*gate, error) {
 	if g.Address != "" {
 		options["address"] = g.Address
 	}
-	o, err := option.Read(listenWho, listenOptions(), options, nil)
+	o, err := option.Read(listenWho, listenOptions, options, nil)
 	if err == nil {
 		err = httpdecl.CheckDoor(options)
 	}

@@ -23,16 +23,6 @@ type Listener struct {
 	Clock clock.Clock // nil: the wall clock
 }
 
-func listenOptions() []option.Option {
-	return []option.Option{
-		{Name: "address", Required: true}, {Name: "path", Required: true},
-		{Name: "bearer"}, {Name: "hmac"}, {Name: "hmac_header"}, {Name: "certificate"}, {Name: "key"},
-		{Name: "nodes", Type: option.Choice, Choices: []string{"ingress"}}, {Name: "durable", Type: option.Choice, Choices: []string{"disk", "store"}},
-		{Name: "quota", Type: option.Size, Min: 1 << 20}, {Name: "max_bytes", Type: option.Size, Min: 1},
-		{Name: "bad_records", Type: option.Choice, Choices: []string{string(spi.BadFail), string(spi.BadDrop), string(spi.BadRoute)}},
-	}
-}
-
 // Check refuses unknown options and wrong types, and doors that are open to strangers.
 func (s Listener) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := readListen(c)
@@ -40,7 +30,7 @@ func (s Listener) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 func readListen(c dataflow.Connector) (o option.Set, err error) {
-	if o, err = option.Read(listenWho, listenOptions(), c.Options, nil); err != nil {
+	if o, err = option.Read(listenWho, listenOptions, c.Options, nil); err != nil {
 		return o, err
 	}
 	return o, httpdecl.CheckDoor(c.Options)

@@ -10,23 +10,19 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 const sinkWho = "http sink"
 
-// dropRejected drops batches that the server rejects whatever the policy for bad records is.
-var dropRejected = option.Option{Name: "drop_rejected", Type: option.Switch}
-
 // Sink is the spi.SinkDriver of kind "http". The zero value is ready to use.
 type Sink struct{}
 
-// readSink reads the options of those that post, and more.
-func readSink(who string, c dataflow.Connector, more ...option.Option) (option.Set, error) {
-	o, err := option.Read(who, append(append(outbox.Options(), more...),
-		option.Option{Name: "url", Required: true}, option.Option{Name: "timeout", Type: option.Span},
-		option.Option{Name: "bearer"}, option.Option{Name: "user"}, option.Option{Name: "password"}), c.Options, named)
+// readSink reads the options of a sink that posts.
+func readSink(who string, c dataflow.Connector, known []spec.Option) (option.Set, error) {
+	o, err := option.Read(who, known, c.Options, named)
 	if err != nil {
 		return o, err
 	}
@@ -38,22 +34,22 @@ func readSink(who string, c dataflow.Connector, more ...option.Option) (option.S
 
 // Check refuses unknown options and wrong types.
 func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := readSink(sinkWho, c, dropRejected)
+	_, err := readSink(sinkWho, c, sinkOptions)
 	return err
 }
 
 // OpenWriter opens the outbox.
 func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	o, err := readSink(sinkWho, env.Connector, dropRejected)
+	o, err := readSink(sinkWho, env.Connector, sinkOptions)
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, sinkWho, o.Text("url", ""), env, o, 100)
+	return outbox.Open(ctx, sinkWho, o.Text("url", ""), env, o, postBatch)
 }
 
 // OpenCommitter opens what sends batches.
 func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	o, err := readSink(sinkWho, env.Connector, dropRejected)
+	o, err := readSink(sinkWho, env.Connector, sinkOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +63,7 @@ func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error 
 	err := p.post(ctx, key, body)
 	no, ok := errors.AsType[*refused](err)
 	content := []int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
-	drops := p.Switch(dropRejected.Name, false) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
+	drops := p.Switch(spec.DropRejectedOption, false) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
 	if !ok || !drops || !slices.Contains(content, no.status) {
 		return err
 	}

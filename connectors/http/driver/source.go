@@ -30,26 +30,6 @@ type Source struct {
 	Clock clock.Clock // of intervals and pauses; nil: the wall clock
 }
 
-func options() []option.Option {
-	return []option.Option{
-		{Name: "url", Required: true},
-		{Name: "every", Type: option.Span},
-		{Name: "missed", Type: option.Choice, Choices: []string{"newest", "all"}},
-		{Name: "items"}, {Name: "items_optional", Type: option.Switch},
-		{Name: "bearer"}, {Name: "user"}, {Name: "password"},
-		{Name: "token_url"}, {Name: "client_id"}, {Name: "client_secret"}, {Name: "scopes"},
-		{Name: "body"}, {Name: "content_type"},
-		{Name: "only_changed", Type: option.Switch},
-		{Name: "next_link", Type: option.Switch}, {Name: "next"}, {Name: "next_parameter"},
-		{Name: "page_parameter"}, {Name: "first_page", Type: option.Whole},
-		{Name: "other_hosts", Type: option.Switch},
-		{Name: "timeout", Type: option.Span},
-		{Name: "retries", Type: option.Whole, Min: 1}, {Name: "retry_within", Type: option.Span},
-		{Name: "max_bytes", Type: option.Size, Min: 1},
-		{Name: "bad_records", Type: option.Choice, Choices: []string{string(spi.BadFail), string(spi.BadDrop), string(spi.BadRoute)}},
-	}
-}
-
 // named takes the options that have a name of the user's in them.
 func named(name, value string) (bool, error) {
 	for _, kind := range []string{"header.", "parameter."} {
@@ -73,7 +53,7 @@ type config struct {
 }
 
 func read(c dataflow.Connector) (f *config, err error) {
-	o, err := option.Read(who, options(), c.Options, named)
+	o, err := option.Read(who, sourceOptions, c.Options, named)
 	if err != nil {
 		return nil, err
 	}

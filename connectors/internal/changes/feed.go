@@ -8,7 +8,7 @@ import (
 	"sync"
 	"unsafe"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
@@ -42,9 +42,8 @@ type Feed struct {
 	gen    spi.SourceRunner
 	split  string
 	json   spi.Codec // of records; nil: rows bring their columns
-	value  uintptr   // where the record lies in its row
-	lines  bool      // the row is a files.Line
-	number int64     // of the last row of where
+	shape  located.Shape
+	number int64 // of the last row of where
 	where  string
 	text   []byte
 	arena  spi.Arena
@@ -91,9 +90,7 @@ func New(env spi.Env, gen spi.SourceRunner, split string) (*Feed, error) {
 	if env.Value == nil {
 		return nil, fmt.Errorf("no format is set for the rows: use json or raw")
 	}
-	if value, ok := filesdecl.ValueField(env.Elem); ok {
-		f.value, f.lines = value.Offset, true
-	}
+	f.shape = located.ShapeOf(env.Elem)
 	var err error
 	f.json, err = codec.ForFormat("json", reflect.TypeFor[record.Row]())
 	return f, err
@@ -176,15 +173,13 @@ func (f *Feed) rows(b *column.Batch, where string) (spi.Batch, error) {
 		}
 		var err error
 		if f.text, err = f.json.Append(f.text[:0], spi.Pointer(&row)); err == nil {
-			err = f.env.Value.Decode(f.text, unsafe.Add(p, f.value), &f.arena)
+			err = f.env.Value.Decode(f.text, f.shape.Value(p), &f.arena)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w: %.200q", where, err, f.text)
 		}
-		if f.number++; f.lines {
-			line := (*filesdecl.Line[struct{}])(p)
-			line.File, line.Number = where, f.number
-		}
+		f.number++
+		f.shape.Locate(p, where, f.number)
 	}
 	return out, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
@@ -71,11 +72,8 @@ type Options struct {
 }
 
 // ReadOptions checks a declaration.
-func ReadOptions(who string, c dataflow.Connector, more ...option.Option) (o Options, set option.Set, err error) {
-	set, err = option.Read(who, append([]option.Option{
-		{Name: "connection"}, {Name: "tables"}, {Name: "query"}, {Name: "growing"}, {Name: "every", Type: option.Span},
-		{Name: "start", Type: option.Choice, Choices: []string{"beginning", "now"}}, {Name: "once", Type: option.Switch},
-	}, more...), c.Options, nil)
+func ReadOptions(who string, c dataflow.Connector, own []spec.Option) (o Options, set option.Set, err error) {
+	set, err = option.Read(who, slices.Concat(sourceOptions, own), c.Options, nil)
 	if err != nil {
 		return o, set, err
 	}

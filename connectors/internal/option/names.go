@@ -5,11 +5,6 @@ import (
 	"regexp"
 )
 
-// FileNames are the options by which a source reads some of the files that its path finds.
-func FileNames() []Option {
-	return []Option{{Name: "names", Type: Expression}, {Name: "except", Type: Expression}}
-}
-
 // Named returns what tells whether a file is one of those, by its name in its folder, which the expressions match as a
 // whole.
 func (s Set) Named() func(file string) bool {

@@ -1,6 +1,6 @@
-// Package option reads the options of a connector declaration: it knows their
-// names and types, refuses the rest in one sentence each, and names the nearest
-// known option for a misspelt one.
+// Package option is how drivers read the stored options of a declaration. Read accepts exactly the options of the
+// connector's Spec, so a driver cannot have an option that the Spec lacks. The package also has the options that
+// several connectors share.
 //
 // Concurrency: a Set is read-only after it was made. Durability: none.
 package option
@@ -10,40 +10,15 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
-
-// A Type says how the text of an option is read.
-type Type int
-
-// The types of options.
-const (
-	Text       Type = iota // any text
-	Whole                  // a whole number, at least Option.Min
-	Switch                 // true or false
-	Span                   // a duration such as 500ms or 10s
-	Size                   // bytes: 1048576, 64KiB, 16MiB, 1GiB
-	Moment                 // RFC 3339, or milliseconds since 1970
-	Choice                 // one of Option.Choices
-	Fraction               // a number, perhaps with a decimal point, at least Option.Min
-	Expression             // a regular one
-)
-
-// An Option is one name that a connector knows.
-type Option struct {
-	Name     string
-	Type     Type
-	Choices  []string // of a Choice
-	Min      int64    // of a Whole, Size or Fraction
-	Required bool
-}
 
 // A Set is the checked options of one declaration.
 type Set struct {
@@ -54,9 +29,10 @@ type Set struct {
 // who begins each sentence ("kafka source"). also may accept further names, such
 // as a client's own dotted keys, and returns its own sentence for those that it
 // refuses; handled false leaves the name to Read.
-func Read(who string, known []Option, given map[string]string, also func(name, value string) (handled bool, err error)) (Set, error) {
+func Read(who string, known []spec.Option, given map[string]string, also func(name, value string) (handled bool, err error)) (Set, error) {
 	var errs []error
-	byName := map[string]Option{}
+	known = spec.StoredOptions(known)
+	byName := map[string]spec.Option{}
 	var names []string
 	for _, o := range known {
 		byName[o.Name] = o
@@ -94,65 +70,6 @@ func Unknown(who, name string, known []string) error {
 		return fmt.Errorf("%s: unknown option %q: did you mean %q?", who, name, near)
 	}
 	return fmt.Errorf("%s: unknown option %q: known are %s", who, name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
-}
-
-// Check returns what is wrong with a value of the option, without naming either.
-func (o Option) Check(v string) error {
-	switch o.Type {
-	case Whole:
-		n, err := strconv.ParseInt(v, 10, 64)
-		if err != nil {
-			return errors.New("want a whole number")
-		}
-		if n < o.Min {
-			return fmt.Errorf("want at least %d", o.Min)
-		}
-	case Fraction:
-		n, err := strconv.ParseFloat(v, 64)
-		if err != nil || n < float64(o.Min) {
-			return fmt.Errorf("want a number, at least %d", o.Min)
-		}
-	case Switch:
-		if v != "true" && v != "false" {
-			return errors.New("want true or false")
-		}
-	case Span:
-		if d, err := time.ParseDuration(v); err != nil || d < 0 {
-			return errors.New("want a duration such as 500ms or 10s")
-		}
-	case Size:
-		n, err := spi.ParseSize(v)
-		if err != nil {
-			return err
-		}
-		if n < o.Min {
-			return fmt.Errorf("want at least %d bytes", o.Min)
-		}
-	case Moment:
-		if _, err := parseMoment(v); err != nil {
-			return err
-		}
-	case Choice:
-		if !slices.Contains(o.Choices, v) {
-			return fmt.Errorf("want one of %s", strings.Join(o.Choices, ", "))
-		}
-	case Expression:
-		if _, err := regexp.Compile(v); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func parseMoment(v string) (time.Time, error) {
-	if ms, err := strconv.ParseInt(v, 10, 64); err == nil {
-		return time.UnixMilli(ms).UTC(), nil
-	}
-	t, err := time.Parse(time.RFC3339Nano, v)
-	if err != nil {
-		return time.Time{}, errors.New("want a time such as 2026-01-31T12:00:00Z, or milliseconds since 1970")
-	}
-	return t.UTC(), nil
 }
 
 // Has tells whether the option was given and is not empty.
@@ -214,7 +131,7 @@ func (s Set) Size(name string, def int64) int64 {
 
 // Moment returns a time; the zero time if it was not given.
 func (s Set) Moment(name string) time.Time {
-	t, err := parseMoment(s.values[name])
+	t, err := spec.ParseTime(s.values[name])
 	if err != nil {
 		return time.Time{}
 	}
@@ -229,11 +146,6 @@ func (s Set) List(name string) (out []string) {
 		}
 	}
 	return out
-}
-
-// BadRecords is the option for the policy of bad records, of sources and sinks alike.
-func BadRecords() Option {
-	return Option{Name: spi.BadRecordsOption, Type: Choice, Choices: []string{string(spi.BadFail), string(spi.BadDrop), string(spi.BadRoute)}}
 }
 
 // As tells in a fault what a record was to become: " as shop.Sale". Bytes as they are become nothing, and who reads

@@ -7,17 +7,18 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 )
 
-var known = []option.Option{
+var known = []spec.Option{
 	{Name: "topic", Required: true},
-	{Name: "start", Type: option.Choice, Choices: []string{"earliest", "latest"}},
-	{Name: "rate", Type: option.Fraction},
-	{Name: "count", Type: option.Whole, Min: 1},
-	{Name: "follow", Type: option.Switch},
-	{Name: "interval", Type: option.Span},
-	{Name: "buffer", Type: option.Size, Min: 1024},
-	{Name: "from", Type: option.Moment},
+	{Name: "start", Type: spec.Choice, Choices: []string{"earliest", "latest"}},
+	{Name: "rate", Type: spec.Number},
+	{Name: "count", Type: spec.Integer, Min: 1},
+	{Name: "follow", Type: spec.Boolean},
+	{Name: "interval", Type: spec.Duration},
+	{Name: "buffer", Type: spec.Size, Min: 1024},
+	{Name: "from", Type: spec.Time},
 }
 
 // Every fault is reported, each in one sentence with the option's name and what

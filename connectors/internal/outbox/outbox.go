@@ -20,11 +20,6 @@ import (
 
 const waitingBatches = 32 // at most, before they are in the store
 
-// Options are those of each sink with an outbox.
-func Options() []option.Option {
-	return []option.Option{{Name: "batch", Type: option.Whole, Min: 1}, {Name: "quota", Type: option.Size, Min: 1 << 20}, option.BadRecords()}
-}
-
 // A Writer is the spi.Writer of one subtask: it puts batches into the outbox.
 type Writer struct {
 	// Check, if set, returns why the system can never take a row, which it gets as JSON. Such a row is a bad record and

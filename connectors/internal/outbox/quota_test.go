@@ -36,7 +36,7 @@ func TestSinkWaitsForServer(t *testing.T) {
 			}
 		},
 	}
-	o, err := option.Read("sink", Options(), map[string]string{"quota": "1MiB"}, nil)
+	o, err := option.Read("sink", option.Outbox(10), map[string]string{"quota": "1MiB"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

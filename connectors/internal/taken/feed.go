@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -187,11 +188,12 @@ func (f *Feed) Note(format string, args ...any) {
 
 func stamp(tick int64) string { return time.UnixMicro(tick).UTC().Format(time.RFC3339) }
 
-// A Shape says how a record becomes a row: as its value, or as an http.Answer around it.
+// A Shape says how a record becomes a row: as its value, as an http.Answer around it, or as a spec.Record.
 type Shape struct {
-	codec spi.Codec
-	value uintptr // offset of the value in the row
-	whole bool    // the row is an Answer
+	codec  spi.Codec
+	value  uintptr // offset of the value in the row
+	whole  bool    // the row is an Answer
+	record bool    // the row is a spec.Record
 }
 
 // ShapeOf returns the shape of a source's rows.
@@ -202,6 +204,8 @@ func ShapeOf(env spi.Env, source string) (s Shape, err error) {
 	s.codec = env.Value
 	if value, ok := http.ValueField(env.Elem); ok {
 		s.value, s.whole = value.Offset, true
+	} else if env.Elem == spec.RecordType {
+		s.value, s.record = unsafe.Offsetof(spec.Record{}.Value), true
 	}
 	return s, nil
 }
@@ -211,6 +215,9 @@ func (s Shape) Decode(record []byte, p unsafe.Pointer, at time.Time, url string,
 	if s.whole {
 		meta := (*http.Answer[struct{}])(p)
 		meta.Tick, meta.URL, meta.Number = at, url, number
+	} else if s.record {
+		r := (*spec.Record)(p)
+		r.Time, r.Split, r.Offset = at.UnixMicro(), url, number
 	}
 	return s.codec.Decode(record, unsafe.Add(p, s.value), arena)
 }

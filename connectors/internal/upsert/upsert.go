@@ -48,7 +48,7 @@ type Options struct {
 
 // readOptions checks a declaration.
 func readOptions(who string, c dataflow.Connector) (Options, error) {
-	o, err := option.Read(who, append(outbox.Options(), option.Option{Name: "connection"}, option.Option{Name: "table", Required: true}, option.Option{Name: "key"}, option.Option{Name: "columns"}), c.Options, nil)
+	o, err := option.Read(who, sinkOptions, c.Options, nil)
 	return Options{Who: who, Connection: o.Text("connection", "default"), Table: o.Text("table", ""), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
 }
 

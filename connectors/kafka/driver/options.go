@@ -13,30 +13,6 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// The options of a source declaration, besides Kafka's own dotted properties.
-func sourceOptions() []option.Option {
-	return []option.Option{
-		{Name: "connection"},
-		{Name: "topics"},        // comma-separated
-		{Name: "topic_pattern"}, // regular expression over whole names
-		{Name: "start", Type: option.Choice, Choices: []string{"earliest", "latest", "committed", "timestamp", "specific"}},
-		{Name: "start_fallback", Type: option.Choice, Choices: []string{"earliest", "latest", "fail"}},
-		{Name: "start_timestamp", Type: option.Moment},
-		{Name: "start_offsets"}, // topic/partition=offset,...
-		{Name: "end", Type: option.Choice, Choices: []string{"never", "latest", "timestamp", "specific"}},
-		{Name: "end_timestamp", Type: option.Moment},
-		{Name: "end_offsets"},
-		{Name: "discovery_interval", Type: option.Span},
-		{Name: "commit_offsets", Type: option.Switch},
-		{Name: "startup_timeout", Type: option.Span},
-		{Name: "buffer_bytes", Type: option.Size, Min: 1 << 10},
-		option.BadRecords(),
-		{Name: "max_record_bytes", Type: option.Size, Min: 1},
-		{Name: "tombstones", Type: option.Choice, Choices: []string{"bad", "drop", "emit"}},
-		{Name: "null_keys", Type: option.Choice, Choices: []string{"allow", "bad"}},
-	}
-}
-
 // sourceConfig is a checked source declaration.
 type sourceConfig struct {
 	connection string
@@ -69,7 +45,7 @@ func (c *sourceConfig) bounded() bool { return c.end != "never" }
 // readSource checks a source declaration and reports all faults at once.
 func readSource(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pipeline, op dataflow.OperatorID) (*sourceConfig, error) {
 	const who = "kafka source"
-	o, err := option.Read(who, sourceOptions(), c.Options, func(name, v string) (bool, error) {
+	o, err := option.Read(who, sourceOptions, c.Options, func(name, v string) (bool, error) {
 		return checkProperty(sourceSide, name, v)
 	})
 	errs := []error{err}
@@ -183,23 +159,6 @@ const (
 	noGuarantee = "none"
 )
 
-// The options of a sink declaration, besides Kafka's own dotted properties.
-func sinkOptions() []option.Option {
-	return []option.Option{
-		{Name: "connection"},
-		{Name: "topic", Required: true},
-		{Name: "guarantee", Type: option.Choice, Choices: []string{exactlyOnce, atLeastOnce, noGuarantee}},
-		{Name: "partitioner", Type: option.Choice, Choices: []string{"default", "round_robin"}},
-		{Name: "compacted", Type: option.Switch},
-		{Name: "transactional_id_prefix"},
-		{Name: "transactional_ids", Type: option.Whole, Min: 2}, // per subtask, to begin with
-		{Name: "commit_markers", Type: option.Switch},
-		{Name: "startup_timeout", Type: option.Span},
-		{Name: "buffer_bytes", Type: option.Size, Min: 1 << 10},
-		option.BadRecords(),
-	}
-}
-
 // sinkConfig is a checked sink declaration.
 type sinkConfig struct {
 	connection  string
@@ -219,7 +178,7 @@ type sinkConfig struct {
 // readSink checks a sink declaration and reports all faults at once.
 func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pipeline, op dataflow.OperatorID) (*sinkConfig, error) {
 	const who = "kafka sink"
-	o, err := option.Read(who, sinkOptions(), c.Options, func(name, v string) (bool, error) {
+	o, err := option.Read(who, sinkOptions, c.Options, func(name, v string) (bool, error) {
 		return checkProperty(sinkSide, name, v)
 	})
 	errs := []error{err}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -34,7 +34,7 @@ const (
 // A property is one of Kafka's own dotted client settings.
 type property struct {
 	side   side
-	opt    option.Option                   // how its text is read
+	opt    spec.Option                     // how its text is read
 	apply  func(c *clientConfig, v string) // nil: accepted, read elsewhere or without a meaning here
 	refuse string                          // not empty: why it cannot be set
 }
@@ -51,9 +51,9 @@ type clientConfig struct {
 	noVerify   bool
 }
 
-func whole(min int64) option.Option { return option.Option{Type: option.Whole, Min: min} }
+func whole(min int64) spec.Option { return spec.Option{Type: spec.Integer, Min: min} }
 
-func choice(c ...string) option.Option { return option.Option{Type: option.Choice, Choices: c} }
+func choice(c ...string) spec.Option { return spec.Option{Type: spec.Choice, Choices: c} }
 
 func number(v string) int { n, _ := strconv.Atoi(v); return n }
 
@@ -69,8 +69,8 @@ func withTime(f func(d time.Duration) kgo.Opt) func(c *clientConfig, v string) {
 
 // properties returns every client property that is known, by name.
 func properties() map[string]property {
-	text := option.Option{Type: option.Text}
-	flag := option.Option{Type: option.Switch}
+	text := spec.Option{Type: spec.Text}
+	flag := spec.Option{Type: spec.Boolean}
 	return map[string]property{
 		"bootstrap.servers": {opt: text},
 		"client.id":         {opt: text, apply: func(c *clientConfig, v string) { c.opts = append(c.opts, kgo.ClientID(v)) }},

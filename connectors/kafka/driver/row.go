@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -23,6 +24,12 @@ type rowShape struct {
 	known *registered // codec, if it asks a schema registry
 	value uintptr     // offset of the value in the row
 	meta  *metaShape
+
+	// For rows that are spec.Records: the split of the last one.
+	records   bool
+	split     string
+	topic     string
+	partition int32
 }
 
 // metaShape holds the offsets of a message's fields.
@@ -40,6 +47,9 @@ type header struct {
 func rowShapeOf(env spi.Env, props map[string]string) (s rowShape, err error) {
 	s = rowShape{elem: env.Elem, size: env.Elem.Size(), codec: env.Value, json: env.Connector.Format == "json" || env.Connector.Format == "json-schema"}
 	typ := env.Elem
+	if s.records = typ == spec.RecordType; s.records {
+		s.value, typ = unsafe.Offsetof(spec.Record{}.Value), reflect.TypeFor[[]byte]()
+	}
 	if isMessage(env.Elem) {
 		value, _ := env.Elem.FieldByName("Value")
 		meta, err := metaOf(env.Elem)
@@ -102,6 +112,8 @@ func metaOf(t reflect.Type) (*metaShape, error) {
 func (s *rowShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
 	if s.meta != nil {
 		s.meta.fill(rec, p, a)
+	} else if s.records {
+		s.describe(rec, (*spec.Record)(p), a)
 	}
 	if rec.Value == nil {
 		return nil
@@ -113,6 +125,27 @@ func (s *rowShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
 		}
 	}
 	return s.codec.Decode(value, unsafe.Add(p, s.value), a)
+}
+
+// describe sets all of a spec.Record but its value.
+func (s *rowShape) describe(rec *kgo.Record, to *spec.Record, a *spi.Arena) {
+	if s.split == "" || rec.Partition != s.partition || rec.Topic != s.topic {
+		s.split, s.topic, s.partition = splitID(rec.Topic, rec.Partition), rec.Topic, rec.Partition
+	}
+	to.Split, to.Offset, to.Time = s.split, rec.Offset, rec.Timestamp.UnixMicro()
+	if rec.Key != nil {
+		to.Key = a.Bytes(rec.Key)
+	}
+	for _, h := range rec.Headers {
+		if h.Key == eventTimeHeader { // the sink's, not the job's
+			continue
+		}
+		header := spec.Header{Key: a.String([]byte(h.Key))}
+		if h.Value != nil {
+			header.Value = a.Bytes(h.Value)
+		}
+		to.Headers = append(to.Headers, header)
+	}
 }
 
 func (m *metaShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) {

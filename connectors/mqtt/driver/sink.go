@@ -30,8 +30,7 @@ const (
 type Sink struct{}
 
 func readSink(c dataflow.Connector) (o option.Set, err error) {
-	o, err = option.Read(sinkWho, append(outbox.Options(), option.Option{Name: "url", Required: true}, option.Option{Name: "topic", Required: true},
-		option.Option{Name: "retain", Type: option.Switch}, option.Option{Name: "user"}, option.Option{Name: "password"}), c.Options, nil)
+	o, err = option.Read(sinkWho, sinkOptions, c.Options, nil)
 	if err != nil {
 		return o, err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 // config is a checked declaration.
@@ -32,9 +33,9 @@ type config struct {
 }
 
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
-var parameters = []option.Option{
-	{Name: "host", Required: true}, {Name: "port", Type: option.Whole, Min: 1}, {Name: "user"}, {Name: "password"}, {Name: "database", Required: true},
-	{Name: "ssl-mode", Type: option.Choice, Choices: []string{"DISABLED", "REQUIRED", "VERIFY_IDENTITY"}}, {Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
+var parameters = []spec.Option{
+	{Name: "host", Required: true}, {Name: "port", Type: spec.Integer, Min: 1}, {Name: "user"}, {Name: "password"}, {Name: "database", Required: true},
+	{Name: "ssl-mode", Type: spec.Choice, Choices: []string{"DISABLED", "REQUIRED", "VERIFY_IDENTITY"}}, {Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
 }
 
 // connection reads connections.mysql.NAME.

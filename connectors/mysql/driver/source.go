@@ -19,7 +19,6 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
-	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -33,7 +32,7 @@ type Source struct {
 }
 
 func read(c dataflow.Connector, settings map[string]string) (*config, error) {
-	o, set, err := changes.ReadOptions(who, c, option.Option{Name: "unlogged_changes", Type: option.Choice, Choices: []string{takeSnapshot, stopFlow, ignore}})
+	o, set, err := changes.ReadOptions(who, c, sourceOptions)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ type config struct {
 }
 
 func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pipeline, op dataflow.OperatorID) (*config, error) {
-	o, set, err := changes.ReadOptions(who, c, option.Option{Name: "slot"}, option.Option{Name: "publication"})
+	o, set, err := changes.ReadOptions(who, c, sourceOptions)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 // server returns the address of a real server without data, if WEIR_REDIS names one, else of a small one.
@@ -44,7 +45,7 @@ func small(t *testing.T) (s *fake, url string) {
 // ask sends one command.
 func ask(t *testing.T, url string, command ...string) any {
 	t.Helper()
-	o, err := option.Read("test", []option.Option{{Name: "url"}}, map[string]string{"url": url}, nil)
+	o, err := option.Read("test", []spec.Option{{Name: "url"}}, map[string]string{"url": url}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

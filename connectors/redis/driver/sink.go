@@ -31,10 +31,7 @@ const (
 type Sink struct{}
 
 func readSink(c dataflow.Connector) (o option.Set, err error) {
-	o, err = option.Read(sinkWho, append(outbox.Options(),
-		option.Option{Name: "url", Required: true}, option.Option{Name: "stream"}, option.Option{Name: "max_len", Type: option.Whole, Min: 1},
-		option.Option{Name: "key"}, option.Option{Name: "type", Type: option.Choice, Choices: []string{"hash", "string"}}, option.Option{Name: "expire", Type: option.Span},
-		option.Option{Name: "user"}, option.Option{Name: "password"}), c.Options, nil)
+	o, err = option.Read(sinkWho, sinkOptions, c.Options, nil)
 	switch {
 	case err != nil:
 		return o, err

@@ -37,10 +37,7 @@ const (
 type Source struct{}
 
 func read(c dataflow.Connector) (o option.Set, err error) {
-	o, err = option.Read(who, []option.Option{
-		{Name: "url", Required: true}, {Name: "stream", Required: true}, {Name: "field"}, {Name: "start", Type: option.Choice, Choices: []string{"beginning", "end"}},
-		{Name: "user"}, {Name: "password"}, option.BadRecords(),
-	}, c.Options, nil)
+	o, err = option.Read(who, sourceOptions, c.Options, nil)
 	if err != nil {
 		return o, err
 	}

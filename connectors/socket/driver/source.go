@@ -43,16 +43,7 @@ type plan struct {
 
 func read(c dataflow.Connector) (p plan, err error) {
 	p.kind = c.Kind
-	known := []option.Option{
-		{Name: "address", Required: true}, {Name: "protocol", Type: option.Choice, Choices: []string{"udp", "tcp"}},
-		{Name: "from"}, {Name: "certificate"}, {Name: "key"}, {Name: "clients"}, {Name: "quota", Type: option.Size, Min: 8 << 20}, option.BadRecords(),
-	}
-	if p.kind == socket.SyslogKind {
-		known = append(known, option.Option{Name: "zone"}, option.Option{Name: "any", Type: option.Switch})
-	} else {
-		known = append(known, option.Option{Name: "match"}, option.Option{Name: "acknowledge", Type: option.Switch})
-	}
-	if p.Set, err = option.Read(c.Kind+" source", known, c.Options, nil); err != nil {
+	if p.Set, err = option.Read(c.Kind+" source", options[c.Kind], c.Options, nil); err != nil {
 		return p, err
 	}
 	if p.zone, err = time.LoadLocation(p.Text("zone", "UTC")); err != nil {

@@ -8,7 +8,6 @@ import (
 	"time"
 	"unsafe"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/internal/codec"
@@ -196,11 +195,8 @@ func (r *reader) row(c *chunk, record []byte, line int64, p unsafe.Pointer) (emp
 			return false, err
 		}
 	}
-	if r.lines {
-		at := (*filesdecl.Line[struct{}])(p)
-		at.File, at.Number = c.log.name, line+1
-	}
-	return false, r.env.Value.Decode(record, unsafe.Add(p, r.value), &r.arena)
+	r.shape.Locate(p, c.log.name, line+1)
+	return false, r.env.Value.Decode(record, r.shape.Value(p), &r.arena)
 }
 
 // reject treats a record by the policy; its error fails the attempt.

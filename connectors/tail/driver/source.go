@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/glob"
+	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/dataflow"
@@ -35,10 +35,6 @@ type Source struct {
 	Clock clock.Clock // nil: the wall clock
 }
 
-func options() []option.Option {
-	return append(option.FileNames(), []option.Option{{Name: "path", Required: true}, {Name: "start", Type: option.Choice, Choices: []string{"beginning", "end", "oldest"}}, {Name: "empty", Type: option.Choice, Choices: []string{"skip", "keep"}}, {Name: "begins"}, {Name: "match"}, option.BadRecords()}...)
-}
-
 // Check refuses unknown options and wrong types.
 func (Source) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := newReader(spi.Env{Connector: c})
@@ -51,7 +47,7 @@ func (Source) Bound(dataflow.Connector) (map[string]string, error) {
 }
 
 func newReader(env spi.Env) (*reader, error) {
-	o, err := option.Read(who, options(), env.Connector.Options, nil)
+	o, err := option.Read(who, options, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -89,9 +85,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 	if env.Value == nil {
 		return nil, fmt.Errorf("%s: no format is set for the lines: use json or raw", who)
 	}
-	if value, ok := filesdecl.ValueField(env.Elem); ok {
-		r.value, r.lines = value.Offset, true
-	}
+	r.shape = located.ShapeOf(env.Elem)
 	r.clock, r.claims = cmp.Or(s.Clock, clock.Wall()), samefile.Join(env)
 	r.changed = sync.NewCond(&r.mu)
 	if restored, err = r.begun(restored); err != nil {
@@ -138,8 +132,7 @@ type reader struct {
 	keepEmpty     bool                   // lines
 	begins, match *regexp.Regexp         // nil: none
 	bad           spi.BadRecords
-	value         uintptr // where a record lies in its row
-	lines         bool    // the row is a files.Line
+	shape         located.Shape
 	clock         clock.Clock
 	claims        *samefile.Claims
 	ctx           context.Context

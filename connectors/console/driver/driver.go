@@ -1,36 +1,42 @@
-package flow
+// Package driver prints the rows of flows, which have no Go type. Go jobs use the sinks of package console.
+//
+// Concurrency: each subtask prints whole batches. Durability: none; rows are printed again after a failure.
+package driver
 
 import (
 	"context"
 	"os"
-	"reflect"
-	"strings"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/console"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-var rowType = reflect.TypeFor[Row]()
-
-// plain drops the names of packages, which mean nothing to the reader.
-func plain(err error) string {
-	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(err.Error())
+// Spec describes the console connector.
+func Spec() spec.Spec {
+	return spec.Spec{Name: console.Kind, Sink: &spec.Sink{
+		Endpoint: spec.Endpoint{
+			Doc:       "the standard output of the process that runs the flow, to look at rows",
+			Guarantee: "rows are printed as they arrive, and are printed again after a failure",
+		},
+		Driver: Sink{}, InJob: true,
+	}}
 }
 
-// console prints rows as JSON when they come. It is for looking: rows come again after a
-// failure.
-type console struct{}
+// Sink is the spi.SinkDriver that prints rows as JSON when they arrive.
+type Sink struct{}
 
 // Check implements spi.SinkDriver, as do the others.
-func (console) Check(dataflow.Connector, map[string]string) error { return nil }
+func (Sink) Check(dataflow.Connector, map[string]string) error { return nil }
 
-func (console) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (Sink) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	return &printer{codec: env.Value}, nil
 }
 
-func (console) OpenCommitter(context.Context, spi.Env) (spi.Committer, error) { return printed{}, nil }
+func (Sink) OpenCommitter(context.Context, spi.Env) (spi.Committer, error) { return printed{}, nil }
 
 type printer struct{ codec spi.Codec }
 
@@ -42,7 +48,7 @@ func (p *printer) Write(b spi.Batch, from int) (n int, err error) {
 		row := unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())
 		line, err := p.codec.Append(text, row)
 		if err != nil { // JSON cannot hold the row, but people can still read it
-			line = append(text, (*Row)(row).String()...)
+			line = append(text, (*record.Row)(row).String()...)
 		}
 		text = append(line, '\n')
 	}

@@ -1,0 +1,20 @@
+package driver
+
+import (
+	"github.com/weirstream/weir/connectors/batch"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
+)
+
+// Spec describes the connector that calls a function of a Go job.
+func Spec() spec.Spec {
+	return spec.Spec{Name: batch.Kind, Sink: &spec.Sink{
+		Endpoint: spec.Endpoint{
+			Doc: "to a function, once for each checkpoint", Options: options, GoOnly: true, BadRecords: true,
+			Guarantee: "a batch may be passed again, with the same ID",
+		},
+		Driver: Sink{},
+	}}
+}
+
+var options = option.Outbox(objectRows)

@@ -1,0 +1,177 @@
+package driver
+
+import (
+	"reflect"
+	"slices"
+
+	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Spec describes the files connector.
+func Spec() spec.Spec {
+	return spec.Spec{
+		Name: filesdecl.Kind,
+		Source: &spec.Source{
+			Endpoint: spec.Endpoint{
+				Doc: "records of files: lines of JSON, or CSV, Excel, XML and Parquet; or files as they are", Options: sourceOptions, BadRecords: true, Codec: valueCodec,
+				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
+			},
+			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Records: true,
+			Metadata: []spec.Metadata{
+				spec.SplitMetadata("file", "The path of the file."),
+				spec.OffsetMetadata("line", "The line in the file, or the row in a Parquet file, counted from 1."),
+			},
+		},
+		Sink: &spec.Sink{
+			Endpoint: spec.Endpoint{
+				Doc: "new files in a folder, one JSON object per line, exactly once", Options: sinkOptions, BadRecords: true, Codec: valueCodec,
+				ExactlyOnce: true, Guarantee: "files appear when their checkpoint is complete",
+			},
+			Driver: Sink{}, Declare: declareSink,
+		},
+	}
+}
+
+func valueCodec(format string, elem reflect.Type) (spi.Codec, error) {
+	if format == "csv" || format == wholeFormat {
+		return nil, nil // these are not values one by one, so the driver has its own code for them
+	}
+	return spec.CodecWithin(filesdecl.ValueField)(format, elem)
+}
+
+// accountOptions say how an SFTP server and its user know each other.
+var accountOptions = []spec.Option{
+	{Name: "password", Secret: true, Doc: "For SFTP: the user's password, or the passphrase of `key`."},
+	{Name: "key", Secret: true, Doc: "For SFTP: the private key, as a file on the task managers or as a secret."},
+	{Name: "host_key", Doc: "For SFTP: the fingerprint of the server's host key, such as `SHA256:...`."},
+	{Name: "known_hosts", Doc: "For SFTP: a file that lists the server's host key, in place of the files of `ssh`."},
+}
+
+var sourceOptions = slices.Concat([]spec.Option{
+	{Name: "path", Required: true, Dataset: spec.Files, Doc: "A file, a directory, a glob pattern, or a URL such as `s3://shop/landing/`."},
+	option.Names,
+	option.Except,
+	{Name: "watch", Stored: "watch_interval", Type: spec.Duration, Doc: "How often to look for new files and lines. Without it, the source ends."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet"}, Default: "json", Doc: "The format of the files."},
+	{Name: "separator", Doc: "For `csv`: the field separator, if it is not to be detected."},
+	{Name: "decimal", Type: spec.Choice, Choices: []string{".", ","}, Doc: "For `csv`: `\".\"` for 1,234.5 or `\",\"` for 1.234,5, if it is not to be detected."},
+	{Name: "dates", Type: spec.Choice, Choices: []string{"day-first", "month-first"}, Doc: "For `csv`: what 03/04/2026 means, if it is not to be detected."},
+	{Name: "header", Type: spec.Boolean, Doc: "For `csv`: whether files name their columns, if it is not to be detected."},
+	{Name: "extra_columns", Type: spec.Choice, Choices: []string{"ignore", "refuse"}, Default: "ignore", Doc: "For `csv`: what to do with undeclared columns."},
+	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, if it is not to be detected."},
+	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
+	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
+	{Name: "lists", Type: spec.List, Doc: "For `xml`: child elements that are always arrays, even when they occur once."},
+	{Name: "after", Type: spec.Choice, Choices: []string{afterKeep, afterDelete, afterRename, afterMove}, Default: afterKeep, Doc: "What to do with a processed file."},
+	{Name: "move_to", Doc: "The target directory of `after: move`."},
+	{Name: "suffix", Doc: "What `after: rename` appends in place of `.done`. Files with this suffix are skipped."},
+	{Name: "exact", Type: spec.Boolean, Default: "false", Doc: "For `text`: keeps blank lines and trailing carriage returns."},
+	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A longer line is a bad record."},
+	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "Yields [one record for each file](#copying-whole-files)."},
+}, accountOptions, []spec.Option{
+	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", wholeFormat}, Default: "text", Internal: true}, // from format and as
+	{Name: "columns", Internal: true}, // the schema of the declared fields
+	option.BadRecords,
+})
+
+func declareSource(in *spec.Input) {
+	v := in.Values
+	in.Check("", filesdecl.CheckServer(in.Options))
+	switch format := v.Text("format"); format {
+	case "text":
+		in.ReadAsText()
+	case "csv", "excel":
+		declareCells(in)
+	case "xml", "parquet":
+		if in.Options["content"] = format; format == "xml" && v.Text("element") == "" {
+			in.Fail("format", "XML files need element, the name of the element that is a record")
+		}
+	}
+	if in.WholeFiles = v.Has("as"); in.WholeFiles {
+		if in.Options["content"] = wholeFormat; v.Has("format") {
+			in.Fail("as", "a whole file has no format: leave format out")
+		}
+	}
+	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {
+		in.Fail("after", "after: move and move_to: FOLDER belong together")
+	}
+	if v.Text("separator") == "tab" {
+		in.Options["separator"] = "\t"
+	}
+	_, err := textfile.ParseSeparator(in.Options["separator"])
+	in.Check("separator", err)
+}
+
+func declareCells(in *spec.Input) {
+	in.Format, in.Tabular = "csv", "lines of CSV files"
+	if in.Values.Text("format") == "excel" {
+		in.Tabular = "rows of workbooks"
+	}
+	if len(in.Fields) == 0 {
+		in.Fail("format", "fields must tell the columns of CSV files and workbooks, such as fields: {sku: string}")
+	}
+	text, err := (&column.Schema{Fields: in.Fields}).MarshalJSON()
+	in.Check("format", err)
+	in.Options["columns"] = string(text)
+}
+
+var sinkOptions = slices.Concat([]spec.Option{
+	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory, local or on an SFTP server."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text"}, Default: "json", Doc: "`text` writes the first column of each row as a line."},
+	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
+	{Name: "header", Type: spec.Boolean, Default: "false", Internal: true},
+	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Internal: true},
+	{Name: "target_file_size", Type: spec.Size, Min: 1, Default: "128MiB", Doc: "The size at which a file is closed before the next checkpoint."},
+	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "[Copies the source's files](#copying-whole-files) unchanged."},
+}, accountOptions, []spec.Option{
+	// The server on which whole files lie, which declareCopy takes from the source.
+	{Name: "from", Internal: true}, {Name: "from_password", Internal: true}, {Name: "from_key", Internal: true},
+	{Name: "from_host_key", Internal: true}, {Name: "from_known_hosts", Internal: true},
+	option.BadRecords,
+})
+
+func declareSink(out *spec.Output) {
+	v := out.Values
+	if err := filesdecl.CheckSinkPath(v.Text("path")); err != nil {
+		out.Fail("path", "files: %v", err)
+	}
+	out.Check("", filesdecl.CheckServer(out.Options))
+	switch {
+	case v.Has("line_breaks") && v.Text("format") != "text":
+		out.Fail("line_breaks", "line_breaks belongs to format: text")
+	case v.Text("format") == "text":
+		out.Format = "raw"
+	case v.Has("as"):
+		declareCopy(out)
+	}
+}
+
+// declareCopy declares a sink that copies the files of its sources.
+func declareCopy(out *spec.Output) {
+	out.Format, out.WholeFiles = wholeFormat, true
+	server := ""
+	for i, in := range out.Sources {
+		_, host, _, _, _ := filesdecl.ServerPath(in.Options["path"]) // the source reports what is wrong with it
+		if !in.WholeFiles {
+			out.Fail("as", "source %s does not give whole files: add as: whole there, too", in.Name)
+		} else if i > 0 && host != server {
+			out.Fail("as", "whole files come from one place, this machine or one server: give source %s a flow of its own", in.Name)
+		}
+		server = host
+	}
+	if server == "" {
+		return
+	}
+	from := out.Sources[0].Options
+	out.Options["from"] = from["path"]
+	for _, o := range accountOptions {
+		if from[o.Name] != "" {
+			out.Options["from_"+o.Name] = from[o.Name]
+		}
+	}
+}

@@ -1,0 +1,207 @@
+package driver
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	httpdecl "github.com/weirstream/weir/connectors/http"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/internal/taken"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/webclient"
+)
+
+// Spec describes the connector that polls a URL or posts rows to one.
+func Spec() spec.Spec {
+	return spec.Spec{
+		Name: httpdecl.Kind,
+		Source: &spec.Source{
+			Endpoint: spec.Endpoint{
+				Doc: "the responses of an HTTP API, by polling", Options: sourceOptions, BadRecords: true, Codec: taken.Codec,
+				ExactlyOnce: true, Guarantee: "checkpoints hold the part of a response that is not yet emitted; data that exists only between two polls is not seen",
+			},
+			Driver: Source{}, Declare: declareSource, Reread: reread, Bounded: true, Ticks: true, Records: true,
+			Metadata: []spec.Metadata{
+				spec.SplitMetadata("url", "The URL of the page."),
+				spec.OffsetMetadata("index", "The number of the record in its page, counted from 0."),
+				spec.TimeMetadata("tick", "The scheduled time of the poll."),
+			},
+		},
+		Sink: &spec.Sink{
+			Endpoint: spec.Endpoint{
+				Doc: "an address that gets rows by POST, in batches with an idempotency key", Options: sinkOptions, BadRecords: true,
+				Guarantee: "a batch is sent again when its response is lost: a server that honours the Idempotency-Key header stores each row once",
+			},
+			Driver: Sink{}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches,
+		},
+	}
+}
+
+// WebhookSpec describes the connector that accepts POST requests.
+func WebhookSpec() spec.Spec {
+	return spec.Spec{Name: "webhook", Kind: httpdecl.ListenKind, Source: &spec.Source{
+		Endpoint: spec.Endpoint{
+			Doc: "HTTP POST requests, which are acknowledged once they are on disk", Options: listenOptions, BadRecords: true, Codec: taken.Codec,
+			Guarantee: "an acknowledged request is read once, but a sender that misses the acknowledgement sends it again: a dedupe step on an id from the sender drops the duplicate",
+		},
+		Driver: Listener{Doors: new(Doors)}, Declare: declareListener, RecordTime: true, Ticks: true, Records: true, Metadata: taken.Metadata,
+	}}
+}
+
+// OpenSearchSpec describes the connector that writes to an index.
+func OpenSearchSpec() spec.Spec {
+	return spec.Spec{Name: "opensearch", Kind: httpdecl.BulkKind, Sink: &spec.Sink{
+		Endpoint: spec.Endpoint{
+			Doc: "an index of OpenSearch or Elasticsearch", Options: bulkOptions, BadRecords: true,
+			ExactlyOnce: true, Guarantee: "a document has the same id however often it is sent",
+		},
+		Driver: Bulk{}, Declare: declareBulk, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "id",
+	}}
+}
+
+// requestOptions belong to everything that sends requests.
+var requestOptions = []spec.Option{
+	{Name: "headers", Stored: "header.", Type: spec.Map, Secret: true, Doc: "Extra request headers, such as `{X-Api-Key: \"${secret:key}\"}`."},
+	{Name: "bearer", Secret: true, Doc: "A bearer token."},
+	{Name: "user", Doc: "The user for basic authentication."},
+	option.Password,
+	{Name: "timeout", Type: spec.Duration, Default: "30s", Doc: "The time limit for one request with its response."},
+}
+
+var sourceOptions = slices.Concat([]spec.Option{
+	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL. `{tick}` and `{previous}` in it stand for the times of this poll and the last."},
+	{Name: "every", Type: spec.Duration, Doc: "The polling interval, at least `1s`. Without it, the source ends after one poll."},
+	{Name: "missed", Type: spec.Choice, Choices: []string{"newest", "all"}, Default: "newest", Doc: "Which polls to make up for after downtime."},
+	{Name: "items", Doc: "A JSONPath (RFC 9535) that selects the records. Without it, the response is one record."},
+	{Name: "items_optional", Type: spec.Boolean, Default: "false", Doc: "Takes a response that lacks the list of `items` for an empty page."},
+	{Name: "only_changed", Type: spec.Boolean, Default: "false", Doc: "Skips responses, or with `pages` pages, that have not changed."},
+	{Name: "pages", Type: spec.Block, Doc: "How to find the next page.", Options: []spec.Option{
+		{Name: "next", Doc: "The JSONPath of the next page's URL or cursor, or `link` for the `Link` header."},
+		{Name: "parameter", Stored: "next_parameter", Doc: "The query parameter that gets the cursor."},
+		{Name: "number", Stored: "page_parameter", Doc: "The query parameter that counts pages."},
+		{Name: "first", Stored: "first_page", Type: spec.Integer, Doc: "The number of the first page, in place of that in `url`, or 1."},
+	}},
+	{Name: "other_hosts", Type: spec.Boolean, Default: "false", Doc: "Allows next pages on other hosts, which get the same headers."},
+	{Name: "parameters", Stored: "parameter.", Type: spec.Map, Secret: true, Doc: "Extra query parameters."},
+	{Name: "body", Doc: "A request body. The requests then use POST instead of GET."},
+	{Name: "content_type", Doc: "The content type of `body`, in place of `application/json`."},
+	{Name: "oauth2", Type: spec.Block, Doc: "OAuth 2.0 client credentials, for which a token is fetched.", Options: []spec.Option{
+		{Name: "token_url", Required: true, Doc: "The URL that issues tokens."},
+		{Name: "client_id", Required: true, Doc: "The client's ID."},
+		{Name: "client_secret", Required: true, Secret: true, Doc: "The client's secret."},
+		{Name: "scopes", Type: spec.List, Doc: "The scopes of the token."},
+	}},
+}, requestOptions, []spec.Option{
+	{Name: "max_bytes", Type: spec.Size, Min: 1, Default: "64MiB", Doc: "The size limit of a response."},
+	{Name: "next_link", Type: spec.Boolean, Internal: true}, // from pages.next
+	{Name: spec.RetriesOption, Type: spec.Integer, Min: 1, Internal: true},
+	{Name: spec.RetryWithinOption, Type: spec.Duration, Internal: true},
+	option.BadRecords,
+})
+
+func declareSource(in *spec.Input) {
+	v := in.Values
+	if v.Has("body") {
+		in.Options["content_type"] = cmp.Or(v.Text("content_type"), "application/json")
+	}
+	if v.Has("oauth2") {
+		in.Options["scopes"] = strings.Join(v["oauth2.scopes"], " ")
+	}
+	if !v.Has("pages") {
+		return
+	}
+	switch next, counted := v.Text("pages.next"), v.Has("pages.number"); {
+	case v.Has("pages.next") == counted, v.Has("pages.parameter") && (next == "" || next == "link"), v.Has("pages.first") && !counted:
+		in.Fail("pages", "pages are found by one thing: {next: \"$.next\"}, {next: link}, {next: \"$.cursor\", parameter: after} or {number: page}")
+	case counted && !v.Has("items"):
+		in.Fail("pages.number", "pages are counted until one has no items: say what these are, items: \"$.items[*]\"")
+	case counted && !v.Has("pages.first"):
+		in.Options["first_page"] = pageIn(v.Text("url"), v.Text("pages.number"))
+	case next == "link":
+		delete(in.Options, "next")
+		in.Options["next_link"] = "true"
+	}
+}
+
+// reread makes a source read one address once, and the pages that follow it.
+func reread(options map[string]string, address string) {
+	for _, name := range []string{"every", "missed", "only_changed"} {
+		delete(options, name)
+	}
+	options["url"] = address
+	if parameter := options["page_parameter"]; parameter != "" {
+		options["first_page"] = pageIn(address, parameter)
+	}
+}
+
+// pageIn returns the page number that an address has in a parameter, or 1 if it has none.
+func pageIn(address, parameter string) string {
+	n, err := strconv.Atoi(webclient.Parameter(address, parameter))
+	if err != nil {
+		n = 1
+	}
+	return strconv.Itoa(n)
+}
+
+const postBatch = 100 // rows
+
+var sinkOptions = slices.Concat([]spec.Option{
+	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL that receives the POST requests."},
+	{Name: spec.DropRejectedOption, Type: spec.Boolean, Internal: true},
+}, option.Outbox(postBatch), requestOptions)
+
+func declareSink(out *spec.Output) {
+	out.Check("url", httpdecl.To(out.Values.Text("url")).Err)
+	out.Options["batch"] = cmp.Or(out.Options["batch"], strconv.Itoa(postBatch)) // as released versions store it
+}
+
+var bulkOptions = slices.Concat([]spec.Option{
+	{Name: "url", Required: true, Doc: "The server."},
+	{Name: "index", Required: true, Dataset: "index", Doc: "The index, in lower case."},
+	{Name: "id", Type: spec.Column, Doc: "The column that holds the document ID. A row replaces the document with its ID."},
+	{Name: "newest_by", Stored: "version", Type: spec.Column, Doc: "With `id`: a positive integer or a timestamp. An older row never replaces a newer one."},
+}, option.Outbox(bulkBatch), requestOptions)
+
+func declareBulk(out *spec.Output) {
+	out.Check("", httpdecl.Bulk(out.Values.Text("url"), out.Values.Text("index")).Err)
+	if out.Values.Has("newest_by") && !out.Values.Has("id") {
+		out.Fail("newest_by", "newest_by compares rows that have the same id: name the column, id: sku")
+	}
+}
+
+var listenOptions = []spec.Option{
+	{Name: "address", Required: true, Dataset: spec.Address, Doc: "The host and port to listen on."},
+	{Name: "path", Required: true, Doc: "The URL path, beginning with `/`."},
+	option.BodyFormat,
+	{Name: "token", Stored: "bearer", Secret: true, Doc: "A token that senders must present as `Authorization: Bearer`."},
+	{Name: "hmac", Secret: true, Doc: "A key with which senders must sign the body (HMAC-SHA256, in hex or base64)."},
+	{Name: "signature", Stored: "hmac_header", Doc: "The header that carries the signature, in place of `X-Hub-Signature-256`."},
+	{Name: "certificate", Doc: "The PEM file of a TLS certificate on the listening node. It is read for each connection."},
+	{Name: "key", Doc: "The PEM file of the certificate's key."},
+	{Name: "nodes", Type: spec.Choice, Choices: []string{"ingress"}, Doc: "Makes all [ingress nodes](#high-availability-with-ingress-nodes) listen."},
+	{Name: "durable", Type: spec.Choice, Choices: []string{"disk", "store"}, Default: "disk", Doc: "Where a record is before it is acknowledged. `store` requires `nodes`."},
+	{Name: "quota", Type: spec.Size, Min: 1 << 20, Default: "1GiB", Doc: "How much unprocessed data may be stored before senders get status 503."},
+	{Name: "max_bytes", Type: spec.Size, Min: 1, Default: "1MiB", Doc: "The size limit of a request body."},
+	option.BadRecords,
+}
+
+func declareListener(in *spec.Input) {
+	v := in.Values
+	option.DeclareBody(in)
+	if !strings.HasPrefix(v.Text("path"), "/") {
+		in.Fail("path", "the path is %q: it begins with /", v.Text("path"))
+	}
+	for _, name := range []string{"token", "hmac"} {
+		if v.Has(name) && v.Text(name) == "" {
+			in.Fail(name, "%s is empty, which would let every request in", name)
+		}
+	}
+	if v.Has("hmac") {
+		in.Options["hmac_header"] = cmp.Or(v.Text("signature"), "X-Hub-Signature-256")
+	} else if v.Has("signature") {
+		in.Fail("signature", "signature names a header for hmac: give the key, hmac: \"${secret:NAME}\"")
+	}
+	in.Check("", httpdecl.CheckDoor(in.Options))
+}

@@ -1,0 +1,54 @@
+package changes
+
+import (
+	"slices"
+
+	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Spec describes the source of a database. own are the options that it has besides those of all databases.
+func Spec(driver spi.SourceDriver, doc, guarantee string, own []spec.Option) *spec.Source {
+	return &spec.Source{
+		Endpoint: spec.Endpoint{
+			Doc: doc, Options: slices.Concat(sourceOptions, own), Codec: spec.CodecWithin(filesdecl.ValueField),
+			ExactlyOnce: true, Guarantee: guarantee,
+		},
+		Driver: driver, Declare: declare, Bounded: true, Replayable: true, Deletes: true, RecordTime: true, Records: true,
+	}
+}
+
+var sourceOptions = []spec.Option{
+	{Name: "table", Stored: spec.NotStored, Doc: "A table: its rows, and then their changes."},
+	{Name: "tables", Type: spec.List, Dataset: spec.DatabaseTable, Doc: "Several tables that are read together."},
+	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing`."},
+	option.Connection,
+	{Name: "growing", Doc: "An incremental column of one table or a query, to poll in place of the log. Deletes are not seen."},
+	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
+	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the snapshot and reads only later changes."},
+	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes after the rows that exist at the start."},
+}
+
+func declare(in *spec.Input) {
+	v := in.Values
+	named := slices.DeleteFunc([]string{"table", "tables", "query"}, func(name string) bool { return !v.Has(name) })
+	tables := v["tables"]
+	switch {
+	case len(named) == 0:
+		in.Fail("", "name what is read: table: orders, tables: [orders, lines], or query: SELECT ...")
+	case len(named) > 1:
+		in.Fail(named[1], "%s and %s exclude each other", named[0], named[1])
+	case v.Has("growing") && len(tables) > 1:
+		in.Fail("growing", "an incremental column (growing) applies to one table: name one, or remove growing")
+	case v.Has("table"):
+		tables, in.Options["tables"] = v["table"], v.Text("table")
+	}
+	if !v.Has("growing") {
+		in.Captured = tables
+	}
+	if v.Text("start") == "now" {
+		in.NoMirror = &spec.Fault{Option: "start", Text: "a table that is kept needs the rows that there are: leave start out, or add steps"}
+	}
+}

@@ -1,0 +1,216 @@
+package driver
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Spec describes the Kafka connector.
+func Spec() spec.Spec {
+	return spec.Spec{
+		Name: kafka.Kind,
+		Source: &spec.Source{
+			Endpoint: spec.Endpoint{
+				Doc: "records of a topic", Options: sourceOptions, BadRecords: true, Codec: spec.CodecWithin(kafka.ValueField),
+				ExactlyOnce: true, Guarantee: "checkpoints hold the offsets",
+			},
+			Driver: Source{}, Declare: declareSource, Metadata: metadata,
+			Bounded: true, Replayable: true, Keyed: true, RecordTime: true, Records: true,
+		},
+		Sink: &spec.Sink{
+			Endpoint: spec.Endpoint{
+				Doc: "a topic, one JSON object per record, exactly once", Options: sinkOptions, BadRecords: true,
+				ExactlyOnce: true, Guarantee: "rows are in transactions, which end with their checkpoint: readers need isolation.level=read_committed",
+			},
+			Driver: Sink{Producers: new(Producers)}, Declare: declareSink, Remote: true,
+		},
+	}
+}
+
+var (
+	clientProperties = spec.Option{Name: "properties", Type: spec.Map, Secret: true, Doc: "Kafka's own client properties, which override those of the connection."}
+	startupTimeout   = spec.Option{Name: "startup_timeout", Type: spec.Duration, Default: "10s", Doc: "How long to wait for brokers and topics at the start."}
+)
+
+var sourceOptions = []spec.Option{
+	{Name: "topic", Stored: "topics", Type: spec.List, Required: true, Unless: "topic_pattern", Dataset: spec.Topic, Doc: "A topic or a list of topics."},
+	{Name: "topic_pattern", Type: spec.Regexp, Dataset: spec.TopicPattern, Doc: "Reads all topics whose whole name matches, in place of `topic`."},
+	option.BodyFormat,
+	option.Connection,
+	{Name: "start", Type: spec.Choice, Choices: []string{"earliest", "latest", "committed", "timestamp", "specific"}, Default: "earliest", Doc: "Where a new job starts."},
+	{Name: "start_fallback", Type: spec.Choice, Choices: []string{"earliest", "latest", "fail"}, Default: "earliest", Doc: "For `committed`, where the group has no offset."},
+	{Name: "start_timestamp", Type: spec.Time, Doc: "For `start: timestamp`: the time of the first record."},
+	{Name: "start_offsets", Type: spec.List, Doc: "For `start: specific`: the first offsets, such as `[orders/0=120, orders/1=97]`."},
+	{Name: "until_end", Stored: spec.NotStored, Type: spec.Boolean, Default: "false", Doc: "Finishes at the offsets that the topic had at the start, like `end: latest`."},
+	{Name: "end", Type: spec.Choice, Choices: []string{"never", "latest", "timestamp", "specific"}, Default: "never", Doc: "Where the source finishes."},
+	{Name: "end_timestamp", Type: spec.Time, Doc: "For `end: timestamp`: the time before which reading ends."},
+	{Name: "end_offsets", Type: spec.List, Doc: "For `end: specific`: the offsets before which reading ends."},
+	{Name: "discovery_interval", Type: spec.Duration, AllowZero: true, Doc: "The longest time between searches for new partitions: 30s, or never with `0s`."},
+	{Name: "commit_offsets", Type: spec.Boolean, Default: "true", Doc: "Commits the offsets of each checkpoint to the consumer group."},
+	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit"}, Default: "bad", Doc: "Whether a null value is a bad record, dropped, or an empty record."},
+	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},
+	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A larger record is a bad record."},
+	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
+	startupTimeout,
+	clientProperties,
+	option.BadRecords,
+}
+
+// checkTopic applies the rule of the Go declarations for the name of a topic.
+func checkTopic(name string) error { return kafka.To(name).Err }
+
+func declareSource(in *spec.Input) {
+	option.DeclareBody(in)
+	for _, topic := range in.Values["topic"] {
+		in.Check("topic", checkTopic(topic))
+	}
+	if in.Values.Has("topic") && in.Values.Has("topic_pattern") {
+		in.Fail("topic_pattern", "topic and topic_pattern exclude each other")
+	}
+	if in.Values.Is("until_end") {
+		if in.Values.Has("end") {
+			in.Fail("until_end", "until_end and end exclude each other")
+		}
+		in.Options["end"] = "latest"
+	}
+}
+
+var metadata = []spec.Metadata{
+	{Name: "key", Type: column.Of(column.KindString), Doc: "The key of the record, as text.", Append: appendKey},
+	{Name: "key_bytes", Type: column.Of(column.KindBinary), Doc: "The key of the record, as bytes.", Append: appendKey},
+	{Name: "headers", Type: column.VariantType(), Doc: "The headers, as an object of texts. Of equal names the last one counts.", Append: appendHeaders},
+	{Name: "topic", Type: column.Of(column.KindString), Doc: "The topic.", Append: func(to *column.Vector, r *spec.Record) {
+		topic, _, _ := parseSplit(r.Split)
+		to.AppendString(topic)
+	}},
+	{Name: "partition", Type: column.Of(column.KindInteger), Doc: "The partition.", Append: func(to *column.Vector, r *spec.Record) {
+		_, partition, _ := parseSplit(r.Split)
+		to.AppendInt(partition)
+	}},
+	spec.OffsetMetadata("offset", "The offset in the partition."),
+	spec.TimeMetadata("timestamp", "The timestamp of the record."),
+}
+
+func appendKey(to *column.Vector, r *spec.Record) {
+	if r.Key == nil {
+		to.AppendNull()
+	} else {
+		to.AppendBytes(r.Key)
+	}
+}
+
+func appendHeaders(to *column.Vector, r *spec.Record) {
+	object := make(map[string]any, len(r.Headers))
+	for _, h := range r.Headers {
+		var value any
+		if h.Value != nil {
+			value = strings.ToValidUTF8(string(h.Value), "\ufffd")
+		}
+		object[strings.ToValidUTF8(h.Key, "\ufffd")] = value
+	}
+	if v, err := column.VariantOf(object); err == nil {
+		to.AppendVariant(v)
+	} else {
+		to.AppendNull()
+	}
+}
+
+var sinkOptions = []spec.Option{
+	{Name: "topic", Required: true, Dataset: spec.Topic, Doc: "The topic."},
+	option.Connection,
+	{Name: "key", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose value becomes the record key. Without it, keys are null."},
+	{Name: "value", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose text becomes the record value, in place of the row as JSON."},
+	{Name: "headers", Stored: spec.NotStored, Type: spec.ColumnMap, Doc: "Headers with the columns that hold their values, such as `{trace-id: trace}`."},
+	{Name: "timestamp", Stored: spec.NotStored, Type: spec.Column, Doc: "The timestamp column that replaces the event time as the record timestamp."},
+	{Name: "partition", Stored: spec.NotStored, Type: spec.Column, Doc: "The integer column that holds the partition, counted from 0."},
+	{Name: "partitioner", Type: spec.Choice, Choices: []string{"default", "round_robin"}, Default: "default", Doc: "`default` hashes keys as Kafka's producer does."},
+	{Name: "compacted", Type: spec.Boolean, Default: "false", Doc: "For a compacted topic: a row with an empty `key` is a bad record."},
+	{Name: "guarantee", Type: spec.Choice, Choices: []string{exactlyOnce, atLeastOnce, noGuarantee}, Default: exactlyOnce, Doc: "The delivery guarantee."},
+	{Name: "transactional_id_prefix", Doc: "The prefix of the transactional IDs, in place of `JOB/OPERATOR`."},
+	{Name: "transactional_ids", Type: spec.Integer, Min: 2, Default: "5", Doc: "How many transactional IDs a subtask starts with."},
+	{Name: "commit_markers", Type: spec.Boolean, Default: "true", Internal: true},
+	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Doc: "How much a subtask sends ahead of the acknowledgements: `buffer.memory`, or 32MiB."},
+	startupTimeout,
+	clientProperties,
+	option.BadRecords,
+}
+
+// declareSink turns the options that name columns into the hooks for which a Go job gives functions.
+func declareSink(out *spec.Output) {
+	v := out.Values
+	out.Check("topic", checkTopic(v.Text("topic")))
+	if v.Is("compacted") && (!v.Has("key") || v.Has("partition") || out.Options["partitioner"] != "") {
+		out.Fail("compacted", "a compacted topic has one record for each key, in the key's partition: give key, and neither partition nor partitioner")
+	}
+	if v.Has("partition") && out.Options["partitioner"] != "" {
+		out.Fail("partition", "partition and partitioner exclude each other")
+	}
+	if guarantee := out.Options["guarantee"]; guarantee != "" {
+		out.ExactlyOnce, out.Guarantee = false, "rows are written outside transactions, because of guarantee: "+guarantee
+	}
+	add := func(name string, h spi.Hook) {
+		if v.Has(name) {
+			h.Name, h.Elem = name, reflect.TypeFor[record.Row]()
+			out.Hooks = append(out.Hooks, h)
+		}
+	}
+	add("key", spi.Hook{Bytes: textOf(out.Column("key"))})
+	add("value", spi.Hook{Bytes: textOf(out.Column("value"))})
+	add("headers", spi.Hook{Pairs: headersOf(out)})
+	timestamp := numberOf(out, "timestamp", 0, column.KindTimestamp)
+	add("timestamp", spi.Hook{Time: timestamp})
+	partition := numberOf(out, "partition", -1, column.KindLong, column.KindInteger, column.KindShort, column.KindByte)
+	add("partition", spi.Hook{Int: func(p spi.Pointer, _ int) int { return int(partition(p)) }})
+}
+
+// textOf returns a function that appends the text of a column, and nothing for null.
+func textOf(col int) func(dst []byte, p spi.Pointer) []byte {
+	return func(dst []byte, p spi.Pointer) []byte {
+		r := (*record.Row)(p)
+		if v := r.Batch.Columns[col]; v.Type.Kind == column.KindString && !v.Null(int(r.At)) {
+			return append(dst, v.Bytes(int(r.At))...)
+		}
+		if v := r.Value(col); v.Kind != column.NullScalar {
+			return append(dst, v.Text()...)
+		}
+		return dst
+	}
+}
+
+// headersOf returns a function that yields the headers of a row. A null column gives no header.
+func headersOf(out *spec.Output) func(p spi.Pointer, yield func(string, []byte)) {
+	var names []string
+	var cols []int
+	for name, col := range out.Values.Entries("headers") {
+		names, cols = append(names, name), append(cols, out.Schema.Index(col))
+	}
+	return func(p spi.Pointer, yield func(string, []byte)) {
+		for i, col := range cols {
+			if v := (*record.Row)(p).Value(col); v.Kind != column.NullScalar {
+				yield(names[i], []byte(v.Text()))
+			}
+		}
+	}
+}
+
+// numberOf returns a function that reads the column of an option, which must be of one of the kinds.
+func numberOf(out *spec.Output, name string, null int64, kinds ...column.Kind) func(p spi.Pointer) int64 {
+	col := out.Column(name)
+	if out.Values.Has(name) && !slices.Contains(kinds, out.Schema.Fields[col].Type.Kind) {
+		out.Fail(name, "%s names a column of type %s, and %s is a %s: declare it so, or cast it", name, column.Of(kinds[0]), out.Values.Text(name), out.Schema.Fields[col].Type)
+	}
+	return func(p spi.Pointer) int64 {
+		if v := (*record.Row)(p).Value(col); v.Kind != column.NullScalar {
+			return v.Int
+		}
+		return null
+	}
+}

@@ -1,0 +1,23 @@
+package driver
+
+import (
+	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/internal/upsert"
+	mysqldecl "github.com/weirstream/weir/connectors/mysql"
+	"github.com/weirstream/weir/connectors/spec"
+)
+
+// Spec describes the MySQL connector.
+func Spec() spec.Spec {
+	const guarantee = "checkpoints hold the transactions of the database's log that were read, and never come within one. A flow may be stopped for as long as the server keeps its log (binlog_expire_logs_seconds)"
+	return spec.Spec{
+		Name:   mysqldecl.Kind,
+		Source: changes.Spec(Source{}, "MySQL or MariaDB tables and their changes (change data capture)", guarantee, sourceOptions),
+		Sink:   upsert.Spec(Sink{}, "MySQL or MariaDB"),
+	}
+}
+
+var sourceOptions = []spec.Option{
+	{Name: "unlogged_changes", Type: spec.Choice, Choices: []string{takeSnapshot, stopFlow, ignore},
+		Doc: "The reaction to [unlogged changes](#schema-changes-and-unlogged-changes): `snapshot` in a mirror, otherwise `stop`."},
+}

@@ -1,0 +1,23 @@
+package driver
+
+import (
+	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/internal/upsert"
+	"github.com/weirstream/weir/connectors/postgres"
+	"github.com/weirstream/weir/connectors/spec"
+)
+
+// Spec describes the PostgreSQL connector.
+func Spec() spec.Spec {
+	const guarantee = "checkpoints hold the position in the database's log and never split a transaction. The server keeps the log while the flow is stopped; when you remove the flow, drop its slot: SELECT pg_drop_replication_slot('weir_FLOW_SOURCE')"
+	return spec.Spec{
+		Name:   postgres.Kind,
+		Source: changes.Spec(Source{}, "PostgreSQL tables and their changes (change data capture)", guarantee, sourceOptions),
+		Sink:   upsert.Spec(Sink{}, "PostgreSQL"),
+	}
+}
+
+var sourceOptions = []spec.Option{
+	{Name: "slot", Doc: "The name of the replication slot, in place of `weir_FLOW_SOURCE`."},
+	{Name: "publication", Doc: "An existing publication that contains the tables. Without it, Weir creates one."},
+}

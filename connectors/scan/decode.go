@@ -1,0 +1,203 @@
+package scan
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/record"
+)
+
+// bytesForm is the form of records whose bytes come from the driver.
+func bytesForm[T any](s *Scan, value func(*T) []byte) form[T] {
+	f := jsonForm(s, value, nil)
+	if s.Input.Encoding == spec.TextLines {
+		schema, optional := s.decodedSchema()
+		f.decode = func(records []T) (decoded, error) { return decodeLines(schema, optional, records, value) }
+	}
+	return f
+}
+
+// A parser turns a line into a JSON object. The nil parser is for records that are JSON objects already.
+type parser func(line []byte) ([]byte, error)
+
+func (p parser) read(x *codec.RowReader, text []byte, to *column.Batch) (err error) {
+	if p != nil {
+		if text, err = p(text); err != nil {
+			return err
+		}
+	}
+	return x.Read(text, to)
+}
+
+// lineParser does for lines from a test or from dead letters what the driver does for its own. Such a line may also be
+// the JSON object that the first step would get.
+func lineParser(in *spec.Input) parser {
+	pattern, text := in.Pattern, in.Encoding == spec.TextLines
+	if text {
+		pattern = spec.WholeLine
+	}
+	if pattern == "" {
+		return nil
+	}
+	groups := regexp.MustCompile(pattern) // Open has checked it
+	return func(line []byte) ([]byte, error) {
+		var fields map[string]json.RawMessage
+		if bytes.HasPrefix(line, []byte("{")) && json.Unmarshal(line, &fields) == nil && (fields[spec.LineField] != nil || !text) {
+			return line, nil
+		}
+		return codec.Groups(groups, bytes.TrimRight(line, "\r\n"))
+	}
+}
+
+// jsonForm is the form of records that are JSON objects, or that parse turns into such.
+func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser) form[T] {
+	schema, optional := s.decodedSchema()
+	readers := sync.Pool{New: func() any { return codec.NewRowReader(schema, optional) }}
+	decode := func(records []T) (decoded, error) {
+		x, _ := readers.Get().(*codec.RowReader)
+		defer readers.Put(x)
+		d := decoded{batch: column.NewBatch(schema)}
+		for _, c := range d.batch.Columns {
+			if c.Type.Primitive() {
+				c.Reserve(len(records))
+			}
+		}
+		for i := range records {
+			text := value(&records[i])
+			if err := parse.read(x, text, d.batch); err != nil {
+				d.rejected = append(d.rejected, rejection{i, string(text), err})
+			}
+		}
+		return d, nil
+	}
+	return form[T]{decode: decode, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, value, parse) }}
+}
+
+func timeSchema(field string) *column.Schema {
+	return column.NewSchema(column.Col(field, column.Of(column.KindTimestamp)))
+}
+
+func timeAt(v *column.Vector, row int) time.Time {
+	if v.Null(row) {
+		return NoTime
+	}
+	return time.UnixMicro(v.Longs[row])
+}
+
+// jsonTime reads the time of a record before the rest of it.
+func jsonTime[T any](field string, value func(*T) []byte, parse parser) func(T) time.Time {
+	type reader struct {
+		json *codec.RowReader
+		to   *column.Batch
+		rec  T // here, so that a record is not moved to the heap for value
+	}
+	schema := timeSchema(field)
+	readers := sync.Pool{New: func() any { return &reader{json: codec.NewRowReader(schema, nil), to: column.NewBatch(schema)} }}
+	return func(rec T) time.Time {
+		x, _ := readers.Get().(*reader)
+		defer readers.Put(x)
+		x.to.Reset()
+		x.rec = rec
+		if parse.read(x.json, value(&x.rec), x.to) != nil {
+			return NoTime
+		}
+		return timeAt(x.to.Columns[0], 0)
+	}
+}
+
+// decodeLines makes a batch in which each record is the value of spec.LineField.
+func decodeLines[T any](schema *column.Schema, optional []bool, records []T, value func(*T) []byte) (decoded, error) {
+	d := decoded{batch: column.NewBatch(schema)}
+	for k, f := range schema.Fields {
+		if f.Name == spec.LineField || f.Name == record.Rest || optional != nil && optional[k] {
+			continue
+		}
+		why := fmt.Errorf("there is no %s", f.Name)
+		for i := range records {
+			d.rejected = append(d.rejected, rejection{i, string(value(&records[i])), why})
+		}
+		return d, nil
+	}
+	size := 0
+	for i := range records {
+		size += len(value(&records[i]))
+	}
+	for k, v := range d.batch.Columns {
+		switch schema.Fields[k].Name {
+		case spec.LineField:
+			v.Data, v.Offsets = make([]byte, 0, size), append(make([]int32, 0, len(records)+1), 0)
+			for i := range records {
+				v.AppendBytes(value(&records[i]))
+			}
+		case record.Rest:
+			for range records {
+				if err := codec.AppendMembers(v, nil); err != nil {
+					return d, err
+				}
+			}
+		default:
+			v.AppendNulls(len(records))
+		}
+	}
+	d.batch.Len = len(records)
+	return d, nil
+}
+
+// columnForm is the form of a driver that yields rows with the columns of its input, and with their splits and offsets.
+func columnForm(s *Scan) form[record.Row] {
+	schema, optional := s.decodedSchema()
+	readers := sync.Pool{New: func() any { return codec.NewColumnReader(schema, optional) }}
+	f := form[record.Row]{time: columnTime, origins: noOrigins[record.Row]}
+	f.decode = func(rows []record.Row) (d decoded, err error) {
+		x, _ := readers.Get().(*codec.ColumnReader)
+		defer readers.Put(x)
+		n := 1
+		for n < len(rows) && rows[n].Batch == rows[0].Batch {
+			n++
+		}
+		var bad []codec.BadRow
+		d.batch, bad, err = x.Read(record.Gather(rows[:n]))
+		for _, b := range bad {
+			d.rejected = append(d.rejected, rejection{b.Row, b.Text, b.Err})
+		}
+		return d, err
+	}
+	f.describe = func(row *record.Row, scratch *spec.Record) *spec.Record {
+		scratch.Split, scratch.Offset = row.From.Split, row.From.Offset
+		return scratch
+	}
+	if s.Provenance {
+		f.origins = func(rows []record.Row) []record.Origin {
+			origins := make([]record.Origin, len(rows))
+			for i, row := range rows {
+				origins[i] = record.Origin{Source: s.Source, Split: row.From.Split, Offset: row.From.Offset}
+			}
+			return origins
+		}
+	}
+	return f
+}
+
+func columnTime(field string) func(record.Row) time.Time {
+	schema := timeSchema(field)
+	readers := sync.Pool{New: func() any { return codec.NewColumnReader(schema, nil) }}
+	return func(row record.Row) time.Time {
+		x, _ := readers.Get().(*codec.ColumnReader)
+		defer readers.Put(x)
+		if v := x.Unchanged(row.Batch, 0); v != nil {
+			return timeAt(v, int(row.At))
+		}
+		cast, _, err := x.Read(row.Batch.Slice(int(row.At), int(row.At)+1))
+		if err != nil || cast.Len == 0 {
+			return NoTime
+		}
+		return timeAt(cast.Columns[0], 0)
+	}
+}

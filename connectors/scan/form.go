@@ -1,0 +1,180 @@
+package scan
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+)
+
+// A form says how records of the Go type T become rows.
+type form[T any] struct {
+	// decode converts at least one record, from the first on. Its error fails the job.
+	decode func(records []T) (decoded, error)
+	// time returns the function that reads a timestamp field of one record.
+	time func(field string) func(T) time.Time
+	// origins returns the provenance of each record, or nil if none is wanted.
+	origins func(records []T) []record.Origin
+	// describe returns a record for Metadata.Append, and may use scratch for it. If it is nil, the values of metadata
+	// columns come from decode.
+	describe func(rec *T, scratch *spec.Record) *spec.Record
+}
+
+// decoded is the result for some records. Each of them is either a row of the batch or rejected.
+type decoded struct {
+	batch    *column.Batch
+	rejected []rejection // in the order of the records
+}
+
+type rejection struct {
+	record int
+	text   string
+	why    error
+}
+
+// accepted yields each row of the batch with the index of its record.
+func (d decoded) accepted() iter.Seq2[int, int] {
+	return func(yield func(row, record int) bool) {
+		skipped := 0
+		for row := range d.batch.Len {
+			for skipped < len(d.rejected) && d.rejected[skipped].record == row+skipped {
+				skipped++
+			}
+			if !yield(row, row+skipped) {
+				return
+			}
+		}
+	}
+}
+
+// convert decodes records and fills the metadata columns.
+func (f form[T]) convert(s *Scan, records []T) (decoded, error) {
+	d, err := f.decode(records)
+	if err != nil || f.describe == nil || len(s.Input.Metadata) == 0 {
+		return d, err
+	}
+	var scratch spec.Record
+	for _, m := range s.Input.Metadata {
+		v := column.NewVector(m.Type)
+		for _, i := range d.accepted() {
+			m.Append(v, f.describe(&records[i], &scratch))
+		}
+		d.batch.Columns[s.Schema.Index(m.Column)] = v
+	}
+	d.batch.Schema = s.Schema
+	return d, nil
+}
+
+// decodedSchema returns what a decoder reads from records. In the place of a metadata column it has one that takes any
+// value, so that a field of the same name is neither refused nor passed on beside the metadata.
+func (s *Scan) decodedSchema() (*column.Schema, []bool) {
+	if len(s.Input.Metadata) == 0 {
+		return s.Schema, s.Optional
+	}
+	fields, optional := slices.Clone(s.Schema.Fields), make([]bool, len(s.Schema.Fields))
+	copy(optional, s.Optional)
+	for _, m := range s.Input.Metadata {
+		i := s.Schema.Index(m.Column)
+		optional[i] = true
+		if !s.Test {
+			fields[i] = column.Col(m.Column, column.VariantType())
+		}
+	}
+	return &column.Schema{Fields: fields}, optional
+}
+
+func noOrigins[T any]([]T) []record.Origin { return nil }
+
+// recordForm is the form of a driver that fills spec.Records.
+func recordForm(s *Scan, located bool) form[spec.Record] {
+	f := bytesForm(s, func(r *spec.Record) []byte { return r.Value })
+	f.describe = func(r, _ *spec.Record) *spec.Record { return r }
+	if !located {
+		return f
+	}
+	f.origins = func(records []spec.Record) []record.Origin {
+		origins := make([]record.Origin, len(records))
+		for i := range records {
+			r := &records[i]
+			origins[i] = record.Origin{Source: s.Source, Split: r.Split, Offset: r.Offset}
+			switch {
+			case !s.Input.Source.Ticks:
+			case i > 0 && records[i-1].Time == r.Time && records[i-1].Split == r.Split:
+				origins[i].Split = origins[i-1].Split
+			default:
+				origins[i].Split = WithTick(r.Split, time.UnixMicro(r.Time))
+			}
+		}
+		return origins
+	}
+	return f
+}
+
+// testForm is the form of the records that a test gives.
+func testForm(s *Scan) form[[]byte] {
+	f := jsonForm(s, func(value *[]byte) []byte { return *value }, lineParser(s.Input))
+	if !s.Provenance {
+		return f
+	}
+	split := "given"
+	if s.Input.Source.Ticks {
+		split = WithTick(split, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	}
+	f.origins = func(records [][]byte) []record.Origin {
+		origins := make([]record.Origin, len(records))
+		for i := range origins {
+			origins[i] = record.Origin{Source: s.Source, Split: split, Offset: int64(i)}
+		}
+		return origins
+	}
+	return f
+}
+
+// letterForm is the form of dead letters that are replayed.
+func letterForm[T any](s *Scan, letter Letter[T]) form[T] {
+	f := jsonForm(s, func(l *T) []byte {
+		text, _ := letter(l)
+		return []byte(text)
+	}, lineParser(s.Input))
+	f.origins = func(letters []T) []record.Origin {
+		origins := make([]record.Origin, len(letters))
+		for i := range letters {
+			_, origins[i] = letter(&letters[i])
+		}
+		return origins
+	}
+	f.describe = func(l *T, scratch *spec.Record) *spec.Record {
+		_, from := letter(l)
+		*scratch = spec.Record{Split: from.Split, Offset: from.Offset}
+		if address, tick, ok := CutTick(from.Split); ok && s.Input.Source.Ticks {
+			scratch.Split, scratch.Time = address, tick.UnixMicro()
+		}
+		return scratch
+	}
+	return f
+}
+
+// TickMark stands in the split of a polled record between its address and the time of the poll.
+const TickMark = " at "
+
+// WithTick returns the split of a record that was read from an address at a time.
+func WithTick(address string, tick time.Time) string {
+	return address + TickMark + tick.UTC().Format(time.RFC3339)
+}
+
+// CutTick undoes WithTick. ok is false for any other split.
+func CutTick(split string) (address string, tick time.Time, ok bool) {
+	i := strings.LastIndex(split, TickMark)
+	if i < 0 {
+		return split, time.Time{}, false
+	}
+	tick, err := time.Parse(time.RFC3339, split[i+len(TickMark):])
+	if err != nil {
+		return split, time.Time{}, false
+	}
+	return split[:i], tick, true
+}

@@ -1,0 +1,155 @@
+// Package scan reads any source as rows with a given schema. It hides from its callers whether the connector yields
+// JSON, text or columns, and what the connector needs to report provenance and metadata.
+//
+// A source becomes two operators: one that has the name of the source and runs its driver, and "NAME fields", which
+// makes the rows. Stored graphs contain these names.
+//
+// Concurrency: a Scan must not change after it was added to a graph. Durability: none.
+package scan
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+)
+
+// A Scan says what is wanted of a source.
+type Scan struct {
+	Source string      // its name in provenance
+	Input  *spec.Input // for Replay, the zero Input stands for JSON objects
+
+	// Schema has the wanted columns, including those of Input.Metadata. The column record.Rest takes all other fields.
+	Schema   *column.Schema
+	Optional []bool // by column: a record may lack the field; nil if none may
+
+	Time *EventTime // nil if the rows have no event time
+
+	Provenance bool            // rows get their Origin
+	Sample     func(n int) int // returns how many of the next n rows are sampled; may be nil
+
+	// Test says that a test pushes the records, as []byte, in place of the driver. They are JSON objects, which may have
+	// values for metadata columns, or lines for a source of text.
+	Test bool
+
+	// Reject gets each record that does not fit the schema. Its error fails the job. Uses are the tags that it emits to.
+	Reject func(out stream.Emitter[record.Row], text string, from *record.Origin, why error) error
+	Uses   []stream.Use
+	// Undecodable gets the records that the driver itself rejects, if it can reject any. If it is nil, they fail the job.
+	Undecodable func(stream.Stream[stream.Rejected])
+}
+
+// An EventTime is the rule for the event time and the watermark of a source.
+type EventTime struct {
+	Field       string        // a timestamp field of the records; "" for the time that the driver gives them
+	Lag         time.Duration // by which the watermark trails
+	Idle        time.Duration // after which a silent split no longer holds the watermark back
+	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
+	MaxAhead    time.Duration // of the clock; 0 for the default
+
+	// Accept reports whether a row may advance the watermark. If it is set, records that do not fit the schema may not.
+	Accept func(record.Row) bool
+}
+
+// NoTime is the event time of a record whose time field is missing, null or unreadable. It is not 0, which records do
+// have, and sinks that keep milliseconds write it as 0.
+var NoTime = time.UnixMicro(1)
+
+// Read adds the operators name and name+" fields" to a graph and returns the rows.
+func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
+	located := s.Provenance || s.Input.WholeFiles
+	switch {
+	case s.Test:
+		return read(s, g, name, testForm(s))
+	case s.Input.Encoding == spec.ColumnBatches:
+		return read(s, g, name, columnForm(s))
+	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0):
+		return read(s, g, name, recordForm(s, located))
+	}
+	return read(s, g, name, bytesForm(s, func(value *[]byte) []byte { return *value }))
+}
+
+func read[T any](s *Scan, g *stream.Graph, name string, f form[T]) stream.Stream[record.Row] {
+	source := stream.Source[T]{Kind: s.Input.Source.Kind, Options: s.Input.Options, Format: s.Input.Format}
+	records := stream.Read(g, name, source, timeRules(s, f)...)
+	if s.Undecodable != nil && s.Input.Source.BadRecords {
+		s.Undecodable(stream.Rejects(records))
+	}
+	return rows(s, records, name+" fields", f)
+}
+
+func timeRules[T any](s *Scan, f form[T]) []stream.TimeRule[T] {
+	t := s.Time
+	if t == nil {
+		return nil
+	}
+	rule := stream.RecordTime[T](t.Lag)
+	if t.Field != "" {
+		rule = stream.EventTime(f.time(t.Field), t.Lag)
+	}
+	if t.FollowClock > 0 {
+		rule = rule.FollowClock(t.FollowClock)
+	} else {
+		rule = rule.Idle(t.Idle).KeepLag()
+	}
+	if t.Accept != nil {
+		rule = rule.Only(func(rec T) bool {
+			one := []T{rec}
+			d, err := f.convert(s, one)
+			return err == nil && len(d.rejected) == 0 && t.Accept(record.Row{Batch: d.batch, From: at(f.origins(one), 0)})
+		})
+	}
+	return []stream.TimeRule[T]{rule.Ahead(t.MaxAhead)}
+}
+
+// rows adds the operator that makes rows of records.
+func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stream.Stream[record.Row] {
+	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
+		origins := f.origins(records)
+		if s.Sample != nil && origins != nil {
+			for i := range s.Sample(len(origins)) {
+				origins[i].Sampled = true
+			}
+		}
+		for first := 0; first < len(records); {
+			d, err := f.convert(s, records[first:])
+			if err != nil {
+				return err
+			}
+			for _, r := range d.rejected {
+				out.For(first + r.record)
+				if err := s.Reject(out, r.text, at(origins, first+r.record), r.why); err != nil {
+					return err
+				}
+			}
+			for row, i := range d.accepted() {
+				out.For(first + i)
+				out.Emit(record.Row{Batch: d.batch, At: int32(row), From: at(origins, first+i)})
+			}
+			first += d.batch.Len + len(d.rejected)
+		}
+		return nil
+	}, s.Uses...)
+}
+
+func at(origins []record.Origin, i int) *record.Origin {
+	if origins == nil {
+		return nil
+	}
+	return &origins[i]
+}
+
+// A Letter returns the text of a dead letter and where its record was read.
+type Letter[T any] func(letter *T) (text string, from record.Origin)
+
+// Replay adds the operator name, which makes rows of dead letters as Read does of records.
+func Replay[T any](s *Scan, letters stream.Stream[T], name string, letter Letter[T]) stream.Stream[record.Row] {
+	return rows(s, letters, name, letterForm(s, letter))
+}
+
+// ReplayTime returns the function that reads a timestamp field of a dead letter, or gives NoTime.
+func ReplayTime[T any](s *Scan, field string, letter Letter[T]) func(T) time.Time {
+	return letterForm(s, letter).time(field)
+}

@@ -1,0 +1,59 @@
+package spec
+
+import (
+	"reflect"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// A Record is what any source read, with what the source knows about it. A driver fills the fields that it has.
+type Record struct {
+	Value   []byte
+	Split   string // the partition, file or address
+	Offset  int64  // within the split
+	Time    int64  // microseconds since 1970: the record's timestamp, or the time of the poll; 0 if there is none
+	Key     []byte // nil for a null key
+	Headers []Header
+	Change  dataflow.ChangeKind
+}
+
+// RecordType is the spi.Env.Elem of a source that is asked for Records.
+var RecordType = reflect.TypeFor[Record]()
+
+// A Header is a header of a Record.
+type Header struct {
+	Key   string
+	Value []byte // nil for null
+}
+
+// Metadata is something that a source knows about each record and can put into a column.
+type Metadata struct {
+	Name string
+	Type *column.Type
+	Doc  string
+	// Append appends the value for a record, or null. A replayed dead letter has only its Split and Offset, and the
+	// time of its poll.
+	Append func(to *column.Vector, r *Record)
+}
+
+// SplitMetadata returns the metadata that is a record's Split.
+func SplitMetadata(name, doc string) Metadata {
+	return Metadata{name, column.Of(column.KindString), doc, func(to *column.Vector, r *Record) { to.AppendString(r.Split) }}
+}
+
+// OffsetMetadata returns the metadata that is a record's Offset.
+func OffsetMetadata(name, doc string) Metadata {
+	return Metadata{name, column.Of(column.KindLong), doc, func(to *column.Vector, r *Record) { to.AppendLong(r.Offset) }}
+}
+
+// TimeMetadata returns the metadata that is a record's Time.
+func TimeMetadata(name, doc string) Metadata {
+	return Metadata{name, column.Of(column.KindTimestamp), doc, func(to *column.Vector, r *Record) {
+		if r.Time == 0 {
+			to.AppendNull()
+		} else {
+			to.AppendLong(r.Time)
+		}
+	}}
+}

@@ -1,0 +1,175 @@
+package spec
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A Source describes the reading half of a connector. Its driver must fill rows of the type []byte, each with the
+// bytes of one record, using the format "raw".
+type Source struct {
+	Endpoint
+	Driver spi.SourceDriver
+
+	Bounded    bool // it can end with the data that exists when the job starts
+	Replayable bool // the other system keeps records that were read
+	Keyed      bool // records have a key
+	Deletes    bool // records can say that a row was deleted
+	Columnar   bool // an Input can have the encoding ColumnBatches
+	RecordTime bool // the driver gives each record an event time
+	Ticks      bool // Record.Time is the time of a poll or of arrival, and belongs to the record's provenance
+
+	// Records says that the driver also fills rows of the type Record, which provenance and metadata need.
+	Records  bool
+	Metadata []Metadata
+
+	// Declare applies the rules between options, and interprets the options that are not stored. It runs after all
+	// values have passed their own checks. It may be nil.
+	Declare func(in *Input)
+
+	// Reread changes stored options so that the source reads one address once. A source that has it polls a server,
+	// and knows the stored options RetriesOption and RetryWithinOption.
+	Reread func(options map[string]string, address string)
+}
+
+// The stored options by which a source gives up on a server that does not respond.
+const (
+	RetriesOption     = "retries"
+	RetryWithinOption = "retry_within"
+)
+
+// MetadataOption is the option that maps columns to the names of a source's Metadata.
+const MetadataOption = "metadata"
+
+// An Encoding says how the records of a source become columns.
+type Encoding uint8
+
+// The encodings.
+const (
+	JSONObjects   Encoding = iota // each record is a JSON object
+	TextLines                     // each record is the value of the column LineField
+	ColumnBatches                 // the driver fills rows of the type record.Row, with the columns that the input has
+)
+
+// LineField is the column that holds a record of the encoding TextLines.
+const LineField = "line"
+
+// WholeLine is the Input.Pattern that makes a whole line the field LineField.
+const WholeLine = `^(?P<line>(?s:.*))$`
+
+// An Input is a source with its options.
+type Input struct {
+	Declaration
+	Source   *Source
+	Fields   []column.Field // that the user declared
+	Metadata []MetadataColumn
+
+	Encoding Encoding
+	// Pattern is the regular expression whose named groups the driver turns into the fields of a line, if any.
+	Pattern string
+	// Tabular is not empty if records have only the declared fields and cannot be read without their file. It names
+	// such records for people.
+	Tabular string
+	// WholeFiles says that each record stands for a file, which its provenance names.
+	WholeFiles bool
+
+	// Captured are the database tables whose changes the source yields, and which a Sink.Mirror can reproduce.
+	Captured []string
+	// NoMirror says why the captured tables cannot be mirrored, if they cannot.
+	NoMirror *Fault
+}
+
+// A MetadataColumn is a column that holds metadata.
+type MetadataColumn struct {
+	Column string
+	Metadata
+}
+
+// Offered returns the options that a front end offers, including MetadataOption.
+func (s *Source) Offered() []Option {
+	options := s.Endpoint.Offered()
+	if len(s.Metadata) == 0 {
+		return options
+	}
+	return append(options, Option{Name: MetadataOption, Type: Map, Stored: NotStored,
+		Doc: "Columns that hold metadata, such as `{origin: " + s.Metadata[0].Name + "}`."})
+}
+
+// Open checks values and returns the source that they describe. fields are the declared columns of its records. The
+// error is Faults. The Input is not nil even then, but it cannot be read.
+func (s *Source) Open(values Values, fields []column.Field) (*Input, error) {
+	in := &Input{Declaration: declare(s.Name, s.Offered(), values), Source: s, Fields: fields}
+	in.Format = "raw"
+	if len(in.faults) > 0 {
+		return in, in.faults
+	}
+	if s.Declare != nil {
+		s.Declare(in)
+	}
+	in.findMetadata()
+	return in, in.err()
+}
+
+func (in *Input) findMetadata() {
+	var names []string
+	for _, m := range in.Source.Metadata {
+		names = append(names, m.Name)
+	}
+	for col, name := range in.Values.Entries(MetadataOption) {
+		switch i, path := slices.Index(names, name), MetadataOption+"."+col; {
+		case i < 0:
+			in.Fail(path, "%s has no metadata %q: it has %s", in.Source.Name, name, strings.Join(names, ", "))
+		case column.FieldIndex(in.Fields, col) >= 0 || col == LineField && in.Encoding == TextLines:
+			in.Fail(path, "%s is a field of the records already: give the metadata column another name", col)
+		default:
+			in.Metadata = append(in.Metadata, MetadataColumn{col, in.Source.Metadata[i]})
+		}
+	}
+}
+
+// ReadAsText sets the encoding TextLines, unless LineField is declared with another type than string. It reports
+// whether it did.
+func (in *Input) ReadAsText() bool {
+	if i := column.FieldIndex(in.Fields, LineField); i >= 0 && in.Fields[i].Type.Kind != column.KindString {
+		return false
+	}
+	in.Encoding = TextLines
+	return true
+}
+
+// Datasets returns what the source reads.
+func (in *Input) Datasets() []Dataset { return in.Source.Datasets(in.Options) }
+
+// Polls reports whether the source asks a server that may not respond.
+func (s *Source) Polls() bool { return s.Reread != nil }
+
+// WithRetries returns a source that turns a poll into a bad record after so many retries. It returns in itself if
+// the source does not poll or times is 0.
+func (in *Input) WithRetries(times int, within time.Duration) *Input {
+	if !in.Source.Polls() || times == 0 {
+		return in
+	}
+	out := in.clone()
+	out.Options[RetriesOption], out.Options[RetryWithinOption] = strconv.Itoa(times), within.String()
+	return out
+}
+
+// Reread returns a source that repeats the failed poll of an address. in must be a source that polls.
+func (in *Input) Reread(address string) *Input {
+	out := in.clone()
+	out.Options[RetriesOption] = "1" // a poll that fails again becomes a dead letter again
+	in.Source.Reread(out.Options, address)
+	return out
+}
+
+func (in *Input) clone() *Input {
+	out := *in
+	out.Options = maps.Clone(in.Options)
+	return &out
+}
