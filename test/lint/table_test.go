@@ -82,12 +82,15 @@ var houses = []house{
 	{row: 3, path: "cluster"},
 	{row: 3, path: "actors", never: append(within("=stream"), "github.com/hashicorp/raft", "github.com/hashicorp/memberlist", "github.com/cockroachdb/pebble/v2")},
 	{row: 4, path: "stream/pattern", only: within("stream")},
+	{row: 3, path: "connectors/spec", also: []string{"stream"}, only: within("dataflow", "deltalake/column", "internal/codec", "stream"), never: io},
+	{row: 4, path: "connectors/scan", only: within("connectors/spec", "deltalake/column", "internal/codec", "internal/record", "stream"), never: io},
 	{row: 4, path: "connectors/internal", never: engine},
+	{row: 4, path: "connectors/internal/located", also: []string{"connectors/files"}, never: engine}, // whose Line tells where a record stands
 	{row: 4, path: "connectors/internal/taken", also: []string{"connectors/http", "connectors/internal"}, never: engine},
-	{row: 4, path: "connectors/internal/changes", also: []string{"connectors/files", "connectors/internal"}, never: engine}, // whose Line tells where a record stands
+	{row: 4, path: "connectors/internal/changes", also: []string{"connectors/files", "connectors/internal", "connectors/internal/located"}, never: engine},
 	{row: 4, path: "connectors/internal/upsert", also: []string{"connectors/internal", "connectors/internal/changes"}, never: engine},
 	{row: 4, path: "connectors/*", also: []string{"connectors/internal"}, only: within("dataflow", "stream", "stream/spi", "connectors/internal"), never: engine},
-	{row: 4, path: "connectors/*/driver", also: []string{"connectors/*", "connectors/internal", "connectors/internal/taken", "connectors/internal/changes", "connectors/internal/upsert"}, never: append(within("=stream"), engine...)},
+	{row: 4, path: "connectors/*/driver", also: []string{"connectors/*", "connectors/internal", "connectors/internal/located", "connectors/internal/taken", "connectors/internal/changes", "connectors/internal/upsert"}, never: append(within("=stream"), engine...)},
 	{row: 4, path: "jobmanager", also: []string{"jobmanager/fsm", "jobmanager/job", "jobmanager/journal"}, never: within("=stream", "actors")},
 	{row: 4, path: "jobmanager/fsm", only: within("dataflow", "checkpoint")},
 	{row: 4, path: "jobmanager/job", also: []string{"jobmanager/fsm"}, only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/fsm")},
