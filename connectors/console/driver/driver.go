@@ -29,13 +29,15 @@ func Spec() spec.Spec {
 // Sink is the spi.SinkDriver that prints rows as JSON when they arrive.
 type Sink struct{}
 
-// Check implements spi.SinkDriver, as do the others.
+// Check implements spi.SinkDriver.
 func (Sink) Check(dataflow.Connector, map[string]string) error { return nil }
 
+// OpenWriter implements spi.SinkDriver.
 func (Sink) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	return &printer{codec: env.Value}, nil
 }
 
+// OpenCommitter implements spi.SinkDriver.
 func (Sink) OpenCommitter(context.Context, spi.Env) (spi.Committer, error) { return printed{}, nil }
 
 type printer struct{ codec spi.Codec }
