@@ -202,12 +202,12 @@ func (mg *merging) run(ctx context.Context) (*Commit, error) {
 	if err := mg.inserts(); err != nil {
 		return nil, errors.Join(err, mg.rw.abort())
 	}
-	return mg.finish(ctx, "MERGE", mg.m.On.String(), prune)
+	return mg.finish(ctx, "MERGE", predicateParameter(mg.m.On.String()), prune)
 }
 
 // finish closes the writers and returns the commit, or nil if nothing has changed. All rows that were read satisfy
 // the filter.
-func (mg *merging) finish(ctx context.Context, operation, predicate string, filter *Expr) (*Commit, error) {
+func (mg *merging) finish(ctx context.Context, operation string, parameters map[string]string, filter *Expr) (*Commit, error) {
 	err := mg.rw.close(ctx)
 	if err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func (mg *merging) finish(ctx context.Context, operation, predicate string, filt
 	if len(mg.d.adds)+len(mg.d.removes) == 0 && mg.meta == nil {
 		return nil, nil
 	}
-	c := &Commit{Operation: operation, Parameters: predicateParameter(predicate), Metadata: mg.meta, Filter: filter, ReadAll: filter == nil,
+	c := &Commit{Operation: operation, Parameters: parameters, Metadata: mg.meta, Filter: filter, ReadAll: filter == nil,
 		AppID: mg.m.Options.AppID, AppVersion: mg.m.Options.AppVersion, UserMetadata: mg.m.Options.UserMetadata}
 	if mg.meta != nil {
 		if c.Protocol, err = mg.s.raised(mg.s.spec.schema, mg.meta.Configuration); err != nil {

@@ -13,9 +13,9 @@ import (
 // RowChanges are deletions, updates and inserts that the caller has computed, for example with a query engine over a
 // scan with ScanOptions.Positions.
 type RowChanges struct {
-	Operation string // for the history, such as UPDATE
-	Predicate string // for the history; "" if there is none
-	Actions   []RowAction
+	Operation  string            // for the history, such as UPDATE
+	Parameters map[string]string // of the operation, for the history
+	Actions    []RowAction
 
 	// Rows has one row for each change. Its first three columns are a FileNumber, a RowNumber and an integer index
 	// into Actions. The others hold new values, under the names of the table's columns. Deletions and updates come
@@ -71,7 +71,7 @@ func (t *Table) ChangeRows(ctx context.Context, c RowChanges) (*Metrics, error) 
 		if err := rc.run(ctx, files, read.Filter); err != nil {
 			return nil, mg.d, errors.Join(err, mg.rw.abort())
 		}
-		commit, err := mg.finish(ctx, c.Operation, c.Predicate, read.Filter)
+		commit, err := mg.finish(ctx, c.Operation, c.Parameters, read.Filter)
 		return commit, mg.d, err
 	})
 }

@@ -86,28 +86,6 @@ func hinted(err error) error {
 	return err
 }
 
-// pieces are those of DuckDB's SQL that conditions lack, and what does the same there.
-var pieces = map[string]string{
-	"try_cast": "try_cast is for queries: MERGE INTO takes one in USING, as in USING (SELECT id, try_cast(a AS int) AS a FROM …) s",
-	"interval": "in a condition that changes rows day - interval 1 day is written date_sub(day, 1)",
-	"ilike":    "in a condition that changes rows name ilike 'a%' is written lower(name) like 'a%'",
-}
-
-// unread says why a condition cannot be read.
-func unread(err error, toks []token) error {
-	for _, t := range toks {
-		if instead := pieces[strings.ToLower(t.text)]; instead != "" && t.kind != text && t.kind != name {
-			return errors.New(instead)
-		}
-	}
-	for _, t := range toks {
-		if t.is("select") || t.is("from") {
-			return fmt.Errorf("%w: conditions and values of statements that change rows have no queries in them; MERGE INTO takes one in USING", err)
-		}
-	}
-	return err
-}
-
 // reordered puts a WITH before INSERT behind its table, where the query is that it belongs to.
 func reordered(src string, toks []token) (string, []token) {
 	if !toks[0].is("with") {

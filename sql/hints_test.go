@@ -38,12 +38,8 @@ func TestWithInsert(t *testing.T) {
 	if got := strings.Join(ask(t, s, "select count(*) from a.t version as of 1; select * from a.t"), " "); got != "2 3|x" {
 		t.Errorf("the table has %s", got)
 	}
-	for text, want := range map[string]string{
-		"prepare x as select 1": "--param", "delete from a.t where id < current_date - interval 1 day": "date_sub(day, 1)", "delete from a.t where name ilike 'X'": "lower(",
-	} {
-		if err := s.Run(t.Context(), text, &record{}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "USING") {
-			t.Errorf("%s says %v, want %s", text, err, want)
-		}
+	if err := s.Run(t.Context(), "prepare x as select 1", &record{}); err == nil || !strings.Contains(err.Error(), "--param") {
+		t.Errorf("PREPARE says %v", err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // insert is INSERT INTO and INSERT OVERWRITE.
@@ -43,6 +44,13 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 		return err
 	}
 	defer r.drop()
+	if into.where != nil {
+		version, err := s.replaceWhere(ctx, name, t, into.whereSrc, into.where, r)
+		if err != nil {
+			return fmt.Errorf("table %s: %w", name, err)
+		}
+		return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, version, r.n), r.n)
+	}
 	w := s.writing(t)
 	var res *deltalake.CommitResult
 	if replaced != nil {
@@ -129,18 +137,18 @@ type target struct {
 	fixed   [][2]string     // columns and their values
 	dynamic bool            // PARTITION names a column without a value
 	inFixed *deltalake.Expr // the rows of the partition that fixed names
-	where   *deltalake.Expr // of REPLACE WHERE
+
+	where    syntax.Expr // of REPLACE WHERE
+	whereSrc string      // the text that it was parsed from
 }
 
-// replaced returns which rows the INSERT replaces, or nil if it only appends. PARTITION
+// replaced returns which rows an INSERT OVERWRITE replaces, or else nil. PARTITION
 // alone never deletes a row: that takes OVERWRITE or REPLACE WHERE.
 func (to *target) replaced(overwrite bool) (*deltalake.OverwriteOptions, error) {
 	switch {
 	case to.where != nil && (to.dynamic || to.inFixed != nil):
 		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
-	case to.where != nil:
-		return &deltalake.OverwriteOptions{Where: to.where}, nil
-	case !overwrite:
+	case to.where != nil, !overwrite:
 		return nil, nil
 	case to.dynamic && to.inFixed != nil:
 		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none")
@@ -188,7 +196,7 @@ func (to *target) clauses(p *parser, s *Session) (err error) {
 		case p.is("by name"):
 			to.byName = true
 		case p.is("replace where"):
-			if to.where, err = s.needed(p, "select", "with", "values", "table", "from"); err != nil {
+			if to.where, to.whereSrc, err = p.condition("select", "with", "values", "table", "from"); err != nil {
 				return err
 			}
 		case p.peek().is("(") && !p.toks[p.i+1].is("select") && !p.toks[p.i+1].is("with") && !p.toks[p.i+1].is("("):

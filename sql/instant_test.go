@@ -52,13 +52,14 @@ func TestInstants(t *testing.T) {
 func TestSessionZone(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table s.e (id int, at timestamp, day date); insert into s.e values (1, '2026-01-30 23:30:00', '2026-01-31'), (2, '2026-01-31 12:00:00', '2026-01-31'); set timezone='Europe/Berlin'")
-	for _, text := range []string{
-		"delete from s.e where cast(at as date) = date '2026-01-31'", "update s.e set day = cast(at as date)", "delete from s.e where at = '2026-01-31 12:00:00'", "update s.e set at = timestamp '2026-01-31 12:00:00'",
-		"merge into s.e using s.e s on e.id = s.id and hour(s.at) = 12 when matched then delete",
-	} {
-		if err := s.Run(t.Context(), text, &record{}); err == nil || !strings.Contains(err.Error(), "SET TimeZone = 'UTC'") {
-			t.Errorf("%s says %v", text, err)
+	for _, where := range []string{"cast(at as date) = date '2026-01-31'", "at = '2026-01-31 13:00:00'", "at = timestamp '2026-01-31 00:30:00'", "hour(at) = 13", "at < date '2026-01-31' + 1", "at >= day"} {
+		want := ask(t, s, "select count(*) from s.e where "+where)[0]
+		if got := ask(t, s, "update s.e set id = id where "+where)[0]; !strings.HasSuffix(got, ", "+want+" rows updated") {
+			t.Errorf("where %s: %s, and a SELECT shows %s", where, got, want)
 		}
+	}
+	if err := s.Run(t.Context(), "delete from s.e where date_format(at, 'HH') = '12'", &record{}); err == nil || !strings.Contains(err.Error(), "SET TimeZone = 'UTC'") {
+		t.Errorf("a function that computes in UTC says %v", err)
 	}
 	got := ask(t, s, "update s.e set at = '2026-01-31 12:00:00' where id = 2 and day = '2026-01-31'; merge into s.e using s.e s on e.id = s.id when matched then update set *; set timezone='UTC'; delete from s.e where cast(at as date) = date '2026-01-30'; select id, hour(at) from s.e")
 	if got[len(got)-1] != "2|11" {

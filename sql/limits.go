@@ -169,7 +169,7 @@ func (r *reach) statement(ctx context.Context, p *parser, mine bool) {
 			names, outer = outer[len(outer)-1], outer[:len(outer)-1]
 		case slices.ContainsFunc(namesFollow, t.is),
 			slices.ContainsFunc(queriesBegin, t.is) && (i == 0 || toks[i-1].is("(") || toks[i-1].is("as")),
-			t.is("using") && toks[0].is("merge"):
+			t.is("using") && slices.ContainsFunc(toks[:i], func(t token) bool { return t.is("merge") || t.is("delete") }):
 			names, first = true, true
 		case slices.ContainsFunc(namesEnd, t.is):
 			names = false

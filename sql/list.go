@@ -7,8 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-
-	"github.com/weirstream/weir/deltalake/column"
 )
 
 // A List is a parameter of several values, each a text or nil.
@@ -77,97 +75,6 @@ func (p *parser) listed(i int) (string, error) {
 func isList(v any) bool {
 	_, ok := v.(List)
 	return ok
-}
-
-// A listing is where a condition compares with the elements of a parameter: = ANY (:ids), <> ALL (:ids), IN :ids
-// or IN (:ids), with ::int[] behind it or not.
-type listing struct {
-	param, to int    // its token, and the one behind all
-	not       bool   // with none of them
-	of        string // type of the elements, if it is said
-}
-
-// listAt returns the listing that begins with the i-th token.
-func listAt(toks []token, i int) (l listing, ok bool) {
-	p := &parser{toks: toks, i: i}
-	open := false
-	switch {
-	case p.is("= any ("):
-		open = true
-	case p.is("< > all ("), p.is("! = all ("):
-		open, l.not = true, true
-	case p.is("in"):
-		open = p.is("(")
-	default:
-		return l, false
-	}
-	if l.param = p.i; p.take().kind != param {
-		return l, false
-	}
-	if p.is("::") {
-		from := p.take()
-		if l.of = from.text; !from.named() || !p.is("[ ]") {
-			return l, false
-		}
-	}
-	if open && !p.is(")") {
-		return l, false
-	}
-	l.to = p.i
-	return l, true
-}
-
-// in writes a listing as deltalake reads it, with a parameter for each element.
-func (s *Session) in(toks []token, l listing, params map[string]column.Scalar) (string, error) {
-	name := toks[l.param].text
-	v := s.args[name]
-	if of, ok := v.(List); ok && l.of == "" {
-		l.of = strings.ToLower(of.Of)
-	}
-	all, err := s.rows.elements(v)
-	if err != nil {
-		return "", err
-	}
-	if len(all) == 0 {
-		return "", fmt.Errorf("the list :%s is empty, and no row is compared with nothing: leave the statement out", name)
-	}
-	each := make([]string, len(all))
-	for i, text := range all {
-		as := fmt.Sprintf("p_%s_%d", name, i)
-		if each[i] = ":" + as; l.of != "" {
-			each[i] += "::" + l.of
-		}
-		if params[as] = (column.Scalar{}); text != nil {
-			params[as] = column.TextOf(*text)
-		}
-	}
-	in := "in (" + strings.Join(each, ", ") + ")"
-	if l.not {
-		in = "not " + in
-	}
-	return in, nil
-}
-
-// elements returns what reads the elements of a list, as DuckDB does.
-func (s *Session) elements(ctx context.Context) func(any) ([]*string, error) {
-	return func(v any) (all []*string, err error) {
-		if l, ok := v.(List); ok {
-			return l.Values, nil
-		}
-		rows, err := s.conn.QueryContext(ctx, "SELECT unnest(CAST($v AS VARCHAR[]))", sql.Named("v", v))
-		if err != nil {
-			return nil, s.explain(err)
-		}
-		defer rows.Close()
-		for rows.Next() {
-			var one *string
-			if err := rows.Scan(&one); err != nil {
-				return nil, err
-			}
-			all = append(all, one)
-		}
-		return all, rows.Err()
-	}
 }
 
 // spell writes the parameters' values out, for statements that DuckDB takes none in.

@@ -18,6 +18,8 @@ func TestLists(t *testing.T) {
 		{"n in :n::int[]", "1 2"},
 		{"n = any(:n::int[])", "1 2"},
 		{"sku in (:one)", "1"},
+		{"sku in :none", ""},
+		{"sku >= all(:ids) and sku in :ids", "3"},
 		{"n = :two::int", "2"},
 		{"n = -(:two::double / -2)::smallint + n::decimal(4, 1)::int % 1", "1"},
 		{"sku in (:one, :ids)", "1"},
@@ -32,8 +34,6 @@ func TestLists(t *testing.T) {
 	for _, tt := range []struct{ text, want string }{
 		{"select n from t.sk where sku in :one", "parameter :one is no list such as [a, b]"},
 		{"select n from t.sk where n in :n", "say the type of a list, as in = any(:ids::int[])"},
-		{"delete from t.sk where sku > any(:ids)", "the list :ids stands alone"},
-		{"delete from t.sk where sku in :none", "the list :none is empty"},
 		{"alter table t.sk add constraint c check (n::int > 0)", "::"},
 	} {
 		if err := s.Run(t.Context(), tt.text, &record{}); err == nil || !strings.Contains(err.Error(), tt.want) {

@@ -9,8 +9,11 @@ import (
 	"github.com/weirstream/weir/deltalake"
 )
 
-// statementTries is how often a statement runs before a conflict with other writers is reported.
-const statementTries = 6
+// How often a statement runs before a conflict with other writers is reported.
+const (
+	statementTries = 6
+	changeTries    = 21 // of UPDATE, DELETE and MERGE, as in deltalake
+)
 
 // reads are the parts of tables that the running statement has read, apart from older versions that it asked for.
 type reads map[*deltalake.Table]*deltalake.ReadSet
@@ -32,15 +35,23 @@ func (s *Session) writing(t *deltalake.Table) deltalake.WriteOptions {
 // retried runs a statement that ends with one commit. After a conflict nothing is committed, and the whole statement
 // runs again on the new version, its query included.
 func (s *Session) retried(ctx context.Context, p *parser, out Output, run func(context.Context, *parser, Output) error) error {
-	for try, start := 1, p.i; ; try++ {
-		err := run(ctx, p, out)
+	start := p.i
+	return s.retry(statementTries, func() error {
+		p.i = start
+		return run(ctx, p, out)
+	})
+}
+
+func (s *Session) retry(tries int, run func() error) error {
+	for try := 1; ; try++ {
+		err := run()
 		if !errors.As(err, new(*deltalake.ConflictError)) {
 			return err
 		}
-		if try == statementTries {
+		if try == tries {
 			return fmt.Errorf("the statement conflicted with other writers %d times and changed nothing: run it when they are idle, or limit it to partitions that they do not write: %w", try, err)
 		}
-		p.i, s.read, s.scans = start, 0, nil
+		s.read, s.scans = 0, nil
 		s.lake.begin()
 	}
 }

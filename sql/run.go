@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 var (
@@ -93,12 +94,12 @@ func (s *Session) run(ctx context.Context, p *parser, out Output) error {
 		return s.retried(ctx, p, out, s.create)
 	case p.is("insert into"), p.is("insert overwrite"):
 		return s.retried(ctx, p, out, s.insert)
-	case p.is("delete from"), p.is("update"), p.is("optimize"), p.is("vacuum"), p.is("restore"), p.is("truncate table"):
+	case p.is("optimize"), p.is("vacuum"), p.is("restore"), p.is("truncate table"):
 		return s.change(ctx, p, out)
 	case p.is("drop table"):
 		return s.drop(ctx, p, out)
-	case p.is("merge into"), p.is("merge with schema evolution into"):
-		return s.retried(ctx, p, out, s.merge)
+	case p.changesRows():
+		return s.parseChange(ctx, p, out)
 	case p.is("create view"), p.is("create or replace view"):
 		return s.createView(ctx, p, out)
 	case p.is("drop view"):
@@ -135,6 +136,41 @@ func (s *Session) run(ctx context.Context, p *parser, out Output) error {
 		}
 		return s.answer(ctx, q, s.describing(ctx, p, out))
 	}
+}
+
+// changesRows tells whether the statement is an UPDATE, DELETE or MERGE, perhaps after a WITH.
+func (p *parser) changesRows() bool {
+	verb := func(t token) bool { return t.is("update") || t.is("delete") || t.is("merge") }
+	depth := 0
+	for i, t := range p.toks {
+		switch {
+		case i == 0 && !t.is("with"):
+			return verb(t)
+		case t.is("("):
+			depth++
+		case t.is(")"):
+			depth--
+		case depth == 0 && i > 0 && p.toks[i-1].is(")") && !t.is(",") && !t.is("as"):
+			return verb(t)
+		}
+	}
+	return false
+}
+
+// parseChange runs an UPDATE, DELETE or MERGE.
+func (s *Session) parseChange(ctx context.Context, p *parser, out Output) error {
+	src := p.src[p.toks[0].from:p.toks[len(p.toks)-1].from]
+	st, err := syntax.Parse(src, syntax.DuckDB)
+	if err != nil {
+		return err
+	}
+	return s.changeRows(ctx, src, st, out)
+}
+
+// targetNamed is target for a name of the tree.
+func (s *Session) targetNamed(ctx context.Context, verb string, table syntax.Name, need ...catalog.Right) (string, *deltalake.Table, error) {
+	src := verb + " " + syntax.Print(&syntax.Column{Name: table}, syntax.DuckDB)
+	return s.target(ctx, &parser{src: src, toks: split(src)[0], i: 1, within: s.within}, need...)
 }
 
 // alone runs a statement of the session alone.

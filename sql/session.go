@@ -92,10 +92,11 @@ type Session struct {
 	kept   map[string][]ref   // those that a temporary view or macro reads, by its name in small letters
 	read   int64              // bytes of the files that what runs reads
 	scans  []scan             // of what runs
-	rows   changing           // by what runs
 	began  time.Time          // what runs
 	zone   string             // of the session, if it is another than UTC
 	wide   bool               // no file is left out: values compare otherwise than DuckDB's do at first
+
+	registered map[string]bool // the functions of flows that DuckDB knows
 
 	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
 	folders []string // that statements may name; absolute
@@ -117,7 +118,7 @@ type Session struct {
 func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
-	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, timeout: o.Timeout}
+	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
 	if s.lake, err = openLake(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
@@ -432,6 +433,16 @@ func (s *Session) exec(ctx context.Context, q query) error {
 type query struct {
 	text string
 	args []any
+}
+
+// prepareSQL is prepare for a whole query that Weir has composed from parts of the running statement.
+func (s *Session) prepareSQL(ctx context.Context, text string) (query, error) {
+	p := &parser{src: text, toks: split(text)[0], args: s.args, within: s.within}
+	return s.prepare(ctx, p, 0, len(p.toks)-1)
+}
+
+func noValue(name string) error {
+	return fmt.Errorf("parameter :%s has no value: give it one, as in --param %s=VALUE", name, name)
 }
 
 // prepare makes a query of the tokens [from, to) of a statement: versions of tables,

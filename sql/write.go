@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -33,6 +35,7 @@ func (s *Session) existing(ctx context.Context, path []string) (*deltalake.Table
 // rows are those of a query, in a file of the session.
 type rows struct {
 	n      int64
+	file   string
 	schema *deltalake.Schema
 	all    iter.Seq2[*deltalake.Batch, error]
 	drop   func()
@@ -46,7 +49,7 @@ func (s *Session) written(ctx context.Context, q query) (*rows, error) {
 		return nil, err
 	}
 	name := f.Name()
-	r := &rows{drop: func() { os.Remove(name) }}
+	r := &rows{file: name, drop: func() { os.Remove(name) }}
 	if err = f.Close(); err == nil {
 		r.n, err = s.copy(ctx, q, name)
 	}
@@ -74,10 +77,21 @@ func (s *Session) copy(ctx context.Context, q query, name string) (int64, error)
 		res, err = s.conn.ExecContext(ctx, "COPY ("+q.text+"\n) TO "+literal(name)+" (FORMAT parquet, COMPRESSION lz4_raw)", q.args...)
 	}
 	if err != nil {
-		said, _, _ := strings.Cut(s.explain(err).Error(), "\n\nLINE") // of a text that nobody wrote
-		return 0, errors.New(said)
+		return 0, withoutLine(s.explain(err))
 	}
 	return res.RowsAffected()
+}
+
+// withoutLine removes the excerpt from an error of DuckDB's, for a query that the user did not write.
+func withoutLine(err error) error {
+	said, _, cut := strings.Cut(err.Error(), "\n\nLINE")
+	if !cut {
+		return err
+	}
+	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		return &duckdb.Error{Type: e.Type, Msg: said}
+	}
+	return errors.New(said)
 }
 
 // exactly are the types that hold what Parquet would round or make bytes of.

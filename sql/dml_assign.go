@@ -1,0 +1,166 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// An assignment gives a value to a column or to a field within it.
+type assignment struct {
+	path  []string // as the table spells it
+	value syntax.Expr
+}
+
+// assign adds an update or insert action and returns its clause.
+func (d *dml) assign(ctx context.Context, in *scope, kind deltalake.MergeAction, set []*syntax.Assignment) (clause, error) {
+	values := make([]syntax.Expr, len(set))
+	for i, a := range set {
+		values[i] = a.Value
+	}
+	values, err := in.bindAll(ctx, values...)
+	if err != nil {
+		return clause{}, err
+	}
+	var all []assignment
+	for i, a := range set {
+		path, of, err := d.assignable(a.Column.Parts())
+		if err != nil {
+			return clause{}, err
+		}
+		for _, other := range all {
+			if n := min(len(path), len(other.path)); slices.Equal(path[:n], other.path[:n]) {
+				return clause{}, fmt.Errorf("column %s is named twice", strings.Join(path[:n], "."))
+			}
+		}
+		if err := in.fits(ctx, values[i], of, strings.Join(path, ".")); err != nil {
+			return clause{}, err
+		}
+		all = append(all, assignment{path, values[i]})
+	}
+	c, action := clause{action: len(d.actions), values: map[string]string{}}, deltalake.RowAction{Action: kind}
+	for _, f := range d.schema.Fields {
+		if slices.ContainsFunc(all, func(a assignment) bool { return a.path[0] == f.Name }) {
+			c.values[f.Name] = d.newValue([]string{f.Name}, f.Type, all)
+			action.Columns = append(action.Columns, f.Name)
+		}
+	}
+	d.actions = append(d.actions, action)
+	return c, nil
+}
+
+// assignable returns the column or field that the left side of an assignment names, and its type. Only the changed
+// table may qualify it, and a struct column comes before a table of the same name.
+func (d *dml) assignable(parts []string) (path []string, of *deltalake.Type, err error) {
+	written := strings.Join(parts, ".")
+	if i := d.schema.Index(parts[0]); len(parts) > 1 && (i < 0 || d.schema.Fields[i].Type.Primitive()) {
+		k := d.qualifier(parts)
+		if d.target.named(parts[0]) {
+			k = 1
+		}
+		if k == 0 && i < 0 {
+			last := len(parts) - 1
+			return nil, nil, fmt.Errorf("SET %s: %s is not the table that is changed: write SET %s", written, strings.Join(parts[:last], "."), parts[last])
+		}
+		parts = parts[k:]
+	}
+	f, err := (&target{fields: d.schema.Fields}).field(parts[0])
+	if err != nil {
+		return nil, nil, err
+	}
+	path, of = []string{f.Name}, f.Type
+	for _, name := range parts[1:] {
+		i := column.FieldIndex(of.Fields, name)
+		if i < 0 || of.IsVariant() {
+			return nil, nil, fmt.Errorf("SET %s: %s is %s, which has no field %s", written, strings.Join(path, "."), of, name)
+		}
+		path, of = append(path, of.Fields[i].Name), of.Fields[i].Type
+	}
+	_, err = duckType(f.Type)
+	return path, of, err
+}
+
+// newValue returns SQL for a column or field after the assignments. As in Spark, assigning a field of a null struct
+// makes a struct whose other fields are null.
+func (d *dml) newValue(path []string, of *deltalake.Type, all []assignment) string {
+	within := false
+	for _, a := range all {
+		if slices.Equal(a.path, path) {
+			return castSQL(duckSQL(a.value), of)
+		}
+		within = within || len(a.path) > len(path) && slices.Equal(a.path[:len(path)], path)
+	}
+	if !within {
+		old := &syntax.Column{Name: syntax.NewName(slices.Concat([]string{d.target.alias}, path)...)}
+		d.noteReads(old)
+		return duckSQL(old)
+	}
+	members := make([]string, len(of.Fields))
+	for i, f := range of.Fields {
+		members[i] = ident(f.Name) + " := " + d.newValue(slices.Concat(path, []string{f.Name}), f.Type, all)
+	}
+	return "struct_pack(" + strings.Join(members, ", ") + ")"
+}
+
+// fits refuses a value with a struct field that its column lacks. DuckDB's CAST would drop the field silently.
+func (in *scope) fits(ctx context.Context, value syntax.Expr, to *deltalake.Type, name string) error {
+	if _, unnamed := value.(*syntax.Row); to.Primitive() || unnamed {
+		return nil
+	}
+	q, err := in.selecting(ctx, value)
+	if err != nil {
+		return err
+	}
+	rows, err := in.d.s.written(ctx, q)
+	if err != nil {
+		return err
+	}
+	rows.drop()
+	if lost := lostField(rows.schema.Fields[0].Type, to, name); lost != "" {
+		return fmt.Errorf("the table has no field %s: leave it out of the value, or add it with MERGE WITH SCHEMA EVOLUTION", lost)
+	}
+	return nil
+}
+
+// lostField returns the name of a struct field within one type that another lacks, or "".
+func lostField(from, to *deltalake.Type, name string) string {
+	switch {
+	case from.Kind != to.Kind:
+		return ""
+	case from.Elem != nil:
+		return lostField(from.Elem, to.Elem, name)
+	}
+	for _, f := range from.Fields {
+		i := column.FieldIndex(to.Fields, f.Name)
+		if i < 0 {
+			return name + "." + f.Name
+		}
+		if lost := lostField(f.Type, to.Fields[i].Type, name+"."+f.Name); lost != "" {
+			return lost
+		}
+	}
+	return ""
+}
+
+// castSQL converts a value to a column's type. If DuckDB lacks the type, the value stays as it is.
+func castSQL(value string, to *deltalake.Type) string {
+	as, err := duckType(to)
+	if err != nil {
+		return value
+	}
+	return "CAST(" + value + " AS " + plainType(as) + ")"
+}
+
+// plainType spells a type so that prepare leaves a cast to it alone. Before a cast to TIMESTAMP it would apply the
+// offset of a string, which an INSERT does not.
+func plainType(as string) string {
+	if as == "TIMESTAMP" {
+		return "DATETIME"
+	}
+	return as
+}

@@ -1,0 +1,209 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// merge runs a MERGE as a union of up to three joins: one for matched rows, and an anti join for each side. So the
+// expressions of a clause see only the tables that it has a row of.
+func (d *dml) merge(ctx context.Context, src string, st *syntax.Merge) (*deltalake.Metrics, error) {
+	d.begin(st.With, st.Alias, nil)
+	if err := d.loadSource(ctx, st); err != nil {
+		return nil, err
+	}
+	scopes := map[syntax.Match]*scope{
+		syntax.Matched:            {d, src, func() string { return d.target.from() + ", " + d.source.from() }},
+		syntax.NotMatched:         {d, src, d.source.from},
+		syntax.NotMatchedBySource: {d, src, d.target.from},
+	}
+	on, err := scopes[syntax.Matched].bind(ctx, st.On)
+	if err != nil {
+		return nil, err
+	}
+	on = d.stringKeys(on)
+	clauses := map[syntax.Match][]clause{}
+	for _, when := range st.Clauses {
+		c, err := d.mergeClause(ctx, scopes[when.Match], when, st.EvolveSchema)
+		if err != nil {
+			return nil, err
+		}
+		clauses[when.Match] = append(clauses[when.Match], c)
+	}
+	var filter *deltalake.Expr
+	if clauses[syntax.NotMatchedBySource] == nil {
+		filter = d.filterFor(ctx, on).rows
+	}
+	if err := d.load(ctx, filter); err != nil {
+		return nil, err
+	}
+	join := func(left *relation, kind string, right *relation) string {
+		return fmt.Sprintf("%s %s JOIN %s ON %s", left.from(), kind, right.from(), duckSQL(on))
+	}
+	var branches []string
+	if all := clauses[syntax.Matched]; all != nil {
+		branch := d.branch(d.positions(), join(d.target, "INNER", d.source), all...)
+		if len(all) == 1 && all[0].when == nil && all[0].values == nil { // it is all the same which source row deletes
+			branch = d.branch(d.positions(), join(d.target, "SEMI", d.source), all...)
+		}
+		branches = append(branches, branch)
+	}
+	if all := clauses[syntax.NotMatchedBySource]; all != nil {
+		branches = append(branches, d.branch(d.positions(), join(d.target, "ANTI", d.source), all...))
+	}
+	if all := clauses[syntax.NotMatched]; all != nil {
+		branches = append(branches, d.branch(insertPositions(d.source), join(d.source, "ANTI", d.target), all...))
+	}
+	m, err := d.commit(ctx, "MERGE", commitParameters(src, st.On), strings.Join(branches, " UNION ALL "))
+	return m, d.explainTwice(ctx, err, "USING", on)
+}
+
+// loadSource runs the source once and keeps its rows in a file, so that every join sees the same ones.
+func (d *dml) loadSource(ctx context.Context, st *syntax.Merge) error {
+	source := &relation{alias: cmp.Or(aliasOf(st.Source), "source")}
+	if d.target.named(source.alias) {
+		return fmt.Errorf("the target and the source are both called %s: give one of them another alias", source.alias)
+	}
+	q, err := d.prepare(ctx, "SELECT * FROM "+duckSQL(st.Source))
+	if err != nil {
+		return err
+	}
+	if source.columns, err = d.s.columns(ctx, q); err != nil {
+		return withoutLine(err)
+	}
+	file, err := d.tempFile()
+	if err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil {
+		return err
+	}
+	if _, err := d.s.copy(ctx, q, file.Name()); err != nil {
+		return err
+	}
+	source.sql, d.source = numbered(file.Name(), source), source
+	if st.EvolveSchema && slices.ContainsFunc(st.Clauses, takesAll) {
+		return d.evolve(ctx, file.Name())
+	}
+	return nil
+}
+
+// numbered returns a query for the rows of a Parquet file with a relation's columns, and their numbers.
+func numbered(file string, r *relation) string {
+	number := "file_row_number"
+	if r.has(number) {
+		number = "row_number() OVER ()"
+	}
+	return fmt.Sprintf("SELECT *, %s AS %s FROM %s", number, ident(rowColumn), readParquet(file))
+}
+
+// insertPositions selects the positions of new rows: no file, and the order that they have in their source.
+func insertPositions(source *relation) string {
+	return fmt.Sprintf("CAST(NULL AS INTEGER) AS %s, %s.%s", ident(fileColumn), ident(source.alias), ident(rowColumn))
+}
+
+// takesAll tells whether a clause is UPDATE SET * or INSERT *.
+func takesAll(c *syntax.MergeClause) bool { return c.Set == nil && c.Action != "DELETE" }
+
+// evolve gives the table the columns and struct fields of the source that it lacks. Other columns keep their types.
+func (d *dml) evolve(ctx context.Context, file string) error {
+	var names []string
+	for _, name := range d.source.columns {
+		if i := d.schema.Index(name); i < 0 || !d.schema.Fields[i].Type.Primitive() {
+			names = append(names, ident(name))
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	rows, err := d.s.written(ctx, query{text: fmt.Sprintf("SELECT %s FROM %s LIMIT 0", strings.Join(names, ", "), readParquet(file))})
+	if err != nil {
+		return err
+	}
+	rows.drop()
+	d.adds = deltalake.NewSchema(slices.DeleteFunc(rows.schema.Fields, func(f deltalake.Field) bool {
+		return f.Type.Primitive() && d.schema.Index(f.Name) >= 0
+	})...)
+	meta, err := deltalake.MergeSchema(d.snap.Metadata(), d.adds)
+	if err != nil {
+		return err
+	}
+	spec, err := deltalake.NewFileSpec(meta)
+	if err != nil {
+		return err
+	}
+	d.useSchema(spec.Schema())
+	return nil
+}
+
+func (d *dml) mergeClause(ctx context.Context, in *scope, when *syntax.MergeClause, evolves bool) (c clause, err error) {
+	kind, set := deltalake.MatchedUpdate, when.Set
+	if when.Match == syntax.NotMatched {
+		kind = deltalake.NotMatchedInsert
+	}
+	if takesAll(when) {
+		if set, err = d.allColumns(when.Match, evolves); err != nil {
+			return c, err
+		}
+	}
+	if when.Action == "DELETE" {
+		c = d.deletion()
+	} else if c, err = d.assign(ctx, in, kind, set); err != nil {
+		return c, err
+	}
+	c.when, err = in.bind(ctx, when.If)
+	return c, err
+}
+
+// allColumns returns the assignments that * stands for. Without schema evolution the source must have exactly the
+// columns of the table, except those whose values the table knows.
+func (d *dml) allColumns(match syntax.Match, evolves bool) (set []*syntax.Assignment, err error) {
+	if match == syntax.NotMatchedBySource {
+		return nil, errors.New("WHEN NOT MATCHED BY SOURCE has no source row for UPDATE SET *: name the columns and their values")
+	}
+	for _, f := range d.schema.Fields {
+		known := f.Metadata["delta.generationExpression"] != nil || f.Metadata["delta.identity.start"] != nil ||
+			match == syntax.NotMatched && f.Metadata["CURRENT_DEFAULT"] != nil
+		if d.source.has(f.Name) {
+			set = append(set, &syntax.Assignment{Column: syntax.NewName(f.Name), Value: &syntax.Column{Name: syntax.NewName(d.source.alias, f.Name)}})
+		} else if !known && !evolves {
+			return nil, fmt.Errorf("the source has no column %s: * stands for all of the table, so list those that it has, as in UPDATE SET a = s.a or INSERT (a) VALUES (s.a)", f.Name)
+		}
+	}
+	for _, name := range d.source.columns {
+		if d.schema.Index(name) < 0 && !evolves {
+			return nil, fmt.Errorf("the table has no column %[1]s: MERGE WITH SCHEMA EVOLUTION INTO adds it, SELECT * EXCLUDE (%[1]s) in USING leaves it out", name)
+		}
+	}
+	if set == nil {
+		return nil, errors.New("the source has none of the table's columns, so * stands for nothing")
+	}
+	return set, nil
+}
+
+// stringKeys makes the equalities that ON requires between a string column of the target and the source's column of
+// the same name compare strings. DuckDB would convert every string of the table to the source's type.
+func (d *dml) stringKeys(on syntax.Expr) syntax.Expr {
+	b, ok := on.(*syntax.Binary)
+	if !ok {
+		return on
+	}
+	if b.Op == "AND" {
+		return &syntax.Binary{Op: b.Op, Left: d.stringKeys(b.Left), Right: d.stringKeys(b.Right)}
+	}
+	for _, sides := range [][2]syntax.Expr{{b.Left, b.Right}, {b.Right, b.Left}} {
+		path, of := d.targetColumn(sides[0])
+		c, ok := sides[1].(*syntax.Column)
+		if b.Op == "=" && len(path) == 1 && of.Kind == deltalake.KindString && ok && strings.EqualFold(c.Name.String(), d.source.alias+"."+path[0]) {
+			return &syntax.Binary{Op: b.Op, Left: sides[0], Right: castNode(c, "varchar")}
+		}
+	}
+	return on
+}

@@ -1,0 +1,192 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A relation is the target of a statement, or the source of a MERGE, as DuckDB sees it.
+type relation struct {
+	alias   string
+	columns []string // without those for positions
+	sql     string   // a query for its rows
+}
+
+func (r *relation) from() string { return "(" + r.sql + ") AS " + ident(r.alias) }
+
+func (r *relation) named(name string) bool { return r != nil && strings.EqualFold(r.alias, name) }
+
+func (r *relation) has(column string) bool {
+	return r != nil && slices.ContainsFunc(r.columns, func(c string) bool { return strings.EqualFold(c, column) })
+}
+
+// useSchema gives the target the columns of a schema.
+func (d *dml) useSchema(schema *deltalake.Schema) {
+	d.schema, d.target.columns = schema, nil
+	for _, f := range schema.Fields {
+		d.target.columns = append(d.target.columns, f.Name)
+	}
+	d.noteReads(nil)
+}
+
+func (d *dml) mayRead(column string) bool { return d.reads == nil || d.reads[strings.ToLower(column)] }
+
+// load gives the target the rows that pass a filter, and records them as read. Only the columns that expressions
+// name are exported. deltalake reads the files, so it also applies deletion vectors and column mapping.
+func (d *dml) load(ctx context.Context, filter *deltalake.Expr) error {
+	d.s.lake.reads.note(d.table, d.snap, filter)
+	o := deltalake.ScanOptions{Columns: []string{}, Filter: filter, Positions: true}
+	columns := []string{ident(deltalake.FileNumber) + " AS " + ident(fileColumn), ident(deltalake.RowNumber) + " AS " + ident(rowColumn)}
+	for _, f := range d.snap.Schema().Fields {
+		if d.mayRead(f.Name) {
+			o.Columns = append(o.Columns, f.Name)
+		}
+	}
+	for _, f := range d.schema.Fields { // with evolution a column may be new, or have new fields
+		switch {
+		case slices.Contains(o.Columns, f.Name):
+			columns = append(columns, castSQL(ident(f.Name), f.Type)+" AS "+ident(f.Name))
+		case d.snap.Schema().Index(f.Name) < 0:
+			columns = append(columns, castSQL("NULL", f.Type)+" AS "+ident(f.Name))
+		}
+	}
+	file, err := d.tempFile()
+	if err != nil {
+		return err
+	}
+	_, err = d.snap.Export(ctx, file, o)
+	d.target.sql = fmt.Sprintf("SELECT %s FROM %s", strings.Join(columns, ", "), readParquet(file.Name()))
+	return errors.Join(err, file.Close())
+}
+
+func readParquet(path string) string {
+	return "read_parquet(" + literal(path) + ", hive_partitioning = false)"
+}
+
+func (d *dml) tempFile() (*os.File, error) {
+	f, err := os.CreateTemp(d.s.temp, "change-*.parquet")
+	if err == nil {
+		d.temps = append(d.temps, f.Name())
+	}
+	return f, err
+}
+
+func (d *dml) close() {
+	for _, name := range d.temps {
+		_ = os.Remove(name) // at the latest it goes with the session's folder
+	}
+}
+
+// noteReads records which columns a part of the statement may read. The target has only those, and no rows yet.
+func (d *dml) noteReads(n syntax.Node) {
+	syntax.Walk(n, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Raw:
+			d.reads = nil
+		case *syntax.Join:
+			if n.Method == "NATURAL" {
+				d.reads = nil
+			}
+			d.noteNames(n.Using)
+		case *syntax.Column:
+			d.noteNames(n.Name)
+		case *syntax.Call: // name.upper() is upper(name)
+			d.noteNames(n.Name[:len(n.Name)-1])
+		}
+		return d.reads != nil
+	})
+	items := []string{"0 AS " + ident(fileColumn), "0 AS " + ident(rowColumn)}
+	for _, f := range d.schema.Fields {
+		if as, err := duckType(f.Type); err == nil && d.mayRead(f.Name) {
+			items = append(items, fmt.Sprintf("NULL::%s AS %s", plainType(as), ident(f.Name)))
+		}
+	}
+	d.target.sql = fmt.Sprintf("SELECT %s WHERE false", strings.Join(items, ", "))
+}
+
+func (d *dml) noteNames(names []syntax.Ident) {
+	for _, id := range names {
+		if d.reads != nil {
+			d.reads[strings.ToLower(id.Name)] = true
+		}
+	}
+}
+
+// targetColumn returns the column of the target that a node names, with the fields within it, and its type. The path
+// is nil for any other node, and where another table may be meant.
+func (d *dml) targetColumn(n syntax.Node) (path []string, of *deltalake.Type) {
+	c, ok := n.(*syntax.Column)
+	if !ok {
+		return nil, nil
+	}
+	path = c.Name.Parts()
+	if len(path) > 1 && d.target.named(path[0]) && d.target.has(path[1]) {
+		path = path[1:]
+	} else if len(path) > 1 && (d.others != nil || d.source != nil) || d.source.has(path[0]) {
+		return nil, nil
+	}
+	of = d.snap.Schema().Struct()
+	for _, name := range path {
+		i := slices.IndexFunc(of.Fields, func(f deltalake.Field) bool { return strings.EqualFold(f.Name, name) })
+		if i < 0 {
+			return nil, nil
+		}
+		of = of.Fields[i].Type
+	}
+	return path, of
+}
+
+// addAliases collects the names, in lower case, by which a query calls the tables of a FROM item.
+func addAliases(t syntax.Table, to map[string]bool) {
+	switch t := t.(type) {
+	case *syntax.Join:
+		addAliases(t.Left, to)
+		addAliases(t.Right, to)
+	case *syntax.LateralView:
+		addAliases(t.Left, to)
+	}
+	to[strings.ToLower(aliasOf(t))] = true
+}
+
+// aliasOf returns the name by which a query calls a table, or "".
+func aliasOf(t syntax.Table) string {
+	switch t := t.(type) {
+	case *syntax.TableName:
+		if t.Alias.Name.Name == "" {
+			return t.Name[len(t.Name)-1].Name
+		}
+		return t.Alias.Name.Name
+	case *syntax.TableFile:
+		return t.Alias.Name.Name
+	case *syntax.TableFunc:
+		return t.Alias.Name.Name
+	case *syntax.DerivedTable:
+		return t.Alias.Name.Name
+	case *syntax.LateralView:
+		return t.Alias.Name.Name
+	default: // a join has none
+		return ""
+	}
+}
+
+// prepare returns a query with the statement's WITH before it, ready for DuckDB.
+func (d *dml) prepare(ctx context.Context, text string) (query, error) {
+	if d.with != nil {
+		text = duckSQL(d.with) + " " + text
+	}
+	return d.s.prepareSQL(ctx, text)
+}
+
+// probe prepares a query that reads nothing, and so does not count as a scan.
+func (d *dml) probe(ctx context.Context, text string) (query, error) {
+	read, scans := d.s.read, d.s.scans
+	defer func() { d.s.read, d.s.scans = read, scans }()
+	return d.prepare(ctx, text)
+}
