@@ -55,9 +55,10 @@ type entry[T any] struct {
 
 // An effect is what a change did to a bag.
 type effect[T any] struct {
-	row       T     // that was added or removed, which may differ from that of the change
-	n         int64 // 1, -1, or 0 if nothing changed
-	unmatched bool  // a retraction found no row
+	row       T       // that was added or removed, which may differ from that of the change
+	id        content // under which that row is, or was, stored
+	n         int64   // 1, -1, or 0 if nothing changed
+	unmatched bool    // a retraction found no row
 }
 
 func newBag[T any](name string, input func() changelog) *bag[T] {
@@ -105,14 +106,14 @@ func (b *bag[T]) insert(ctx Scope, row T, at int64) effect[T] {
 	}
 	m.Row = row
 	b.adjust(ctx, entry[T]{id, m}, 1)
-	return effect[T]{row: row, n: 1}
+	return effect[T]{row: row, id: id, n: 1}
 }
 
 func (b *bag[T]) retract(ctx Scope, row T) effect[T] {
 	id, old := b.contentOf(ctx, row)
 	if m, _ := b.rows.Get(ctx, id); m.N > 0 {
 		b.adjust(ctx, entry[T]{id, m}, -1)
-		return effect[T]{row: row, n: -1}
+		return effect[T]{row: row, id: id, n: -1}
 	}
 	in := b.input()
 	if in.ordered {
@@ -126,14 +127,14 @@ func (b *bag[T]) retract(ctx Scope, row T) effect[T] {
 	for i := 0; old && i < len(found); i++ { // stored by a version that had other fields
 		if now, _ := b.contentOf(ctx, found[i].Row); now == id {
 			b.adjust(ctx, found[i], -1)
-			return effect[T]{row: row, n: -1}
+			return effect[T]{row: row, id: found[i].id, n: -1}
 		}
 	}
 	if b.byKey() && (len(found) == 1 || len(found) > 1 && sure) {
 		oldest := slices.MinFunc(found, older)
 		ctx.core().Count(matchedByKey, 1)
 		b.cancel(ctx, oldest, id)
-		return effect[T]{row: oldest.Row, n: -1}
+		return effect[T]{row: oldest.Row, id: oldest.id, n: -1}
 	}
 	ctx.core().Count(unmatched, 1)
 	if in.ordered && b.byKey() && len(found) == 0 && (sure || len(present) == 0) {
@@ -141,7 +142,7 @@ func (b *bag[T]) retract(ctx Scope, row T) effect[T] {
 	}
 	m, _ := b.rows.Get(ctx, id)
 	b.adjust(ctx, entry[T]{id, member[T]{N: m.N, Row: row, At: searched}}, -1)
-	return effect[T]{row: row, n: -1, unmatched: true}
+	return effect[T]{row: row, id: id, n: -1, unmatched: true}
 }
 
 // candidates returns those of rows that a retraction may refer to. If sure is set, they all have its

@@ -170,7 +170,7 @@ func TestJoinWindowsIsNestedLoops(t *testing.T) {
 			for _, id := range g.Right {
 				payments = append(payments, payment{ID: id})
 			}
-			for _, row := range nearby(kind.String(), 0, 0, orders, payments) {
+			for _, row := range nearby(kind.String(), 0, 0, nil, orders, payments) {
 				want = append(want, fmt.Sprint(g.Start, " ", row))
 			}
 		}

@@ -74,6 +74,13 @@ func (n Near) bounds() string { return fmt.Sprintf("right between %v and %v of l
 // short. A row that is so late that some may be gone joins what is still kept, and counts as
 // late.
 func Join[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, near Near, f func(l *L, r *R) Out) Stream[Out] {
+	return JoinOn(l, r, name, near, nil, f)
+}
+
+// JoinOn is Join with a residual condition, as in SQL's ON: two rows are joined only if on is true for
+// them. Outer, semi and anti joins count a row as matched only then. on must not change the rows. If it
+// is nil, there is no condition.
+func JoinOn[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, near Near, on func(l *L, r *R) bool, f func(l *L, r *R) Out) Stream[Out] {
 	if near.from > near.to {
 		l.s.g.fault("operator %q joins rows between %v and %v: the first must not be larger", name, near.from, near.to)
 	}
@@ -83,7 +90,7 @@ func Join[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string
 	span := (near.to - near.from).Microseconds()
 	left := &side[L]{rows: NewMap[bucket, part[L]]("left"), width: span/4 + 1, from: near.from.Microseconds(), to: near.to.Microseconds()}
 	right := &side[R]{rows: NewMap[bucket, part[R]]("right"), width: span/4 + 1, from: -near.to.Microseconds(), to: -near.from.Microseconds()}
-	init := func() *joiner[L, R, Out] { return &joiner[L, R, Out]{near: near.kind, f: f, l: left, r: right} }
+	init := func() *joiner[L, R, Out] { return &joiner[L, R, Out]{near: near.kind, on: on, f: f, l: left, r: right} }
 	out := Connect(l, r, name, init, left.rows, right.rows).Keeps(near.bounds()).Describe(near.String())
 	if near.twice {
 		out.Refuse(errors.New("it is given two kinds of join: take one, Full for Left and Right"))
@@ -102,11 +109,12 @@ type joiner[L, R, Out any] struct {
 	Left, Right []int64
 	Alone       deadline // of rows without a match that are results
 
-	full [2]*fullParts    `state:"-"` // left, right
-	near joinKind         `state:"-"`
-	f    func(*L, *R) Out `state:"-"`
-	l    *side[L]         `state:"-"`
-	r    *side[R]         `state:"-"`
+	full [2]*fullParts     `state:"-"` // left, right
+	near joinKind          `state:"-"`
+	on   func(*L, *R) bool `state:"-"`
+	f    func(*L, *R) Out  `state:"-"`
+	l    *side[L]          `state:"-"`
+	r    *side[R]          `state:"-"`
 }
 
 // ReceiveLeft implements Actor2.
@@ -124,8 +132,10 @@ func (j *joiner[L, R, Out]) ReceiveLeft(ctx Context[Out], l L) {
 }
 
 func (j *joiner[L, R, Out]) joinLeft(ctx Context[Out], row *kept[L], buckets []int64, all bool) (left []int64) {
-	return j.r.join(ctx, buckets, row.At+j.l.from, row.At+j.l.to, all, func(r *kept[R]) {
+	return j.r.join(ctx, buckets, row.At+j.l.from, row.At+j.l.to, all, func(r *kept[R]) bool {
 		switch {
+		case j.on != nil && !j.on(&row.Row, &r.Row):
+			return false
 		case j.near == joinSemi && row.Joined, j.near == joinAnti:
 		case j.near == joinSemi:
 			emitAt(ctx, r.At, j.f(&row.Row, nil))
@@ -133,6 +143,7 @@ func (j *joiner[L, R, Out]) joinLeft(ctx Context[Out], row *kept[L], buckets []i
 			emitAt(ctx, r.At, j.f(&row.Row, &r.Row))
 		}
 		row.Joined = true
+		return true
 	})
 }
 
@@ -159,8 +170,10 @@ func (j *joiner[L, R, Out]) ReceiveRight(ctx Context[Out], r R) {
 }
 
 func (j *joiner[L, R, Out]) joinRight(ctx Context[Out], row *kept[R], buckets []int64, all bool) (left []int64) {
-	return j.l.join(ctx, buckets, row.At+j.r.from, row.At+j.r.to, all, func(l *kept[L]) {
+	return j.l.join(ctx, buckets, row.At+j.r.from, row.At+j.r.to, all, func(l *kept[L]) bool {
 		switch {
+		case j.on != nil && !j.on(&l.Row, &row.Row):
+			return false
 		case j.near == joinSemi && l.Joined, j.near == joinAnti:
 		case j.near == joinSemi:
 			emitAt(ctx, l.At, j.f(&l.Row, nil))
@@ -168,6 +181,7 @@ func (j *joiner[L, R, Out]) joinRight(ctx Context[Out], row *kept[R], buckets []
 			emitAt(ctx, l.At, j.f(&l.Row, &row.Row))
 		}
 		row.Joined = true
+		return true
 	})
 }
 

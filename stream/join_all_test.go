@@ -16,12 +16,12 @@ import (
 func priced(a, b *ware) string { return strings.ReplaceAll(fmt.Sprint(a, b), "&", "") }
 
 // nested is what a join of the rows that remain returns.
-func nested(kind stream.JoinKind, left, right []ware) (out []string) {
+func nested(kind stream.JoinKind, on func(l, r *ware) bool, left, right []ware) (out []string) {
 	matched := map[int]bool{}
 	for _, l := range left {
 		found := false
 		for i, r := range right {
-			if l.Shop != r.Shop {
+			if l.Shop != r.Shop || on != nil && !on(&l, &r) {
 				continue
 			}
 			found, matched[i] = true, true
@@ -48,6 +48,10 @@ func TestJoinAllIsNestedLoops(t *testing.T) {
 	for kind := stream.InnerJoin; kind <= stream.AntiJoin; kind++ {
 		for seed := range testenv.Seeds(16) {
 			r := rand.New(rand.NewPCG(seed, 35))
+			var on func(l, r *ware) bool
+			if r.IntN(2) == 0 {
+				on = func(l, r *ware) bool { return (l.ID+2*r.ID)%5 == 0 }
+			}
 			h := streamtest.New(t, func(g *stream.Graph) error {
 				byShop := func(name string) stream.Keyed[int, stream.Change[ware]] {
 					rows := readChanges(g, name, ware.time)
@@ -56,7 +60,7 @@ func TestJoinAllIsNestedLoops(t *testing.T) {
 					}
 					return stream.KeyBy(rows, func(c stream.Change[ware]) int { return c.Row.Shop })
 				}
-				stream.Discard(stream.JoinAll(byShop("left"), byShop("right"), "joined", kind, priced), "out")
+				stream.Discard(stream.JoinAllOn(byShop("left"), byShop("right"), "joined", kind, on, priced), "out")
 				return nil
 			}, nil, streamtest.Hard(seed))
 			tables, steps := map[string][]ware{}, map[string][]stream.Change[ware]{}
@@ -80,7 +84,7 @@ func TestJoinAllIsNestedLoops(t *testing.T) {
 				maps.DeleteFunc(left, func(_ string, n int) bool { return n == 0 })
 				return left
 			}
-			if got, want := remaining(), count(nested(kind, tables["left"], tables["right"])); !maps.Equal(got, want) {
+			if got, want := remaining(), count(nested(kind, on, tables["left"], tables["right"])); !maps.Equal(got, want) {
 				t.Fatalf("%v, seed %d:\n got %v\nwant %v", kind, seed, got, want)
 			}
 			for side, rows := range tables {

@@ -64,9 +64,9 @@ func (s *side[T]) add(ctx Scope, buckets []int64, row kept[T]) []int64 {
 	return buckets
 }
 
-// join calls match with each row whose time lies in [from, to] and notes that it was joined. Unless
-// all is set it stops before a bucket of many rows, and returns the buckets that are left.
-func (s *side[T]) join(ctx Scope, buckets []int64, from, to int64, all bool, match func(*kept[T])) (left []int64) {
+// join calls match with each row whose time lies in [from, to] and notes that it was joined if match
+// says so. Unless all is set it stops before a bucket of many rows, and returns the buckets that are left.
+func (s *side[T]) join(ctx Scope, buckets []int64, from, to int64, all bool, match func(*kept[T]) bool) (left []int64) {
 	i, _ := slices.BinarySearch(buckets, floorDiv(from, s.width))
 	for ; i < len(buckets) && buckets[i] <= floorDiv(to, s.width); i++ {
 		if !s.each(ctx, buckets[i], all, func(at bucket, p part[T]) {
@@ -76,8 +76,7 @@ func (s *side[T]) join(ctx Scope, buckets []int64, from, to int64, all bool, mat
 				if row.At < from || row.At > to {
 					continue
 				}
-				match(row)
-				if !row.Joined {
+				if match(row) && !row.Joined {
 					if &rows[0] == &p.Rows[0] {
 						rows = slices.Clone(rows) // what is stored is not changed
 					}

@@ -35,22 +35,24 @@ func pair(o *order, p *payment) string {
 	return fmt.Sprint(o.ID, " ", p.ID)
 }
 
-func joinJob(near stream.Near) func(*stream.Graph) error {
+func joinJob(near stream.Near) func(*stream.Graph) error { return joinJobOn(near, nil) }
+
+func joinJobOn(near stream.Near, on func(*order, *payment) bool) func(*stream.Graph) error {
 	return func(g *stream.Graph) error {
 		orders := stream.Read(g, "orders", gen.Sequence(0, func(int64) order { return order{} }), stream.EventTime(func(o order) time.Time { return o.At }, time.Minute))
 		payments := stream.Read(g, "payments", gen.Sequence(0, func(int64) payment { return payment{} }), stream.EventTime(func(p payment) time.Time { return p.At }, time.Minute))
-		stream.Discard(stream.Join(stream.KeyBy(orders, func(o order) int { return o.User }), stream.KeyBy(payments, func(p payment) int { return p.User }), "paid", near, pair), "out")
+		stream.Discard(stream.JoinOn(stream.KeyBy(orders, func(o order) int { return o.User }), stream.KeyBy(payments, func(p payment) int { return p.User }), "paid", near, on, pair), "out")
 		return nil
 	}
 }
 
 // near is Between and its kin by nested loops.
-func nearby(kind string, from, to time.Duration, orders []order, payments []payment) (out []string) {
+func nearby(kind string, from, to time.Duration, on func(*order, *payment) bool, orders []order, payments []payment) (out []string) {
 	paid := map[int]bool{}
 	for _, o := range orders {
 		joined := false
 		for _, p := range payments {
-			if d := p.At.Sub(o.At); p.User != o.User || d < from || d > to {
+			if d := p.At.Sub(o.At); p.User != o.User || d < from || d > to || on != nil && !on(&o, &p) {
 				continue
 			}
 			if kind != "semi" && kind != "anti" {
@@ -86,7 +88,11 @@ func TestJoinIsNestedLoops(t *testing.T) {
 			if seed%3 == 0 {
 				options = append(options, streamtest.EvictAlways())
 			}
-			h := streamtest.New(t, joinJob(of(stream.Between(from, to))), nil, options...)
+			var on func(*order, *payment) bool
+			if r.IntN(2) == 0 {
+				on = func(o *order, p *payment) bool { return (o.ID+2*p.ID)%3 == 0 }
+			}
+			h := streamtest.New(t, joinJobOn(of(stream.Between(from, to)), on), nil, options...)
 			var orders []order
 			var payments []payment
 			now := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
@@ -108,7 +114,7 @@ func TestJoinIsNestedLoops(t *testing.T) {
 				h.Push("payments", p...)
 			}
 			h.Drain()
-			got, want := streamtest.Rows[string](h, "paid"), nearby(kind, from, to, orders, payments)
+			got, want := streamtest.Rows[string](h, "paid"), nearby(kind, from, to, on, orders, payments)
 			slices.SortFunc(got, cmp.Compare)
 			slices.SortFunc(want, cmp.Compare)
 			if !slices.Equal(got, want) {
@@ -180,7 +186,7 @@ func TestUnmatchedComeOnTime(t *testing.T) {
 					t.Fatalf("seed %d: %q has the time %v, want %v", seed, row, times[i], at)
 				}
 			}
-			want := nearby("full", from, to, orders, payments)
+			want := nearby("full", from, to, nil, orders, payments)
 			for _, row := range want {
 				if at, alone := due[row]; alone && !at.After(now) && !slices.Contains(got, row) {
 					t.Fatalf("seed %d: at %v %q is missing, which was due at %v", seed, now, row, at)
@@ -188,7 +194,7 @@ func TestUnmatchedComeOnTime(t *testing.T) {
 			}
 		}
 		h.Drain()
-		got, want := streamtest.Rows[string](h, "paid"), nearby("full", from, to, orders, payments)
+		got, want := streamtest.Rows[string](h, "paid"), nearby("full", from, to, nil, orders, payments)
 		if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) || h.State("paid") != 0 {
 			t.Fatalf("seed %d: %d results, want %d others; %d rows of state are left", seed, len(got), len(want), h.State("paid"))
 		}
