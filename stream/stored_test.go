@@ -42,7 +42,7 @@ func released(t *testing.T, name string) (s stored) {
 type resumed struct {
 	spi.Host
 	stored
-	t      *testing.T
+	t      testing.TB
 	job    spi.Job
 	name   dataflow.OperatorID
 	runner spi.Runner
@@ -53,7 +53,7 @@ type resumed struct {
 
 const resumedGroups = 128
 
-func resume(t *testing.T, build func(*stream.Graph), name dataflow.OperatorID, from stored) *resumed {
+func resume(t testing.TB, build func(*stream.Graph), name dataflow.OperatorID, from stored) *resumed {
 	t.Helper()
 	r := &resumed{t: t, name: name, counts: map[string]int64{}, stored: stored{slices.Clone(from.States), map[string]string{}}}
 	maps.Copy(r.Rows, from.Rows)

@@ -15,6 +15,7 @@ type Ranking[T any] struct {
 	n       int
 	order   func(a, b T) int
 	same    func(a, b T) bool
+	id      func(T) any // nil: the same thing is searched for among all rows
 	gone    func(T) bool
 	window  Window
 	windows bool
@@ -27,8 +28,19 @@ func Best[T any](n int, order func(a, b T) int) Ranking[T] { return Ranking[T]{n
 
 // Replace lets a row take the place of the one before it that same finds to be the same
 // thing, such as the same product with its newest sales. All rows of a key are kept then, for
-// the next best must be known when one gets worse.
-func (r Ranking[T]) Replace(same func(a, b T) bool) Ranking[T] { r.same = same; return r }
+// the next best must be known when one gets worse. Each row is compared with all of them,
+// so prefer ReplaceBy where a key may have more than a few hundred.
+func (r Ranking[T]) Replace(same func(a, b T) bool) Ranking[T] { r.same, r.id = same, nil; return r }
+
+// ReplaceBy is Replace for rows that are the same thing if they have the same id. It finds the
+// earlier row by an index. A job may change between the two and keep its state.
+func ReplaceBy[T any, ID comparable](r Ranking[T], id func(T) ID) Ranking[T] {
+	if id == nil {
+		return r.Replace(nil)
+	}
+	r.same, r.id = func(a, b T) bool { return id(a) == id(b) }, func(row T) any { return id(row) }
+	return r
+}
 
 // Gone tells rows that only say that a thing is no longer there. It needs Replace.
 func (r Ranking[T]) Gone(gone func(T) bool) Ranking[T] { r.gone = gone; return r }
@@ -67,9 +79,10 @@ type Place[K comparable] struct {
 // Top emits the n best rows of each key as they change: for each row that comes, the ranks
 // that have another row now.
 //
-//	top := stream.Top(byRegion, "best sellers", stream.Best(3, func(a, b Sales) int {
+//	best := stream.Best(3, func(a, b Sales) int {
 //		return cmp.Or(cmp.Compare(b.Cents, a.Cents), cmp.Compare(a.Product, b.Product))
-//	}).Replace(func(a, b Sales) bool { return a.Product == b.Product }),
+//	})
+//	top := stream.Top(byRegion, "best sellers", stream.ReplaceBy(best, func(s Sales) string { return s.Product }),
 //		func(p stream.Place[string], s Sales) Row { return Row{p.Key, p.Rank, p.Change, p.Vacant, s.Product, s.Cents} })
 //	stream.Write(top, "table", delta.Table("gold/best_sellers", delta.Upsert("change", "region", "rank"), delta.Deleted("vacant")))
 //
@@ -134,14 +147,14 @@ type top[K comparable, T, Out any] struct {
 	Open []ranked[T] // by start; a single one where there are no windows
 
 	of  *topOf[K, T, Out] `state:"-"`
-	was []ranked[T]       `state:"-"` // windows that a bundle changes, with their best rows before it
+	was []formerRanks[T]  `state:"-"` // of the windows that a bundle changes
 }
 
 // ranked is the rows of a window. Times are microseconds.
 type ranked[T any] struct {
 	Start, End int64
 	Changes    int64
-	Rows       []T // the best first; behind the first n wait those that may move up
+	Sorted[T]  // the best first; behind the first n wait those that may move up
 }
 
 // Receive implements Actor.
@@ -187,7 +200,6 @@ func (t *top[K, T, Out]) open(start, end int64) *ranked[T] {
 
 // put ranks a row, or takes one away.
 func (t *top[K, T, Out]) put(ctx Context[Out], w *ranked[T], row T) {
-	t.remember(w)
 	change := ctx.r.Sides.Change
 	gone := change == Delete || change == UpdateBefore
 	switch {
@@ -195,56 +207,53 @@ func (t *top[K, T, Out]) put(ctx Context[Out], w *ranked[T], row T) {
 		t.replace(ctx, w, row, gone || t.of.gone != nil && t.of.gone(row))
 	case gone:
 		panic("stream: Top was given a deleted row: say with Replace which rows are the same thing")
-	case len(w.Rows) < t.of.n:
-		had, at := len(w.Rows), t.rankOf(w, row)
-		w.Rows = slices.Insert(w.Rows, at, row)
-		t.tell(ctx, w, at, had, had, row)
-	case t.of.order(row, w.Rows[t.of.n-1]) < 0:
-		at := t.rankOf(w, row)
-		copy(w.Rows[at+1:], w.Rows[at:])
-		w.Rows[at] = row
-		t.tell(ctx, w, at, t.of.n-1, t.of.n, row)
+	case w.Len() < t.of.n:
+		t.insert(ctx, w, row)
+	case t.of.order(row, w.At(t.of.n-1)) < 0:
+		t.move(ctx, w, t.of.n-1, row)
 	}
 }
 
 // rankOf returns the index that a row takes: behind those that are equal.
 func (t *top[K, T, Out]) rankOf(w *ranked[T], row T) int {
-	from, to := 0, len(w.Rows)
-	for from < to {
-		if mid := (from + to) / 2; t.of.order(row, w.Rows[mid]) < 0 {
-			to = mid
-		} else {
-			from = mid + 1
-		}
-	}
-	return from
+	return w.Search(func(other T) bool { return t.of.order(row, other) < 0 })
 }
 
 // replace puts a row in the place of the one that is the same thing, or takes that away.
 func (t *top[K, T, Out]) replace(ctx Context[Out], w *ranked[T], row T, gone bool) {
-	was, had := slices.IndexFunc(w.Rows, func(r T) bool { return t.of.same(r, row) }), len(w.Rows)
-	old := row
-	if was >= 0 {
-		old = w.Rows[was]
-		last := w.Rows[had-1]
-		w.Rows = slices.Delete(w.Rows, was, was+1)
-		if gone {
-			t.tell(ctx, w, was, had-1, had, last)
-		}
+	switch was, had := w.find(row, t.of.same, t.of.id), w.Len(); {
+	case was < 0 && !gone:
+		t.insert(ctx, w, row)
+	case !gone:
+		t.move(ctx, w, was, row)
+	case was >= 0:
+		last := w.At(had - 1)
+		t.remember(w, was, had-1)
+		w.Delete(was)
+		t.tell(ctx, w, was, had-1, had, last)
+	case t.of.strict:
+		ctx.r.Count(unmatched, 1)
 	}
-	if gone {
-		if was < 0 && t.of.strict {
-			ctx.r.Count(unmatched, 1)
-		}
-		return
+}
+
+func (t *top[K, T, Out]) insert(ctx Context[Out], w *ranked[T], row T) {
+	had, at := w.Len(), t.rankOf(w, row)
+	t.remember(w, at, had)
+	w.Insert(at, row)
+	t.tell(ctx, w, at, had, had, row)
+}
+
+// move ranks a row in place of the one at index was.
+func (t *top[K, T, Out]) move(ctx Context[Out], w *ranked[T], was int, row T) {
+	old, at := w.At(was), t.rankOf(w, row)
+	if at > was {
+		at--
 	}
-	at := t.rankOf(w, row)
-	w.Rows = slices.Insert(w.Rows, at, row)
-	switch {
-	case was < 0:
-		t.tell(ctx, w, at, had, had, row)
-	case was != at || !reflect.DeepEqual(old, row):
-		t.tell(ctx, w, min(was, at), max(was, at), had, row)
+	t.remember(w, min(was, at), max(was, at))
+	w.Delete(was)
+	w.Insert(at, row)
+	if was != at || t.of.same == nil || !reflect.DeepEqual(old, row) {
+		t.tell(ctx, w, min(was, at), max(was, at), w.Len(), row)
 	}
 }
 
@@ -259,13 +268,13 @@ func (t *top[K, T, Out]) tell(ctx Context[Out], w *ranked[T], from, to, had int,
 		w.Changes++
 		p.Rank, p.Change = i+1, w.Changes
 		switch {
-		case i >= len(w.Rows):
+		case i >= w.Len():
 			p.Vacant = true
 			ctx.r.EmitAs(t.of.result(p, Delete, last), Delete)
 		case i >= had:
-			ctx.r.EmitAs(t.of.result(p, Insert, w.Rows[i]), Insert)
+			ctx.r.EmitAs(t.of.result(p, Insert, w.At(i)), Insert)
 		default:
-			ctx.r.EmitAs(t.of.result(p, UpdateAfter, w.Rows[i]), UpdateAfter)
+			ctx.r.EmitAs(t.of.result(p, UpdateAfter, w.At(i)), UpdateAfter)
 		}
 	}
 }

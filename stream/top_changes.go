@@ -18,15 +18,45 @@ func TopChanges[K comparable, T, Out any](s Keyed[K, T], name string, r Ranking[
 
 func (t *top[K, T, Out]) bundles() bool { return t.of.net }
 
-// remember keeps the best rows of a window that is about to change.
-func (t *top[K, T, Out]) remember(w *ranked[T]) {
-	if t.of.net && !slices.ContainsFunc(t.was, func(o ranked[T]) bool { return o.Start == w.Start }) {
-		t.was = append(t.was, ranked[T]{Start: w.Start, End: w.End, Rows: slices.Clone(w.Rows[:min(len(w.Rows), t.of.n)])})
+// formerRanks has the rows that the ranks of a window had before a bundle. The bundle has changed
+// none outside the indexes [from, to).
+type formerRanks[T any] struct {
+	start, end int64
+	had        int // rows before the bundle
+	from, to   int
+	rows       []T // from index from on
+}
+
+// remember keeps the rows from index first to last, which are about to change.
+func (t *top[K, T, Out]) remember(w *ranked[T], first, last int) {
+	if !t.of.net || first >= t.of.n {
+		return
+	}
+	k := slices.IndexFunc(t.was, func(f formerRanks[T]) bool { return f.start == w.Start })
+	if k < 0 {
+		k, t.was = len(t.was), append(t.was, formerRanks[T]{start: w.Start, end: w.End, had: w.Len(), from: first, to: first})
+	}
+	f := &t.was[k]
+	rows := func(to []T, from, end int) []T {
+		for i := from; i < min(end, f.had); i++ {
+			to = append(to, w.At(i))
+		}
+		return to
+	}
+	if first < f.from {
+		f.rows, f.from = append(rows(nil, first, f.from), f.rows...), first
+	}
+	if end := min(last+1, t.of.n); end > f.to {
+		f.rows, f.to = rows(f.rows, f.to, end), end
 	}
 }
 
 func (t *top[K, T, Out]) bundled(ctx Context[Out]) {
-	if t.of.n*len(t.was) > fewRows {
+	ranks := 0
+	for _, f := range t.was {
+		ranks += f.to - f.from
+	}
+	if ranks > fewRows {
 		ctx.InPortions(func() { t.tellBundle(ctx) })
 		return
 	}
@@ -35,17 +65,18 @@ func (t *top[K, T, Out]) bundled(ctx Context[Out]) {
 
 func (t *top[K, T, Out]) tellBundle(ctx Context[Out]) {
 	for _, was := range t.was {
-		now, p := t.open(was.Start, was.End).Rows, t.place(ctx, &was)
-		for i := range min(t.of.n, max(len(was.Rows), len(now))) {
+		w := t.open(was.start, was.end)
+		p := t.place(ctx, w)
+		for i := was.from; i < min(was.to, max(was.had, w.Len())); i++ {
 			p.Rank = i + 1
 			switch {
-			case i >= len(was.Rows):
-				ctx.Emit(t.of.result(p, Insert, now[i]))
-			case i >= len(now):
-				ctx.Emit(t.of.result(p, Delete, was.Rows[i]))
-			case !same(&was.Rows[i], &now[i]):
-				ctx.Emit(t.of.result(p, UpdateBefore, was.Rows[i]))
-				ctx.Emit(t.of.result(p, UpdateAfter, now[i]))
+			case i >= was.had:
+				ctx.Emit(t.of.result(p, Insert, w.At(i)))
+			case i >= w.Len():
+				ctx.Emit(t.of.result(p, Delete, was.rows[i-was.from]))
+			case !same(&was.rows[i-was.from], new(w.At(i))):
+				ctx.Emit(t.of.result(p, UpdateBefore, was.rows[i-was.from]))
+				ctx.Emit(t.of.result(p, UpdateAfter, w.At(i)))
 			}
 		}
 	}
