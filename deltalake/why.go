@@ -139,10 +139,8 @@ package deltalake
 // between two epochs, when no row waits: the expression that chose a row's partition
 // is the one that its file is checked by.
 //
-// Expressions run over columns, 4,096 rows at a time, so that what lies in between
-// stays in the processor's cache (expr.Program). Functions are called once for rows
-// that follow each other and have the same arguments: date_format of a timestamp is
-// computed once a day.
+// Expressions run over columns, 1,024 rows at a time, so that what lies in between
+// stays in the processor's cache (expr.Program).
 //
 // Optimize of a clustered table rewrites files without a cube and cubes smaller than
 // a file should be, so a row is rewritten a few times only. What fits in memory

@@ -78,7 +78,7 @@ func (c Caster) Column(v *Vector, t *Type, name string) (*Vector, error) {
 
 // whole tells whether all values of the type are integers.
 func (t *Type) whole() bool {
-	return t.Kind >= KindByte && t.Kind <= KindLong || t.Kind == KindDecimal && t.Scale == 0
+	return t.Kind >= KindByte && t.Kind <= KindLong && !t.IsInterval() || t.Kind == KindDecimal && t.Scale == 0
 }
 
 func (c Caster) members(v *Vector, t *Type, name string) (*Vector, error) {
@@ -206,6 +206,7 @@ func Widens(a, b *Type) bool {
 	digits := [...]int{0, 3, 5, 10, 20}
 	ra, rb := rank(a.Kind), rank(b.Kind)
 	switch {
+	case a.IsInterval() || b.IsInterval():
 	case ra > 0 && rb > 0:
 		return ra <= rb
 	case a.Kind == KindFloat && b.Kind == KindDouble:

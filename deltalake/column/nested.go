@@ -69,6 +69,8 @@ func (a Scalar) build(b *variant.Builder) error {
 		b.Date(int32(a.Int))
 	case TimeScalar:
 		b.Timestamp(a.Int)
+	case IntervalScalar:
+		b.String(a.Text())
 	default:
 		names, values, err := a.Parts()
 		if err != nil {

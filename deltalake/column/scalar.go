@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/big"
+	"math/bits"
 	"strconv"
 	"strings"
 	"time"
@@ -14,15 +15,16 @@ type ScalarKind uint8
 
 // The kinds of scalars, each with the field that holds its value.
 const (
-	NullScalar    ScalarKind = iota
-	BoolScalar               // Int: 1 is true
-	IntScalar                // Int
-	FloatScalar              // Real
-	DecimalScalar            // Decimal, with Scale digits behind the point
-	TextScalar               // Str: strings and binary
-	DateScalar               // Int: days since 1970
-	TimeScalar               // Int: microseconds since 1970
-	OtherScalar              // lists, maps, structs; those of variants have Parts
+	NullScalar     ScalarKind = iota
+	BoolScalar                // Int: 1 is true
+	IntScalar                 // Int
+	FloatScalar               // Real
+	DecimalScalar             // Decimal, with Scale digits behind the point
+	TextScalar                // Str: strings and binary
+	DateScalar                // Int: days since 1970
+	TimeScalar                // Int: microseconds since 1970
+	OtherScalar               // lists, maps, structs; those of variants have Parts
+	IntervalScalar            // Int: months or microseconds; Scale stands for its IntervalType
 )
 
 // Scalar is one value of a primitive type, or the fact that a nested one is there.
@@ -60,6 +62,9 @@ func ScalarAt(v *Vector, i int) Scalar {
 	case KindDate:
 		return Scalar{Kind: DateScalar, Int: int64(v.Ints[i])}
 	case KindLong:
+		if v.Type.IsInterval() {
+			return v.Type.Interval(v.Longs[i])
+		}
 		return Scalar{Kind: IntScalar, Int: v.Longs[i]}
 	case KindTimestamp, KindTimestampNTZ:
 		return Scalar{Kind: TimeScalar, Int: v.Longs[i]}
@@ -78,7 +83,7 @@ func ScalarAt(v *Vector, i int) Scalar {
 // Negate returns -a; ok is false when a is no number.
 func (a Scalar) Negate() (Scalar, bool) {
 	switch a.Kind {
-	case IntScalar:
+	case IntScalar, IntervalScalar:
 		a.Int = -a.Int
 	case FloatScalar:
 		a.Real = -a.Real
@@ -96,17 +101,31 @@ func (a Scalar) Float() float64 {
 	case FloatScalar:
 		return a.Real
 	case DecimalScalar:
-		f, _ := strconv.ParseFloat(a.Decimal.Text(a.Scale), 64)
-		return f
+		return a.Decimal.Float(a.Scale)
 	}
 	return float64(a.Int)
 }
 
-func (a Scalar) rat() *big.Rat {
+// Exact returns an integer or a decimal as an unscaled value and its scale.
+func (a Scalar) Exact() (d Decimal, scale int) {
 	if a.Kind == DecimalScalar {
-		return new(big.Rat).SetFrac(a.Decimal.Big(), Pow10(a.Scale).Big())
+		return a.Decimal, a.Scale
 	}
-	return new(big.Rat).SetInt64(a.Int)
+	return DecimalFromInt64(a.Int), 0
+}
+
+// compareExact orders two integers or decimals. One that overflows at the scale of the other is further from zero.
+func (a Scalar) compareExact(b Scalar) int {
+	x, from := a.Exact()
+	y, to := b.Exact()
+	if from > to {
+		return -b.compareExact(a)
+	}
+	scaled, ok := x.Rescale(from, to)
+	if !ok {
+		return x.Cmp(Decimal{})
+	}
+	return scaled.Cmp(y)
 }
 
 // Compare orders two values that are not null, as Spark does (NaN is the largest
@@ -139,10 +158,9 @@ func (a Scalar) Compare(b Scalar) (int, bool) {
 			}
 			return 0, true
 		}
-		if a.Kind == DecimalScalar && b.Kind == DecimalScalar && a.Scale == b.Scale {
-			return a.Decimal.Cmp(b.Decimal), true
-		}
-		return a.rat().Cmp(b.rat()), true
+		return a.compareExact(b), true
+	case a.Kind == IntervalScalar && b.Kind == IntervalScalar:
+		return cmp.Compare(a.Int, b.Int), a.IntervalType().CountsMonths() == b.IntervalType().CountsMonths()
 	case a.Kind == TextScalar && b.Kind != OtherScalar:
 		if c, ok := a.castLike(b); ok {
 			return c.Compare(b)
@@ -176,33 +194,51 @@ func (a Scalar) castLike(b Scalar) (Scalar, bool) {
 
 // Text writes the value as Spark's CAST to string does.
 func (a Scalar) Text() string {
+	if a.Kind == TextScalar {
+		return a.Str
+	}
+	var buf [48]byte
+	return string(a.AppendText(buf[:0]))
+}
+
+// AppendText appends what Text returns.
+func (a Scalar) AppendText(dst []byte) []byte {
 	switch a.Kind {
 	case BoolScalar:
-		return strconv.FormatBool(a.Int == 1)
+		return strconv.AppendBool(dst, a.Int == 1)
 	case IntScalar:
-		return strconv.FormatInt(a.Int, 10)
+		return strconv.AppendInt(dst, a.Int, 10)
 	case FloatScalar:
-		return FormatFloat(a.Real, 64)
+		if math.IsNaN(a.Real) || math.IsInf(a.Real, 0) {
+			return append(dst, FormatFloat(a.Real, 64)...)
+		}
+		var buf [32]byte
+		return append(dst, AppendFloat(buf[:0], a.Real, 64)...)
 	case DecimalScalar:
-		return a.Decimal.Text(a.Scale)
+		return a.Decimal.AppendText(dst, a.Scale)
 	case TextScalar:
-		return a.Str
+		return append(dst, a.Str...)
 	case DateScalar:
-		return FormatDate(a.Int)
+		return time.Unix(a.Int*86400, 0).UTC().AppendFormat(dst, time.DateOnly)
 	case TimeScalar:
-		return time.UnixMicro(a.Int).UTC().Format("2006-01-02 15:04:05.999999")
+		return time.UnixMicro(a.Int).UTC().AppendFormat(dst, "2006-01-02 15:04:05.999999")
+	case IntervalScalar:
+		return a.appendInterval(dst)
 	case OtherScalar:
 		if v, ok := a.nested(); ok {
-			return v.String()
+			return append(dst, v.String()...)
 		}
 	}
-	return "NULL"
+	return append(dst, "NULL"...)
 }
 
 // Cast converts a value to a type; ok is false when it has no such value.
 func (a Scalar) Cast(t *Type) (Scalar, bool) {
 	if a.Kind == NullScalar {
 		return a, true
+	}
+	if t.IsInterval() {
+		return a.castInterval(t)
 	}
 	switch t.Kind {
 	case KindString, KindBinary:
@@ -214,8 +250,9 @@ func (a Scalar) Cast(t *Type) (Scalar, bool) {
 		case IntScalar:
 			return BoolOf(a.Int != 0), true
 		case TextScalar:
-			b, err := strconv.ParseBool(strings.ToLower(strings.TrimSpace(a.Str)))
-			return BoolOf(b), err == nil
+			s := strings.TrimSpace(a.Str)
+			is := s == "1" || strings.EqualFold(s, "t") || strings.EqualFold(s, "true")
+			return BoolOf(is), is || s == "0" || strings.EqualFold(s, "f") || strings.EqualFold(s, "false")
 		}
 	case KindByte, KindShort, KindInteger, KindLong:
 		return a.castInt(t)
@@ -238,11 +275,7 @@ func (a Scalar) Cast(t *Type) (Scalar, bool) {
 		}
 		return v, true
 	case KindDecimal:
-		if a.Kind == FloatScalar && (math.IsNaN(a.Real) || math.IsInf(a.Real, 0)) || a.Kind == DateScalar || a.Kind == TimeScalar || a.Kind == OtherScalar {
-			return a, false
-		}
-		d, err := roundDecimal(a.Text(), t.Precision, t.Scale)
-		return Scalar{Kind: DecimalScalar, Decimal: d, Scale: t.Scale}, err == nil
+		return a.castDecimal(t)
 	case KindDate:
 		switch a.Kind {
 		case DateScalar:
@@ -280,12 +313,12 @@ func (a Scalar) castInt(t *Type) (Scalar, bool) {
 		}
 		v.Int = int64(a.Real)
 	case DecimalScalar:
-		b := a.Decimal.Big()
-		b.Quo(b, Pow10(a.Scale).Big())
-		if !b.IsInt64() {
+		whole, _ := a.Decimal.QuoRem(Pow10(a.Scale))
+		n, ok := whole.Int64()
+		if !ok {
 			return v, false
 		}
-		v.Int = b.Int64()
+		v.Int = n
 	case TextScalar:
 		n, err := strconv.ParseInt(strings.TrimSpace(a.Str), 10, 64)
 		if err != nil {
@@ -308,6 +341,53 @@ func (a Scalar) castInt(t *Type) (Scalar, bool) {
 	return v, true
 }
 
+func (a Scalar) castDecimal(t *Type) (Scalar, bool) {
+	var d Decimal
+	var ok bool
+	switch a.Kind {
+	case IntScalar, DecimalScalar:
+		x, scale := a.Exact()
+		d, ok = x.Round(scale, t.Scale)
+	case FloatScalar:
+		d, ok = DecimalFromFloat(a.Real, t.Scale)
+	case TextScalar:
+		x, scale, plain := plainDecimal(a.Str)
+		if plain {
+			d, ok = x.Round(scale, t.Scale)
+		} else {
+			var err error
+			d, err = roundDecimal(a.Str, t.Precision, t.Scale)
+			ok = err == nil
+		}
+	}
+	return Scalar{Kind: DecimalScalar, Decimal: d, Scale: t.Scale}, ok && d.Fits(t.Precision)
+}
+
+// plainDecimal reads at most 38 digits with an optional sign and point.
+func plainDecimal(s string) (d Decimal, scale int, ok bool) {
+	negative := strings.HasPrefix(s, "-")
+	if negative || strings.HasPrefix(s, "+") {
+		s = s[1:]
+	}
+	digits, point := 0, false
+	for i := range len(s) {
+		switch digit := s[i] - '0'; {
+		case digit <= 9 && digits < MaxPrecision:
+			hi, lo := bits.Mul64(d.Lo, 10)
+			lo, carry := bits.Add64(lo, uint64(digit), 0)
+			d, digits = Decimal{d.Hi*10 + int64(hi+carry), lo}, digits+1
+		case s[i] == '.' && !point:
+			point, scale = true, len(s)-i-1
+		default:
+			return d, 0, false
+		}
+	}
+	if negative {
+		d = d.Neg()
+	}
+	return d, scale, digits > 0
+}
+
 // roundDecimal reads a number and rounds it half up to the scale.
 func roundDecimal(s string, precision, scale int) (Decimal, error) {
 	if d, err := ParseDecimal(s, precision, scale); err == nil {
@@ -326,6 +406,9 @@ func (v *Vector) AppendScalar(a Scalar) bool {
 	if a.Kind == NullScalar {
 		v.AppendNull()
 		return true
+	}
+	if !v.Type.Primitive() {
+		return v.appendParts(a)
 	}
 	c, ok := a.Cast(v.Type)
 	if !ok {

@@ -59,8 +59,9 @@ type Type struct {
 	Key          *Type   // of a map
 	ContainsNull bool    // whether list elements or map values may be null
 
-	void    bool // Spark's void, which no file holds: a boolean that is always null
-	variant bool // a struct as VariantType makes it
+	void     bool  // Spark's void, which no file holds: a boolean that is always null
+	variant  bool  // a struct as VariantType makes it
+	interval uint8 // the fields of an interval, see intervalTypes; 0 in other types
 }
 
 // Field is one column of a table or one member of a struct.
@@ -118,6 +119,9 @@ func (t *Type) String() string {
 	if t.variant {
 		return "variant"
 	}
+	if t.IsInterval() {
+		return "interval " + intervalNames[t.interval].lower
+	}
 	switch t.Kind {
 	case KindDecimal:
 		return fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
@@ -143,7 +147,7 @@ func (t *Type) String() string {
 // Equal tells whether two types hold the same values in the same shape. Field
 // metadata and nullability are ignored.
 func (t *Type) Equal(u *Type) bool {
-	if t.Kind != u.Kind || t.Precision != u.Precision || t.Scale != u.Scale || len(t.Fields) != len(u.Fields) || t.variant != u.variant || t.void != u.void {
+	if t.Kind != u.Kind || t.Precision != u.Precision || t.Scale != u.Scale || len(t.Fields) != len(u.Fields) || t.variant != u.variant || t.void != u.void || t.interval != u.interval {
 		return false
 	}
 	for i := range t.Fields {
@@ -415,6 +419,9 @@ func validateType(t *Type, name string, errs *[]error) {
 	if t == nil || t.Kind == KindInvalid {
 		*errs = append(*errs, fmt.Errorf("column %q has no type", name))
 		return
+	}
+	if t.IsInterval() {
+		*errs = append(*errs, fmt.Errorf("column %q is an %s, which Delta cannot store; cast it to string", name, t))
 	}
 	switch t.Kind {
 	case KindDecimal:

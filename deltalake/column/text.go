@@ -25,7 +25,7 @@ func AppendFloat(b []byte, x float64, bits int) []byte {
 // FloorDiv divides and rounds down, for times before 1970 too.
 func FloorDiv(a, b int64) int64 {
 	q := a / b
-	if a%b != 0 && (a < 0) != (b < 0) {
+	if (a^b) < 0 && q*b != a {
 		q--
 	}
 	return q
@@ -167,6 +167,9 @@ func ParseDate(s string) (int32, error) {
 // ParseTimestamp reads a timestamp as microseconds since 1970-01-01; without a
 // zone it is UTC.
 func ParseTimestamp(s string) (int64, error) {
+	if micros, ok := isoTimestamp(s); ok {
+		return micros, nil
+	}
 	text := strings.Replace(s, " ", "T", 1)
 	for _, layout := range []string{"2006-01-02T15:04:05.999999999Z07:00", "2006-01-02T15:04:05.999999999", "2006-01-02T15:04Z07:00",
 		"2006-01-02T15:04", "2006-01-02T15:04:05.999999999Z0700"} {

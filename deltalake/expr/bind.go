@@ -109,9 +109,18 @@ func (b *binder) convert(x syntax.Expr) (*Expr, error) {
 			return nil, errorAt(Unsupported, x.From, "", "a parameter needs a name, as in :day")
 		}
 		return &Expr{Op: "param", Name: []string{x.Name}}, nil
-	case *syntax.Column, *syntax.Field, *syntax.Index:
-		name, err := columnPath(x)
-		return &Expr{Op: "col", Name: name}, err
+	case *syntax.Interval:
+		return bindInterval(x)
+	case *syntax.Column:
+		return &Expr{Op: "col", Name: x.Name.Parts()}, nil
+	case *syntax.Field:
+		return b.member(x.X, &syntax.Literal{Span: x.Span, Kind: syntax.String, Value: x.Name.Name}, x.Name.Name)
+	case *syntax.Index:
+		n, ok := x.Index.(*syntax.Literal)
+		if ok && n.Kind == syntax.Number && strings.Trim(n.Value, "0123456789") == "" {
+			return b.member(x.X, n, "["+n.Value+"]")
+		}
+		return b.member(x.X, x.Index, "")
 	case *syntax.Unary:
 		return b.unary(x)
 	case *syntax.Binary:
@@ -200,23 +209,16 @@ func bindTypedLiteral(x *syntax.TypedLiteral) (*Expr, error) {
 	return &Expr{Op: "lit", Val: v}, nil
 }
 
-// columnPath returns a column and the fields and elements within it, as Expr.Name holds them.
-func columnPath(x syntax.Expr) ([]string, error) {
-	switch x := x.(type) {
-	case *syntax.Column:
-		return x.Name.Parts(), nil
-	case *syntax.Field:
-		path, err := columnPath(x.X)
-		return append(path, x.Name.Name), err
-	case *syntax.Index:
-		n, ok := x.Index.(*syntax.Literal)
-		if !ok || n.Kind != syntax.Number || strings.Trim(n.Value, "0123456789") != "" {
-			return nil, errorAt(Unsupported, x.Index.Pos().From, "", "the number of an element is missing after [")
-		}
-		path, err := columnPath(x.X)
-		return append(path, "["+n.Value+"]"), err
+// member binds a field or a subscript. One that is fixed has a name, and becomes part of the Name of a column.
+func (b *binder) member(of, key syntax.Expr, name string) (*Expr, error) {
+	args, err := b.all(of, key)
+	if err != nil {
+		return nil, err
 	}
-	return nil, errorAt(Unsupported, x.Pos().From, "", "fields and elements can be taken only from a column")
+	if args[0].Op == "col" && name != "" {
+		return &Expr{Op: "col", Name: append(args[0].Name, name)}, nil
+	}
+	return Binary("index", args[0], args[1]), nil
 }
 
 func (b *binder) unary(x *syntax.Unary) (*Expr, error) {
@@ -329,7 +331,7 @@ func (b *binder) cast(x *syntax.Cast) (*Expr, error) {
 		return nil, err
 	}
 	_, foreign := foreignTypes[x.Type.Name]
-	if !t.Primitive() && !t.IsVariant() || t.Kind == column.KindString && x.Type.Args != nil || foreign && b.portable {
+	if t.Kind == column.KindString && x.Type.Args != nil || foreign && b.portable {
 		name := syntax.Print(x.Type, syntax.Spark)
 		return nil, errorAt(UnknownType, x.Type.From, name, "type %q is not supported in CAST", name)
 	}

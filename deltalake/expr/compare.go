@@ -2,13 +2,11 @@ package expr
 
 import (
 	"bytes"
-	"math"
+	"cmp"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
-
-// flipped are the comparisons with their sides changed.
-var flipped = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "!=": "!="}
 
 // holds tells whether a comparison is true for values in the order c.
 func holds(op string, c int) bool {
@@ -27,124 +25,220 @@ func holds(op string, c int) bool {
 	return c >= 0
 }
 
-// compareAll compares whole columns of like kinds; false where it has no way to.
-func compareAll(op string, a, b *vec, out *vec, n int) bool {
-	if a.one && !b.one {
-		a, b, op = b, a, flipped[op]
+func isExact(k column.ScalarKind) bool { return k == column.IntScalar || k == column.DecimalScalar }
+
+func isNumber(k column.ScalarKind) bool { return isExact(k) || k == column.FloatScalar }
+
+func isMoment(k column.ScalarKind) bool { return k == column.DateScalar || k == column.TimeScalar }
+
+// comparison compiles a comparison. It has a kernel if both sides can be brought to one kind.
+func (c *compiler) comparison(e *Expr, args []*node) *node {
+	n := c.rowwise(e, boolean, args)
+	a, b := args[0], args[1]
+	switch {
+	case a.kind == mixed || b.kind == mixed || a.kind == column.OtherScalar || b.kind == column.OtherScalar:
+		return n
+	case a.kind == column.NullScalar:
+		n.casts = []*node{c.implicit(a, b.typ), nil}
+	case b.kind == column.NullScalar:
+		n.casts = []*node{nil, c.implicit(b, a.typ)}
+	case isExact(a.kind) && isExact(b.kind) && (a.kind == column.DecimalScalar || b.kind == column.DecimalScalar):
+		scale := max(a.typ.Scale, b.typ.Scale)
+		n.casts = []*node{c.aligned(a, scale), c.aligned(b, scale)}
+	case a.kind == b.kind && a.typ.CountsMonths() == b.typ.CountsMonths():
+	case isNumber(a.kind) && isNumber(b.kind):
+		n.casts = []*node{c.implicit(a, double), c.implicit(b, double)}
+	case isMoment(a.kind) && isMoment(b.kind):
+		n.casts = []*node{c.implicit(a, timestamp), c.implicit(b, timestamp)}
+	case isMoment(a.kind) && spells(b, a.typ):
+		n.casts = []*node{nil, c.implicit(b, a.typ)}
+	case isMoment(b.kind) && spells(a, b.typ):
+		n.casts = []*node{c.implicit(a, b.typ), nil}
+	default:
+		return n
 	}
-	if a.one || a.kind == column.NullScalar || b.kind == column.NullScalar {
+	n.kernel, n.safe = comparer(e.Op), true
+	return n
+}
+
+// spells tells whether a node is a constant text that is a value of type t.
+func spells(n *node, t *column.Type) bool {
+	if n.value == nil || n.kind != column.TextScalar {
 		return false
 	}
-	t := out.truths(n)
-	switch {
-	case a.kind == b.kind && (a.kind == column.IntScalar || a.kind == column.DateScalar || a.kind == column.TimeScalar):
-		compareNumbers(op, a.ints, b.ints, b.one, t)
-	case a.kind == column.FloatScalar && b.one && (b.kind == column.FloatScalar && !math.IsNaN(b.reals[0]) || b.kind == column.IntScalar):
-		compareNumbers(op, a.reals, []float64{b.at(0).Float()}, true, t)
-	case a.kind == column.DecimalScalar && b.one && (b.kind == column.IntScalar || b.kind == column.DecimalScalar):
-		x, ok := b.at(0).Cast(column.DecimalOf(38, a.scale))
-		if c, same := x.Compare(b.at(0)); !ok || !same || c != 0 {
-			return false // between two values of the column
+	_, ok := n.value.Cast(t)
+	return ok
+}
+
+// comparer returns the kernel of a comparison. All are made of = and <, by swapping the sides or negating the result.
+func comparer(op string) func(*step) error {
+	order := op != "=" && op != "!=" && op != "<=>"
+	swap, negate, nullSafe := op == ">" || op == "<=", op == "!=" || op == "<=" || op == ">=", op == "<=>"
+	return func(s *step) error {
+		a, b, out := s.in[bit(swap)], s.in[bit(!swap)], s.out.bools
+		if order {
+			less(out, a, b)
+		} else {
+			equal(out, a, b)
 		}
-		for i := range t {
-			t[i] = truth(holds(op, a.decs[i].Cmp(x.Decimal)))
+		if negate {
+			not(out, out)
 		}
-	case a.kind == column.TextScalar && b.kind == column.TextScalar:
-		for i := range t {
-			t[i] = truth(holds(op, bytes.Compare(a.text(i), b.text(i))))
+		if nullSafe {
+			bothNull := combine(room(&s.masks[1], s.n), a.mask(s.n), b.mask(s.n), false, false, true)
+			or(out, and(out, out, s.out.mask(s.n)), bothNull)
+			s.out.valid = nil
+		}
+		return nil
+	}
+}
+
+// equal compares two vecs of one kind. NaN equals NaN, as in Spark.
+func equal(out []bool, a, b *vec) {
+	n := len(out)
+	switch a.kind {
+	case column.NullScalar:
+	case column.BoolScalar:
+		equalValues(out, a.bools, b.bools)
+	case column.DecimalScalar:
+		equalValues(out, a.decs, b.decs)
+	case column.FloatScalar:
+		y := b.reals[:n]
+		for i, x := range a.reals[:n] {
+			out[i] = bit(x == y[i])|bit(isNaN(x))&bit(isNaN(y[i])) != 0
+		}
+	case column.TextScalar:
+		for i := range out {
+			out[i] = string(a.text(i)) == string(b.text(i))
 		}
 	default:
-		return false
+		equalValues(out, a.ints, b.ints)
 	}
-	out.sure = a.valid == nil && b.valid == nil
-	unknownWhere(t, a.valid)
-	unknownWhere(t, b.valid)
-	return true
 }
 
-// compareNumbers compares x with y, or with the one value that y has, which is no NaN. A
-// NaN in x is above all numbers, as in Spark.
-func compareNumbers[T int64 | float64](op string, x, y []T, one bool, to []int8) {
-	if !one {
-		y = y[:len(x)]
-		for i, a := range x {
-			c := 0
-			switch b := y[i]; {
-			case a < b:
-				c = -1
-			case a > b:
-				c = 1
+func isNaN(x float64) bool { return !(x >= x) } //nolint:staticcheck // false for NaN alone
+
+func equalValues[T comparable](out []bool, x, y []T) {
+	x, y = x[:len(out)], y[:len(out)]
+	for i := range out {
+		out[i] = x[i] == y[i]
+	}
+}
+
+// less compares two vecs of one kind. NaN is above all numbers, as in Spark.
+func less(out []bool, a, b *vec) {
+	n := len(out)
+	switch a.kind {
+	case column.NullScalar:
+	case column.BoolScalar:
+		combine(out, a.bools, b.bools, false, true, true)
+	case column.DecimalScalar:
+		y := b.decs[:n]
+		for i, x := range a.decs[:n] {
+			out[i] = bit(x.Hi < y[i].Hi)|bit(x.Hi == y[i].Hi)&bit(x.Lo < y[i].Lo) != 0
+		}
+	case column.FloatScalar:
+		y := b.reals[:n]
+		for i, x := range a.reals[:n] {
+			out[i] = bit(x >= y[i])|bit(isNaN(x)) == 0
+		}
+	case column.TextScalar:
+		for i := range out {
+			out[i] = bytes.Compare(a.text(i), b.text(i)) < 0
+		}
+	default:
+		y := b.ints[:n]
+		for i, x := range a.ints[:n] {
+			out[i] = x < y[i]
+		}
+	}
+}
+
+// order compares row i of two vecs of one kind, where neither is null.
+func order(a, b *vec, i int) int {
+	switch a.kind {
+	case column.TextScalar:
+		return bytes.Compare(a.text(i), b.text(i))
+	case column.IntScalar, column.DateScalar, column.TimeScalar:
+		return cmp.Compare(a.ints[i], b.ints[i])
+	}
+	c, _ := a.primitive(i).Compare(b.primitive(i))
+	return c
+}
+
+// shortList is the length up to which scanning an IN list is faster than hashing.
+const shortList = 8
+
+// membership compiles comparisons of one operand with literals as a lookup. It returns nil unless there are several
+// and each literal is exactly a value of the operand's type.
+func (c *compiler) membership(terms []*Expr) *node {
+	if len(terms) < 2 {
+		return nil
+	}
+	a := c.compile(terms[0].Args[0])
+	if !isExact(a.kind) && !isMoment(a.kind) && a.kind != column.TextScalar {
+		return nil
+	}
+	var ints []int64
+	texts, decs := map[string]bool{}, map[column.Decimal]bool{}
+	for _, t := range terms {
+		literal := t.Args[1].Val
+		x, ok := literal.Cast(a.typ)
+		related := literal.Kind == a.kind || isExact(literal.Kind) && isExact(a.kind) || literal.Kind == column.TextScalar && isMoment(a.kind)
+		if c, _ := x.Compare(literal); !ok || !related || c != 0 {
+			return nil
+		}
+		ints, texts[x.Str], decs[x.Decimal] = append(ints, x.Int), true, true
+	}
+	n := c.node(boolean, a)
+	n.safe = a.safe
+	switch a.kind {
+	case column.TextScalar:
+		n.kernel = textIn(texts)
+	case column.DecimalScalar:
+		n.kernel = func(s *step) error {
+			for i, x := range s.in[0].decs {
+				s.out.bools[i] = decs[x]
 			}
-			to[i] = truth(holds(op, c))
+			return nil
 		}
-		return
+	default:
+		n.kernel = intIn(ints)
 	}
-	b := y[0]
-	to = to[:len(x)]
-	switch op {
-	case "=":
-		for i, a := range x {
-			to[i] = truth(a == b)
+	return c.fold(n)
+}
+
+func intIn(list []int64) func(*step) error {
+	if len(list) > shortList {
+		set := make(map[int64]bool, len(list))
+		for _, x := range list {
+			set[x] = true
 		}
-	case "!=":
-		for i, a := range x {
-			to[i] = truth(a != b)
+		return func(s *step) error {
+			for i, x := range s.in[0].ints {
+				s.out.bools[i] = set[x]
+			}
+			return nil
 		}
-	case "<":
-		for i, a := range x {
-			to[i] = truth(a < b)
+	}
+	return func(s *step) error {
+		found := maskBytes(s.out.bools)
+		clear(found)
+		for group := range slices.Chunk(list, 4) {
+			p, q, r, t := group[0], group[1%len(group)], group[2%len(group)], group[3%len(group)]
+			for i, x := range s.in[0].ints[:len(found)] {
+				found[i] |= byte(bit(x == p) | bit(x == q) | bit(x == r) | bit(x == t))
+			}
 		}
-	case "<=":
-		for i, a := range x {
-			to[i] = truth(a <= b)
-		}
-	case ">":
-		for i, a := range x {
-			to[i] = truth(!(a <= b))
-		}
-	case ">=":
-		for i, a := range x {
-			to[i] = truth(!(a < b))
-		}
+		return nil
 	}
 }
 
-// matching is LIKE. A pattern that has no other sign than % is compared piece by piece.
-func matching(f *frame, n *node, pick []int32) (*vec, error) {
-	a, b, err := n.pair(f, pick)
-	if err != nil {
-		return nil, err
-	}
-	if a.one || a.kind != column.TextScalar || !b.one || b.kind != column.TextScalar || bytes.ContainsAny(b.text(0), "_\\") {
-		return n.byRow(f, []*vec{a, b}, f.rows(pick))
-	}
-	out, pieces := &f.vecs[n.slot], bytes.Split(b.text(0), []byte("%"))
-	t := out.truths(f.rows(pick))
-	for i := range t {
-		t[i] = truth(inOrder(a.text(i), pieces))
-	}
-	out.sure = a.valid == nil
-	unknownWhere(t, a.valid)
-	return out, nil
-}
-
-// inOrder tells whether text begins with the first piece, ends with the last and has the
-// others in between.
-func inOrder(text []byte, pieces [][]byte) bool {
-	first, last := pieces[0], pieces[len(pieces)-1]
-	if len(pieces) == 1 {
-		return bytes.Equal(text, first)
-	}
-	if len(text) < len(first)+len(last) || !bytes.HasPrefix(text, first) || !bytes.HasSuffix(text, last) {
-		return false
-	}
-	text = text[len(first) : len(text)-len(last)]
-	for _, p := range pieces[1 : len(pieces)-1] {
-		i := bytes.Index(text, p)
-		if i < 0 {
-			return false
+func textIn(set map[string]bool) func(*step) error {
+	return func(s *step) error {
+		for i := range s.out.bools {
+			s.out.bools[i] = set[string(s.in[0].text(i))]
 		}
-		text = text[i+len(p):]
+		return nil
 	}
-	return true
 }

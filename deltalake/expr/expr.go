@@ -28,11 +28,12 @@ type Expr struct {
 	Text  string
 	Pos   int // byte offset in the text that it was parsed from
 
-	fn     *Function // that is called
-	prog   *Program  // of a bound expression
-	quoted bool      // a text in double quotes, which many take for a column's name
-	mode   Mode      // of Bind
-	cast   Cast      // of the column that gets the values
+	fn     *Function  // that is called
+	known  *inference // of a bound expression
+	prog   *Program   // of a bound expression
+	quoted bool       // a text in double quotes, which many take for a column's name
+	mode   Mode       // of Bind
+	cast   Cast       // of the column that gets the values
 }
 
 // A Cast brings the values of an expression to the type of a column that gets them.
@@ -135,6 +136,7 @@ func (e *Expr) Bind(schema *column.Schema) (*Expr, error) {
 
 func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 	c := *e
+	c.known = nil
 	c.Args = make([]*Expr, len(e.Args))
 	for i, a := range e.Args {
 		b, err := a.bind(schema, mode)
@@ -157,6 +159,10 @@ func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 			if depth > 0 && c.Field.IsVariant() {
 				return nil, errorAt(Unsupported, e.Pos, e.Name[0], "column %q is a variant, into which expressions cannot look", strings.Join(e.Name[:depth], "."))
 			}
+			if depth > 0 && (c.Field.Kind == column.KindList || c.Field.Kind == column.KindMap) {
+				c.Name = e.Name[:depth]
+				return c.within(e.Name[depth:])
+			}
 			i := column.FieldIndex(fields, n)
 			if i < 0 {
 				name := strings.Join(e.Name[:depth+1], ".")
@@ -174,7 +180,7 @@ func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 		return nil, err
 	}
 	c.coerce()
-	return &c, nil
+	return &c, c.check()
 }
 
 // stepsOf returns the way that names lead into a variant; [2] is the third element.
@@ -219,7 +225,7 @@ func (e *Expr) coerce() {
 			col.Field.Kind != column.KindString && col.Field.Kind != column.KindBinary {
 			if v, ok := a.Val.Cast(col.Field); ok {
 				c := *a
-				c.Val = v
+				c.Val, c.known = v, nil
 				e.Args[i] = &c
 			}
 		}

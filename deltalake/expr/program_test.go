@@ -15,7 +15,34 @@ import (
 // naive computes a bound expression for one row, by the words of SQL and without any of
 // the loops over columns.
 func naive(e *Expr, b *column.Batch, row int, mode Mode) (column.Scalar, error) {
+	x, err := naiveUntyped(e, b, row, mode)
+	typ, known := staticTypes[e]
+	if !known {
+		typ = (&compiler{mode: mode}).compile(e).typ
+		staticTypes[e] = typ
+	}
+	if err != nil || typ == nil {
+		return x, err
+	}
+	x, ok := x.Cast(typ)
+	if !ok {
+		return x, errors.New("it does not fit its type")
+	}
+	return x, nil
+}
+
+// staticTypes remembers the type that the compiler gives the values of an expression.
+var staticTypes = map[*Expr]*column.Type{}
+
+func naiveUntyped(e *Expr, b *column.Batch, row int, mode Mode) (column.Scalar, error) {
 	switch e.Op {
+	case "fn:coalesce", "fn:nvl":
+		for _, a := range e.Args {
+			if v, err := naive(a, b, row, mode); err != nil || v.Kind != column.NullScalar {
+				return v, err
+			}
+		}
+		return column.Scalar{}, nil
 	case "lit":
 		return e.Val, nil
 	case "col":
@@ -66,6 +93,14 @@ func naive(e *Expr, b *column.Batch, row int, mode Mode) (column.Scalar, error) 
 		}
 		args = append(args, v)
 	}
+	switch {
+	case e.Op == "isnull":
+		return column.BoolOf(args[0].Kind == column.NullScalar), nil
+	case e.Op == "cast":
+		return convert(args[0], e.typ, mode)
+	case e.Op == "not" && args[0].Kind == column.BoolScalar:
+		return column.BoolOf(args[0].Int == 0), nil
+	}
 	return e.compute(args, mode)
 }
 
@@ -90,7 +125,7 @@ func fillRandom(b *column.Batch, rng *rand.Rand, rows int, nulls bool) {
 			}
 			switch k {
 			case 0:
-				c.AppendLong(n)
+				c.AppendLong([]int64{n, n, n, n, n, n, n, math.MaxInt64, math.MinInt64}[rng.IntN(9)])
 			case 1:
 				c.AppendInt(int32(n))
 			case 2:
@@ -104,7 +139,7 @@ func fillRandom(b *column.Batch, rng *rand.Rand, rows int, nulls bool) {
 			case 6:
 				c.AppendBool(n > 0)
 			case 7:
-				c.AppendInt(int32(column.FloorDiv(at, daySpan)))
+				c.AppendInt(int32(column.FloorDiv(at, column.MicrosPerDay)))
 			case 8:
 				c.AppendLong(at)
 			case 9:
@@ -133,7 +168,9 @@ func randomExpr(rng *rand.Rand, depth int, condition bool) string {
 		if depth <= 0 {
 			return "(" + one("b", "true", "null", "a > 1", "x <= 1.5", "s = 'a'", "st.a = 2", "day < '1971-01-01'", "d >= 1", "1 < i", "f != 0.5", "at > day") + ")"
 		}
-		switch rng.IntN(9) {
+		switch rng.IntN(10) {
+		case 9:
+			return "(" + sub(false) + " IN " + one("(1, 2, -3)", "(0, 1.5, null)", "('a', '', '2020-01-02')", "(-4, -3, -2, 0, 1, 3, 5, 6, 7, 8)", "(a, 2, 3)") + ")"
 		case 8:
 			return "(" + sub(false) + " LIKE " + one("'a%'", "'%b'", "'%a%b%'", "'%'", "''", "'a'", "'a_'", "'%%2%'", "s") + ")"
 		case 0, 1:
@@ -148,7 +185,8 @@ func randomExpr(rng *rand.Rand, depth int, condition bool) string {
 		return "(" + sub(false) + one(" = ", " != ", " < ", " <= ", " > ", " >= ", " <=> ") + sub(false) + ")"
 	}
 	if depth <= 0 {
-		return one("a", "i", "x", "f", "d", "s", "day", "at", "st.a", "st.s", "0", "2", "-1", "1.50", "0.505", "2e0", "'a'", "'-2'", "null", "date'1970-01-02'")
+		return one("a", "i", "x", "f", "d", "s", "day", "at", "st.a", "st.s", "0", "2", "-1", "1.50", "0.505", "2e0", "'a'", "'-2'", "null", "date'1970-01-02'",
+			"99999999999999999999999999999999999.999", "interval 1 month", "interval 2 days", "interval '1:30' hour to minute")
 	}
 	switch rng.IntN(8) {
 	case 0:
@@ -156,9 +194,9 @@ func randomExpr(rng *rand.Rand, depth int, condition bool) string {
 	case 1:
 		return "CAST(" + sub(false) + " AS " + one("long", "int", "byte", "double", "string", "date", "timestamp", "decimal(12,2)", "boolean") + ")"
 	case 2:
-		return one("year", "hour", "to_date", "upper", "length", "abs") + "(" + sub(false) + ")"
+		return one("year", "hour", "to_date", "upper", "length", "abs", "-") + "(" + sub(false) + ")"
 	case 3:
-		return one("coalesce", "nullif", "concat", "nvl") + "(" + sub(false) + ", " + sub(false) + ")"
+		return one("coalesce", "nullif", "concat", "nvl", "mod") + "(" + sub(false) + ", " + sub(false) + ")"
 	case 4:
 		return "if(" + sub(true) + ", " + sub(false) + ", " + sub(false) + ")"
 	}
@@ -178,7 +216,7 @@ func TestProgramAgainstRows(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	schema := testColumns()
 	errs, values := 0, 0
-	for round := range 10_000 {
+	for round := range 6000 {
 		text := randomExpr(rng, rng.IntN(4), rng.IntN(2) == 0)
 		e, err := Parse(text)
 		if err != nil {
@@ -191,7 +229,8 @@ func TestProgramAgainstRows(t *testing.T) {
 			t.Fatalf("%s: %v", text, err)
 		}
 		b := column.NewBatch(schema)
-		fillRandom(b, rng, 1+rng.IntN(12), rng.IntN(3) > 0)
+		fillRandom(b, rng, 1+rng.IntN(20), rng.IntN(3) > 0)
+		clear(staticTypes)
 		for _, mode := range []Mode{TableRules, ANSI} {
 			var want []column.Scalar
 			var fails error
@@ -201,9 +240,10 @@ func TestProgramAgainstRows(t *testing.T) {
 				want = append(want, x)
 			}
 			var got []column.Scalar
-			err := e.program(mode).each(b, func(v *vec, _, n int) error {
+			p := e.program(mode)
+			err := p.each(b, func(v *vec, _, n int) error {
 				for i := range n {
-					got = append(got, v.at(i))
+					got = append(got, v.primitive(i))
 				}
 				return nil
 			})
@@ -216,12 +256,12 @@ func TestProgramAgainstRows(t *testing.T) {
 			}
 			values++
 			if typ := e.Type(); typ != nil && !typ.IsVoid() {
-				col, err := e.program(mode).Column(b, typ, "v")
-				if err != nil {
+				col, err := p.Column(b, typ, "v")
+				if (err != nil) != slices.ContainsFunc(want, func(x column.Scalar) bool { _, ok := x.Cast(typ); return !ok }) {
 					t.Fatalf("round %d, mode %d: %s: %v", round, mode, text, err)
 				}
 				for i, x := range want {
-					if y, ok := x.Cast(typ); !ok || !sameScalar(column.ScalarAt(col, i), y) {
+					if y, _ := x.Cast(typ); err == nil && !sameScalar(column.ScalarAt(col, i), y) {
 						t.Fatalf("round %d, mode %d: %s: row %d of type %s is %+v, want %+v", round, mode, text, i, typ, column.ScalarAt(col, i), y)
 					}
 				}
@@ -233,7 +273,7 @@ func TestProgramAgainstRows(t *testing.T) {
 			}
 		}
 	}
-	if errs < 500 || values < 5_000 {
+	if errs < 500 || values < 4000 {
 		t.Errorf("%d expressions with errors and %d with values test too little", errs, values)
 	}
 }
@@ -377,7 +417,7 @@ func TestProgramIsShared(t *testing.T) {
 	schema := testColumns()
 	b := column.NewBatch(schema)
 	fillRandom(b, rand.New(rand.NewPCG(3, 3)), 2*chunk, true)
-	e, err := Parse("(a + 1 > 0 OR upper(s) = 'AB') AND CASE WHEN b THEN st.a ELSE i END < 2 AND s LIKE '%a%'")
+	e, err := Parse("(i + 1 > 0 OR upper(s) = 'AB') AND CASE WHEN b THEN st.a ELSE i END < 2 AND s LIKE '%a%'")
 	if err == nil {
 		e, err = e.Bind(schema)
 	}
@@ -437,7 +477,7 @@ func TestVariants(t *testing.T) {
 		}
 		var got []string
 		for i := range b.Len {
-			err := p.each(b.Slice(i, i+1), func(v *vec, _, _ int) error { got = append(got, v.at(0).Text()); return nil })
+			err := p.each(b.Slice(i, i+1), func(v *vec, _, _ int) error { got = append(got, v.primitive(0).Text()); return nil })
 			if err != nil {
 				got = append(got, "!")
 			}

@@ -1,325 +1,303 @@
 package expr
 
 import (
-	"bytes"
+	"math/bits"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// mixed is the kind of a vec whose rows have several.
-const mixed = column.OtherScalar + 1
+// mixed is the kind of a vec without a static type, which holds one Scalar per row.
+const mixed = column.ScalarKind(255)
 
-// vec is what one node comes to in the rows of a chunk. Its slices may belong to the
-// batch, so they are only read; own is memory that the next chunk takes again.
+// A vec holds the values of one node in the selected rows of a chunk, without gaps.
+//
+// Its slices may belong to the batch or to another vec, so only those in own are ever written. A null row has an
+// arbitrary value, but its text bounds are in range: kernels compute null rows too, rather than branch on them.
 type vec struct {
-	kind  column.ScalarKind // of what is not null
-	one   bool              // a constant: one slot stands for all rows
-	valid []bool            // nil: none is null; truths have it in themselves
-	truth []int8            // of booleans: False, True, Unknown
-	sure  bool              // no truth is Unknown
-	ints  []int64           // of integers, dates and times
-	reals []float64
-	decs  []column.Decimal
-	scale int
-	off   []int32 // of texts: positions in data
-	data  []byte
-	all   []column.Scalar // where kind is mixed
+	kind  column.ScalarKind
+	scale int    // of decimals; of intervals, their fields
+	valid []bool // nil: no row is null
+	values
+	nested *column.Vector // holds lists, maps and structs; from has their rows in it
 
-	own struct {
-		valid []bool
-		truth []int8
-		ints  []int64
-		reals []float64
-		decs  []column.Decimal
-		off   []int32
-		data  []byte
-		all   []column.Scalar
-	}
+	own       values
+	ownValid  []bool
+	ownNested *column.Vector
 }
 
+// values has one slice in use for each kind of vec.
+type values struct {
+	bools    []bool
+	ints     []int64 // integers, dates, timestamps and intervals
+	reals    []float64
+	decs     []column.Decimal
+	from, to []int32 // the bounds of each text in data, in any order
+	data     []byte
+	scalars  []column.Scalar
+}
+
+// room returns n slots of a buffer, which it replaces if that is too small.
 func room[T any](buf *[]T, n int) []T {
 	if cap(*buf) < n {
-		*buf = make([]T, n)
+		*buf = make([]T, 1<<bits.Len(uint(n-1)))
 	}
 	return (*buf)[:n]
 }
 
-// truths makes room for the truth of n rows.
-func (v *vec) truths(n int) []int8 {
-	v.kind, v.one, v.sure, v.valid = column.BoolScalar, false, false, nil
-	v.own.truth = room(&v.own.truth, n)
-	v.truth = v.own.truth
-	return v.truth
-}
-
-// null tells whether row i is null.
-func (v *vec) null(i int) bool {
-	if v.one {
-		i = 0
-	}
+// kindOf returns how a vec holds values of a type.
+func kindOf(t *column.Type) (kind column.ScalarKind, scale int) {
 	switch {
-	case v.kind == column.NullScalar:
-		return true
-	case v.kind == column.BoolScalar:
-		return v.truth[i] == Unknown
-	case v.kind == mixed:
-		return v.all[i].Kind == column.NullScalar
+	case t == nil || t.IsVariant():
+		return mixed, 0
+	case t.IsVoid():
+		return column.NullScalar, 0
+	case t.IsInterval():
+		return column.IntervalScalar, t.Interval(0).Scale
 	}
-	return v.valid != nil && !v.valid[i]
+	switch t.Kind {
+	case column.KindBoolean:
+		return column.BoolScalar, 0
+	case column.KindByte, column.KindShort, column.KindInteger, column.KindLong:
+		return column.IntScalar, 0
+	case column.KindFloat, column.KindDouble:
+		return column.FloatScalar, 0
+	case column.KindDecimal:
+		return column.DecimalScalar, t.Scale
+	case column.KindString, column.KindBinary:
+		return column.TextScalar, 0
+	case column.KindDate:
+		return column.DateScalar, 0
+	case column.KindTimestamp, column.KindTimestampNTZ:
+		return column.TimeScalar, 0
+	}
+	return column.OtherScalar, 0
 }
 
-// at returns row i as a scalar.
-func (v *vec) at(i int) column.Scalar {
-	if v.one {
-		i = 0
+// reset makes room for n rows in the vec's own memory. None of them is null yet.
+func (v *vec) reset(n int) {
+	v.valid = nil
+	switch v.kind {
+	case column.NullScalar:
+		v.valid = allFalse[:n]
+	case column.BoolScalar:
+		v.bools = room(&v.own.bools, n)
+	case column.FloatScalar:
+		v.reals = room(&v.own.reals, n)
+	case column.DecimalScalar:
+		v.decs = room(&v.own.decs, n)
+	case column.TextScalar:
+		v.from, v.to, v.data = room(&v.own.from, n), room(&v.own.to, n), v.data[:0]
+	case column.OtherScalar:
+		v.from, v.nested = room(&v.own.from, n), v.ownNested
+		if v.nested != nil {
+			v.nested.Reset()
+		}
+	case mixed:
+		v.scalars = room(&v.own.scalars, n)
+	default:
+		v.ints = room(&v.own.ints, n)
 	}
+}
+
+func (v *vec) null(i int) bool { return v.valid != nil && !v.valid[i] }
+
+func (v *vec) text(i int) []byte { return v.data[v.from[i]:v.to[i]] }
+
+// mask returns the validity of n rows, also where none is null.
+func (v *vec) mask(n int) []bool {
+	if v.valid == nil {
+		return allTrue[:n]
+	}
+	return v.valid
+}
+
+// setNull makes row i of n null.
+func (v *vec) setNull(i, n int) {
+	own := room(&v.ownValid, n)
+	if v.valid == nil || &v.valid[0] != &own[0] {
+		copy(own, v.mask(n))
+		v.valid = own
+	}
+	own[i] = false
+	if v.kind == column.TextScalar {
+		v.from[i], v.to[i] = 0, 0
+	}
+}
+
+// restrict makes those rows null that are not in valid.
+func (v *vec) restrict(valid []bool) {
+	switch {
+	case valid == nil:
+	case v.valid == nil:
+		v.valid = valid
+	default:
+		v.valid = and(room(&v.ownValid, len(valid)), v.valid, valid)
+	}
+}
+
+// at returns row i. The error is that of a damaged variant within a list, map or struct.
+func (v *vec) at(i int) (column.Scalar, error) {
+	if v.kind == column.OtherScalar && !v.null(i) {
+		return v.nested.NestedAt(int(v.from[i]))
+	}
+	return v.primitive(i), nil
+}
+
+// primitive is at for a vec that holds no lists, maps or structs.
+func (v *vec) primitive(i int) column.Scalar {
 	if v.null(i) {
 		return column.Scalar{}
 	}
 	switch v.kind {
 	case column.BoolScalar:
-		return column.BoolOf(v.truth[i] == True)
-	case column.IntScalar, column.DateScalar, column.TimeScalar:
-		return column.Scalar{Kind: v.kind, Int: v.ints[i]}
+		return column.BoolOf(v.bools[i])
 	case column.FloatScalar:
 		return column.Scalar{Kind: v.kind, Real: v.reals[i]}
 	case column.DecimalScalar:
 		return column.Scalar{Kind: v.kind, Decimal: v.decs[i], Scale: v.scale}
 	case column.TextScalar:
 		return column.TextOf(string(v.text(i)))
-	case column.OtherScalar:
-		if v.off != nil {
-			return column.Scalar{Kind: v.kind, Str: string(v.text(i))}
-		}
 	case mixed:
-		return v.all[i]
+		return v.scalars[i]
 	}
-	return column.Scalar{Kind: v.kind}
+	return column.Scalar{Kind: v.kind, Int: v.ints[i], Scale: v.scale}
 }
 
-func (v *vec) text(i int) []byte {
-	if v.one {
-		i = 0
-	}
-	return v.data[v.off[i]:v.off[i+1]]
-}
-
-// same tells whether row i has the value of the row before, where times within a span
-// make no difference.
-func (v *vec) same(i int, span int64) bool {
-	if v.one {
-		return true
-	}
-	if a, b := v.null(i), v.null(i-1); a || b {
-		return a && b
-	}
+// put stores a value of the vec's kind, which is not nested, in row i.
+func (v *vec) put(i int, x column.Scalar) {
 	switch v.kind {
 	case column.BoolScalar:
-		return v.truth[i] == v.truth[i-1]
-	case column.TimeScalar:
-		return v.ints[i] == v.ints[i-1] || span > 1 && column.FloorDiv(v.ints[i], span) == column.FloorDiv(v.ints[i-1], span)
-	case column.IntScalar, column.DateScalar:
-		return v.ints[i] == v.ints[i-1]
-	case column.TextScalar:
-		return bytes.Equal(v.text(i), v.text(i-1))
-	}
-	return false
-}
-
-// constant is a vec that has one value in all rows.
-func constant(x column.Scalar) *vec {
-	v := &vec{}
-	v.fill(1, nil, func(int) (column.Scalar, error) { return x, nil }) //nolint:errcheck // it returns none
-	v.one = true
-	return v
-}
-
-// fill computes n rows one by one; repeats, which may be nil, tells where a row has the
-// value of the row before.
-func (v *vec) fill(n int, repeats func(i int) bool, row func(i int) (column.Scalar, error)) error {
-	v.kind, v.one, v.valid, v.sure = column.NullScalar, false, nil, true
-	v.own.truth, v.own.ints, v.own.reals, v.own.decs = v.own.truth[:0], v.own.ints[:0], v.own.reals[:0], v.own.decs[:0]
-	v.own.off, v.own.data, v.own.all = append(v.own.off[:0], 0), v.own.data[:0], v.own.all[:0]
-	var last column.Scalar
-	for i := range n {
-		if i == 0 || repeats == nil || !repeats(i) {
-			var err error
-			if last, err = row(i); err != nil {
-				return err
-			}
-		}
-		v.push(last, i)
-	}
-	v.truth, v.ints, v.reals, v.decs = v.own.truth, v.own.ints, v.own.reals, v.own.decs
-	v.off, v.data, v.all = v.own.off, v.own.data, v.own.all
-	return nil
-}
-
-// push adds row i to those that are filled.
-func (v *vec) push(x column.Scalar, i int) {
-	switch {
-	case v.kind == mixed:
-		v.own.all = append(v.own.all, x)
-		return
-	case x.Kind == column.NullScalar:
-		if v.sure = false; v.kind == column.NullScalar {
-			return // its slots are made when the kind is known
-		}
-	case v.kind == column.NullScalar:
-		v.kind, v.scale = x.Kind, x.Scale
-		for range i {
-			v.slot(column.Scalar{})
-		}
-		if i > 0 && v.kind != column.BoolScalar {
-			v.valid = room(&v.own.valid, i)
-			clear(v.valid)
-		}
-	case x.Kind != v.kind || x.Scale != v.scale:
-		v.box(i)
-		v.own.all = append(v.own.all, x)
-		return
-	}
-	v.slot(x)
-	if v.kind == column.BoolScalar || v.valid == nil && x.Kind != column.NullScalar {
-		return
-	}
-	if v.valid == nil {
-		v.valid = room(&v.own.valid, i)
-		for k := range v.valid {
-			v.valid[k] = true
-		}
-	}
-	v.valid = append(v.valid, x.Kind != column.NullScalar)
-	v.own.valid = v.valid
-}
-
-// slot adds the value of x to the slice of the kind.
-func (v *vec) slot(x column.Scalar) {
-	switch v.kind {
-	case column.BoolScalar:
-		t := int8(x.Int)
-		if x.Kind == column.NullScalar {
-			t = Unknown
-		}
-		v.own.truth = append(v.own.truth, t)
-	case column.IntScalar, column.DateScalar, column.TimeScalar:
-		v.own.ints = append(v.own.ints, x.Int)
+		v.bools[i] = x.Int == 1
 	case column.FloatScalar:
-		v.own.reals = append(v.own.reals, x.Real)
+		v.reals[i] = x.Real
 	case column.DecimalScalar:
-		v.own.decs = append(v.own.decs, x.Decimal)
-	case column.TextScalar, column.OtherScalar:
-		v.own.data = append(v.own.data, x.Str...)
-		v.own.off = append(v.own.off, int32(len(v.own.data)))
-	}
-}
-
-// box turns the i rows that are there into scalars, as the next one is of another kind.
-func (v *vec) box(i int) {
-	v.truth, v.ints, v.reals, v.decs, v.off, v.data = v.own.truth, v.own.ints, v.own.reals, v.own.decs, v.own.off, v.own.data
-	for k := range i {
-		v.own.all = append(v.own.all, v.at(k))
-	}
-	v.kind, v.valid = mixed, nil
-}
-
-// load takes rows lo to lo+n of a column, or those of them that pick names.
-func (v *vec) load(src *column.Vector, valid []bool, lo, n int, pick []int32) {
-	v.one, v.valid = false, valid
-	if src.Valid != nil {
-		v.valid = src.Valid[lo : lo+n]
-		if valid != nil {
-			for i, ok := range src.Valid[lo : lo+n] {
-				valid[i] = valid[i] && ok
-			}
-			v.valid = valid
-		}
-	}
-	switch src.Type.Kind {
-	case column.KindBoolean:
-		nulls := v.valid
-		t := v.truths(n)
-		for i, b := range src.Bools[lo : lo+n] {
-			t[i] = truth(b)
-		}
-		v.sure = nulls == nil
-		unknownWhere(t, nulls)
-	case column.KindByte, column.KindShort, column.KindInteger, column.KindDate:
-		v.kind = column.IntScalar
-		if src.Type.Kind == column.KindDate {
-			v.kind = column.DateScalar
-		}
-		v.ints = room(&v.own.ints, n)
-		for i, x := range src.Ints[lo : lo+n] {
-			v.ints[i] = int64(x)
-		}
-	case column.KindLong:
-		v.kind, v.ints = column.IntScalar, src.Longs[lo:lo+n]
-	case column.KindTimestamp, column.KindTimestampNTZ:
-		v.kind, v.ints = column.TimeScalar, src.Longs[lo:lo+n]
-	case column.KindFloat:
-		v.kind, v.reals = column.FloatScalar, room(&v.own.reals, n)
-		for i, x := range src.Floats[lo : lo+n] {
-			v.reals[i] = float64(x)
-		}
-	case column.KindDouble:
-		v.kind, v.reals = column.FloatScalar, src.Doubles[lo:lo+n]
-	case column.KindDecimal:
-		v.kind, v.decs, v.scale = column.DecimalScalar, src.Decimals[lo:lo+n], src.Type.Scale
-	case column.KindString, column.KindBinary:
-		v.kind, v.off, v.data = column.TextScalar, src.Offsets[lo:lo+n+1], src.Data
+		v.decs[i] = x.Decimal
+	case column.TextScalar:
+		v.from[i] = int32(len(v.data))
+		v.data = append(v.data, x.Str...)
+		v.to[i] = int32(len(v.data))
+	case mixed:
+		v.scalars[i] = x
 	default:
-		v.kind, v.off = column.OtherScalar, nil // only whether they are null is asked
+		v.ints[i] = x.Int
+	}
+}
+
+// load takes n rows of a column that is no variant, from row lo on, or those of them that pick selects. Without a
+// selection it copies only what it has to widen.
+func (v *vec) load(src *column.Vector, lo, n int, pick []int32) {
+	hi := lo + n
+	if v.valid = nil; src.Valid != nil {
+		v.valid = selected(src.Valid[lo:hi], pick, &v.ownValid)
 	}
 	if pick != nil {
-		v.pick(pick)
+		n = len(pick)
 	}
-}
-
-// pick keeps some rows.
-func (v *vec) pick(rows []int32) {
-	n := len(rows)
-	if v.valid != nil {
-		v.valid, v.own.valid = picked(v.valid, rows, make([]bool, n)), nil
-	}
-	switch v.kind {
-	case column.BoolScalar:
-		v.truth = picked(v.truth, rows, make([]int8, n))
-	case column.IntScalar, column.DateScalar, column.TimeScalar:
-		v.ints = picked(v.ints, rows, make([]int64, n))
-	case column.FloatScalar:
-		v.reals = picked(v.reals, rows, make([]float64, n))
-	case column.DecimalScalar:
-		v.decs = picked(v.decs, rows, make([]column.Decimal, n))
-	case column.TextScalar:
-		off, data := make([]int32, 1, n+1), []byte(nil)
-		for _, r := range rows {
-			data = append(data, v.data[v.off[r]:v.off[r+1]]...)
-			off = append(off, int32(len(data)))
+	switch kind := src.Type.Kind; {
+	case v.kind == column.NullScalar:
+		v.valid = allFalse[:n]
+	case v.kind == column.OtherScalar:
+		v.nested, v.from = src, room(&v.own.from, n)
+		for i, r := range rowsOr(pick, n) {
+			v.from[i] = int32(lo) + r
 		}
-		v.off, v.data = off, data
+	case v.kind == column.TextScalar:
+		v.from, v.to, v.data = selected(src.Offsets[lo:hi], pick, &v.own.from), selected(src.Offsets[lo+1:hi+1], pick, &v.own.to), src.Data
+	case kind == column.KindBoolean:
+		v.bools = selected(src.Bools[lo:hi], pick, &v.own.bools)
+	case kind == column.KindFloat:
+		v.reals = widened(src.Floats[lo:hi], pick, room(&v.own.reals, n))
+	case kind == column.KindDouble:
+		v.reals = selected(src.Doubles[lo:hi], pick, &v.own.reals)
+	case kind == column.KindDecimal:
+		v.decs = selected(src.Decimals[lo:hi], pick, &v.own.decs)
+	case kind == column.KindLong || v.kind == column.TimeScalar:
+		v.ints = selected(src.Longs[lo:hi], pick, &v.own.ints)
+	default:
+		v.ints = widened(src.Ints[lo:hi], pick, room(&v.own.ints, n))
 	}
 }
 
-func picked[T any](from []T, rows []int32, to []T) []T {
-	for i, r := range rows {
+// selected returns the rows of from that pick selects, in buf unless that is all of them.
+func selected[T any](from []T, pick []int32, buf *[]T) []T {
+	if pick == nil {
+		return from
+	}
+	to := room(buf, len(pick))
+	for i, r := range pick {
 		to[i] = from[r]
 	}
 	return to
 }
 
-func truth(b bool) int8 {
-	var t int8
-	if b {
-		t = 1
+func widened[F int32 | float32, T int64 | float64](from []F, pick []int32, to []T) []T {
+	if pick == nil {
+		for i, x := range from[:len(to)] {
+			to[i] = T(x)
+		}
 	}
-	return t
+	for i, r := range pick {
+		to[i] = T(from[r])
+	}
+	return to
 }
 
-func unknownWhere(t []int8, valid []bool) {
-	for i, ok := range valid {
-		if !ok {
-			t[i] = Unknown
+// scatter copies the rows of src, which has the same type, to the given rows of v.
+func (v *vec) scatter(src *vec, rows []int32) {
+	scattered(v.valid, src.mask(len(rows)), rows)
+	switch v.kind {
+	case column.NullScalar:
+	case column.BoolScalar:
+		scattered(v.bools, src.bools, rows)
+	case column.FloatScalar:
+		scattered(v.reals, src.reals, rows)
+	case column.DecimalScalar:
+		scattered(v.decs, src.decs, rows)
+	case column.TextScalar:
+		v.scatterText(src, rows)
+	case column.OtherScalar:
+		for i, r := range rows {
+			if !src.null(i) {
+				v.from[r] = int32(v.nested.Len)
+				v.nested.AppendFrom(src.nested, int(src.from[i]))
+			}
 		}
+	case mixed:
+		scattered(v.scalars, src.scalars, rows)
+	default:
+		scattered(v.ints, src.ints, rows)
+	}
+}
+
+func scattered[T any](to, from []T, rows []int32) {
+	if len(rows) == len(to) {
+		copy(to, from)
+		return
+	}
+	from = from[:len(rows)]
+	for i, r := range rows {
+		to[r] = from[i]
+	}
+}
+
+// scatterText copies the bytes in one piece where the texts lie close together, as those of a constant do.
+func (v *vec) scatterText(src *vec, rows []int32) {
+	from, to := src.from[:len(rows)], src.to[:len(rows)]
+	lo, hi, size := from[0], to[0], 0
+	for i := range from {
+		lo, hi, size = min(lo, from[i]), max(hi, to[i]), size+int(to[i]-from[i])
+	}
+	if int(hi-lo) > 4*size {
+		for i, r := range rows {
+			v.from[r] = int32(len(v.data))
+			v.data = append(v.data, src.text(i)...)
+			v.to[r] = int32(len(v.data))
+		}
+		return
+	}
+	shift := int32(len(v.data)) - lo
+	v.data = append(v.data, src.data[lo:hi]...)
+	for i, r := range rows {
+		v.from[r], v.to[r] = from[i]+shift, to[i]+shift
 	}
 }

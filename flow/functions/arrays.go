@@ -147,21 +147,14 @@ func elementAt(of, at column.Scalar, try bool) (column.Scalar, error) {
 		return column.Scalar{}, nil
 	}
 	n, err := argument(at, 'i')
-	i := n.Int - 1
-	if i < 0 {
-		i += int64(len(all)) + 1
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return at, err
-	case n.Int == 0:
-		return at, errors.New("elements count from 1, or from -1 at the end")
-	case i >= 0 && i < int64(len(all)):
-		return all[i], nil
-	case try:
-		return column.Scalar{}, nil
 	}
-	return at, fmt.Errorf("there is no element %d of %d; try_element_at is null there", n.Int, len(all))
+	i, err := position(n.Int, len(all), try)
+	if err != nil || i < 0 {
+		return column.Scalar{}, err
+	}
+	return all[i], nil
 }
 
 // sorted puts values in order. Nulls are first, or last where it falls.

@@ -59,59 +59,67 @@ func datePattern(p string) (signs []sign, err error) {
 	return signs, nil
 }
 
-// formatTime writes a time by a pattern.
-func formatTime(t time.Time, pattern string) (string, error) {
-	signs, err := datePattern(pattern)
-	if err != nil {
-		return "", err
-	}
-	var b strings.Builder
+// appendTime writes a time by a pattern.
+func appendTime(b []byte, t time.Time, signs []sign) []byte {
+	year, month, day := t.Date()
 	for _, s := range signs {
-		number := func(x int) { fmt.Fprintf(&b, "%0*d", s.n, x) }
 		switch s.letter {
 		case 0:
-			b.WriteString(s.text)
+			b = append(b, s.text...)
 		case 'y':
 			if s.n == 2 {
-				number(t.Year() % 100)
+				b = appendPadded(b, year%100, s.n)
 			} else {
-				number(t.Year())
+				b = appendPadded(b, year, s.n)
 			}
 		case 'M':
 			if s.n > 2 {
-				b.WriteString(t.Format([]string{"Jan", "January"}[s.n-3]))
+				b = t.AppendFormat(b, []string{"Jan", "January"}[s.n-3])
 			} else {
-				number(int(t.Month()))
+				b = appendPadded(b, int(month), s.n)
 			}
 		case 'd':
-			number(t.Day())
+			b = appendPadded(b, day, s.n)
 		case 'D':
-			number(t.YearDay())
+			b = appendPadded(b, t.YearDay(), s.n)
 		case 'Q':
-			number((int(t.Month()) + 2) / 3)
+			b = appendPadded(b, (int(month)+2)/3, s.n)
 		case 'H':
-			number(t.Hour())
+			b = appendPadded(b, t.Hour(), s.n)
 		case 'h':
-			number((t.Hour()+11)%12 + 1)
+			b = appendPadded(b, (t.Hour()+11)%12+1, s.n)
 		case 'm':
-			number(t.Minute())
+			b = appendPadded(b, t.Minute(), s.n)
 		case 's':
-			number(t.Second())
+			b = appendPadded(b, t.Second(), s.n)
 		case 'S':
-			b.WriteString(fmt.Sprintf("%09d", t.Nanosecond())[:s.n])
+			b = appendPadded(b, t.Nanosecond(), 9)[:len(b)+s.n]
 		case 'a':
-			b.WriteString(t.Format("PM"))
+			b = t.AppendFormat(b, "PM")
 		case 'E':
 			if s.n == 4 {
-				b.WriteString(t.Format("Monday"))
+				b = t.AppendFormat(b, "Monday")
 			} else {
-				b.WriteString(t.Format("Mon"))
+				b = t.AppendFormat(b, "Mon")
 			}
 		case 'X':
-			b.WriteByte('Z') // times are in UTC
+			b = append(b, 'Z') // times are in UTC
 		}
 	}
-	return b.String(), nil
+	return b
+}
+
+// appendPadded writes a number with leading zeros, so that it has at least width characters.
+func appendPadded(b []byte, x, width int) []byte {
+	if x < 0 {
+		b, x, width = append(b, '-'), -x, width-1
+	}
+	for limit := 10; width > 1; limit, width = limit*10, width-1 {
+		if x < limit {
+			b = append(b, '0')
+		}
+	}
+	return strconv.AppendInt(b, int64(x), 10)
 }
 
 var errPattern = errors.New("it is of another form")

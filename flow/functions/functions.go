@@ -23,6 +23,7 @@ var All = func() expr.Functions {
 	s.zones()
 	s.arrays()
 	s.objects()
+	s.native()
 	s.flows()
 	s["char_length"] = s["length"]
 	return expr.Functions(s)
@@ -47,15 +48,9 @@ var kinds = map[byte]*column.Type{'s': text, 'i': long, 'n': double, 'd': date, 
 // of each argument; those behind ? may be left out, and the one before + may come again.
 // Where an argument is null, so is the result.
 func (s set) add(names, takes string, returns *column.Type, r row) {
-	must, may, _ := strings.Cut(takes, "?")
-	most := len(must) + len(may)
-	letters := must + may
-	if repeats := strings.HasSuffix(letters, "+"); repeats {
-		letters, most = letters[:len(letters)-1], 64
-		must = strings.TrimSuffix(must, "+")
-	}
+	letters, least, most := arity(takes)
 	for _, name := range strings.Fields(names) {
-		s[name] = &expr.Function{Least: len(must), Most: most, Type: returns, Nested: strings.Contains(letters, "j"), Row: func(a []column.Scalar, _ expr.Mode) (column.Scalar, error) {
+		s[name] = &expr.Function{Least: least, Most: most, Type: returns, Nested: strings.Contains(letters, "j"), Row: func(a []column.Scalar, _ expr.Mode) (column.Scalar, error) {
 			in := make([]column.Scalar, len(a))
 			for i, x := range a {
 				var err error
@@ -72,17 +67,57 @@ func (s set) add(names, takes string, returns *column.Type, r row) {
 	}
 }
 
+// arity returns the letters of takes, and how many arguments they stand for.
+func arity(takes string) (letters string, least, most int) {
+	must, may, _ := strings.Cut(takes, "?")
+	letters, repeats := strings.CutSuffix(must+may, "+")
+	if repeats {
+		return letters, len(strings.TrimSuffix(must, "+")), 64
+	}
+	return letters, len(must), len(letters)
+}
+
+// kernel is add for a function that is computed in columns.
+func (s set) kernel(names, takes string, returns *column.Type, row func(*expr.Call) error) {
+	letters, least, most := arity(takes)
+	for _, name := range strings.Fields(names) {
+		s[name] = kernelOf(letters, row).Function(name, least, most, returns)
+	}
+}
+
+func kernelOf(letters string, row func(*expr.Call) error) *expr.Kernel {
+	k := &expr.Kernel{Convert: convert, Row: row}
+	for i := range len(letters) {
+		k.Takes = append(k.Takes, kinds[letters[i]])
+	}
+	return k
+}
+
+// alsoKernels gives functions that have a row form kernels for some types of arguments.
+func (s set) alsoKernels(names string, choose func(args []*column.Type, returns *column.Type) *expr.Kernel) {
+	for _, name := range strings.Fields(names) {
+		s[name] = s[name].WithKernels(choose)
+	}
+}
+
 // argument brings a value into the type of a letter.
 func argument(x column.Scalar, letter byte) (column.Scalar, error) {
-	t := kinds[letter]
-	if letter != 'j' && x.Kind == column.OtherScalar {
+	if letter == 'j' {
+		return x, nil
+	}
+	return convert(x, kinds[letter])
+}
+
+// convert casts an argument that is not nested to a type, unless that is nil. It makes no integer of a fraction.
+func convert(x column.Scalar, t *column.Type) (column.Scalar, error) {
+	if x.Kind == column.OtherScalar {
 		return x, fmt.Errorf("%s is an array or object, and none can stand here", x.Text())
 	}
 	if t == nil {
 		return x, nil
 	}
 	y, ok := x.Cast(t)
-	if ok && letter == 'i' && (x.Kind == column.FloatScalar || x.Kind == column.DecimalScalar) {
+	if ok && y.Kind == column.IntScalar && (x.Kind == column.FloatScalar || x.Kind == column.DecimalScalar) {
 		c, same := x.Compare(y)
 		ok = same && c == 0
 	}

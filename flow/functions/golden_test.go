@@ -87,6 +87,12 @@ func cells(p *expr.Program, b *column.Batch) ([]string, error) {
 				return nil, err
 			}
 			out[i] = whole.String()
+		case !typ.Primitive():
+			x, err = v.NestedAt(i)
+			if err != nil {
+				return nil, err
+			}
+			out[i] = x.Text()
 		case x.Kind == column.TextScalar:
 			out[i] = strconv.Quote(x.Str)
 		case x.Kind == column.FloatScalar && !math.IsNaN(x.Real):

@@ -35,11 +35,12 @@ func (s set) numbers() {
 			}
 			return n, nil
 		})
+		s.alsoKernels(names, func(args []*column.Type, _ *column.Type) *expr.Kernel { return wholeKernel(args[0], step, fn) })
 	}
 	whole("floor", -1, math.Floor)
 	whole("ceil ceiling", 1, math.Ceil)
 	real := func(names string, fn func(float64) float64) {
-		s.add(names, "n", double, func(a []column.Scalar) (column.Scalar, error) { return ofFloat(fn(a[0].Real)), nil })
+		s.kernel(names, "n", double, func(c *expr.Call) error { return c.SetFloat(fn(c.Float(0))) })
 	}
 	real("sqrt", math.Sqrt)
 	real("exp", math.Exp)
@@ -53,14 +54,14 @@ func (s set) numbers() {
 		return x
 	})
 	for name, fn := range map[string]func(float64) float64{"ln": math.Log, "log10": math.Log10, "log2": math.Log2} {
-		s.add(name, "n", double, func(a []column.Scalar) (column.Scalar, error) {
-			if a[0].Real <= 0 {
-				return column.Scalar{}, nil // as in Spark
+		s.kernel(name, "n", double, func(c *expr.Call) error {
+			if c.Float(0) <= 0 {
+				return c.SetNull() // as in Spark
 			}
-			return ofFloat(fn(a[0].Real)), nil
+			return c.SetFloat(fn(c.Float(0)))
 		})
 	}
-	s.add("pow power", "nn", double, func(a []column.Scalar) (column.Scalar, error) { return ofFloat(math.Pow(a[0].Real, a[1].Real)), nil })
+	s.kernel("pow power", "nn", double, func(c *expr.Call) error { return c.SetFloat(math.Pow(c.Float(0), c.Float(1))) })
 	s.add("round", "x?i", nil, func(a []column.Scalar) (column.Scalar, error) {
 		digits := int64(0)
 		if len(a) == 2 {
@@ -69,8 +70,89 @@ func (s set) numbers() {
 		return round(a[0], digits)
 	})
 	s["round"].TypeOf = roundedType
+	s.alsoKernels("round", roundKernel)
 	s.withNulls("greatest", 2, 64, nil, func(a []column.Scalar) (column.Scalar, error) { return most(a, 1) })
 	s.withNulls("least", 2, 64, nil, func(a []column.Scalar) (column.Scalar, error) { return most(a, -1) })
+	s.alsoKernels("greatest", expr.Choice(extreme(1)))
+	s.alsoKernels("least", expr.Choice(extreme(-1)))
+}
+
+func isInteger(t *column.Type) bool {
+	return t.Kind >= column.KindByte && t.Kind <= column.KindLong && !t.IsInterval()
+}
+
+// wholeKernel chooses the kernel of floor, whose step is -1, or of ceil.
+func wholeKernel(t *column.Type, step int64, fn func(float64) float64) *expr.Kernel {
+	switch {
+	case t == nil:
+	case isInteger(t):
+		return kernelOf("i", func(c *expr.Call) error { return c.SetInt(c.Int(0)) })
+	case t.Kind == column.KindDecimal:
+		return asIs(func(c *expr.Call) error {
+			q, rest := c.Decimal(0).QuoRem(column.Pow10(t.Scale))
+			if int64(rest.Cmp(column.Decimal{})) == step {
+				q, _ = q.Add(column.DecimalFromInt64(step)) // q has at most 37 digits
+			}
+			n, ok := q.Int64()
+			if !ok {
+				return fmt.Errorf("%q is no long", c.Decimal(0).Text(t.Scale))
+			}
+			return c.SetInt(n)
+		})
+	case t.Kind == column.KindFloat || t.Kind == column.KindDouble:
+		return kernelOf("n", func(c *expr.Call) error {
+			x := fn(c.Float(0))
+			if !(x >= math.MinInt64 && x < math.MaxInt64) {
+				return fmt.Errorf("%q is no long", column.FormatFloat(x, 64))
+			}
+			return c.SetInt(int64(x))
+		})
+	}
+	return nil
+}
+
+func roundKernel(args []*column.Type, returns *column.Type) *expr.Kernel {
+	t := args[0]
+	digits := func(c *expr.Call) int64 {
+		if c.Len() == 1 {
+			return 0
+		}
+		return c.Int(1)
+	}
+	switch {
+	case isInteger(t):
+		return kernelOf("i", func(c *expr.Call) error {
+			n, err := roundInt(c.Int(0), digits(c))
+			if err != nil {
+				return err
+			}
+			return c.SetInt(n)
+		})
+	case t.Kind == column.KindDecimal:
+		return kernelOf("xi", func(c *expr.Call) error {
+			d, err := roundDecimal(c.Decimal(0), t.Scale, digits(c), returns.Scale)
+			if err != nil {
+				return err
+			}
+			return c.SetDecimal(d)
+		})
+	case t.Kind == column.KindFloat || t.Kind == column.KindDouble:
+		return kernelOf("ni", func(c *expr.Call) error { return c.SetFloat(roundFloat(c.Float(0), digits(c))) })
+	}
+	return nil
+}
+
+// extreme is the kernel of greatest, whose order is 1, and of least.
+func extreme(order int) func(*expr.Call) error {
+	return func(c *expr.Call) error {
+		found := 0
+		for k := 1; k < c.Len(); k++ {
+			if !c.Null(k) && (c.Null(found) || c.Compare(k, found) == order) {
+				found = k
+			}
+		}
+		return c.SetArgument(found)
+	}
 }
 
 // roundedType is the type of round: that of decimals and whole numbers stays.
@@ -83,7 +165,7 @@ func roundedType(args []*expr.Expr) *column.Type {
 		return long
 	case len(args) == 1:
 		return column.DecimalOf(38, 0)
-	case args[1].Op == "lit":
+	case args[1].Op == "lit" && args[1].Val.Kind == column.IntScalar:
 		return column.DecimalOf(38, int(min(max(args[1].Val.Int, 0), int64(t.Scale))))
 	}
 	return t
@@ -91,44 +173,57 @@ func roundedType(args []*expr.Expr) *column.Type {
 
 // round rounds halves away from zero, of the digits that the number is written with.
 func round(x column.Scalar, digits int64) (column.Scalar, error) {
-	if x.Kind == column.DecimalScalar && digits >= 0 {
-		y, ok := x.Cast(column.DecimalOf(38, int(min(digits, int64(x.Scale)))))
-		if !ok {
-			return x, fmt.Errorf("%s is too large", x.Text())
-		}
-		return y, nil
+	var err error
+	switch x.Kind {
+	case column.DecimalScalar:
+		scale := int(min(max(digits, 0), int64(x.Scale)))
+		x.Decimal, err = roundDecimal(x.Decimal, x.Scale, digits, scale)
+		x.Scale = scale
+	case column.IntScalar:
+		x.Int, err = roundInt(x.Int, digits)
+	default:
+		x, err = argument(x, 'n')
+		x = ofFloat(roundFloat(x.Real, digits))
 	}
-	if x.Kind == column.DecimalScalar || x.Kind == column.IntScalar {
-		n, ok := x.Cast(long)
-		if digits >= 0 {
-			return n, nil
-		}
-		if !ok || digits < -18 {
-			return x, fmt.Errorf("%s cannot be rounded to %d digits", x.Text(), digits)
-		}
-		p := int64(math.Pow10(int(-digits)))
-		rest := n.Int % p
-		n.Int -= rest
-		switch {
-		case rest >= p/2 && n.Int <= math.MaxInt64-p:
-			n.Int += p
-		case rest <= -p/2 && n.Int >= math.MinInt64+p:
-			n.Int -= p
-		}
+	return x, err
+}
+
+// roundDecimal rounds an unscaled value to digits and returns it at the scale to.
+func roundDecimal(d column.Decimal, scale int, digits int64, to int) (column.Decimal, error) {
+	kept := int(min(max(digits, -column.MaxPrecision-1), int64(scale)))
+	r, _ := d.Round(scale, kept) // it gets no more digits
+	ok := true
+	if to != kept {
+		r, ok = r.Round(kept, to)
+	}
+	if !ok {
+		return r, fmt.Errorf("%s is too large", d.Text(scale))
+	}
+	return r, nil
+}
+
+func roundInt(n, digits int64) (int64, error) {
+	if digits >= 0 {
 		return n, nil
 	}
-	x, err := argument(x, 'n')
-	if err != nil {
-		return x, err
+	d, err := roundDecimal(column.DecimalFromInt64(n), 0, digits, 0)
+	r, ok := d.Int64()
+	if err != nil || !ok {
+		return 0, fmt.Errorf("%d cannot be rounded to %d digits", n, digits)
 	}
-	if digits >= 0 {
-		if d, ok := x.Cast(column.DecimalOf(38, int(min(digits, 38)))); ok {
-			x.Real = d.Float()
-		} // one too large for decimals has no digits behind the point
-		return x, nil
+	return r, nil
+}
+
+func roundFloat(x float64, digits int64) float64 {
+	if digits < 0 {
+		p := math.Pow(10, float64(-digits))
+		return math.Round(x/p) * p
 	}
-	p := math.Pow(10, float64(-digits))
-	return ofFloat(math.Round(x.Real/p) * p), nil
+	scale := int(min(digits, column.MaxPrecision))
+	if d, ok := column.DecimalFromFloat(x, scale); ok {
+		return d.Float(scale)
+	}
+	return x // one too large for decimals has no digits behind the point
 }
 
 // most returns the value that is before all others in the order, or behind them.

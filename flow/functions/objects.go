@@ -21,6 +21,14 @@ func (s set) ofObject(name, takes string, returns *column.Type, fn func(names []
 	})
 }
 
+func jsonOf(x column.Scalar) ([]byte, error) {
+	v, ok := x.Variant()
+	if !ok {
+		return nil, fmt.Errorf("%s is no value of JSON", x.Text())
+	}
+	return v.MarshalJSON()
+}
+
 func (s set) objects() {
 	s.withNulls("map", 0, 64, variant, func(a []column.Scalar) (column.Scalar, error) {
 		if len(a)%2 == 1 {
@@ -48,11 +56,7 @@ func (s set) objects() {
 		return column.BoolOf(slices.Contains(names, more[0].Str))
 	})
 	s.add("to_json", "j", text, func(a []column.Scalar) (column.Scalar, error) {
-		v, ok := a[0].Variant()
-		if !ok {
-			return a[0], fmt.Errorf("%s is no value of JSON", a[0].Text())
-		}
-		t, err := v.MarshalJSON()
+		t, err := jsonOf(a[0])
 		return column.TextOf(string(t)), err
 	})
 	s.add("parse_json", "s", variant, func(a []column.Scalar) (column.Scalar, error) {

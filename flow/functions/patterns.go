@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 // compiled keeps the regular expressions of late, as most have the same one for all rows.
@@ -44,8 +45,12 @@ func (s set) patterns() {
 			return fn(r, a)
 		})
 	}
-	match("regexp_like", "ss", boolean, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
-		return column.BoolOf(r.MatchString(a[0].Str)), nil
+	s.kernel("regexp_like", "ss", boolean, func(c *expr.Call) error {
+		r, err := expr.Prepare(c, 1, pattern)
+		if err != nil {
+			return err
+		}
+		return c.SetBool(r.Match(c.Text(0)))
 	})
 	match("regexp_count", "ss", long, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
 		return ofInt(int64(len(r.FindAllStringIndex(a[0].Str, -1)))), nil

@@ -1,10 +1,12 @@
 package functions
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -12,40 +14,48 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 // maxText bounds the texts that lpad, rpad and repeat make.
 const maxText = 16 << 20
 
 func (s set) text() {
-	edit := func(names string, fn func(string) string) {
-		s.add(names, "s", text, func(a []column.Scalar) (column.Scalar, error) { return column.TextOf(fn(a[0].Str)), nil })
-	}
-	edit("upper ucase", func(t string) string { return inCase(t, strings.ToUpper, cases.Upper) })
-	edit("lower lcase", func(t string) string { return inCase(t, strings.ToLower, cases.Lower) })
-	edit("ltrim", func(t string) string { return strings.TrimLeft(t, " ") })
-	edit("rtrim", func(t string) string { return strings.TrimRight(t, " ") })
-	edit("initcap", initcap)
-	edit("reverse", func(t string) string {
-		r := []rune(t)
-		slices.Reverse(r)
-		return string(r)
-	})
-	s.add("lpad", "si?s", text, func(a []column.Scalar) (column.Scalar, error) { return pad(a, true) })
-	s.add("rpad", "si?s", text, func(a []column.Scalar) (column.Scalar, error) { return pad(a, false) })
-	s.add("left", "si", text, func(a []column.Scalar) (column.Scalar, error) {
-		r := []rune(a[0].Str)
-		return column.TextOf(string(r[:bounded(a[1].Int, len(r))])), nil
-	})
-	s.add("right", "si", text, func(a []column.Scalar) (column.Scalar, error) {
-		r := []rune(a[0].Str)
-		return column.TextOf(string(r[len(r)-bounded(a[1].Int, len(r)):])), nil
-	})
-	s.add("repeat", "si", text, func(a []column.Scalar) (column.Scalar, error) {
-		if a[1].Int > int64(maxText/max(1, len(a[0].Str))) {
-			return a[0], fmt.Errorf("the text would be longer than %d bytes", maxText)
+	s.kernel("upper ucase", "s", text, inCase('a', cases.Upper))
+	s.kernel("lower lcase", "s", text, inCase('A', cases.Lower))
+	s.kernel("ltrim", "s", text, func(c *expr.Call) error { return c.SetText(bytes.TrimLeft(c.Text(0), " ")) })
+	s.kernel("rtrim", "s", text, func(c *expr.Call) error { return c.SetText(bytes.TrimRight(c.Text(0), " ")) })
+	s.kernel("initcap", "s", text, initcap)
+	s.kernel("reverse", "s", text, func(c *expr.Call) error {
+		for t := c.Text(0); len(t) > 0; {
+			r, size := utf8.DecodeLastRune(t)
+			c.Out, t = utf8.AppendRune(c.Out, r), t[:len(t)-size]
 		}
-		return column.TextOf(strings.Repeat(a[0].Str, int(max(0, a[1].Int)))), nil
+		return c.SetText(nil)
+	})
+	s.kernel("lpad", "si?s", text, func(c *expr.Call) error { return pad(c, true) })
+	s.kernel("rpad", "si?s", text, func(c *expr.Call) error { return pad(c, false) })
+	s.kernel("left", "si", text, func(c *expr.Call) error {
+		t, _ := prefix(c.Text(0), c.Int(1))
+		return c.SetText(t)
+	})
+	s.kernel("right", "si", text, func(c *expr.Call) error {
+		t := c.Text(0)
+		at := len(t)
+		for n := c.Int(1); n > 0 && at > 0; n-- {
+			_, size := utf8.DecodeLastRune(t[:at])
+			at -= size
+		}
+		return c.SetText(t[at:])
+	})
+	s.kernel("repeat", "si", text, func(c *expr.Call) error {
+		if c.Int(1) > int64(maxText/max(1, len(c.Text(0)))) {
+			return fmt.Errorf("the text would be longer than %d bytes", maxText)
+		}
+		for n := c.Int(1); n > 0 && len(c.Text(0)) > 0; n-- {
+			c.Out = append(c.Out, c.Text(0)...)
+		}
+		return c.SetText(nil)
 	})
 	s.add("translate", "sss", text, func(a []column.Scalar) (column.Scalar, error) {
 		from, to := []rune(a[1].Str), []rune(a[2].Str)
@@ -60,138 +70,183 @@ func (s set) text() {
 			return -1
 		}, a[0].Str)), nil
 	})
-	s.add("replace", "ss?s", text, func(a []column.Scalar) (column.Scalar, error) {
-		if a[1].Str == "" {
-			return a[0], nil
+	s.kernel("replace", "ss?s", text, func(c *expr.Call) error {
+		t, old := c.Text(0), c.Text(1)
+		for at := bytes.Index(t, old); at >= 0 && len(old) > 0; at = bytes.Index(t, old) {
+			c.Out, t = append(c.Out, t[:at]...), t[at+len(old):]
+			if c.Len() == 3 {
+				c.Out = append(c.Out, c.Text(2)...)
+			}
 		}
-		to := ""
-		if len(a) == 3 {
-			to = a[2].Str
-		}
-		return column.TextOf(strings.ReplaceAll(a[0].Str, a[1].Str, to)), nil
+		return c.SetText(t)
 	})
-	s.add("contains", "ss", boolean, func(a []column.Scalar) (column.Scalar, error) {
-		return column.BoolOf(strings.Contains(a[0].Str, a[1].Str)), nil
-	})
-	s.add("endswith", "ss", boolean, func(a []column.Scalar) (column.Scalar, error) {
-		return column.BoolOf(strings.HasSuffix(a[0].Str, a[1].Str)), nil
-	})
-	s.add("instr", "ss", long, func(a []column.Scalar) (column.Scalar, error) { return find(a[1].Str, a[0].Str, 1), nil })
-	s.add("locate", "ss?i", long, func(a []column.Scalar) (column.Scalar, error) {
+	s.kernel("contains", "ss", boolean, func(c *expr.Call) error { return c.SetBool(bytes.Contains(c.Text(0), c.Text(1))) })
+	s.kernel("endswith", "ss", boolean, func(c *expr.Call) error { return c.SetBool(bytes.HasSuffix(c.Text(0), c.Text(1))) })
+	s.kernel("instr", "ss", long, func(c *expr.Call) error { return c.SetInt(find(c.Text(1), c.Text(0), 1)) })
+	s.kernel("locate", "ss?i", long, func(c *expr.Call) error {
 		from := int64(1)
-		if len(a) == 3 {
-			from = a[2].Int
+		if c.Len() == 3 {
+			from = c.Int(2)
 		}
-		return find(a[0].Str, a[1].Str, from), nil
+		return c.SetInt(find(c.Text(0), c.Text(1), from))
 	})
-	s.add("split_part", "ssi", text, func(a []column.Scalar) (column.Scalar, error) {
-		parts, i := []string{a[0].Str}, a[2].Int
-		if a[1].Str != "" {
-			parts = strings.Split(a[0].Str, a[1].Str)
+	s.kernel("split_part", "ssi", text, splitPart)
+	s.withNulls("concat_ws", 1, 64, text, joinValues)
+	s.alsoKernels("concat_ws", func(args []*column.Type, _ *column.Type) *expr.Kernel {
+		if slices.ContainsFunc(args, func(t *column.Type) bool { return t == nil || !t.Primitive() }) {
+			return nil
 		}
-		if i < 0 {
-			i += int64(len(parts)) + 1
-		}
-		switch {
-		case a[2].Int == 0:
-			return a[0], errors.New("parts count from 1, or from -1 at the end")
-		case i < 1 || i > int64(len(parts)):
-			return column.TextOf(""), nil
-		}
-		return column.TextOf(parts[i-1]), nil
-	})
-	s.withNulls("concat_ws", 1, 64, text, func(a []column.Scalar) (column.Scalar, error) {
-		var parts []string
-		for _, x := range a[1:] {
-			all := []column.Scalar{x}
-			if x.Kind == column.OtherScalar {
-				var err error
-				if all, err = elements(x); err != nil {
-					return x, err
-				}
-			}
-			for _, x := range all {
-				if !isNull(x) {
-					parts = append(parts, x.Text())
-				}
-			}
-		}
-		if a[0].Kind == column.NullScalar {
-			return a[0], nil
-		}
-		return column.TextOf(strings.Join(parts, a[0].Text())), nil
+		return kernelOf("s", joinTexts)
 	})
 }
 
-// bounded is n as a count of at most all.
-func bounded(n int64, all int) int { return int(min(max(n, 0), int64(all))) }
-
-// inCase writes a text in large or small letters, of which one may become two: ß is SS.
-func inCase(t string, ascii func(string) string, all func(language.Tag, ...cases.Option) cases.Caser) string {
-	for i := range len(t) {
-		if t[i] >= utf8.RuneSelf {
-			return all(language.Und).String(t)
+// joinValues is concat_ws for arguments that may be arrays.
+func joinValues(a []column.Scalar) (column.Scalar, error) {
+	var parts []string
+	for _, x := range a[1:] {
+		all := []column.Scalar{x}
+		if x.Kind == column.OtherScalar {
+			var err error
+			if all, err = elements(x); err != nil {
+				return x, err
+			}
+		}
+		for _, x := range all {
+			if !isNull(x) {
+				parts = append(parts, x.Text())
+			}
 		}
 	}
-	return ascii(t)
+	if a[0].Kind == column.NullScalar {
+		return a[0], nil
+	}
+	return column.TextOf(strings.Join(parts, a[0].Text())), nil
+}
+
+func joinTexts(c *expr.Call) error {
+	if c.Null(0) {
+		return c.SetNull()
+	}
+	var separator []byte
+	for k := 1; k < c.Len(); k++ {
+		if !c.Null(k) {
+			c.Out, separator = append(append(c.Out, separator...), c.Text(k)...), c.Text(0)
+		}
+	}
+	return c.SetText(nil)
+}
+
+func splitPart(c *expr.Call) error {
+	t, separator, n := c.Text(0), c.Text(1), c.Int(2)
+	switch {
+	case n == 0:
+		return errors.New("parts count from 1, or from -1 at the end")
+	case len(separator) == 0 && (n == 1 || n == -1):
+		return c.SetText(t)
+	case len(separator) == 0:
+		return c.SetText(nil)
+	case n < 0:
+		n += int64(bytes.Count(t, separator)) + 2
+	}
+	for ; n > 0 && len(t) > 0; n-- {
+		part, rest, _ := bytes.Cut(t, separator)
+		if n == 1 {
+			return c.SetText(part)
+		}
+		t = rest
+	}
+	return c.SetText(nil)
+}
+
+// prefix returns the first n characters of a text, and how many of them it lacks.
+func prefix(t []byte, n int64) (first []byte, missing int64) {
+	at := 0
+	for ; n > 0 && at < len(t); n-- {
+		_, size := utf8.DecodeRune(t[at:])
+		at += size
+	}
+	return t[:at], max(n, 0)
+}
+
+// inCase converts to upper or lower case, in which one letter may become several: ß is SS. The ASCII letters that
+// change start at first.
+func inCase(first byte, to func(language.Tag, ...cases.Option) cases.Caser) func(*expr.Call) error {
+	casers := sync.Pool{New: func() any { c := to(language.Und); return &c }}
+	return func(c *expr.Call) error {
+		t, start := c.Text(0), len(c.Out)
+		c.Out = slices.Grow(c.Out, 3*len(t)+utf8.UTFMax)
+		out, seen := c.Out[start:start+len(t)], byte(0)
+		for i, b := range t {
+			seen |= b
+			out[i] = b ^ byte((uint32(b-first)-26)>>8)&32
+		}
+		var err error
+		size := len(t)
+		if seen >= utf8.RuneSelf {
+			caser, _ := casers.Get().(*cases.Caser)
+			caser.Reset()
+			size, _, err = caser.Transform(out[:cap(out)], t, true)
+			casers.Put(caser)
+		}
+		if err != nil {
+			return err
+		}
+		c.Out = c.Out[:start+size]
+		return c.SetText(nil)
+	}
 }
 
 // initcap writes the first letter of each word large and the others small. Words end at
 // spaces alone.
-func initcap(t string) string {
-	before := ' '
-	return strings.Map(func(r rune) rune {
-		first := before == ' '
-		if before = r; first {
-			return unicode.ToTitle(r)
+func initcap(c *expr.Call) error {
+	change := unicode.ToTitle
+	for t := c.Text(0); len(t) > 0; {
+		r, size := utf8.DecodeRune(t)
+		c.Out, t, change = utf8.AppendRune(c.Out, change(r)), t[size:], unicode.ToLower
+		if r == ' ' {
+			change = unicode.ToTitle
 		}
-		return unicode.ToLower(r)
-	}, t)
+	}
+	return c.SetText(nil)
 }
 
+var space = []byte(" ")
+
 // pad brings a text to a length, with spaces or another text on its left or right.
-func pad(a []column.Scalar, left bool) (column.Scalar, error) {
-	if a[1].Int > maxText {
-		return a[0], fmt.Errorf("the text would be longer than %d signs", maxText)
+func pad(c *expr.Call, left bool) error {
+	if c.Int(1) > maxText {
+		return fmt.Errorf("the text would be longer than %d signs", maxText)
 	}
-	with := []rune(" ")
-	if len(a) == 3 {
-		with = []rune(a[2].Str)
+	with := space
+	if c.Len() == 3 {
+		with = c.Text(2)
 	}
-	r := []rune(a[0].Str)
-	n := int(max(0, a[1].Int))
-	if len(r) >= n || len(with) == 0 {
-		return column.TextOf(string(r[:min(n, len(r))])), nil
+	t, missing := prefix(c.Text(0), c.Int(1))
+	if !left {
+		c.Out, t = append(c.Out, t...), nil
 	}
-	fill := make([]rune, n-len(r))
-	for i := range fill {
-		fill[i] = with[i%len(with)]
+	for missing > 0 && len(with) > 0 {
+		var fill []byte
+		fill, missing = prefix(with, missing)
+		c.Out = append(c.Out, fill...)
 	}
-	if left {
-		return column.TextOf(string(append(fill, r...))), nil
-	}
-	return column.TextOf(string(append(r, fill...))), nil
+	return c.SetText(t)
 }
 
 // find returns where part is in t, counted from 1, or 0. It looks from a place on.
-func find(part, t string, from int64) column.Scalar {
+func find(part, t []byte, from int64) int64 {
 	if from < 1 {
-		return ofInt(0)
+		return 0
 	}
-	skip := 0
-	for i := int64(1); i < from; i++ {
-		_, n := utf8.DecodeRuneInString(t[skip:])
-		if n == 0 {
-			return ofInt(0)
-		}
-		skip += n
+	skipped, missing := prefix(t, from-1)
+	t = t[len(skipped):]
+	at := bytes.Index(t, part)
+	switch {
+	case missing > 0 || at < 0:
+		return 0
+	case len(part) == 0:
+		return 1
 	}
-	if part == "" {
-		return ofInt(1)
-	}
-	i := strings.Index(t[skip:], part)
-	if i < 0 {
-		return ofInt(0)
-	}
-	return ofInt(from + int64(utf8.RuneCountInString(t[skip:skip+i])))
+	_, missing = prefix(t[:at], int64(at))
+	return from + int64(at) - missing
 }

@@ -3,10 +3,10 @@ package functions
 import (
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 const (
@@ -17,18 +17,14 @@ const (
 // A year of more digits than a date is written with ends what dates can be moved to.
 var firstDay, lastDay = time.Date(1, 1, 1, 0, 0, 0, 0, time.UTC).Unix() / 86_400, time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).Unix() / 86_400
 
-func dayOf(x column.Scalar) time.Time  { return time.Unix(x.Int*86_400, 0).UTC() }
-func timeOf(x column.Scalar) time.Time { return time.UnixMicro(x.Int).UTC() }
+func dayOf(days int64) time.Time { return time.Unix(days*86_400, 0).UTC() }
 
 // asDate returns the day of a time.
 func asDate(t time.Time) column.Scalar { return ofDate(column.FloorDiv(t.Unix(), 86_400)) }
 
 func (s set) times() {
 	s.dates()
-	s.add("date_format", "ts", text, func(a []column.Scalar) (column.Scalar, error) {
-		t, err := formatTime(timeOf(a[0]), a[1].Str)
-		return column.TextOf(t), err
-	})
+	s.kernel("date_format", "ts", text, func(c *expr.Call) error { return format(c, time.UnixMicro(c.Int(0))) })
 	s.add("to_date date", "x?s", date, func(a []column.Scalar) (column.Scalar, error) {
 		if len(a) == 1 {
 			return argument(a[0], 'd')
@@ -41,31 +37,52 @@ func (s set) times() {
 		t, err := readTime(a)
 		return ofInt(t.Int / second), err // towards 1970, other than unix_seconds
 	})
-	s.add("from_unixtime", "i?s", text, func(a []column.Scalar) (column.Scalar, error) {
-		as := "yyyy-MM-dd HH:mm:ss"
-		if len(a) == 2 {
-			as = a[1].Str
-		}
-		t, err := formatTime(time.Unix(a[0].Int, 0).UTC(), as)
-		return column.TextOf(t), err
-	})
+	s.alsoKernels("to_date date", withoutPattern("d", 1))
+	s.alsoKernels("to_timestamp", withoutPattern("t", 1))
+	s.alsoKernels("unix_timestamp", withoutPattern("t", second))
+	s.kernel("from_unixtime", "i?s", text, func(c *expr.Call) error { return format(c, time.Unix(c.Int(0), 0)) })
 	for name, micros := range map[string]int64{"seconds": second, "millis": 1000, "micros": 1} {
-		s.add("timestamp_"+name, "i", moment, func(a []column.Scalar) (column.Scalar, error) {
-			if n := a[0].Int; n > math.MaxInt64/micros || n < math.MinInt64/micros {
-				return a[0], fmt.Errorf("%d is no time", n)
+		least, most := math.MinInt64/micros, math.MaxInt64/micros
+		s.kernel("timestamp_"+name, "i", moment, func(c *expr.Call) error {
+			n := c.Int(0)
+			if n > most || n < least {
+				return fmt.Errorf("%d is no time", n)
 			}
-			return ofTime(a[0].Int * micros), nil
+			return c.SetInt(n * micros)
 		})
-		s.add("unix_"+name, "t", long, func(a []column.Scalar) (column.Scalar, error) { return ofInt(column.FloorDiv(a[0].Int, micros)), nil })
+		s.kernel("unix_"+name, "t", long, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(c.Int(0), micros)) })
 	}
-	s.add("date_trunc", "st", moment, func(a []column.Scalar) (column.Scalar, error) {
-		t, err := truncate(timeOf(a[1]), a[0].Str)
-		return ofTime(t.UnixMicro()), err
+	s.kernel("trunc", "ds", date, func(c *expr.Call) error {
+		truncate, err := expr.Prepare(c, 1, column.Truncation)
+		if err != nil {
+			return err
+		}
+		return c.SetInt(truncate(c.Int(0)*day) / day)
 	})
-	s.add("trunc", "ds", date, func(a []column.Scalar) (column.Scalar, error) {
-		t, err := truncate(dayOf(a[0]), a[1].Str)
-		return asDate(t), err
-	})
+}
+
+// withoutPattern chooses the kernel of a function that only casts a single argument, and divides it by a unit.
+func withoutPattern(letter string, unit int64) func([]*column.Type, *column.Type) *expr.Kernel {
+	return func(args []*column.Type, _ *column.Type) *expr.Kernel {
+		if len(args) > 1 {
+			return nil
+		}
+		return kernelOf(letter, func(c *expr.Call) error { return c.SetInt(c.Int(0) / unit) })
+	}
+}
+
+// format writes a time by the pattern in the second argument, if there is one.
+func format(c *expr.Call, t time.Time) error {
+	if c.Len() == 1 {
+		c.Out = t.UTC().AppendFormat(c.Out, time.DateTime)
+		return c.SetText(nil)
+	}
+	signs, err := expr.Prepare(c, 1, datePattern)
+	if err != nil {
+		return err
+	}
+	c.Out = appendTime(c.Out, t.UTC(), signs)
+	return c.SetText(nil)
 }
 
 // readTime reads a time, by a pattern if there is one.
@@ -78,65 +95,41 @@ func readTime(a []column.Scalar) (column.Scalar, error) {
 }
 
 func (s set) dates() {
-	move := func(names string, by func(t time.Time, n int) time.Time) {
-		s.add(names, "di", date, func(a []column.Scalar) (column.Scalar, error) {
-			if n := a[1].Int; n > lastDay-firstDay || n < firstDay-lastDay {
-				return a[0], fmt.Errorf("%d leads out of the calendar", n)
+	move := func(names string, by func(days, n int64) int64) {
+		s.kernel(names, "di", date, func(c *expr.Call) error {
+			n := c.Int(1)
+			d := by(c.Int(0), n)
+			if n > lastDay-firstDay || n < firstDay-lastDay || d < firstDay || d > lastDay {
+				return fmt.Errorf("%d leads out of the calendar", n)
 			}
-			d := asDate(by(dayOf(a[0]), int(a[1].Int)))
-			if d.Int < firstDay || d.Int > lastDay {
-				return a[0], fmt.Errorf("%d leads out of the calendar", a[1].Int)
-			}
-			return d, nil
+			return c.SetInt(d)
 		})
 	}
-	move("date_add", func(t time.Time, n int) time.Time { return t.AddDate(0, 0, n) })
-	move("date_sub", func(t time.Time, n int) time.Time { return t.AddDate(0, 0, -n) })
-	move("add_months", func(t time.Time, n int) time.Time {
-		first := t.AddDate(0, n, 1-t.Day())
-		return first.AddDate(0, 0, min(t.Day(), first.AddDate(0, 1, -1).Day())-1)
+	move("date_add", func(days, n int64) int64 { return days + n })
+	move("date_sub", func(days, n int64) int64 { return days - n })
+	move("add_months", column.AddMonths)
+	s.kernel("datediff date_diff", "dd", long, func(c *expr.Call) error { return c.SetInt(c.Int(0) - c.Int(1)) })
+	s.kernel("last_day", "d", date, func(c *expr.Call) error {
+		year, month, _ := column.CivilDate(c.Int(0))
+		return c.SetInt(column.DateOf(year, month+1, 0))
 	})
-	s.add("datediff date_diff", "dd", long, func(a []column.Scalar) (column.Scalar, error) { return ofInt(a[0].Int - a[1].Int), nil })
-	s.add("last_day", "d", date, func(a []column.Scalar) (column.Scalar, error) {
-		t := dayOf(a[0])
-		return asDate(t.AddDate(0, 1, -t.Day())), nil
+	s.kernel("make_date", "iii", date, func(c *expr.Call) error {
+		y, m, d := c.Int(0), c.Int(1), c.Int(2)
+		days := column.DateOf(y, m, d)
+		year, month, day := column.CivilDate(days)
+		if year != y || month != m || day != d || y > 5_000_000 || y < -5_000_000 {
+			return fmt.Errorf("\"%04d-%02d-%02d\" is not a date", y, m, d)
+		}
+		return c.SetInt(days)
 	})
-	s.add("unix_date", "d", long, func(a []column.Scalar) (column.Scalar, error) { return ofInt(a[0].Int), nil })
-	s.add("make_date", "iii", date, func(a []column.Scalar) (column.Scalar, error) {
-		d, err := column.ParseDate(fmt.Sprintf("%04d-%02d-%02d", a[0].Int, a[1].Int, a[2].Int))
-		return ofDate(int64(d)), err
-	})
-	for name, part := range map[string]func(t time.Time) int{
-		"weekday":    func(t time.Time) int { return (int(t.Weekday()) + 6) % 7 },
-		"dayofweek":  func(t time.Time) int { return int(t.Weekday()) + 1 },
-		"dayofyear":  time.Time.YearDay,
-		"quarter":    func(t time.Time) int { return (int(t.Month()) + 2) / 3 },
-		"weekofyear": func(t time.Time) int { _, w := t.ISOWeek(); return w },
+	for name, part := range map[string]func(days int64) int64{
+		"unix_date":  func(days int64) int64 { return days },
+		"weekday":    func(days int64) int64 { return (days%7 + 10) % 7 },
+		"dayofweek":  func(days int64) int64 { return (days%7+11)%7 + 1 },
+		"dayofyear":  func(days int64) int64 { return int64(dayOf(days).YearDay()) },
+		"quarter":    func(days int64) int64 { _, month, _ := column.CivilDate(days); return (month + 2) / 3 },
+		"weekofyear": func(days int64) int64 { _, week := dayOf(days).ISOWeek(); return int64(week) },
 	} {
-		s.add(name, "d", long, func(a []column.Scalar) (column.Scalar, error) { return ofInt(int64(part(dayOf(a[0])))), nil })
+		s.kernel(name, "d", long, func(c *expr.Call) error { return c.SetInt(part(c.Int(0))) })
 	}
-}
-
-// truncate returns the begin of the unit that t lies in.
-func truncate(t time.Time, unit string) (time.Time, error) {
-	y, m, d := t.Date()
-	switch strings.ToLower(unit) {
-	case "year", "yyyy", "yy":
-		return time.Date(y, 1, 1, 0, 0, 0, 0, time.UTC), nil
-	case "quarter":
-		return time.Date(y, (m-1)/3*3+1, 1, 0, 0, 0, 0, time.UTC), nil
-	case "month", "mon", "mm":
-		return time.Date(y, m, 1, 0, 0, 0, 0, time.UTC), nil
-	case "week":
-		return time.Date(y, m, d-(int(t.Weekday())+6)%7, 0, 0, 0, 0, time.UTC), nil
-	case "day", "dd":
-		return time.Date(y, m, d, 0, 0, 0, 0, time.UTC), nil
-	case "hour":
-		return t.Truncate(time.Hour), nil
-	case "minute":
-		return t.Truncate(time.Minute), nil
-	case "second":
-		return t.Truncate(time.Second), nil
-	}
-	return t, fmt.Errorf("%q is no unit of time: want year, quarter, month, week, day, hour, minute or second", unit)
 }

@@ -1,0 +1,238 @@
+package expr
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// The compiler knows these functions by their identity.
+var (
+	coalesce     = &Function{Least: 1, Most: 64, Nulls: true, Nested: true, Row: firstValue}
+	nvl          = &Function{Least: 2, Most: 2, Nulls: true, Nested: true, Row: firstValue}
+	modulo       = &Function{Least: 2, Most: 2, Row: remainder}
+	concat       *Function
+	likeFunction *Function
+)
+
+var builtin = Functions{"coalesce": coalesce, "nvl": nvl, "mod": modulo}
+
+// The kernels refer to the compiler, which refers to some of them, so variables cannot be initialized with them.
+func init() {
+	add := func(name string, least, most int, returns *column.Type, row func(*Call) error, takes ...*column.Type) {
+		builtin[name] = (&Kernel{Takes: takes, Row: row}).Function(name, least, most, returns)
+	}
+	add("upper", 1, 1, text, changeCase('a', unicode.ToUpper), text)
+	add("lower", 1, 1, text, changeCase('A', unicode.ToLower), text)
+	add("trim", 1, 1, text, func(c *Call) error { return c.SetText(bytes.Trim(c.Text(0), " ")) }, text)
+	add("concat", 1, 64, text, concatRow, text)
+	add("length", 1, 1, long, func(c *Call) error { return c.SetInt(int64(utf8.RuneCountInString(view(c.Text(0))))) }, text)
+	add("startswith", 2, 2, boolean, func(c *Call) error { return c.SetBool(bytes.HasPrefix(c.Text(0), c.Text(1))) }, text)
+	add("substring", 2, 3, text, substringRow, text, long)
+
+	add("to_date", 1, 1, date, func(c *Call) error { return c.SetInt(c.Int(0)) }, date)
+	add("date_trunc", 2, 2, timestamp, dateTruncRow, text, timestamp)
+	add("date_format", 2, 2, text, dateFormatRow, timestamp, text)
+	add("year", 1, 1, long, func(c *Call) error { y, _, _ := column.CivilDate(c.Int(0)); return c.SetInt(y) }, date)
+	add("month", 1, 1, long, func(c *Call) error { _, m, _ := column.CivilDate(c.Int(0)); return c.SetInt(m) }, date)
+	add("day", 1, 1, long, func(c *Call) error { _, _, d := column.CivilDate(c.Int(0)); return c.SetInt(d) }, date)
+	add("hour", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerHour) }, timestamp)
+	add("minute", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerMinute % 60) }, timestamp)
+	add("second", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerSecond % 60) }, timestamp)
+
+	builtin["abs"] = Function{Least: 1, Most: 1, Row: absValue}.WithKernels(absKernel)
+	builtin["nullif"] = Function{Least: 2, Most: 2, Nulls: true, Nested: true, Row: nullifValue}.WithKernels(Choice(func(c *Call) error {
+		if !c.Null(0) && !c.Null(1) && c.Compare(0, 1) == 0 {
+			return c.SetNull()
+		}
+		return c.SetArgument(0)
+	}))
+	for name, same := range map[string]string{"dayofmonth": "day", "date": "to_date", "substr": "substring", "ifnull": "nvl"} {
+		builtin[name] = builtin[same]
+	}
+	concat = builtin["concat"]
+	likeFunction = (&Kernel{Takes: []*column.Type{text}, Row: likeRow}).Function("like", 2, 2, boolean)
+}
+
+// Choice is for WithKernels and a function that returns one of its arguments. It chooses a kernel with the given Row
+// if all arguments compare in the type of the result as they do in their own.
+func Choice(row func(*Call) error) func([]*column.Type, *column.Type) *Kernel {
+	return func(args []*column.Type, returns *column.Type) *Kernel {
+		result, scale := kindOf(returns)
+		if result == mixed || result == column.OtherScalar || result == column.NullScalar {
+			return nil
+		}
+		for _, t := range args {
+			kind, _ := kindOf(t)
+			exact := result != column.DecimalScalar || t.Scale <= scale && max(t.Precision-t.Scale, 20*bit(kind == column.IntScalar)) <= column.MaxPrecision-scale
+			if !exact || kind != result && kind != column.NullScalar && result == column.TextScalar {
+				return nil
+			}
+		}
+		return &Kernel{Takes: []*column.Type{returns}, Row: row}
+	}
+}
+
+func integer(n int) column.Scalar { return column.Scalar{Kind: column.IntScalar, Int: int64(n)} }
+
+func firstValue(a []column.Scalar, _ Mode) (column.Scalar, error) {
+	for _, x := range a {
+		if x.Kind != column.NullScalar {
+			return x, nil
+		}
+	}
+	return column.Scalar{}, nil
+}
+
+func remainder(a []column.Scalar, m Mode) (column.Scalar, error) {
+	if isExact(a[0].Kind) && isExact(a[1].Kind) && (a[0].Kind == column.DecimalScalar || a[1].Kind == column.DecimalScalar) {
+		return arithDecimal("%", a[0], a[1], max(a[0].Scale, a[1].Scale), m)
+	}
+	return arith("%", a[0], a[1], nil, m)
+}
+
+func nullifValue(a []column.Scalar, _ Mode) (column.Scalar, error) {
+	if c, ok := a[0].Compare(a[1]); ok && c == 0 {
+		return column.Scalar{}, nil
+	}
+	return a[0], nil
+}
+
+func absValue(a []column.Scalar, _ Mode) (column.Scalar, error) {
+	x := a[0]
+	switch {
+	case x.Kind == column.FloatScalar:
+		x.Real = math.Abs(x.Real)
+	case x.Kind == column.DecimalScalar:
+		x.Decimal = x.Decimal.Abs()
+	case (x.Kind == column.IntScalar || x.Kind == column.IntervalScalar) && x.Int < 0:
+		return negated(x)
+	case x.Kind == column.TextScalar:
+		x.Str = strings.TrimPrefix(strings.TrimSpace(x.Str), "-")
+		if _, ok := x.Cast(double); !ok {
+			return x, fmt.Errorf("deltalake: %s is not a number", a[0].Str)
+		}
+	}
+	return x, nil
+}
+
+func absKernel(_ []*column.Type, t *column.Type) *Kernel {
+	k := &Kernel{Takes: []*column.Type{t}}
+	switch kind, _ := kindOf(t); kind {
+	case column.FloatScalar:
+		k.Row = func(c *Call) error { return c.SetFloat(math.Abs(c.Float(0))) }
+	case column.DecimalScalar:
+		k.Row = func(c *Call) error { return c.SetDecimal(c.Decimal(0).Abs()) }
+	case column.IntScalar, column.IntervalScalar:
+		least := [...]int64{column.KindByte: math.MinInt8, column.KindShort: math.MinInt16, column.KindInteger: math.MinInt32, column.KindLong: math.MinInt64}[t.Kind]
+		k.Row = func(c *Call) error {
+			x := c.Int(0)
+			if x == least {
+				return fmt.Errorf("-(%d) overflows the type %s", x, t)
+			}
+			return c.SetInt(max(x, -x))
+		}
+	default:
+		return nil
+	}
+	return k
+}
+
+// changeCase maps each character. The ASCII letters that change start at first.
+func changeCase(first byte, change func(rune) rune) func(*Call) error {
+	var ascii [256]byte
+	for b := range ascii {
+		ascii[b] = byte(b) ^ byte(32*bit(byte(b)-first < 26))
+	}
+	return func(c *Call) error {
+		s, start := c.Text(0), len(c.Out)
+		c.Out = append(c.Out, s...)
+		var seen byte
+		for i, out := 0, c.Out[start:]; i < len(out); i++ {
+			seen, out[i] = seen|out[i], ascii[out[i]]
+		}
+		if seen >= utf8.RuneSelf {
+			c.Out = c.Out[:start]
+			for _, r := range view(s) {
+				c.Out = utf8.AppendRune(c.Out, change(r))
+			}
+		}
+		return c.SetText(nil)
+	}
+}
+
+func concatRow(c *Call) error {
+	for k := range c.Len() {
+		c.Out = append(c.Out, c.Text(k)...)
+	}
+	return c.SetText(nil)
+}
+
+// skip returns the number of bytes of the first n characters.
+func skip(s []byte, n int64) int {
+	i := 0
+	for ; n > 0 && i < len(s); n-- {
+		if s[i] < utf8.RuneSelf {
+			i++
+			continue
+		}
+		_, size := utf8.DecodeRune(s[i:])
+		i += size
+	}
+	return i
+}
+
+func substringRow(c *Call) error {
+	s, from, length := c.Text(0), min(max(c.Int(1), math.MinInt32), math.MaxInt32), int64(math.MaxInt64)
+	switch {
+	case from > 0:
+		from--
+	case from < 0:
+		from += int64(utf8.RuneCountInString(view(s)))
+	}
+	if c.Len() == 3 {
+		length = max(c.Int(2), 0) + min(from, 0)
+	}
+	s = s[skip(s, from):]
+	if length < int64(len(s)) {
+		s = s[:skip(s, length)]
+	}
+	return c.SetText(s)
+}
+
+func timeOfDay(micros int64) int64 {
+	rest := micros % column.MicrosPerDay
+	return rest + rest>>63&column.MicrosPerDay
+}
+
+func dateTruncRow(c *Call) error {
+	truncate, err := Prepare(c, 0, column.Truncation)
+	if err != nil {
+		return err
+	}
+	return c.SetInt(truncate(c.Int(1)))
+}
+
+var layoutOf = strings.NewReplacer("yyyy", "2006", "MM", "01", "dd", "02", "HH", "15", "mm", "04", "ss", "05")
+
+// dateFormatRow writes the patterns that partition columns are generated with.
+func dateFormatRow(c *Call) error {
+	layout, err := Prepare(c, 1, func(pattern string) (string, error) {
+		layout := layoutOf.Replace(pattern)
+		if strings.Trim(layout, "0123456789-/:. _") != "" {
+			return "", fmt.Errorf("the pattern %q is not supported", pattern)
+		}
+		return layout, nil
+	})
+	if err != nil {
+		return err
+	}
+	c.Out = time.UnixMicro(c.Int(0)).UTC().AppendFormat(c.Out, layout)
+	return c.SetText(nil)
+}
