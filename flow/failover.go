@@ -48,7 +48,9 @@ func (c *compiler) standby(name string, first *writing, n *yaml.Node, in *shape)
 		return nil
 	}
 	for _, w := range []*writing{first, &to[0]} {
-		if !w.keeps() {
+		if by := w.out.HeldBy; by != "" {
+			w.set.Fault(by, "a failover decides where the rows of each checkpoint go, and %s holds them back over several: leave one of the two out", by)
+		} else if !w.keeps() {
 			c.at(n, "failover is between sinks that keep rows, and %s does not, or moves whole files", w.sink.Name)
 		}
 	}
@@ -56,7 +58,7 @@ func (c *compiler) standby(name string, first *writing, n *yaml.Node, in *shape)
 }
 
 // keeps tells whether a sink can be one of several of which one has a row.
-func (w *writing) keeps() bool { return w.sink.BadRecords && !w.out.WholeFiles }
+func (w *writing) keeps() bool { return w.sink.BadRecords && !w.out.WholeFiles && w.out.HeldBy == "" }
 
 // chain yields a sink and those behind it.
 func (w *writing) chain() iter.Seq[*writing] {

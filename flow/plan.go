@@ -351,6 +351,7 @@ func (c *compiler) sink(p *plan, to *[]writing, name string, n *yaml.Node, in *s
 	before := len(c.All)
 	w.set = c.settings(value, key.Value, w.sink.Offered())
 	w.set.in, w.faulty = in, len(c.All) > before
+	typed := w.sink.NeedsTypes(w.set.values)
 	switch {
 	case in.lost:
 		return
@@ -360,12 +361,12 @@ func (c *compiler) sink(p *plan, to *[]writing, name string, n *yaml.Node, in *s
 		}
 		*to = append(*to, w)
 		return
-	case !w.sink.Typed && in.origin != nil && !in.origin.rest:
+	case !typed && in.origin != nil && !in.origin.rest:
 		in.origin.rest, c.again = true, true
-	case w.sink.Typed && (in.origin != nil || in.inside):
+	case typed && (in.origin != nil || in.inside):
 		c.at(key, "a table has columns, each with a type: add a last step that names them, such as select: {sku: sku, price: \"cast(price as decimal(10,2))\"}")
 		return
-	case w.sink.Typed:
+	case typed:
 		before := len(c.All)
 		for _, f := range in.schema.Fields {
 			if in.loose[f.Name] {

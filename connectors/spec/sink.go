@@ -21,6 +21,8 @@ type Sink struct {
 	Remote  bool // a machine can lose its connection to it, so an agent buffers its rows on disk
 	Rejects Rejection
 
+	TypedWith func(Values) bool // reports whether these values make a sink Typed that is not otherwise; may be nil
+
 	KeyOption        string // the option with which a row replaces the earlier row of its key, if there is one
 	AddColumnsOption string // the Boolean option that adds missing columns to the target, if there is one
 
@@ -71,6 +73,9 @@ type Output struct {
 
 	// WholeFiles says that each row stands for a file, which the sink copies.
 	WholeFiles bool
+	// HeldBy names the option because of which the writer keeps rows in its state over checkpoints, if there is one.
+	// Such a sink cannot be part of a failover sink, whose writers have no state.
+	HeldBy string
 }
 
 // A ColumnRef is a column that an option names.
@@ -97,6 +102,11 @@ func (s *Sink) Columns(values Values) (refs []ColumnRef) {
 		}
 	}
 	return refs
+}
+
+// NeedsTypes reports whether every column needs a type with these values.
+func (s *Sink) NeedsTypes(values Values) bool {
+	return s.Typed || s.TypedWith != nil && s.TypedWith(values)
 }
 
 // Open checks values and returns the sink that they describe. The error is Faults. The Output is not nil even then,

@@ -36,7 +36,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, who, string(env.Operator), env, o, objectRows)
+	return outbox.Open(ctx, who, string(env.Operator), env, o)
 }
 
 // OpenCommitter opens what calls the function.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -124,7 +125,7 @@ func (r *reader) appended(at place) error {
 		step, err := r.table.Follow(r.ctx, deltalake.Cursor{Version: at.Version, Table: at.Table}, opts)
 		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok {
 			return fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", changed.Version,
-				r.advice("set changes: skip to skip such commits, changes: added to read the rows that they add, or changes: feed to read the change data feed",
+				option.Advice(r.env.Elem, "set changes: skip to skip such commits, changes: added to read the rows that they add, or changes: feed to read the change data feed",
 					"use delta.SkipChanges(), delta.AddedOnly() or delta.Changes()"))
 		}
 		if err != nil {

@@ -40,7 +40,7 @@ type Mirror struct {
 func (Mirror) Check(c dataflow.Connector, settings map[string]string) error {
 	o, err := option.Read(mirrorWho, mirrorOptions, c.Options, nil)
 	if err == nil {
-		_, err = Locate(o.Text("path", ""), settings["lake.root"])
+		_, err = Locate(o.Text("path"), settings["lake.root"])
 	}
 	return err
 }

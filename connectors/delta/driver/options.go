@@ -65,26 +65,26 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	})
 	errs := []error{err}
 	cfg := &config{
-		path:        tablePath(o.Text("path", "")),
-		named:       o.Switch("named", false),
+		path:        tablePath(o.Text("path")),
+		named:       o.Switch("named"),
 		partitionBy: o.List("partition_by"),
-		columns:     o.Text("columns", ""),
-		version:     o.Text("upsert_version", ""),
+		columns:     o.Text("columns"),
+		version:     o.Text("upsert_version"),
 		key:         o.List("upsert_key"),
-		deleted:     o.Text("upsert_deleted", ""),
-		merge:       o.Switch("merge_schema", false),
-		fileSize:    o.Size("target_file_size", 0),
-		interval:    o.Span("commit_interval", 0),
-		name:        o.Text("table_name", ""),
-		description: o.Text("table_description", ""),
-		openFiles:   int(o.Whole("max_open_files", 32)),
-		buffer:      o.Size("write_buffer", 64<<20),
-		compact:     o.Switch("auto_compact", true),
+		deleted:     o.Text("upsert_deleted"),
+		merge:       o.Switch("merge_schema"),
+		fileSize:    o.Size("target_file_size"),
+		interval:    o.Span("commit_interval"),
+		name:        o.Text("table_name"),
+		description: o.Text("table_description"),
+		openFiles:   int(o.Whole("max_open_files")),
+		buffer:      o.Size("write_buffer"),
+		compact:     o.Text("auto_compact") != "false",
 		compactSet:  o.Has("auto_compact"),
-		minFiles:    int(o.Whole("compact_min_files", 10)),
+		minFiles:    int(o.Whole("compact_min_files")),
 		properties:  properties,
 	}
-	switch o.Text("compression", "snappy") {
+	switch o.Text("compression") {
 	case "zstd":
 		cfg.compression = deltalake.Zstd
 	case "none":

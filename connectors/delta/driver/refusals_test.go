@@ -155,7 +155,7 @@ func TestSchemas(t *testing.T) {
 		env  spi.Env
 		want string
 	}{
-		{"new column", env[wider](s, 0, 1), `delta sink: table "gold/t" does not fit rows of driver.wider: column "extra" (string) is not in the table: set merge_schema, in a flow add_columns, to add columns, or change the rows`},
+		{"new column", env[wider](s, 0, 1), `delta sink: table "gold/t" does not fit rows of driver.wider: column "extra" (string) is not in the table: use delta.MergeSchema() to add columns, or change the rows`},
 		{"other type", env[other](s, 0, 1, "merge_schema", "true"), `delta sink: table "gold/t": deltalake: merge schema: column "id" is long and cannot become string`},
 		{"other type, no merge", env[other](s, 0, 1), `delta sink: table "gold/t" does not fit rows of driver.other: column "id" is long in the table and string in the rows: change the rows, or write to a new table`},
 		{"partition columns", env[purchase](s, 0, 1, "partition_by", "user"), `delta sink: table "gold/t" is partitioned by [day], the job says [user]: correct partition_by, or write to a new table`},

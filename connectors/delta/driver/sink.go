@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -84,7 +85,7 @@ func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []codec.Colum
 func (c *config) unmade(cols []codec.Column, env spi.Env) error {
 	for _, p := range c.partitionBy {
 		if columnFor(cols, p) == nil {
-			return fmt.Errorf("%s: table %q: partition_by names %q, which rows of %v do not have", who, c.path, p, env.Elem)
+			return fmt.Errorf("%s: table %q: partition_by names %q, which rows%s do not have", who, c.path, p, option.Of(env.Elem))
 		}
 	}
 	return nil
@@ -165,9 +166,9 @@ func (o *opened) fit(ctx context.Context, env spi.Env, schema *deltalake.Schema)
 	if bad := mismatches(o.snap.Schema().Fields, schema.Fields, ""); len(bad) > 0 {
 		cure := "change the rows, or write to a new table"
 		if !o.cfg.merge && lacksColumns(o.snap.Schema().Fields, schema.Fields) {
-			cure = "set merge_schema, in a flow add_columns, to add columns, or change the rows"
+			cure = option.Advice(env.Elem, "set add_columns: true", "use delta.MergeSchema()") + " to add columns, or change the rows"
 		}
-		return fmt.Errorf("%s: table %q does not fit rows of %v: %s: %s", who, o.cfg.path, env.Elem, strings.Join(bad, "; "), cure)
+		return fmt.Errorf("%s: table %q does not fit rows%s: %s: %s", who, o.cfg.path, option.Of(env.Elem), strings.Join(bad, "; "), cure)
 	}
 	if diff := o.cfg.differing(o.snap.Metadata().Configuration); len(diff) > 0 {
 		env.Log.Warn("delta sink: the table exists already and keeps its own properties", "table", o.cfg.path.String(), "differing", diff)

@@ -58,15 +58,15 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 		return nil, err
 	}
 	r := &reading{
-		path: tablePath(o.Text("path", "")), once: o.Switch("once", false), changes: o.Text("changes", "fail"), every: o.Span("look_interval", time.Second), objects: o.Text("rows", "") == "json",
-		static: o.Text("rows", "") == static, refresh: o.Span("refresh", 0), most: weight{o.Whole("max_files", 0), o.Size("max_bytes", 0)},
+		path: tablePath(o.Text("path")), once: o.Switch("once"), changes: o.Text("changes"), every: o.Span("look_interval"), objects: o.Text("rows") == "json",
+		static: o.Text("rows") == static, refresh: o.Span("refresh"), most: weight{o.Whole("max_files"), o.Size("max_bytes")},
 		from: func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().Start()), nil },
 	}
 	starts := 0
 	if o.Has("start_version") {
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) {
-			from, newest := o.Whole("start_version", 0), t.Latest().Version()
+			from, newest := o.Whole("start_version"), t.Latest().Version()
 			if r.once && from > newest+1 {
 				return place{}, fmt.Errorf("it is to be read from version %d to the newest, which is %d: name an earlier one", from, newest)
 			}
@@ -80,7 +80,7 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 			return placeOf(c), err
 		}
 	}
-	if o.Text("start", "") == "now" {
+	if o.Text("start") == "now" {
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().End()), nil }
 	}
@@ -183,18 +183,9 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	}
 	if cfg.changes == feed && !cfg.once && !strings.EqualFold(t.Latest().Metadata().Configuration["delta.enableChangeDataFeed"], "true") {
 		return fail(fmt.Errorf("it keeps no change feed: set its property delta.enableChangeDataFeed to true, or %s",
-			r.advice("remove changes: feed from the source", "read it without delta.Changes()")))
+			option.Advice(env.Elem, "remove changes: feed from the source", "read it without delta.Changes()")))
 	}
 	return r, nil
-}
-
-// advice names the option that fixes an error. Rows of a Go type come from a Go job. Rows as JSON are what flows
-// read, though a Go job can read them too.
-func (r *reader) advice(inFlow, inGo string) string {
-	if r.json == nil {
-		return inGo
-	}
-	return inFlow + " (in a Go job, " + inGo + ")"
 }
 
 // fit refuses rows whose columns the table does not have.

@@ -109,6 +109,9 @@ func declareSink(out *spec.Output) {
 	if slices.ContainsFunc(v["partition_by"], func(name string) bool { return strings.Contains(name, ",") }) {
 		out.Fail("partition_by", "the name of a partition column cannot contain a comma")
 	}
+	if v.Has("commit_interval") {
+		out.HeldBy = "commit_interval"
+	}
 	nullable := &column.Schema{} // so that a later version of the job may leave columns out
 	for _, f := range out.Schema.Fields {
 		nullable.Fields = append(nullable.Fields, column.Col(f.Name, f.Type))

@@ -40,7 +40,7 @@ func staticStart(o option.Set) func(context.Context, *deltalake.Table) (place, e
 	return func(ctx context.Context, t *deltalake.Table) (p place, err error) {
 		s := t.Latest()
 		if o.Has("start_version") {
-			s, err = t.At(ctx, o.Whole("start_version", 0))
+			s, err = t.At(ctx, o.Whole("start_version"))
 		} else if o.Has("start_time") {
 			s, err = t.AtTime(ctx, o.Moment("start_time"))
 		}

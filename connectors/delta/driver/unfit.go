@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
 	celltext "github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/codec"
@@ -238,7 +239,7 @@ func (w *writer) fitting(b spi.Batch, from, n int) ([]int32, error) {
 	rows.base = unsafe.Add(b.Base(), uintptr(from)*rows.size)
 	refuse := func(at int32, why error) error {
 		if err := w.env.Refuse(b, from+int(at), spi.Refusal{Sink: w.cfg.path.String(), Err: why}); err != nil {
-			return fmt.Errorf("%s: table %q cannot hold a row of %v: %w", who, w.cfg.path, b.Elem(), err)
+			return fmt.Errorf("%s: table %q cannot hold a row%s: %w", who, w.cfg.path, option.Of(b.Elem()), err)
 		}
 		return nil
 	}

@@ -60,14 +60,14 @@ func read(c dataflow.Connector) (p plan, err error) {
 	if err != nil {
 		return p, err
 	}
-	if err := json.Unmarshal([]byte(p.Text("command", "")), &p.command); err != nil || len(p.command) == 0 || p.command[0] == "" {
-		return p, fmt.Errorf("%s: option \"command\" is %q: want a JSON array of a program and its arguments", who, p.Text("command", ""))
+	if err := json.Unmarshal([]byte(p.Text("command")), &p.command); err != nil || len(p.command) == 0 || p.command[0] == "" {
+		return p, fmt.Errorf("%s: option \"command\" is %q: want a JSON array of a program and its arguments", who, p.Text("command"))
 	}
-	if p.every = p.Span("every", 0); p.every > 0 && p.every < time.Second {
+	if p.every = p.Span("every"); p.every > 0 && p.every < time.Second {
 		return p, fmt.Errorf("%s: option \"every\" is %v: want at least a second", who, p.every)
 	}
 	if p.Has("match") {
-		if p.match, err = regexp.Compile(p.Text("match", "")); err != nil {
+		if p.match, err = regexp.Compile(p.Text("match")); err != nil {
 			return p, fmt.Errorf("%s: option \"match\": %w", who, err)
 		}
 	}
@@ -127,7 +127,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 func (p plan) found() error {
 	name := p.command[0]
 	if strings.Contains(name, "/") && !filepath.IsAbs(name) {
-		name = filepath.Join(p.Text("folder", "/"), name)
+		name = filepath.Join(p.Text("folder"), name)
 	}
 	_, err := exec.LookPath(name)
 	return err

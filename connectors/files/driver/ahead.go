@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/sftp"
@@ -20,6 +21,7 @@ import (
 const (
 	chunkBytes = 256 << 10
 	aheadBytes = 4 << 20 // read and not yet decoded
+	markBytes  = 64      // at most, of which a mark is the checksum
 	badPrefix  = 1 << 10 // of an oversized record that is kept for its dead letter
 
 	// settled is how long a file must rest before the text behind its last line end
@@ -36,14 +38,24 @@ type chunk struct {
 	file   samefile.ID // that it is of
 	before mark        // with last: of the text before at
 	rows   *rows
-	quotes bool   // cells of data have quotes
-	data   []byte // of an oversized record only its beginning
-	at     int64  // offset of data in the text
-	line   int64  // lines before it; -1: unknown
-	end    int64  // with a fault: offset behind what it is about
+	quotes bool          // cells of data have quotes
+	data   []byte        // of an oversized record only its beginning
+	batch  *column.Batch // in place of data
+	row    int           // of batch: the first that was not handed out
+	at     int64         // offset of data in the text
+	line   int64         // lines before it; -1: unknown
+	end    int64         // with a fault: offset behind what it is about
 	fault  error
 	last   bool // the file had no more
 	visit  int  // with last: which of its visits found that
+}
+
+// size is the memory that the records take.
+func (c *chunk) size() int {
+	if c.batch != nil {
+		return int(c.batch.Bytes())
+	}
+	return len(c.data)
 }
 
 // rows is how the records of one file become rows.
@@ -112,7 +124,7 @@ func (r *reader) put(c chunk) error {
 	}
 	c.path, c.file, c.visit = c.split.path, c.split.id, c.split.visits
 	r.queue = append(r.queue, c)
-	r.held += len(c.data)
+	r.held += c.size()
 	wake := len(r.queue) == 1
 	r.mu.Unlock()
 	if wake {
@@ -177,6 +189,9 @@ func (v *visit) run() error {
 		}
 		return v.anew()
 	}
+	if v.rowJSON != nil {
+		return v.batches(file)
+	}
 	options := v.form
 	options.AnyBytes = options.AnyBytes && !v.split.decoded
 	text, err := textfile.New(file, options.Encoding, options.AnyBytes)
@@ -202,11 +217,8 @@ func (v *visit) run() error {
 	if v.csv != nil {
 		v.rows.cells = v.csv.For(form)
 	}
-	if err := v.resume(); errors.Is(err, errAnew) && v.after != afterKeep {
-		return v.anew()
-	} else if errors.Is(err, errAnew) {
-		v.env.Log.Warn("files source: a file was written anew after it was read, and is not read again: write new content under a new name", "path", v.path)
-		return v.leave(v.size, false)
+	if err := v.resume(); errors.Is(err, errAnew) {
+		return v.rewritten()
 	} else if err != nil {
 		return v.fault(err, true)
 	}
@@ -221,6 +233,15 @@ func (v *visit) run() error {
 		v.size = v.at + int64(rest)
 	}
 	return v.leave(v.size, rest > 0)
+}
+
+// rewritten ends the visit of a file whose content is not the one that was read before.
+func (v *visit) rewritten() error {
+	if v.after != afterKeep {
+		return v.anew()
+	}
+	v.env.Log.Warn("files source: a file was written anew after it was read, and is not read again: write new content under a new name", "path", v.path)
+	return v.leave(v.size, false)
 }
 
 // open opens the file, or a copy of it where it is an object, or must lie here to be read.
@@ -347,7 +368,7 @@ type mark struct {
 }
 
 func endOf(text []byte) mark {
-	text = text[max(len(text)-64, 0):]
+	text = text[max(len(text)-markBytes, 0):]
 	return mark{len(text), crc32.ChecksumIEEE(text)}
 }
 

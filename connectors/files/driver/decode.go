@@ -19,9 +19,12 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		return 0, 0, r.failure
 	}
 	index := r.head.split.at
-	if r.head.fault != nil || len(r.head.data) == 0 {
+	switch {
+	case r.head.batch != nil:
+		n = r.handOut(b, most)
+	case r.head.fault != nil || len(r.head.data) == 0:
 		err = r.note(bad)
-	} else {
+	default:
 		n, err = r.decode(b, most, bad)
 	}
 	if err == nil && n == 0 {
@@ -55,7 +58,7 @@ func (r *reader) next() bool {
 	r.head = r.queue[0]
 	r.queue[0] = chunk{}
 	r.queue = r.queue[1:]
-	r.held -= len(r.head.data)
+	r.held -= r.head.size()
 	r.changed.Broadcast()
 	return true
 }
@@ -205,7 +208,7 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 	if h.rows == nil { // the file as a whole
 		return fmt.Errorf("%s: %s: %w", sourceWho, path, why)
 	}
-	return fmt.Errorf("%s: %s %s: %w: %s%s", sourceWho, path, where, why, option.Cure("files", r.shape.Elem), hint)
+	return fmt.Errorf("%s: %s %s: %w: %s%s", sourceWho, path, where, why, option.Cure("files", r.env.Elem), hint)
 }
 
 func count(data []byte, end byte) int64 { return int64(bytes.Count(data, []byte{end})) }

@@ -34,7 +34,11 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 	names := r.names(states)
 	for _, st := range states {
 		var p position
-		if err := json.Unmarshal(st.Position, &p); err != nil || p.Next < 0 || p.Next > p.Size && !p.Text {
+		err := json.Unmarshal(st.Position, &p)
+		if p.Next == withinRows && r.rowJSON != nil {
+			p.Next = p.Line - 1
+		}
+		if err != nil || p.Next < 0 || p.Next > p.Size && !p.Text {
 			return fmt.Errorf("%s: restored state of split %q is damaged: %q", sourceWho, st.Split, st.Position)
 		}
 		if !spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism) {
@@ -84,14 +88,14 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 	out := make([]dataflow.SplitState, 0, len(r.splits))
 	for _, s := range r.splits {
 		if !s.gone && !s.lost {
-			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep)})
+			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.rowJSON != nil)})
 		}
 	}
 	return out
 }
 
-func (s *split) position(more, goes bool) []byte {
-	text := ""
+func (s *split) position(more, goes, byRows bool) []byte {
+	text, next := "", s.next
 	if more {
 		text = `,"more":true`
 	}
@@ -109,11 +113,13 @@ func (s *split) position(more, goes bool) []byte {
 				text += `,"held":true`
 			}
 		}
+	} else if byRows && next > 0 {
+		next = withinRows
 	} else if s.ended.n > 0 {
 		text += fmt.Sprintf(`,"of":%d,"sum":%d`, s.ended.n, s.ended.sum)
 	}
 	if id := cmp.Or(s.of, s.id); id.Born != 0 {
 		text += fmt.Sprintf(`,"file":%d,"born":%d`, id.Number, id.Born)
 	}
-	return fmt.Appendf(nil, `{"next":%d,"size":%d,"line":%d%s}`, s.next, s.size, s.line+1, text)
+	return fmt.Appendf(nil, `{"next":%d,"size":%d,"line":%d%s}`, next, s.size, s.line+1, text)
 }

@@ -28,12 +28,12 @@ func diskOf(o option.Set) (disk, string, error) { return diskAt(o, "path", "") }
 
 // diskAt is diskOf for a path and an account whose options have other names.
 func diskAt(o option.Set, option, prefix string) (disk, string, error) {
-	name := o.Text(option, "")
+	name := o.Text(option)
 	user, host, at, far, err := filesdecl.ServerPath(name)
 	if !far || err != nil {
 		return local{}, name, err
 	}
-	s := sftp.New(sftp.Options{Address: host, User: user, Password: o.Text(prefix+"password", ""), Key: o.Text(prefix+"key", ""), HostKey: o.Text(prefix+"host_key", ""), KnownHosts: o.Text(prefix+"known_hosts", "")})
+	s := sftp.New(sftp.Options{Address: host, User: user, Password: o.Text(prefix + "password"), Key: o.Text(prefix + "key"), HostKey: o.Text(prefix + "host_key"), KnownHosts: o.Text(prefix + "known_hosts")})
 	return remote{s, remoteScheme + host}, at, nil
 }
 

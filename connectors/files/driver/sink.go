@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,8 +45,9 @@ type sinkConfig struct {
 	ext      string
 	fileSize int64
 	header   bool
-	escape   bool // formulas, in CSV
-	breaks   bool // a text may have several lines
+	columns  string // the header of rows that have no Go type
+	escape   bool   // formulas, in CSV
+	breaks   bool   // a text may have several lines
 }
 
 func readSink(c dataflow.Connector) (*sinkConfig, error) {
@@ -57,7 +59,7 @@ func readSink(c dataflow.Connector) (*sinkConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	escape := o.Switch("escape_formulas", false)
+	escape := o.Switch("escape_formulas")
 	if escape && c.Format != "csv" {
 		return nil, fmt.Errorf("%s: option \"escape_formulas\" needs the format csv, not %s", sinkWho, c.Format)
 	}
@@ -72,7 +74,25 @@ func readSink(c dataflow.Connector) (*sinkConfig, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: option \"from\": %w", sinkWho, err)
 	}
-	return &sinkConfig{disk: d, from: from, folder: folder, ext: ext, escape: escape, fileSize: o.Size("target_file_size", 128<<20), header: o.Switch("header", false) && c.Format == "csv", breaks: o.Switch("line_breaks", false)}, nil
+	return &sinkConfig{disk: d, from: from, folder: folder, ext: ext, escape: escape, columns: o.Text("columns"), fileSize: o.Size("target_file_size"), header: o.Switch("header") && c.Format == "csv", breaks: o.Switch("line_breaks")}, nil
+}
+
+// csv returns the codec of CSV lines for rows of a type, and the line that names their columns.
+func (c *sinkConfig) csv(elem reflect.Type) (spi.Codec, []byte, error) {
+	if codec.IsRow(elem) {
+		return codec.RowCSV{EscapeFormulas: c.escape}, []byte(c.columns), nil
+	}
+	csv, err := codec.NewCSV(elem)
+	if err != nil {
+		return nil, nil, err
+	}
+	csv.EscapeFormulas = c.escape
+	var names []string
+	for _, col := range csv.Wanted() {
+		names = append(names, col.Name)
+	}
+	header, err := codec.CSVHeader(names)
+	return csv, header, err
 }
 
 func (c *sinkConfig) close() error { return errors.Join(c.disk.Close(), c.from.Close()) }
@@ -135,29 +155,18 @@ func (s Sink) OpenWriter(_ context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
+	var header []byte
 	if env.Connector.Format == "csv" {
-		csv, err := codec.NewCSV(env.Elem)
-		if err != nil {
+		if env.Value, header, err = cfg.csv(env.Elem); err != nil {
 			return nil, fmt.Errorf("%s: folder %q: %w", sinkWho, cfg.folder, err)
 		}
-		csv.EscapeFormulas, env.Value = cfg.escape, csv
 	}
 	if env.Value == nil && env.Connector.Format != wholeFormat {
 		return nil, fmt.Errorf("%s: folder %q: the format %q has no codec", sinkWho, cfg.folder, env.Connector.Format)
 	}
 	w := &writer{env: env, cfg: cfg, ended: make(chan struct{}), stem: fmt.Sprintf("%s%d~", pendingStem(env.Pipeline, env.Operator, env.Index), env.Attempt)}
 	if cfg.header {
-		cols, err := codec.Columns(env.Elem)
-		if err != nil {
-			return nil, fmt.Errorf("%s: folder %q: %w", sinkWho, cfg.folder, err)
-		}
-		for i := range cols {
-			if i > 0 {
-				w.header = append(w.header, ',')
-			}
-			w.header = append(w.header, cols[i].Name...)
-		}
-		w.header = append(w.header, '\n')
+		w.header = append(header, '\n')
 	}
 	if err := cfg.disk.MkdirAll(filepath.Join(cfg.folder, pendingFolder)); err != nil {
 		return nil, fmt.Errorf("%s: %w%s", sinkWho, err, cure(err))
@@ -223,7 +232,7 @@ func (w *writer) Write(b spi.Batch, from int) (consumed int, err error) {
 		}
 		if err != nil {
 			if err = w.env.Refuse(b, i, spi.Refusal{Sink: w.cfg.folder, Err: err}); err != nil {
-				return consumed, fmt.Errorf("%s: folder %q: a row of %v cannot be a line: %w", sinkWho, w.cfg.folder, b.Elem(), err)
+				return consumed, fmt.Errorf("%s: folder %q: a row%s cannot be a line: %w", sinkWho, w.cfg.folder, option.Of(b.Elem()), err)
 			}
 			consumed++
 			continue

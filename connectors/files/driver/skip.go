@@ -20,7 +20,7 @@ func (Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err 
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{env: env, named: o.Named(), watch: o.Span("watch_interval", 0)}
+	r := &reader{env: env, named: o.Named(), watch: o.Span("watch_interval")}
 	if r.disk, r.path, err = placeOf(o); err != nil {
 		return nil, err
 	}

@@ -48,8 +48,8 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 
 // placeOf returns the disk that the path names and the path there; disk is nil for the objects of a store.
 func placeOf(o option.Set) (d disk, path string, err error) {
-	path = o.Text("path", "")
-	gone, whole := o.Text("after", afterKeep) != afterKeep, o.Text("content", "") == "whole"
+	path = o.Text("path")
+	gone, whole := o.Text("after") != afterKeep, o.Text("content") == "whole"
 	if !strings.Contains(path, "://") || strings.HasPrefix(path, remoteScheme) {
 		if d, path, err = diskOf(o); err != nil {
 			return nil, "", fmt.Errorf("%s: %w", sourceWho, err)
@@ -57,7 +57,7 @@ func placeOf(o option.Set) (d disk, path string, err error) {
 	} else if gone || whole {
 		return nil, "", fmt.Errorf("%s: objects of a store are read and stay as they are: leave out what is to become of them, and copies of them as a whole", sourceWho)
 	}
-	if strings.Contains(o.Text("move_to", ""), "://") {
+	if strings.Contains(o.Text("move_to"), "://") {
 		return nil, "", fmt.Errorf("%s: files are moved where they lie: name a folder there in move_to, such as /done", sourceWho)
 	}
 	return d, path, nil
@@ -70,21 +70,21 @@ func (s Source) Bound(dataflow.Connector) (map[string]string, error) {
 
 // formOptions returns what the options say of the files' form.
 func formOptions(o option.Set) (f textfile.Options, err error) {
-	f.Encoding = o.Text("encoding", "")
+	f.Encoding = o.Text("encoding")
 	if _, err := textfile.Encoding(f.Encoding); err != nil {
 		return f, fmt.Errorf("%s: option \"encoding\": %w", sourceWho, err)
 	}
-	if f.Separator, err = textfile.ParseSeparator(o.Text("separator", "")); err != nil {
+	if f.Separator, err = textfile.ParseSeparator(o.Text("separator")); err != nil {
 		return f, fmt.Errorf("%s: option \"separator\": %w", sourceWho, err)
 	}
-	if f.Dates, err = cell.ParseDates(o.Text("dates", "")); err != nil {
+	if f.Dates, err = cell.ParseDates(o.Text("dates")); err != nil {
 		return f, fmt.Errorf("%s: option \"dates\": %w", sourceWho, err)
 	}
-	if decimal := o.Text("decimal", ""); decimal != "" {
+	if decimal := o.Text("decimal"); decimal != "" {
 		f.Decimal = decimal[0]
 	}
-	f.Only, f.Sheet = o.Text("extra_columns", "") == "refuse", o.Text("sheet", "")
-	switch o.Text("header", "") {
+	f.Only, f.Sheet = o.Text("extra_columns") == "refuse", o.Text("sheet")
+	switch o.Text("header") {
 	case "true":
 		f.Header = textfile.Present
 	case "false":
@@ -117,18 +117,18 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return nil, err
 	}
 	r := &reader{
-		env: env, watch: o.Span("watch_interval", 0), bad: spi.BadRecords(o.Text("bad_records", string(spi.BadFail))),
-		maxLine: int(o.Size("max_record_bytes", 16<<20)), clock: s.Clock, known: map[string]*split{}, told: map[string]bool{}, arena: new(spi.Arena),
-		after: o.Text("after", afterKeep), moveTo: o.Text("move_to", ""), suffix: o.Text("suffix", doneSuffix), exact: o.Switch("exact", false), content: o.Text("content", "text"), element: o.Text("element", ""), lists: o.List("lists"),
+		env: env, watch: o.Span("watch_interval"), bad: spi.BadRecords(o.Text("bad_records")),
+		maxLine: int(o.Size("max_record_bytes")), clock: s.Clock, known: map[string]*split{}, told: map[string]bool{}, arena: new(spi.Arena),
+		after: o.Text("after"), moveTo: o.Text("move_to"), suffix: cmp.Or(o.Text("suffix"), doneSuffix), exact: o.Switch("exact"), content: o.Text("content"), element: o.Text("element"), lists: o.List("lists"),
 	}
-	if r.over = o.Text("suffix", ""); r.after == afterRename {
+	if r.over = o.Text("suffix"); r.after == afterRename {
 		r.over = r.suffix
 	}
 	if r.form, err = formOptions(o); err != nil {
 		return nil, err
 	}
 	r.named, r.shape = o.Named(), located.ShapeOf(env.Elem)
-	if err := r.codec(o.Text("columns", "")); err != nil {
+	if err := r.codec(o.Text("columns")); err != nil {
 		return nil, err
 	}
 	r.clock = cmp.Or(r.clock, clock.Wall())
@@ -182,6 +182,10 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 
 // codec prepares how records become rows.
 func (r *reader) codec(columns string) (err error) {
+	if r.content == "parquet" && codec.IsRow(r.env.Elem) {
+		r.rowJSON, err = codec.ForFormat("json", typeRow)
+		return err
+	}
 	switch r.env.Connector.Format {
 	case "csv":
 		if columns != "" {
@@ -263,6 +267,7 @@ type reader struct {
 	form    textfile.Options
 	shape   located.Shape
 	csv     *codec.CSV // nil: records are read by env.Value
+	rowJSON spi.Codec  // not nil: the rows are record.Rows, with the columns of Parquet files
 	spaces  bool       // a line of spaces holds nothing
 	decodes bool       // rows are bytes, and the option encoding names what they are converted from
 	maxLine int

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -21,7 +22,7 @@ func Spec() spec.Spec {
 				Doc: "records of files: lines of JSON, or CSV, Excel, XML and Parquet; or files as they are", Options: sourceOptions, BadRecords: true, Codec: valueCodec,
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
-			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Records: true,
+			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Columnar: true, Records: true,
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
 				spec.OffsetMetadata("line", "The line in the file, or the row in a Parquet file, counted from 1."),
@@ -33,6 +34,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "files appear when their checkpoint is complete",
 			},
 			Driver: Sink{}, Declare: declareSink,
+			TypedWith: func(v spec.Values) bool { return v.Text("format") == "csv" },
 		},
 	}
 }
@@ -87,13 +89,22 @@ func declareSource(in *spec.Input) {
 		in.ReadAsText()
 	case "csv", "excel":
 		declareCells(in)
-	case "xml", "parquet":
-		if in.Options["content"] = format; format == "xml" && v.Text("element") == "" {
+	case "parquet":
+		in.Options["content"], in.Encoding = format, spec.ColumnBatches
+	case "xml":
+		in.Options["content"] = format
+		if v.Text("element") == "" {
 			in.Fail("format", "XML files need element, the name of the element that is a record")
 		}
 	}
-	if in.WholeFiles = v.Has("as"); in.WholeFiles {
-		if in.Options["content"] = wholeFormat; v.Has("format") {
+	for _, name := range []string{"header", "extra_columns"} {
+		if v.Has(name) && in.Tabular == "" {
+			in.Fail(name, "%s belongs to format: csv or excel", name)
+		}
+	}
+	if v.Has("as") {
+		in.Options["content"], in.WholeFiles = wholeFormat, true
+		if v.Has("format") {
 			in.Fail("as", "a whole file has no format: leave format out")
 		}
 	}
@@ -122,13 +133,14 @@ func declareCells(in *spec.Input) {
 
 var sinkOptions = slices.Concat([]spec.Option{
 	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory, local or on an SFTP server."},
-	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text"}, Default: "json", Doc: "`text` writes the first column of each row as a line."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv"}, Default: "json", Doc: "`text` writes the first column of each row as a line."},
 	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
-	{Name: "header", Type: spec.Boolean, Default: "false", Internal: true},
-	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Internal: true},
+	{Name: "header", Type: spec.Boolean, Default: "false", Doc: "For `csv`: names the columns in the first line of each file."},
+	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Doc: "For `csv`: puts an apostrophe before text that a spreadsheet would evaluate."},
 	{Name: "target_file_size", Type: spec.Size, Min: 1, Default: "128MiB", Doc: "The size at which a file is closed before the next checkpoint."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "[Copies the source's files](#copying-whole-files) unchanged."},
 }, accountOptions, []spec.Option{
+	{Name: "columns", Internal: true}, // the header of rows that have no Go type
 	// The server on which whole files lie, which declareCopy takes from the source.
 	{Name: "from", Internal: true}, {Name: "from_password", Internal: true}, {Name: "from_key", Internal: true},
 	{Name: "from_host_key", Internal: true}, {Name: "from_known_hosts", Internal: true},
@@ -141,14 +153,36 @@ func declareSink(out *spec.Output) {
 		out.Fail("path", "files: %v", err)
 	}
 	out.Check("", filesdecl.CheckServer(out.Options))
+	format := v.Text("format")
+	for _, o := range [][2]string{{"line_breaks", "text"}, {"header", "csv"}, {"escape_formulas", "csv"}} {
+		if v.Has(o[0]) && format != o[1] {
+			out.Fail(o[0], "%s belongs to format: %s", o[0], o[1])
+		}
+	}
 	switch {
-	case v.Has("line_breaks") && v.Text("format") != "text":
-		out.Fail("line_breaks", "line_breaks belongs to format: text")
-	case v.Text("format") == "text":
+	case format == "text":
 		out.Format = "raw"
+	case format == "csv":
+		declareCSV(out)
 	case v.Has("as"):
 		declareCopy(out)
 	}
+}
+
+func declareCSV(out *spec.Output) {
+	var names []string
+	for _, f := range out.Schema.Fields {
+		names = append(names, f.Name)
+		if !codec.FitsCSV(f.Type) {
+			out.Fail("format", "column %s is a %s, which has no place in a CSV line: cast it to a string, or use format: json", f.Name, f.Type)
+		}
+	}
+	if out.Values.Has("as") {
+		out.Fail("as", "a whole file has no format: leave format out")
+	}
+	header, err := codec.CSVHeader(names)
+	out.Check("format", err)
+	out.Format, out.Options["columns"] = "csv", string(header)
 }
 
 // declareCopy declares a sink that copies the files of its sources.

@@ -67,9 +67,12 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 	if gen == nil {
 		return nil, errors.New("gen source: the job declares no function that makes rows")
 	}
-	r := &reader{env: env, gen: gen, total: int(o.Whole("splits", 8)), began: env.Now(), clock: s.Clock}
+	r := &reader{env: env, gen: gen, total: int(o.Whole("splits")), began: env.Now(), clock: s.Clock}
 	r.clock = cmp.Or(r.clock, clock.Wall())
-	count := o.Whole("count", forever)
+	count := int64(forever)
+	if o.Has("count") {
+		count = o.Whole("count")
+	}
 	at := map[string]int64{}
 	for _, st := range restored {
 		n, err := strconv.ParseInt(string(st.Position), 10, 64)
@@ -95,7 +98,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 		r.splits = append(r.splits, sp)
 		r.ids = append(r.ids, sp.id)
 	}
-	r.perSplit = o.Fraction("rate", 0) / float64(r.total) / 1e6
+	r.perSplit = o.Fraction("rate") / float64(r.total) / 1e6
 	return r, nil
 }
 

@@ -46,7 +46,7 @@ func (Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, bulkWho, o.Text("index", ""), env, o, bulkBatch)
+	return outbox.Open(ctx, bulkWho, o.Text("index"), env, o)
 }
 
 // OpenCommitter opens what sends batches.
@@ -104,7 +104,7 @@ func (p *poster) index(ctx context.Context, key string, actions []action, reject
 		text = append(text, a.text...)
 	}
 	if len(text) <= bulkBytes || len(actions) == 1 {
-		said, err := p.exchange(ctx, strings.TrimSuffix(p.Text("url", ""), "/")+"/_bulk", "application/x-ndjson", key, text)
+		said, err := p.exchange(ctx, strings.TrimSuffix(p.Text("url"), "/")+"/_bulk", "application/x-ndjson", key, text)
 		no, ok := errors.AsType[*refused](err)
 		switch {
 		case err == nil:
@@ -187,7 +187,7 @@ func (p *poster) head(key string, i int, text json.RawMessage) ([]byte, error) {
 		Version int64  `json:"version,omitempty"`
 		Type    string `json:"version_type,omitempty"`
 	}
-	l := line{Index: p.Text("index", ""), ID: fmt.Sprint(key, "-", i)}
+	l := line{Index: p.Text("index"), ID: fmt.Sprint(key, "-", i)}
 	if !p.Has("id") {
 		return json.Marshal(map[string]line{"create": l})
 	}
@@ -195,10 +195,10 @@ func (p *poster) head(key string, i int, text json.RawMessage) ([]byte, error) {
 	if err := json.Unmarshal(text, &row); err != nil {
 		return nil, err
 	}
-	if l.ID = outbox.Member(row, p.Text("id", "")); l.ID == "" || l.ID == "null" {
-		return nil, fmt.Errorf("it has no %s, which is its id", p.Text("id", ""))
+	if l.ID = outbox.Member(row, p.Text("id")); l.ID == "" || l.ID == "null" {
+		return nil, fmt.Errorf("it has no %s, which is its id", p.Text("id"))
 	}
-	if name := p.Text("version", ""); name != "" {
+	if name := p.Text("version"); name != "" {
 		said := outbox.Member(row, name)
 		var err error
 		if l.Version, err = strconv.ParseInt(said, 10, 64); err != nil {

@@ -67,11 +67,11 @@ func (f *config) checkDocument(got *page) error {
 	case []any, map[string]any:
 		return nil
 	case nil:
-		if f.Switch("items_optional", false) || !hasComplaint(got.doc) {
+		if f.Switch("items_optional") || !hasComplaint(got.doc) {
 			return nil
 		}
 	case missing:
-		if f.Switch("items_optional", false) || isBlank(got.doc) {
+		if f.Switch("items_optional") || isBlank(got.doc) {
 			return nil
 		}
 	}

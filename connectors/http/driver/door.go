@@ -1,7 +1,6 @@
 package driver
 
 import (
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -20,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
@@ -266,13 +266,10 @@ func signed(body []byte, key, said string) bool {
 	return hmac.Equal(sum, h.Sum(nil))
 }
 
-func readRules(o interface {
-	Text(name, def string) string
-	Size(name string, def int64) int64
-}) *rules {
+func readRules(o option.Set) *rules {
 	return &rules{
-		address: o.Text("address", ""), path: o.Text("path", ""), cert: o.Text("certificate", ""), key: o.Text("key", ""),
-		token: o.Text("bearer", ""), hmacKey: o.Text("hmac", ""), hmacField: cmp.Or(o.Text("hmac_header", ""), "X-Hub-Signature-256"),
-		most: o.Size("max_bytes", 1<<20),
+		address: o.Text("address"), path: o.Text("path"), cert: o.Text("certificate"), key: o.Text("key"),
+		token: o.Text("bearer"), hmacKey: o.Text("hmac"), hmacField: o.Text("hmac_header"),
+		most: o.Size("max_bytes"),
 	}
 }

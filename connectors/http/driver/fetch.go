@@ -55,18 +55,18 @@ type page struct {
 }
 
 func newPoller(r *reader) (*poller, error) {
-	p := &poller{reader: r, said: http.Header{}, limit: r.Size("max_bytes", 64<<20), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
+	p := &poller{reader: r, said: http.Header{}, limit: r.Size("max_bytes"), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
 	for name, value := range r.env.Connector.Options {
 		if h, ok := strings.CutPrefix(name, "header."); ok {
 			p.said.Set(h, value)
 		}
 	}
-	if token := r.Text("bearer", ""); token != "" {
+	if token := r.Text("bearer"); token != "" {
 		p.said.Set("Authorization", "Bearer "+token)
 	}
-	p.client = &http.Client{Timeout: r.Span("timeout", 30*time.Second), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
-	if tokens := r.Text("token_url", ""); tokens != "" {
-		c := clientcredentials.Config{ClientID: r.Text("client_id", ""), ClientSecret: r.Text("client_secret", ""), TokenURL: tokens, Scopes: strings.Fields(r.Text("scopes", ""))}
+	p.client = &http.Client{Timeout: r.Span("timeout"), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
+	if tokens := r.Text("token_url"); tokens != "" {
+		c := clientcredentials.Config{ClientID: r.Text("client_id"), ClientSecret: r.Text("client_secret"), TokenURL: tokens, Scopes: strings.Fields(r.Text("scopes"))}
 		p.tokens = &tokenCache{config: c, client: p.client}
 	}
 	return p, nil
@@ -93,7 +93,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
 			fatal = true
 		}
-		last := int(p.Whole("retries", 0))
+		last := int(p.Whole("retries"))
 		if last > 0 && (fatal || try > last) {
 			return nil, &gaveUp{fmt.Errorf("%w (tried %d times)", err, try)}
 		}
@@ -102,7 +102,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		}
 		p.ask(false)
 		if last > 0 { // the tries fill the time, each pause twice the last
-			pause = time.Duration(float64(p.Span("retry_within", 0)) * float64(uint64(1)<<(try-1)) / float64(uint64(1)<<last-1))
+			pause = time.Duration(float64(p.Span("retry_within")) * float64(uint64(1)<<(try-1)) / float64(uint64(1)<<last-1))
 		}
 		wait = max(wait, pause)
 		p.env.Count("http_retries_total", 1)
@@ -234,8 +234,8 @@ func (p *poller) once(at position) (_ *page, err error) {
 }
 
 func (p *poller) request(at position) (*http.Request, error) {
-	method, body := http.MethodGet, p.Text("body", "")
-	if body != "" || p.Text("content_type", "") != "" {
+	method, body := http.MethodGet, p.Text("body")
+	if body != "" || p.Text("content_type") != "" {
 		method = http.MethodPost
 	}
 	address := at.Page
@@ -255,13 +255,13 @@ func (p *poller) request(at position) (*http.Request, error) {
 	if p.env.Connector.Format == "json" && req.Header.Get("Accept") == "" {
 		req.Header.Set("Accept", "application/json")
 	}
-	if t := p.Text("content_type", ""); t != "" {
+	if t := p.Text("content_type"); t != "" {
 		req.Header.Set("Content-Type", t)
 	}
-	if user := p.Text("user", ""); user != "" {
-		req.SetBasicAuth(user, p.Text("password", ""))
+	if user := p.Text("user"); user != "" {
+		req.SetBasicAuth(user, p.Text("password"))
 	}
-	if !p.paged() && p.Switch("only_changed", false) {
+	if !p.paged() && p.Switch("only_changed") {
 		if at.Tag != "" {
 			req.Header.Set("If-None-Match", at.Tag)
 		}

@@ -63,7 +63,7 @@ func logsOf(pipeline, source string) string {
 
 func openGatherer(ctx context.Context, env spi.Env, restored []dataflow.SplitState, o option.Set, c clock.Clock) (spi.Reader, error) {
 	r := &gatherer{clock: c, at: map[string]int64{}, known: map[string]int64{}, done: map[string]int64{}}
-	if err := r.Begin(env, taken.Form{Package: "http", URL: o.Text("path", "")}); err != nil || env.Index > 0 {
+	if err := r.Begin(env, taken.Form{Package: "http", URL: o.Text("path")}); err != nil || env.Index > 0 {
 		return r, err
 	}
 	for _, st := range restored {

@@ -204,11 +204,11 @@ func (g *Ingress) begin(ctx context.Context, text string) (*gate, error) {
 	}
 	rules := readRules(o)
 	rules.log, rules.clock = g.Log, g.Clock
-	x := &gate{text: text, quota: o.Size("quota", 1<<30), changed: make(chan struct{})}
-	if o.Text("durable", "") == "store" {
+	x := &gate{text: text, quota: o.Size("quota"), changed: make(chan struct{})}
+	if o.Text("durable") == "store" {
 		rules.put = x.await
 	}
-	if x.door, err = g.doors.open(ctx, taken.Folder(g.Dir, d.Pipeline, d.Source), o.Size("quota", 0), rules); err != nil {
+	if x.door, err = g.doors.open(ctx, taken.Folder(g.Dir, d.Pipeline, d.Source), o.Size("quota"), rules); err != nil {
 		return nil, err
 	}
 	carrying, cancel := context.WithCancel(context.Background())

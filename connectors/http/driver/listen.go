@@ -47,10 +47,10 @@ func (s Listener) Open(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	if err != nil {
 		return nil, err
 	}
-	if o.Text("nodes", "") != "" {
+	if o.Text("nodes") != "" {
 		return openGatherer(ctx, env, restored, o, cmp.Or(s.Clock, clock.Wall()))
 	}
-	form := taken.Form{Package: "http", URL: "http://" + o.Text("address", "") + o.Text("path", "")}
+	form := taken.Form{Package: "http", URL: "http://" + o.Text("address") + o.Text("path")}
 	if env.Index > 0 {
 		return taken.Read(env, form, nil, nil, nil)
 	}
@@ -64,7 +64,7 @@ func (s Listener) Open(ctx context.Context, env spi.Env, restored []dataflow.Spl
 		return nil, fmt.Errorf("%s: %w", listenWho, err)
 	}
 	folder := taken.Folder(home, string(env.Pipeline), string(env.Operator))
-	door, err := s.Doors.open(ctx, folder, o.Size("quota", 0), rules)
+	door, err := s.Doors.open(ctx, folder, o.Size("quota"), rules)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", listenWho, err)
 	}

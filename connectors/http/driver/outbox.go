@@ -26,8 +26,8 @@ func readSink(who string, c dataflow.Connector, known []spec.Option) (option.Set
 	if err != nil {
 		return o, err
 	}
-	if u, err := url.Parse(o.Text("url", "")); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return o, fmt.Errorf("%s: option \"url\" is %q: want an address such as https://shop.example.com/orders", who, o.Text("url", ""))
+	if u, err := url.Parse(o.Text("url")); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return o, fmt.Errorf("%s: option \"url\" is %q: want an address such as https://shop.example.com/orders", who, o.Text("url"))
 	}
 	return o, nil
 }
@@ -44,7 +44,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, sinkWho, o.Text("url", ""), env, o, postBatch)
+	return outbox.Open(ctx, sinkWho, o.Text("url"), env, o)
 }
 
 // OpenCommitter opens what sends batches.
@@ -63,7 +63,7 @@ func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error 
 	err := p.post(ctx, key, body)
 	no, ok := errors.AsType[*refused](err)
 	content := []int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
-	drops := p.Switch(spec.DropRejectedOption, false) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
+	drops := p.Switch(spec.DropRejectedOption) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
 	if !ok || !drops || !slices.Contains(content, no.status) {
 		return err
 	}

@@ -12,14 +12,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/internal/webclient"
 )
 
 // numbered reports whether pages are counted in a query parameter.
-func (f *config) numbered() bool { return f.Text("page_parameter", "") != "" }
+func (f *config) numbered() bool { return f.Text("page_parameter") != "" }
 
 // paged reports whether a poll can have several pages.
-func (f *config) paged() bool { return f.numbered() || f.next != nil || f.Switch("next_link", false) }
+func (f *config) paged() bool { return f.numbered() || f.next != nil || f.Switch("next_link") }
 
 // pastLastPage reports whether a status says that the counted pages have ended.
 func (f *config) pastLastPage(at position, status int) bool {
@@ -29,7 +30,7 @@ func (f *config) pastLastPage(at position, status int) bool {
 // nextNumber returns the position of the counted page after at.
 func (f *config) nextNumber(at position) position {
 	at.Number++
-	at.Page = webclient.WithParameter(at.Page, f.Text("page_parameter", ""), strconv.FormatInt(at.Number, 10))
+	at.Page = webclient.WithParameter(at.Page, f.Text("page_parameter"), strconv.FormatInt(at.Number, 10))
 	at.Later, at.More = true, false
 	return at
 }
@@ -73,7 +74,7 @@ func (f *config) checkComplete(at position, got *page) error {
 	if got.status == http.StatusAccepted && (empty || f.items == nil && at.Later) {
 		return &errorPage{"it answers 202 Accepted, so the page is not ready: poll an address that returns the finished result", got.body}
 	}
-	if _, known := hasMore(got.doc); !empty || !at.More || known || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional", false) {
+	if _, known := hasMore(got.doc); !empty || !at.More || known || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional") {
 		return nil
 	}
 	switch container, _ := containerOf(f.items, got.doc); container.(type) {
@@ -93,8 +94,8 @@ func (p *poller) repeatsLastPage(at position, got *page) (bool, error) {
 	if err != nil || digest(following.items) != at.Previous {
 		return false, err
 	}
-	if at.Number == p.Whole("first_page", 1)+1 {
-		return false, fmt.Errorf("%s has the same items as the first page, so the server seems to ignore the parameter %q: name the parameter that counts its pages", at.Page, p.Text("page_parameter", ""))
+	if at.Number == p.firstPage()+1 {
+		return false, fmt.Errorf("%s has the same items as the first page, so the server seems to ignore the parameter %q: name the parameter that counts its pages", at.Page, p.Text("page_parameter"))
 	}
 	return true, nil
 }
@@ -128,18 +129,20 @@ func (p *poller) nextAddress(at position, got *page) (string, error) {
 	case itself && empty && !more, last && (itself || empty):
 		return "", nil
 	case itself:
-		return "", fmt.Errorf("%s names itself as its next page: correct next, or set next_parameter if it is a cursor", at.Page)
+		return "", fmt.Errorf("%s names itself as its next page: %s", at.Page,
+			option.Advice(p.env.Elem, "correct pages.next, or set pages.parameter if it is a cursor", "correct the path of http.NextPath, or use http.Cursor if it is a cursor"))
 	case p.visited[sha256.Sum256([]byte(to.String()))]:
 		return "", fmt.Errorf("%s names a next page that this poll has already read, so the pages would never end: correct next", at.Page)
-	case !webclient.Trusts(from, to) && !p.Switch("other_hosts", false):
-		return "", fmt.Errorf("%s names a next page at %s://%s, which would get the same headers: a flow stays on the host of its url; in Go http.OtherHosts() allows it", at.Page, to.Scheme, to.Host)
+	case !webclient.Trusts(from, to) && !p.Switch("other_hosts"):
+		return "", fmt.Errorf("%s names a next page at %s://%s, which would get the same headers: %s", at.Page, to.Scheme, to.Host,
+			option.Advice(p.env.Elem, "other_hosts: true allows it", "http.OtherHosts() allows it"))
 	}
 	return to.String(), nil
 }
 
 // reference returns the URL of the next page as the response gives it, which may be relative.
 func (p *poller) reference(at position, got *page) (string, error) {
-	if p.Switch("next_link", false) {
+	if p.Switch("next_link") {
 		next, err := linked(got.header.Values("Link"))
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", at.Page, err)
@@ -158,7 +161,7 @@ func (p *poller) reference(at position, got *page) (string, error) {
 	default:
 		return "", fmt.Errorf("%s: next, %s, finds %.100s: want the path of a string or a number", at.Page, p.config.next, fmt.Sprint(value))
 	}
-	if name := p.Text("next_parameter", ""); name != "" {
+	if name := p.Text("next_parameter"); name != "" {
 		return webclient.WithParameter(at.Page, name, fmt.Sprint(value)), nil
 	}
 	return fmt.Sprint(value), nil

@@ -57,7 +57,7 @@ func (p *poller) next(last int64) (due time.Time, ok bool) {
 		return newest, true
 	}
 	due = time.UnixMicro(last).Add(p.every)
-	if due.Before(newest) && p.Text("missed", "") != "all" {
+	if due.Before(newest) && p.Text("missed") != "all" {
 		due = newest
 	}
 	return due, true
@@ -69,8 +69,8 @@ func (p *poller) first(tick, previous int64) (string, int64) {
 		previous = time.UnixMicro(tick).Add(-p.every).UnixMicro()
 	}
 	address := strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.url)
-	if name := p.Text("page_parameter", ""); name != "" {
-		n := p.Whole("first_page", 1)
+	if name := p.Text("page_parameter"); name != "" {
+		n := p.firstPage()
 		return webclient.WithParameter(address, name, strconv.FormatInt(n, 10)), n
 	}
 	return address, 0
@@ -112,7 +112,7 @@ func (p *poller) page(at position) (*answer, error) {
 		a.after.More = more
 	}
 	a.after.Later = a.after.Page != ""
-	if p.paged() && p.Switch("only_changed", false) {
+	if p.paged() && p.Switch("only_changed") {
 		a.skipUnchanged(at)
 	}
 	return a, err

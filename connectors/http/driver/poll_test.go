@@ -194,7 +194,7 @@ func TestRefusals(t *testing.T) {
 			w.Header().Set("Content-Type", "application/json; charset=klingon")
 		}, nil, `no encoding is called "klingon"`},
 		{"path", nil, []httpdecl.SourceOption{httpdecl.Items("items")}, `option "items" is "items": want a path such as $.items`},
-		{"two ways", nil, []httpdecl.SourceOption{httpdecl.NextLink(), httpdecl.NextPath("$.n")}, "keep one of next_link, next and page_parameter"},
+		{"two ways", nil, []httpdecl.SourceOption{httpdecl.NextLink(), httpdecl.NextPath("$.n")}, "several ways to the next page"},
 		{"pages without items", nil, []httpdecl.SourceOption{httpdecl.PageNumber("p", 1)}, "set items"},
 		{"two logins", nil, []httpdecl.SourceOption{httpdecl.Bearer("x"), httpdecl.Basic("a", "b")}, "several ways to log in"},
 	} {

@@ -11,7 +11,6 @@ import (
 	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/internal/clock"
@@ -29,7 +28,7 @@ type poster struct {
 
 func newPoster(env spi.Env, o option.Set) *poster {
 	return &poster{Set: o, env: env, client: &http.Client{
-		Timeout:       o.Span("timeout", 30*time.Second),
+		Timeout:       o.Span("timeout"),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a POST would become a GET
 	}}
 }
@@ -42,7 +41,7 @@ func (p *poster) close() error {
 
 // post sends a batch.
 func (p *poster) post(ctx context.Context, key string, body []byte) error {
-	_, err := p.exchange(ctx, p.Text("url", ""), "application/json", key, body)
+	_, err := p.exchange(ctx, p.Text("url"), "application/json", key, body)
 	return err
 }
 
@@ -62,11 +61,11 @@ func (p *poster) exchange(ctx context.Context, url, kind, key string, body []byt
 			req.Header.Set(h, value)
 		}
 	}
-	if token := p.Text("bearer", ""); token != "" {
+	if token := p.Text("bearer"); token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	if user := p.Text("user", ""); user != "" {
-		req.SetBasicAuth(user, p.Text("password", ""))
+	if user := p.Text("user"); user != "" {
+		req.SetBasicAuth(user, p.Text("password"))
 	}
 	res, err := p.client.Do(req)
 	if err != nil && !reached.Load() {

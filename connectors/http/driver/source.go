@@ -57,7 +57,7 @@ func read(c dataflow.Connector) (f *config, err error) {
 	if err != nil {
 		return nil, err
 	}
-	f = &config{Set: o, url: o.Text("url", ""), every: o.Span("every", 0), bad: spi.BadRecords(o.Text("bad_records", string(spi.BadFail)))}
+	f = &config{Set: o, url: o.Text("url"), every: o.Span("every"), bad: spi.BadRecords(o.Text("bad_records"))}
 	if u, err := url.Parse(f.url); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("%s: option \"url\" is %q: want an address such as https://prices.example.com/items", who, f.url)
 	}
@@ -68,7 +68,7 @@ func read(c dataflow.Connector) (f *config, err error) {
 		name string
 		to   **jsonpath.Path
 	}{{"items", &f.items}, {"next", &f.next}} {
-		text := o.Text(p.name, "")
+		text := o.Text(p.name)
 		if text == "" {
 			continue
 		}
@@ -79,28 +79,36 @@ func read(c dataflow.Connector) (f *config, err error) {
 	return f, f.agree(c.Format)
 }
 
+// firstPage returns the number of the first page.
+func (f *config) firstPage() int64 {
+	if f.Has("first_page") {
+		return f.Whole("first_page")
+	}
+	return 1
+}
+
 // agree refuses options that make no sense together.
 func (f *config) agree(format string) error {
-	has := func(name string) bool { return f.Text(name, "") != "" }
+	has := func(name string) bool { return f.Text(name) != "" }
 	pages := 0
 	for _, name := range []string{"next_link", "next", "page_parameter"} {
-		if has(name) && f.Text(name, "") != "false" {
+		if has(name) && f.Text(name) != "false" {
 			pages++
 		}
 	}
 	switch {
 	case pages > 1:
-		return fmt.Errorf("%s: there are several ways to the next page: keep one of next_link, next and page_parameter", who)
+		return fmt.Errorf("%s: there are several ways to the next page: keep one of the header Link, a path in the response and a page number", who)
 	case has("page_parameter") && f.items == nil:
 		return fmt.Errorf("%s: option \"page_parameter\" counts pages until one has no items: set items, such as $.items[*]", who)
-	case f.Switch("items_optional", false) && f.items == nil:
+	case f.Switch("items_optional") && f.items == nil:
 		return fmt.Errorf("%s: option \"items_optional\" needs items, such as $.items[*]", who)
 	case has("next_parameter") && f.next == nil:
 		return fmt.Errorf("%s: option \"next_parameter\" sends what next finds: set next, such as $.cursor", who)
 	case format != "json" && format != "raw" && f.items != nil: // raw: the text of each part
 		return fmt.Errorf("%s: option \"items\" takes parts of JSON, and the format is %s", who, format)
 	case has("bearer") && has("user") || has("bearer") && has("token_url") || has("user") && has("token_url"):
-		return fmt.Errorf("%s: there are several ways to log in: keep one of bearer, user and token_url", who)
+		return fmt.Errorf("%s: there are several ways to log in: keep one of a bearer token, a user and OAuth 2.0", who)
 	}
 	return nil
 }

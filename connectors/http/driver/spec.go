@@ -171,13 +171,15 @@ func declareBulk(out *spec.Output) {
 	}
 }
 
+const signatureHeader = "X-Hub-Signature-256"
+
 var listenOptions = []spec.Option{
 	{Name: "address", Required: true, Dataset: spec.Address, Doc: "The host and port to listen on."},
 	{Name: "path", Required: true, Doc: "The URL path, beginning with `/`."},
 	option.BodyFormat,
 	{Name: "token", Stored: "bearer", Secret: true, Doc: "A token that senders must present as `Authorization: Bearer`."},
 	{Name: "hmac", Secret: true, Doc: "A key with which senders must sign the body (HMAC-SHA256, in hex or base64)."},
-	{Name: "signature", Stored: "hmac_header", Doc: "The header that carries the signature, in place of `X-Hub-Signature-256`."},
+	{Name: "signature", Stored: "hmac_header", Default: signatureHeader, Doc: "The header that carries the signature."},
 	{Name: "certificate", Doc: "The PEM file of a TLS certificate on the listening node. It is read for each connection."},
 	{Name: "key", Doc: "The PEM file of the certificate's key."},
 	{Name: "nodes", Type: spec.Choice, Choices: []string{"ingress"}, Doc: "Makes all [ingress nodes](#high-availability-with-ingress-nodes) listen."},
@@ -199,7 +201,7 @@ func declareListener(in *spec.Input) {
 		}
 	}
 	if v.Has("hmac") {
-		in.Options["hmac_header"] = cmp.Or(v.Text("signature"), "X-Hub-Signature-256")
+		in.Options["hmac_header"] = cmp.Or(v.Text("signature"), signatureHeader) // as released versions store it
 	} else if v.Has("signature") {
 		in.Fail("signature", "signature names a header for hmac: give the key, hmac: \"${secret:NAME}\"")
 	}

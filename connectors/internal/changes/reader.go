@@ -78,8 +78,8 @@ func ReadOptions(who string, c dataflow.Connector, own []spec.Option) (o Options
 		return o, set, err
 	}
 	o = Options{
-		Connection: set.Text("connection", "default"), Tables: set.List("tables"), Query: strings.TrimRight(set.Text("query", ""), "; \n"), Growing: set.Text("growing", ""),
-		Every: set.Span("every", 5*time.Second), FromNow: set.Text("start", "") == "now", Once: set.Switch("once", false),
+		Connection: set.Text("connection"), Tables: set.List("tables"), Query: strings.TrimRight(set.Text("query"), "; \n"), Growing: set.Text("growing"),
+		Every: set.Span("every"), FromNow: set.Text("start") == "now", Once: set.Switch("once"),
 	}
 	switch {
 	case (len(o.Tables) == 0) == (o.Query == ""):

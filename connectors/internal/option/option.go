@@ -6,10 +6,10 @@
 package option
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,9 +20,11 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Set is the checked options of one declaration.
+// A Set is the checked options of one declaration. An option that is absent has the default that its Spec gives, or else
+// the zero value.
 type Set struct {
 	values map[string]string
+	known  map[string]spec.Option
 }
 
 // Read checks given against the known options and reports every fault at once.
@@ -61,7 +63,7 @@ func Read(who string, known []spec.Option, given map[string]string, also func(na
 			errs = append(errs, fmt.Errorf("%s: option %q is missing", who, o.Name))
 		}
 	}
-	return Set{given}, errors.Join(errs...)
+	return Set{given, byName}, errors.Join(errs...)
 }
 
 // Unknown makes the sentence that refuses a name and offers the nearest known.
@@ -75,95 +77,41 @@ func Unknown(who, name string, known []string) error {
 // Has tells whether the option was given and is not empty.
 func (s Set) Has(name string) bool { return s.values[name] != "" }
 
-// Text returns an option as it was given, def if it was not.
-func (s Set) Text(name, def string) string {
-	if v := s.values[name]; v != "" {
-		return v
+// Text returns an option as it was given.
+func (s Set) Text(name string) string { return cmp.Or(s.values[name], s.known[name].Default) }
+
+// parsed returns the value of an option. Read has checked it, so only an absent one fails to parse.
+func parsed[T any](value T, err error) (zero T) {
+	if err != nil {
+		return zero
 	}
-	return def
+	return value
 }
 
 // Whole returns a whole number.
-func (s Set) Whole(name string, def int64) int64 {
-	if n, err := strconv.ParseInt(s.values[name], 10, 64); err == nil {
-		return n
-	}
-	return def
-}
+func (s Set) Whole(name string) int64 { return parsed(strconv.ParseInt(s.Text(name), 10, 64)) }
 
 // Fraction returns a number.
-func (s Set) Fraction(name string, def float64) float64 {
-	if n, err := strconv.ParseFloat(s.values[name], 64); err == nil {
-		return n
-	}
-	return def
-}
+func (s Set) Fraction(name string) float64 { return parsed(strconv.ParseFloat(s.Text(name), 64)) }
 
 // Switch returns a truth value.
-func (s Set) Switch(name string, def bool) bool {
-	switch s.values[name] {
-	case "true":
-		return true
-	case "false":
-		return false
-	}
-	return def
-}
+func (s Set) Switch(name string) bool { return s.Text(name) == "true" }
 
 // Span returns a duration.
-func (s Set) Span(name string, def time.Duration) time.Duration {
-	if d, err := time.ParseDuration(s.values[name]); err == nil {
-		return d
-	}
-	return def
-}
+func (s Set) Span(name string) time.Duration { return parsed(time.ParseDuration(s.Text(name))) }
 
 // Size returns a number of bytes.
-func (s Set) Size(name string, def int64) int64 {
-	if s.values[name] == "" {
-		return def
-	}
-	if n, err := spi.ParseSize(s.values[name]); err == nil {
-		return n
-	}
-	return def
-}
+func (s Set) Size(name string) int64 { return parsed(spi.ParseSize(s.Text(name))) }
 
-// Moment returns a time; the zero time if it was not given.
-func (s Set) Moment(name string) time.Time {
-	t, err := spec.ParseTime(s.values[name])
-	if err != nil {
-		return time.Time{}
-	}
-	return t
-}
+// Moment returns a time.
+func (s Set) Moment(name string) time.Time { return parsed(spec.ParseTime(s.Text(name))) }
 
 // List returns the words of a comma-separated option.
 func (s Set) List(name string) (out []string) {
-	for w := range strings.SplitSeq(s.values[name], ",") {
+	for w := range strings.SplitSeq(s.Text(name), ",") {
 		if w = strings.TrimSpace(w); w != "" {
 			out = append(out, w)
 		}
 	}
 	return out
 }
-
-// As tells in a fault what a record was to become: " as shop.Sale". Bytes as they are become nothing, and who reads
-// them may know no Go.
-func As(elem reflect.Type) string {
-	if raw(elem) {
-		return ""
-	}
-	return " as " + elem.String()
-}
-
-// Cure tells what helps with a record that a source of package name cannot use.
-func Cure(name string, elem reflect.Type) string {
-	cure := name + ".BadRecords(stream.DropBad) drops such records, stream.Rejects reads them"
-	if raw(elem) {
-		return "errors: drop in a flow passes over such records, and errors: {files: {path: ...}} keeps them; in Go " + cure
-	}
-	return cure
-}
-
-func raw(elem reflect.Type) bool { return strings.Contains(elem.String(), "[]uint8") }

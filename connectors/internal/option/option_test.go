@@ -14,10 +14,10 @@ var known = []spec.Option{
 	{Name: "topic", Required: true},
 	{Name: "start", Type: spec.Choice, Choices: []string{"earliest", "latest"}},
 	{Name: "rate", Type: spec.Number},
-	{Name: "count", Type: spec.Integer, Min: 1},
+	{Name: "count", Type: spec.Integer, Min: 1, Default: "3"},
 	{Name: "follow", Type: spec.Boolean},
-	{Name: "interval", Type: spec.Duration},
-	{Name: "buffer", Type: spec.Size, Min: 1024},
+	{Name: "interval", Type: spec.Duration, Default: "1s"},
+	{Name: "buffer", Type: spec.Size, Min: 1024, Default: "4KiB"},
 	{Name: "from", Type: spec.Time},
 }
 
@@ -61,15 +61,15 @@ func TestValues(t *testing.T) {
 	if got := strings.Join(s.List("topic"), "|"); got != "a|b" {
 		t.Errorf("List = %q", got)
 	}
-	if s.Whole("count", 1) != 7 || s.Fraction("rate", 0) != 2.5 || !s.Switch("follow", false) || s.Span("interval", 0) != time.Minute || s.Size("buffer", 0) != 2048 {
+	if s.Whole("count") != 7 || s.Fraction("rate") != 2.5 || !s.Switch("follow") || s.Span("interval") != time.Minute || s.Size("buffer") != 2048 {
 		t.Error("a value is wrong")
 	}
 	if got := s.Moment("from").UnixMilli(); got != 1769860800000 {
 		t.Errorf("Moment = %d", got)
 	}
-	var none option.Set
-	if none.Whole("count", 3) != 3 || none.Span("interval", time.Second) != time.Second || none.Text("topic", "d") != "d" || none.Size("buffer", 9) != 9 || none.Has("topic") {
-		t.Error("a default is wrong")
+	none, err := option.Read("x", known, map[string]string{"topic": "a"}, nil)
+	if err != nil || none.Whole("count") != 3 || none.Span("interval") != time.Second || none.Text("start") != "" || none.Size("buffer") != 4096 || none.Has("count") {
+		t.Errorf("a default is wrong (%v)", err)
 	}
 }
 
@@ -78,7 +78,8 @@ func TestFaultsOfRecords(t *testing.T) {
 	type sale struct{}
 	for elem, want := range map[reflect.Type]string{
 		reflect.TypeFor[sale]():   " as option_test.sale: files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them",
-		reflect.TypeFor[[]byte](): ": errors: drop in a flow passes over such records, and errors: {files: {path: ...}} keeps them; in Go files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them",
+		reflect.TypeFor[[]byte](): ": errors: drop passes over such records, and errors: {files: {path: ...}} keeps them (in a Go job, files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them)",
+		spec.RecordType:           ": errors: drop passes over such records, and errors: {files: {path: ...}} keeps them",
 	} {
 		if got := option.As(elem) + ": " + option.Cure("files", elem); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -33,15 +33,15 @@ type Writer struct {
 	rows int
 }
 
-// Open opens the outbox of a sink whose name begins its faults, with batches of so many rows unless the options say
-// otherwise. to is where rows go, for people.
-func Open(ctx context.Context, who, to string, env spi.Env, o option.Set, batch int64) (*Writer, error) {
+// Open opens the outbox of a sink whose name begins its faults. o has the options of option.Outbox.
+// to is where rows go, for people.
+func Open(ctx context.Context, who, to string, env spi.Env, o option.Set) (*Writer, error) {
 	box, err := OpenBox(ctx, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}
-	stager := NewStager(box, env, Staging{Who: who, Extension: ".json", Pending: waitingBatches, Quota: o.Size("quota", 1<<30)})
-	return &Writer{Stager: stager, to: to, most: int(o.Whole("batch", batch))}, nil
+	stager := NewStager(box, env, Staging{Who: who, Extension: ".json", Pending: waitingBatches, Quota: o.Size("quota")})
+	return &Writer{Stager: stager, to: to, most: int(o.Whole("batch"))}, nil
 }
 
 // Start removes what former attempts left: everything that a manifest names was sent before.

@@ -36,11 +36,11 @@ func TestSinkWaitsForServer(t *testing.T) {
 			}
 		},
 	}
-	o, err := option.Read("sink", option.Outbox(10), map[string]string{"quota": "1MiB"}, nil)
+	o, err := option.Read("sink", option.Outbox(1000), map[string]string{"quota": "1MiB"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := Open(t.Context(), "sink", "shop", env, o, 1000)
+	w, err := Open(t.Context(), "sink", "shop", env, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,11 @@ func TestRefusedWithinBatch(t *testing.T) {
 	}
 	var told []string
 	env.Hooks = []spi.Hook{{Name: "dropped", Dropped: func(n int, why error) { told = append(told, fmt.Sprint(n, " ", why)) }}}
-	w, err := Open(t.Context(), "sink", "shop", env, option.Set{}, 10)
+	o, err := option.Read("sink", option.Outbox(10), nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := Open(t.Context(), "sink", "shop", env, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ type Options struct {
 // readOptions checks a declaration.
 func readOptions(who string, c dataflow.Connector) (Options, error) {
 	o, err := option.Read(who, sinkOptions, c.Options, nil)
-	return Options{Who: who, Connection: o.Text("connection", "default"), Table: o.Text("table", ""), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
+	return Options{Who: who, Connection: o.Text("connection"), Table: o.Text("table"), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
 }
 
 // A target is the table with the columns that rows bring.
@@ -111,7 +111,7 @@ func newWriter(ctx context.Context, o Options, d Dialect, env spi.Env) (spi.Writ
 		return nil, err
 	}
 	s.Close()
-	w, err := outbox.Open(ctx, o.Who, o.Table, env, o.set, rowsAtOnce)
+	w, err := outbox.Open(ctx, o.Who, o.Table, env, o.set)
 	if err != nil {
 		return nil, err
 	}

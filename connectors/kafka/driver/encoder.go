@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -103,7 +104,8 @@ func (e *encoder) encode(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) err
 	if e.partition != nil {
 		n := e.partition.Int(p, e.partitions)
 		if n < 0 || n >= e.partitions {
-			return fmt.Errorf("kafka sink: the job's partition function returned %d for topic %q, which has partitions 0..%d", n, e.topic, e.partitions-1)
+			return fmt.Errorf("kafka sink: %s %d for topic %q, which has partitions 0..%d",
+				option.Advice(e.elem, "the column of the option partition (null counts as -1) has", "the job's partition function returned"), n, e.topic, e.partitions-1)
 		}
 		r.Partition = int32(n)
 	}
@@ -117,7 +119,7 @@ func (e *encoder) encode(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) err
 func (e *encoder) refuse(b spi.Batch, i int, r *kgo.Record, bad badRow) error {
 	refusal := spi.Refusal{Sink: e.topic, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Err: bad.error}
 	if err := e.env.Refuse(b, i, refusal); err != nil {
-		return fmt.Errorf("kafka sink: a row of %v cannot be written to topic %q: %w", e.elem, e.topic, err)
+		return fmt.Errorf("kafka sink: a row%s cannot be written to topic %q: %w", option.Of(e.elem), e.topic, err)
 	}
 	return nil
 }

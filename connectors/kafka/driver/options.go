@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -51,22 +52,22 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	errs := []error{err}
 	fault := func(format string, args ...any) { errs = append(errs, fmt.Errorf(who+": "+format, args...)) }
 	s := &sourceConfig{
-		connection: o.Text("connection", "default"),
+		connection: o.Text("connection"),
 		topics:     o.List("topics"),
-		start:      o.Text("start", "earliest"),
-		fallback:   o.Text("start_fallback", "earliest"),
+		start:      o.Text("start"),
+		fallback:   o.Text("start_fallback"),
 		startAt:    o.Moment("start_timestamp"),
-		end:        o.Text("end", "never"),
+		end:        o.Text("end"),
 		endAt:      o.Moment("end_timestamp"),
-		discovery:  o.Span("discovery_interval", defaultDiscovery),
-		startup:    o.Span("startup_timeout", 10*time.Second),
-		buffer:     o.Size("buffer_bytes", 32<<20),
-		bad:        spi.BadRecords(o.Text("bad_records", string(spi.BadFail))),
-		maxRecord:  int(o.Size("max_record_bytes", 16<<20)),
-		tombstones: o.Text("tombstones", "bad"),
-		nullKeys:   o.Text("null_keys", "allow"),
+		discovery:  o.Span("discovery_interval"),
+		startup:    o.Span("startup_timeout"),
+		buffer:     o.Size("buffer_bytes"),
+		bad:        spi.BadRecords(o.Text("bad_records")),
+		maxRecord:  int(o.Size("max_record_bytes")),
+		tombstones: o.Text("tombstones"),
+		nullKeys:   o.Text("null_keys"),
 	}
-	if p := o.Text("topic_pattern", ""); p != "" {
+	if p := o.Text("topic_pattern"); p != "" {
 		if s.pattern, err = regexp.Compile("^(?:" + p + ")$"); err != nil {
 			fault("option \"topic_pattern\" is %q: %w", p, err)
 		}
@@ -76,10 +77,10 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	} else if len(s.topics) == 0 {
 		fault("option \"topics\" is missing (or \"topic_pattern\")")
 	}
-	if s.startOffs, err = parseOffsets(o.Text("start_offsets", "")); err != nil {
+	if s.startOffs, err = parseOffsets(o.Text("start_offsets")); err != nil {
 		fault("option \"start_offsets\": %w", err)
 	}
-	if s.endOffs, err = parseOffsets(o.Text("end_offsets", "")); err != nil {
+	if s.endOffs, err = parseOffsets(o.Text("end_offsets")); err != nil {
 		fault("option \"end_offsets\": %w", err)
 	}
 	for _, p := range []struct{ choice, value, needs string }{
@@ -98,7 +99,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	}
 	s.reset = def(s.props["auto.offset.reset"], "none")
 	s.committed = def(s.props["isolation.level"], "read_committed") == "read_committed"
-	if o.Switch("commit_offsets", true) {
+	if o.Switch("commit_offsets") {
 		s.group = def(s.props["group.id"], string(pipeline)+"/"+string(op))
 	}
 	if s.start == "committed" && s.props["group.id"] == "" && s.group == "" {
@@ -183,20 +184,20 @@ func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflo
 	})
 	errs := []error{err}
 	s := &sinkConfig{
-		connection:  o.Text("connection", "default"),
-		topic:       o.Text("topic", ""),
-		guarantee:   o.Text("guarantee", exactlyOnce),
-		partitioner: o.Text("partitioner", "default"),
-		compacted:   o.Switch("compacted", false),
-		prefix:      o.Text("transactional_id_prefix", string(pipeline)+"/"+string(op)),
-		ids:         int(o.Whole("transactional_ids", 5)),
-		markers:     o.Switch("commit_markers", true),
-		startup:     o.Span("startup_timeout", 10*time.Second),
+		connection:  o.Text("connection"),
+		topic:       o.Text("topic"),
+		guarantee:   o.Text("guarantee"),
+		partitioner: o.Text("partitioner"),
+		compacted:   o.Switch("compacted"),
+		prefix:      cmp.Or(o.Text("transactional_id_prefix"), string(pipeline)+"/"+string(op)),
+		ids:         int(o.Whole("transactional_ids")),
+		markers:     o.Switch("commit_markers"),
+		startup:     o.Span("startup_timeout"),
 	}
 	if s.props, err = gather(s.connection, settings, c.Options); err != nil {
 		errs = append(errs, err)
 	}
-	s.buffer = o.Size("buffer_bytes", int64(number(def(s.props["buffer.memory"], "33554432"))))
+	s.buffer = cmp.Or(o.Size("buffer_bytes"), int64(number(def(s.props["buffer.memory"], "33554432"))))
 	s.txnTimeout = leastTimeout
 	if v := s.props["transaction.timeout.ms"]; v != "" {
 		s.txnTimeout = millis(v)

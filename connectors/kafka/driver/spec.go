@@ -53,7 +53,7 @@ var sourceOptions = []spec.Option{
 	{Name: "end", Type: spec.Choice, Choices: []string{"never", "latest", "timestamp", "specific"}, Default: "never", Doc: "Where the source finishes."},
 	{Name: "end_timestamp", Type: spec.Time, Doc: "For `end: timestamp`: the time before which reading ends."},
 	{Name: "end_offsets", Type: spec.List, Doc: "For `end: specific`: the offsets before which reading ends."},
-	{Name: "discovery_interval", Type: spec.Duration, AllowZero: true, Doc: "The longest time between searches for new partitions: 30s, or never with `0s`."},
+	{Name: "discovery_interval", Type: spec.Duration, AllowZero: true, Default: defaultDiscovery.String(), Doc: "The longest time between searches for new partitions. `0s` means never."},
 	{Name: "commit_offsets", Type: spec.Boolean, Default: "true", Doc: "Commits the offsets of each checkpoint to the consumer group."},
 	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit"}, Default: "bad", Doc: "Whether a null value is a bad record, dropped, or an empty record."},
 	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},

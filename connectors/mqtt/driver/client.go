@@ -53,7 +53,7 @@ func newLink() *link {
 // connect connects as a client of that ID, whose session outlives the connection, or for "" without a session. config
 // may set the handlers of messages and pings.
 func (l *link) connect(ctx context.Context, o option.Set, client string, config paho.ClientConfig) error {
-	u, err := url.Parse(o.Text("url", ""))
+	u, err := url.Parse(o.Text("url"))
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (l *link) connect(ctx context.Context, o option.Set, client string, config 
 	l.Client = paho.NewClient(config)
 
 	password, _ := u.User.Password()
-	user, password := o.Text("user", u.User.Username()), o.Text("password", password)
+	user, password := cmp.Or(o.Text("user"), u.User.Username()), cmp.Or(o.Text("password"), password)
 	hello := &paho.Connect{
 		ClientID: client, CleanStart: client == "", KeepAlive: uint16(keepAlive / time.Second),
 		Username: user, UsernameFlag: user != "", Password: []byte(password), PasswordFlag: password != "",

@@ -34,7 +34,7 @@ func readSink(c dataflow.Connector) (o option.Set, err error) {
 	if err != nil {
 		return o, err
 	}
-	return o, mqttdecl.CheckURL(o.Text("url", ""))
+	return o, mqttdecl.CheckURL(o.Text("url"))
 }
 
 // Check refuses unknown options and wrong types.
@@ -49,7 +49,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, sinkWho, o.Text("topic", ""), env, o, batch)
+	w, err := outbox.Open(ctx, sinkWho, o.Text("topic"), env, o)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 
 // topicOf returns the topic of a row, or why it can have none.
 func topicOf(o option.Set, row []byte) (string, error) {
-	topic, err := outbox.Fill(o.Text("topic", ""), row)
+	topic, err := outbox.Fill(o.Text("topic"), row)
 	if err != nil {
 		return "", err
 	}
@@ -206,7 +206,7 @@ func (p *publisher) message(row []byte) (*paho.Publish, error) {
 	if size > p.link.mostBytes {
 		return nil, fmt.Errorf("the message has %d bytes, and the broker takes at most %d", size, p.link.mostBytes)
 	}
-	return &paho.Publish{Topic: topic, QoS: 1, Retain: p.Switch("retain", false), Payload: row}, nil
+	return &paho.Publish{Topic: topic, QoS: 1, Retain: p.Switch("retain"), Payload: row}, nil
 }
 
 // verdict reads the answer to a message. never says why the broker will never take it, and err why it is to be tried again.
@@ -222,7 +222,7 @@ func (p *publisher) verdict(answer packets.ControlPacket) (never, err error) {
 	}
 	no := refusal(ack.ReasonCode)
 	// Where all rows have the same topic, a missing permission is not the fault of one row.
-	if blamesMessage(no) || no == packets.PubackNotAuthorized && outbox.NamesColumn(p.Text("topic", "")) {
+	if blamesMessage(no) || no == packets.PubackNotAuthorized && outbox.NamesColumn(p.Text("topic")) {
 		return no, nil
 	}
 	return nil, no

@@ -49,7 +49,7 @@ func read(c dataflow.Connector) (o option.Set, err error) {
 			return o, fmt.Errorf("%s: %w", who, err)
 		}
 	}
-	return o, mqttdecl.CheckURL(o.Text("url", ""))
+	return o, mqttdecl.CheckURL(o.Text("url"))
 }
 
 // Check refuses unknown options and wrong types.
@@ -91,8 +91,8 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 		return nil, err
 	}
 	r := &reader{Set: o, topics: newSelection(o.List("topics")), heard: make(chan struct{}, 1), owns: env.Index == 0}
-	r.client = cmp.Or(o.Text("client", ""), "weir-"+string(env.Pipeline)+"-"+string(env.Operator))
-	address, err := url.Parse(o.Text("url", ""))
+	r.client = cmp.Or(o.Text("client"), "weir-"+string(env.Pipeline)+"-"+string(env.Operator))
+	address, err := url.Parse(o.Text("url"))
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (r *reader) record(e inbox.Entry) ([]byte, error) {
 		return value, fmt.Errorf("the topic %q: %s", topic, cell.NotUTF8([]byte(topic)))
 	case !utf8.Valid(value):
 		return value, fmt.Errorf("what was published to %s: %s", topic, cell.NotUTF8(value))
-	case r.Text("format", "") == "text":
+	case r.Text("format") == "text":
 		m.Value = string(value)
 	case !json.Valid(value):
 		return value, fmt.Errorf("what was published to %s is no JSON: format: text takes it as it is", topic)

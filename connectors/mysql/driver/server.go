@@ -34,8 +34,8 @@ type config struct {
 
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
 var parameters = []spec.Option{
-	{Name: "host", Required: true}, {Name: "port", Type: spec.Integer, Min: 1}, {Name: "user"}, {Name: "password"}, {Name: "database", Required: true},
-	{Name: "ssl-mode", Type: spec.Choice, Choices: []string{"DISABLED", "REQUIRED", "VERIFY_IDENTITY"}}, {Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
+	{Name: "host", Required: true}, {Name: "port", Type: spec.Integer, Min: 1, Default: "3306"}, {Name: "user", Default: "root"}, {Name: "password"}, {Name: "database", Required: true},
+	{Name: "ssl-mode", Type: spec.Choice, Choices: []string{"DISABLED", "REQUIRED", "VERIFY_IDENTITY"}, Default: "DISABLED"}, {Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
 }
 
 // connection reads connections.mysql.NAME.
@@ -53,13 +53,13 @@ func connection(name string, settings map[string]string) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &config{host: o.Text("host", ""), port: uint16(o.Whole("port", 3306)), user: o.Text("user", "root"), password: o.Text("password", ""), database: o.Text("database", "")}
-	mode := o.Text("ssl-mode", "DISABLED")
+	c := &config{host: o.Text("host"), port: uint16(o.Whole("port")), user: o.Text("user"), password: o.Text("password"), database: o.Text("database")}
+	mode := o.Text("ssl-mode")
 	if mode == "DISABLED" && !o.Has("ssl-ca") {
 		return c, nil
 	}
 	c.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.host, InsecureSkipVerify: mode == "REQUIRED"} // which encrypts alone, as with MySQL's clients
-	if file := o.Text("ssl-ca", ""); file != "" {
+	if file := o.Text("ssl-ca"); file != "" {
 		pem, err := os.ReadFile(file)
 		c.tls.RootCAs = x509.NewCertPool()
 		if err == nil && !c.tls.RootCAs.AppendCertsFromPEM(pem) {
@@ -70,7 +70,7 @@ func connection(name string, settings map[string]string) (*config, error) {
 		}
 	}
 	if o.Has("ssl-cert") {
-		pair, err := tls.LoadX509KeyPair(o.Text("ssl-cert", ""), o.Text("ssl-key", ""))
+		pair, err := tls.LoadX509KeyPair(o.Text("ssl-cert"), o.Text("ssl-key"))
 		if err != nil {
 			return nil, fmt.Errorf("mysql connection %q: ssl-cert: %w", name, err)
 		}

@@ -43,7 +43,7 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Options, cfg.unlogged = o, set.Text("unlogged_changes", "")
+	cfg.Options, cfg.unlogged = o, set.Text("unlogged_changes")
 	return cfg, nil
 }
 

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -30,7 +31,7 @@ func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pi
 	if err != nil {
 		return nil, err
 	}
-	cfg := &config{Options: o, slot: set.Text("slot", slotOf(pipeline, op)), publication: set.Text("publication", "")}
+	cfg := &config{Options: o, slot: cmp.Or(set.Text("slot"), slotOf(pipeline, op)), publication: set.Text("publication")}
 	if !slotName.MatchString(cfg.slot) {
 		return nil, fmt.Errorf("%s: slot is %q: PostgreSQL takes small letters, digits and _, 63 at most", who, cfg.slot)
 	}

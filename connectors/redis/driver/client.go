@@ -51,12 +51,12 @@ type client struct {
 
 func newClient(o option.Set) (*client, error) {
 	silence()
-	u, err := url.Parse(o.Text("url", ""))
+	u, err := url.Parse(o.Text("url"))
 	if err != nil {
 		return nil, err
 	}
 	password, _ := u.User.Password()
-	c := &client{Set: o, url: u, user: o.Text("user", u.User.Username()), password: o.Text("password", password)}
+	c := &client{Set: o, url: u, user: cmp.Or(o.Text("user"), u.User.Username()), password: cmp.Or(o.Text("password"), password)}
 	if c.user == "default" {
 		c.user = "" // servers before version 6 have no users
 	}

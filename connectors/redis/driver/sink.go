@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,7 @@ func readSink(c dataflow.Connector) (o option.Set, err error) {
 	case o.Has("stream") == o.Has("key"):
 		return o, fmt.Errorf("%s: rows go to one place: option \"stream\", or \"key\"", sinkWho)
 	}
-	return o, redisdecl.CheckURL(o.Text("url", ""))
+	return o, redisdecl.CheckURL(o.Text("url"))
 }
 
 // Check refuses unknown options and wrong types.
@@ -53,7 +54,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, sinkWho, o.Text("stream", o.Text("key", "")), env, o, batch)
+	w, err := outbox.Open(ctx, sinkWho, cmp.Or(o.Text("stream"), o.Text("key")), env, o)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{client: c, env: env, mark: marker(o.Text("stream", ""), string(env.Pipeline)+"/"+string(env.Operator))}
+	w := &writer{client: c, env: env, mark: marker(o.Text("stream"), string(env.Pipeline)+"/"+string(env.Operator))}
 	committer, err := outbox.Send(ctx, sinkWho, env, w.send, c.close)
 	if err != nil {
 		return nil, err
@@ -147,12 +148,12 @@ func (w *writer) addEntries(ctx context.Context, key string, rows []*row) error 
 	if entries == nil {
 		return nil
 	}
-	script := newCommand(3, append([]string{"EVAL", add, "2", w.Text("stream", ""), w.mark, key, w.Text("max_len", "")}, entries...)...)
+	script := newCommand(3, append([]string{"EVAL", add, "2", w.Text("stream"), w.mark, key, w.Text("max_len")}, entries...)...)
 	if err := w.do(ctx, script); err != nil {
 		return err
 	}
 	if wrongType(script.Err()) {
-		return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream", ""), script.Err(), spi.ErrStop)
+		return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream"), script.Err(), spi.ErrStop)
 	}
 	return script.Err()
 }
@@ -169,7 +170,7 @@ func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
 	for i, r := range rows {
 		switch {
 		case r == nil:
-		case w.Text("type", "hash") == "hash":
+		case w.Text("type") == "hash":
 			queue(i, "HSET", r.words...)
 			queue(i, "HDEL", r.nulls...)
 		default:
@@ -184,7 +185,7 @@ func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
 			whys[of[k]] = fmt.Errorf("%s: %w", rows[of[k]].key, err)
 		}
 	}
-	expire := w.Span("expire", 0)
+	expire := w.Span("expire")
 	if expire == 0 {
 		return nil
 	}
@@ -226,7 +227,7 @@ func parseRow(o option.Set, text []byte) (_ *row, err error) {
 	}
 	switch {
 	case !o.Has("stream"):
-		if r.key, err = outbox.Fill(o.Text("key", ""), text); err != nil {
+		if r.key, err = outbox.Fill(o.Text("key"), text); err != nil {
 			return nil, err
 		}
 	case len(r.words) == 0:

@@ -41,7 +41,7 @@ func read(c dataflow.Connector) (o option.Set, err error) {
 	if err != nil {
 		return o, err
 	}
-	return o, redisdecl.CheckURL(o.Text("url", ""))
+	return o, redisdecl.CheckURL(o.Text("url"))
 }
 
 // Check refuses unknown options and wrong types.
@@ -85,7 +85,7 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	}
 	url := *r.client.url
 	url.User = nil
-	form := taken.Form{Package: "redis", URL: strings.TrimSuffix(url.String(), "/") + "/" + o.Text("stream", "")}
+	form := taken.Form{Package: "redis", URL: strings.TrimSuffix(url.String(), "/") + "/" + o.Text("stream")}
 	form.Record = func(e inbox.Entry) ([]byte, error) {
 		_, text, err := taken.Text(e)
 		return text, err
@@ -93,10 +93,10 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	if err := r.Begin(env, form); err != nil {
 		return nil, err
 	}
-	if !spi.OwnsSplit(o.Text("stream", ""), 0, env.Index, env.Parallelism) {
+	if !spi.OwnsSplit(o.Text("stream"), 0, env.Index, env.Parallelism) {
 		return r, nil
 	}
-	r.split = o.Text("stream", "")
+	r.split = o.Text("stream")
 	r.gaps = gapFinder{stream: r.split, passed: unknown}
 	resumed := false
 	for _, st := range restored {
@@ -118,7 +118,7 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	if resumed {
 		r.advance(nil, info, func(note string) { r.Note("%s", note) })
 	} else {
-		r.gaps.begin(info, restored == nil && o.Text("start", "") == "end")
+		r.gaps.begin(info, restored == nil && o.Text("start") == "end")
 	}
 	r.at.ID = r.gaps.at.String()
 	r.Go(r.run)
@@ -171,7 +171,7 @@ func (r *reader) run() {
 			r.warn(note)
 		}
 	}()
-	field := r.client.Text("field", "")
+	field := r.client.Text("field")
 	for pause := time.Second; r.Ctx.Err() == nil; {
 		entries, info, err := r.fetch()
 		switch {

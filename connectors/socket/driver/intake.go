@@ -56,8 +56,8 @@ type intake struct {
 func (x *intake) open(ctx context.Context) (err error) {
 	x.conns, x.more = map[net.Conn]bool{}, sync.NewCond(&x.mu)
 	x.ctx, x.cancel = context.WithCancel(context.Background())
-	address, protocol := x.Text("address", ""), x.Text("protocol", "")
-	if x.from, err = socket.Networks(x.Text("from", "")); err != nil {
+	address, protocol := x.Text("address"), x.Text("protocol")
+	if x.from, err = socket.Networks(x.Text("from")); err != nil {
 		return err
 	}
 	defer func() {
@@ -90,12 +90,12 @@ func (x *intake) open(ctx context.Context) (err error) {
 }
 
 func (x *intake) secure() error {
-	config, err := taken.Secure(x.Text("certificate", ""), x.Text("key", ""))
+	config, err := taken.Secure(x.Text("certificate"), x.Text("key"))
 	if err != nil {
 		return err
 	}
 	config.SessionTicketsDisabled = true // who only sends would not see the end of the connection behind them
-	if file := x.Text("clients", ""); file != "" {
+	if file := x.Text("clients"); file != "" {
 		if err := reload.RequireClients(config, reload.File{Flag: "clients", Path: file}); err != nil {
 			return fmt.Errorf("%w: want a PEM file", err)
 		}
@@ -223,7 +223,7 @@ func (x *intake) serve(c net.Conn) {
 			return
 		}
 		have = copy(buf, rest)
-		if x.Switch("acknowledge", false) && len(pieces) > 0 {
+		if x.Switch("acknowledge") && len(pieces) > 0 {
 			if _, werr := io.WriteString(c, strings.Repeat("OK\n", len(pieces))); werr != nil {
 				return
 			}

@@ -46,11 +46,11 @@ func read(c dataflow.Connector) (p plan, err error) {
 	if p.Set, err = option.Read(c.Kind+" source", options[c.Kind], c.Options, nil); err != nil {
 		return p, err
 	}
-	if p.zone, err = time.LoadLocation(p.Text("zone", "UTC")); err != nil {
-		return p, fmt.Errorf("%s source: there is no time zone %q: want one such as Europe/Berlin", c.Kind, p.Text("zone", ""))
+	if p.zone, err = time.LoadLocation(p.Text("zone")); err != nil {
+		return p, fmt.Errorf("%s source: there is no time zone %q: want one such as Europe/Berlin", c.Kind, p.Text("zone"))
 	}
 	if p.Has("match") {
-		if p.match, err = regexp.Compile(p.Text("match", "")); err != nil {
+		if p.match, err = regexp.Compile(p.Text("match")); err != nil {
 			return p, fmt.Errorf("%s source: option \"match\": %w", c.Kind, err)
 		}
 	}
@@ -74,11 +74,11 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if err != nil {
 		return nil, err
 	}
-	form := taken.Form{Package: p.kind, URL: p.kind + "://" + p.Text("address", ""), Record: p.record}
+	form := taken.Form{Package: p.kind, URL: p.kind + "://" + p.Text("address"), Record: p.record}
 	if env.Index > 0 {
 		return taken.Read(env, form, nil, nil, nil)
 	}
-	log, release, err := s.Logs.Open(env, p.Size("quota", 0), func(log *inbox.Log) (func(), error) {
+	log, release, err := s.Logs.Open(env, p.Size("quota"), func(log *inbox.Log) (func(), error) {
 		x := &intake{Filler: taken.Filler{Log: log, Clock: cmp.Or(s.Clock, clock.Wall()), Who: p.kind + " source", Say: env.Log}, plan: p}
 		return x.stop, x.open(ctx)
 	})
@@ -95,11 +95,11 @@ func (p plan) record(e inbox.Entry) ([]byte, error) {
 	case err != nil:
 		return text, err
 	case p.kind == socket.SyslogKind:
-		if p.Switch("any", false) {
+		if p.Switch("any") {
 			text = escapeInvalid(text)
 		}
 		m, err := message(text, from, time.UnixMicro(e.At), p.zone)
-		if err != nil && p.Switch("any", false) {
+		if err != nil && p.Switch("any") {
 			return unread(text, from)
 		}
 		return m, err

@@ -51,9 +51,9 @@ func newReader(env spi.Env) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{env: env, path: o.Text("path", ""), named: o.Named(), start: o.Text("start", ""), keepEmpty: o.Text("empty", "") == "keep", bad: spi.BadRecords(o.Text("bad_records", string(spi.BadFail)))}
+	r := &reader{env: env, path: o.Text("path"), named: o.Named(), start: o.Text("start"), keepEmpty: o.Text("empty") == "keep", bad: spi.BadRecords(o.Text("bad_records"))}
 	for name, to := range map[string]**regexp.Regexp{"begins": &r.begins, "match": &r.match} {
-		if text := o.Text(name, ""); text != "" {
+		if text := o.Text(name); text != "" {
 			if name == "match" && o.Has("begins") {
 				text = "(?s)" + text // a dot goes on into the next line, as the record does
 			}
@@ -236,7 +236,7 @@ func (r *reader) list() error {
 			return fmt.Errorf("%s: log %s: %w", who, n, err)
 		}
 	}
-	if r.fresh && len(left) > 0 && (r.start == "" || r.start == "beginning") {
+	if r.fresh && len(left) > 0 && r.start == "beginning" {
 		r.env.Log.Warn("tail source: these are older parts of logs and are not read: start: oldest begins with them", "files", strings.Join(left, " "))
 	}
 	return nil

@@ -1,0 +1,119 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A reader of record.Rows hands out the columns of Parquet files as they are. It resumes by the number of rows, which
+// a position holds as its line, because the offset in the JSON text of the file is not known without making that text.
+
+// withinRows is the position's offset of a file that such a reader has begun and not finished. Older releases refuse it,
+// where they would misread a number.
+const withinRows = -1
+
+// batches queues the rows of a Parquet file, from the first one that was not queued yet.
+func (v *visit) batches(file textfile.File) error {
+	info, err := file.Stat()
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	s := v.split
+	v.size, v.at, v.line, v.rows = info.Size(), s.from, s.fromLine, &rows{}
+	if v.line < 0 {
+		return v.fault(errors.New("an older release began to read it, and did not count its rows"), true)
+	}
+	switch err := v.queueBatches(); {
+	case err == nil:
+		return v.leave(v.size, false)
+	case v.ctx.Err() != nil:
+		return errStopped
+	case errors.Is(err, errAnew):
+		return v.rewritten()
+	default:
+		return v.fault(err, v.final) // unless the file has rested, its footer may still be on the way
+	}
+}
+
+func (v *visit) queueBatches() error {
+	skip, before := v.line, v.split.before
+	var tail []byte
+	for b, err := range deltalake.ReadParquet(v.ctx, deltalake.NewFolderStore(filepath.Dir(v.copied)), filepath.Base(v.copied)) {
+		if err != nil {
+			return err
+		}
+		if n := int(min(skip, int64(b.Len))); n > 0 {
+			tail, skip = v.tail(tail, b.Slice(0, n)), skip-int64(n)
+			if skip == 0 && before.n > 0 && endOf(tail[max(len(tail)-before.n, 0):]) != before {
+				return errAnew
+			}
+			b = b.Slice(n, b.Len)
+		}
+		if b.Len == 0 {
+			continue
+		}
+		c := chunk{split: v.split, rows: v.rows, batch: b, at: v.at, line: v.line}
+		tail = v.tail(tail, b)
+		v.at, v.line, v.before = v.at+int64(b.Len), v.line+int64(b.Len), endOf(tail)
+		if err := v.put(c); err != nil {
+			return err
+		}
+	}
+	switch {
+	case skip == 0:
+		return nil
+	case v.after != afterKeep:
+		return errAnew
+	}
+	return fmt.Errorf("it has %d rows and had at least %d before: files must not change", v.line-skip, v.line)
+}
+
+// tail returns the end of the file's JSON text after a batch, given its end before. Positions have the checksum of that.
+func (r *reader) tail(before []byte, b *deltalake.Batch) (text []byte) {
+	for i := b.Len - 1; i >= 0 && len(text) < markBytes; i-- {
+		text = slices.Concat(r.rowText(record.Row{Batch: b, At: int32(i)}), []byte{'\n'}, text)
+	}
+	text = slices.Concat(before, text)
+	return text[max(len(text)-markBytes, 0):]
+}
+
+// rowText returns a row as JSON, or as it is shown to people if JSON cannot hold it.
+func (r *reader) rowText(row record.Row) []byte {
+	text, err := r.rowJSON.Append(nil, spi.Pointer(&row))
+	if err != nil {
+		return []byte(row.String())
+	}
+	return text
+}
+
+// handOut appends up to most rows of the head, which is a batch, to b.
+func (r *reader) handOut(b spi.Batch, most int) (n int) {
+	h, first := &r.head, b.Len()
+	taken := min(most, h.batch.Len-h.row)
+	out, origins := unsafe.Slice((*record.Row)(b.Extend(taken)), taken), make([]record.Origin, taken)
+	skipping := r.env.Skips.Any()
+	for i := range taken {
+		row, line := record.Row{Batch: h.batch, At: int32(h.row + i), From: &origins[n]}, h.line+int64(i)+1
+		if !skipping || !r.env.Skip(h.path, line, line, r.rowText(row)) {
+			out[n], origins[n] = row, record.Origin{Split: h.path, Offset: line}
+			n++
+		}
+	}
+	b.Truncate(first + n)
+	h.row, h.at, h.line = h.row+taken, h.at+int64(taken), h.line+int64(taken)
+	r.mu.Lock()
+	h.split.next, h.split.line, h.split.raw, h.split.ended, h.split.of = h.at, h.line, false, mark{}, h.file
+	r.mu.Unlock()
+	if h.row == h.batch.Len {
+		r.head = chunk{}
+	}
+	return n
+}
