@@ -16,10 +16,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/pack"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 const (
@@ -214,7 +214,7 @@ func (f *fleet) whole() error {
 				voting++
 			}
 		}
-		var all rest.TaskManagers
+		var all api.TaskManagers
 		return voting == f.size.managers && f.get("/taskmanagers", &all) == nil && len(all.TaskManagers) == f.size.workers
 	})
 }

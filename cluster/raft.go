@@ -52,6 +52,9 @@ type LogOptions struct {
 // acting as leader.
 var ErrNotLeader = errors.New("cluster: this node is not the leader")
 
+// ErrAppend reports that the log failed to take an entry for another reason than ErrNotLeader.
+var ErrAppend = errors.New("cluster: append")
+
 // A Log is this node's replica of the Raft log. With one voter it elects itself.
 type Log struct {
 	raft  *raft.Raft
@@ -194,7 +197,7 @@ func (l *Log) Append(entry []byte) (any, error) {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			return nil, ErrNotLeader
 		}
-		return nil, fmt.Errorf("cluster: append: %w", err)
+		return nil, fmt.Errorf("%w: %w", ErrAppend, err)
 	}
 	if err, ok := f.Response().(error); ok {
 		return nil, err // the machine applies nothing any more

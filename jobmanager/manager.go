@@ -361,7 +361,7 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 	}
 	pl := m.machine.pipeline(p)
 	if pl == nil {
-		return fmt.Errorf("there is no pipeline %q", p)
+		return notFound("there is no pipeline %q", p)
 	}
 	for _, rec := range pl.Epochs {
 		if rec.Epoch != e {
@@ -373,7 +373,7 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 		defer m.record(ctx, p)
 		return m.append(ctx, fsm.Command{Drop: &fsm.DropEpochs{Pipeline: p, Epochs: []dataflow.Epoch{e}}}).Err
 	}
-	return fmt.Errorf("pipeline %q has no savepoint %d", p, e)
+	return notFound("pipeline %q has no savepoint %d", p, e)
 }
 
 func (m *Manager) ask(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
@@ -392,7 +392,7 @@ func (m *Manager) ask(ctx context.Context, id dataflow.JobID, event func(id int)
 			return a.ref, a.err
 		default:
 			if !d.Over() {
-				return checkpoint.Ref{}, fmt.Errorf("job %s: its job manager is stopping: ask again when one leads", id)
+				return checkpoint.Ref{}, fmt.Errorf("job %s: %w", id, ErrNotLeading)
 			}
 			return checkpoint.Ref{}, m.noJob(id)
 		}

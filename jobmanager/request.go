@@ -8,7 +8,7 @@ import (
 // A Request is what a user asks of a new job: the body of POST /jobs, and what
 // local.Cluster.Run takes.
 type Request struct {
-	Pack        string            `json:"pack"`                      // what an upload answered, a path on the job manager's machine, or the name of a linked job
+	Pack        string            `json:"pack" required:"true"`      // what an upload answered, a path on the job manager's machine, or the name of a linked job
 	Name        string            `json:"name,omitempty"`            // pipeline; the pack's name
 	Params      map[string]string `json:"params,omitempty"`          // of the job's build function
 	Forget      []string          `json:"forget,omitempty"`          // parameters of the version before that it does not keep

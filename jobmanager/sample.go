@@ -27,7 +27,7 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	n := slices.IndexFunc(i.Plan.Graph.Edges, func(e dataflow.Edge) bool { return e.From == from && e.To == to })
 	switch {
 	case n < 0:
-		return nil, fmt.Errorf("no rows of %s pass from %q to %q: weir info %s names its operators", i.Pipeline, from, to, i.Pipeline)
+		return nil, notFound("no rows of %s pass from %q to %q: weir info %s names its operators", i.Pipeline, from, to, i.Pipeline)
 	case i.Phase != fsm.Running:
 		return nil, fmt.Errorf("job %s is %s: rows pass while it runs", i.ID, i.Phase)
 	}

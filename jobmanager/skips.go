@@ -14,10 +14,10 @@ import (
 
 // A SkipRequest asks that a source skips one record.
 type SkipRequest struct {
-	Source dataflow.OperatorID `json:"source"`
+	Source dataflow.OperatorID `json:"source" required:"true"`
 	// Split is the id of a split, or the part after a slash if that is unique: a partition's number, a file's name.
-	Split  string `json:"split"`
-	Offset *int64 `json:"offset"`
+	Split  string `json:"split" required:"true"`
+	Offset *int64 `json:"offset" required:"true"`
 	Cancel bool   `json:"cancel,omitempty"` // withdraws the same request
 }
 

@@ -33,21 +33,21 @@ func (m *Manager) WhileLeading(ctx context.Context, f func(context.Context) erro
 func (m *Manager) Source(ctx context.Context, name dataflow.Pipeline, e dataflow.Epoch) (*checkpoint.Source, error) {
 	p := m.machine.pipeline(name)
 	if p == nil {
-		return nil, fmt.Errorf("there is no job or pipeline %q: weir list shows them", name)
+		return nil, notFound("there is no job or pipeline %q: weir list shows them", name)
 	}
 	var kept []string
 	for _, rec := range p.Epochs {
 		kept = append(kept, fmt.Sprint(rec.Epoch))
 	}
 	if len(kept) == 0 {
-		return nil, fmt.Errorf("pipeline %q has no checkpoint: weir checkpoint takes one of a running job", name)
+		return nil, notFound("pipeline %q has no checkpoint: weir checkpoint takes one of a running job", name)
 	}
 	rec := p.Record(e)
 	if e == 0 {
 		rec = p.Latest()
 	}
 	if rec == nil {
-		return nil, fmt.Errorf("pipeline %q has no checkpoint or savepoint %d: it keeps %s", name, e, strings.Join(kept, ", "))
+		return nil, notFound("pipeline %q has no checkpoint or savepoint %d: it keeps %s", name, e, strings.Join(kept, ", "))
 	}
 	manifest, err := m.objects().Load(ctx, rec.Ref)
 	if err != nil {

@@ -348,7 +348,7 @@ func (m *Manager) Job(id string) (Info, error) {
 			return m.info(j), nil
 		}
 	}
-	return Info{}, fmt.Errorf("there is no job or pipeline %q: weir list shows them", id)
+	return Info{}, notFound("there is no job or pipeline %q: weir list shows them", id)
 }
 
 func (m *Manager) info(j *fsm.Job) Info {

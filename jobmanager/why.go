@@ -82,7 +82,7 @@ func (m *Manager) jobWith(job string, operator dataflow.OperatorID) (Info, error
 		for _, o := range j.Plan.Graph.Operators {
 			names = append(names, string(o.Name))
 		}
-		return j, fmt.Errorf("%s has no operator %q: it has %s", j.Pipeline, operator, strings.Join(names, ", "))
+		return j, notFound("%s has no operator %q: it has %s", j.Pipeline, operator, strings.Join(names, ", "))
 	}
 	return j, nil
 }

@@ -12,25 +12,25 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/conns"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule/book"
 )
 
 // Serve lets the processes of scheduled tasks ask the cluster through an API, each with its own
 // token, whether they run here or on task managers that joined.
-func (c *Cluster) Serve(api http.Handler) { c.api.Store(&api) }
+func (c *Cluster) Serve(h http.Handler) { c.api.Store(&h) }
 
 // asked answers the processes of tasks.
 func (c *Cluster) asked(w http.ResponseWriter, r *http.Request) {
-	api := c.api.Load()
-	if api == nil {
-		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("this cluster answers no requests: start it with --listen"))
+	h := c.api.Load()
+	if h == nil {
+		api.Errorf(api.Unavailable, "this cluster answers no requests: start it with --listen").Write(w)
 		return
 	}
-	(*api).ServeHTTP(w, r)
+	(*h).ServeHTTP(w, r)
 }
 
 // answerTasks answers those of task managers that joined, until the port is closed.
@@ -57,15 +57,15 @@ func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, 
 }
 
 // ask is what the processes of a task manager reach the cluster by.
-func ask(api http.RoundTripper) http.Handler {
+func ask(transport http.RoundTripper) http.Handler {
 	return &httputil.ReverseProxy{
-		Transport: api,
+		Transport: transport,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "cluster"
 			r.Out.Header.Set(fromUser, r.In.RemoteAddr) // it may ask what users may
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			rest.Refuse(w, http.StatusServiceUnavailable, fmt.Errorf("no job manager answers: ask again: %w", err))
+			api.Errorf(api.Unavailable, "no job manager answers: ask again: %w", err).Write(w)
 		},
 		FlushInterval: -1,
 	}

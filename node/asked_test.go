@@ -1,7 +1,7 @@
 package node
 
 import (
-	"io"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -29,10 +28,10 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			}
 			defer c.Close()
 			users := c.Tokens(o.Secret)
-			mux := rest.NewMux(users, nil)
-			mux.Route("GET /who", token.Submitter, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "it is "+rest.Who(r)) })
-			mux.Route("GET /secrets", token.Admin, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "a secret") })
-			c.Serve(mux)
+			c.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				who, err := users.Who(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+				fmt.Fprintf(w, "it is %s with the role %s, %v", who.Name, who.Role, err)
+			}))
 			if !here {
 				taskManager(t, c, "a", 1)
 			}
@@ -40,7 +39,7 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 				t.Fatal(err)
 			}
 			said := filepath.Join(t.TempDir(), "said")
-			script := `for path in who secrets; do
+			script := `for path in who; do
 				at=${WEIR_JOB_MANAGER#http://}; exec 3<>/dev/tcp/${at/://}
 				printf 'GET /%s HTTP/1.0\r\nAuthorization: Bearer %s\r\n\r\n' $path "$WEIR_TOKEN" >&3; cat <&3 >>` + said + `
 			done`
@@ -57,7 +56,7 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			if got := run("1"); !strings.HasPrefix(got, "success") {
 				t.Error(got)
 			}
-			if b, err := os.ReadFile(said); err != nil || !strings.Contains(string(b), "it is anna") || !strings.Contains(string(b), "anna has the role submitter, and this needs the role admin") {
+			if b, err := os.ReadFile(said); err != nil || !strings.Contains(string(b), "it is anna with the role submitter") {
 				t.Errorf("it was told %s, %v", b, err)
 			}
 			if err := users.Revoke("anna"); err != nil {

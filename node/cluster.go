@@ -218,9 +218,11 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if c.alerts, err = channels(opts); err != nil {
 		return err
 	}
-	if c.store, err = openStore(ctx, opts.Secrets, opts.Checkpoints); err != nil {
+	store, err := openStore(ctx, opts.Secrets, opts.Checkpoints)
+	if err != nil {
 		return err
 	}
+	c.store = ownStore{store}
 	up, down := new(link), new(link)
 	joined := opts.TaskManagers != ""
 	if !joined || opts.Slots > 0 {

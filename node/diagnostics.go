@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -17,7 +18,6 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 const (
@@ -34,9 +34,6 @@ type diagnostics struct {
 	lastID  int64
 	waiting map[int64]chan control.Diagnosis
 }
-
-// Diagnostics returns what serves the logs and profiles of jobs.
-func (c *Cluster) Diagnostics() rest.Diagnostics { return c.diagnostics }
 
 // newDiagnostics takes the name that the job manager has in the Raft log.
 func newDiagnostics(c *Cluster, raftNode string) *diagnostics {
@@ -164,8 +161,10 @@ func (d *diagnostics) to(i jobmanager.Info, m remote.Member) control.To {
 	return control.To{Job: i.ID, Attempt: i.Attempt, Node: m.Node, Term: d.c.Jobs.Term()}
 }
 
-// Log implements rest.Diagnostics. It asks every task manager, because one that the job has just left has lines too.
-func (d *diagnostics) Log(ctx context.Context, i jobmanager.Info, q joblog.Query) (joblog.Page, []string, error) {
+// JobLog returns lines of a job's log. Each warning names a node whose lines may be missing, and is shown to viewers.
+// It asks every task manager, because one that the job has just left has lines too.
+func (c *Cluster) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query) (joblog.Page, []string, error) {
+	d := c.diagnostics
 	folder, members := joblog.Folder(i.ID, i.Submitted), d.members()
 	if !slices.ContainsFunc(members, func(m remote.Member) bool { return m.Node == "" }) {
 		members = append(members, remote.Member{Name: d.node})
@@ -188,7 +187,7 @@ func (d *diagnostics) Log(ctx context.Context, i jobmanager.Info, q joblog.Query
 	known = append(known, page.Nodes...)
 	if !slices.ContainsFunc(known, q.Matches) {
 		slices.Sort(known)
-		return page, nil, fmt.Errorf("%w as %q: choose one of %s", rest.ErrNoSuchNode, q.Node, strings.Join(slices.Compact(known), ", "))
+		return page, nil, api.Errorf(api.InvalidRequest, "there is no such node as %q: choose one of %s", q.Node, strings.Join(slices.Compact(known), ", "))
 	}
 	return page, slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), nil
 }
@@ -217,8 +216,9 @@ func (d *diagnostics) flush(ctx context.Context, to control.To, m remote.Member,
 	return ""
 }
 
-// Profile implements rest.Diagnostics.
-func (d *diagnostics) Profile(ctx context.Context, i jobmanager.Info, r rest.ProfileRequest) ([]rest.NodeProfiles, error) {
+// Profile returns the profiles of each node that runs a job.
+func (c *Cluster) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileRequest) (api.Profiles, error) {
+	d := c.diagnostics
 	hosts := d.members()
 	r.Node = nameOf(hosts, r.Node)
 	if len(hosts) != 1 || hosts[0].Node != "" { // else the job has no Shares
@@ -231,24 +231,24 @@ func (d *diagnostics) Profile(ctx context.Context, i jobmanager.Info, r rest.Pro
 		names = append(names, m.Name)
 	}
 	if len(hosts) == 0 {
-		return nil, fmt.Errorf("job %s is starting or moving: try again when weir info shows its task managers", i.ID)
+		return api.Profiles{}, api.Errorf(api.Conflict, "job %s is starting or moving: try again when weir info shows its task managers", i.ID)
 	}
 	hosts = slices.DeleteFunc(hosts, func(m remote.Member) bool { return r.Node != "" && m.Name != r.Node })
 	if len(hosts) == 0 {
-		return nil, fmt.Errorf("%w as %q among those that run job %s: choose one of %s", rest.ErrNoSuchNode, r.Node, i.ID, strings.Join(names, ", "))
+		return api.Profiles{}, api.Errorf(api.InvalidRequest, "there is no such node as %q among those that run job %s: choose one of %s", r.Node, i.ID, strings.Join(names, ", "))
 	}
 	var asking sync.WaitGroup
-	all := make([]rest.NodeProfiles, len(hosts))
+	all := make([]api.NodeProfiles, len(hosts))
 	for n, m := range hosts {
 		asking.Go(func() { all[n] = d.profile(ctx, d.to(i, m), m, r) })
 	}
 	asking.Wait()
-	return all, nil
+	return api.Profiles{Job: i.ID, Pipeline: i.Pipeline, Nodes: all}, nil
 }
 
-func (d *diagnostics) profile(ctx context.Context, to control.To, m remote.Member, r rest.ProfileRequest) rest.NodeProfiles {
+func (d *diagnostics) profile(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
 	if m.Speaks.Most < control.Recovery {
-		return rest.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
+		return api.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
 	}
 	within := r.Duration + profileWithin
 	ctx, cancel := context.WithTimeout(ctx, within)
@@ -259,5 +259,5 @@ func (d *diagnostics) profile(ctx context.Context, to control.To, m remote.Membe
 	if !answered {
 		answer.Error = fmt.Sprintf("it did not answer within %v", within)
 	}
-	return rest.NodeProfiles{Node: m.Name, Profiles: answer.Profiles, Shared: answer.Shared, Error: answer.Error}
+	return api.NodeProfiles{Node: m.Name, Profiles: answer.Profiles, Shared: answer.Shared, Error: answer.Error}
 }

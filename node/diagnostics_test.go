@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -37,7 +37,7 @@ func talkingJob(g *stream.Graph) error {
 // logOf returns the whole log of the only job of a cluster.
 func logOf(ctx context.Context, t *testing.T, c *Cluster, node string) (text string, warnings []string) {
 	t.Helper()
-	page, warnings, err := c.Diagnostics().Log(ctx, c.Jobs.Jobs()[0], joblog.Query{Tail: -1, Node: node})
+	page, warnings, err := c.JobLog(ctx, c.Jobs.Jobs()[0], joblog.Query{Tail: -1, Node: node})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,8 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 	await(`node=a attempt=1 source=worker msg=".* by log"`)
 	await(`node=b attempt=1 source=worker msg=".* WARN by slog"`)
 	waitFor(t, "the job to run", func() bool { i := c.Jobs.Jobs()[0]; return i.Phase == fsm.Running && len(i.Shares) == 2 })
-	nodes, err := c.Diagnostics().Profile(t.Context(), c.Jobs.Jobs()[0], rest.ProfileRequest{Kinds: control.ProfileKinds(), Duration: 50 * time.Millisecond})
+	got, err := c.Profile(t.Context(), c.Jobs.Jobs()[0], api.ProfileRequest{Kinds: control.ProfileKinds(), Duration: 50 * time.Millisecond})
+	nodes := got.Nodes
 	if err != nil || len(nodes) != 2 {
 		t.Fatalf("%d nodes were profiled: %v", len(nodes), err)
 	}
@@ -133,9 +134,10 @@ func TestNodesThatCannotBeAsked(t *testing.T) {
 	}
 	var info jobmanager.Info
 	waitFor(t, "the job to run", func() bool { info = c.Jobs.Jobs()[0]; return len(info.Shares) == 2 })
-	nodes, err := c.Diagnostics().Profile(t.Context(), info, rest.ProfileRequest{Kinds: []string{"goroutine"}})
+	got, err := c.Profile(t.Context(), info, api.ProfileRequest{Kinds: []string{"goroutine"}})
+	nodes := got.Nodes
 	if err != nil || len(nodes) != 2 || !nodes[0].Shared || len(nodes[0].Profiles) != 1 || !strings.Contains(nodes[1].Error, "older weir") {
-		t.Errorf("got %d nodes with the errors %v, and %v", len(nodes), rest.ProfileErrors(nodes), err)
+		t.Errorf("got %d nodes with the errors %v, and %v", len(nodes), got.Err(), err)
 	}
 	if _, warnings := logOf(t.Context(), t, c, c.diagnostics.members()[1].Node); len(warnings) != 1 || !strings.Contains(warnings[0], `"old" runs an older weir`) {
 		t.Errorf("the warnings are %q", warnings)
@@ -146,10 +148,10 @@ func TestNodesThatCannotBeAsked(t *testing.T) {
 	if got := c.diagnostics.flush(over, control.To{Node: "nowhere"}, silent, ""); !strings.Contains(got, `"new" did not answer`) {
 		t.Errorf("the warning is %q", got)
 	}
-	_, _, logErr := c.Diagnostics().Log(t.Context(), info, joblog.Query{Node: "typo"})
-	_, profileErr := c.Diagnostics().Profile(t.Context(), info, rest.ProfileRequest{Node: "typo"})
+	_, _, logErr := c.JobLog(t.Context(), info, joblog.Query{Node: "typo"})
+	_, profileErr := c.Profile(t.Context(), info, api.ProfileRequest{Node: "typo"})
 	for _, err := range []error{logErr, profileErr} {
-		if !errors.Is(err, rest.ErrNoSuchNode) || !strings.Contains(err.Error(), "new, old") {
+		if !errors.Is(err, api.InvalidRequest) || !strings.Contains(err.Error(), "new, old") {
 			t.Errorf("an unknown node: got %v", err)
 		}
 	}

@@ -136,6 +136,14 @@ func (j *JobManager) Leads() *Cluster {
 	return nil
 }
 
+// Jobs returns the cluster's jobs while this job manager leads, and otherwise nil.
+func (j *JobManager) Jobs() *jobmanager.Manager {
+	if c := j.Leads(); c != nil {
+		return c.Jobs
+	}
+	return nil
+}
+
 // Leader returns the address of the job manager that leads, "" while none is known.
 func (j *JobManager) Leader() string { return j.log.Leader() }
 

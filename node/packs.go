@@ -8,10 +8,14 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/pack"
 )
+
+// MaxPackBytes is the largest pack that can be uploaded.
+const MaxPackBytes = 1 << 30
 
 // keepPack copies a pack to where restarts find it. A copy there that is damaged is replaced.
 func (c *Cluster) keepPack(path, sum string) (string, error) {
@@ -28,7 +32,7 @@ func (c *Cluster) keepPack(path, sum string) (string, error) {
 		return "", err
 	}
 	defer src.Close()
-	return kept, pack.WriteWhole(kept, src, 0o600)
+	return kept, api.Wrap(api.Internal, pack.WriteWhole(kept, src, 0o600))
 }
 
 // fetch returns the copy here of a pack that a job manager keeps. It has the code whose checksum is its name, which

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // recoveriesAtOnce is how many pipelines are taken over at a time.
@@ -25,7 +25,7 @@ const recoveriesAtOnce = 16
 
 // A storedCluster is another cluster as the checkpoint store has it.
 type storedCluster struct {
-	rest.RecoveredCluster
+	api.RecoveredCluster
 	backup *backedUp // nil if it has none, or if a cluster has taken it over already
 	active bool      // it has a live job, or a DAG that is not paused
 }
@@ -33,7 +33,7 @@ type storedCluster struct {
 // Recover takes over the work of another cluster from the checkpoint store: its pipelines with their
 // jobs, its DAGs with their runs, and its tokens. If that cluster still runs, it can no longer commit.
 // After an error, Recover may be called again and does what is left.
-func (c *Cluster) Recover(ctx context.Context, r rest.RecoveryRequest) (done rest.Recovery, err error) {
+func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.Recovery, err error) {
 	if c.awaitLevel(ctx, control.Recovery); c.level() < control.Recovery {
 		return done, errors.New("not all job managers can recover a cluster yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 	}
@@ -75,7 +75,7 @@ func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCl
 	byID := map[string]*storedCluster{}
 	cluster := func(id string, seen time.Time) *storedCluster {
 		if byID[id] == nil {
-			byID[id] = &storedCluster{RecoveredCluster: rest.RecoveredCluster{ID: id}}
+			byID[id] = &storedCluster{RecoveredCluster: api.RecoveredCluster{ID: id}}
 		}
 		if seen.After(byID[id].LastSeen) {
 			byID[id].LastSeen = seen.UTC()
@@ -119,8 +119,8 @@ func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCl
 	return slices.SortedFunc(maps.Values(byID), func(a, b *storedCluster) int { return cmp.Compare(a.ID, b.ID) }), nil
 }
 
-func describe(r journal.Record) rest.RecoveredPipeline {
-	p := rest.RecoveredPipeline{Name: r.Pipeline.Name}
+func describe(r journal.Record) api.RecoveredPipeline {
+	p := api.RecoveredPipeline{Name: r.Pipeline.Name}
 	if last := r.Pipeline.Latest(); last != nil {
 		p.Checkpoint = last.Epoch
 	}
@@ -182,7 +182,7 @@ func (c *Cluster) takeOver(ctx context.Context, s *storedCluster) error {
 	return c.backups.journal.TakeOver(ctx, s.ID, s.backup != nil)
 }
 
-func (c *Cluster) takePipeline(ctx context.Context, from string, p *rest.RecoveredPipeline) {
+func (c *Cluster) takePipeline(ctx context.Context, from string, p *api.RecoveredPipeline) {
 	c.sharing.RLock()
 	defer c.sharing.RUnlock()
 	err := c.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -123,19 +123,19 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 		t.Fatalf("a job of the other cluster's pipeline: %v", err)
 	}
 	s.must(c.SubmitDAG(t.Context(), dagWithFile("mine"), ""))
-	if _, err := c.Recover(t.Context(), rest.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "mine") {
+	if _, err := c.Recover(t.Context(), api.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "mine") {
 		t.Fatalf("recovery over a DAG of the new cluster: %v", err)
 	}
 	_, err := c.Schedules().Do(book.Command{Remove: &book.Remove{DAG: "mine"}})
 	s.must(err)
-	plan, err := c.Recover(t.Context(), rest.RecoveryRequest{DryRun: true})
+	plan, err := c.Recover(t.Context(), api.RecoveryRequest{DryRun: true})
 	s.must(err)
 	if from := plan.Cluster; len(from.Pipelines) != 1 || !from.Pipelines[0].Resumes || !slices.Equal(from.DAGs, []string{"d"}) || len(c.Jobs.Jobs()) != 0 {
 		t.Fatalf("the dry run says %+v, and leaves %d jobs", from, len(c.Jobs.Jobs()))
 	}
 	s.feed() // still by the old cluster
 
-	_, err = c.Recover(t.Context(), rest.RecoveryRequest{})
+	_, err = c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
 	s.wantWork(c, secret)
 	waitFor(t, "the old cluster to give up its job and its DAG", func() bool {
@@ -144,7 +144,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	if reason := old.Jobs.Jobs()[0].Reason; !strings.Contains(reason, c.Jobs.Journals().ID()) {
 		t.Errorf("the old job failed with %q, which does not name the new cluster", reason)
 	}
-	if again, err := c.Recover(t.Context(), rest.RecoveryRequest{}); err != nil || again.Cluster != nil {
+	if again, err := c.Recover(t.Context(), api.RecoveryRequest{}); err != nil || again.Cluster != nil {
 		t.Errorf("a second recovery: %+v, %v", again.Cluster, err)
 	}
 
@@ -155,11 +155,11 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 		s.must(err)
 	}
 	pause(false)
-	if _, err := old.Recover(t.Context(), rest.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "pause") {
+	if _, err := old.Recover(t.Context(), api.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "pause") {
 		t.Fatalf("failing back over a resumed DAG: %v", err)
 	}
 	pause(true)
-	_, err = old.Recover(t.Context(), rest.RecoveryRequest{})
+	_, err = old.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
 	if _, err := old.Tokens("secret").Who(secret); err == nil {
 		t.Error("a token that the other cluster revoked is valid")
@@ -177,7 +177,7 @@ func TestSupersededClusterKeepsItsSchedule(t *testing.T) {
 	d := dagWithFile("d")
 	d.Schedule.When = "0 0 1 1 *"
 	s.must(old.SubmitDAG(t.Context(), d, ""))
-	_, err := c.Recover(t.Context(), rest.RecoveryRequest{})
+	_, err := c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
 	waitFor(t, "the old cluster to pause its DAG", func() bool { return old.backups.state().dags()["d"].Paused })
 	if old.backups.state().dags()["d"].Next == 0 {
@@ -198,7 +198,7 @@ func TestRecoveryDoesNotRepeatTaskWithoutRetries(t *testing.T) {
 	s.must(errors.Join(c.backups.journal.Save(t.Context()), c.Close()))
 	c = s.start("new")
 	defer c.Close()
-	_, err = c.Recover(t.Context(), rest.RecoveryRequest{})
+	_, err = c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
 	if got := awaitRun(t, c, "d/r"); !strings.HasPrefix(got, "failed") {
 		t.Errorf("the run is %s, want its task to be lost", got)
@@ -251,7 +251,7 @@ func TestRecoveryWithoutCodeKeepsCheckpoints(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	c := s.start("old")
-	if _, err := c.Recover(t.Context(), rest.RecoveryRequest{}); err == nil {
+	if _, err := c.Recover(t.Context(), api.RecoveryRequest{}); err == nil {
 		t.Error("an empty store was recovered")
 	}
 	_, err := c.Run(t.Context(), RunRequest{Pack: "f"})
@@ -261,7 +261,7 @@ func TestRecoveryWithoutCodeKeepsCheckpoints(t *testing.T) {
 	job := s.job
 	s.job = nil
 	c = s.start("new")
-	done, err := c.Recover(t.Context(), rest.RecoveryRequest{})
+	done, err := c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(errors.Join(err, c.Close()))
 	if p := done.Cluster.Pipelines[0]; p.Resumes || !strings.Contains(p.Problem, "weir run") {
 		t.Fatalf("got %+v", p)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/delta"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // looksInto returns the tables that steps of a flow read: no source and no sink of its graph names them.
@@ -42,15 +42,11 @@ func looksInto(s *jobmanager.Submission) ([]string, error) {
 // mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts
 // one within this process has the lake's files anyway.
 func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error {
-	asker, ok := rest.AskerOf(ctx)
+	asker, ok := token.CallerOf(ctx)
 	if !ok || asker.Role.Allows(token.Admin) {
 		return nil
 	}
-	names, err := catalog.Open(ctx, c.opts.Lake, clock.Wall())
-	if err != nil {
-		return err
-	}
-	rights, err := names.Rights(ctx)
+	names, rights, err := c.grants(ctx)
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
@@ -75,6 +71,16 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 		may("the flow looks into", table, catalog.Select)
 	}
 	return errors.Join(errs...)
+}
+
+// grants reads who may do what in the cluster's lake.
+func (c *Cluster) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights, error) {
+	names, err := catalog.Open(ctx, c.opts.Lake, clock.Wall())
+	if err != nil {
+		return nil, nil, api.Wrap(api.Internal, err)
+	}
+	rights, err := names.Rights(ctx)
+	return names, rights, api.Wrap(api.Internal, err)
 }
 
 // may returns why somebody may not do something with the table at a path, or nil.

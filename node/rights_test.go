@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // A job reads and writes tables by the rights of who submits it, however it names them.
@@ -27,7 +26,7 @@ func TestRightsOfJobs(t *testing.T) {
 	graph := func(kind dataflow.OpKind, path string) *jobmanager.Submission {
 		return &jobmanager.Submission{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "orders", Kind: kind, Connector: &dataflow.Connector{Kind: delta.Kind, Options: map[string]string{"path": path}}}}}}
 	}
-	anna := rest.For(t.Context(), token.Caller{Name: "anna", Role: token.Submitter})
+	anna := token.WithCaller(t.Context(), token.Caller{Name: "anna", Role: token.Submitter})
 	if err := c.mayTouch(anna, graph(dataflow.KindSink, "silver/orders")); err != nil {
 		t.Errorf("a lake without rights: %v", err)
 	}
@@ -69,7 +68,7 @@ func TestRightsOfJobs(t *testing.T) {
 			t.Errorf("%s %s: %v, want %s", tt.kind, tt.path, err, tt.want)
 		}
 		for _, who := range []token.Caller{{Name: "bob", Role: token.Submitter}, {Name: "anyone", Role: token.Admin}} {
-			if err := c.mayTouch(rest.For(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
+			if err := c.mayTouch(token.WithCaller(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
 				t.Errorf("%s: %v", who.Name, err)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
@@ -15,11 +16,13 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // savepointsFolder is the one folder of the checkpoint store that users may write savepoint folders to.
 const savepointsFolder = "savepoints/"
+
+// ErrRelativePath refuses a location that would depend on the job manager's working directory.
+var ErrRelativePath = errors.New("a relative path: give a URL, or an absolute path on the job manager's machine")
 
 // withLocation calls f with a path or URL that a user gave, after it has put in the values of secrets.
 //
@@ -30,15 +33,15 @@ func (c *Cluster) withLocation(ctx context.Context, location string, f func(loca
 	if len(c.opts.Signers) > 0 {
 		needs = token.Admin
 	}
-	if asker, ok := rest.AskerOf(ctx); ok && !asker.Role.Allows(needs) {
-		return &rest.RoleError{Asker: asker, Needs: needs, Action: "a location outside the checkpoint store"}
+	if asker, ok := token.CallerOf(ctx); ok && !asker.Role.Allows(needs) {
+		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs the role %s: ask an admin of the cluster for a token that has it", asker.Name, asker.Role, needs)
 	}
 	revealed, err := c.opts.Secrets.Reveal(location)
 	if err != nil {
 		return err
 	}
 	if !savepoint.IsURL(revealed) && !filepath.IsAbs(revealed) {
-		return fmt.Errorf("%q is %w", location, rest.ErrRelativePath)
+		return fmt.Errorf("%q is %w", location, ErrRelativePath)
 	}
 	return c.opts.Secrets.HideError(savepoint.HideCredentials(revealed, f(revealed)))
 }
@@ -93,7 +96,7 @@ func (c *Cluster) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline,
 			if err := c.Jobs.AwaitCommit(ctx, pipeline, epoch); err != nil {
 				return err
 			}
-			from, err := c.Jobs.Source(ctx, pipeline, epoch)
+			from, err := c.ownCheckpoint(ctx, pipeline, epoch)
 			if err != nil {
 				return err
 			}
@@ -102,6 +105,15 @@ func (c *Cluster) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline,
 		})
 	})
 	return committed, err
+}
+
+// ownCheckpoint is Manager.Source. If the cluster has the checkpoint and cannot read it, that is its own fault.
+func (c *Cluster) ownCheckpoint(ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch) (*checkpoint.Source, error) {
+	from, err := c.Jobs.Source(ctx, pipeline, epoch)
+	if err != nil && !errors.Is(err, jobmanager.ErrNotFound) {
+		return nil, api.Wrap(api.Internal, err)
+	}
+	return from, err
 }
 
 // withSavepoint calls f with the checkpoint at a location outside the cluster's store.
@@ -131,11 +143,11 @@ func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submiss
 		if err != nil {
 			return "", err
 		}
-		return stateTables{c}.submit(ctx, s, base)
+		return StateTables{c}.submit(ctx, s, base)
 	}
 	err = c.withSavepoint(ctx, r.Restore, func(from *checkpoint.Source) (err error) {
 		if len(s.State) > 0 {
-			id, err = stateTables{c}.submit(ctx, s, from)
+			id, err = StateTables{c}.submit(ctx, s, from)
 		} else {
 			id, err = c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
 		}

@@ -28,7 +28,6 @@ import (
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
@@ -161,7 +160,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	sub, err := s.c.submission(rest.For(ctx, token.Caller{Name: by, Role: role}), RunRequest{Pack: path, Name: name, Params: j.Parameters, Parallelism: j.Parallelism, Fresh: j.Fresh}, nil)
+	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), RunRequest{Pack: path, Name: name, Params: j.Parameters, Parallelism: j.Parallelism, Fresh: j.Fresh}, nil)
 	if err != nil {
 		return err
 	}

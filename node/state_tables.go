@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
@@ -17,35 +18,34 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/state/statetable"
 )
 
-// stateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
-type stateTables struct{ c *Cluster }
+// StateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
+type StateTables struct{ c *Cluster }
 
 // State returns what reads the keyed state in the checkpoints of the cluster's jobs.
-func (c *Cluster) State() rest.StateReader { return stateTables{c} }
+func (c *Cluster) State() StateTables { return StateTables{c} }
 
 // source returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
-func (t stateTables) source(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
+func (t StateTables) source(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
 	i, err := t.c.Jobs.Job(job)
 	switch {
 	case err != nil || string(i.Pipeline) == job: // a pipeline outlives its jobs
-		return t.c.Jobs.Source(ctx, dataflow.Pipeline(job), epoch)
+		return t.c.ownCheckpoint(ctx, dataflow.Pipeline(job), epoch)
 	case epoch == 0 && len(i.Epochs) == 0:
-		return nil, fmt.Errorf("no checkpoint of %s is kept", job)
+		return nil, api.Errorf(api.NotFound, "no checkpoint of %s is kept", job)
 	case epoch == 0:
 		epoch = i.Epochs[len(i.Epochs)-1].Epoch
 	}
-	return t.c.Jobs.Source(ctx, i.Pipeline, epoch)
+	return t.c.ownCheckpoint(ctx, i.Pipeline, epoch)
 }
 
-func (t stateTables) ListState(ctx context.Context, job string, r rest.StateRequest) (any, error) {
+// List describes the operators with keyed state in a checkpoint of a job.
+func (t StateTables) List(ctx context.Context, job string, r api.StateRequest) (*api.StateListing, error) {
 	from, err := t.source(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,8 @@ func (t stateTables) ListState(ctx context.Context, job string, r rest.StateRequ
 	return statetable.List(from.Manifest)
 }
 
-func (t stateTables) GetState(ctx context.Context, job string, r rest.StateRequest) (any, error) {
+// Get returns the state of one key.
+func (t StateTables) Get(ctx context.Context, job string, r api.StateRequest) (*api.KeyState, error) {
 	from, err := t.source(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,8 @@ func (t stateTables) GetState(ctx context.Context, job string, r rest.StateReque
 	return statetable.Get(ctx, from, r.Operator, r.Key)
 }
 
-func (t stateTables) ExportState(ctx context.Context, job string, r rest.StateRequest) (done any, err error) {
+// Export writes the state of an operator to a new table.
+func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest) (done *api.StateExport, err error) {
 	from, err := t.source(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
@@ -77,7 +79,7 @@ func (t stateTables) ExportState(ctx context.Context, job string, r rest.StateRe
 
 // withTable calls f with the store of a table, which is named as for the Delta connector. A table outside the lake
 // needs the role that withLocation asks for, and one inside it needs the grant.
-func (t stateTables) withTable(ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error) error {
+func (t StateTables) withTable(ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error) error {
 	use := func(table string) error {
 		if err := t.mayUse(ctx, table, does, need); err != nil {
 			return err
@@ -101,16 +103,12 @@ func (t stateTables) withTable(ctx context.Context, table, does string, need cat
 	return t.c.opts.Secrets.HideError(savepoint.HideCredentials(t.c.opts.Lake, use(table)))
 }
 
-func (t stateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
-	asker, ok := rest.AskerOf(ctx)
+func (t StateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
+	asker, ok := token.CallerOf(ctx)
 	if !ok || asker.Role.Allows(token.Admin) {
 		return nil
 	}
-	names, err := catalog.Open(ctx, t.c.opts.Lake, clock.Wall())
-	if err != nil {
-		return err
-	}
-	rights, err := names.Rights(ctx)
+	names, rights, err := t.c.grants(ctx)
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
@@ -121,14 +119,14 @@ func (t stateTables) mayUse(ctx context.Context, table, does string, need catalo
 func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 
 // submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
-func (t stateTables) submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
+func (t StateTables) submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
 	numbered := t.c.Jobs.Numbering(s.Pipeline)
 	opts := statetable.BootstrapOptions{
 		Pipeline: s.Pipeline, Graph: s.Graph, KeyGroups: cmp.Or(s.KeyGroups, numbered.KeyGroups), States: numbered.States, Epoch: numbered.Epoch,
 		Base: base, Tables: map[dataflow.OperatorID]*deltalake.Snapshot{}, Dir: t.c.opts.sortDir(),
 	}
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
-		return "", err
+		return "", api.Wrap(api.Internal, err)
 	}
 	err = t.withTables(ctx, s.State, opts.Tables, func() error {
 		b, err := statetable.NewBootstrap(opts)
@@ -146,7 +144,7 @@ func (t stateTables) submit(ctx context.Context, s jobmanager.Submission, base *
 }
 
 // withTables opens the tables that are not in opened yet, each within the withTable of the one before, and calls f.
-func (t stateTables) withTables(ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error) error {
+func (t StateTables) withTables(ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error) error {
 	if len(opened) == len(tables) {
 		return f()
 	}

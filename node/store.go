@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // openStore opens the checkpoints. Their URL may name secrets.
@@ -58,7 +58,7 @@ func (j *JobManager) withStore(ctx context.Context, f func(objstore.Store) error
 func (j *JobManager) serveMark(w http.ResponseWriter, r *http.Request) {
 	mark := markOf(j.log)
 	if err := j.withStore(r.Context(), func(s objstore.Store) error { return putMark(r.Context(), s, mark) }); err != nil {
-		rest.Refuse(w, http.StatusServiceUnavailable, err)
+		api.Errorf(api.Unavailable, "%w", err).Write(w)
 		return
 	}
 	_ = json.NewEncoder(w).Encode(mark) // who asked may be gone

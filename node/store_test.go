@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // secretsOf returns those of a node, which has one.
@@ -65,7 +64,7 @@ func TestStoresBySecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.Run(rest.For(t.Context(), token.Caller{Name: "anna", Role: token.Submitter}), RunRequest{Pack: "count"}); err != nil {
+	if _, err := c.Run(token.WithCaller(t.Context(), token.Caller{Name: "anna", Role: token.Submitter}), RunRequest{Pack: "count"}); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Finished })

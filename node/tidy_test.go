@@ -1,7 +1,7 @@
 package node
 
 import (
-	"net/http"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/pack"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/schedule"
 )
 
@@ -74,7 +73,8 @@ func TestAnswerOfOneThatLeft(t *testing.T) {
 	}{{false, 400, 400}, {true, 400, 503}, {true, 200, 200}} {
 		w := httptest.NewRecorder()
 		a := &answering{ResponseWriter: w, left: func() bool { return tt.left }}
-		rest.Refuse(a, tt.code, http.ErrServerClosed)
+		a.WriteHeader(tt.code)
+		fmt.Fprint(a, `{"errors":["closed"]}`)
 		if said := w.Body.String(); w.Code != tt.want || strings.Contains(said, "ask again") != (tt.want == 503) || strings.Count(said, "errors") != 1 {
 			t.Errorf("left: %v, refused with %d: the user hears %d %s", tt.left, tt.code, w.Code, said)
 		}

@@ -15,12 +15,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // Job managers speak HTTP to one another, over their ports: what users ask goes to the one
@@ -64,7 +64,7 @@ func newForwarder(j *JobManager) forwarder {
 			}
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			rest.Refuse(w, http.StatusServiceUnavailable, fmt.Errorf("the job manager that leads does not answer, another may be elected: ask again: %w", err))
+			api.Errorf(api.Unavailable, "the job manager that leads does not answer, another may be elected: ask again: %w", err).Write(w)
 		},
 		FlushInterval: -1,
 	}}
@@ -84,7 +84,7 @@ func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
 	if o != nil {
 		o.api.ServeHTTP(&answering{ResponseWriter: w, left: func() bool { return j.office.Load() != o }}, r)
 	} else if r.Header.Get(fromPeer) != "" || leader == "" || leader == j.Address() {
-		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads: one is elected within seconds if more than half of them run; ask again, or if they are lost see weir jobmanager recover --help"))
+		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them run; ask again, or if they are lost see weir jobmanager recover --help").Write(w)
 	} else {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
@@ -113,7 +113,7 @@ func (a *answering) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 func (a *answering) WriteHeader(code int) {
 	if code >= http.StatusBadRequest && a.left() {
 		a.over = true
-		rest.Refuse(a.ResponseWriter, http.StatusServiceUnavailable, errors.New("the job manager that was at it does not lead any more: look what came of it, and ask again"))
+		api.Errorf(api.Unavailable, "the job manager that was at it does not lead any more: look what came of it, and ask again").Write(a.ResponseWriter)
 		return
 	}
 	a.ResponseWriter.WriteHeader(code)
@@ -197,13 +197,13 @@ func (j *JobManager) innerAPI() http.Handler {
 			}
 		}
 		if err != nil {
-			rest.Refuse(w, http.StatusBadRequest, err)
+			api.Errorf(api.Refused, "%w", err).Write(w)
 		}
 	})
 	mux.HandleFunc("POST /cluster/refused", func(w http.ResponseWriter, r *http.Request) {
 		var who jobmanager.Refusal
 		if c := j.Leads(); c == nil {
-			rest.Refuse(w, http.StatusServiceUnavailable, cluster.ErrNotLeader)
+			api.Errorf(api.Unavailable, "%w", cluster.ErrNotLeader).Write(w)
 		} else if json.NewDecoder(r.Body).Decode(&who) == nil {
 			c.Jobs.Refused(who.Name, who.Reason)
 		}
@@ -213,7 +213,7 @@ func (j *JobManager) innerAPI() http.Handler {
 			r.RemoteAddr = user
 			j.ServeHTTP(w, r)
 			// Who passed it on still sends what was refused unread, and would lose the answer with the connection.
-			_, _ = io.CopyN(io.Discard, r.Body, rest.MaxPackBytes)
+			_, _ = io.CopyN(io.Discard, r.Body, MaxPackBytes)
 			return
 		}
 		mux.ServeHTTP(w, r)
@@ -383,7 +383,7 @@ func (j *JobManager) RemoveJobManager(name string) error {
 	}
 	i := slices.IndexFunc(all, func(v cluster.Voter) bool { return v.Node == name || v.Address == name && name != "" })
 	if i < 0 {
-		return fmt.Errorf("there is no job manager %q: weir nodes lists them", name)
+		return api.Errorf(api.NotFound, "there is no job manager %q: weir nodes lists them", name)
 	}
 	if len(all) == 1 {
 		return fmt.Errorf("%s is the only job manager of the cluster: stop its process instead", name)

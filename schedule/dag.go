@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"encoding/json"
 	"path"
 	"strings"
@@ -9,12 +10,12 @@ import (
 
 // A DAG is tasks that run in an order, again and again.
 type DAG struct {
-	Name        string            `json:"dag"`
+	Name        string            `json:"dag" required:"true"`
 	Description string            `json:"description,omitempty"`
 	Parameters  map[string]string `json:"parameters,omitempty"` // with their defaults
 	Schedule    Schedule          `json:"schedule,omitzero"`
 	MaxActive   int               `json:"max_active_runs,omitempty"` // 1
-	Tasks       []Task            `json:"tasks"`
+	Tasks       []Task            `json:"tasks" required:"true"`
 	Alerts      Alerts            `json:"alerts,omitzero"`
 	// Airflow makes runs follow Airflow's rules: only the tasks without downstream tasks decide whether
 	// a run succeeded, and a mapped task's items without a result are left out when another maps over it.
@@ -48,6 +49,19 @@ type Schedule struct {
 	Timetable Timetable `json:"timetable,omitempty"`
 }
 
+// Describe says when runs begin, for people.
+func (s *Schedule) Describe() string {
+	switch {
+	case s.When != "" && s.Zone != "":
+		return s.When + " " + s.Zone
+	case s.When != "":
+		return s.When
+	case s.After != nil:
+		return "after " + cmp.Or(s.After.Table, s.After.File, s.After.DAG)
+	}
+	return "when asked"
+}
+
 // A Timetable says which instant of a run is its logical date.
 type Timetable string
 
@@ -69,7 +83,7 @@ const (
 // A Task is one thing to do in each run. One of Process, Job, Wait has what; none: nothing
 // is done, and what follows waits for it all the same.
 type Task struct {
-	Name  string   `json:"name"`
+	Name  string   `json:"name" required:"true"`
 	After []string `json:"after,omitempty"`
 	When  Trigger  `json:"when,omitempty"` // AllSucceeded
 

@@ -94,12 +94,15 @@ func (k *Keeper) Create(name string, role Role, last time.Duration) (string, err
 	return secret, k.append(entry{Create: &t})
 }
 
+// ErrNoToken reports a name that no token has.
+var ErrNoToken = errors.New("there is no token")
+
 // Revoke ends a token.
 func (k *Keeper) Revoke(name string) error {
 	all := k.Book.list()
 	i := slices.IndexFunc(all, func(t Token) bool { return t.Name == name })
 	if i < 0 {
-		return fmt.Errorf("there is no token named %q: weir token list has them", name)
+		return fmt.Errorf("%w named %q: weir token list has them", ErrNoToken, name)
 	}
 	return k.append(entry{Revoke: &revoke{name, all[i].Hash}})
 }

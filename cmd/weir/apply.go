@@ -2,21 +2,21 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/job"
 )
 
 func explainCommand() *cobra.Command {
@@ -198,17 +198,15 @@ func flowsIn(dir string, params map[string]string) (all []change, err error) {
 
 // compare finds out what is to be done with a flow.
 func (c *client) compare(cmd *cobra.Command, x *change) {
-	var listed struct {
-		Jobs []jobmanager.Info `json:"jobs"`
-	}
-	if err := c.call(cmd.Context(), "GET", "/jobs", nil, &listed); err != nil {
+	listed, err := c.api.Jobs(cmd.Context())
+	if err != nil {
 		x.Does, x.Why = "failed", err.Error()
 		return
 	}
 	var j *jobmanager.Info // the flow's live job, or else its last
 	for i := range listed.Jobs {
 		if string(listed.Jobs[i].Pipeline) == x.Flow && (j == nil || j.Phase.Terminal()) {
-			j = &listed.Jobs[i]
+			j = &listed.Jobs[i].JobInfo
 		}
 	}
 	if j == nil {
@@ -234,13 +232,19 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
-	x.Preview = new(jobmanager.Preview)
-	if err := c.offer(cmd.Context(), cmd.ErrOrStderr(), x.File, jobmanager.Request{Params: x.flow.Given(params), Forget: x.forget}, "/jobs/"+url.PathEscape(x.Flow)+"/plan", x.Preview); err != nil {
-		x.Preview.Refused = err.Error()
+	p, err := c.preview(cmd.Context(), cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.flow.Given(params), Forget: x.forget})
+	if err != nil {
+		p.Refused = err.Error()
 	}
-	if x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"; x.Preview.Refused != "" {
-		const drop = "--allow-non-restored-state"
-		x.Does, x.Why = "refused", strings.ReplaceAll(x.Preview.Refused, drop, fmt.Sprintf("weir upgrade %s %s %s", x.Flow, x.File, drop))
+	x.Preview = &p
+	loses := slices.ContainsFunc(p.States, func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 })
+	switch {
+	case p.Refused == "":
+		x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"
+	case loses:
+		x.Does, x.Why = "refused", fmt.Sprintf("it would lose state, which only weir upgrade %s %s --allow-non-restored-state accepts: %s", x.Flow, x.File, p.Refused)
+	default:
+		x.Does, x.Why = "refused", p.Refused
 	}
 }
 
@@ -269,13 +273,8 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 		x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req)
 		return err
 	case upgrades:
-		return c.upgradeTo(ctx, cmd.ErrOrStderr(), x)
+		_, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.params, Forget: x.forget})
+		return err
 	}
 	return nil
-}
-
-func (c *client) upgradeTo(ctx context.Context, said io.Writer, x *change) error {
-	return c.during("upgrading "+x.Flow, func() error {
-		return c.offer(ctx, said, x.File, jobmanager.Request{Params: x.params, Forget: x.forget}, "/jobs/"+url.PathEscape(x.Flow)+"/upgrade", new(map[string]any))
-	})
 }

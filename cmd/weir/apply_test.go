@@ -20,7 +20,7 @@ func TestApply(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	api := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept), false))
+	api := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
 	defer api.Close()
 	dir, out := t.TempDir(), t.TempDir()
 	write := func(name, text string) {

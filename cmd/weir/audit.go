@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 func (c *client) auditCommand() *cobra.Command {
@@ -19,8 +17,8 @@ func (c *client) auditCommand() *cobra.Command {
 comes last.`,
 		Example: `  weir audit`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var all rest.Changes
-			if err := c.call(cmd.Context(), "GET", "/audit", nil, &all); err != nil {
+			all, err := c.api.AuditLog(cmd.Context())
+			if err != nil {
 				return err
 			}
 			return c.print(all.Changes, func(w io.Writer) {

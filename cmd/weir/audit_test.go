@@ -10,19 +10,19 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/web"
 )
 
 // What was changed, or refused to somebody known, is in the file and in weir audit, also after
 // a restart; what was only looked at is not, and no token either.
 func TestAudit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
-	open := func() (*rest.Audit, io.Closer) {
+	open := func() (*web.Audit, io.Closer) {
 		f, err := rotated(path, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, err := rest.NewAudit(path, f, slog.New(slog.DiscardHandler))
+		a, err := web.NewAudit(path, f, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func TestAudit(t *testing.T) {
 	want := []string{
 		"cluster secret  admin     127.0.0.1:", "POST /tokens name=ben role=operator  200",
 		"anna            viewer    127.0.0.1:", "PATCH /jobs/shop                     403 anna has the role viewer",
-		"ben             operator  127.0.0.1:", `PATCH /jobs/shop                     400 there is no job or pipeline "shop"`,
+		"ben             operator  127.0.0.1:", `PATCH /jobs/shop                     404 there is no job or pipeline "shop"`,
 	}
 	out, _, err := weir(t, "audit")
 	if err != nil || strings.Count(out, "\n") != 1+len(want)/2 {
@@ -70,9 +70,8 @@ func TestAudit(t *testing.T) {
 	}
 	later, file := open()
 	defer file.Close()
-	mux := rest.NewMux(keeper, later)
-	rest.Serve(mux, nil, nil, nil)
-	if got := ask(mux, "GET", "/audit", keeper.Secret); strings.Count(got.Body.String(), `"at"`) != len(want)/2 {
+	_, restarted, _ := guarded(t, later)
+	if got := ask(restarted, "GET", "/audit", keeper.Secret); strings.Count(got.Body.String(), `"at"`) != len(want)/2 {
 		t.Errorf("after a restart: %s", got.Body)
 	}
 }

@@ -61,7 +61,7 @@ func TestKeysOfOneProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	api := apiOf(c, nil, keys, t.TempDir(), new(kept), false)
+	api := apiOf(c, keys, t.TempDir(), nil)
 	s := httptest.NewServer(api)
 	defer s.Close()
 	t.Setenv("WEIR_JOB_MANAGER", s.URL)

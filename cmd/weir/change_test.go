@@ -23,7 +23,7 @@ func TestFlowChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	api := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept), false))
+	api := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
 	defer api.Close()
 	in, out, file := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "shops.yaml")
 	version := func(by, results string) {

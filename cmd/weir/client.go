@@ -1,53 +1,44 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
-// client speaks to a job manager's REST API.
+// client has what the commands share that talk to a cluster.
 type client struct {
-	addr   string // several before reach, with commas between them
-	given  string // addr before the first reach
-	keys   cluster.KeyFiles
-	scheme string // "http" before reach
-	http   *http.Client
-	token  string // of the user
-	format cli.Format
-	out    io.Writer
-	said   *cli.Progress // of what is waited for
+	addr    string // of job managers, with commas between them
+	keys    cluster.KeyFiles
+	token   string      // of the user
+	api     *api.Client // nil before reach
+	reached bool
+	format  cli.Format
+	out     io.Writer
+	said    *cli.Progress // of what is waited for
 
-	patience time.Duration // for the first answer
+	patience time.Duration // for the first answer; 0: the default of api.Options
 }
 
 // clientCommands are the verbs that a running cluster answers.
 func clientCommands() []*cobra.Command {
-	c := &client{patience: 10 * time.Second}
+	c := new(client)
 	dag := c.dagCommand()
 	cmds := []*cobra.Command{
 		c.runCommand(), c.planCommand(), c.upgradeCommand(), c.listCommand(), c.nodesCommand(), c.infoCommand(), c.whyCommand(), c.logCommand(), c.profileCommand(), c.cancelCommand(), c.stopCommand(), c.rescaleCommand(),
@@ -75,7 +66,11 @@ func clientCommands() []*cobra.Command {
 					return err
 				}
 			}
-			return run(cmd, args)
+			err := run(cmd, args)
+			if errors.Is(err, api.NoResponse) && c.reached {
+				return fmt.Errorf("%w: weir list and weir history show what was done", err)
+			}
+			return err
 		}
 		cli.ByVariable(cmd, "job-manager", "tls-ca", "secret-file", "token")
 		byVariable := cmd.RunE
@@ -93,157 +88,54 @@ func clientCommands() []*cobra.Command {
 // reach finds a job manager that answers soon, or returns an error. What comes after it
 // may take as long as a savepoint does.
 func (c *client) reach(ctx context.Context) error {
-	if err := c.open(); err != nil {
-		return err
+	if c.api == nil {
+		tls, err := cluster.UserTLS(c.keys.CA)
+		if err != nil {
+			return err
+		}
+		keys, err := cluster.LoadKeys(cluster.KeyFiles{Secret: c.keys.Secret})
+		if err != nil {
+			return err
+		}
+		c.api, err = api.NewClient(api.Options{Addresses: strings.Split(c.addr, ","), Token: cmp.Or(c.token, keys.Secret()), TLS: tls, Patience: c.patience})
+		if err != nil {
+			return fmt.Errorf("--job-manager: %w", err)
+		}
 	}
-	soon, cancel := context.WithTimeout(ctx, c.patience)
-	defer cancel()
-	c.given = cmp.Or(c.given, c.addr)
-	all := strings.Split(c.given, ",")
-	var leaderless error // says more than that others are away
-	for {
-		var err error
-		again := false
-		for _, addr := range all {
-			addr, sealed := strings.CutPrefix(strings.TrimSpace(addr), "https://")
-			if c.addr = strings.TrimSuffix(strings.TrimPrefix(addr, "http://"), "/"); sealed {
-				c.scheme = "https"
-			}
-			if err = c.answers(soon, len(all)); err == nil {
-				return nil
-			}
-			if errors.Is(err, errElecting) {
-				leaderless = err
-			}
-			again = again || errors.Is(err, errElecting) || errors.Is(err, context.DeadlineExceeded)
-		}
-		if again && clock.Sleep(soon, clock.Wall(), 200*time.Millisecond) == nil {
-			continue
-		}
-		if leaderless != nil && ctx.Err() == nil {
-			return leaderless
-		}
-		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-			return fmt.Errorf("%s says nothing for %v: is a job manager there? --job-manager names it", c.addr, c.patience)
-		}
-		return err
-	}
+	err := c.api.Connect(ctx)
+	c.reached = err == nil
+	return withCure(err)
 }
 
-// answers returns an error if the job manager at c.addr is not there. One of several that
-// hangs must not use up the time of the others.
-func (c *client) answers(ctx context.Context, several int) error {
-	ctx, cancel := context.WithTimeout(ctx, c.patience/time.Duration(2*several-1))
-	defer cancel()
-	if err := c.call(ctx, "GET", "/overview", nil, new(any)); !errors.As(err, new(unknownUser)) {
-		return err
-	}
-	return nil // it is there, and tells which role the command itself needs
+// cures say which flag helps if no job manager is reached.
+var cures = map[api.Code]string{
+	api.Unreachable:          "start one with weir dev, or name it with --job-manager",
+	api.NoResponse:           "is a job manager there? --job-manager names it",
+	api.NotJobManager:        "is a job manager there? --job-manager names it",
+	api.NotHTTP:              "give --job-manager the address of the web console and REST API, not the one at which nodes join",
+	api.TLSRequired:          "set --tls-ca or WEIR_TLS_CA",
+	api.UntrustedCertificate: "give --tls-ca the ca.pem of its cluster, and --job-manager a name that it has",
 }
 
-// An unknownUser is the answer of a job manager that does not accept the token.
-type unknownUser struct{ error }
-
-// errElecting is the answer of a job manager that knows of none that leads.
-var errElecting = errors.New("no job manager leads")
-
-type electing struct{ error }
-
-func (electing) Is(err error) bool { return err == errElecting }
-
-// open reads the keys, if there are any.
-func (c *client) open() error {
-	if c.http != nil {
-		return nil
+func withCure(err error) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && cures[e.Code] != "" {
+		return fmt.Errorf("%w: %s", err, cures[e.Code])
 	}
-	t, err := cluster.UserTLS(c.keys.CA)
-	if err != nil {
-		return err
-	}
-	k, err := cluster.LoadKeys(cluster.KeyFiles{Secret: c.keys.Secret})
-	if err != nil {
-		return err
-	}
-	c.token, c.scheme = cmp.Or(c.token, k.Secret()), "http"
-	if t != nil {
-		c.scheme = "https"
-	}
-	c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: t, Proxy: http.ProxyFromEnvironment}, CheckRedirect: webclient.CheckRedirect}
-	return nil
+	return err
 }
 
-// call sends a request and decodes the answer into v.
-func (c *client) call(ctx context.Context, method, path string, body io.Reader, v any) error {
-	b, err := c.send(ctx, method, path, body)
-	if err != nil {
-		return err
+// orTooOld explains the error of an operation that the job manager does not have.
+func orTooOld(err error) error {
+	if errors.Is(err, api.NoRoute) {
+		return fmt.Errorf("the job manager runs an older weir that cannot do this, so upgrade it first: %w", err)
 	}
-	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("%s does not answer as a job manager does: --job-manager names it", c.addr)
-	}
-	return nil
+	return err
 }
 
-// send sends a request and returns the answer.
-func (c *client) send(ctx context.Context, method, path string, body io.Reader) ([]byte, error) {
-	_, b, err := c.answer(ctx, method, path, body)
-	return b, err
-}
-
-// answer is send with the headers of the answer.
-func (c *client) answer(ctx context.Context, method, path string, body io.Reader) (http.Header, []byte, error) {
-	if err := c.open(); err != nil {
-		return nil, nil, err
-	}
-	req, err := http.NewRequestWithContext(ctx, method, c.scheme+"://"+c.addr+path, body)
-	if err != nil {
-		return nil, nil, fmt.Errorf("--job-manager %q: want HOST:PORT: %w", c.addr, err)
-	}
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	resp, err := c.http.Do(req)
-	if ctx.Err() != nil {
-		return nil, nil, ctx.Err()
-	}
-	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return nil, nil, fmt.Errorf("the certificate of %s is not accepted: give --tls-ca the ca.pem of its cluster, and --job-manager a name that it has: %w", c.addr, bad.Err)
-	}
-	if method != http.MethodGet && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
-		return nil, nil, fmt.Errorf("the job manager at %s went away before it answered, and may or may not have done it: weir list and weir history tell: %w", c.addr, errors.Unwrap(err))
-	}
-	if err != nil && strings.Contains(err.Error(), "malformed HTTP") { // as Go's client says it
-		return nil, nil, fmt.Errorf("%s speaks no HTTP: give --job-manager the address of the web console and REST API, not the one at which nodes join", c.addr)
-	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("no job manager answers at %s: start one with weir dev, or name it with --job-manager: %w", c.addr, errors.Unwrap(err))
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return nil, nil, fmt.Errorf("the job manager at %s broke off its answer: %w", c.addr, err)
-	}
-	if resp.StatusCode >= 400 {
-		var refusal struct {
-			Errors []string `json:"errors"`
-		}
-		if json.Unmarshal(b, &refusal) == nil && len(refusal.Errors) > 0 {
-			err := errors.New(strings.Join(refusal.Errors, "; "))
-			if resp.StatusCode == http.StatusServiceUnavailable {
-				err = electing{err}
-			} else if resp.StatusCode == http.StatusUnauthorized {
-				err = unknownUser{err}
-			} else if resp.StatusCode == http.StatusNotFound {
-				err = notFound{err}
-			}
-			return nil, nil, err
-		}
-		if strings.Contains(string(b), "HTTP request to an HTTPS server") { // as Go's server says it
-			return nil, nil, fmt.Errorf("%s speaks TLS: set --tls-ca or WEIR_TLS_CA", c.addr)
-		}
-		return nil, nil, fmt.Errorf("%s answers %s: is a job manager there? --job-manager names it", c.addr, resp.Status)
-	}
-	return resp.Header, b, nil
+// job returns a job by its id or its pipeline.
+func (c *client) job(ctx context.Context, name string) (jobmanager.Info, error) {
+	j, err := c.api.Job(ctx, name)
+	return j.JobInfo, err
 }
 
 // print writes v as JSON where that was asked for, else as text.
@@ -259,16 +151,17 @@ and number of late rows. The last column says why a job is failing or waiting.`,
 		Example: `  weir list
   weir list -o json --job-manager jm1:8081`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var v struct {
-				Jobs    []jobmanager.Info    `json:"jobs"`
-				Refused []jobmanager.Refusal `json:"refused"`
-			}
-			if err := c.call(cmd.Context(), "GET", "/jobs", nil, &v); err != nil {
+			v, err := c.api.Jobs(cmd.Context())
+			if err != nil {
 				return err
 			}
-			return c.print(v.Jobs, func(w io.Writer) {
+			jobs := []jobmanager.Info{}
+			for _, j := range v.Jobs {
+				jobs = append(jobs, j.JobInfo)
+			}
+			return c.print(jobs, func(w io.Writer) {
 				fmt.Fprintln(w, "JOB\tPIPELINE\tPHASE\tATTEMPT\tRESTARTS\tCHECKPOINT\tWATERMARK\tLATE\tSINCE\tREASON")
-				for _, j := range v.Jobs {
+				for _, j := range jobs {
 					last := "-"
 					if own := j.Own(); len(own) > 0 {
 						last = fmt.Sprint(own[len(own)-1].Epoch)
@@ -300,8 +193,8 @@ func (c *client) infoCommand() *cobra.Command {
 each operator. It also lists the job's recent checkpoints, failures and savepoints.`,
 		Example: `  weir info orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var j jobmanager.Info
-			if err := c.call(cmd.Context(), "GET", "/jobs/"+url.PathEscape(args[0]), nil, &j); err != nil {
+			j, err := c.job(cmd.Context(), args[0])
+			if err != nil {
 				return err
 			}
 			return c.print(j, func(w io.Writer) { printInfo(w, j) })
@@ -426,11 +319,11 @@ func (c *client) cancelCommand() *cobra.Command {
 Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.`,
 		Example: `  weir cancel orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var v map[string]string
-			if err := c.call(cmd.Context(), "PATCH", "/jobs/"+url.PathEscape(args[0])+"?mode=cancel", nil, &v); err != nil {
+			v, err := c.api.CancelJob(cmd.Context(), args[0])
+			if err != nil {
 				return err
 			}
-			return c.print(v, func(w io.Writer) { fmt.Fprintln(w, v["jobid"], fsm.Canceled) })
+			return c.print(v, func(w io.Writer) { fmt.Fprintln(w, v.Job, fsm.Canceled) })
 		},
 	}
 }
@@ -446,15 +339,13 @@ accepts. With --drain, the job finishes as if its input had ended and leaves no 
   weir stop orders --to s3://backups/orders/last
   weir stop orders --drain`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, err := json.Marshal(map[string]bool{"drain": drain})
-			if err != nil {
-				return err
-			}
 			what := "stopping " + args[0] + " with a savepoint"
 			if drain {
 				what = "draining " + args[0]
 			}
-			err = c.takeSavepoint(cmd.Context(), what, "/jobs/"+url.PathEscape(args[0])+"/stop", bytes.NewReader(b), args[0], to)
+			err := c.takeSavepoint(cmd.Context(), what, args[0], to, func() (api.Triggered, error) {
+				return c.api.StopJob(cmd.Context(), args[0], api.StopRequest{Drain: drain})
+			})
 			if err == nil && drain {
 				c.said.Linef("%s has finished: its timers and windows have fired, and all output is committed", args[0])
 			}
@@ -481,9 +372,8 @@ keyed state redistributed over the new subtasks.`,
 			if parallelism < 1 {
 				return fmt.Errorf("weir rescale: --parallelism %d: want at least 1", parallelism)
 			}
-			var s rest.Savepoint
-			path := fmt.Sprintf("/jobs/%s/rescaling?parallelism=%d", url.PathEscape(args[0]), parallelism)
-			if err := c.during("rescaling "+args[0], func() error { return c.call(cmd.Context(), "PATCH", path, nil, &s) }); err != nil {
+			s, err := c.trigger("rescaling "+args[0], func() (api.Triggered, error) { return c.api.RescaleJob(cmd.Context(), args[0], parallelism) })
+			if err != nil {
 				return err
 			}
 			return c.print(s, func(w io.Writer) {
@@ -506,7 +396,9 @@ func (c *client) checkpointCommand() *cobra.Command {
 output when it completes.`,
 		Example: `  weir checkpoint orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.epoch(cmd.Context(), "taking a checkpoint of "+args[0], "/jobs/"+url.PathEscape(args[0])+"/checkpoints", nil)
+			return c.takeSavepoint(cmd.Context(), "taking a checkpoint of "+args[0], args[0], "", func() (api.Triggered, error) {
+				return c.api.TakeCheckpoint(cmd.Context(), args[0])
+			})
 		},
 	}
 }
@@ -516,14 +408,12 @@ func (c *client) during(what string, work func() error) error {
 	return c.said.During(func(time.Duration) string { return what }, work)
 }
 
-func (c *client) epoch(ctx context.Context, what, path string, body io.Reader) error {
-	var s rest.Savepoint
-	if err := c.during(what, func() error { return c.call(ctx, "POST", path, body, &s) }); err != nil {
+// trigger shows what is waited for until a request has taken its checkpoint.
+func (c *client) trigger(what string, request func() (api.Triggered, error)) (api.Savepoint, error) {
+	var done api.Triggered
+	err := c.during(what, func() (err error) {
+		done, err = request()
 		return err
-	}
-	return c.print(s, func(w io.Writer) {
-		if s.Location != "" {
-			fmt.Fprintln(w, s.Location)
-		}
 	})
+	return done.Savepoint, err
 }

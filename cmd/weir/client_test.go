@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/web"
 )
 
 // A job that fails before it has run, or at its first records, is cancelled; one with a
@@ -53,7 +54,7 @@ func TestOnlyAJobThatNeverRanIsCancelled(t *testing.T) {
 				}
 			}))
 			defer s.Close()
-			c := &client{addr: strings.TrimPrefix(s.URL, "http://")}
+			c := &client{api: web.Client(s.Config.Handler)}
 			if _, err := c.awaitRunning(t.Context(), "job-000001"); (err != nil) != tt.cancel || cancelled != tt.cancel {
 				t.Errorf("cancelled: %v, %v; want %v", cancelled, err, tt.cancel)
 			}
@@ -77,13 +78,13 @@ func TestSilentJobManager(t *testing.T) {
 // One that answers, and knows of no leader, says more than those that are away, wherever it stands in the list.
 func TestNoMajority(t *testing.T) {
 	left := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		rest.Refuse(w, http.StatusServiceUnavailable, errElecting)
+		api.Errorf(api.Unavailable, "no job manager leads").Write(w)
 	}))
 	defer left.Close()
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	c := &client{addr: left.URL + "," + gone.URL, patience: 2 * time.Second}
-	if err := c.reach(t.Context()); !errors.Is(err, errElecting) {
+	c := &client{addr: left.URL + "," + gone.URL, patience: 300 * time.Millisecond}
+	if err := c.reach(t.Context()); !errors.Is(err, api.Unavailable) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -106,7 +107,7 @@ func TestForeignCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	c := &client{addr: server.URL, patience: time.Minute}
-	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "is not accepted: give --tls-ca the ca.pem of its cluster") {
+	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "give --tls-ca the ca.pem of its cluster") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -1,21 +1,20 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
@@ -39,15 +38,6 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
 	return cmd
 }
 
-// put sends a body in JSON.
-func (c *client) put(ctx context.Context, method, path string, body, answer any) error {
-	b, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	return c.call(ctx, method, path, bytes.NewReader(b), answer)
-}
-
 // done says what was done, unless it was not.
 func (c *client) done(err error, format string, args ...any) error {
 	if err != nil {
@@ -55,14 +45,6 @@ func (c *client) done(err error, format string, args ...any) error {
 	}
 	text := fmt.Sprintf(format, args...)
 	return c.print(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
-}
-
-func dagPath(dag string, more ...string) string {
-	path := "/dags/" + url.PathEscape(dag)
-	for _, m := range more {
-		path += "/" + url.PathEscape(m)
-	}
-	return path
 }
 
 // A dagReader reads files that have DAGs: YAML, and Airflow's in Python.
@@ -147,7 +129,7 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 		}
 		j.Pack = kept
 	}
-	return c.put(ctx, "POST", "/dags", d, new(struct{}))
+	return c.api.SubmitDAG(ctx, *d)
 }
 
 // upload builds a pack where a folder or a flow is named, and uploads it.
@@ -160,13 +142,7 @@ func (c *client) upload(ctx context.Context, said io.Writer, job, keyFile string
 		return "", fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (%s) or the folder of a job", job, err, pack.Suffix)
 	}
 	defer remove()
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	var up struct{ Pack string }
-	return up.Pack, errors.Join(c.call(ctx, "POST", "/packs", f, &up))
+	return c.uploadPack(ctx, path)
 }
 
 func (c *client) dagListCommand() *cobra.Command {
@@ -175,10 +151,8 @@ func (c *client) dagListCommand() *cobra.Command {
 		Long:    `Lists each DAG with its schedule, the time of its next run and the state of its last run.`,
 		Example: `  weir dag list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var all struct {
-				DAGs []dagView `json:"dags"`
-			}
-			if err := c.call(cmd.Context(), "GET", "/dags", nil, &all); err != nil {
+			all, err := c.api.DAGs(cmd.Context(), api.DAGParams{})
+			if err != nil {
 				return err
 			}
 			return c.print(all, func(w io.Writer) {
@@ -211,8 +185,8 @@ run, the day of its data interval, or the word last.`,
   weir dag runs nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				var r runView
-				if err := c.call(cmd.Context(), "GET", dagPath(args[0], "runs", args[1]), nil, &r); err != nil {
+				r, err := c.api.Run(cmd.Context(), args[0], args[1])
+				if err != nil {
 					return err
 				}
 				return c.print(r, func(w io.Writer) { printRun(w, &r) })
@@ -232,20 +206,19 @@ run, the day of its data interval, or the word last.`,
 			})
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", mostListed, "maximum number of runs to list")
+	cmd.Flags().IntVar(&limit, "limit", api.MaxRuns, "maximum number of runs to list")
 	return cmd
 }
 
 // listRuns returns the newest runs of a DAG, from as many requests as that takes.
-func (c *client) listRuns(ctx context.Context, dag string, limit int) (all runPage, err error) {
+func (c *client) listRuns(ctx context.Context, dag string, limit int) (all api.Runs, err error) {
 	if limit < 1 {
 		return all, fmt.Errorf("--limit %d: want 1 or more", limit)
 	}
-	all.Runs = []runView{}
+	all.Runs = []api.Run{}
 	for {
-		var page runPage
-		query := url.Values{"limit": {fmt.Sprint(limit - len(all.Runs))}, "before": {all.Next}}
-		if err := c.call(ctx, "GET", dagPath(dag, "runs")+"?"+query.Encode(), nil, &page); err != nil {
+		page, err := c.api.Runs(ctx, dag, api.RunParams{Limit: limit - len(all.Runs), Before: all.Next})
+		if err != nil {
 			return all, err
 		}
 		all.Runs, all.Next = append(all.Runs, page.Runs...), page.Next
@@ -256,7 +229,7 @@ func (c *client) listRuns(ctx context.Context, dag string, limit int) (all runPa
 }
 
 // counts says how many tasks are in which phase.
-func counts(r *runView) string {
+func counts(r *api.Run) string {
 	if r.Queued {
 		return "queued for max_active_runs"
 	}
@@ -292,7 +265,7 @@ func took(from, to time.Time) string {
 	return d.Round(10 * time.Millisecond).String()
 }
 
-func printRun(w io.Writer, r *runView) {
+func printRun(w io.Writer, r *api.Run) {
 	fmt.Fprintln(w, "TASK\tSTATE\tTRY\tSINCE\tREASON\t")
 	for _, t := range r.Tasks {
 		name, since := t.Name, "-"
@@ -311,7 +284,7 @@ func printRun(w io.Writer, r *runView) {
 }
 
 func (c *client) dagRunCommand() *cobra.Command {
-	var q newRun
+	var q api.RunRequest
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
@@ -324,10 +297,8 @@ Arguments after -- override the DAG's parameters for this run.`,
 			if err := parsePairs("parameter", args[1:], q.Parameters); err != nil {
 				return err
 			}
-			var made struct {
-				Run string `json:"run"`
-			}
-			if err := c.put(cmd.Context(), "POST", dagPath(args[0], "runs"), q, &made); err != nil {
+			made, err := c.api.StartRun(cmd.Context(), args[0], q)
+			if err != nil {
 				return err
 			}
 			if wait {
@@ -344,8 +315,8 @@ Arguments after -- override the DAG's parameters for this run.`,
 // awaitRun waits for the end of a run and shows its tasks.
 func (c *client) awaitRun(ctx context.Context, dag, run string) error {
 	for {
-		var r runView
-		if err := c.call(ctx, "GET", dagPath(dag, "runs", run), nil, &r); err != nil {
+		r, err := c.api.Run(ctx, dag, run)
+		if err != nil {
 			return err
 		}
 		if r.Phase.Over() {
@@ -384,7 +355,7 @@ func (c *client) dagSetPausedCommand(verb string, paused bool) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " DAG", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.put(cmd.Context(), "PATCH", dagPath(args[0]), map[string]bool{"paused": paused}, new(struct{})), "%s is %sd", args[0], verb)
+			return c.done(c.api.PauseDAG(cmd.Context(), args[0], api.PauseRequest{Paused: paused}), "%s is %sd", args[0], verb)
 		},
 	}
 }
@@ -397,7 +368,7 @@ TASK, it clears the tasks that failed.`,
 		Example: `  weir dag clear nightly last
   weir dag clear nightly 2026-01-31 load`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "clear"), map[string][]string{"tasks": args[2:]}, new(struct{})), "run %s of %s is cleared and continues", args[1], args[0])
+			return c.done(c.api.ClearRun(cmd.Context(), args[0], args[1], api.ClearRequest{Tasks: args[2:]}), "run %s of %s is cleared and continues", args[1], args[0])
 		},
 	}
 }
@@ -408,7 +379,7 @@ func (c *client) dagCancelCommand() *cobra.Command {
 		Long:    `Cancels a run and stops its running tasks.`,
 		Example: `  weir dag cancel nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.put(cmd.Context(), "POST", dagPath(args[0], "runs", args[1], "cancel"), struct{}{}, new(struct{})), "run %s of %s is cancelled", args[1], args[0])
+			return c.done(c.api.CancelRun(cmd.Context(), args[0], args[1]), "run %s of %s is cancelled", args[1], args[0])
 		},
 	}
 }
@@ -420,31 +391,30 @@ func (c *client) dagRemoveCommand() *cobra.Command {
 dag pause instead.`,
 		Example: `  weir dag remove nightly`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.call(cmd.Context(), "DELETE", dagPath(args[0]), nil, new(struct{})), "%s is removed", args[0])
+			return c.done(c.api.RemoveDAG(cmd.Context(), args[0]), "%s is removed", args[0])
 		},
 	}
 }
 
 func (c *client) dagLogsCommand() *cobra.Command {
 	var follow bool
-	var item, try int
+	var q api.TaskLogParams
 	cmd := &cobra.Command{
 		Use: "logs DAG RUN TASK", Short: "Show the output of a task", Args: cobra.ExactArgs(3),
 		Long: `Prints the standard output and standard error of a task. RUN is the id of a run, the day of its data
 interval, or the word last.`,
 		Example: `  weir dag logs nightly last load --follow`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			for after := ""; ; {
-				path := dagPath(args[0], "runs", args[1], "tasks", args[2], "log") + "?" + url.Values{"after": {after}, "item": {fmt.Sprint(item)}, "try": {fmt.Sprint(try)}}.Encode()
-				header, text, err := c.answer(cmd.Context(), "GET", path, nil)
+			for {
+				log, err := c.api.TaskLog(cmd.Context(), args[0], args[1], args[2], q)
 				if err != nil {
 					return err
 				}
-				if _, err := cmd.OutOrStdout().Write(text); err != nil {
+				if _, err := io.WriteString(cmd.OutOrStdout(), log.Text); err != nil {
 					return err
 				}
-				after = header.Get("Weir-After")
-				if !follow || len(text) == 0 && header.Get("Weir-Over") == "true" {
+				q.After = log.After
+				if !follow || log.Text == "" && log.Over {
 					return nil
 				}
 				if err := clock.Sleep(cmd.Context(), clock.Wall(), 500*time.Millisecond); err != nil {
@@ -455,8 +425,8 @@ interval, or the word last.`,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing until the task has ended")
-	f.IntVar(&item, "item", 0, "element of a mapped task, counted from 1")
-	f.IntVar(&try, "try", 0, "number of the try to show (default: the last one)")
+	f.IntVar(&q.Item, "item", 0, "element of a mapped task, counted from 1")
+	f.IntVar(&q.Try, "try", 0, "number of the try to show (default: the last one)")
 	return cmd
 }
 
@@ -474,12 +444,14 @@ limit. Without arguments, the command lists the pools.`,
   weir dag pool warehouse 4`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return c.done(c.call(cmd.Context(), "PUT", "/pools/"+url.PathEscape(args[0]), strings.NewReader(`{"places": `+args[1]+`}`), new(struct{})), "pool %s has %s slots", args[0], args[1])
+				slots, err := strconv.Atoi(args[1])
+				if err != nil {
+					return fmt.Errorf("%q is not a number of slots", args[1])
+				}
+				return c.done(c.api.SetPool(cmd.Context(), args[0], api.PoolRequest{Slots: slots}), "pool %s has %d slots", args[0], slots)
 			}
-			var all struct {
-				Pools map[string]int `json:"pools"`
-			}
-			if err := c.call(cmd.Context(), "GET", "/pools", nil, &all); err != nil {
+			all, err := c.api.Pools(cmd.Context())
+			if err != nil {
 				return err
 			}
 			return c.print(all, func(w io.Writer) {

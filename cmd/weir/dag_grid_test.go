@@ -28,7 +28,7 @@ func TestGrid(t *testing.T) {
 		t.Fatal(err)
 	}
 	const grid = `"grid":[{"run":"manual-1","phase":"failed","tasks":[{"task":"a","phase":"success"},{"task":"b","phase":"failed"}]}]`
-	for path, want := range map[string]string{"/dags?grid=5": grid, "/dags/d?grid=5": grid, "/dags?grid=x": "?grid=x is no number of runs from 1 to 100", "/dags": `"runs":[`} {
+	for path, want := range map[string]string{"/dags?grid=5": grid, "/dags/d?grid=5": grid, "/dags?grid=x": "expected a whole number", "/dags": `"runs":[`} {
 		if got := ask(api, "GET", path, string(token)).Body.String(); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}

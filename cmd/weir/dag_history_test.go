@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/web"
 )
 
 // After a restart, the commands work on archived runs as on others, and nothing runs twice unasked.
@@ -26,9 +28,9 @@ func TestArchivedRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		api := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept), false))
-		t.Setenv("WEIR_JOB_MANAGER", api.URL)
-		return c, func() { api.Close(); c.Close() }
+		server := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
+		t.Setenv("WEIR_JOB_MANAGER", server.URL)
+		return c, func() { server.Close(); c.Close() }
 	}
 	says := func(command, want string) string {
 		t.Helper()
@@ -78,8 +80,8 @@ func TestArchivedRuns(t *testing.T) {
 	if all := says("dag runs d", "backfill"); strings.Count(all, "1 success") != 121 {
 		t.Errorf("it lists\n%s", all)
 	}
-	views, _, err := viewRuns(t.Context(), runHistory{c}, "d", "2024-01-05T00:00Z", 2, viewGrid)
-	if err != nil || len(views) != 2 || views[1].ID != "2024-01-03T00:00Z" || views[1].Tasks[0].Phase != book.Succeeded {
+	d, err := web.Client(apiOf(c, nil, t.TempDir(), nil)).DAG(t.Context(), "d", api.DAGParams{Grid: 100})
+	if views := d.Grid; err != nil || len(views) != 100 || views[99].ID != "2024-01-22T00:00Z" || views[99].Tasks[0].Phase != book.Succeeded {
 		t.Errorf("the grid has %+v, %v", views, err)
 	}
 	says("dag remove d", "is removed")

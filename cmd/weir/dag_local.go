@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
+	"github.com/weirstream/weir/web"
 )
 
 func dagExplainCommand() *cobra.Command {
@@ -53,7 +55,7 @@ func explainDAG(to io.Writer, d *schedule.DAG, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(to, "%s: %s\n", d.Name, says(&d.Schedule))
+	fmt.Fprintf(to, "%s: %s\n", d.Name, d.Schedule.Describe())
 	for at := times.Next(now); !at.IsZero() && at.Sub(now) < 10*366*24*time.Hour; at = times.Next(at) {
 		start, end := times.Interval(at)
 		run := schedule.Values{Start: start, End: end, Timetable: d.Schedule.Timetable}
@@ -113,7 +115,7 @@ No alerts are sent.`,
 				return err
 			}
 			defer func() { err = errors.Join(err, c.Close()) }()
-			return testDAG(cmd.Context(), cmd.OutOrStdout(), c, &all[0], filepath.Dir(args[0]), newRun{day, params})
+			return testDAG(cmd.Context(), cmd.OutOrStdout(), c, &all[0], filepath.Dir(args[0]), api.RunRequest{Day: day, Parameters: params})
 		},
 	}
 	r.flags(cmd)
@@ -125,7 +127,7 @@ No alerts are sent.`,
 }
 
 // testDAG runs a DAG once and shows what its tasks print.
-func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DAG, dir string, q newRun) error {
+func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DAG, dir string, q api.RunRequest) error {
 	for i := range d.Tasks {
 		if j := d.Tasks[i].Job; j != nil {
 			path, remove, err := packOf(ctx, out, filepath.Join(dir, j.Pack))
@@ -141,22 +143,19 @@ func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DA
 	if err := c.SubmitDAG(ctx, *d, "test"); err != nil {
 		return err
 	}
-	begin, err := dagAPI{c}.begin(d.Name, q)
-	if err != nil {
-		return err
-	}
-	id, err := c.Schedules().Do(book.Command{Begin: begin})
+	client := web.Client(web.New(c, web.Options{}))
+	made, err := client.StartRun(ctx, d.Name, q)
 	if err != nil {
 		return err
 	}
 	shown := map[book.Of]bool{}
 	for {
-		var run runView
+		run, err := client.Run(ctx, d.Name, made.Run)
+		if err != nil {
+			return err
+		}
 		var of book.Of
-		c.Book().Look(func(s *book.State) {
-			r := s.Runs[book.Key(d.Name, id.(string))]
-			run, of = dagAPI{c}.viewRun(s, r), r.Of("")
-		})
+		c.Book().Look(func(s *book.State) { of = s.Runs[book.Key(d.Name, made.Run)].Of("") })
 		for _, t := range run.Tasks {
 			for _, try := range t.Tries {
 				of.Task, of.Item, of.Try = t.Name, t.Item, try.Try
@@ -164,7 +163,11 @@ func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DA
 					continue
 				}
 				shown[of] = true
-				fmt.Fprintf(out, "--- %s, try %d: %s\n", t.label(), try.Try, cmp.Or(try.Reason, "done"))
+				label := t.Name
+				if t.Item > 0 {
+					label = fmt.Sprintf("%s %d", t.Name, t.Item)
+				}
+				fmt.Fprintf(out, "--- %s, try %d: %s\n", label, try.Try, cmp.Or(try.Reason, "done"))
 				if _, err := c.TaskLog(ctx, dags.LogFolder(of), "", out); err != nil {
 					return err
 				}

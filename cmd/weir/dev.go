@@ -30,8 +30,8 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
 )
 
 // devOptions is what the command line of weir dev says.
@@ -223,7 +223,7 @@ func moveIn(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (l
 	changes := filepath.Join(dir, "audit.log")
 	f, err := rotated(changes, logMiB)
 	if err == nil {
-		lines.audit, err = rest.NewAudit(changes, f, log)
+		lines.audit, err = web.NewAudit(changes, f, log)
 	}
 	if err != nil {
 		done()

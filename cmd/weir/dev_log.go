@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/joblog"
-	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/web"
 )
 
 // kept is what a process records besides its own log.
 type kept struct {
-	audit *rest.Audit      // of what users change; nil: nobody writes it down
+	audit *web.Audit       // of what users change; nil: nobody writes it down
 	jobs  *joblog.Recorder // of the logs of jobs; nil: the cluster has its own
 }
 

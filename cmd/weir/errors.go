@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,8 +68,7 @@ func (c *client) flowOf(cmd *cobra.Command, args []string) (f *flow.Flow, params
 		return nil, nil, nil, err
 	}
 	params = map[string]string{}
-	var running jobmanager.Info
-	if c.reach(cmd.Context()) == nil && c.call(cmd.Context(), "GET", "/jobs/"+url.PathEscape(f.Name), nil, &running) == nil {
+	if running, err := c.jobNamed(cmd.Context(), f.Name); err == nil {
 		params = f.Given(running.Params)
 	}
 	maps.Copy(params, said)
@@ -368,8 +366,8 @@ func (c *client) putBack(cmd *cobra.Command, r *refusedOf, some []flow.Refusal) 
 // awaitEnd waits until a job is finished.
 func (c *client) awaitEnd(ctx context.Context, id string) error {
 	for said := ""; ; {
-		var j jobmanager.Info
-		if err := c.call(ctx, "GET", "/jobs/"+id, nil, &j); err != nil {
+		j, err := c.job(ctx, id)
+		if err != nil {
 			return err
 		}
 		if j.Reason != "" && j.Reason != said && !j.Phase.Terminal() {

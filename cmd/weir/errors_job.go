@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"time"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -37,8 +35,8 @@ func (c *client) jobNamed(ctx context.Context, name string) (*jobmanager.Info, e
 	if err := c.reach(ctx); err != nil {
 		return nil, err
 	}
-	j := new(jobmanager.Info)
-	return j, c.call(ctx, "GET", "/jobs/"+url.PathEscape(name), nil, j)
+	j, err := c.job(ctx, name)
+	return &j, err
 }
 
 // jobWithLetters finds the job that a command names first. For a flow, it fetches the version that the job runs.
@@ -57,8 +55,8 @@ func (c *client) jobWithLetters(cmd *cobra.Command, args []string) (r refusedOf,
 		}
 		return refusedOf{job: j}, ids, nil
 	}
-	var file rest.FlowText
-	if err := c.call(cmd.Context(), "POST", "/jobs/"+string(j.ID)+"/flow", nil, &file); err != nil {
+	file, err := c.api.Flow(cmd.Context(), string(j.ID))
+	if err != nil {
 		return r, nil, err
 	}
 	if file.Text == nil {
@@ -155,7 +153,7 @@ func (c *client) replayInJob(ctx context.Context, j *jobmanager.Info, some []flo
 			req.Letters = append(req.Letters, l)
 		}
 		err := c.during(fmt.Sprintf("processing %d dead letters in job %s", len(req.Letters), j.ID), func() error {
-			if err := c.put(ctx, "POST", "/jobs/"+string(j.ID)+"/replays", req, new(struct{})); err != nil {
+			if _, err := c.api.ReplayLetters(ctx, string(j.ID), req); err != nil {
 				return err
 			}
 			return c.awaitReplay(ctx, j.ID, follows+1)
@@ -170,10 +168,10 @@ func (c *client) replayInJob(ctx context.Context, j *jobmanager.Info, some []flo
 // awaitReplay waits until the output of a replay is committed. It asks for a checkpoint, which may otherwise be
 // far away.
 func (c *client) awaitReplay(ctx context.Context, id dataflow.JobID, number int) error {
-	path, said, taken := "/jobs/"+string(id), "", false
+	said, taken := "", false
 	for {
-		var j jobmanager.Info
-		if err := c.call(ctx, "GET", path, nil, &j); err != nil {
+		j, err := c.job(ctx, string(id))
+		if err != nil {
 			return err
 		}
 		switch {
@@ -184,7 +182,8 @@ func (c *client) awaitReplay(ctx context.Context, id dataflow.JobID, number int)
 		case j.Replay.Number > number || !j.Replay.Pending:
 			return nil
 		case j.Phase == fsm.Running && !taken:
-			taken = c.call(ctx, "POST", path+"/checkpoints", nil, new(struct{})) == nil // a failure shows in the job
+			_, err := c.api.TakeCheckpoint(ctx, string(id))
+			taken = err == nil // a failure shows in the job
 		}
 		if n := len(j.Failures); n > 0 && j.Failures[n-1].Last.After(j.Replay.At) && firstLine(j.Failures[n-1].Reason) != said {
 			said = firstLine(j.Failures[n-1].Reason)
@@ -205,6 +204,6 @@ func (c *client) cancelReplay(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	err = c.put(ctx, "POST", "/jobs/"+string(j.ID)+"/replays", jobmanager.ReplayRequest{Follows: j.Replay.Number, Cancel: true}, new(struct{}))
+	_, err = c.api.ReplayLetters(ctx, string(j.ID), jobmanager.ReplayRequest{Follows: j.Replay.Number, Cancel: true})
 	return c.done(err, "the replay is canceled, and its %d dead letters are still pending", j.Replay.Letters)
 }

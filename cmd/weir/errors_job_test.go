@@ -28,9 +28,9 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/web"
 )
 
 // A lettersRig is a cluster with one linked job, "shop", and a broker with the topics "in" and "letters".
@@ -67,9 +67,9 @@ func (r *lettersRig) start() {
 	c, err := node.Start(r.Context(), node.Options{Dir: r.path("data"), CheckpointInterval: 20 * time.Millisecond, Jobs: map[string]node.Build{"shop": r.build},
 		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": r.brokers}})
 	r.must(err)
-	audit, err := rest.NewAudit(r.path("audit"), io.Discard, slog.New(slog.DiscardHandler))
+	audit, err := web.NewAudit(r.path("audit"), io.Discard, slog.New(slog.DiscardHandler))
 	r.must(err)
-	api := httptest.NewServer(apiOf(c, nil, nil, r.TempDir(), &kept{audit: audit}, false))
+	api := httptest.NewServer(apiOf(c, nil, r.TempDir(), audit))
 	r.served, r.hangUp = served{c, api.URL}, api.Close
 	r.stop = sync.OnceFunc(func() {
 		api.Close()

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -27,8 +26,8 @@ log and in weir history. It is refused if a checkpoint has already passed the re
 			if err := c.reach(ctx); err != nil {
 				return err
 			}
-			var done jobmanager.SkipAnswer
-			if err := c.put(ctx, "POST", "/jobs/"+url.PathEscape(args[0])+"/skips", req, &done); err != nil {
+			done, err := c.api.SkipRecord(ctx, args[0], req)
+			if err != nil {
 				return err
 			}
 			return c.print(done, func(w io.Writer) {

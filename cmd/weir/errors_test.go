@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
 )
 
 const mended = `flow: prices
@@ -116,7 +117,7 @@ func clusterFor(t *testing.T, settings map[string]string) (c served, run func(ar
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cluster.Close() })
-	api := httptest.NewServer(apiOf(cluster, nil, nil, t.TempDir(), new(kept), false))
+	api := httptest.NewServer(apiOf(cluster, nil, t.TempDir(), nil))
 	t.Cleanup(api.Close)
 	return served{cluster, api.URL}, func(args ...string) string {
 		t.Helper()
@@ -151,7 +152,7 @@ func TestPutBackSaysFailures(t *testing.T) {
 	}))
 	defer s.Close()
 	var said strings.Builder
-	c := &client{addr: strings.TrimPrefix(s.URL, "http://"), scheme: "http", http: s.Client(), said: cli.NewProgress(&said, 0)}
+	c := &client{api: web.Client(s.Config.Handler), said: cli.NewProgress(&said, 0)}
 	if err := c.awaitEnd(t.Context(), "j"); err != nil || strings.Count(said.String(), "(weir cancel j ends it): no program scrpt") != 1 {
 		t.Errorf("%v, and it said %q", err, said.String())
 	}

@@ -15,14 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
 )
 
 // managerOptions is what the command line of weir jobmanager says.
@@ -164,12 +162,12 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 		return err
 	}
 	defer func() { err = errors.Join(err, jm.Close()) }()
-	stopTraces, err := sendTraces(log, leading(jm))
+	stopTraces, err := sendTraces(log, jm.Jobs)
 	if err != nil {
 		return err
 	}
 	defer stopTraces()
-	stop, at, err := serveAPI(o.listen, keys, answers(jm, keys, readiness, o.metricsKeys))
+	stop, at, err := serveAPI(o.listen, keys, web.Front(web.Options{JobManager: jm, Keys: keys, MetricsKeys: o.metricsKeys}, readiness.State))
 	if err != nil {
 		return err
 	}
@@ -178,25 +176,6 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 	m.out.Linef("web console and REST %s   data %s", at, o.dir)
 	m.out.Linef("task managers join at %s", jm.Address())
 	return m.watch(ctx, jm, interrupted)
-}
-
-// answers lets the job manager that leads answer users, but each tells its own figures and readiness.
-func answers(jm *node.JobManager, keys *cluster.Keys, readiness *health.Status, metricsKeys bool) http.Handler {
-	mux := rest.NewMux(jm.Tokens(keys.Secret()), nil)
-	mux.Handle("/", jm)
-	rest.ServeProbes(mux, readiness.State)
-	mux.Route("GET /metrics", token.Viewer, metricsHandler(leading(jm), metricsKeys, keyCollector{jm, keys}).ServeHTTP)
-	return mux
-}
-
-// leading returns what has the jobs while this job manager leads, and nil while another does.
-func leading(jm *node.JobManager) func() *jobmanager.Manager {
-	return func() *jobmanager.Manager {
-		if c := jm.Leads(); c != nil {
-			return c.Jobs
-		}
-		return nil
-	}
 }
 
 func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logger, secrets *secret.Store) (*node.JobManager, error) {
@@ -224,7 +203,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 			KeepRuns: time.Duration(o.keepRuns.age), KeepRunBytes: int64(o.keepRuns.bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
 		API: func(c *node.Cluster) http.Handler {
-			return apiOf(c, jm, keys, filepath.Join(o.dir, "packs"), m.log, o.metricsKeys)
+			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.audit, Version: version(), MetricsKeys: o.metricsKeys})
 		},
 	})
 	return jm, err

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/node"
 )
 
 // A process that others could reach refuses to start without keys, before it does anything.
@@ -39,9 +36,10 @@ func TestGuardedAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mux := rest.NewMux(&token.Keeper{Book: new(token.Book), Secret: keys.Secret()}, nil)
-	mux.Route("GET /", token.Viewer, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"jobs":[]}`) })
-	stop, at, err := serveAPI("127.0.0.1:0", keys, mux)
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
+	noError(t, err)
+	defer c.Close()
+	stop, at, err := serveAPI("127.0.0.1:0", keys, apiOf(c, keys, t.TempDir(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}

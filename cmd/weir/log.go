@@ -5,18 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 const (
@@ -41,15 +38,15 @@ gone. A node that does not answer is named on standard error.`,
 			if tail < -1 {
 				return fmt.Errorf("--tail %d: want a number of lines, or -1 for all", tail)
 			}
-			r := &logReader{client: c, job: args[0], warnings: cmd.ErrOrStderr(), query: url.Values{"tail": {strconv.Itoa(tail)}, "node": {node}}}
-			header, text, err := r.next(cmd.Context())
+			r := &logReader{client: c, job: args[0], warnings: cmd.ErrOrStderr(), query: api.JobLogParams{Tail: &tail, Node: node}}
+			log, err := r.next(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if header.Get(rest.LogAfterHeader) == "" && (follow || node != "" || cmd.Flags().Changed("tail")) {
+			if log.After == "" && (follow || node != "" || cmd.Flags().Changed("tail")) {
 				return errors.New("the job manager runs an older weir, which does not support --follow, --node and --tail: upgrade it, or leave them out")
 			}
-			if err := r.print(text); err != nil || !follow {
+			if err := r.print(log.Text); err != nil || !follow {
 				return err
 			}
 			return r.follow(cmd.Context())
@@ -57,7 +54,7 @@ gone. A node that does not answer is named on standard error.`,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing new lines until the job has ended")
-	f.IntVar(&tail, "tail", rest.DefaultLogTail, "number of most recent lines to print; -1 prints all")
+	f.IntVar(&tail, "tail", api.DefaultLogTail, "number of most recent lines to print; -1 prints all")
 	f.StringVar(&node, "node", "", "print only the lines of the task manager with this name, or with jobmanager those of the job managers")
 	return cmd
 }
@@ -66,26 +63,25 @@ gone. A node that does not answer is named on standard error.`,
 type logReader struct {
 	client   *client
 	job      string
-	query    url.Values
+	query    api.JobLogParams
 	warnings io.Writer
 	warned   []string // by the last response
 }
 
 // next returns the lines that follow those of the last call.
-func (r *logReader) next(ctx context.Context) (http.Header, string, error) {
-	header, body, err := r.client.answer(ctx, "GET", "/jobs/"+url.PathEscape(r.job)+"/log?"+r.query.Encode(), nil)
+func (r *logReader) next(ctx context.Context) (api.Log, error) {
+	log, err := r.client.api.JobLog(ctx, r.job, r.query)
 	if err != nil {
-		return nil, "", err
+		return log, err
 	}
-	for _, warning := range header.Values(rest.LogWarningHeader) {
+	for _, warning := range log.Warnings {
 		if !slices.Contains(r.warned, warning) {
 			fmt.Fprintln(r.warnings, "weir: warning:", warning)
 		}
 	}
-	r.warned, r.job = header.Values(rest.LogWarningHeader), header.Get(rest.LogJobHeader) // not the pipeline's next job
-	r.query.Del("tail")
-	r.query.Set("after", header.Get(rest.LogAfterHeader))
-	return header, string(body), nil
+	r.warned, r.job = log.Warnings, string(log.Job) // not the pipeline's next job
+	r.query.Tail, r.query.After = nil, log.After
+	return log, nil
 }
 
 func (r *logReader) print(text string) error {
@@ -103,7 +99,7 @@ func (r *logReader) print(text string) error {
 // follow prints new lines until the job has ended and its log has stopped growing.
 func (r *logReader) follow(ctx context.Context) error {
 	for failures, over := 0, false; clock.Sleep(ctx, clock.Wall(), followEvery) == nil; {
-		header, text, err := r.next(ctx)
+		log, err := r.next(ctx)
 		if err != nil {
 			if failures++; failures == followTries {
 				return err
@@ -111,12 +107,12 @@ func (r *logReader) follow(ctx context.Context) error {
 			_ = r.client.reach(ctx) // which may find another job manager; if not, the next request says why
 			continue
 		}
-		if text == "" && over {
+		if log.Text == "" && over {
 			return nil
 		}
-		failures, over = 0, header.Get(rest.LogOverHeader) == "true"
-		if text != "" {
-			if err := r.print(text); err != nil {
+		failures, over = 0, log.Over
+		if log.Text != "" {
+			if err := r.print(log.Text); err != nil {
 				return err
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,9 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
+	"github.com/weirstream/weir/web"
 )
 
 // weir log shows what a flow's script writes to standard error, and weir profile says whose process it has profiled.
@@ -73,15 +73,6 @@ sink: {files: {path: %q}}
 	refused("only a running job", "profile", "scores")
 }
 
-// handlerTransport answers requests without a network.
-type handlerTransport http.HandlerFunc
-
-func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	w := httptest.NewRecorder()
-	h(w, r)
-	return w.Result(), nil
-}
-
 // Following a log survives an election, warns once, and ends after the last lines of a job that is over.
 func TestFollowLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -96,19 +87,19 @@ func TestFollowLog(t *testing.T) {
 				t.Errorf("asked for the lines after %q, want %q", r.FormValue("after"), after)
 			}
 			if n++; responses[n] == "election" {
-				rest.Refuse(w, http.StatusServiceUnavailable, errElecting)
+				api.Errorf(api.Unavailable, "no job manager leads").Write(w)
 				return
 			}
 			after = fmt.Sprint(n)
-			w.Header().Set(rest.LogJobHeader, "j")
-			w.Header().Set(rest.LogAfterHeader, after)
-			w.Header().Set(rest.LogOverHeader, fmt.Sprint(n >= 3))
-			w.Header().Set(rest.LogWarningHeader, "tm2 is silent")
+			w.Header().Set(api.LogJobHeader, "j")
+			w.Header().Set(api.LogAfterHeader, after)
+			w.Header().Set(api.LogOverHeader, fmt.Sprint(n >= 3))
+			w.Header().Set(api.LogWarningHeader, "tm2 is silent")
 			io.WriteString(w, responses[n])
 		}
 		var out, warnings strings.Builder
-		c := &client{addr: "jm", scheme: "http", http: &http.Client{Transport: handlerTransport(serve)}, out: &out, patience: time.Second}
-		r := &logReader{client: c, job: "j", query: map[string][]string{}, warnings: &warnings}
+		c := &client{api: web.Client(http.HandlerFunc(serve)), out: &out}
+		r := &logReader{client: c, job: "j", warnings: &warnings}
 		if err := r.follow(t.Context()); err != nil || out.String() != "a\nb\nlast\n" || strings.Count(warnings.String(), "tm2") != 1 {
 			t.Errorf("printed %q and %q: %v", out.String(), warnings.String(), err)
 		}

@@ -5,16 +5,15 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 func (c *client) nodesCommand() *cobra.Command {
@@ -25,18 +24,19 @@ also names the nodes that were refused, with the reason.`,
 		Example: `  weir nodes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all struct {
-				jobManagers
-				rest.TaskManagers
+				api.JobManagers
+				api.TaskManagers
 			}
-			if err := c.call(cmd.Context(), "GET", "/jobmanagers", nil, &all.jobManagers); err != nil {
+			var err error
+			if all.JobManagers, err = c.api.JobManagers(cmd.Context()); err != nil {
 				return err
 			}
-			if err := c.call(cmd.Context(), "GET", "/taskmanagers", nil, &all.TaskManagers); err != nil {
+			if all.TaskManagers, err = c.api.TaskManagers(cmd.Context()); err != nil {
 				return err
 			}
 			return c.print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "NODE\tROLE\tSLOTS\tSUBTASKS\tTASKS\tVERSION\tADDRESS\tLOAD")
-				for _, n := range all.jobManagers.JobManagers {
+				for _, n := range all.JobManagers.JobManagers {
 					role := "job manager"
 					if n.Leads {
 						role += ", leads"
@@ -79,11 +79,13 @@ have ended. The node accepts no new work until it is returned to service with --
 		Example: `  weir nodes drain tm1
   weir nodes drain tm1 --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, method := "/taskmanagers/"+url.PathEscape(args[0])+"/drain", "POST"
+			var err error
 			if undo {
-				method = "DELETE"
+				err = c.api.UndrainTaskManager(cmd.Context(), args[0])
+			} else {
+				err = c.api.DrainTaskManager(cmd.Context(), args[0], api.DrainParams{})
 			}
-			if err := c.call(cmd.Context(), method, path, nil, new(struct{})); err != nil {
+			if err != nil {
 				return err
 			}
 			text := args[0] + " accepts subtasks again"
@@ -104,26 +106,24 @@ have ended. The node accepts no new work until it is returned to service with --
 func (c *client) empty(ctx context.Context, name string) error {
 	told := map[string]string{} // by job
 	for {
-		var all rest.TaskManagers
-		if err := c.call(ctx, "GET", "/taskmanagers", nil, &all); err != nil {
+		all, err := c.api.TaskManagers(ctx)
+		if err != nil {
 			return err
 		}
-		busy := slices.ContainsFunc(all.TaskManagers, func(n rest.TaskManager) bool {
+		busy := slices.ContainsFunc(all.TaskManagers, func(n api.TaskManager) bool {
 			return (n.ID == name || strings.HasPrefix(n.ID, name+".")) && n.Subtasks+n.Tasks > 0
 		})
 		if !busy {
 			return nil
 		}
-		var v struct {
-			Jobs []jobmanager.Info `json:"jobs"`
-		}
-		if err := c.call(ctx, "GET", "/jobs", nil, &v); err != nil {
+		v, err := c.api.Jobs(ctx)
+		if err != nil {
 			return err
 		}
 		for _, j := range v.Jobs {
 			if j.Stays != "" && j.Stays != told[string(j.ID)] {
 				told[string(j.ID)] = j.Stays
-				c.said.Linef("%s: %s", j.Pipeline, whyStays(j))
+				c.said.Linef("%s: %s", j.Pipeline, whyStays(j.JobInfo))
 			}
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), 200*time.Millisecond); err != nil {
@@ -148,7 +148,7 @@ NODE is a name that weir nodes shows. The command is refused unless a majority o
 managers answers.`,
 		Example: `  weir nodes remove "$NODE"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.call(cmd.Context(), "DELETE", "/jobmanagers/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
+			if err := c.api.RemoveJobManager(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			return c.print(map[string]string{"removed": args[0]}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is no longer a job manager of the cluster") })

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 func (c *client) nodeKeysCommand() *cobra.Command {
@@ -45,8 +45,8 @@ a rotation.`,
 	return cmd
 }
 
-func (c *client) keysOfNodes(ctx context.Context) (all rest.Keys, err error) {
-	err = c.call(ctx, "GET", "/keys", nil, &all)
+func (c *client) keysOfNodes(ctx context.Context) (all api.Keys, err error) {
+	all, err = c.api.Keys(ctx)
 	if err == nil && len(all.Nodes) == 0 {
 		err = errors.New("this cluster has neither certificates nor a secret: weir ca creates them")
 	}
@@ -54,7 +54,7 @@ func (c *client) keysOfNodes(ctx context.Context) (all rest.Keys, err error) {
 }
 
 // awaitKeys asks again until all nodes have the keys that this command was given. all has the last answer.
-func (c *client) awaitKeys(ctx context.Context, within time.Duration, all *rest.Keys) error {
+func (c *client) awaitKeys(ctx context.Context, within time.Duration, all *api.Keys) error {
 	if c.keys.Secret == "" && c.keys.CA == "" {
 		return errors.New("--wait needs the files that the nodes should have: give --secret-file, --tls-ca or both")
 	}
@@ -87,7 +87,7 @@ func (c *client) awaitKeys(ctx context.Context, within time.Duration, all *rest.
 }
 
 // keysLacking says how a node falls short of the wanted secrets and authorities; "" if it does not.
-func keysLacking(n cluster.NodeKeys, want cluster.KeyStatus) string {
+func keysLacking(n api.NodeKeys, want cluster.KeyStatus) string {
 	switch {
 	case n.Error != "":
 		return "cannot be asked"
@@ -103,7 +103,7 @@ func keysLacking(n cluster.NodeKeys, want cluster.KeyStatus) string {
 	return ""
 }
 
-func printKeys(w io.Writer, nodes []cluster.NodeKeys) {
+func printKeys(w io.Writer, nodes []api.NodeKeys) {
 	fmt.Fprintln(w, "NODE\tROLE\tSECRETS\tAUTHORITIES\tCERTIFICATE\tISSUER\tEXPIRES")
 	for _, n := range nodes {
 		expires := ""

@@ -16,7 +16,7 @@ func unguarded(t *testing.T) (*node.Cluster, *httptest.Server) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := httptest.NewServer(apiOf(c, nil, nil, t.TempDir(), new(kept), false))
+	s := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
 	t.Cleanup(func() { s.Close(); c.Close() })
 	t.Setenv("WEIR_JOB_MANAGER", s.URL)
 	return c, s

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,8 +29,8 @@ The command fails if the new version would lose state or could not resume.`,
 			if err := parsePairs("parameter", args[1:], req.Params); err != nil {
 				return err
 			}
-			var p jobmanager.Preview
-			if err := c.offer(cmd.Context(), cmd.ErrOrStderr(), args[0], req, "/jobs/"+url.PathEscape(against)+"/plan", &p); err != nil {
+			p, err := c.preview(cmd.Context(), cmd.ErrOrStderr(), against, args[0], req)
+			if err != nil {
 				return err
 			}
 			if err := c.print(p, func(w io.Writer) { printPlan(w, &p) }); err != nil || p.Refused == "" {

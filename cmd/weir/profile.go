@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // A profileFile is a profile that weir profile has written.
@@ -28,7 +26,7 @@ type profileFile struct {
 }
 
 func (c *client) profileCommand() *cobra.Command {
-	var req rest.ProfileRequest
+	var req api.ProfileRequest
 	var dir string
 	cmd := &cobra.Command{
 		Use: "profile JOB | PIPELINE", Short: "Fetch CPU, heap and goroutine profiles of a running job", Args: cobra.ExactArgs(1),
@@ -51,29 +49,26 @@ of the task manager's process, and include its other jobs.`,
 			if err := unix.Access(dir, unix.W_OK); err != nil { // before the user has waited for nothing
 				return fmt.Errorf("--dir %s: %w", dir, err)
 			}
-			body, err := json.Marshal(req)
-			if err != nil {
+			var got api.Profiles
+			if err := c.during("profiling "+args[0], func() (err error) {
+				got, err = c.api.Profile(cmd.Context(), args[0], req)
 				return err
-			}
-			var got rest.Profiles
-			if err := c.during("profiling "+args[0], func() error {
-				return c.call(cmd.Context(), "POST", "/jobs/"+url.PathEscape(args[0])+"/profiles", bytes.NewReader(body), &got)
 			}); err != nil {
 				return err
 			}
 			files, err := writeProfiles(dir, got, time.Now())
-			return errors.Join(c.print(files, func(w io.Writer) { printProfiles(w, files) }), err, rest.ProfileErrors(got.Nodes))
+			return errors.Join(c.print(files, func(w io.Writer) { printProfiles(w, files) }), err, got.Err())
 		},
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&req.Kinds, "kind", control.ProfileKinds(), "kinds of profiles to take")
-	f.DurationVar(&req.Duration, "duration", rest.DefaultProfileDuration, "how long the CPU profile samples; at most 5m")
+	f.DurationVar(&req.Duration, "duration", api.DefaultProfileDuration, "how long the CPU profile samples; at most 5m")
 	f.StringVar(&req.Node, "node", "", "profile only on the task manager with this name (default: all that run the job)")
 	f.StringVar(&dir, "dir", ".", "folder for the files")
 	return cmd
 }
 
-func writeProfiles(dir string, got rest.Profiles, now time.Time) ([]profileFile, error) {
+func writeProfiles(dir string, got api.Profiles, now time.Time) ([]profileFile, error) {
 	files := []profileFile{}
 	for _, n := range got.Nodes {
 		for _, kind := range control.ProfileKinds() {

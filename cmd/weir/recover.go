@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -11,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 func (c *client) recoverClusterCommand() *cobra.Command {
-	var req rest.RecoveryRequest
+	var req api.RecoveryRequest
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Recover a lost cluster's jobs, DAGs and tokens from the checkpoint store", Args: cobra.NoArgs,
 		Long: `Run this against a new cluster that has the --checkpoints of a lost one. It brings back the jobs,
@@ -30,12 +28,8 @@ lost, use weir jobmanager recover on a survivor instead.`,
 		Example: `  weir recover --dry-run    # show what the store has
   weir recover`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := json.Marshal(req)
+			done, err := c.api.Recover(cmd.Context(), req)
 			if err != nil {
-				return err
-			}
-			var done rest.Recovery
-			if err := c.call(cmd.Context(), "POST", "/recovery", bytes.NewReader(body), &done); err != nil {
 				return err
 			}
 			if err := c.print(done, func(w io.Writer) { printRecovery(w, done, req.DryRun) }); err != nil {
@@ -49,7 +43,7 @@ lost, use weir jobmanager recover on a survivor instead.`,
 	return cmd
 }
 
-func printRecovery(w io.Writer, done rest.Recovery, dryRun bool) {
+func printRecovery(w io.Writer, done api.Recovery, dryRun bool) {
 	if done.Cluster == nil {
 		fmt.Fprintln(w, "nothing is left to recover")
 	} else {
@@ -64,7 +58,7 @@ func printRecovery(w io.Writer, done rest.Recovery, dryRun bool) {
 	}
 }
 
-func printRecovered(w io.Writer, from *rest.RecoveredCluster, dryRun bool) {
+func printRecovered(w io.Writer, from *api.RecoveredCluster, dryRun bool) {
 	did, resumes := "recovered", "resumes"
 	if dryRun {
 		did, resumes = "would recover", "would resume"
@@ -94,7 +88,7 @@ func printRecovered(w io.Writer, from *rest.RecoveredCluster, dryRun bool) {
 }
 
 // incomplete returns an error if a pipeline needs the user's attention.
-func incomplete(done rest.Recovery) error {
+func incomplete(done api.Recovery) error {
 	if done.Cluster == nil {
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/web"
 )
 
 // operatorCounters are what operators and connectors count under names of their own.
@@ -53,16 +55,6 @@ var metricSections = []entry{
 	{"weir_subtask_", "Subtasks"},
 }
 
-func (m metric) kind() string {
-	switch {
-	case m.desc == epochHeld:
-		return "histogram"
-	case strings.HasSuffix(m.name, "_total"):
-		return "counter"
-	}
-	return "gauge"
-}
-
 func TestReferenceMetrics(t *testing.T) {
 	counters := slices.DeleteFunc(findInSource(t, "", `"([a-z]\w*_total)"`), func(name string) bool { return strings.HasPrefix(name, "weir_") })
 	checkDocumented(t, "operatorCounters", counters, namesOf(operatorCounters))
@@ -71,15 +63,15 @@ func TestReferenceMetrics(t *testing.T) {
 	}
 	var labels []string
 	rows := make([]string, len(metricSections))
-	for _, m := range declaredMetrics {
-		labels = append(labels, m.labels...)
+	for _, m := range web.Metrics() {
+		labels = append(labels, m.Labels...)
 		i := slices.IndexFunc(metricSections, func(s entry) bool {
-			return slices.ContainsFunc(strings.Fields(s.names), func(prefix string) bool { return strings.HasPrefix(m.name, prefix) })
+			return slices.ContainsFunc(strings.Fields(s.names), func(prefix string) bool { return strings.HasPrefix(m.Name, prefix) })
 		})
-		if i < 0 || m.help == "" {
-			t.Fatalf("%s needs a description, and a prefix that is in metricSections", m.name)
+		if i < 0 || m.Help == "" {
+			t.Fatalf("%s needs a description, and a prefix that is in metricSections", m.Name)
 		}
-		rows[i] += fmt.Sprintf("\n| `%s` | %s | %s | %s |", m.name, m.kind(), strings.Join(m.labels, ", "), markdown(m.help))
+		rows[i] += fmt.Sprintf("\n| `%s` | %s | %s | %s |", m.Name, m.Kind(), strings.Join(m.Labels, ", "), markdown(m.Help))
 	}
 	checkDocumented(t, "metricLabels", labels, namesOf(metricLabels))
 

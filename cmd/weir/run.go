@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
@@ -131,24 +130,32 @@ cancelled, unless --detached is given.`,
 
 // submit asks for a job.
 func (c *client) submit(ctx context.Context, said io.Writer, job string, req jobmanager.Request) (id string, err error) {
-	var made struct {
-		ID string `json:"jobid"`
+	offer := func() error {
+		return c.offer(ctx, said, job, req, func(req api.JobRequest) error {
+			made, err := c.api.RunJob(ctx, req)
+			id = string(made.Job)
+			return err
+		})
 	}
-	offer := func() error { return c.offer(ctx, said, job, req, "/jobs", &made) }
 	if req.Restore == "" && len(req.State) == 0 {
 		err = offer()
-	} else { // the leader may have to copy the state first; a job that restores never replaces a live one
-		err = c.acrossLeaders(ctx, offer)
+	} else if err = c.reachFor(ctx, job); err == nil { // the leader may have to copy the state first; a job that restores never replaces a live one
+		err = c.api.AcrossLeaders(ctx, offer)
 	}
-	return made.ID, err
+	return id, err
 }
 
-// offer uploads a pack, built before where job is a folder, and posts a request for it.
-func (c *client) offer(ctx context.Context, said io.Writer, job string, req jobmanager.Request, to string, answer any) error {
+// reachFor is reach for a command that names a job's code, which it checks first.
+func (c *client) reachFor(ctx context.Context, job string) error {
 	if _, err := os.Stat(job); err != nil {
 		return fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (.wj) or the folder of a job", job, err)
 	}
-	if err := c.reach(ctx); err != nil { // before a folder is built
+	return c.reach(ctx)
+}
+
+// offer uploads a pack, built before where job is a folder, and sends a request for it.
+func (c *client) offer(ctx context.Context, said io.Writer, job string, req api.JobRequest, send func(api.JobRequest) error) error {
+	if err := c.reachFor(ctx, job); err != nil { // before a folder is built
 		return err
 	}
 	path, remove, err := packOf(ctx, said, job)
@@ -156,25 +163,46 @@ func (c *client) offer(ctx context.Context, said io.Writer, job string, req jobm
 		return err
 	}
 	defer remove()
-	f, err := os.Open(path)
-	if err != nil {
+	if req.Pack, err = c.uploadPack(ctx, path); err != nil {
 		return err
 	}
-	defer f.Close()
-	var up struct{ Pack string }
-	if err := c.call(ctx, "POST", "/packs", f, &up); err != nil {
-		return err
-	}
-	req.Pack, req.Restore = up.Pack, wholePath(req.Restore)
-	b, err := json.Marshal(req)
-	if err != nil {
-		return err
-	}
-	err = c.call(ctx, "POST", to, bytes.NewReader(b), answer)
-	if err != nil && up.Pack != "" && strings.Contains(err.Error(), up.Pack) { // the cluster knows only its own copy
-		return errors.New(strings.ReplaceAll(err.Error(), up.Pack, job))
+	req.Restore = wholePath(req.Restore)
+	err = send(req)
+	if e, ok := errors.AsType[*api.Error](err); ok && req.Pack != "" {
+		e.Message = strings.ReplaceAll(e.Message, req.Pack, job) // the cluster knows only its own copy
 	}
 	return err
+}
+
+// uploadPack returns the name of the cluster's copy of a pack.
+func (c *client) uploadPack(ctx context.Context, path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	up, err := c.api.UploadPack(ctx, f)
+	return up.Pack, err
+}
+
+// preview asks what would become of a job's state with other code.
+func (c *client) preview(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (p api.Preview, err error) {
+	err = c.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
+		p, err = c.api.PreviewUpgrade(ctx, job, req)
+		return err
+	})
+	return p, err
+}
+
+// upgrade lets a job continue with other code.
+func (c *client) upgrade(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (made api.JobRef, err error) {
+	err = c.during("upgrading "+job, func() error {
+		return c.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
+			made, err = c.api.UpgradeJob(ctx, job, req)
+			return err
+		})
+	})
+	return made, err
 }
 
 // firstOutput says when what a job writes is seen, "" where nothing waits.
@@ -216,8 +244,7 @@ const settles = 500 * time.Millisecond
 func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info, err error) {
 	began, ran := time.Now(), time.Time{}
 	for {
-		j = jobmanager.Info{}
-		if err := c.call(ctx, "GET", "/jobs/"+id, nil, &j); err != nil {
+		if j, err = c.job(ctx, id); err != nil {
 			return j, err
 		}
 		phase := j.Phase
@@ -240,8 +267,7 @@ func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info
 			if len(j.Own()) > 0 {
 				return j, nil
 			}
-			var v map[string]string
-			err := c.call(ctx, "PATCH", "/jobs/"+id+"?mode=cancel", nil, &v)
+			_, err := c.api.CancelJob(ctx, id)
 			return j, errors.Join(fmt.Errorf("%s did not start and was cancelled: %s", id, j.Reason), err)
 		}
 		if now := time.Now(); now.Sub(began) > cli.WaitedFor {

@@ -1,22 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"path/filepath"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // A location is a flag that takes a URL or a path. It makes a path absolute, because the job manager opens it.
@@ -63,7 +59,7 @@ move that folder, and restore it in any cluster.`,
 			ctx, job := cmd.Context(), args[0]
 			switch {
 			case dispose != 0:
-				if err := c.call(ctx, "DELETE", fmt.Sprintf("/pipelines/%s/savepoints/%d", url.PathEscape(job), dispose), nil, new(struct{})); err != nil {
+				if err := c.api.DisposeSavepoint(ctx, job, dataflow.Epoch(dispose)); err != nil {
 					return err
 				}
 				return c.print(map[string]any{"pipeline": job, "disposed": dispose}, func(w io.Writer) { fmt.Fprintf(w, "savepoint %d of %s is deleted\n", dispose, job) })
@@ -72,7 +68,9 @@ move that folder, and restore it in any cluster.`,
 			case cmd.Flags().Changed("copy"):
 				return c.copySavepoint(ctx, job, dataflow.Epoch(existing), to)
 			}
-			return c.takeSavepoint(ctx, "taking a savepoint of "+job, "/jobs/"+url.PathEscape(job)+"/savepoints", nil, job, to)
+			return c.takeSavepoint(ctx, "taking a savepoint of "+job, job, to, func() (api.Triggered, error) {
+				return c.api.TakeSavepoint(ctx, job, api.SavepointRequest{})
+			})
 		},
 	}
 	cmd.Flags().Uint64Var(&dispose, "dispose", 0, "delete the pipeline's savepoint with this number instead of taking one")
@@ -85,16 +83,22 @@ move that folder, and restore it in any cluster.`,
 
 // takeSavepoint posts a request that takes a savepoint, and then copies the savepoint if there is a target. The
 // target is checked first, so that a mistake in it does not stop a job.
-func (c *client) takeSavepoint(ctx context.Context, what, path string, body io.Reader, job string, to location) error {
+func (c *client) takeSavepoint(ctx context.Context, what, job string, to location, request func() (api.Triggered, error)) error {
+	if to != "" {
+		if err := c.api.CheckSavepointTarget(ctx, api.CopyRequest{To: string(to)}); err != nil {
+			return orTooOld(err)
+		}
+	}
+	s, err := c.trigger(what, request)
+	if err != nil {
+		return err
+	}
 	if to == "" {
-		return c.epoch(ctx, what, path, body)
-	}
-	if err := c.postRecent(ctx, "/savepoint-targets/check", rest.CopyRequest{To: string(to)}, new(struct{})); err != nil {
-		return err
-	}
-	var s rest.Savepoint
-	if err := c.during(what, func() error { return c.call(ctx, "POST", path, body, &s) }); err != nil {
-		return err
+		return c.print(s, func(w io.Writer) {
+			if s.Location != "" {
+				fmt.Fprintln(w, s.Location)
+			}
+		})
 	}
 	if err := c.copySavepoint(ctx, job, s.Epoch, to); err != nil {
 		return fmt.Errorf("savepoint %d is in the checkpoint store, but it was not copied: %w; repeat the copy with weir savepoint %s --copy %d --to URL", s.Epoch, err, job, s.Epoch)
@@ -104,10 +108,12 @@ func (c *client) takeSavepoint(ctx context.Context, what, path string, body io.R
 
 // copySavepoint has the leader write a savepoint folder.
 func (c *client) copySavepoint(ctx context.Context, job string, epoch dataflow.Epoch, to location) error {
-	var done rest.CopiedSavepoint
-	path := fmt.Sprintf("/pipelines/%s/savepoints/%d/copy", url.PathEscape(job), epoch)
+	var done api.CopiedSavepoint
 	err := c.during(fmt.Sprintf("copying savepoint %d of %s", epoch, job), func() error {
-		return c.acrossLeaders(ctx, func() error { return c.postRecent(ctx, path, rest.CopyRequest{To: string(to)}, &done) })
+		return c.api.AcrossLeaders(ctx, func() (err error) {
+			done, err = c.api.CopySavepoint(ctx, job, epoch, api.CopyRequest{To: string(to)})
+			return orTooOld(err)
+		})
 	})
 	if err != nil {
 		return err
@@ -116,50 +122,4 @@ func (c *client) copySavepoint(ctx context.Context, job string, epoch dataflow.E
 		c.said.Linef("the sinks have not committed the output of savepoint %d, so a restore of this folder needs --allow-lost-output: repeat the copy with --copy %d when they have", epoch, epoch)
 	}
 	return c.print(done, func(w io.Writer) { fmt.Fprintln(w, done.Location) })
-}
-
-// leadersAsked is how many leaders in a row get a request.
-const leadersAsked = 5
-
-// acrossLeaders sends a request that may be repeated. If the leader changes meanwhile, it sends it to the next one.
-func (c *client) acrossLeaders(ctx context.Context, send func() error) error {
-	for asked := 1; ; asked++ {
-		err := send()
-		if !leaderLost(err) || asked == leadersAsked {
-			return err
-		}
-		if c.reach(ctx) != nil {
-			return err
-		}
-	}
-}
-
-func leaderLost(err error) bool {
-	return errors.Is(err, errElecting) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// postRecent posts JSON to a route that older job managers do not have.
-func (c *client) postRecent(ctx context.Context, path string, request, answer any) error {
-	b, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	err = c.call(ctx, "POST", path, bytes.NewReader(b), answer)
-	if errors.As(err, new(notFound)) {
-		return fmt.Errorf("the job manager runs an older weir that cannot do this, so upgrade it first: %w", err)
-	}
-	return err
-}
-
-// A notFound is an answer with the status 404.
-type notFound struct{ error }
-
-// CheckSavepointTarget implements rest.SavepointCopier.
-func (r runner) CheckSavepointTarget(ctx context.Context, to string) error {
-	return r.cluster.CheckSavepointTarget(ctx, to)
-}
-
-// CopySavepoint implements rest.SavepointCopier.
-func (r runner) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch, to string) (bool, error) {
-	return r.cluster.CopySavepoint(ctx, pipeline, epoch, to)
 }

@@ -18,13 +18,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
 )
 
 // A savingCluster is a cluster with tokens and an audit log, to which the commands of a test go as an admin.
@@ -32,7 +33,7 @@ type savingCluster struct {
 	*node.Cluster
 	t      *testing.T
 	keeper *token.Keeper
-	api    *rest.Mux
+	api    http.Handler
 	stop   func()
 	deaf   atomic.Int32 // so many of the next copies and submissions are answered as if the leader had changed
 }
@@ -56,12 +57,12 @@ func startSaving(t *testing.T, opts node.Options) *savingCluster {
 	noError(t, err)
 	file, err := os.Create(filepath.Join(opts.Dir, "audit.log"))
 	noError(t, err)
-	audit, err := rest.NewAudit(file.Name(), file, slog.Default())
+	audit, err := web.NewAudit(file.Name(), file, slog.Default())
 	noError(t, err)
-	c.keeper, c.api = c.Tokens(keys.Secret()), apiOf(c.Cluster, nil, keys, filepath.Join(opts.Dir, "packs"), &kept{audit: audit}, false)
+	c.keeper, c.api = c.Tokens(keys.Secret()), apiOf(c.Cluster, keys, filepath.Join(opts.Dir, "packs"), audit)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == "POST" && (r.URL.Path == "/jobs" || strings.HasSuffix(r.URL.Path, "/copy")) && c.deaf.Add(-1) >= 0 {
-			rest.Refuse(w, http.StatusServiceUnavailable, errors.New("the leader has changed"))
+			api.Errorf(api.Unavailable, "the leader has changed").Write(w)
 			return
 		}
 		c.api.ServeHTTP(w, r)

@@ -81,7 +81,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := apiOf(c, nil, nil, filepath.Join(dir, "packs"), lines, false)
+	api := apiOf(c, nil, filepath.Join(dir, "packs"), lines.audit)
 	body, err := json.Marshal(jobmanager.Request{Pack: "canary", Params: map[string]string{"password": param}, Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)
@@ -99,13 +99,15 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	if j := job(); j.Phase != fsm.Failed || !strings.Contains(j.Reason, "no login with") || len(j.Epochs) == 0 {
 		t.Fatalf("the job is %s with %d checkpoints: %s", j.Phase, len(j.Epochs), j.Reason)
 	}
-	for _, pattern := range api.Routes() {
-		if path, ok := strings.CutPrefix(pattern, "GET "); ok {
-			path = strings.NewReplacer("{$}", "", "/jobs/{id}", "/jobs/"+string(job().ID), "{operator}", "row").Replace(path)
+	var doc struct{ Paths map[string]struct{ Get any } }
+	noError(t, json.Unmarshal(ask(api, "GET", "/openapi.json", "").Body.Bytes(), &doc))
+	for pattern, operations := range doc.Paths {
+		if operations.Get != nil {
+			path := strings.NewReplacer("/jobs/{id}", "/jobs/"+string(job().ID), "{operator}", "row").Replace(pattern)
 			if got := ask(api, "GET", path, ""); got.Code != http.StatusOK && !strings.Contains(path, "{") { // of what is left in braces there is none here
 				t.Errorf("%s: %d %s", path, got.Code, got.Body)
 			} else if strings.Contains(got.Body.String(), canary) {
-				places = append(places, pattern)
+				places = append(places, "GET "+pattern)
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/state/statetable"
 )
 
@@ -34,7 +33,7 @@ on this machine without a cluster.`,
   weir state get orders totals anna
   weir state export orders totals --to debug.totals`,
 	}
-	var req rest.StateRequest
+	var req api.StateRequest
 	for _, sub := range []*cobra.Command{c.stateList(&req), c.stateGet(&req), c.stateExport(&req)} {
 		sub.Flags().Uint64Var((*uint64)(&req.Checkpoint), "checkpoint", 0, "number of the checkpoint or savepoint to read (default: the newest)")
 		cmd.AddCommand(sub)
@@ -42,13 +41,13 @@ on this machine without a cluster.`,
 	return cmd
 }
 
-func (c *client) stateList(req *rest.StateRequest) *cobra.Command {
+func (c *client) stateList(req *api.StateRequest) *cobra.Command {
 	return &cobra.Command{
 		Use: "list JOB | PIPELINE | SAVEPOINT", Short: "List the operators with keyed state, and their types", Args: cobra.ExactArgs(1),
 		Long:    `Lists each operator that has keyed state, with the type of its keys and the kind and type of each state.`,
 		Example: `  weir state list orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := readState(cmd.Context(), c, args[0], "list", *req, func(from *checkpoint.Source) (*statetable.Listing, error) {
+			l, err := readState(cmd.Context(), c, args[0], *req, (*api.Client).ListState, func(from *checkpoint.Source) (*api.StateListing, error) {
 				return statetable.List(from.Manifest)
 			})
 			if err != nil {
@@ -67,11 +66,11 @@ func (c *client) stateList(req *rest.StateRequest) *cobra.Command {
 	}
 }
 
-func checkpointText(c statetable.Checkpoint) string {
+func checkpointText(c api.StateCheckpoint) string {
 	return fmt.Sprintf("%s %d of pipeline %s", c.Kind, c.Epoch, c.Pipeline)
 }
 
-func (c *client) stateGet(req *rest.StateRequest) *cobra.Command {
+func (c *client) stateGet(req *api.StateRequest) *cobra.Command {
 	return &cobra.Command{
 		Use: "get JOB OPERATOR [KEY]", Short: "Print the state of one key as JSON", Args: cobra.RangeArgs(2, 3),
 		Long: `Prints all that an operator keeps for a key, and the checkpoint that it was read from. KEY is a string
@@ -85,7 +84,7 @@ A key without state is no error: the output then has "found": false.`,
 			if req.Operator = dataflow.OperatorID(args[1]); len(args) == 3 {
 				req.Key = &args[2]
 			}
-			got, err := readState(cmd.Context(), c, args[0], "get", *req, func(from *checkpoint.Source) (*statetable.KeyState, error) {
+			got, err := readState(cmd.Context(), c, args[0], *req, (*api.Client).GetState, func(from *checkpoint.Source) (*api.KeyState, error) {
 				return statetable.Get(cmd.Context(), from, req.Operator, req.Key)
 			})
 			if err != nil {
@@ -99,7 +98,7 @@ A key without state is no error: the output then has "found": false.`,
 	}
 }
 
-func (c *client) stateExport(req *rest.StateRequest) *cobra.Command {
+func (c *client) stateExport(req *api.StateRequest) *cobra.Command {
 	var to tableFlag
 	cmd := &cobra.Command{
 		Use: "export JOB OPERATOR --to TABLE", Short: "Write an operator's state to a new Delta table", Args: cobra.ExactArgs(2),
@@ -116,9 +115,9 @@ or URL.`,
 				return errors.New("weir state export: --to names the table to write")
 			}
 			req.Operator, req.To = dataflow.OperatorID(args[1]), string(to)
-			var done *statetable.Exported
+			var done *api.StateExport
 			err = c.during("exporting the state of "+args[1], func() (err error) {
-				done, err = readState(cmd.Context(), c, args[0], "export", *req, func(from *checkpoint.Source) (*statetable.Exported, error) {
+				done, err = readState(cmd.Context(), c, args[0], *req, (*api.Client).ExportState, func(from *checkpoint.Source) (*api.StateExport, error) {
 					return exportHere(cmd.Context(), from, *req)
 				})
 				return err
@@ -135,7 +134,7 @@ or URL.`,
 	return cmd
 }
 
-func exportHere(ctx context.Context, from *checkpoint.Source, req rest.StateRequest) (done *statetable.Exported, err error) {
+func exportHere(ctx context.Context, from *checkpoint.Source, req api.StateRequest) (done *api.StateExport, err error) {
 	if !savepoint.IsURL(req.To) && !filepath.IsAbs(req.To) && !secret.IsReference(req.To) {
 		return nil, fmt.Errorf("%s is a name in a cluster's lake, and this savepoint is read without a cluster: give --to a URL or a path, such as ./%s", req.To, req.To)
 	}
@@ -164,7 +163,8 @@ var savepointKey = regexp.MustCompile(`^pipelines/([^/]+)/epochs/([0-9]{20})(?:/
 
 // readState has the job manager read a checkpoint of a job, or reads a savepoint at a path or URL itself. The name of
 // a pipeline has no slash and begins with no dot.
-func readState[T any](ctx context.Context, c *client, job, verb string, req rest.StateRequest, here func(*checkpoint.Source) (*T, error)) (v *T, err error) {
+func readState[T any](ctx context.Context, c *client, job string, req api.StateRequest,
+	remote func(*api.Client, context.Context, string, api.StateRequest) (T, error), here func(*checkpoint.Source) (*T, error)) (v *T, err error) {
 	isLocation := strings.Contains(job, "/") || strings.HasPrefix(job, ".")
 	if isLocation && req.Checkpoint != 0 {
 		return nil, errors.New("a savepoint holds only one checkpoint: leave out --checkpoint, or name the job")
@@ -177,8 +177,8 @@ func readState[T any](ctx context.Context, c *client, job, verb string, req rest
 		if err := c.reach(ctx); err != nil {
 			return nil, err
 		}
-		v = new(T)
-		return v, c.postRecent(ctx, "/jobs/"+url.PathEscape(job)+"/state/"+verb, req, v)
+		got, err := remote(c.api, ctx, job, req)
+		return &got, orTooOld(err)
 	}
 	err = withRevealed(job, func(location string) error {
 		from, err := savepoint.Open(ctx, location)

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 func (c *client) tokenCommand() *cobra.Command {
@@ -30,7 +28,7 @@ admin can do everything.`,
 		Long:    `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks.`,
 		Example: `  weir token revoke anna`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.call(cmd.Context(), "DELETE", "/tokens/"+url.PathEscape(args[0]), nil, new(struct{})); err != nil {
+			if err := c.api.RevokeToken(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			return c.print(map[string]string{"revoked": args[0]}, func(w io.Writer) { fmt.Fprintln(w, "the token of", args[0], "is revoked") })
@@ -40,7 +38,7 @@ admin can do everything.`,
 }
 
 func (c *client) createTokenCommand() *cobra.Command {
-	var t rest.NewToken
+	var t api.NewToken
 	var last cli.Span
 	cmd := &cobra.Command{
 		Use: "create --role ROLE --name NAME", Short: "Create an access token", Args: cobra.NoArgs,
@@ -49,18 +47,15 @@ WEIR_TOKEN.`,
 		Example: `  weir token create --name anna --role submitter --for 90d`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.For = time.Duration(last)
-			b, err := json.Marshal(t)
+			t, err := c.api.CreateToken(cmd.Context(), t)
 			if err != nil {
-				return err
-			}
-			if err := c.call(cmd.Context(), "POST", "/tokens", bytes.NewReader(b), &t); err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
 			return c.print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}
-	cmd.Flags().Var(&t.Role, "role", "role of the token: viewer, operator, submitter or admin")
+	cmd.Flags().Var((*token.Role)(&t.Role), "role", "role of the token: viewer, operator, submitter or admin")
 	cmd.Flags().StringVar(&t.Name, "name", "", "name of the token's owner")
 	cmd.Flags().Var(&last, "for", "how long the token is valid, such as 90d (default: it never expires)")
 	return cmd
@@ -72,8 +67,8 @@ func (c *client) listTokensCommand() *cobra.Command {
 		Long:    `Lists the name, role, creation time and expiry of each token. The tokens themselves are not shown.`,
 		Example: `  weir token list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var all rest.Tokens
-			if err := c.call(cmd.Context(), "GET", "/tokens", nil, &all); err != nil {
+			all, err := c.api.Tokens(cmd.Context())
+			if err != nil {
 				return err
 			}
 			return c.print(all.Tokens, func(w io.Writer) {

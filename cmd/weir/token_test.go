@@ -1,25 +1,27 @@
 package main
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
 )
+
+// apiOf returns the API of a cluster in this process.
+func apiOf(c *node.Cluster, keys *cluster.Keys, uploads string, audit *web.Audit) http.Handler {
+	return web.New(c, web.Options{Keys: keys, Uploads: uploads, Audit: audit, Version: version()})
+}
 
 // guarded starts a cluster of one process that asks for a token, and returns its
 // keeper, its API and the file with its secret.
-func guarded(t *testing.T, audit *rest.Audit) (keeper *token.Keeper, api *rest.Mux, secretFile string) {
+func guarded(t *testing.T, audit *web.Audit) (keeper *token.Keeper, api http.Handler, secretFile string) {
 	t.Helper()
 	dir := t.TempDir()
 	c, err := node.Start(t.Context(), node.Options{Dir: dir})
@@ -39,84 +41,7 @@ func guarded(t *testing.T, audit *rest.Audit) (keeper *token.Keeper, api *rest.M
 	if err != nil {
 		t.Fatal(err)
 	}
-	return c.Tokens(keys.Secret()), apiOf(c, nil, keys, filepath.Join(dir, "packs"), &kept{audit: audit}, false), secret
-}
-
-// Each route answers each role as the OpenAPI file says, and nobody without a token that
-// counts. A route that one of the two lacks is told.
-func TestRoles(t *testing.T) {
-	keeper, api, _ := guarded(t, nil)
-	said := map[string]string{"no token": "", "the cluster's secret": keeper.Secret}
-	has := map[string]token.Role{"no token": token.Anyone, "the cluster's secret": token.Admin}
-	give := func(name string, role token.Role, last time.Duration) {
-		secret, err := keeper.Create(name, role, last)
-		if err != nil {
-			t.Fatal(err)
-		}
-		said[name], has[name] = secret, role
-	}
-	all := []token.Role{token.Viewer, token.Operator, token.Submitter, token.Admin}
-	for _, role := range all {
-		give(string(role), role, 0)
-	}
-	give("revoked", token.Admin, 0)
-	give("expired", token.Admin, 1)
-	if err := keeper.Revoke("revoked"); err != nil {
-		t.Fatal(err)
-	}
-
-	var doc struct {
-		Paths map[string]map[string]json.RawMessage
-	}
-	answer := ask(api, "GET", "/openapi.json", "")
-	if err := json.Unmarshal(answer.Body.Bytes(), &doc); err != nil {
-		t.Fatal(err)
-	}
-	routes := map[string]token.Role{"GET /{$}": token.Anyone, "GET /openapi.json": token.Anyone}
-	for path, operations := range doc.Paths {
-		for method, raw := range operations {
-			var o struct {
-				Role token.Role `json:"x-role"`
-			}
-			if method == "parameters" {
-				continue
-			}
-			if err := json.Unmarshal(raw, &o); err != nil || !slices.Contains(all, o.Role) && path != "/healthz" && path != "/readyz" {
-				t.Errorf("%s %s: x-role is %q, %v; want one of %v", method, path, o.Role, err, all)
-			}
-			routes[strings.ToUpper(method)+" "+path] = o.Role
-		}
-	}
-	for _, pattern := range api.Routes() {
-		if _, ok := routes[pattern]; !ok {
-			t.Errorf("%s is not in openapi.json", pattern)
-		}
-	}
-	for pattern, needs := range routes {
-		method, path, _ := strings.Cut(pattern, " ")
-		if !slices.Contains(api.Routes(), pattern) || method != "GET" && !needs.Allows(token.Operator) {
-			t.Errorf("%s is in openapi.json for %s: nothing answers, or a viewer could change something", pattern, needs)
-		}
-		path = strings.NewReplacer("{$}", "", "{id}", "none", "{pipeline}", "none", "{epoch}", "1", "{request}", "none", "{name}", "none", "{dag}", "none", "{run}", "none", "{task}", "none", "{pool}", "none").Replace(path)
-		for name, secret := range said {
-			want := 0
-			switch {
-			case needs == token.Anyone:
-			case name == "no token" || name == "revoked" || name == "expired":
-				want = http.StatusUnauthorized
-			case !has[name].Allows(needs):
-				want = http.StatusForbidden
-			}
-			got := ask(api, method, path, secret)
-			if v1 := ask(api, method, "/v1"+path, secret); v1.Code != got.Code {
-				t.Errorf("%s with %s: %d below /v1, want %d", pattern, name, v1.Code, got.Code)
-			}
-			refused := got.Code == http.StatusUnauthorized || got.Code == http.StatusForbidden
-			if refused != (want != 0) || refused && (got.Code != want || !strings.Contains(got.Body.String(), "this needs the role "+string(needs)+":")) {
-				t.Errorf("%s with %s: %d %s, want %d", pattern, name, got.Code, got.Body, want)
-			}
-		}
-	}
+	return c.Tokens(keys.Secret()), apiOf(c, keys, filepath.Join(dir, "packs"), audit), secret
 }
 
 func ask(api http.Handler, method, path, token string) *httptest.ResponseRecorder {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"net/url"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -34,15 +33,11 @@ unless you give new ones.`,
 			if err := parsePairs("parameter", args[2:], req.Params); err != nil {
 				return err
 			}
-			var made struct {
-				ID string `json:"jobid"`
-			}
-			if err := c.during("upgrading "+args[0], func() error {
-				return c.offer(cmd.Context(), cmd.ErrOrStderr(), args[1], req, "/jobs/"+url.PathEscape(args[0])+"/upgrade", &made)
-			}); err != nil {
+			made, err := c.upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
+			if err != nil {
 				return err
 			}
-			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.ID, where(args[1])) })
+			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.Job, where(args[1])) })
 		},
 	}
 	f := cmd.Flags()

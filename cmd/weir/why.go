@@ -3,13 +3,11 @@ package main
 import (
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager"
 )
 
 func (c *client) whyCommand() *cobra.Command {
@@ -28,16 +26,14 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 				Reasons  []string `json:"reasons"`
 				HotKey   bool     `json:"hot_key,omitempty"` // there is one to ask for
 			}
-			job := "/jobs/" + url.PathEscape(args[0])
-			ask := func(operator string) (w waits, err error) {
-				path := job + "/operators/" + url.PathEscape(operator)
-				if err = c.call(cmd.Context(), "GET", path+"/why", nil, &w); err != nil || !w.HotKey {
+			ask := func(operator string) (waits, error) {
+				why, err := c.api.Why(cmd.Context(), args[0], operator)
+				w := waits{Reasons: why.Reasons, HotKey: why.HotKey}
+				if err != nil || !w.HotKey {
 					return w, err
 				}
-				var hot struct {
-					Keys []string `json:"keys"`
-				}
-				if err := c.call(cmd.Context(), "POST", path+"/hotkeys", nil, &hot); err != nil {
+				hot, err := c.api.HotKeys(cmd.Context(), args[0], operator)
+				if err != nil {
 					hot.Keys = []string{"the key is not named: " + err.Error()}
 				}
 				w.Reasons = append(w.Reasons, hot.Keys...)
@@ -54,8 +50,8 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 					}
 				})
 			}
-			var j jobmanager.Info
-			if err := c.call(cmd.Context(), "GET", job, nil, &j); err != nil {
+			j, err := c.job(cmd.Context(), args[0])
+			if err != nil {
 				return err
 			}
 			all := []waits{}

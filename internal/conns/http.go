@@ -67,7 +67,7 @@ func (b bounded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusServiceUnavailable)
-		fmt.Fprintf(w, `{"errors":["%d requests are being answered, which is the most: ask again"]}`+"\n", cap(b.room))
+		fmt.Fprintf(w, `{"errors":["%d requests are being answered, which is the most: ask again"],"code":"unavailable"}`+"\n", cap(b.room))
 	}
 }
 

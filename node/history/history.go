@@ -9,40 +9,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// An Event is something that happened, or goes on.
-type Event struct {
-	At   time.Time `json:"at"` // the end, of what has ended
-	Kind Kind      `json:"kind"`
-	Name string    `json:"name"`           // pipeline, DAG or table; of a task DAG/TASK
-	ID   string    `json:"id,omitempty"`   // job, run or version
-	What string    `json:"what"`           // phase or operation
-	By   string    `json:"by,omitempty"`   // who wrote a table
-	Text string    `json:"text,omitempty"` // reason, duration, rows
-}
-
-// Kind is what an Event is about.
-type Kind string
-
-// The kinds of events.
-const (
-	Job   Kind = "job"
-	Run   Kind = "run"
-	Task  Kind = "task"
-	Table Kind = "table"
-)
-
 // Newest returns the newest events, the first being the newest, of those that are about a name or
 // written by it; "" is about all.
-func Newest(events []Event, about string, limit int) []Event {
-	events = slices.DeleteFunc(events, func(e Event) bool {
+func Newest(events []api.Event, about string, limit int) []api.Event {
+	events = slices.DeleteFunc(events, func(e api.Event) bool {
 		return about != "" && !within(e.Name, about) && !within(e.By, about) && e.ID != about
 	})
-	slices.SortStableFunc(events, func(a, b Event) int {
+	slices.SortStableFunc(events, func(a, b api.Event) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name))
 	})
 	return events[:min(len(events), limit)]
@@ -55,9 +34,9 @@ func within(name, of string) bool {
 }
 
 // Jobs returns when jobs were submitted, failed and came to be as they are.
-func Jobs(all []jobmanager.Info) (out []Event) {
+func Jobs(all []jobmanager.Info) (out []api.Event) {
 	for _, j := range all {
-		e := Event{Kind: Job, Name: string(j.Pipeline), ID: string(j.ID)}
+		e := api.Event{Kind: api.JobEvent, Name: string(j.Pipeline), ID: string(j.ID)}
 		add := func(at time.Time, what, text string) {
 			e.At, e.What, e.Text = at, what, text
 			out = append(out, e)
@@ -85,15 +64,15 @@ func Jobs(all []jobmanager.Info) (out []Event) {
 }
 
 // Runs returns the runs of DAGs and the tries of their tasks.
-func Runs(s *book.State) (out []Event) {
+func Runs(s *book.State) (out []api.Event) {
 	for _, r := range s.Runs {
-		e := Event{At: time.UnixMicro(cmp.Or(r.Ended, r.Began)).UTC(), Kind: Run, Name: r.DAG, ID: r.ID, What: string(r.Phase)}
+		e := api.Event{At: time.UnixMicro(cmp.Or(r.Ended, r.Began)).UTC(), Kind: api.RunEvent, Name: r.DAG, ID: r.ID, What: string(r.Phase)}
 		if r.Ended != 0 {
 			e.Text = took(r.Began, r.Ended)
 		}
 		out = append(out, e)
 		for name, t := range r.Tasks {
-			e := Event{Kind: Task, Name: r.DAG + "/" + name, ID: r.ID}
+			e := api.Event{Kind: api.TaskEvent, Name: r.DAG + "/" + name, ID: r.ID}
 			for _, x := range t.Tries {
 				e.At, e.What, e.Text = time.UnixMicro(x.Ended).UTC(), string(book.Succeeded), took(x.Began, x.Ended)
 				if x.Reason != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
@@ -19,7 +20,7 @@ import (
 var day = time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 
 // said is what people read of events.
-func said(events []Event) string {
+func said(events []api.Event) string {
 	var out []string
 	for _, e := range events {
 		out = append(out, strings.Join(slices.DeleteFunc([]string{e.At.Format("15:04"), string(e.Kind), e.Name, e.ID, e.What, e.By, e.Text}, func(s string) bool { return s == "" }), " "))
@@ -34,8 +35,8 @@ func TestNewest(t *testing.T) {
 	dags := &book.State{Runs: map[string]*book.Run{"nightly/r1": {DAG: "nightly", ID: "r1", Phase: book.Succeeded, Began: us(1), Ended: us(4), Tasks: map[string]*book.Task{
 		"load": {Phase: book.Succeeded, Tries: []book.Try{{Try: 1, Began: us(1), Ended: us(2), Reason: "exit code 1"}, {Try: 2, Began: us(2), Ended: us(3)}}},
 	}}}}
-	all := func() []Event {
-		return slices.Concat(Jobs(jobs), Runs(dags), []Event{{At: day.Add(3 * time.Minute), Kind: Table, Name: "gold.sums", ID: "7", What: "WRITE", By: "nightly/load"}})
+	all := func() []api.Event {
+		return slices.Concat(Jobs(jobs), Runs(dags), []api.Event{{At: day.Add(3 * time.Minute), Kind: api.TableEvent, Name: "gold.sums", ID: "7", What: "WRITE", By: "nightly/load"}})
 	}
 	for _, tt := range []struct {
 		about string
@@ -107,7 +108,7 @@ func TestTables(t *testing.T) {
 		if err != nil || len(wrong) > 0 {
 			t.Fatal(wrong, err)
 		}
-		if got := said(Newest(slices.DeleteFunc(events, func(e Event) bool { return e.What != "WRITE" }), "", 9)); got != want {
+		if got := said(Newest(slices.DeleteFunc(events, func(e api.Event) bool { return e.What != "WRITE" }), "", 9)); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -48,7 +49,7 @@ type span struct {
 }
 
 // Look returns the newest versions of the tables, with those that could not be read.
-func (t *Tables) Look(ctx context.Context) (out []Event, wrong []string, err error) {
+func (t *Tables) Look(ctx context.Context) (out []api.Event, unread map[string]error, err error) {
 	if t.Lake == "" {
 		return nil, nil, nil
 	}
@@ -60,6 +61,7 @@ func (t *Tables) Look(ctx context.Context) (out []Event, wrong []string, err err
 		}
 		t.listed = now
 	}
+	unread = map[string]error{}
 	var all errgroup.Group
 	var mu sync.Mutex
 	all.SetLimit(atOnce)
@@ -69,7 +71,7 @@ func (t *Tables) Look(ctx context.Context) (out []Event, wrong []string, err err
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				wrong = append(wrong, fmt.Sprintf("table %s: %v", x.name, err))
+				unread[x.name] = err
 			}
 			for _, s := range x.spans {
 				out = append(out, s.event(x.name))
@@ -77,7 +79,8 @@ func (t *Tables) Look(ctx context.Context) (out []Event, wrong []string, err err
 			return nil
 		})
 	}
-	return out, wrong, all.Wait()
+	err = all.Wait()
+	return out, unread, err
 }
 
 // list finds tables that are new, and forgets those that are gone.
@@ -156,8 +159,8 @@ func (t *table) add(h *deltalake.HistoryEntry) {
 	t.spans = t.spans[max(0, len(t.spans)-keptSpans):]
 }
 
-func (s *span) event(name string) Event {
-	e := Event{At: s.at.UTC(), Kind: Table, Name: name, ID: strconv.FormatInt(s.last, 10), What: s.what, By: s.by}
+func (s *span) event(name string) api.Event {
+	e := api.Event{At: s.at.UTC(), Kind: api.TableEvent, Name: name, ID: strconv.FormatInt(s.last, 10), What: s.what, By: s.by}
 	if s.rows > 0 {
 		e.Text = fmt.Sprintf("%d rows", s.rows)
 	}

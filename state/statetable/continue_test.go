@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/memory"
 	"github.com/weirstream/weir/dataflow"
@@ -22,9 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/jobmanager/rest"
 	"github.com/weirstream/weir/local"
-	"github.com/weirstream/weir/state/statetable"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -181,18 +180,17 @@ func (r *tillsRun) finish(all []purchase, drain bool) dataflow.Epoch {
 // states returns the state of one key of each operator, and the broadcast state.
 func (r *tillsRun) states() (all []string) {
 	r.t.Helper()
-	requests := []rest.StateRequest{{Operator: "tills"}}
+	requests := []api.StateRequest{{Operator: "tills"}}
 	for _, op := range slices.Sorted(maps.Keys(tillOperators)) {
-		requests = append(requests, rest.StateRequest{Operator: op, Key: new(tillOperators[op])})
+		requests = append(requests, api.StateRequest{Operator: op, Key: new(tillOperators[op])})
 	}
 	for _, req := range requests {
-		v, err := r.State().GetState(r.t.Context(), "tills", req)
+		got, err := r.State().Get(r.t.Context(), "tills", req)
 		r.must(err)
-		got := v.(*statetable.KeyState)
 		if !got.Found {
 			r.t.Errorf("operator %s has no state of key %s", req.Operator, got.Key)
 		}
-		got.Checkpoint = statetable.Checkpoint{}
+		got.Checkpoint = api.StateCheckpoint{}
 		text, err := json.Marshal(got)
 		r.must(err)
 		all = append(all, string(text))
@@ -241,7 +239,7 @@ func interruptTills(t *testing.T, seed uint64, edit func(tables map[dataflow.Ope
 	req := local.RunRequest{Parallelism: 1 + random.IntN(4), State: map[dataflow.OperatorID]string{}}
 	for op := range tillOperators {
 		req.State[op] = filepath.Join(kept, string(op))
-		_, err := first.State().ExportState(t.Context(), "tills", rest.StateRequest{Operator: op, To: req.State[op]})
+		_, err := first.State().Export(t.Context(), "tills", api.StateRequest{Operator: op, To: req.State[op]})
 		first.must(err)
 	}
 	switch seed % 3 {

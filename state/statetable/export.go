@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -20,18 +21,11 @@ const (
 	batchBytes = 4 << 20
 )
 
-// Exported describes an export.
-type Exported struct {
-	Checkpoint Checkpoint          `json:"checkpoint"`
-	Operator   dataflow.OperatorID `json:"operator"`
-	Rows       int64               `json:"rows"`
-}
-
 var errTableExists = errors.New("the table exists already: name a new one")
 
 // Export writes the state of an operator to a new Delta table, in one commit. It reads the state twice: first to
 // choose the types of the columns, and then to write them. It holds one batch of rows at a time.
-func Export(ctx context.Context, from *checkpoint.Source, name dataflow.OperatorID, to deltalake.Store) (*Exported, error) {
+func Export(ctx context.Context, from *checkpoint.Source, name dataflow.OperatorID, to deltalake.Store) (*api.StateExport, error) {
 	s, err := openSource(from, name)
 	if err != nil {
 		return nil, err
@@ -43,7 +37,7 @@ func Export(ctx context.Context, from *checkpoint.Source, name dataflow.Operator
 	if err := s.inferExpiry(ctx, dataflow.KeyGroups{To: s.keyGroups}); err != nil {
 		return nil, err
 	}
-	done := &Exported{Checkpoint: checkpointOf(from.Manifest), Operator: name}
+	done := &api.StateExport{Checkpoint: checkpointOf(from.Manifest), Operator: name}
 	shape := formOf(s.row, nil)
 	err = s.scanAll(ctx, func(row []any, _ int) error {
 		done.Rows++

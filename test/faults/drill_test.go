@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 const (
@@ -413,7 +413,7 @@ func (d *drill) awaitRecovered(since time.Time) {
 	})
 }
 
-func (d *drill) recoverCluster() (done rest.Recovery) {
+func (d *drill) recoverCluster() (done api.Recovery) {
 	d.w.t.Helper()
 	d.must(json.Unmarshal([]byte(d.retry("recover", "-o", "json")), &done))
 	return done

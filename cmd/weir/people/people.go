@@ -4,24 +4,20 @@
 package people
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webclient"
 )
 
 // A Cluster is asked through its job managers' REST API.
@@ -30,9 +26,9 @@ type Cluster struct {
 	keys        cluster.KeyFiles
 	token       string // of who runs the command
 
-	mu    sync.Mutex
-	http  *http.Client
-	known map[string]known // by token
+	mu     sync.Mutex
+	client *api.Client      // nil before the first request
+	known  map[string]known // by token
 }
 
 // known is what a token was good for.
@@ -73,7 +69,7 @@ func (c *Cluster) Writer(ctx context.Context) (catalog.Person, error) {
 		return catalog.Person{}, nil
 	}
 	who, err := c.Who(ctx, c.token)
-	if errors.As(err, new(*silentError)) {
+	if silent(err) {
 		return catalog.Person{}, nil
 	}
 	return who, err
@@ -105,7 +101,7 @@ func (c *Cluster) Knows(ctx context.Context, name string) (bool, error) {
 func (c *Cluster) Known(ctx context.Context, token, name string) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	me, err := c.ask(ctx, token, "/me?name="+url.QueryEscape(name))
+	me, err := c.me(ctx, token, name)
 	return me.Known == nil || *me.Known, err
 }
 
@@ -118,9 +114,9 @@ func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error)
 	if ok && now-before.when < counts {
 		return before.who, nil
 	}
-	me, err := c.ask(ctx, token, "/me")
+	me, err := c.me(ctx, token, "")
 	who := catalog.Person{Name: me.Name, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
-	if ok && errors.As(err, new(*silentError)) {
+	if ok && silent(err) {
 		return before.who, nil
 	}
 	delete(c.known, token)
@@ -134,63 +130,35 @@ func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error)
 	return who, nil
 }
 
-// A silentError tells that no job manager answers.
-type silentError struct{ error }
-
-// An answer of a job manager's.
-type answer struct {
-	Name, Role string
-	Known      *bool
-	Errors     []string
-	Sinks      []catalog.Sink
+// silent reports whether an error says that no job manager answers.
+func silent(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && (e.Status == 0 || e.Code == api.Unavailable)
 }
 
-// ask takes the first answer.
-func (c *Cluster) ask(ctx context.Context, token, path string) (who answer, err error) {
-	scheme := "http"
-	t, err := cluster.UserTLS(c.keys.CA)
-	if err != nil {
-		return who, err
-	}
-	if t != nil {
-		scheme = "https"
-	}
-	if c.http == nil {
-		c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: t, Proxy: http.ProxyFromEnvironment}, CheckRedirect: webclient.CheckRedirect, Timeout: patient}
-	}
-	for _, addr := range strings.Split(c.jobManagers, ",") {
-		addr = strings.TrimSuffix(strings.TrimSpace(addr), "/")
-		if !strings.Contains(addr, "://") {
-			addr = scheme + "://" + addr
+// as returns a client that sends a token. c.mu is held.
+func (c *Cluster) as(token string) (*api.Client, error) {
+	if c.client == nil {
+		tls, err := cluster.UserTLS(c.keys.CA)
+		if err != nil {
+			return nil, err
 		}
-		if who, err = c.askOne(ctx, addr, token, path); !errors.As(err, new(*silentError)) {
-			return who, err
+		if c.client, err = api.NewClient(api.Options{Addresses: strings.Split(c.jobManagers, ","), TLS: tls, Timeout: patient}); err != nil {
+			return nil, fmt.Errorf("--job-manager: %w", err)
 		}
 	}
-	return who, err
+	return c.client.WithToken(token), nil
 }
 
-func (c *Cluster) askOne(ctx context.Context, addr, token, path string) (me answer, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, addr+path, nil)
+// me asks who has a token, and whether there is a token of a name. c.mu is held.
+func (c *Cluster) me(ctx context.Context, token, name string) (api.Me, error) {
+	client, err := c.as(token)
 	if err != nil {
-		return me, fmt.Errorf("--job-manager: want HOST:PORT: %w", err)
+		return api.Me{}, err
 	}
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
+	me, err := client.Me(ctx, api.MeParams{Name: name})
+	if silent(err) {
+		err = fmt.Errorf("no job manager says who you are, and --job-manager names one: %w", err)
 	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return me, &silentError{fmt.Errorf("no job manager says who you are, and --job-manager names one: %w", err)}
-	}
-	defer resp.Body.Close()
-	err = json.NewDecoder(resp.Body).Decode(&me)
-	switch {
-	case resp.StatusCode == http.StatusServiceUnavailable:
-		return me, &silentError{fmt.Errorf("%s does not know who you are: %s", addr, strings.Join(me.Errors, "; "))}
-	case len(me.Errors) > 0:
-		return me, errors.New(strings.Join(me.Errors, "; "))
-	case err != nil || resp.StatusCode != http.StatusOK:
-		return me, fmt.Errorf("%s does not say who you are (%s): it is no job manager, or one of an older weir", addr, cmp.Or(resp.Status, "no answer"))
-	}
-	return me, nil
+	return me, err
 }

@@ -1,16 +1,17 @@
 package people
 
 import (
-	"errors"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // log applies entries at once, as a single voter does.
@@ -18,6 +19,19 @@ type log struct{ book *token.Book }
 
 func (l log) Append(entry []byte) (any, error) {
 	return l.book.Apply(entry[len(cluster.Entry(token.Machine, nil)):]), nil
+}
+
+// serveMe answers GET /me as a job manager does.
+func serveMe(k *token.Keeper) *httptest.Server {
+	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		who, err := k.Who(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+		if err != nil {
+			api.Errorf(api.Unauthenticated, "%w", err).Write(w)
+			return
+		}
+		known := slices.Contains(k.Book.Names(), r.FormValue("name"))
+		_ = json.NewEncoder(w).Encode(api.Me{Name: who.Name, Role: api.Role(who.Role), Known: &known}) // the client notices
+	}))
 }
 
 // A job manager says who a token is of. What it said counts while none answers, and no longer.
@@ -28,14 +42,12 @@ func TestWho(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mux := rest.NewMux(k, nil)
-	rest.Serve(mux, nil, nil, nil)
-	api := httptest.NewServer(mux)
+	server := serveMe(k)
 	electing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		rest.Refuse(w, http.StatusServiceUnavailable, errors.New("no job manager leads"))
+		api.Errorf(api.Unavailable, "no job manager leads").Write(w)
 	}))
 	defer electing.Close()
-	c := &Cluster{jobManagers: electing.URL + ", " + api.URL}
+	c := &Cluster{jobManagers: electing.URL + ", " + server.URL}
 	for _, tt := range []struct {
 		token string
 		want  catalog.Person
@@ -55,13 +67,12 @@ func TestWho(t *testing.T) {
 			t.Errorf("there is a token of %s: %v, %v", name, got, err)
 		}
 	}
-	api.Close()
-	c.jobManagers = electing.URL
+	server.Close()
 	c.known[anna] = known{c.known[anna].who, -2 * counts}
 	if got, err := c.Who(t.Context(), anna); err != nil || got.Name != "anna" {
 		t.Errorf("without a job manager: %v, %v", got, err)
 	}
-	if _, err := c.Who(t.Context(), "weir_y"); !errors.As(err, new(*silentError)) || !strings.Contains(err.Error(), "no job manager leads") {
+	if _, err := c.Who(t.Context(), "weir_y"); !silent(err) || !strings.Contains(err.Error(), "no job manager leads") {
 		t.Errorf("a stranger without a job manager: %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package people
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -15,20 +14,30 @@ import (
 // nothing answers at the default address, because a lake needs no cluster.
 func (c *Cluster) Sinks(cmd *cobra.Command) func(ctx context.Context, token string) []catalog.Sink {
 	return func(ctx context.Context, token string) []catalog.Sink {
-		var said answer
-		var err error
-		if token == "" {
-			token, err = c.mine()
-		}
-		if err == nil {
-			c.mu.Lock()
-			said, err = c.ask(ctx, token, "/sinks")
-			c.mu.Unlock()
-		}
+		sinks, err := c.sinks(ctx, token)
 		named := c.jobManagers != cmd.Flags().Lookup("job-manager").DefValue
-		if err != nil && (named || !errors.As(err, new(*silentError))) {
+		if err != nil && (named || !silent(err)) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: could not check whether a job writes the table; such a job will stop: GET /sinks: %v\n", err)
 		}
-		return said.Sinks
+		return sinks
 	}
+}
+
+func (c *Cluster) sinks(ctx context.Context, token string) (sinks []catalog.Sink, err error) {
+	if token == "" {
+		if token, err = c.mine(); err != nil {
+			return nil, err
+		}
+	}
+	c.mu.Lock()
+	client, err := c.as(token)
+	c.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	all, err := client.Sinks(ctx)
+	for _, s := range all.Sinks {
+		sinks = append(sinks, catalog.Sink(s))
+	}
+	return sinks, err
 }

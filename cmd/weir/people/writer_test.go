@@ -1,23 +1,19 @@
 package people
 
 import (
-	"net/http/httptest"
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobmanager/rest"
 )
 
 // A command that writes is bound by the role of its token, and needs no cluster without one.
 func TestWriter(t *testing.T) {
 	k := &token.Keeper{Book: new(token.Book), Secret: "the secret of the cluster"}
 	k.Log = log{k.Book}
-	mux := rest.NewMux(k, nil)
-	rest.Serve(mux, nil, nil, nil)
-	api := httptest.NewServer(mux)
+	server := serveMe(k)
 	writer := func(token string) (catalog.Person, error) {
-		return (&Cluster{jobManagers: api.URL, token: token}).Writer(t.Context())
+		return (&Cluster{jobManagers: server.URL, token: token}).Writer(t.Context())
 	}
 	for _, role := range []token.Role{token.Viewer, token.Operator} {
 		said, err := k.Create(string(role), role, 0)
@@ -34,7 +30,7 @@ func TestWriter(t *testing.T) {
 	if who, err := writer(""); err != nil || who.Viewer {
 		t.Errorf("without a token: %+v, %v", who, err)
 	}
-	api.Close()
+	server.Close()
 	if who, err := writer("weir_any"); err != nil || who.Viewer {
 		t.Errorf("without a cluster: %+v, %v", who, err)
 	}

@@ -1,0 +1,84 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// A Role is what a user may do: viewer, operator, submitter or admin. Each includes those before it.
+type Role string
+
+// Me says who the caller is.
+type Me struct {
+	Name  string `json:"name,omitempty" doc:"It is missing if the cluster has no authentication."`
+	Role  Role   `json:"role"`
+	Known *bool  `json:"known,omitempty" doc:"Whether a token has the name of the parameter, if that was given."`
+}
+
+// MeParams are the parameters of Me.
+type MeParams struct {
+	Name string `query:"name" doc:"Also say whether there is a token of this name."`
+}
+
+// Tokens lists the access tokens.
+type Tokens struct {
+	Tokens []Token `json:"tokens" nullable:"false"`
+}
+
+// A Token describes an access token, without its secret.
+type Token struct {
+	Name    string    `json:"name"`
+	Role    Role      `json:"role"`
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires,omitzero" doc:"It is missing if the token never expires."`
+}
+
+// A NewToken is both the request and the response of CreateToken.
+type NewToken struct {
+	Name  string        `json:"name" required:"true"`
+	Role  Role          `json:"role" required:"true" enum:"viewer,operator,submitter,admin"`
+	For   time.Duration `json:"for_ns,omitempty" doc:"How long it is valid. By default it never expires."`
+	Token string        `json:"token,omitempty" readOnly:"true" doc:"The secret, which is shown only this once."`
+}
+
+// An AuditLog has the newest entries of the audit log, newest last.
+type AuditLog struct {
+	Changes []AuditEntry `json:"changes" nullable:"false"`
+}
+
+// An AuditEntry records one request other than a GET, and its result. It has no secrets.
+type AuditEntry struct {
+	At     time.Time         `json:"at"`
+	Who    string            `json:"who"`
+	Role   Role              `json:"role"`
+	From   string            `json:"from" doc:"The caller's address."`
+	What   string            `json:"what" doc:"The method and the path."`
+	With   map[string]string `json:"with,omitempty" doc:"Selected arguments."`
+	Status int               `json:"status" doc:"The HTTP status."`
+	Error  string            `json:"error,omitempty"`
+}
+
+// Me says who the caller is.
+func (c *Client) Me(ctx context.Context, p MeParams) (Me, error) {
+	return call[Me](ctx, c, to("GET", "/me").withQuery(p))
+}
+
+// Tokens lists the access tokens.
+func (c *Client) Tokens(ctx context.Context) (Tokens, error) {
+	return call[Tokens](ctx, c, to("GET", "/tokens"))
+}
+
+// CreateToken creates an access token.
+func (c *Client) CreateToken(ctx context.Context, t NewToken) (NewToken, error) {
+	return call[NewToken](ctx, c, to("POST", "/tokens").withBody(t))
+}
+
+// RevokeToken revokes an access token.
+func (c *Client) RevokeToken(ctx context.Context, name string) error {
+	return c.do(ctx, to("DELETE", "/tokens/{}", name))
+}
+
+// AuditLog returns the newest entries of the leader's audit log.
+func (c *Client) AuditLog(ctx context.Context) (AuditLog, error) {
+	return call[AuditLog](ctx, c, to("GET", "/audit"))
+}

@@ -1,0 +1,148 @@
+package api
+
+import (
+	"context"
+	"io"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// The types that the job manager itself takes and reports.
+type (
+	// A JobRequest asks for a new job, or for a new version of one.
+	JobRequest = jobmanager.Request
+	// JobInfo is a job with its plan, its operators' figures and its checkpoints.
+	JobInfo = jobmanager.Info
+	// A Preview says what an upgrade would do to a job's state.
+	Preview = jobmanager.Preview
+	// A RefusedNode is a process that could not join the cluster.
+	RefusedNode = jobmanager.Refusal
+	// A SkipRequest names a record that a source is to skip.
+	SkipRequest = jobmanager.SkipRequest
+	// A Skip is the record that a SkipRequest has named.
+	Skip = jobmanager.SkipAnswer
+	// A ReplayRequest gives dead letters back to a Go job.
+	ReplayRequest = jobmanager.ReplayRequest
+)
+
+// A Job is a JobInfo with the fields of Flink's API beside it. Their times are in milliseconds.
+type Job struct {
+	JobInfo
+	JID       dataflow.JobID    `json:"jid"`
+	Name      dataflow.Pipeline `json:"name"`
+	Status    string            `json:"status"`
+	State     string            `json:"state"`
+	Start     int64             `json:"start-time"`
+	End       int64             `json:"end-time" doc:"-1 while the job has not ended."`
+	Duration  int64             `json:"duration"`
+	Modified  int64             `json:"last-modification"`
+	KeyGroups int               `json:"maxParallelism"`
+	Vertices  []Vertex          `json:"vertices"`
+}
+
+// A Vertex is a chain of operators.
+type Vertex struct {
+	ID          dataflow.OperatorID `json:"id"`
+	Name        string              `json:"name"`
+	Parallelism int                 `json:"parallelism"`
+}
+
+// Jobs lists the jobs of a cluster, oldest first.
+type Jobs struct {
+	Jobs    []Job         `json:"jobs" nullable:"false"`
+	Refused []RefusedNode `json:"refused" doc:"Processes that could not join the cluster lately."`
+}
+
+// A JobRef names the job that a request has started or changed.
+type JobRef struct {
+	Job dataflow.JobID `json:"jobid"`
+}
+
+// An Upload names an uploaded pack.
+type Upload struct {
+	Pack string `json:"pack" doc:"The value for the field pack of one request, which consumes the upload."`
+}
+
+// Checkpoints are the recent checkpoints of a job.
+type Checkpoints struct {
+	Completed []fsm.EpochRecord `json:"completed" doc:"The checkpoints and savepoints that are retained."`
+	History   []checkpoint.Stat `json:"history"`
+}
+
+// CancelParams are the parameters of CancelJob.
+type CancelParams struct {
+	Mode string `query:"mode" enum:"cancel" doc:"As in Flink."`
+}
+
+// RescaleParams are the parameters of RescaleJob.
+type RescaleParams struct {
+	Parallelism int `query:"parallelism" required:"true" minimum:"1" doc:"The new default parallelism of operators."`
+}
+
+// FlowText is the flow file that a job runs.
+type FlowText struct {
+	Text []byte `json:"text" doc:"Null for a Go job."`
+}
+
+// Jobs lists all jobs.
+func (c *Client) Jobs(ctx context.Context) (Jobs, error) {
+	return call[Jobs](ctx, c, to("GET", "/jobs"))
+}
+
+// Job returns one job.
+func (c *Client) Job(ctx context.Context, job string) (Job, error) {
+	return call[Job](ctx, c, to("GET", "/jobs/{}", job))
+}
+
+// Checkpoints returns the recent checkpoints of a job.
+func (c *Client) Checkpoints(ctx context.Context, job string) (Checkpoints, error) {
+	return call[Checkpoints](ctx, c, to("GET", "/jobs/{}/checkpoints", job))
+}
+
+// UploadPack uploads what weir build has written.
+func (c *Client) UploadPack(ctx context.Context, pack io.Reader) (Upload, error) {
+	return call[Upload](ctx, c, request{method: "POST", path: "/packs", stream: pack})
+}
+
+// RunJob submits a job. It does not wait until the job runs.
+func (c *Client) RunJob(ctx context.Context, r JobRequest) (JobRef, error) {
+	return call[JobRef](ctx, c, to("POST", "/jobs").withBody(r))
+}
+
+// PreviewUpgrade says what UpgradeJob would do to the job's state, and starts nothing.
+func (c *Client) PreviewUpgrade(ctx context.Context, job string, r JobRequest) (Preview, error) {
+	return call[Preview](ctx, c, to("POST", "/jobs/{}/plan", job).withBody(r))
+}
+
+// UpgradeJob lets a running job continue with another pack.
+func (c *Client) UpgradeJob(ctx context.Context, job string, r JobRequest) (JobRef, error) {
+	return call[JobRef](ctx, c, to("POST", "/jobs/{}/upgrade", job).withBody(r))
+}
+
+// CancelJob stops a job at once, without a savepoint.
+func (c *Client) CancelJob(ctx context.Context, job string) (JobRef, error) {
+	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}", job).withQuery(CancelParams{"cancel"}))
+}
+
+// RescaleJob changes the parallelism of a running job, and returns the checkpoint from which it continues.
+func (c *Client) RescaleJob(ctx context.Context, job string, parallelism int) (Triggered, error) {
+	return call[Triggered](ctx, c, to("PATCH", "/jobs/{}/rescaling", job).withQuery(RescaleParams{parallelism}))
+}
+
+// Flow returns the flow file that a job runs.
+func (c *Client) Flow(ctx context.Context, job string) (FlowText, error) {
+	return call[FlowText](ctx, c, to("POST", "/jobs/{}/flow", job))
+}
+
+// SkipRecord lets a source skip one record, and restarts the job.
+func (c *Client) SkipRecord(ctx context.Context, job string, r SkipRequest) (Skip, error) {
+	return call[Skip](ctx, c, to("POST", "/jobs/{}/skips", job).withBody(r))
+}
+
+// ReplayLetters gives dead letters back to a running Go job. JobInfo.Replay says when their output is committed.
+func (c *Client) ReplayLetters(ctx context.Context, job string, r ReplayRequest) (JobRef, error) {
+	return call[JobRef](ctx, c, to("POST", "/jobs/{}/replays", job).withBody(r))
+}

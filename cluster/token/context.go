@@ -1,0 +1,16 @@
+package token
+
+import "context"
+
+type callerKey struct{}
+
+// WithCaller returns a context for work that is done on somebody's behalf.
+func WithCaller(ctx context.Context, who Caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, who)
+}
+
+// CallerOf returns on whose behalf the work of a context is done. It returns false for the process's own work.
+func CallerOf(ctx context.Context) (who Caller, ok bool) {
+	who, ok = ctx.Value(callerKey{}).(Caller)
+	return who, ok
+}

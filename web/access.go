@@ -1,0 +1,54 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cluster/token"
+)
+
+func (s *server) accessOperations() []operation {
+	return []operation{
+		{name: "Me", route: "GET /me", role: token.Viewer, viewer: everything, handler: withQuery(s.me),
+			summary: "Get the caller's name and role"},
+		{name: "Tokens", route: "GET /tokens", role: token.Admin, handler: plain(s.listTokens),
+			summary: "List the access tokens"},
+		{name: "CreateToken", route: "POST /tokens", role: token.Admin, handler: withBody(s.createToken),
+			summary: "Create an access token"},
+		{name: "RevokeToken", route: "DELETE /tokens/{name}", role: token.Admin, handler: plain(s.revokeToken),
+			summary: "Revoke an access token"},
+		{name: "AuditLog", route: "GET /audit", role: token.Admin, handler: plain(s.Audit.newest),
+			summary: "List the newest entries of the audit log, newest last"},
+	}
+}
+
+func (s *server) me(r *http.Request, p api.MeParams) (api.Me, error) {
+	me := api.Me{Role: api.Role(caller(r).Role)}
+	if s.tokens.Secret != "" {
+		me.Name = caller(r).Name
+	}
+	if p.Name != "" {
+		me.Known = new(slices.ContainsFunc(s.tokens.List(), func(t token.Token) bool { return t.Name == p.Name }))
+	}
+	return me, nil
+}
+
+func (s *server) listTokens(*http.Request) (api.Tokens, error) {
+	all := api.Tokens{Tokens: []api.Token{}}
+	for _, t := range s.tokens.List() {
+		all.Tokens = append(all.Tokens, api.Token{Name: t.Name, Role: api.Role(t.Role), Created: timeOf(t.Created), Expires: timeOf(t.Expires)})
+	}
+	return all, nil
+}
+
+func (s *server) createToken(r *http.Request, t api.NewToken) (_ api.NewToken, err error) {
+	note(r, "name", t.Name)
+	note(r, "role", string(t.Role))
+	t.Token, err = s.tokens.Create(t.Name, token.Role(t.Role), t.For)
+	return t, err
+}
+
+func (s *server) revokeToken(r *http.Request) (empty, error) {
+	return empty{}, s.tokens.Revoke(r.PathValue("name"))
+}

@@ -1,0 +1,137 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// flinkOperations are what scripts for Flink read. A field that has no meaning here is left out.
+// docs/reference/rest.md has the differences.
+func (s *server) flinkOperations() []operation {
+	return []operation{
+		{name: "Overview", route: "GET /overview", role: token.Viewer, viewer: everything, handler: plain(s.overview),
+			summary: "Count jobs, task managers and slots"},
+		{name: "Config", route: "GET /config", role: token.Viewer, viewer: everything, handler: plain(dashboardConfig),
+			summary: "Get the configuration of Flink's dashboard"},
+		{name: "JobsOverview", route: "GET /jobs/overview", role: token.Viewer, viewer: jobList.view, handler: plain(s.listJobs),
+			summary: "List all jobs, at Flink's path"},
+		{name: "JobStatus", route: "GET /jobs/{id}/status", role: token.Viewer, viewer: everything, handler: ofJob(s, jobStatus),
+			summary: "Get the phase of a job in Flink's terms"},
+		{name: "JobExceptions", route: "GET /jobs/{id}/exceptions", role: token.Viewer, handler: withQuery(s.exceptions),
+			viewer: fields{
+				"root-exception":   reason,
+				"exceptionHistory": fields{"entries": fields{"exceptionName": reason, "stacktrace": reason}.filter}.filter,
+			}.view,
+			summary: "List the last failures of a job, newest first"},
+		{name: "JobPlan", route: "GET /jobs/{id}/plan", role: token.Viewer, viewer: everything, handler: ofJob(s, jobPlan),
+			summary: "Get the chains of a job and their inputs"},
+		{name: "JobConfig", route: "GET /jobs/{id}/config", role: token.Viewer, handler: ofJob(s, jobConfig),
+			viewer:  fields{"execution-config": fields{"user-config": setting}.filter}.showing("jid", "name").view,
+			summary: "Get the parallelism and the parameters of a job"},
+	}
+}
+
+func dashboardConfig(*http.Request) (api.Config, error) {
+	return api.Config{RefreshInterval: 1000, TimezoneName: "UTC", Features: map[string]bool{"web-submit": false, "web-cancel": false, "web-rescale": false}}, nil
+}
+
+func (s *server) overview(*http.Request) (api.Overview, error) {
+	o := api.Overview{Jobs: map[fsm.Phase]int{}}
+	for _, j := range s.jobs.Jobs() {
+		o.Jobs[j.Phase]++
+		if !j.Phase.Terminal() {
+			o.Running++
+		}
+	}
+	o.Finished, o.Cancelled, o.Failed = o.Jobs[fsm.Finished], o.Jobs[fsm.Canceled], o.Jobs[fsm.Failed]
+	for _, n := range s.jobs.Nodes() {
+		o.TaskManagers++
+		o.Slots += n.Slots
+		if !n.Drained { // jobs share slots: the next one may have them all
+			o.SlotsAvailable += n.Slots
+		}
+	}
+	return o, nil
+}
+
+func jobOf(i api.JobInfo) api.Job {
+	j := api.Job{JobInfo: i, JID: i.ID, Name: i.Pipeline, Status: statusOf(i.Phase), State: statusOf(i.Phase),
+		Start: i.Submitted.UnixMilli(), End: -1, Modified: i.Changed.UnixMilli(), KeyGroups: i.Plan.KeyGroups}
+	until := clock.Wall().Now().UnixMilli()
+	if i.Phase.Terminal() {
+		j.End, until = j.Modified, j.Modified
+	}
+	j.Duration = max(0, until-j.Start)
+	for _, c := range i.Plan.Chains {
+		j.Vertices = append(j.Vertices, api.Vertex{ID: c.ID, Name: chainName(c), Parallelism: c.Parallelism})
+	}
+	return j
+}
+
+func statusOf(p fsm.Phase) string {
+	if p == fsm.Stopping { // the one that Flink has no word for
+		p = fsm.Running
+	}
+	return strings.ToUpper(string(p))
+}
+
+func chainName(c dataflow.Chain) string {
+	name := string(c.ID)
+	for _, op := range c.Operators[1:] {
+		name += " -> " + string(op)
+	}
+	return name
+}
+
+func jobStatus(i api.JobInfo) api.JobStatus { return api.JobStatus{Status: statusOf(i.Phase)} }
+
+func (s *server) exceptions(r *http.Request, p api.ExceptionParams) (api.Exceptions, error) {
+	i, err := s.job(r)
+	return exceptionsOf(i, p), err
+}
+
+func exceptionsOf(i api.JobInfo, p api.ExceptionParams) (all api.Exceptions) {
+	entries := []api.Exception{}
+	for _, f := range i.Failures {
+		line, _, _ := strings.Cut(f.Reason, "\n")
+		entries = append(entries, api.Exception{Name: line, Stacktrace: f.Reason, Timestamp: f.Last.UnixMilli()})
+		all.Root, all.Timestamp = &f.Reason, new(f.Last.UnixMilli())
+	}
+	slices.Reverse(entries)
+	if p.Max != nil && *p.Max >= 0 {
+		entries = entries[:min(*p.Max, len(entries))]
+	}
+	all.History = api.ExceptionHistory{Entries: entries, Truncated: len(entries) < len(i.Failures)}
+	return all
+}
+
+func jobPlan(i api.JobInfo) api.JobPlan {
+	inputs := map[dataflow.OperatorID][]api.PlanInput{}
+	for _, e := range i.Plan.Edges {
+		exchange := i.Plan.Graph.Edges[e.Edge].Exchange
+		inputs[e.To] = append(inputs[e.To], api.PlanInput{Num: len(inputs[e.To]), ID: e.From, ShipStrategy: strings.ToUpper(string(exchange))})
+	}
+	plan := api.Plan{JID: i.ID, Name: i.Pipeline}
+	for _, c := range i.Plan.Chains {
+		plan.Nodes = append(plan.Nodes, api.PlanNode{ID: c.ID, Description: chainName(c), Parallelism: c.Parallelism, Inputs: inputs[c.ID]})
+	}
+	return api.JobPlan{Plan: plan}
+}
+
+func jobConfig(i api.JobInfo) api.JobConfig {
+	config := api.ExecutionConfig{Params: i.Params}
+	for _, c := range i.Plan.Chains {
+		config.Parallelism = max(config.Parallelism, c.Parallelism)
+	}
+	if config.Params == nil {
+		config.Params = map[string]string{}
+	}
+	return api.JobConfig{JID: i.ID, Name: i.Pipeline, Execution: config}
+}

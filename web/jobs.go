@@ -1,0 +1,134 @@
+package web
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint/savepoint"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/node"
+)
+
+func (s *server) jobOperations() []operation {
+	submitting := []api.Code{api.InvalidSource, api.Conflict}
+	return []operation{
+		{name: "Jobs", route: "GET /jobs", role: token.Viewer, viewer: jobList.view, handler: plain(s.listJobs),
+			summary: "List all jobs, oldest first"},
+		{name: "Job", route: "GET /jobs/{id}", role: token.Viewer, viewer: jobFields.view, handler: ofJob(s, jobOf),
+			summary: "Get a job with its plan, its operators' figures and its checkpoints"},
+		{name: "Checkpoints", route: "GET /jobs/{id}/checkpoints", role: token.Viewer, handler: ofJob(s, checkpointsOf),
+			viewer:  fields{"history": checkpointFields.filter}.showing("completed").view,
+			summary: "List the recent checkpoints of a job"},
+		{name: "UploadPack", route: "POST /packs", role: token.Submitter, maxBytes: node.MaxPackBytes, handler: withStream(uploads(s.Uploads).add),
+			summary: "Upload a pack for one later request"},
+		{name: "RunJob", route: "POST /jobs", role: token.Submitter, fails: submitting, handler: withBody(s.runJob),
+			summary: "Submit a job"},
+		{name: "PreviewUpgrade", route: "POST /jobs/{id}/plan", role: token.Submitter, fails: submitting, handler: withBody(s.previewUpgrade),
+			summary: "Check what another pack would do to a job's state, and start nothing"},
+		{name: "UpgradeJob", route: "POST /jobs/{id}/upgrade", role: token.Submitter, fails: submitting, handler: withBody(s.upgradeJob),
+			summary: "Let a running job continue with another pack"},
+		{name: "CancelJob", route: "PATCH /jobs/{id}", role: token.Operator, handler: withQuery(s.cancelJob),
+			summary: "Stop a job at once, without a savepoint"},
+		{name: "Flow", route: "POST /jobs/{id}/flow", role: token.Operator, handler: plain(s.flowText),
+			summary: "Get the flow file that a job runs"},
+		{name: "SkipRecord", route: "POST /jobs/{id}/skips", role: token.Operator, handler: withBody(s.skipRecord),
+			summary: "Let a source skip one record, and restart the job"},
+		// It puts rows into the job, as the replay of a flow does.
+		{name: "ReplayLetters", route: "POST /jobs/{id}/replays", role: token.Submitter, handler: withBody(s.replayLetters),
+			summary: "Give dead letters back to the operators of a running Go job"},
+	}
+}
+
+// job returns the job that a request names.
+func (s *server) job(r *http.Request) (api.JobInfo, error) { return s.jobs.Job(r.PathValue("id")) }
+
+// ofJob makes a handler that responds with a part of a job.
+func ofJob[Out any](s *server, part func(api.JobInfo) Out) handler {
+	return plain(func(r *http.Request) (out Out, err error) {
+		i, err := s.job(r)
+		if err != nil {
+			return out, err
+		}
+		return part(i), nil
+	})
+}
+
+func (s *server) listJobs(*http.Request) (api.Jobs, error) {
+	all := api.Jobs{Jobs: []api.Job{}, Refused: s.jobs.Refusals()}
+	for _, i := range s.jobs.Jobs() {
+		all.Jobs = append(all.Jobs, jobOf(i))
+	}
+	return all, nil
+}
+
+func checkpointsOf(i api.JobInfo) api.Checkpoints {
+	return api.Checkpoints{Completed: i.Epochs, History: i.Checkpoints}
+}
+
+func (s *server) runJob(r *http.Request, req api.JobRequest) (api.JobRef, error) {
+	defer uploads(s.Uploads).remove(req.Pack)
+	id, err := s.cluster.Run(r.Context(), node.RunRequest(req))
+	note(r, "name", req.Name)
+	note(r, "jobid", string(id))
+	note(r, "restore", savepoint.Public(req.Restore))
+	for op, table := range req.State {
+		note(r, "state of "+string(op), savepoint.Public(table))
+	}
+	return api.JobRef{Job: id}, err
+}
+
+func (s *server) upgradeJob(r *http.Request, req api.JobRequest) (api.JobRef, error) {
+	defer uploads(s.Uploads).remove(req.Pack)
+	id, err := s.cluster.Upgrade(r.Context(), node.RunRequest(req), r.PathValue("id"))
+	return api.JobRef{Job: id}, err
+}
+
+func (s *server) previewUpgrade(r *http.Request, req api.JobRequest) (*api.Preview, error) {
+	defer uploads(s.Uploads).remove(req.Pack)
+	return s.cluster.Preview(r.Context(), node.RunRequest(req), r.PathValue("id"))
+}
+
+func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, error) {
+	i, err := s.job(r)
+	if err == nil {
+		err = s.jobs.Cancel(r.Context(), i.ID)
+	}
+	return api.JobRef{Job: i.ID}, err
+}
+
+func (s *server) flowText(r *http.Request) (api.FlowText, error) {
+	file, err := s.jobs.Records().Flow(r.Context(), r.PathValue("id"))
+	return api.FlowText{Text: file}, api.Wrap(api.Internal, err)
+}
+
+func (s *server) skipRecord(r *http.Request, req api.SkipRequest) (api.Skip, error) {
+	note(r, "source", string(req.Source))
+	note(r, "split", req.Split)
+	if req.Offset != nil {
+		note(r, "offset", strconv.FormatInt(*req.Offset, 10))
+	}
+	if req.Cancel {
+		note(r, "cancel", "true")
+	}
+	done, err := s.jobs.Records().Skip(r.Context(), r.PathValue("id"), req, caller(r).Name)
+	note(r, "split", done.Split) // its full id
+	return done, err
+}
+
+func (s *server) replayLetters(r *http.Request, req api.ReplayRequest) (api.JobRef, error) {
+	if req.Cancel {
+		note(r, "cancel", "true")
+	}
+	id, err := s.jobs.Records().Replay(r.Context(), r.PathValue("id"), req, caller(r).Name)
+	if err == nil {
+		ids := map[bool][]string{}
+		for _, l := range req.Letters {
+			ids[l.Done] = append(ids[l.Done], l.ID)
+		}
+		note(r, "replayed", strings.Join(ids[false], " "))
+		note(r, "done", strings.Join(ids[true], " "))
+	}
+	return api.JobRef{Job: id}, err
+}

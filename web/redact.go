@@ -1,0 +1,101 @@
+package web
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/weirstream/weir/cluster/token"
+)
+
+// hidden stands in for what a viewer does not get to see.
+const hidden = "[hidden: needs the operator role]"
+
+type object = map[string]any
+
+// A rule returns what a viewer gets of a decoded JSON value, or nil for nothing. It keeps the type of the value, so
+// that clients can still decode it.
+type rule func(v any) any
+
+// fields lists what a viewer gets of an object. Numbers and booleans pass without being listed. Any other field that
+// is not listed is left out, so a new one stays hidden until somebody has decided about it.
+type fields map[string]rule
+
+// showing adds fields that pass unchanged.
+func (f fields) showing(names ...string) fields {
+	for _, name := range names {
+		f[name] = func(v any) any { return v }
+	}
+	return f
+}
+
+// filter is the rule for such an object, or for a list of them.
+func (f fields) filter(v any) any {
+	if list, ok := v.([]any); ok {
+		for i := range list {
+			list[i] = f.filter(list[i])
+		}
+		return list
+	}
+	in, ok := v.(object)
+	if !ok {
+		return nil
+	}
+	out := object{}
+	for name, value := range in {
+		switch value.(type) {
+		case nil, bool, json.Number:
+			out[name] = value
+		}
+		if keep := f[name]; keep != nil && value != nil {
+			out[name] = keep(value)
+		}
+	}
+	return out
+}
+
+// texts makes a rule for a string, or for a list or map of strings, out of one for a single string.
+func texts(keep func(string) string) rule {
+	var apply rule
+	apply = func(v any) any {
+		switch v := v.(type) {
+		case string:
+			if v == "" {
+				return v
+			}
+			return keep(v)
+		case []any:
+			for i := range v {
+				v[i] = apply(v[i])
+			}
+			return v
+		case object:
+			for name := range v {
+				v[name] = apply(v[name])
+			}
+			return v
+		}
+		return nil
+	}
+	return apply
+}
+
+// A view turns the body of a successful response into the one that a viewer gets.
+type view func(body []byte) ([]byte, error)
+
+// everything is the view that hides nothing.
+func everything(body []byte) ([]byte, error) { return body, nil }
+
+// view is that of a response in JSON.
+func (f fields) view(body []byte) ([]byte, error) {
+	var v any
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		return nil, err
+	}
+	out, err := json.Marshal(f.filter(v))
+	return append(out, '\n'), err
+}
+
+// seesData reports whether a caller may see rows and credentials.
+func seesData(who token.Caller) bool { return who.Role.Allows(token.Operator) }

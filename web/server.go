@@ -1,0 +1,91 @@
+// Package web serves the REST API and the web console of a job manager.
+//
+// Each operation is declared once, next to its handler: its route, its role, what a viewer gets of its response, its
+// limits and its errors. The router enforces that declaration, and the OpenAPI description is generated from it and
+// from the types of package api. To add an operation, add it to one of the lists in server.operations and give
+// api.Client a method of the same name.
+//
+// Concurrency: a handler may serve any number of requests at a time. Durability: only the audit log.
+package web
+
+import (
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/history"
+)
+
+// Options configures the API of a job manager.
+type Options struct {
+	JobManager  *node.JobManager // nil in a cluster of one process
+	Keys        *cluster.Keys    // nil: there is no authentication
+	Uploads     string           // folder for uploaded packs
+	Audit       *Audit           // nil: there is no audit log
+	Version     string           // of this program
+	MetricsKeys bool             // metrics name hot keys, which are users' data
+}
+
+// A server has what the handlers share.
+type server struct {
+	Options
+	cluster   *node.Cluster
+	jobs      *jobmanager.Manager
+	tokens    *token.Keeper
+	readiness func() health.State
+	metrics   http.Handler
+	tables    func() (*history.Tables, error)
+	copies    recentCopies
+}
+
+// New returns the API of a cluster that this process leads.
+func New(c *node.Cluster, o Options) http.Handler {
+	s := &server{Options: o, cluster: c, jobs: c.Jobs, tokens: c.Tokens(o.Keys.Secret())}
+	s.readiness = func() health.State { return health.Ready } // this API exists only while the cluster runs
+	s.metrics = metricsHandler(func() *jobmanager.Manager { return c.Jobs }, o.MetricsKeys, keyCollector{o.JobManager, o.Keys})
+	s.tables = sync.OnceValues(func() (*history.Tables, error) {
+		lake, err := c.Lake()
+		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
+	})
+	return newRouter(s.tokens, o.Audit, s.operations())
+}
+
+// Front returns what users reach at the address of Options.JobManager, which need not lead. It serves the probes and
+// the metrics itself, and passes all other requests on to the leader.
+func Front(o Options, readiness func() health.State) http.Handler {
+	jm := o.JobManager
+	s := &server{Options: o, readiness: readiness, metrics: metricsHandler(jm.Jobs, o.MetricsKeys, keyCollector{jm, o.Keys})}
+	r := newRouter(jm.Tokens(o.Keys.Secret()), nil, s.processOperations())
+	r.mux.Handle("/", jm)
+	return r
+}
+
+// operations returns the whole API. It only names the handlers, so it also works on a zero server.
+func (s *server) operations() []operation {
+	return slices.Concat(s.pageOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
+		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
+		dagAPI{s.cluster}.operations())
+}
+
+// processOperations are those that every job manager answers for itself.
+func (s *server) processOperations() []operation {
+	probe := func(route string) handler {
+		return text(func(w http.ResponseWriter, r *http.Request) { health.Routes(s.readiness)[route](w, r) })
+	}
+	return []operation{
+		{name: "Liveness", route: "GET /healthz", role: token.Anyone, handler: probe("GET /healthz"),
+			summary: "Check that this process responds"},
+		{name: "Readiness", route: "GET /readyz", role: token.Anyone, handler: probe("GET /readyz"),
+			summary:  "Check that this job manager knows a leader and has applied the Raft log",
+			textFail: "starting, no leader, catching up or stopping"},
+		{name: "Metrics", route: "GET /metrics", role: token.Viewer, viewer: everything,
+			handler: text(func(w http.ResponseWriter, r *http.Request) { s.metrics.ServeHTTP(w, r) }),
+			summary: "Get this job manager's metrics in Prometheus' text format"},
+	}
+}
