@@ -33,8 +33,10 @@ type Window struct {
 	Start, End string // the names of an Aggregate's columns; by default "start" and "end"
 }
 
+func (w *Window) tumbles() bool { return w.Slide == 0 || w.Slide == w.Size }
+
 func (w *Window) String() string {
-	if w.Slide == 0 || w.Slide == w.Size {
+	if w.tumbles() {
 		return fmt.Sprintf("in windows of %v", w.Size)
 	}
 	return fmt.Sprintf("in windows of %v every %v", w.Size, w.Slide)

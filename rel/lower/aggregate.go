@@ -44,15 +44,22 @@ func newAggregation(n *rel.Node, op rel.Aggregate) (*aggregation, error) {
 	for _, i := range keys {
 		a.values.Fields = append(a.values.Fields, a.in.Fields[i])
 	}
-	for _, c := range op.Calls {
-		compiled, err := compileCall(c, in)
-		if err != nil {
+	a.calls, err = compileCalls(op.Calls, in)
+	for _, c := range a.calls {
+		a.values.Fields = append(a.values.Fields, column.Col(c.Name, c.Argument))
+	}
+	return a, err
+}
+
+func compileCalls(calls []rel.Call, in *rel.Node) ([]call, error) {
+	all := make([]call, len(calls))
+	for i, c := range calls {
+		var err error
+		if all[i], err = compileCall(c, in); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Name, err)
 		}
-		a.calls = append(a.calls, compiled)
-		a.values.Fields = append(a.values.Fields, column.Col(c.Name, compiled.Argument))
 	}
-	return a, nil
+	return all, nil
 }
 
 func compileCall(c rel.Call, in *rel.Node) (compiled call, err error) {
@@ -163,22 +170,51 @@ type pane[A any] struct {
 	Acc        A
 }
 
+func paneOf[A any](p stream.Pane[string], acc A) pane[A] {
+	return pane[A]{p.Key, p.Start.UnixMicro(), p.End.UnixMicro(), acc}
+}
+
+// fixedSlots is the accumulator of a few calls that need no tail. It has no pointers, so it lies in the operator's
+// table, and sliding windows add a row to one slice of time instead of to each window.
+type fixedSlots [4]expr.Slot
+
 // windows adds the keyed operator of windows with binary keys.
 func (a *aggregation) windows(values Rows, w stream.Window, late lateRows) Rows {
 	first := len(a.keys)
+	if len(a.calls) <= len(fixedSlots{}) && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() }) {
+		return a.fixedWindows(values, w, late)
+	}
 	return paneRows(a, values, w, late, a.keeps,
 		func(s *slots, r Row) { must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) },
 		func(s *slots, other slots) { must(s.merge(a, &other)) },
 		func(s *slots, to []*column.Vector) error { return s.results(a, to) })
 }
 
+func (a *aggregation) fixedWindows(values Rows, w stream.Window, late lateRows) Rows {
+	return paneRows(a, values, w, late, a.keepsCalls(),
+		func(s *fixedSlots, r Row) {
+			for i := range a.calls {
+				must(a.calls[i].failed(a.calls[i].Add(&s[i], nil, r.Batch.Columns[len(a.keys)+i], int(r.At))))
+			}
+		},
+		func(s *fixedSlots, other fixedSlots) {
+			for i := range a.calls {
+				must(a.calls[i].failed(a.calls[i].Merge(&s[i], nil, &other[i], nil)))
+			}
+		},
+		func(s *fixedSlots, to []*column.Vector) (err error) {
+			for i := 0; err == nil && i < len(a.calls); i++ {
+				err = a.calls[i].failed(a.calls[i].Result(to[i], &s[i], nil))
+			}
+			return err
+		})
+}
+
 // paneRows adds a window operator with accumulators of type A, and the operator that turns them into rows.
 func paneRows[A any](a *aggregation, values Rows, w stream.Window, late lateRows, keeps string,
 	add func(*A, Row), merge func(*A, A), results func(*A, []*column.Vector) error) Rows {
 	keys := len(a.keys)
-	panes := stream.Windowed(stream.KeyBy(values, binaryKeyOf(firstColumns(keys))), a.name, w, add, merge, func(p stream.Pane[string], acc A) pane[A] {
-		return pane[A]{p.Key, p.Start.UnixMicro(), p.End.UnixMicro(), acc}
-	}, late.use()).Keeps(keeps)
+	panes := stream.Windowed(stream.KeyBy(values, binaryKeyOf(firstColumns(keys))), a.name, w, add, merge, paneOf[A], late.use()).Keeps(keeps)
 	collectLate(late, panes)
 	return unpack(panes, a.name, a.out, nil, func(to []*column.Vector, panes []pane[A]) error {
 		for i := range panes {
@@ -245,7 +281,7 @@ func (a *aggregation) updating(values Rows) Rows {
 func (a *aggregation) keepsCalls() string {
 	text := a.keeps
 	for _, c := range a.calls {
-		text += fmt.Sprintf(", %s(%s) as %s", c.Method, c.Of, c.Type)
+		text += fmt.Sprintf(", %s %s(%s) as %s", c.Name, c.Method, c.Of, c.Type)
 	}
 	return text
 }

@@ -136,15 +136,15 @@ func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
 	}, nil, options...)
 }
 
-// check feeds the inputs in turns, with a restore at another parallelism on the way, and compares what remains of the
-// result with want.
-func (p *testPlan) check(seed uint64, inputs map[string][]fact, want []string) {
+// run feeds the inputs in turns, with a restore at another parallelism on the way, and returns what remains of the
+// result, sorted.
+func (p *testPlan) run(seed uint64, inputs map[string][]fact) (remain []string, h *streamtest.Harness) {
 	p.t.Helper()
 	options := []streamtest.Option{streamtest.Parallelism(2)}
 	if seed%3 == 0 {
 		options = append(options, streamtest.EvictAlways())
 	}
-	h := p.start(options...)
+	h = p.start(options...)
 	const turns = 6
 	for turn := range turns {
 		for _, name := range slices.Sorted(maps.Keys(inputs)) {
@@ -156,18 +156,26 @@ func (p *testPlan) check(seed uint64, inputs map[string][]fact, want []string) {
 		}
 	}
 	h.Drain()
-	counts := map[string]int64{}
 	for _, c := range streamtest.Rows[stream.Change[string]](h, "result") {
-		counts[c.Row] += c.Sign()
-		if c.Gone() && p.Nodes[len(p.Nodes)-1].Mode == rel.Append {
-			p.t.Fatalf("seed %d: %s is retracted from a result that only grows", seed, c.Row)
+		i, found := slices.BinarySearch(remain, c.Row)
+		switch {
+		case !c.Gone():
+			remain = slices.Insert(remain, i, c.Row)
+		case found && p.Nodes[len(p.Nodes)-1].Mode != rel.Append:
+			remain = slices.Delete(remain, i, i+1)
+		default:
+			p.t.Fatalf("seed %d: %s cannot be retracted\n%s", seed, c.Row, p.Explain())
 		}
 	}
-	for _, row := range want {
-		counts[row]--
+	return remain, h
+}
+
+// check runs the plan and compares its result with want.
+func (p *testPlan) check(seed uint64, inputs map[string][]fact, want []string) *streamtest.Harness {
+	p.t.Helper()
+	got, h := p.run(seed, inputs)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		p.t.Fatalf("seed %d:\n got %q\nwant %q\n%s", seed, got, want, p.Explain())
 	}
-	maps.DeleteFunc(counts, func(_ string, n int64) bool { return n == 0 })
-	if len(counts) > 0 {
-		p.t.Fatalf("seed %d: of %d rows, these are there too often or too seldom: %v\n%s", seed, len(want), counts, p.Explain())
-	}
+	return h
 }

@@ -82,6 +82,9 @@ func typesOf(s *column.Schema, columns []int) string {
 	return "(" + strings.Join(types, ", ") + ")"
 }
 
+// layoutOf names the types of all columns.
+func layoutOf(s *column.Schema) string { return typesOf(s, firstColumns(len(s.Fields))) }
+
 // firstColumns returns the positions 0 to n-1.
 func firstColumns(n int) []int {
 	columns := make([]int, n)

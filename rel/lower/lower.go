@@ -77,6 +77,12 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.aggregate(n, op, in[0])
 	case rel.Deduplicate:
 		return b.deduplicate(n, op, in[0])
+	case rel.Join:
+		return b.join(n, op, in)
+	case rel.GroupJoin:
+		return b.groupJoin(n, op, in)
+	case rel.TopN:
+		return b.topN(n, op, in[0])
 	default:
 		return Rows{}, fmt.Errorf("the operator %T cannot run", op)
 	}

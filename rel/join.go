@@ -1,0 +1,151 @@
+package rel
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+)
+
+// Join combines the rows of two inputs that have equal keys and meet a condition. A null key equals nothing. Its
+// columns are those of the left input and then those of the right, whose names must differ. A semi or anti join has
+// only the left ones.
+type Join struct {
+	Kind                JoinKind
+	LeftKeys, RightKeys []string
+	Residual            *expr.Expr // over the columns of both inputs; nil: the keys decide alone
+	Interval            *Interval  // nil: rows are kept until they are retracted
+
+	// LeftTime and RightTime name the columns that hold the event times of the inputs, if any do. See FuseJoins.
+	LeftTime, RightTime string
+}
+
+// A JoinKind says which rows a join emits.
+type JoinKind uint8
+
+const (
+	InnerJoin JoinKind = iota // the pairs
+	LeftJoin                  // and left rows without a match
+	RightJoin                 // and right rows without a match
+	FullJoin                  // and both
+	SemiJoin                  // left rows that have a match
+	AntiJoin                  // left rows that have none
+)
+
+func (k JoinKind) String() string {
+	if k > AntiJoin {
+		return fmt.Sprint("kind ", uint8(k))
+	}
+	return [...]string{"inner", "left", "right", "full", "semi", "anti"}[k]
+}
+
+// An Interval bounds a join in event time: that of the right row minus that of the left row is between From and To,
+// both included. Rows are freed when no other can join them.
+type Interval struct{ From, To time.Duration }
+
+func (o Join) String() string {
+	text := fmt.Sprintf("Join %s on (%s) = (%s)", o.Kind, list(o.LeftKeys), list(o.RightKeys))
+	if o.Residual != nil {
+		text += fmt.Sprint(" and ", o.Residual)
+	}
+	if o.Interval != nil {
+		text += fmt.Sprintf(", right between %v and %v of left", o.Interval.From, o.Interval.To)
+	}
+	return text
+}
+
+func (Join) arity() int { return 2 }
+
+// Pairs returns the columns of both inputs, which the residual condition reads.
+func Pairs(left, right *Node) (*column.Schema, error) {
+	pairs := new(column.Schema)
+	for _, f := range slices.Concat(left.Schema.Fields, right.Schema.Fields) {
+		if err := addField(pairs, column.Col(f.Name, f.Type)); err != nil {
+			return nil, err
+		}
+	}
+	return pairs, nil
+}
+
+func (o Join) derive(n *Node) error {
+	left, right := n.Inputs[0], n.Inputs[1]
+	pairs, err := Pairs(left, right)
+	if err != nil {
+		return err
+	}
+	if err := o.check(left, right, pairs); err != nil {
+		return err
+	}
+	n.Schema, n.Key = pairs, o.key(left, right)
+	if o.Kind >= SemiJoin {
+		n.Schema = left.Schema
+	}
+	modes := []Mode{Append}
+	if o.Interval == nil {
+		modes = append(modes, Retract)
+		if n.Mode = max(left.Mode, right.Mode); o.Kind != InnerJoin && o.Kind != SemiJoin {
+			n.Mode = Retract
+		}
+	}
+	return errors.Join(needMode(left, "this join", modes...), needMode(right, "this join", modes...))
+}
+
+func (o Join) check(left, right *Node, pairs *column.Schema) error {
+	switch {
+	case o.Kind > AntiJoin:
+		return fmt.Errorf("a join of %s is unknown", o.Kind)
+	case len(o.LeftKeys) != len(o.RightKeys):
+		return fmt.Errorf("the join has %d keys on the left and %d on the right", len(o.LeftKeys), len(o.RightKeys))
+	case o.Interval != nil && o.Interval.From > o.Interval.To:
+		return fmt.Errorf("the join's interval from %v to %v is empty", o.Interval.From, o.Interval.To)
+	}
+	for i, name := range o.LeftKeys {
+		l, leftErr := keyField(left, name)
+		r, rightErr := keyField(right, o.RightKeys[i])
+		if err := errors.Join(leftErr, rightErr); err != nil {
+			return err
+		}
+		if !l.Type.Equal(r.Type) && (numberClass(l.Type) == 0 || numberClass(l.Type) != numberClass(r.Type)) {
+			return &KeyError{name, fmt.Errorf("the join key %s is a %s, and %s is a %s: cast one of them", l.Name, l.Type, r.Name, r.Type)}
+		}
+	}
+	if o.Residual == nil {
+		return nil
+	}
+	return checkCondition(o.Residual, pairs)
+}
+
+// numberClass is the same for numeric types whose equal values have equal keys, and 0 for other types.
+func numberClass(t *column.Type) column.Kind {
+	switch t.Kind {
+	case column.KindByte, column.KindShort, column.KindInteger, column.KindLong:
+		return column.KindLong
+	case column.KindFloat, column.KindDouble:
+		return column.KindDouble
+	case column.KindDecimal:
+		return column.KindDecimal
+	}
+	return 0
+}
+
+func (o Join) key(left, right *Node) []string {
+	switch {
+	case o.Kind >= SemiJoin, (o.Kind == InnerJoin || o.Kind == LeftJoin) && right.uniqueBy(o.RightKeys):
+		return left.Key
+	case (o.Kind == InnerJoin || o.Kind == RightJoin) && left.uniqueBy(o.LeftKeys):
+		return right.Key
+	case o.Kind != FullJoin && left.Key != nil && right.Key != nil:
+		return slices.Concat(left.Key, right.Key)
+	}
+	return nil
+}
+
+// uniqueBy reports whether the named columns include the node's key.
+func (n *Node) uniqueBy(names []string) bool {
+	return n.Key != nil && !slices.ContainsFunc(n.Key, func(key string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return n.Schema.Index(name) == n.Schema.Index(key) })
+	})
+}

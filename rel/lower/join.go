@@ -1,0 +1,166 @@
+package lower
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// A joinSide is one input of a join.
+type joinSide struct {
+	name   string
+	schema *column.Schema
+	layout *column.Layout
+	keys   []int
+	nulls  column.Packed // the row that stands for a missing one
+}
+
+func newJoinSide(name string, in *rel.Node, keys []string) (*joinSide, error) {
+	s := &joinSide{name: name, schema: in.Schema, layout: column.NewLayout(in.Schema)}
+	nulls := column.NewBatch(in.Schema)
+	for _, v := range nulls.Columns {
+		v.AppendNull()
+	}
+	var err error
+	s.keys, err = in.Indexes(keys)
+	s.nulls = column.Packed(s.layout.Append(nil, nulls.Columns, 0))
+	return s, err
+}
+
+func joinSides(n *rel.Node, op rel.Join) (left, right *joinSide, err error) {
+	left, leftErr := newJoinSide("left", n.Inputs[0], op.LeftKeys)
+	right, rightErr := newJoinSide("right", n.Inputs[1], op.RightKeys)
+	return left, right, cmp.Or(leftErr, rightErr)
+}
+
+// keeps says what the stored rows of the side depend on.
+func (s *joinSide) keeps() string { return fmt.Sprint(s.name, " ", layoutOf(s.schema), " by ", s.keys) }
+
+func anyNull(r Row, columns []int) bool {
+	return slices.ContainsFunc(columns, func(c int) bool { return r.Batch.Columns[c].Null(int(r.At)) })
+}
+
+// pack returns a row in memory of its own, because the join keeps it. A row with a null key matches nothing. It is
+// dropped unless the result has such rows, and otherwise gets a key that no row of the other side can have.
+func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
+	null := anyNull(r, s.keys)
+	if null && !unmatched {
+		return keyedRow{}, false
+	}
+	p.buf = s.layout.Append(p.buf[:0], r.Batch.Columns, int(r.At))
+	size := len(p.buf)
+	if null {
+		p.buf = append(append(p.buf, s.name...), p.buf[:size]...)
+	} else {
+		p.buf = appendKey(p.buf, r.Batch.Columns, s.keys, int(r.At))
+	}
+	both := string(p.buf)
+	return keyedRow{both[size:], column.Packed(both[:size])}, true
+}
+
+func (s *joinSide) rows(rows Rows, join string, unmatched bool) stream.Keyed[string, keyedRow] {
+	packed := pack(rows, join+" "+s.name, func(p *rowPacker, r Row) (keyedRow, bool) { return s.pack(p, r, unmatched) })
+	return stream.KeyBy(packed, func(r keyedRow) string { return r.Key })
+}
+
+func (s *joinSide) changes(rows Rows, join string, unmatched bool) stream.Keyed[string, stream.Change[keyedRow]] {
+	return stream.KeyBy(pack(rows, join+" "+s.name, func(p *rowPacker, r Row) (stream.Change[keyedRow], bool) {
+		row, ok := s.pack(p, r, unmatched)
+		return stream.Change[keyedRow]{Kind: r.Change, Row: row}, ok
+	}), keyOfChange)
+}
+
+func (s *joinSide) orNulls(r *keyedRow) column.Packed {
+	if r == nil {
+		return s.nulls
+	}
+	return r.Row
+}
+
+// A pair is a result of a join.
+type pair struct{ Left, Right column.Packed }
+
+// joinKinds has the kinds of package stream, in the order of rel's.
+var joinKinds = [...]struct {
+	all         stream.JoinKind
+	near        func(stream.Near) stream.Near
+	left, right bool // rows without a match are results
+}{
+	rel.InnerJoin: {stream.InnerJoin, func(n stream.Near) stream.Near { return n }, false, false},
+	rel.LeftJoin:  {stream.LeftJoin, stream.Near.Left, true, false},
+	rel.RightJoin: {stream.RightJoin, stream.Near.Right, false, true},
+	rel.FullJoin:  {stream.FullJoin, stream.Near.Full, true, true},
+	rel.SemiJoin:  {stream.SemiJoin, stream.Near.Semi, false, false},
+	rel.AntiJoin:  {stream.AntiJoin, stream.Near.Anti, true, false},
+}
+
+func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
+	left, right, err := joinSides(n, op)
+	if err != nil {
+		return Rows{}, err
+	}
+	pairs, err := rel.Pairs(n.Inputs[0], n.Inputs[1])
+	if err != nil {
+		return Rows{}, err
+	}
+	if op.Residual == nil {
+		return joinRows(n, op, left, right, in, nil), nil
+	}
+	residual, err := compile(op.Residual, pairs)
+	if err != nil {
+		return Rows{}, err
+	}
+	if op.Kind != rel.InnerJoin {
+		return joinRows(n, op, left, right, in, pairCondition(residual, pairs, left, right)), nil
+	}
+	// A filter over columns costs less than a test of each pair, and follows the error policy.
+	return b.keep(joinRows(n, op, left, right, in, nil), n.Name+" condition", func(run record.Run) ([]int32, error) {
+		return residual.program.Rows(run.Pick(residual.need))
+	}), nil
+}
+
+// pairCondition returns a residual condition as a function of two rows. An error in it fails the job.
+func pairCondition(residual *term, pairs *column.Schema, left, right *joinSide) func(l, r *keyedRow) bool {
+	rows, split := newScratches(pairs), len(left.schema.Fields)
+	return func(l, r *keyedRow) bool {
+		row := rows.get()
+		defer rows.Put(row)
+		row.Len = 1
+		must(cmp.Or(left.layout.Unpack(row.Columns[:split], l.Row), right.layout.Unpack(row.Columns[split:], r.Row)))
+		holds, err := residual.program.Rows(row.Batch)
+		must(err)
+		return len(holds) > 0
+	}
+}
+
+// joinRows adds the operators of a join with the condition on, which may be nil.
+func joinRows(n *rel.Node, op rel.Join, left, right *joinSide, in []Rows, on func(l, r *keyedRow) bool) Rows {
+	kind, keeps := joinKinds[op.Kind], fmt.Sprint(op.Kind, ", ", left.keeps(), ", ", right.keeps())
+	if on != nil {
+		keeps += fmt.Sprint(", ", op.Residual)
+	}
+	paired := func(l, r *keyedRow) pair { return pair{left.orNulls(l), right.orNulls(r)} }
+	if op.Interval != nil {
+		near := kind.near(stream.Between(op.Interval.From, op.Interval.To))
+		joined := stream.JoinOn(left.rows(in[0], n.Name, kind.left), right.rows(in[1], n.Name, kind.right), n.Name, near, on, paired)
+		return unpackPairs(joined.Keeps(fmt.Sprint(keeps, ", ", *op.Interval)), n, left, right, nil, func(p *pair) *pair { return p })
+	}
+	joined := stream.JoinAllOn(left.changes(in[0], n.Name, kind.left), right.changes(in[1], n.Name, kind.right), n.Name, kind.all, on, paired)
+	return unpackPairs(joined.Keeps(keeps), n, left, right, kindOf, func(c *stream.Change[pair]) *pair { return &c.Row })
+}
+
+func unpackPairs[T any](results stream.Stream[T], n *rel.Node, left, right *joinSide, kind func(T) stream.ChangeKind, pairOf func(*T) *pair) Rows {
+	split := len(left.schema.Fields)
+	return unpack(results, n.Name, n.Schema, kind, func(to []*column.Vector, results []T) error {
+		err := unpackEach(to[:split], left.layout, results, func(r *T) column.Packed { return pairOf(r).Left })
+		if err != nil || len(to) == split { // a semi or anti join
+			return err
+		}
+		return unpackEach(to[split:], right.layout, results, func(r *T) column.Packed { return pairOf(r).Right })
+	})
+}
