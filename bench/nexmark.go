@@ -17,6 +17,7 @@ import (
 // default.
 type NexmarkOptions struct {
 	Query       string        // required
+	Rel         bool          // run the query as a logical plan in place of the Go job
 	Events      int64         // 10,000,000
 	Density     int64         // events per second of event time; 100,000
 	Parallelism int           // 2
@@ -59,6 +60,9 @@ func (o NexmarkOptions) validate() error {
 	if o.Parallelism < 0 {
 		errs = append(errs, fmt.Errorf("bench: Parallelism is %d: want at least 1", o.Parallelism))
 	}
+	if o.Rel && o.Dump != "" {
+		errs = append(errs, errors.New("bench: only the Go jobs write a Dump"))
+	}
 	if o.Beside != nil && o.Dump == "" {
 		errs = append(errs, errors.New("bench: DuckDB reads the events from a Dump, and there is none"))
 	}
@@ -99,6 +103,12 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 			"density": strconv.FormatInt(o.Density, 10), "state_budget_bytes": strconv.FormatInt(o.StateBudget, 10),
 			"checkpoint_interval": o.Interval.String(), "guarantee": "exactly_once", "sink": "discard",
 		},
+	}
+	if o.Rel {
+		if q.Build, err = nexmark.RelQuery(q.Name); err != nil {
+			return r, err
+		}
+		r.Settings["job"] = "rel"
 	}
 	generator := nexmark.NewGenerator(nexmark.Config{Density: o.Density, Start: o.Start})
 	r.Generator = generatorCPU(generator, o.Events)
