@@ -14,6 +14,7 @@ const (
 	Unexpected   Code = "syntax"       // the text does not follow the grammar
 	Unterminated Code = "unterminated" // a string, quoted name or comment is not closed
 	TooDeep      Code = "too_deep"     // MaxDepth or MaxChain is exceeded
+	Refused      Code = "refused"      // a form of another system that is left out on purpose; Name has its keywords
 	Duplicate    Code = "duplicate"    // a list names a column twice
 )
 

@@ -45,11 +45,22 @@ func ParseColumns(text string, d Dialect) ([]*ColumnDef, error) {
 	return defs, nil
 }
 
+// ParseAsOf reads the version or time that may start at toks[i], after the name of a table, and returns it with the
+// index of the next token. It is for text that has no tree, such as that of a Raw node. toks is Lex(text, d).
+func ParseAsOf(text string, d Dialect, toks []Token, i int) (*AsOf, int, error) {
+	p := &parser{src: text, dialect: d, toks: toks, i: i}
+	asOf := p.asOf()
+	if p.err != nil {
+		return nil, i, p.err.In(text)
+	}
+	return asOf, p.i, nil
+}
+
 func parse[N Node](text string, d Dialect, rule func(*parser) N) (N, error) {
 	p := newParser(text, d)
 	n := rule(p)
 	if p.peek().Kind != EndToken {
-		p.expected("the end of the text")
+		p.unexpected()
 	}
 	if p.err == nil && len(p.toks) > MaxChain {
 		if deep := deeperThan(n, MaxChain); deep != nil {
@@ -179,6 +190,10 @@ func (p *parser) expected(what string) {
 	p.fail(Unexpected, t.From, "expected %s, found %.40q", what, t.Of(p.src))
 }
 
+func (p *parser) unexpected() {
+	p.fail(Unexpected, p.pos(), "%.40q is not expected here", p.peek().Of(p.src))
+}
+
 func (p *parser) fail(code Code, at int, format string, args ...any) {
 	if p.err == nil {
 		p.err = &Error{Code: code, Pos: at, Message: fmt.Sprintf(format, args...)}
@@ -210,7 +225,7 @@ func (p *parser) orRaw(rule func(), stops ...string) *Raw {
 	}
 	rule()
 	if !stopped() {
-		p.expected(strings.Join(append(slices.Clone(stops), "the end of the statement"), " or "))
+		p.unexpected()
 	}
 	if p.err == nil || p.err.Code == TooDeep || p.dialect != DuckDB {
 		return nil

@@ -1,31 +1,28 @@
 package syntax
 
-func (p *parser) statement() Statement {
-	from, start := p.pos(), p.i
+import "slices"
+
+// write reads a statement that writes rows. It returns nil if there is none, or one that only DuckDB knows.
+func (p *parser) write() Statement {
 	with := p.with()
-	var s Statement
 	switch {
-	case with == nil && p.accept("INSERT"):
-		s = p.insert()
+	case p.at("INSERT INTO"), p.at("INSERT OVERWRITE"):
+		return p.insert(with)
 	case p.accept("UPDATE"):
-		s = p.update(with)
+		return p.update(with)
 	case p.accept("DELETE"):
-		s = p.delete(with)
+		return p.delete(with)
 	case p.accept("MERGE"):
-		s = p.merge(with)
-	case p.err != nil && p.err.Code != Unexpected:
-		return &Raw{}
-	default:
-		p.i, p.err = start, nil
-		if raw := p.orRaw(func() { s = p.query() }); raw != nil {
-			return raw
-		}
+		return p.merge(with)
 	}
-	return finish(p, from, s)
+	return nil
 }
 
 // exprOrRaw reads a condition or value of a writing statement, which ends at one of the stop words.
 func (p *parser) exprOrRaw(stops ...string) Expr {
+	if slices.ContainsFunc(stops, p.at) && p.startsValue(p.i+1) {
+		p.expected("a value")
+	}
 	var x Expr
 	if raw := p.orRaw(func() { x = p.expr() }, stops...); raw != nil {
 		return raw
@@ -40,11 +37,8 @@ func (p *parser) where(stops ...string) Expr {
 	return p.exprOrRaw(stops...)
 }
 
-func (p *parser) insert() *Insert {
-	s := &Insert{Overwrite: p.accept("OVERWRITE")}
-	if !s.Overwrite {
-		p.expect("INTO")
-	}
+func (p *parser) insert(with *With) *Insert {
+	s := &Insert{With: with, Overwrite: p.oneOf("INSERT INTO", "INSERT OVERWRITE") == "INSERT OVERWRITE"}
 	p.accept("TABLE")
 	s.Table = p.tableName()
 	for {
@@ -54,6 +48,9 @@ func (p *parser) insert() *Insert {
 		case p.accept("BY NAME"):
 			s.ByName = true
 		case s.ReplaceWhere == nil && p.accept("REPLACE WHERE"):
+			if p.at("SELECT") || p.at("VALUES (") {
+				p.expected("a condition")
+			}
 			s.ReplaceWhere = p.expr()
 		case s.Columns == nil && p.at("(") && !p.atSubquery():
 			s.Columns = p.distinctColumns()

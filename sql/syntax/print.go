@@ -45,6 +45,9 @@ type operand struct {
 	least int
 }
 
+// primary is an expression that needs parentheses unless it is a literal, a name or a parameter.
+type primary struct{ x Expr }
+
 // write writes strings as they are, and names, operands and nodes as SQL.
 func (p *printer) write(parts ...any) {
 	for _, part := range parts {
@@ -57,6 +60,10 @@ func (p *printer) write(parts ...any) {
 			join(p, ".", v)
 		case operand:
 			p.operand(v)
+		case primary:
+			p.primary(v.x)
+		case Property:
+			p.write(p.quoted(v.Key), " = ", p.quoted(v.Value))
 		case Expr:
 			p.operand(operand{v, 0})
 		case Node:
@@ -118,6 +125,8 @@ func (p *printer) node(n Node) {
 		p.table(n)
 	case Statement:
 		p.statement(n)
+	case Alteration:
+		p.alteration(n)
 	case *Type:
 		p.dataType(n)
 	case *ColumnDef:
@@ -157,6 +166,15 @@ func (p *printer) operand(o operand) {
 	p.when(parens, "(")
 	p.node(o.x)
 	p.when(parens, ")")
+}
+
+func (p *printer) primary(x Expr) {
+	switch x.(type) {
+	case *Literal, *TypedLiteral, *Column, *Param:
+		p.operand(operand{x, precPostfix})
+	default:
+		p.write("(", x, ")")
+	}
 }
 
 // base writes the expression before a subscript or a field.
@@ -224,8 +242,8 @@ func (p *printer) expr(x Expr) {
 	switch x := x.(type) {
 	case *Star:
 		p.when(x.Table != nil, x.Table, ".")
-		list(p, "*"+[...]string{Spark: " EXCEPT (", DuckDB: " EXCLUDE ("}[p.dialect], x.Exclude, ")")
-		p.when(len(x.Exclude) == 0, "*")
+		p.write("*")
+		list(p, [...]string{Spark: " EXCEPT (", DuckDB: " EXCLUDE ("}[p.dialect], x.Exclude, ")")
 		list(p, " REPLACE (", x.Replace, ")")
 	case *Quantified:
 		p.write(x.Quantifier, " ")

@@ -139,7 +139,7 @@ func (p *printer) part(node Node) {
 	case *NamedWindow:
 		p.write(n.Name, " AS ", n.Window)
 	case *AsOf:
-		p.write(n.Kind, " AS OF ", operand{n.Value, precPostfix})
+		p.write(n.Kind, " AS OF ", primary{n.Value})
 	case *Assignment:
 		p.write(n.Column)
 		p.clause(" = ", n.Value)

@@ -17,9 +17,10 @@ const (
 )
 
 type (
-	// Insert is INSERT INTO or INSERT OVERWRITE.
+	// Insert is [WITH ..] INSERT INTO or INSERT OVERWRITE.
 	Insert struct {
 		Span
+		With         *With
 		Overwrite    bool
 		Table        Name
 		Partition    []*Assignment // the value is nil for a column whose values the query supplies

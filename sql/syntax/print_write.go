@@ -1,10 +1,9 @@
 package syntax
 
-import "fmt"
-
 func (p *printer) statement(statement Statement) {
 	switch s := statement.(type) {
 	case *Insert:
+		p.when(s.With != nil, s.With, " ")
 		p.when(s.Overwrite, "INSERT OVERWRITE ")
 		p.when(!s.Overwrite, "INSERT INTO ")
 		p.write(s.Table)
@@ -37,7 +36,7 @@ func (p *printer) statement(statement Statement) {
 		p.write(" ON ", s.On, " ")
 		join(p, " ", s.Clauses)
 	default:
-		panic(fmt.Sprintf("syntax: cannot print a %T", statement))
+		p.command(statement)
 	}
 }
 
