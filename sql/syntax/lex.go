@@ -1,6 +1,8 @@
 package syntax
 
 import (
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -45,25 +47,25 @@ func (t Token) Is(s string) bool {
 // IsName reports whether the token can be a name.
 func (t Token) IsName() bool { return t.Kind == WordToken || t.Kind == NameToken }
 
-// Lex returns the tokens of a text, followed by an EndToken. It accepts any text.
-func Lex(text string, d Dialect) []Token {
-	l := lexer{src: text, dialect: d}
-	var toks []Token
-	for {
-		t := l.next()
-		toks = append(toks, t)
-		if t.Kind == EndToken {
-			return toks
+// Tokens yields the tokens of a text, without an EndToken. It accepts any text.
+func Tokens(text string, d Dialect) iter.Seq[Token] {
+	return func(yield func(Token) bool) {
+		l := lexer{src: text, dialect: d}
+		for t := l.next(); t.Kind != EndToken && yield(t); t = l.next() {
 		}
 	}
 }
 
+// Lex returns the tokens of a text, followed by an EndToken.
+func Lex(text string, d Dialect) []Token {
+	return append(slices.Collect(Tokens(text, d)), Token{Span: Span{len(text), len(text)}})
+}
+
 // Split returns the spans of the statements of a text, without semicolons and the comments around them.
 func Split(text string, d Dialect) []Span {
-	l := lexer{src: text, dialect: d}
 	var spans []Span
 	inside := false
-	for t := l.next(); t.Kind != EndToken; t = l.next() {
+	for t := range Tokens(text, d) {
 		switch {
 		case t.Is(";"):
 			inside = false
@@ -137,7 +139,7 @@ func (l *lexer) next() Token {
 	l.skipSpace()
 	from := l.at
 	if from == len(l.src) {
-		return Token{Span: Span{from, from}}
+		return Token{}
 	}
 	kind, n, text := l.scan(l.src[from:])
 	if n < 0 {

@@ -18,7 +18,7 @@ func (p *parser) call(name Name) *Call {
 		c.Distinct = p.quantifier()
 		c.Args = p.arguments(strings.ToLower(name.String()))
 		c.OrderBy = p.orderBy()
-		c.IgnoreNulls = p.ignoreNulls()
+		c.IgnoreNulls = p.dialect == DuckDB && p.ignoreNulls()
 	}
 	p.expect(")")
 	if p.accept("WITHIN GROUP (") {
@@ -32,7 +32,9 @@ func (p *parser) call(name Name) *Call {
 		c.Filter = p.expr()
 		p.expect(")")
 	}
-	c.IgnoreNulls = p.ignoreNulls() || c.IgnoreNulls
+	if p.dialect == Spark {
+		c.IgnoreNulls = p.ignoreNulls()
+	}
 	if p.accept("OVER") {
 		if from := p.pos(); p.at("(") {
 			c.Over = p.window()

@@ -2,7 +2,7 @@ package syntax
 
 import "strings"
 
-// How tightly operators bind, loosest first.
+// How tightly operators bind, loosest first. DuckDB's order is that of its version 2, which differs from PostgreSQL's.
 const (
 	precArrow = iota + 1
 	precOr
@@ -11,15 +11,16 @@ const (
 	precIs
 	precCompare
 	precIn // also BETWEEN and LIKE
+	precOther
 	precBitOr
 	precBitXor
 	precBitAnd
-	precOther
+	precShift
 	precAdd
 	precMultiply
 	precPower
-	precAt
 	precCollate
+	precAt
 	precUnary
 	precPostfix
 )
@@ -49,19 +50,19 @@ func (d Dialect) precedence(op string) int {
 		return pick(precCompare, precIn)
 	case "RLIKE", "REGEXP":
 		return pick(precCompare, 0)
-	case "GLOB", "SIMILAR TO":
+	case "GLOB", "SIMILAR TO", "~", "!~", "~~", "!~~", "~~*", "!~~*", "~~~":
 		return pick(0, precIn)
 	case "|":
-		return pick(precBitOr, precOther)
+		return pick(precBitOr, precShift)
 	case "&":
-		return pick(precBitAnd, precOther)
+		return pick(precBitAnd, precShift)
 	case "^":
 		return pick(precBitXor, precPower)
 	case "<<", ">>":
-		return precOther
+		return precShift
 	case "||":
 		return pick(precAdd, precOther)
-	case "->>", "~", "!~", "~~", "!~~", "~~*", "!~~*", "~~~", "^@", "@>", "<@", "&&", "<->", "<=>":
+	case "->>", "^@", "@>", "<@", "&&", "<->", "<=>":
 		return pick(0, precOther)
 	case "+", "-":
 		return precAdd
@@ -87,7 +88,7 @@ func (d Dialect) prefixPrecedence(op string) int {
 	case op == "NOT":
 		return precNot
 	case op == "~" && d == DuckDB:
-		return precOther
+		return precShift
 	}
 	return precUnary
 }
@@ -130,16 +131,28 @@ func (p *parser) exprFrom(least int) Expr {
 	p.descend()
 	defer p.ascend()
 	from := p.pos()
+	if p.at("~") && least > p.dialect.prefixPrecedence("~")+1 {
+		p.ambiguous()
+	}
 	x := p.prefixed()
-	for {
+	for last := precPostfix; ; {
 		op, not, n := p.operator()
 		prec := p.dialect.precedence(op)
 		if prec < least {
 			return x
 		}
+		if prec > max(last, precIn) { // as in a IS NULL + 1
+			p.ambiguous()
+			return x
+		}
 		p.i += n
-		x = finish(p, from, p.infix(x, op, not, prec))
+		x, last = finish(p, from, p.infix(x, op, not, prec)), prec
 	}
+}
+
+// ambiguous refuses an operator whose operands no order of precedence decides, and which systems group differently.
+func (p *parser) ambiguous() {
+	p.fail(Unexpected, p.pos(), "%q needs parentheses here to show what it applies to", p.peek().Text)
 }
 
 // infix reads what follows an operator.

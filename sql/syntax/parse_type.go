@@ -28,7 +28,7 @@ func (p *parser) dataType() *Type {
 		})
 	case t.Name == "struct" && (p.at("<") || p.at("(")):
 		p.typeArguments(func() {
-			t.Fields = commaList(p, func() *ColumnDef { return p.definition(precOther + 1) })
+			t.Fields = commaList(p, func() *ColumnDef { return p.definition(precAdd) })
 		})
 	case p.at("("):
 		t.Args = parenList(p, p.digits)

@@ -376,12 +376,11 @@ func (p *printer) call(c *Call) {
 		p.write(operand{arg, least})
 	}
 	list(p, " ORDER BY ", c.OrderBy, "")
-	inside := p.dialect == DuckDB && len(c.Args) > 0
-	p.when(c.IgnoreNulls && inside, " IGNORE NULLS")
+	p.when(c.IgnoreNulls && p.dialect == DuckDB, " IGNORE NULLS")
 	p.write(")")
 	list(p, " WITHIN GROUP (ORDER BY ", c.WithinGroup, ")")
 	p.when(c.Filter != nil, " FILTER (WHERE ", c.Filter, ")")
-	p.when(c.IgnoreNulls && !inside, " IGNORE NULLS")
+	p.when(c.IgnoreNulls && p.dialect == Spark, " IGNORE NULLS")
 	if w := c.Over; w != nil && w.Base.Name != "" && w.PartitionBy == nil && w.OrderBy == nil && w.Unit == "" {
 		p.write(" OVER ", w.Base)
 	} else {
@@ -412,7 +411,7 @@ func (p *printer) dataType(t *Type) {
 func (p *printer) columnDef(c *ColumnDef) {
 	p.write(c.Name, " ", c.Type)
 	p.when(c.NotNull, " NOT NULL")
-	p.when(c.Default != nil, " DEFAULT ", operand{c.Default, precOther + 1})
+	p.when(c.Default != nil, " DEFAULT ", operand{c.Default, precAdd})
 	p.when(c.Generated != nil, " GENERATED ALWAYS AS (", c.Generated, ")")
 	p.clause(" ", c.Identity)
 	p.clause(" COMMENT ", c.Comment)

@@ -5,7 +5,7 @@ import "strings"
 // A Span is the bytes [From, To) of the parsed text. The span of an expression includes the parentheses around it.
 type Span struct{ From, To int }
 
-// Pos returns the span. Every node has this method by embedding its Span.
+// Pos returns the span. Every node has this method by embedding its Span, also those with a field named From or To.
 func (s Span) Pos() Span { return s }
 
 // Of returns the part of text that the span covers.
