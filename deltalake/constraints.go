@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -217,3 +218,6 @@ func (w *FileWriter) withPartition(b *Batch) (*Batch, error) {
 	}
 	return out, nil
 }
+
+// limitPattern matches the values of the metadata key textLimit.
+var limitPattern = regexp.MustCompile(`^(var)?char\((\d{1,9})\)$`)

@@ -35,10 +35,10 @@ func TestParseColumns(t *testing.T) {
 		t.Errorf("columns\n%s, want\n%s", got, want)
 	}
 	for spec, words := range map[string]string{
-		"": "a name is missing", "id": "needs a type", "id long,": "a name is missing", "id long name string": `"name string" is not understood`, "id array<int": "> is missing",
-		"id map<int>": "a comma is missing", "id struct<>": "a name is missing", "id varchar(x)": "write varchar(10), or string", "id array<char(3)>": "within other types", "id decimal(40,2)": "decimal(40,2) is not supported",
-		"`id long": "not closed", "id long default": "not understood", "id long generated always as (nope())": "nope", "id lon": "type lon is not supported", "id long not": "not understood",
-		"id " + strings.Repeat("array<", 80) + "int": "too deep", `{"type":"struct"`: "Delta's JSON",
+		"": "the name of a column is missing", "id": "needs a type", "id long,": "the name of a column is missing", "id long name string": `column 9: expected NOT NULL, COMMENT`, "id array<int": `">" is missing`,
+		"id map<int>": `expected ",", found ">"`, "id struct<>": `"<>" is not expected`, "id varchar(x)": "expected a whole number", "id array<char(3)>": "within other types", "id decimal(40,2)": "decimal(40,2) is not supported",
+		"`id long": "not closed", "id long default": "a value is missing", "id long generated always as (nope())": "nope", "id lon": "type lon is not supported", "id long not": `found "not"`,
+		"id " + strings.Repeat("array<", 1001) + "int": "too deep", `{"type":"struct"`: "Delta's JSON",
 	} {
 		if _, err := ParseColumns(spec); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s: %v, want one sentence with %q", spec, err, words)
