@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/linkedin/goavro/v2"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // DuckDB does not read Avro here: files of it are first written as JSON, which it reads with the types
@@ -194,11 +196,11 @@ func (s *Session) avroFile(ctx context.Context, name, to string) (string, error)
 	for _, f := range schema.Fields {
 		of := names.shape(f.Type)
 		types[f.Name] = of
-		from := rewritten(of.as, func(src string, t token) string {
-			if t.kind == word && t.text == "BLOB" {
+		from := rewritten(of.as, func(t syntax.Token, written string) string {
+			if t.Kind == syntax.WordToken && t.Text == "BLOB" {
 				return "VARCHAR"
 			}
-			return src[t.from:t.to]
+			return written
 		})
 		col := ident(f.Name)
 		if from != of.as {

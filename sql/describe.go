@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // sqlNames are those that CREATE TABLE has for types, where Delta's log says others.
@@ -40,7 +41,7 @@ func sqlType(t *deltalake.Type) string {
 
 // plainName writes a name in backticks where it needs them.
 func plainName(name string) string {
-	if toks := split(name); len(toks) == 1 && len(toks[0]) == 2 && toks[0][0].kind == word {
+	if first := lex(name)[0]; first.Kind == syntax.WordToken && first.Text == name {
 		return name
 	}
 	return backticks(name)
@@ -158,23 +159,12 @@ func (s *Session) elsewhereAt(ctx context.Context, path []string) (string, error
 }
 
 // showProperties is SHOW TBLPROPERTIES name [('key')].
-func (s *Session) showProperties(ctx context.Context, p *parser, out Output) error {
-	name, t, err := s.target(ctx, p, catalog.Select)
+func (s *Session) showProperties(ctx context.Context, f *fragment, n *syntax.Show, out Output) error {
+	name, t, err := s.target(ctx, f, n.Name, catalog.Select)
 	if err != nil {
 		return err
 	}
-	only := ""
-	if p.is("(") {
-		if only, err = p.property(); err == nil {
-			err = p.need(")")
-		}
-	}
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
+	only := n.Property
 	all := properties(t.Latest())
 	if only != "" {
 		all = slices.DeleteFunc(all, func(p [2]string) bool { return p[0] != only })
@@ -205,15 +195,8 @@ func give(out Output, cols []Column, rows func(row func(...any))) error {
 
 // describeExtended is DESCRIBE [TABLE] EXTENDED name: its columns, and what else is known, in the rows
 // that Spark has for it.
-func (s *Session) describeExtended(ctx context.Context, p *parser, out Output) error {
-	path, err := p.table()
-	if err == nil {
-		err = p.end()
-	}
-	if err == nil {
-		err = s.lake.may(ctx, path, catalog.Select)
-	}
-	if err != nil {
+func (s *Session) describeExtended(ctx context.Context, path []string, out Output) error {
+	if err := s.lake.may(ctx, path, catalog.Select); err != nil {
 		return err
 	}
 	name := strings.Join(path, ".")

@@ -51,24 +51,22 @@ type clause struct {
 	values map[string]string // SQL for the new values, by the column's name in the table
 }
 
-// changeRows runs an UPDATE, DELETE or MERGE, and runs it again after a conflict. src is the text that it was
-// parsed from.
-func (s *Session) changeRows(ctx context.Context, src string, st syntax.Statement, out Output) error {
-	var verb string
+// changeRows runs an UPDATE, DELETE or MERGE, and runs it again after a conflict.
+func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Statement, out Output) error {
 	var table syntax.Name
 	var run func(*dml) (*deltalake.Metrics, error)
 	switch st := st.(type) {
 	case *syntax.Update:
-		verb, table, run = "UPDATE", st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.update(ctx, src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.update(ctx, f.src, st) }
 	case *syntax.Delete:
-		verb, table, run = "DELETE", st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, f.src, st) }
 	case *syntax.Merge:
-		verb, table, run = "MERGE", st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, f.src, st) }
 	default:
 		return fmt.Errorf("a %T changes no rows", st)
 	}
 	return s.retry(changeTries, func() error {
-		name, t, err := s.targetNamed(ctx, verb, table, catalog.Modify, catalog.Select)
+		name, t, err := s.target(ctx, f, table, catalog.Modify, catalog.Select)
 		if err != nil {
 			return err
 		}

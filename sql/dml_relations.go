@@ -181,7 +181,7 @@ func (d *dml) prepare(ctx context.Context, text string) (query, error) {
 	if d.with != nil {
 		text = duckSQL(d.with) + " " + text
 	}
-	return d.s.prepareSQL(ctx, text)
+	return d.s.prepareText(ctx, text)
 }
 
 // probe prepares a query that reads nothing, and so does not count as a scan.

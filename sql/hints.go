@@ -85,26 +85,3 @@ func hinted(err error) error {
 	}
 	return err
 }
-
-// reordered puts a WITH before INSERT behind its table, where the query is that it belongs to.
-func reordered(src string, toks []token) (string, []token) {
-	if !toks[0].is("with") {
-		return src, toks
-	}
-	insert := 0
-	for i, depth := 0, 0; i < len(toks)-1; i++ {
-		switch t := toks[i]; {
-		case t.is("("):
-			depth++
-		case t.is(")"):
-			depth--
-		case depth > 0:
-		case insert == 0 && t.is("insert") && (toks[i+1].is("into") || toks[i+1].is("overwrite")):
-			insert = i
-		case insert > 0 && (t.is("select") || t.is("from") || t.is("values")):
-			src = src[toks[insert].from:t.from] + src[toks[0].from:toks[insert].from] + src[t.from:toks[len(toks)-2].to]
-			return src, split(src)[0]
-		}
-	}
-	return src, toks
-}

@@ -13,26 +13,33 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
 // insert is INSERT INTO and INSERT OVERWRITE.
-func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
-	overwrite := p.toks[1].is("overwrite")
-	p.is("table")
-	name, t, err := s.target(ctx, p, catalog.Modify)
+func (s *Session) insert(ctx context.Context, f *fragment, n *syntax.Insert, out Output) error {
+	name, t, err := s.target(ctx, f, n.Table, catalog.Modify)
 	if err != nil {
 		return err
 	}
-	into := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns}
-	if err := into.clauses(p, s); err != nil {
+	into := newTarget(t, n)
+	if err := into.partition(f, n.Partition); err != nil {
 		return err
 	}
-	replaced, err := into.replaced(overwrite)
+	replaced, err := into.replaced(n.Overwrite)
 	if err != nil {
 		return err
 	}
-	q, err := s.prepare(ctx, p, p.i, len(p.toks)-1)
+	var q query
+	switch rows := f.part(n.Query.Span); {
+	case n.With == nil:
+		q, err = s.prepare(ctx, rows)
+	case n.Query.With == nil:
+		q, err = s.prepareText(ctx, n.With.Of(f.src)+" "+rows.src)
+	default:
+		q, err = s.prepareText(ctx, n.With.Of(f.src)+" SELECT * FROM ("+rows.src+")")
+	}
 	if err == nil {
 		q, err = s.shaped(ctx, q, into)
 	}
@@ -45,7 +52,7 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 	}
 	defer r.drop()
 	if into.where != nil {
-		version, err := s.replaceWhere(ctx, name, t, into.whereSrc, into.where, r)
+		version, err := s.replaceWhere(ctx, name, t, f.src, into.where, r)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
@@ -67,35 +74,26 @@ func (s *Session) insert(ctx context.Context, p *parser, out Output) error {
 
 // inserting returns the types of the parameters that stand alone as values of an INSERT:
 // those of their columns.
-func (s *Session) inserting(ctx context.Context, p *parser) (types map[string]string, err error) {
-	p.is("table")
-	_, t, err := s.target(ctx, p, catalog.Modify)
-	if err != nil {
+func (s *Session) inserting(ctx context.Context, f *fragment, n *syntax.Insert) (types map[string]string, err error) {
+	_, t, err := s.target(ctx, f, n.Table, catalog.Modify)
+	values, ok := n.Query.Body.(*syntax.Values)
+	if err != nil || !ok {
 		return nil, err
 	}
-	into := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns}
-	if err := into.clauses(p, s); err != nil || !p.is("values") {
-		return nil, err
-	}
-	names := into.names()
+	into := newTarget(t, n)
+	names := into.columns
 	types = map[string]string{}
-	for depth, at := 0, 0; p.peek().kind != end; {
-		before := p.toks[p.i-1]
-		switch t := p.take(); {
-		case t.is("("):
-			if depth++; depth == 1 {
-				at = 0
+	for _, row := range values.Rows {
+		for i, x := range row.Items[:min(len(row.Items), len(names))] {
+			param, ok := x.(*syntax.Param)
+			if !ok {
+				continue
 			}
-		case t.is(")"):
-			depth--
-		case t.is(",") && depth == 1:
-			at++
-		case t.kind == param && depth == 1 && at < len(names) && (before.is("(") || before.is(",")) && (p.peek().is(",") || p.peek().is(")")):
-			f, err := into.field(names[at])
+			field, err := into.field(names[i])
 			if err != nil {
 				return nil, err
 			}
-			if types[t.text], err = duckType(f.Type); err != nil {
+			if types[param.Name], err = duckType(field.Type); err != nil {
 				return nil, err
 			}
 		}
@@ -105,44 +103,58 @@ func (s *Session) inserting(ctx context.Context, p *parser) (types map[string]st
 
 // comparing returns the types of the parameters that an UPDATE or DELETE compares with a
 // column, or gives to one.
-func (s *Session) comparing(ctx context.Context, p *parser) (map[string]string, error) {
-	_, t, err := s.target(ctx, p, catalog.Modify)
+func (s *Session) comparing(ctx context.Context, f *fragment, table syntax.Name, statement syntax.Statement) (map[string]string, error) {
+	_, t, err := s.target(ctx, f, table, catalog.Modify)
 	if err != nil {
 		return nil, err
 	}
-	of, types := &target{fields: t.Latest().Schema().Fields}, map[string]string{}
-	for i, t := range p.toks[p.i:] {
-		at := p.i + i - 1
-		for p.toks[at].kind == symbol && strings.Contains("=<>!", p.toks[at].text) {
-			at--
-		}
-		if t.kind != param || at == p.i+i-1 || !p.toks[at].named() {
-			continue
-		}
-		if f, err := of.field(p.toks[at].text); err == nil {
-			if types[t.text], err = duckType(f.Type); err != nil {
-				return nil, err
-			}
+	schema, types := t.Latest().Schema(), map[string]string{}
+	note := func(column syntax.Name, value syntax.Expr) {
+		param, ok := value.(*syntax.Param)
+		if i := schema.Index(column[len(column)-1].Name); ok && i >= 0 && err == nil {
+			types[param.Name], err = duckType(schema.Fields[i].Type)
 		}
 	}
-	return types, nil
+	syntax.Walk(statement, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Assignment:
+			note(n.Column, n.Value)
+		case *syntax.Binary:
+			if left, ok := n.Left.(*syntax.Column); ok && strings.Trim(n.Op, "<=>") == "" {
+				note(left.Name, n.Right)
+			}
+		}
+		return true
+	})
+	return types, err
 }
 
 // A target says which columns the rows of an INSERT are for, and which rows they replace.
 type target struct {
 	fields  []deltalake.Field
 	parts   []string        // the partition columns
-	columns []string        // in the order of the query's; nil: all
+	columns []string        // in the order of the query's
 	byName  bool            // the query's names tell
-	fixed   [][2]string     // columns and their values
+	fixed   [][2]string     // columns of PARTITION and their values
 	dynamic bool            // PARTITION names a column without a value
 	inFixed *deltalake.Expr // the rows of the partition that fixed names
-
-	where    syntax.Expr // of REPLACE WHERE
-	whereSrc string      // the text that it was parsed from
+	where   syntax.Expr     // of REPLACE WHERE
 }
 
-// replaced returns which rows an INSERT OVERWRITE replaces, or else nil. PARTITION
+func newTarget(t *deltalake.Table, n *syntax.Insert) *target {
+	to := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns, columns: syntax.Names(n.Columns), byName: n.ByName, where: n.ReplaceWhere}
+	if to.columns != nil {
+		return to
+	}
+	for _, f := range to.fields {
+		if !slices.ContainsFunc(n.Partition, func(p *syntax.Assignment) bool { return p.Value != nil && strings.EqualFold(p.Column.String(), f.Name) }) {
+			to.columns = append(to.columns, f.Name)
+		}
+	}
+	return to
+}
+
+// replaced returns which rows the INSERT replaces, or nil if it only appends. PARTITION
 // alone never deletes a row: that takes OVERWRITE or REPLACE WHERE.
 func (to *target) replaced(overwrite bool) (*deltalake.OverwriteOptions, error) {
 	switch {
@@ -154,20 +166,6 @@ func (to *target) replaced(overwrite bool) (*deltalake.OverwriteOptions, error) 
 		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none")
 	}
 	return &deltalake.OverwriteOptions{Where: to.inFixed, Dynamic: to.dynamic}, nil
-}
-
-// names returns the columns that a query's are for, in its order.
-func (to *target) names() []string {
-	names := to.columns
-	if names != nil {
-		return names
-	}
-	for _, f := range to.fields {
-		if !slices.ContainsFunc(to.fixed, func(v [2]string) bool { return strings.EqualFold(v[0], f.Name) }) {
-			names = append(names, f.Name)
-		}
-	}
-	return names
 }
 
 func (to *target) field(name string) (deltalake.Field, error) {
@@ -185,76 +183,31 @@ func (to *target) field(name string) (deltalake.Field, error) {
 	return to.fields[i], nil
 }
 
-// clauses reads what stands between the table and the query.
-func (to *target) clauses(p *parser, s *Session) (err error) {
-	for {
-		switch {
-		case p.is("partition"):
-			if err := to.partition(p, s); err != nil {
-				return err
-			}
-		case p.is("by name"):
-			to.byName = true
-		case p.is("replace where"):
-			if to.where, to.whereSrc, err = p.condition("select", "with", "values", "table", "from"); err != nil {
-				return err
-			}
-		case p.peek().is("(") && !p.toks[p.i+1].is("select") && !p.toks[p.i+1].is("with") && !p.toks[p.i+1].is("("):
-			if to.columns, err = p.names("a column"); err != nil {
-				return err
-			}
-		default:
-			return nil
-		}
-	}
-}
-
-// partition reads (day = '2026-01-31', shop): all new rows get the values that it has,
+// partition takes (day = '2026-01-31', shop): all new rows get the values that it has,
 // and the query supplies the other columns.
-func (to *target) partition(p *parser, s *Session) error {
-	if err := p.need("("); err != nil {
-		return err
-	}
-	for {
-		name, err := p.name("a column")
-		if err != nil {
-			return err
-		}
+func (to *target) partition(f *fragment, clause []*syntax.Assignment) error {
+	for _, p := range clause {
+		name := p.Column.String()
 		if !slices.ContainsFunc(to.parts, func(c string) bool { return strings.EqualFold(c, name) }) {
 			if len(to.parts) == 0 {
 				return fmt.Errorf("the table has no partitions, by %s or another column: leave out PARTITION to replace all rows, or use REPLACE WHERE", name)
 			}
 			return fmt.Errorf("the table is not partitioned by %s: it is by %s", name, strings.Join(to.parts, ", "))
 		}
-		if p.is("=") {
-			v := p.take()
-			value := v.text
-			if v.kind == param {
-				value = fmt.Sprint(s.args[v.text])
-			} else if v.kind != text && v.kind != number {
-				return p.amiss("a value")
-			}
-			to.fixed = append(to.fixed, [2]string{name, value})
-			e, err := deltalake.ParseExpr("`" + strings.ReplaceAll(name, "`", "``") + "` = :value")
-			if err != nil {
-				return err
-			}
-			e = e.With(map[string]column.Scalar{"value": column.TextOf(value)})
-			e.Text = name + " = " + literal(value) // for the table's history alone
-			if to.inFixed != nil {
-				e = deltalake.And(to.inFixed, e)
-			}
-			to.inFixed = e
-		} else {
+		if p.Value == nil {
 			to.dynamic = true
+			continue
 		}
-		if p.is(")") {
-			return nil
-		}
-		if err := p.need(","); err != nil {
+		value, err := f.constant(p.Value, "a string or a number", syntax.String, syntax.Number)
+		if err != nil {
 			return err
 		}
+		to.fixed = append(to.fixed, [2]string{name, value})
+		e := expr.Binary("=", &expr.Expr{Op: "col", Name: []string{name}}, &expr.Expr{Op: "lit", Val: column.TextOf(value)})
+		e.Text = name + " = " + literal(value) // for the table's history alone
+		to.inFixed = deltalake.And(to.inFixed, e)
 	}
+	return nil
 }
 
 // distinct refuses a query two of whose columns have one name, where they get names in the lake.
@@ -265,7 +218,7 @@ func (s *Session) distinct(ctx context.Context, q query) error {
 		for i := 0; i < n && err == nil; i++ {
 			var name string
 			if name, err = st.ColumnName(i); err == nil && seen[strings.ToLower(name)] {
-				return fmt.Errorf("%w by the query: say AS and another name for one", twice(name))
+				return fmt.Errorf("column %s is named twice by the query: say AS and another name for one", name)
 			}
 			seen[strings.ToLower(name)] = true
 		}
@@ -289,7 +242,7 @@ func (s *Session) shaped(ctx context.Context, q query, to *target) (query, error
 	if err != nil {
 		return q, err
 	}
-	names := to.names()
+	names := to.columns
 	if to.byName {
 		names = have
 	}

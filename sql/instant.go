@@ -1,6 +1,10 @@
 package sql
 
-import "regexp"
+import (
+	"regexp"
+
+	"github.com/weirstream/weir/sql/syntax"
+)
 
 // offset finds what stands behind the time of a text: a zone, or its distance from UTC.
 var offset = regexp.MustCompile(`\d:\d\d.*[-+A-Za-z]`)
@@ -8,38 +12,38 @@ var offset = regexp.MustCompile(`\d:\d\d.*[-+A-Za-z]`)
 // instant returns what stands in a query for the TIMESTAMP that is the i-th token, with the text or the
 // parenthesis that follows. Of a text such as 12:00+01:00 that of DuckDB drops the offset, and TIMESTAMPTZ
 // does not. It is "" where nothing is to be written otherwise.
-func (p *parser) instant(i int) string {
+func (f *fragment) instant(i int) string {
 	if i == 0 {
 		return ""
 	}
-	before, next := p.toks[i-1], p.toks[i+1]
-	if next.kind == text {
-		if !offset.MatchString(next.text) {
+	before, next := f.toks[i-1], f.toks[i+1]
+	if next.Kind == syntax.StringToken {
+		if !offset.MatchString(next.Text) {
 			return ""
 		}
-		return "timestamptz " + literal(next.text) + "::timestamp"
+		return "timestamptz " + literal(next.Text) + "::timestamp"
 	}
-	if of := p.toks[max(i-2, 0)]; of.kind == text && !offset.MatchString(of.text) {
+	if of := f.toks[max(i-2, 0)]; of.Kind == syntax.StringToken && !offset.MatchString(of.Text) {
 		return ""
 	}
 	switch {
-	case before.is("::") && !next.is("[") && !next.is("(") && !next.is("with") && !next.is("without"):
+	case before.Is("::") && !next.Is("[") && !next.Is("(") && !next.Is("with") && !next.Is("without"):
 		return "timestamptz::timestamp"
-	case before.is("as") && next.is(")") && p.casts(i):
+	case before.Is("as") && next.Is(")") && f.casts(i):
 		return "timestamptz)::timestamp"
 	}
 	return ""
 }
 
 // casts tells whether the i-th token stands in the parentheses of a CAST, and is no name for a column.
-func (p *parser) casts(i int) bool {
+func (f *fragment) casts(i int) bool {
 	for depth := 0; i > 0; i-- {
-		switch t := p.toks[i]; {
-		case t.is(")"):
+		switch t := f.toks[i]; {
+		case t.Is(")"):
 			depth++
-		case t.is("(") && depth == 0:
-			return p.toks[i-1].is("cast") || p.toks[i-1].is("try_cast")
-		case t.is("("):
+		case t.Is("(") && depth == 0:
+			return f.toks[i-1].Is("cast") || f.toks[i-1].Is("try_cast")
+		case t.Is("("):
 			depth--
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Statement is one that a session ran or runs. Lines of them are docs/format/statements.md.
@@ -155,9 +156,8 @@ func (j *journal) sweep(ctx context.Context) {
 
 // secretless writes a statement without the options of URLs, which may be keys.
 func secretless(src string) string {
-	text := rewritten(src, func(src string, t token) string {
-		whole := src[t.from:t.to]
-		if at := strings.IndexByte(whole, '?'); at > 0 && (t.kind == text || t.kind == name) && strings.Contains(whole[:at], "://") {
+	text := rewritten(src, func(t syntax.Token, whole string) string {
+		if at := strings.IndexByte(whole, '?'); at > 0 && t.Kind != syntax.SymbolToken && strings.Contains(whole[:at], "://") {
 			return whole[:at] + "?…" + whole[len(whole)-1:]
 		}
 		return whole
@@ -315,34 +315,30 @@ func (l *lake) statements(ctx context.Context, now time.Time, of func(who string
 }
 
 // cancel is CANCEL 'id', of whatever session runs it.
-func (s *Session) cancel(ctx context.Context, p *parser, out Output) error {
-	id := p.take()
-	if id.kind != text || strings.ContainsAny(id.text, "/\\") {
-		return p.amiss("the id of a statement in quotes, as SHOW STATEMENTS tells it,")
-	}
-	if err := p.end(); err != nil {
-		return err
+func (s *Session) cancel(ctx context.Context, f *fragment, n *syntax.Cancel, out Output) error {
+	id := n.ID.Value
+	if strings.ContainsAny(id, "/\\") {
+		return f.expected("the id of a statement, as SHOW STATEMENTS tells it", n.ID)
 	}
 	var state string
-	q, err := s.prepareText(ctx, "SELECT state FROM information_schema.statements WHERE id = "+literal(id.text))
+	q, err := s.prepareText(ctx, "SELECT state FROM information_schema.statements WHERE id = "+literal(id))
 	if err == nil {
 		err = s.conn.QueryRowContext(ctx, q.text).Scan(&state)
 	}
 	if err != nil || state != "running" {
-		return fmt.Errorf("no statement %s runs: SHOW STATEMENTS tells which do", id.text)
+		return fmt.Errorf("no statement %s runs: SHOW STATEMENTS tells which do", id)
 	}
 	store, err := cloud.Open(ctx, s.lake.root+s.lake.query)
 	if err != nil {
 		return err
 	}
-	if err := store.Put(ctx, cancelDir+id.text, []byte(s.journal.who)); err != nil {
+	if err := store.Put(ctx, cancelDir+id, []byte(s.journal.who)); err != nil {
 		return err
 	}
 	return out.Done("the statement is told to stop", 0)
 }
 
-// prepareText is prepare for a text.
+// prepareText is prepare for a text, with the session's database and parameters.
 func (s *Session) prepareText(ctx context.Context, text string) (query, error) {
-	p := &parser{src: text, toks: split(text)[0]}
-	return s.prepare(ctx, p, 0, len(p.toks)-1)
+	return s.prepare(ctx, s.fragment(text, syntax.Span{To: len(text)}))
 }

@@ -16,6 +16,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Limit keeps the session's DuckDB to the tables and files that a text names, all of whose statements are to
@@ -33,10 +34,10 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 		}
 		r.write(path)
 	}
-	for _, toks := range split(src) {
-		p := &parser{args: s.args, within: r.within}
-		p.src, p.toks = reordered(src, toks)
-		r.statement(ctx, p, true)
+	for _, span := range syntax.Split(src, syntax.DuckDB) {
+		f := s.fragment(src, span)
+		f.within = r.within
+		r.statement(ctx, f, true)
 	}
 	if r.conn != nil {
 		if err := r.conn.Close(); err != nil {
@@ -127,7 +128,7 @@ type reach struct {
 	seen           map[string]bool // tables
 	macros         map[string]bool // of the statements, by their names in small letters
 	within         string          // the database in use
-	written        []token         // those that are paths as they stand there
+	written        []syntax.Token  // those that are paths as they stand there
 	put            string          // a path below the current folder that an expression gives
 	conn           *sql.Conn       // has the variables of the statements; nil until it is needed
 }
@@ -141,16 +142,16 @@ var (
 )
 
 // statement takes what one names. Of a text that is not the user's, a view's, that is tables alone.
-func (r *reach) statement(ctx context.Context, p *parser, mine bool) {
-	toks, last := p.toks, len(p.toks)-1
+func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
+	toks, last := f.toks, len(f.toks)-1
 	switch {
-	case toks[0].is("use") && last > 1:
-		r.within = toks[last-1].text
+	case toks[0].Is("use") && last > 1:
+		r.within = toks[last-1].Text
 		return
-	case toks[0].is("set") && toks[1].is("variable"):
-		r.set(ctx, p)
-	case toks[0].is("set") && toks[1].is("file_search_path"):
-		for _, dir := range strings.Split(toks[last-1].text, ",") {
+	case toks[0].Is("set") && toks[1].Is("variable"):
+		r.set(ctx, f)
+	case toks[0].Is("set") && toks[1].Is("file_search_path"):
+		for _, dir := range strings.Split(toks[last-1].Text, ",") {
 			r.folders = append(r.folders, absolute(dir))
 		}
 		return
@@ -160,47 +161,43 @@ func (r *reach) statement(ctx context.Context, p *parser, mine bool) {
 	queries := map[string]bool{}    // those of WITH
 	for i, t := range toks[:last] { // the last one is the end
 		here := names && first
-		first = t.is(",") || t.is("(")
+		first = t.Is(",") || t.Is("(")
 		next := toks[i+1]
 		switch {
-		case t.is("("):
+		case t.Is("("):
 			outer, names = append(outer, names), here
-		case t.is(")") && len(outer) > 0:
+		case t.Is(")") && len(outer) > 0:
 			names, outer = outer[len(outer)-1], outer[:len(outer)-1]
-		case slices.ContainsFunc(namesFollow, t.is),
-			slices.ContainsFunc(queriesBegin, t.is) && (i == 0 || toks[i-1].is("(") || toks[i-1].is("as")),
-			t.is("using") && slices.ContainsFunc(toks[:i], func(t token) bool { return t.is("merge") || t.is("delete") }):
+		case slices.ContainsFunc(namesFollow, t.Is),
+			slices.ContainsFunc(queriesBegin, t.Is) && (i == 0 || toks[i-1].Is("(") || toks[i-1].Is("as")),
+			t.Is("using") && slices.ContainsFunc(toks[:i], func(t syntax.Token) bool { return t.Is("merge") || t.Is("delete") }):
 			names, first = true, true
-		case slices.ContainsFunc(namesEnd, t.is):
+		case slices.ContainsFunc(namesEnd, t.Is):
 			names = false
-		case next.is("as") && toks[i+2].is("("):
-			queries[strings.ToLower(t.text)] = true
-		case mine && t.is("macro"), mine && t.is("function"):
-			r.macros[strings.ToLower(next.text)] = true
-		case mine && i > 0 && next.kind != param && (toks[i-1].is("to") && toks[0].is("copy") || toks[i-1].is("database") || toks[i-1].is("location")):
-			r.write(p.value(t, text).text)
-		case t.named() && next.is("("):
-			if mine && !t.is("unnest") && (here || r.macros[strings.ToLower(t.text)]) {
-				r.arguments(ctx, p, i+2)
+		case next.Is("as") && toks[i+2].Is("("):
+			queries[strings.ToLower(t.Text)] = true
+		case mine && t.Is("macro"), mine && t.Is("function"):
+			r.macros[strings.ToLower(next.Text)] = true
+		case mine && i > 0 && next.Kind != syntax.ParamToken && (toks[i-1].Is("to") && toks[0].Is("copy") || toks[i-1].Is("database") || toks[i-1].Is("location")):
+			r.write(f.value(t))
+		case t.IsName() && next.Is("("):
+			if mine && !t.Is("unnest") && (here || r.macros[strings.ToLower(t.Text)]) {
+				r.arguments(ctx, f, i+2)
 			}
-		case here && (!t.named() || t.kind == name && strings.ContainsAny(t.text, "/.") && !next.is(".")):
+		case here && (!t.IsName() || t.Kind == syntax.NameToken && strings.ContainsAny(t.Text, "/.") && !next.Is(".")):
 			if mine {
 				r.written = append(r.written, t)
-				r.read(ctx, p.value(t, text).text)
+				r.read(ctx, f.value(t))
 			}
 		case here:
-			at := *p
-			at.i = i
-			path, err := at.path()
-			if err != nil {
-				continue
-			}
+			path, _ := f.path(i)
+			path = inLake(path)
 			if len(path) == 2 && strings.EqualFold(path[0], "delta") {
 				r.written = append(r.written, toks[i+2])
 			}
 			hidden := len(path) == 1 && queries[strings.ToLower(path[0])]
-			if len(path) == 1 && p.within != "" {
-				r.table(ctx, []string{p.within, path[0]}, hidden)
+			if len(path) == 1 && f.within != "" {
+				r.table(ctx, []string{f.within, path[0]}, hidden)
 			}
 			r.table(ctx, path, hidden)
 		}
@@ -222,9 +219,7 @@ func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 	}
 	if v, ok := errors.AsType[*viewError](err); ok {
 		if src, err := readable(v.view); err == nil {
-			for _, toks := range split(src) {
-				r.statement(ctx, &parser{src: src, toks: toks, within: v.view.Within}, false)
-			}
+			r.statement(ctx, newFragment(src, v.view.Within), false)
 		}
 		return
 	}
@@ -275,18 +270,18 @@ func (r *reach) write(path string) {
 }
 
 // arguments takes the paths among those of a call; the from-th token is the first.
-func (r *reach) arguments(ctx context.Context, p *parser, from int) {
+func (r *reach) arguments(ctx context.Context, f *fragment, from int) {
 	depth := 0
-	for i := from; p.toks[i].kind != end && depth >= 0; i++ {
-		switch t := p.toks[i]; {
-		case t.is("("), t.is("["), t.is("{"):
+	for i := from; f.toks[i].Kind != syntax.EndToken && depth >= 0; i++ {
+		switch t := f.toks[i]; {
+		case t.Is("("), t.Is("["), t.Is("{"):
 			depth++
-		case t.is(")"), t.is("]"), t.is("}"):
+		case t.Is(")"), t.Is("]"), t.Is("}"):
 			depth--
 		}
-		if depth < 0 || depth == 0 && p.toks[i].is(",") {
-			if i > from && !p.toks[from+1].is("=") && !p.toks[from+1].is(":") { // an option has a name
-				r.argument(ctx, p, from, i)
+		if depth < 0 || depth == 0 && f.toks[i].Is(",") {
+			if i > from && !slices.ContainsFunc([]string{"=", ":=", "=>"}, f.toks[from+1].Is) { // an option has a name
+				r.argument(ctx, f, from, i)
 			}
 			from = i + 1
 		}
@@ -294,32 +289,34 @@ func (r *reach) arguments(ctx context.Context, p *parser, from int) {
 }
 
 // argument takes the paths that the tokens [from, to) give.
-func (r *reach) argument(ctx context.Context, p *parser, from, to int) {
-	toks, files := p.toks[from:to], opening.MatchString(p.callOf(from))
-	first := slices.IndexFunc(toks, func(t token) bool { return t.kind == text })
-	if first < 0 && !slices.ContainsFunc(toks, func(t token) bool { return t.kind == param }) {
+func (r *reach) argument(ctx context.Context, f *fragment, from, to int) {
+	toks, files := f.toks[from:to], opening.MatchString(f.callOf(from))
+	first := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Kind == syntax.StringToken })
+	if first < 0 && !slices.ContainsFunc(toks, func(t syntax.Token) bool { return t.Kind == syntax.ParamToken }) {
 		return
 	}
-	if !slices.ContainsFunc(toks, func(t token) bool { return t.kind != text && !t.is("[") && !t.is("]") && !t.is(",") }) {
+	if !slices.ContainsFunc(toks, func(t syntax.Token) bool {
+		return t.Kind != syntax.StringToken && !t.Is("[") && !t.Is("]") && !t.Is(",")
+	}) {
 		for _, t := range toks {
-			if t.kind == text {
+			if t.Kind == syntax.StringToken {
 				if files {
 					r.written = append(r.written, t)
 				}
-				r.read(ctx, t.text)
+				r.read(ctx, t.Text)
 			}
 		}
 		return
 	}
 	var v any
-	if err := r.run(ctx, p, from, to, func(text string) error {
+	if err := r.run(ctx, f.part(syntax.Span{From: toks[0].From, To: toks[len(toks)-1].To}), func(text string) error {
 		return r.conn.QueryRowContext(ctx, "SELECT "+text).Scan(&v)
 	}); err != nil || v == nil { // it is known while the statement runs, but for how it begins
-		if first >= 0 && files && wholePath(toks[first].text) != toks[first].text {
-			r.put = toks[first].text
+		if first >= 0 && files && wholePath(toks[first].Text) != toks[first].Text {
+			r.put = toks[first].Text
 		}
-		if first >= 0 && strings.Trim(toks[first].text, "/") != "" {
-			r.read(ctx, toks[first].text+"*")
+		if first >= 0 && strings.Trim(toks[first].Text, "/") != "" {
+			r.read(ctx, toks[first].Text+"*")
 		}
 		return
 	}
@@ -341,14 +338,14 @@ func (r *reach) argument(ctx context.Context, p *parser, from, to int) {
 var opening = regexp.MustCompile(`(?i)^(read_.*|parquet_.*|.*_scan|glob|sniff_csv)$`)
 
 // callOf returns the function whose arguments the i-th token is among.
-func (p *parser) callOf(i int) string {
+func (f *fragment) callOf(i int) string {
 	for depth := 0; i > 0; i-- {
-		switch before := p.toks[i-1]; {
-		case before.is(")"):
+		switch before := f.toks[i-1]; {
+		case before.Is(")"):
 			depth++
-		case before.is("(") && depth == 0 && i > 1:
-			return p.toks[i-2].text
-		case before.is("("):
+		case before.Is("(") && depth == 0 && i > 1:
+			return f.toks[i-2].Text
+		case before.Is("("):
 			depth--
 		}
 	}
@@ -365,12 +362,8 @@ func wholePath(path string) string {
 
 // rooted writes a query so that it reads the same files from every folder.
 func (s *Session) rooted(ctx context.Context, src string) (string, error) {
-	all := split(src)
-	if len(all) != 1 {
-		return src, nil // it is no query, as DuckDB says
-	}
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
-	r.statement(ctx, &parser{src: src, toks: all[0]}, true)
+	r.statement(ctx, newFragment(src, ""), true)
 	if r.conn != nil {
 		if err := r.conn.Close(); err != nil {
 			return "", err
@@ -379,37 +372,37 @@ func (s *Session) rooted(ctx context.Context, src string) (string, error) {
 	if r.put != "" {
 		return "", fmt.Errorf("a view is read from other folders, too, and %s is a path from this one: write the whole path, which begins with /", r.put)
 	}
-	return rewritten(src, func(src string, t token) string {
-		if (t.kind == text || t.kind == name) && strings.ContainsAny(t.text, "/.") && slices.Contains(r.written, t) {
-			if whole := wholePath(t.text); whole != t.text && t.kind == text {
+	return rewritten(src, func(t syntax.Token, written string) string {
+		if (t.Kind == syntax.StringToken || t.Kind == syntax.NameToken) && strings.ContainsAny(t.Text, "/.") && slices.Contains(r.written, t) {
+			if whole := wholePath(t.Text); whole != t.Text && t.Kind == syntax.StringToken {
 				return literal(whole)
-			} else if whole != t.text {
+			} else if whole != t.Text {
 				return ident(whole)
 			}
 		}
-		return src[t.from:t.to]
+		return written
 	}), nil
 }
 
 // set gives a variable its value, which may be the name of a file. One that comes from tables has none yet.
-func (r *reach) set(ctx context.Context, p *parser) {
-	_ = r.run(ctx, p, 0, len(p.toks)-1, func(text string) error {
+func (r *reach) set(ctx context.Context, f *fragment) {
+	_ = r.run(ctx, f, func(text string) error {
 		_, err := r.conn.ExecContext(ctx, text)
 		return err
 	})
 }
 
 // run gives a part of a statement to a connection that has the statements' variables.
-func (r *reach) run(ctx context.Context, p *parser, from, to int, do func(text string) error) (err error) {
+func (r *reach) run(ctx context.Context, f *fragment, do func(text string) error) (err error) {
 	if r.conn == nil {
 		if r.conn, err = r.s.db.Conn(ctx); err != nil {
 			return err
 		}
 	}
-	if err := r.s.spell(ctx, p); err != nil {
+	if err := r.s.spell(ctx, f); err != nil {
 		return err
 	}
-	text, _, _, err := p.translate(from, to)
+	text, _, err := f.translate()
 	if err != nil {
 		return err
 	}

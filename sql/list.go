@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A List is a parameter of several values, each a text or nil.
@@ -26,15 +28,15 @@ const (
 )
 
 // placeOf returns the place of the i-th token.
-func placeOf(toks []token, i int) place {
-	before := func(n int) token { return toks[max(i-n, 0)] }
-	alone := before(1).is("(") && toks[i+1].is(")")
+func placeOf(toks []syntax.Token, i int) place {
+	before := func(n int) syntax.Token { return toks[max(i-n, 0)] }
+	alone := before(1).Is("(") && toks[i+1].Is(")")
 	switch {
-	case before(1).is("in") && !toks[i+1].is("::") && !before(3).is("for"):
+	case before(1).Is("in") && !toks[i+1].Is("::") && !before(3).Is("for"):
 		return afterIn
-	case alone && before(2).is("in"):
+	case alone && before(2).Is("in"):
 		return within
-	case alone && (before(2).is("any") || before(2).is("all")):
+	case alone && (before(2).Is("any") || before(2).Is("all")):
 		return ofAny
 	}
 	return single
@@ -50,9 +52,9 @@ func bracketed(v any) bool {
 // listed writes the i-th token, a parameter. DuckDB's driver takes a list as a text, which gets
 // its type here. Where a list belongs, a text such as [a, b] is one, too: behind IN, DuckDB
 // would look for a part of it.
-func (p *parser) listed(i int) (string, error) {
-	name, at := p.toks[i].text, placeOf(p.toks, i)
-	as, value := cmp.Or(p.literals[name], "$p_"+name), p.args[name]
+func (f *fragment) listed(i int) (string, error) {
+	name, at := f.toks[i].Text, placeOf(f.toks, i)
+	as, value := cmp.Or(f.literals[name], "$p_"+name), f.args[name]
 	l, list := value.(List)
 	switch {
 	case list:
@@ -78,11 +80,11 @@ func isList(v any) bool {
 }
 
 // spell writes the parameters' values out, for statements that DuckDB takes none in.
-func (s *Session) spell(ctx context.Context, p *parser) error {
-	p.literals = map[string]string{}
-	for _, t := range p.toks {
-		given, ok := s.args[t.text]
-		if t.kind != param || !ok {
+func (s *Session) spell(ctx context.Context, f *fragment) error {
+	f.literals = map[string]string{}
+	for _, t := range f.toks {
+		given, ok := s.args[t.Text]
+		if t.Kind != syntax.ParamToken || !ok {
 			continue
 		}
 		v, err := bound(given)
@@ -103,7 +105,7 @@ func (s *Session) spell(ctx context.Context, p *parser) error {
 		} else if of := typed.cols[0].Type; of != "VARCHAR" {
 			as = "CAST(" + as + " AS " + of + ")"
 		}
-		p.literals[t.text] = as
+		f.literals[t.Text] = as
 	}
 	return nil
 }
@@ -120,33 +122,33 @@ func bound(v any) (any, error) {
 
 // lists returns the types of the parameters that a query compares as = ANY ($1) or IN $1 with a column
 // of the tables that it names, or casts as $1::int[].
-func (s *Session) lists(ctx context.Context, p *parser, types map[string]string) error {
-	for i, t := range p.toks {
-		if t.kind != param {
+func (s *Session) lists(ctx context.Context, f *fragment, types map[string]string) error {
+	for i, t := range f.toks {
+		if t.Kind != syntax.ParamToken {
 			continue
 		}
-		after := p.toks[i+1:]
-		if len(after) > 3 && after[0].is("::") && after[1].named() && after[2].is("[") && after[3].is("]") {
+		after := f.toks[i+1:]
+		if len(after) > 3 && after[0].Is("::") && after[1].IsName() && after[2].Is("[") && after[3].Is("]") {
 			var of string
-			if err := s.conn.QueryRowContext(ctx, "SELECT typeof(CAST(NULL AS "+ident(strings.ToLower(after[1].text))+"))").Scan(&of); err != nil {
+			if err := s.conn.QueryRowContext(ctx, "SELECT typeof(CAST(NULL AS "+ident(strings.ToLower(after[1].Text))+"))").Scan(&of); err != nil {
 				return s.explain(err)
 			}
-			types[t.text] = of + "[]"
+			types[t.Text] = of + "[]"
 			continue
 		}
 		at := -1
-		switch placeOf(p.toks, i) {
+		switch placeOf(f.toks, i) {
 		case afterIn:
-			if at = i - 2; at > 0 && p.toks[at].is("not") {
+			if at = i - 2; at > 0 && f.toks[at].Is("not") {
 				at--
 			}
 		case ofAny:
 			at = i - 4
 		}
-		if at < 0 || !p.toks[at].named() {
+		if at < 0 || !f.toks[at].IsName() {
 			continue
 		}
-		name := p.toks[at].text
+		name := f.toks[at].Text
 		for _, r := range s.named {
 			_, snap, err := s.lake.snapshot(ctx, r)
 			if err != nil {
@@ -157,7 +159,7 @@ func (s *Session) lists(ctx context.Context, p *parser, types map[string]string)
 				if err != nil {
 					return fmt.Errorf("column %s: %w", name, err)
 				}
-				types[t.text] = of + "[]"
+				types[t.Text] = of + "[]"
 			}
 		}
 	}

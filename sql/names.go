@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // createAt is CREATE TABLE with a LOCATION: the table there gets a name in the lake, and is
@@ -68,17 +69,10 @@ func (s *Session) enter(ctx context.Context, path []string, e catalog.Entry) err
 	return c.Create(ctx, e)
 }
 
-// drop is DROP TABLE.
-func (s *Session) drop(ctx context.Context, p *parser, out Output) error {
-	lenient := p.is("if exists")
-	temporary, err := s.temporaryName(ctx, p)
-	if err != nil {
-		return err
-	}
-	path, err := p.table()
-	if err == nil {
-		err = p.end()
-	}
+// dropTable is DROP TABLE.
+func (s *Session) dropTable(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
+	path := f.table(n.Name)
+	temporary, err := s.temporaryName(ctx, n.Name)
 	if err != nil {
 		return err
 	}
@@ -106,7 +100,7 @@ func (s *Session) drop(ctx context.Context, p *parser, out Output) error {
 	}
 	err = c.Drop(ctx, database, name, true)
 	if errors.Is(err, catalog.ErrNotFound) {
-		if lenient {
+		if n.IfExists {
 			return out.Done(fmt.Sprintf("there is no %s", strings.Join(path, ".")), 0)
 		}
 		return s.lake.unknown(strings.Join(path, "."))
@@ -157,24 +151,24 @@ func (s *Session) apart(ctx context.Context, t ref) (ref, error) {
 	return t, nil
 }
 
-// temporaryName returns the name that the statement has next, if a temporary table or view of the session has it. In a
-// query, that hides the lake's table of the same name.
-func (s *Session) temporaryName(ctx context.Context, p *parser) (string, error) {
-	if !p.peek().named() || p.toks[p.i+1].is(".") {
+// temporaryName returns a name if a temporary table or view of the session has it. In a query, that hides
+// the lake's table of the same name.
+func (s *Session) temporaryName(ctx context.Context, name syntax.Name) (string, error) {
+	if len(name) > 1 {
 		return "", nil
 	}
-	if hidden, err := s.hides(ctx, p.peek().text); !hidden || err != nil {
+	if hidden, err := s.hides(ctx, name[0].Name); !hidden || err != nil {
 		return "", err
 	}
-	return p.peek().text, nil
+	return name[0].Name, nil
 }
 
 // notTemporary refuses to change the lake's table under a name that means a temporary one.
-func (s *Session) notTemporary(ctx context.Context, p *parser) error {
-	name, err := s.temporaryName(ctx, p)
+func (s *Session) notTemporary(ctx context.Context, f *fragment, table syntax.Name) error {
+	name, err := s.temporaryName(ctx, table)
 	if name == "" {
 		return err
 	}
 	return fmt.Errorf("%[1]s is a temporary table or view of this session, and %[2]s changes only tables of the lake: use CREATE OR REPLACE TEMP TABLE, or write %[3]s.%[1]s for the lake's table",
-		name, strings.ToUpper(p.toks[0].text), cmp.Or(p.within, catalog.Default))
+		name, f.verb, cmp.Or(f.within, catalog.Default))
 }

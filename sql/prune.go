@@ -13,6 +13,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // DuckDB opens every file that it is given. Here those are left out before that the table's log
@@ -63,7 +65,7 @@ var comparisons = map[any][2]string{
 	"COMPARE_LESSTHANOREQUALTO": {"<=", ">="}, "COMPARE_GREATERTHANOREQUALTO": {">=", "<="},
 }
 
-// A condition is written for deltalake with its values as parameters.
+// A condition turns a filter into a predicate for deltalake, with its values as parameters.
 type condition struct {
 	s      *Session
 	of     *filter
@@ -71,64 +73,72 @@ type condition struct {
 	values map[string]column.Scalar
 }
 
-// write returns what is understood of an expression: each row for which that is true, its text is
-// true for. "" is nothing.
-func (c *condition) write(x any) string {
+// understood returns a predicate that is true for each row for which an expression of DuckDB's is, or nil.
+func (c *condition) understood(x any) syntax.Expr {
 	node, _ := x.(map[string]any)
 	children := anyList(node["children"])
 	switch node["class"] {
 	case "CONJUNCTION":
-		var parts []string
-		for _, child := range children {
-			if text := c.write(child); text != "" {
-				parts = append(parts, text)
-			} else if node["type"] == "CONJUNCTION_OR" {
-				return ""
-			}
+		parts := make([]syntax.Expr, len(children))
+		for i, child := range children {
+			parts[i] = c.understood(child)
 		}
-		if len(parts) == 0 {
-			return ""
+		if node["type"] == "CONJUNCTION_OR" {
+			return anyOf(parts...)
 		}
-		return "(" + strings.Join(parts, map[any]string{"CONJUNCTION_OR": " or ", "CONJUNCTION_AND": " and "}[node["type"]]) + ")"
+		return allOf(parts...)
 	case "COMPARISON":
 		op, ok := comparisons[node["type"]]
 		if !ok {
-			return ""
+			return nil
 		}
-		if text := c.compare(node["left"], op[0], node["right"]); text != "" {
-			return text
-		}
-		return c.compare(node["right"], op[1], node["left"])
+		return allOf(c.compare(node["left"], op[0], node["right"]), c.compare(node["right"], op[1], node["left"]))
 	case "BETWEEN":
-		low, high := c.compare(node["input"], ">=", node["lower"]), c.compare(node["input"], "<=", node["upper"])
-		if low == "" || high == "" {
-			return low + high
-		}
-		return "(" + low + " and " + high + ")"
+		return allOf(c.compare(node["input"], ">=", node["lower"]), c.compare(node["input"], "<=", node["upper"]))
 	case "OPERATOR":
 		if len(children) == 0 {
-			return ""
+			return nil
 		}
 		f := c.field(children[0])
 		if f == nil {
-			return ""
+			return nil
 		}
 		switch node["type"] {
-		case "OPERATOR_IS_NULL":
-			return backticks(f.Name) + " is null"
-		case "OPERATOR_IS_NOT_NULL":
-			return backticks(f.Name) + " is not null"
+		case "OPERATOR_IS_NULL", "OPERATOR_IS_NOT_NULL":
+			return &syntax.Is{X: &syntax.Column{Name: syntax.NewName(f.Name)}, Not: node["type"] == "OPERATOR_IS_NOT_NULL", What: "NULL"}
 		case "COMPARE_IN":
-			parts := make([]string, len(children)-1)
+			parts := make([]syntax.Expr, len(children)-1)
 			for i, child := range children[1:] {
-				if parts[i] = c.compare(children[0], "=", child); parts[i] == "" {
-					return ""
-				}
+				parts[i] = c.compare(children[0], "=", child)
 			}
-			return "(" + strings.Join(parts, " or ") + ")"
+			return anyOf(parts...)
 		}
 	}
-	return ""
+	return nil
+}
+
+// allOf joins predicates with AND. A nil one, which lets all rows through, is left out.
+func allOf(parts ...syntax.Expr) syntax.Expr {
+	return joined("AND", slices.DeleteFunc(parts, func(x syntax.Expr) bool { return x == nil }))
+}
+
+// anyOf joins predicates with OR. It is nil if one of them is.
+func anyOf(parts ...syntax.Expr) syntax.Expr {
+	if slices.Contains(parts, nil) {
+		return nil
+	}
+	return joined("OR", parts)
+}
+
+func joined(op string, parts []syntax.Expr) syntax.Expr {
+	if len(parts) == 0 {
+		return nil
+	}
+	x := parts[0]
+	for _, part := range parts[1:] {
+		x = &syntax.Binary{Op: op, Left: x, Right: part}
+	}
+	return x
 }
 
 // field returns the column that an expression is; nil for all else.
@@ -148,34 +158,34 @@ func (c *condition) field(x any) *deltalake.Field {
 	return nil
 }
 
-func (c *condition) compare(left any, op string, right any) string {
+func (c *condition) compare(left any, op string, right any) syntax.Expr {
 	f := c.field(left)
 	if f == nil {
-		return ""
+		return nil
 	}
 	if f.Type.Kind == deltalake.KindDouble || f.Type.Kind == deltalake.KindFloat {
 		return c.near(f, op, right)
 	}
 	v, ok := c.value(right, f.Type.Kind)
 	if !ok {
-		return ""
+		return nil
 	}
 	return c.side(f, op, v)
 }
 
-func (c *condition) side(f *deltalake.Field, op string, v column.Scalar) string {
+func (c *condition) side(f *deltalake.Field, op string, v column.Scalar) syntax.Expr {
 	name := fmt.Sprintf("v%d", len(c.values))
 	c.values[name] = v
-	return backticks(f.Name) + " " + op + " :" + name
+	return &syntax.Binary{Op: op, Left: &syntax.Column{Name: syntax.NewName(f.Name)}, Right: &syntax.Param{Name: name}}
 }
 
 // near compares a column of floats with a little more than the constant: DuckDB rounds that to the column's
 // type, and statistics are rounded by who wrote them.
-func (c *condition) near(f *deltalake.Field, op string, right any) string {
+func (c *condition) near(f *deltalake.Field, op string, right any) syntax.Expr {
 	said, as := c.constant(right)
 	x, err := strconv.ParseFloat(said, 64)
 	if err != nil || as == "" || as == "VARCHAR" || math.IsNaN(x) || math.IsInf(x, 0) {
-		return ""
+		return nil
 	}
 	room := math.Abs(x)*1e-6 + 1e-30
 	low, high := column.Scalar{Kind: column.FloatScalar, Real: x - room}, column.Scalar{Kind: column.FloatScalar, Real: x + room}
@@ -185,7 +195,7 @@ func (c *condition) near(f *deltalake.Field, op string, right any) string {
 	case ">", ">=":
 		return c.side(f, ">=", low)
 	}
-	return "(" + c.side(f, ">=", low) + " and " + c.side(f, "<=", high) + ")"
+	return allOf(c.side(f, ">=", low), c.side(f, "<=", high))
 }
 
 var (
@@ -268,8 +278,8 @@ func keepsValue(text, as string) bool {
 
 // narrowed makes a table whose WHERE leaves out files a view of the others, under a name of its
 // own, for elsewhere in the statement the same table may need all.
-func (s *Session) narrowed(ctx context.Context, t *ref, p *parser) (name string, err error) {
-	if t.filter == nil || s.wide || t.to == t.from || p.within != "" || p.deep() {
+func (s *Session) narrowed(ctx context.Context, t *ref, f *fragment) (name string, err error) {
+	if t.filter == nil || s.wide || t.to == t.from || f.within != "" || f.deep() {
 		return "", nil
 	}
 	if len(t.path) == 1 {
@@ -282,13 +292,13 @@ func (s *Session) narrowed(ctx context.Context, t *ref, p *parser) (name string,
 		return "", nil // it is for show to say why
 	}
 	c := &condition{s: s, of: t.filter, schema: snap.Schema(), values: map[string]column.Scalar{}}
-	text := c.write(t.filter.where)
-	if text == "" {
+	predicate := c.understood(t.filter.where)
+	if predicate == nil {
 		return "", nil
 	}
-	e, err := deltalake.ParseExpr(text)
+	e, err := expr.Functions{}.Bind(predicate)
 	if err != nil {
-		return "", nil
+		return "", err
 	}
 	e = e.With(c.values)
 	files, err := snap.FilesFor(e)
@@ -300,7 +310,7 @@ func (s *Session) narrowed(ctx context.Context, t *ref, p *parser) (name string,
 		return "", nil
 	}
 	s.lake.reads.note(tbl, snap, e)
-	view, err := s.viewOf(ctx, tbl.Store(), snap, &part{files, e, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, text, c.values)))})
+	view, err := s.viewOf(ctx, tbl.Store(), snap, &part{files, e, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, e.Text, c.values)))})
 	if err != nil {
 		return "", fmt.Errorf("table %s: %w", t, err)
 	}
@@ -311,9 +321,9 @@ func (s *Session) narrowed(ctx context.Context, t *ref, p *parser) (name string,
 
 // deep tells whether a statement has a name of three parts, which may be a column with its table
 // and database.
-func (p *parser) deep() bool {
-	for i := range p.toks[:max(len(p.toks)-4, 0)] {
-		if p.toks[i].named() && p.toks[i+1].is(".") && p.toks[i+2].named() && p.toks[i+3].is(".") {
+func (f *fragment) deep() bool {
+	for i := range f.toks[:max(len(f.toks)-4, 0)] {
+		if f.toks[i].IsName() && f.toks[i+1].Is(".") && f.toks[i+2].IsName() && f.toks[i+3].Is(".") {
 			return true
 		}
 	}
@@ -358,12 +368,11 @@ func (e *explained) End() error {
 }
 
 // plan is EXPLAIN and EXPLAIN ANALYZE.
-func (s *Session) plan(ctx context.Context, p *parser, out Output) error {
-	from := p.i
-	q, err := s.prepare(ctx, p, from, len(p.toks)-1)
+func (s *Session) plan(ctx context.Context, f *fragment, n *syntax.Explain, out Output) error {
+	q, err := s.prepare(ctx, f.part(n.Query.Span))
 	if err != nil {
 		return err
 	}
-	q.text = p.src[p.toks[0].from:p.toks[from].from] + q.text
+	q.text = f.src[:n.Query.From] + q.text
 	return s.answer(ctx, q, &explained{out, s})
 }

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -32,16 +31,8 @@ func (s *Session) writing(t *deltalake.Table) deltalake.WriteOptions {
 	return deltalake.WriteOptions{TimeZone: time.UTC, Read: s.lake.reads[t]}
 }
 
-// retried runs a statement that ends with one commit. After a conflict nothing is committed, and the whole statement
+// retry runs a statement that ends with one commit. After a conflict nothing is committed, and the whole statement
 // runs again on the new version, its query included.
-func (s *Session) retried(ctx context.Context, p *parser, out Output, run func(context.Context, *parser, Output) error) error {
-	start := p.i
-	return s.retry(statementTries, func() error {
-		p.i = start
-		return run(ctx, p, out)
-	})
-}
-
 func (s *Session) retry(tries int, run func() error) error {
 	for try := 1; ; try++ {
 		err := run()

@@ -13,11 +13,13 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/compress"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	duckdb "github.com/duckdb/duckdb-go/v2"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // remote runs a statement on the Spark of Options.Spark, in its SQL and with its rights.
-func (s *Session) remote(ctx context.Context, p *parser, out Output) error {
-	src, err := s.filled(p)
+func (s *Session) remote(ctx context.Context, statement string, out Output) error {
+	src, err := s.filled(statement)
 	if err != nil {
 		return err
 	}
@@ -74,21 +76,21 @@ func (s *Session) remote(ctx context.Context, p *parser, out Output) error {
 // filled returns a statement with the values of its parameters. They stand there as hexadecimal
 // bytes, which no setting of the Spark can read as SQL: its own way to bind them fails where
 // Delta Lake is installed.
-func (s *Session) filled(p *parser) (string, error) {
+func (s *Session) filled(src string) (string, error) {
 	var out strings.Builder
-	at := p.toks[0].from
-	for _, t := range p.toks {
-		if t.kind != param {
+	at := 0
+	for _, t := range syntax.Lex(src, syntax.Spark) {
+		if t.Kind != syntax.ParamToken {
 			continue
 		}
-		v, ok := s.opts.Params[t.text]
+		v, ok := s.opts.Params[t.Text]
 		if !ok {
-			return "", noValue(t.text)
+			return "", noValue(t.Text)
 		}
-		fmt.Fprintf(&out, "%sCAST(X'%x' AS STRING)", p.src[at:t.from], v)
-		at = t.to
+		fmt.Fprintf(&out, "%sCAST(X'%x' AS STRING)", src[at:t.From], v)
+		at = t.To
 	}
-	return out.String() + p.src[at:p.toks[len(p.toks)-2].to], nil
+	return out.String() + src[at:], nil
 }
 
 // columnsOf returns the columns of an answer with the names that DuckDB has for their types.

@@ -12,6 +12,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A guard knows who runs a session's statements, and what he may do.
@@ -212,53 +213,21 @@ func (s *Session) renewed(ctx context.Context) error {
 }
 
 // grant is GRANT rights ON DATABASE name TO people, and REVOKE … FROM.
-func (s *Session) grant(ctx context.Context, p *parser, out Output) error {
-	give := p.is("grant")
-	if !give {
-		p.is("revoke")
-	}
+func (s *Session) grant(ctx context.Context, n *syntax.Grant, out Output) error {
+	give, database := !n.Revoke, n.Database.Name
 	var rights []catalog.Right
-	for {
-		said := catalog.Right(strings.ToLower(p.peek().text))
-		switch {
-		case p.is("all privileges"), p.is("all"):
+	for _, right := range n.Rights {
+		if right == "ALL" {
 			rights = append(rights, catalog.AllRights...)
-		case p.peek().kind == word && slices.Contains(catalog.AllRights, said):
-			p.take()
-			rights = append(rights, said)
-		default:
-			return p.fault("SELECT, MODIFY, CREATE or ALL")
-		}
-		if !p.is(",") {
-			break
+		} else {
+			rights = append(rights, catalog.Right(strings.ToLower(right)))
 		}
 	}
-	if err := p.need("on"); err != nil {
-		return err
-	}
-	if !p.is("database") && !p.is("schema") {
-		return fmt.Errorf("%w: rights are those in a database, for all of its tables", p.fault("DATABASE"))
-	}
-	database, err := p.name("the name of a database")
-	if err == nil {
-		err = p.need(map[bool]string{true: "to", false: "from"}[give])
-	}
-	if err != nil {
-		return err
-	}
-	var people []string
-	for len(people) == 0 || p.is(",") {
-		t := p.take()
-		if !t.named() && t.kind != text {
-			return p.amiss("the name of a token, or PUBLIC")
+	people := syntax.Names(n.People)
+	for i, person := range n.People {
+		if !person.Quoted && strings.EqualFold(person.Name, catalog.Public) {
+			people[i] = catalog.Public
 		}
-		if t.is(catalog.Public) {
-			t.text = catalog.Public
-		}
-		people = append(people, t.text)
-	}
-	if err := p.end(); err != nil {
-		return err
 	}
 	named := people
 	if !give {
@@ -322,23 +291,12 @@ func (s *Session) changeRights(ctx context.Context, database string, people []st
 var grantColumns = []Column{{"database", "VARCHAR"}, {"name", "VARCHAR"}, {"rights", "VARCHAR"}}
 
 // showGrants is SHOW GRANTS [ON DATABASE name]. The owner of a database has the right own.
-func (s *Session) showGrants(ctx context.Context, p *parser, out Output) error {
+func (s *Session) showGrants(ctx context.Context, n *syntax.Show, out Output) error {
 	only := ""
-	if p.is("on") {
-		if !p.is("database") && !p.is("schema") {
-			return p.fault("DATABASE")
-		}
-		name, err := p.name("the name of a database")
-		if err != nil {
-			return err
-		}
-		only = catalog.Top(name)
+	if n.Name != nil {
+		only = catalog.Top(n.Name.String())
 	}
-	err := p.end()
-	if err == nil {
-		err = s.lake.look(ctx)
-	}
-	if err != nil {
+	if err := s.lake.look(ctx); err != nil {
 		return err
 	}
 	if err := out.Columns(grantColumns); err != nil {

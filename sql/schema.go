@@ -9,44 +9,18 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
-// onDatabase takes a verb with DATABASE, SCHEMA or NAMESPACE, which are the same.
-func (p *parser) onDatabase(verb string) bool {
-	return p.is(verb+" database") || p.is(verb+" schema") || p.is(verb+" namespace")
-}
-
-// databaseName reads the name of a database, which is that of a folder.
-func (p *parser) databaseName() (string, error) {
-	name, err := p.name("the name of a database")
-	if err == nil && p.peek().is(".") {
-		return "", fmt.Errorf("%s: a database is a folder right in the lake, so its name has no points", p.src[p.toks[p.i-1].from:p.toks[p.i+1].to])
-	}
-	return name, err
-}
-
 // createDatabase is CREATE DATABASE [IF NOT EXISTS] name. Who makes it on a server owns it.
-func (s *Session) createDatabase(ctx context.Context, p *parser, out Output) error {
-	lenient := p.is("if not exists")
-	name, err := p.databaseName()
-	if err != nil {
-		return err
-	}
-	if p.is("location") || p.is("managed location") {
-		return errors.New("a database is a folder of the lake: leave out LOCATION; CREATE TABLE takes one")
-	}
-	if p.is("comment") {
-		return errors.New("a database has no comment here: leave it out; tables have one")
-	}
-	if err := p.end(); err != nil {
-		return err
-	}
+func (s *Session) createDatabase(ctx context.Context, n *syntax.CreateDatabase, out Output) error {
+	name := n.Database.Name
 	c, err := s.lake.naming(ctx, []string{name, ""})
 	if err != nil {
 		return err
 	}
 	err = c.Create(ctx, catalog.Entry{Database: name})
-	if errors.Is(err, catalog.ErrExists) && lenient {
+	if errors.Is(err, catalog.ErrExists) && n.IfNotExists {
 		return out.Done("there is a database "+name+" already", 0)
 	}
 	if errors.Is(err, catalog.ErrExists) {
@@ -68,21 +42,7 @@ func (s *Session) createDatabase(ctx context.Context, p *parser, out Output) err
 }
 
 // use is USE name: tables that are named without a database are those of one, for this session.
-func (s *Session) use(ctx context.Context, p *parser, out Output) error {
-	name, err := p.databaseName()
-	if k := strings.ToLower(name); err == nil && p.peek().kind != end && (k == "database" || k == "schema" || k == "namespace") {
-		name, err = p.databaseName()
-	}
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
-	return s.useNamed(ctx, name, out)
-}
-
-func (s *Session) useNamed(ctx context.Context, name string, out Output) error {
+func (s *Session) use(ctx context.Context, name string, out Output) error {
 	within := ""
 	if !strings.EqualFold(name, catalog.Default) && !strings.EqualFold(name, "main") {
 		c, err := s.lake.catalog(ctx)
@@ -112,40 +72,29 @@ func (s *Session) UseFirst(ctx context.Context, path string) error {
 		}
 		within = name
 	}
-	return s.useNamed(ctx, within, &shape{})
+	return s.use(ctx, within, &shape{})
 }
 
 // Within returns the database of tables that are named without one.
 func (s *Session) Within() string { return cmp.Or(s.within, "main") }
 
 // dropDatabase is DROP DATABASE [IF EXISTS] name [CASCADE].
-func (s *Session) dropDatabase(ctx context.Context, p *parser, out Output) error {
-	lenient := p.is("if exists")
-	name, err := p.databaseName()
-	if err != nil {
-		return err
-	}
-	all := p.is("cascade")
-	if !all {
-		p.is("restrict")
-	}
-	if err := p.end(); err != nil {
-		return err
-	}
+func (s *Session) dropDatabase(ctx context.Context, n *syntax.Drop, out Output) error {
+	name := n.Name.String()
 	c, err := s.lake.naming(ctx, []string{name, ""})
 	if err != nil {
 		return err
 	}
-	if _, err = c.Database(ctx, name); err == nil && all {
+	if _, err = c.Database(ctx, name); err == nil && n.Cascade {
 		err = c.DropTables(ctx, name)
 	}
 	if err == nil {
 		err = c.DropDatabase(ctx, name)
 	}
 	switch {
-	case errors.Is(err, catalog.ErrNotFound) && lenient:
+	case errors.Is(err, catalog.ErrNotFound) && n.IfExists:
 		return out.Done("there is no database "+name, 0)
-	case errors.Is(err, catalog.ErrNotEmpty) && !all:
+	case errors.Is(err, catalog.ErrNotEmpty) && !n.Cascade:
 		return fmt.Errorf("%w, or say CASCADE", err)
 	case err != nil:
 		return s.lake.near(ctx, name, err)
@@ -154,33 +103,16 @@ func (s *Session) dropDatabase(ctx context.Context, p *parser, out Output) error
 }
 
 // alterDatabase is ALTER DATABASE name OWNER TO somebody.
-func (s *Session) alterDatabase(ctx context.Context, p *parser, out Output) error {
-	name, err := p.databaseName()
-	if err != nil {
+func (s *Session) alterDatabase(ctx context.Context, n *syntax.AlterDatabase, out Output) error {
+	name, owner := n.Database.Name, n.Owner.Name
+	if err := s.changeRights(ctx, name, []string{owner}, func(g *catalog.Grants) { g.Owner = owner }); err != nil {
 		return err
 	}
-	p.is("set")
-	if err := p.need("owner to"); err != nil {
-		return err
-	}
-	owner := p.take()
-	if !owner.named() && owner.kind != text {
-		return p.amiss("the name of a token")
-	}
-	if err := p.end(); err != nil {
-		return err
-	}
-	if err := s.changeRights(ctx, name, []string{owner.text}, func(g *catalog.Grants) { g.Owner = owner.text }); err != nil {
-		return err
-	}
-	return out.Done(fmt.Sprintf("database %s belongs to %s", catalog.Top(name), owner.text), 0)
+	return out.Done(fmt.Sprintf("database %s belongs to %s", catalog.Top(name), owner), 0)
 }
 
 // showDatabases lists those that who asks may see.
-func (s *Session) showDatabases(ctx context.Context, p *parser, out Output) error {
-	if err := p.end(); err != nil {
-		return err
-	}
+func (s *Session) showDatabases(ctx context.Context, out Output) error {
 	all, err := s.lake.databases(ctx)
 	if err != nil {
 		return err

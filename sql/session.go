@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/spark"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Options configures a Session. A zero field means its default.
@@ -229,12 +230,13 @@ func (s *Session) given() map[string]any {
 // RunWith is Run with values for the parameters, which may also be called $1 and so on.
 func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, out Output) error {
 	s.args = args
-	all, times := (&scanner{src: src, spark: s.spark != nil}).split(), map[string]int{}
-	for i, toks := range all {
-		p := &parser{args: args, within: s.within}
-		p.src, p.toks = reordered(src, toks)
-		ctx := ctx
-		text := src[toks[0].from:toks[len(toks)-2].to]
+	dialect := syntax.DuckDB
+	if s.spark != nil {
+		dialect = syntax.Spark
+	}
+	all, times := syntax.Split(src, dialect), map[string]int{}
+	for i, span := range all {
+		ctx, text := ctx, span.Of(src)
 		if s.opts.Once != "" { // the text may have moved in the file since
 			times[text]++
 			s.once = fmt.Sprintf("%s/%x.%d", s.opts.Once, sha256.Sum256([]byte(text)), times[text])
@@ -242,9 +244,9 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 		}
 		if err := s.noted(ctx, text, out, func(ctx context.Context, out Output) error {
 			if s.spark != nil {
-				return s.remote(ctx, p, out)
+				return s.remote(ctx, text, out)
 			}
-			return s.run(ctx, p, out)
+			return s.run(ctx, s.fragment(src, span), out)
 		}); err != nil {
 			if len(all) > 1 {
 				return fmt.Errorf("statement %d: %w", i+1, err)
@@ -317,7 +319,7 @@ func (s *Session) answer(ctx context.Context, q query, out Output) error {
 // Describe returns the columns of a statement's result without running it, none where it has
 // no result, and the types of its parameters where DuckDB knows them, by name.
 func (s *Session) Describe(ctx context.Context, src string) (cols []Column, params map[string]string, err error) {
-	all := split(src)
+	all := syntax.Split(src, syntax.DuckDB)
 	if len(all) != 1 {
 		return nil, nil, nil
 	}
@@ -325,32 +327,36 @@ func (s *Session) Describe(ctx context.Context, src string) (cols []Column, para
 	if err := s.renewed(ctx); err != nil {
 		return nil, nil, err
 	}
-	p := &parser{within: s.within}
-	p.src, p.toks = reordered(src, all[0])
-	if p.is("insert into") || p.is("insert overwrite") {
-		params, err = s.inserting(ctx, p)
-		return nil, params, err
-	}
-	if p.is("update") || p.is("delete from") {
-		params, err = s.comparing(ctx, p)
-		return nil, params, err
-	}
-	if !slices.ContainsFunc([]string{"select", "with", "from", "values", "(", "table", "describe", "summarize"}, p.toks[0].is) {
-		return s.columnsKnown(p), nil, nil
-	}
 	s.args = map[string]any{}
-	for _, t := range p.toks {
-		if t.kind == param {
-			s.args[t.text] = nil
-		}
+	f := s.fragment(src, all[0])
+	for _, name := range paramNames(f.toks) {
+		s.args[name] = nil
 	}
-	q, err := s.prepare(ctx, p, 0, len(p.toks)-1)
+	statement, err := f.parse()
+	if err != nil {
+		return nil, nil, err
+	}
+	switch n := statement.(type) {
+	case *syntax.Insert:
+		params, err = s.inserting(ctx, f, n)
+		return nil, params, err
+	case *syntax.Update:
+		params, err = s.comparing(ctx, f, n.Table, n)
+		return nil, params, err
+	case *syntax.Delete:
+		params, err = s.comparing(ctx, f, n.Table, n)
+		return nil, params, err
+	}
+	if !isQuery(f, statement) {
+		return columnsKnown(statement), nil, nil
+	}
+	q, err := s.prepare(ctx, f)
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(s.args) > 0 {
 		if params, err = s.params(ctx, q.text); err == nil {
-			err = s.lists(ctx, p, params)
+			err = s.lists(ctx, f, params)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -398,12 +404,25 @@ func (s *Session) examined(ctx context.Context, text string, look func(*duckdb.S
 	})
 }
 
+// isQuery tells whether DuckDB can describe the answer of a statement as that of a subquery.
+func isQuery(f *fragment, statement syntax.Statement) bool {
+	switch n := statement.(type) {
+	case *syntax.Query:
+		return true
+	case *syntax.Describe:
+		return n.What == "TABLE" && f.verb == "DESCRIBE"
+	case *syntax.Raw:
+		return slices.Contains([]string{"SELECT", "WITH", "FROM", "VALUES", "(", "TABLE", "DESCRIBE", "SUMMARIZE"}, f.verb)
+	}
+	return false
+}
+
 // columnsKnown returns the columns of what is not DuckDB's.
-func (s *Session) columnsKnown(p *parser) []Column {
-	switch {
-	case p.is("show tables"):
+func columnsKnown(statement syntax.Statement) []Column {
+	if n, ok := statement.(*syntax.Show); ok && n.What == "TABLES" {
 		return tableColumns
-	case p.is("describe history"):
+	}
+	if n, ok := statement.(*syntax.Describe); ok && n.What == "HISTORY" {
 		return historyColumns
 	}
 	return nil
@@ -435,25 +454,15 @@ type query struct {
 	args []any
 }
 
-// prepareSQL is prepare for a whole query that Weir has composed from parts of the running statement.
-func (s *Session) prepareSQL(ctx context.Context, text string) (query, error) {
-	p := &parser{src: text, toks: split(text)[0], args: s.args, within: s.within}
-	return s.prepare(ctx, p, 0, len(p.toks)-1)
-}
-
-func noValue(name string) error {
-	return fmt.Errorf("parameter :%s has no value: give it one, as in --param %s=VALUE", name, name)
-}
-
-// prepare makes a query of the tokens [from, to) of a statement: versions of tables,
+// prepare makes a query of a fragment: versions of tables,
 // backticks and parameters become what DuckDB knows, and every table of the lake that it
 // names a view.
-func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query, err error) {
-	text, params, asked, err := p.translate(from, to)
+func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error) {
+	text, asked, err := f.translate()
 	if err != nil {
 		return q, err
 	}
-	for _, name := range params {
+	for _, name := range paramNames(f.toks) {
 		v, ok := s.args[name]
 		if !ok {
 			return q, noValue(name)
@@ -470,7 +479,7 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 		text = strings.ReplaceAll(text, t.view(), asked[i].view())
 	}
 	q.text = text
-	named, err := s.tables(ctx, text, p, from, to)
+	named, err := s.tables(ctx, text, f)
 	if err != nil {
 		return q, err
 	}
@@ -495,12 +504,12 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 				return q, err
 			}
 			t.path[0] = information
-		} else if part, err := s.narrowed(ctx, &t, p); err != nil {
+		} else if part, err := s.narrowed(ctx, &t, f); err != nil {
 			return q, err
 		} else if part != "" {
 			q.text = q.text[:t.from] + part + q.text[t.to:]
 			continue
-		} else if t, err = s.found(ctx, t, p.within); err != nil {
+		} else if t, err = s.found(ctx, t, f.within); err != nil {
 			return q, err
 		}
 		show(t)
@@ -512,8 +521,8 @@ func (s *Session) prepare(ctx context.Context, p *parser, from, to int) (q query
 		}
 	}
 	through := map[string]bool{} // tables that were shown for a temporary view, which reads all their rows
-	for _, word := range p.toks[from:to] {
-		for _, t := range s.kept[strings.ToLower(word.text)] {
+	for _, word := range f.toks {
+		for _, t := range s.kept[strings.ToLower(word.Text)] {
 			if through[t.view()] {
 				continue
 			}

@@ -10,31 +10,13 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
 )
-
-// aside are statements of Spark's and DuckDB's that a lake has no need for, or says otherwise, and what to do instead.
-var aside = []struct{ words, cure string }{
-	{"show table extended", "DESCRIBE EXTENDED tells of one table, SHOW TABLES lists them"},
-	{"msck repair table", "a Delta table knows its partitions: leave the statement out"},
-	{"cache table", "nothing is kept in memory between statements: CREATE TEMP TABLE … AS SELECT keeps rows for those of one call"},
-	{"uncache table", "nothing is kept in memory between statements: leave it out"},
-	{"comment on", "COMMENT ON is not supported: write COMMENT 'text' in CREATE TABLE, or ALTER TABLE t ALTER COLUMN c COMMENT 'text'"},
-	{"show functions", "queries have DuckDB's functions: SELECT * FROM duckdb_functions() lists them"},
-	{"set temp_directory", "--temp says where queries put what does not fit into memory"},
-	{"set allowed_directories", "--allow opens a folder to the statements, beside what they name"},
-	{"set allowed_paths", "--allow opens a file to the statements, beside those that they name"},
-}
 
 // fresh is REFRESH TABLE and ANALYZE TABLE: each statement reads the newest version, with the statistics
 // that its log has.
-func (s *Session) fresh(ctx context.Context, p *parser, out Output) error {
-	name, t, err := s.target(ctx, p, catalog.Select)
-	if err == nil && p.is("compute statistics") {
-		p.until()
-	}
-	if err == nil {
-		err = p.end()
-	}
+func (s *Session) fresh(ctx context.Context, f *fragment, n *syntax.Refresh, out Output) error {
+	name, t, err := s.target(ctx, f, n.Table, catalog.Select)
 	if err != nil {
 		return err
 	}
@@ -42,22 +24,7 @@ func (s *Session) fresh(ctx context.Context, p *parser, out Output) error {
 }
 
 // showColumns is SHOW COLUMNS IN name [IN database].
-func (s *Session) showColumns(ctx context.Context, p *parser, out Output) error {
-	if !p.is("in") && !p.is("from") {
-		return p.fault("IN and the name of a table")
-	}
-	path, err := p.table()
-	if err == nil && (p.is("in") || p.is("from")) {
-		var database string
-		database, err = p.name("the name of a database")
-		path = inLake([]string{database, path[len(path)-1]})
-	}
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
+func (s *Session) showColumns(ctx context.Context, path []string, out Output) error {
 	if err := s.lake.may(ctx, path, catalog.Select); err != nil {
 		return err
 	}
@@ -73,11 +40,8 @@ func (s *Session) showColumns(ctx context.Context, p *parser, out Output) error 
 }
 
 // showPartitions is SHOW PARTITIONS name: the values that files are sorted by, and how much there is of each.
-func (s *Session) showPartitions(ctx context.Context, p *parser, out Output) error {
-	name, t, err := s.target(ctx, p, catalog.Select)
-	if err == nil {
-		err = p.end()
-	}
+func (s *Session) showPartitions(ctx context.Context, f *fragment, n *syntax.Show, out Output) error {
+	name, t, err := s.target(ctx, f, n.Name, catalog.Select)
 	if err != nil {
 		return err
 	}
@@ -124,28 +88,23 @@ func (s *Session) showPartitions(ctx context.Context, p *parser, out Output) err
 }
 
 // createLike is CREATE TABLE name LIKE other: its columns, partitions and properties, and no rows.
-func (s *Session) createLike(ctx context.Context, path []string, p *parser, lenient bool, out Output) error {
-	_, t, err := s.target(ctx, p, catalog.Select)
-	var o deltalake.CreateOptions
-	elsewhere := ""
-	if err == nil {
-		err = p.options(&o, &elsewhere)
+func (s *Session) createLike(ctx context.Context, f *fragment, n *syntax.CreateTable, elsewhere string, out Output) error {
+	if n.Replace {
+		return errors.New("CREATE TABLE … LIKE makes a new table: DROP TABLE takes the old one away first")
 	}
-	if err == nil {
-		err = p.end()
-	}
-	if err == nil && (o.PartitionColumns != nil || o.ClusterBy != nil || o.Description != "" || o.Properties != nil) {
-		err = errors.New("a table that is LIKE another has its partitions, comment and properties: ALTER TABLE changes them then")
-	}
+	_, t, err := s.target(ctx, f, n.Like, catalog.Select)
 	if err != nil {
 		return err
 	}
-	if _, err := s.lake.open(ctx, path); err == nil && lenient {
+	if n.PartitionBy != nil || n.ClusterBy != nil || n.Comment != nil || n.Properties != nil {
+		return errors.New("a table that is LIKE another has its partitions, comment and properties: ALTER TABLE changes them then")
+	}
+	path := f.table(n.Table)
+	if _, err := s.lake.open(ctx, path); err == nil && n.IfNotExists {
 		return out.Done(strings.Join(path, ".")+" is a table already", 0)
 	}
-	text := createText(nameOf(path), t.Latest(), elsewhere)
-	for _, toks := range split(text) {
-		if err := s.run(ctx, &parser{src: text, toks: toks}, out); err != nil {
+	for _, text := range Split(createText(nameOf(path), t.Latest(), elsewhere)) {
+		if err := s.run(ctx, newFragment(text, ""), out); err != nil {
 			return err
 		}
 	}
@@ -153,15 +112,7 @@ func (s *Session) createLike(ctx context.Context, path []string, p *parser, leni
 }
 
 // describeDatabase is DESCRIBE DATABASE name, in the rows that Spark has for it.
-func (s *Session) describeDatabase(ctx context.Context, p *parser, out Output) error {
-	p.is("extended")
-	name, err := p.databaseName()
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
+func (s *Session) describeDatabase(ctx context.Context, name string, out Output) error {
 	if err := s.lake.mayIn(ctx, name, catalog.See); err != nil {
 		return err
 	}
@@ -228,15 +179,8 @@ func (d *described) Row(values []any) error {
 	return d.Output.Row(values)
 }
 
-// describing returns out for the answer to DESCRIBE name, or SHOW name, and for all else.
-func (s *Session) describing(ctx context.Context, p *parser, out Output) Output {
-	if len(s.named) != 1 || !p.toks[0].is("describe") && !p.toks[0].is("desc") && !p.toks[0].is("show") || slices.ContainsFunc(p.toks, func(t token) bool { return t.is("select") || t.is("from") }) {
-		return out
-	}
-	path := s.named[0].path
-	if len(path) == 1 && p.within != "" {
-		path = []string{p.within, path[0]}
-	}
+// describing returns out for the answer to DESCRIBE name, or SHOW name.
+func (s *Session) describing(ctx context.Context, path []string, out Output) Output {
 	t, err := s.lake.open(ctx, path)
 	if err != nil {
 		return out

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A ref is a table as a statement names it, perhaps at a version or a time.
@@ -66,7 +67,7 @@ func inLake(path []string) []string {
 func (r ref) String() string { return strings.Join(r.path, ".") }
 
 // tables returns what a query names as tables.
-func (s *Session) tables(ctx context.Context, text string, p *parser, from, to int) (refs []ref, err error) {
+func (s *Session) tables(ctx context.Context, text string, f *fragment) (refs []ref, err error) {
 	var tree any
 	if err := s.conn.QueryRowContext(ctx, "SELECT json_serialize_sql($q)", sql.Named("q", text)).Scan(&tree); err != nil {
 		return nil, err
@@ -77,7 +78,7 @@ func (s *Session) tables(ctx context.Context, text string, p *parser, from, to i
 			return nil, nil // DuckDB says it better when it runs the query
 		}
 		if a, b := queryIn(text); b > a {
-			refs, err := s.tables(ctx, text[a:b], p, from, to)
+			refs, err := s.tables(ctx, text[a:b], f)
 			for i := range refs {
 				refs[i].filter = nil // a view stays longer than the files that its rows are in now
 				if refs[i].to > 0 {
@@ -88,7 +89,7 @@ func (s *Session) tables(ctx context.Context, text string, p *parser, from, to i
 				return refs, err
 			}
 		}
-		return p.placed(p.paths(from, to), text), nil // PIVOT and its like
+		return f.placed(f.paths(), text), nil // PIVOT and its like
 	}
 	var walk func(x any, with []string) // with are the names that queries of WITH have there
 	walk = func(x any, with []string) {
@@ -128,24 +129,24 @@ func (s *Session) tables(ctx context.Context, text string, p *parser, from, to i
 		}
 	}
 	walk(top["statements"], nil)
-	return p.placed(refs, text), nil
+	return f.placed(refs, text), nil
 }
 
 // queryIn returns where the query is in a COPY (query) TO, or a CREATE TEMP TABLE or VIEW … AS query.
 func queryIn(text string) (from, to int) {
-	toks, depth := split(text)[0], 0
+	toks, depth := lex(text), 0
 	for i, t := range toks {
 		switch {
-		case t.is("("):
+		case t.Is("("):
 			depth++
-		case t.is(")"):
-			if depth--; depth == 0 && toks[0].is("copy") && toks[1].is("(") {
-				return toks[1].to, t.from
+		case t.Is(")"):
+			if depth--; depth == 0 && toks[0].Is("copy") && toks[1].Is("(") {
+				return toks[1].To, t.From
 			}
-		case t.is("as") && depth == 0 && toks[0].is("create"):
-			return t.to, toks[len(toks)-1].from
+		case t.Is("as") && depth == 0 && toks[0].Is("create"):
+			return t.To, len(text)
 		}
-		if i == 1 && depth == 0 && toks[0].is("copy") {
+		if i == 1 && depth == 0 && toks[0].Is("copy") {
 			return 0, 0
 		}
 	}
@@ -154,27 +155,27 @@ func queryIn(text string) (from, to int) {
 
 // placed says of tables without a database where the text names them, as far as DuckDB did not: behind words
 // that tables follow. Without a database in use nobody needs to know.
-func (p *parser) placed(refs []ref, text string) []ref {
-	if p.within == "" || !slices.ContainsFunc(refs, func(r ref) bool { return r.to == 0 }) {
+func (f *fragment) placed(refs []ref, text string) []ref {
+	if f.within == "" || !slices.ContainsFunc(refs, func(r ref) bool { return r.to == 0 }) {
 		return refs
 	}
-	toks, with := split(text)[0], []string{} // names that queries of WITH have
+	toks, with := lex(text), []string{} // names that queries of WITH have
 	for i := 1; i < len(toks)-1; i++ {
 		t, before := toks[i], toks[i-1]
-		if toks[i+1].is("as") && toks[i+2].is("(") && !before.is("from") {
-			with = append(with, strings.ToLower(t.text))
+		if toks[i+1].Is("as") && toks[i+2].Is("(") && !before.Is("from") {
+			with = append(with, strings.ToLower(t.Text))
 		}
-		if !t.named() || slices.Contains(with, strings.ToLower(t.text)) || toks[i+1].is(".") || toks[i+1].is("(") || !slices.ContainsFunc([]string{"from", "join", "pivot", "unpivot", "summarize", "describe", "desc", "show", "table", "copy"}, before.is) {
+		if !t.IsName() || slices.Contains(with, strings.ToLower(t.Text)) || toks[i+1].Is(".") || toks[i+1].Is("(") || !slices.ContainsFunc([]string{"from", "join", "pivot", "unpivot", "summarize", "describe", "desc", "show", "table", "copy"}, before.Is) {
 			continue
 		}
-		if before.is("table") && toks[0].is("create") { // that is its own name
+		if before.Is("table") && toks[0].Is("create") { // that is its own name
 			continue
 		}
-		if before.is("from") && (i > 1 && toks[i-2].is("distinct") || i > 2 && toks[i-3].is("(")) { // IS DISTINCT FROM, extract(day FROM …)
+		if before.Is("from") && (i > 1 && toks[i-2].Is("distinct") || i > 2 && toks[i-3].Is("(")) { // IS DISTINCT FROM, extract(day FROM …)
 			continue
 		}
-		if k := slices.IndexFunc(refs, func(r ref) bool { return r.to == 0 && len(r.path) == 1 && strings.EqualFold(r.path[0], t.text) }); k >= 0 {
-			refs[k].from, refs[k].to = t.from, t.to
+		if k := slices.IndexFunc(refs, func(r ref) bool { return r.to == 0 && len(r.path) == 1 && strings.EqualFold(r.path[0], t.Text) }); k >= 0 {
+			refs[k].from, refs[k].to = t.From, t.To
 		}
 	}
 	return refs
@@ -201,11 +202,14 @@ func refOf(x map[string]any, text string) (t ref) {
 
 // behind returns where a name of some parts ends that begins at from.
 func behind(text string, from, parts int) int {
-	s := scanner{src: text, at: from}
-	for range 2*parts - 1 { // with the points between them
-		s.next()
+	end, tokens := from, 2*parts-1 // with the dots between them
+	for t := range syntax.Tokens(text[from:], syntax.DuckDB) {
+		end, tokens = from+t.To, tokens-1
+		if tokens == 0 {
+			break
+		}
 	}
-	return s.at
+	return end
 }
 
 // show makes a table of the lake a view. What is no table there is left to DuckDB: it may

@@ -3,6 +3,8 @@ package sql
 import (
 	"context"
 	"maps"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A TransactionError refuses a statement that writes to the lake within a transaction.
@@ -24,27 +26,17 @@ func (g *guard) alone() error {
 // hears nothing of it.
 func (s *Session) Transaction(begun bool) { s.transaction = begun }
 
-// bounds tells whether the statement begins or ends a transaction.
-func (p *parser) bounds() bool {
-	for _, verb := range []string{"begin", "start", "commit", "end", "rollback", "abort"} {
-		if p.toks[0].is(verb) {
-			return true
-		}
-	}
-	return false
-}
-
 // transact begins or ends a transaction of DuckDB's, which has temporary tables and the views
 // by which it reads the lake.
-func (s *Session) transact(ctx context.Context, p *parser, out Output) error {
-	if err := s.exec(ctx, query{text: p.src[p.toks[0].from:p.toks[len(p.toks)-1].from]}); err != nil {
+func (s *Session) transact(ctx context.Context, f *fragment, n *syntax.Transaction, out Output) error {
+	if err := s.exec(ctx, query{text: f.src}); err != nil {
 		return err
 	}
-	switch t := p.toks[0]; {
-	case t.is("begin"), t.is("start"):
+	switch n.Action {
+	case "BEGIN":
 		s.transaction, s.before = true, maps.Clone(s.views)
 		return out.Done("a transaction has begun: tables of the lake are only read until it ends", 0)
-	case t.is("rollback"), t.is("abort"):
+	case "ROLLBACK":
 		s.views = s.before
 	}
 	s.transaction = false

@@ -87,10 +87,10 @@ func TestUnfinished(t *testing.T) {
 		}
 	}
 	for _, text := range shown(t) {
-		toks := split(text)[0]
+		toks := lex(text)
 		for _, cut := range toks[:len(toks)-1] {
-			try(text[:cut.from])
-			try(text[:cut.from] + text[cut.to:])
+			try(text[:cut.From])
+			try(text[:cut.From] + text[cut.To:])
 		}
 		_ = s.Run(t.Context(), text, &record{}) // so that the next finds its table
 	}
@@ -105,20 +105,20 @@ func TestMissing(t *testing.T) {
 	ask(t, s, "create table t.c as select 1 as id, 2 as hit")
 	for text, want := range map[string]string{
 		"delete from t.c where":                                                  "a value is missing",
-		"update t.c set hit=":                                                    "a value is missing",
-		"update t.c set hit=, id = 1":                                            `expected a value, found ","`,
+		"update t.c set hit=":                                                    "line 1, column 20: a value is missing",
+		"update t.c set hit=, id = 1":                                            `line 1, column 20: expected a value, found ","`,
 		"merge into t.c using t.c s on":                                          "a value is missing",
-		"merge into t.c using t.c s on when matched then delete":                 `found "matched"`,
-		"merge into t.c using t.c s on c.id = s.id when matched and then delete": "expected THEN",
+		"merge into t.c using t.c s on when matched then delete":                 `expected a value, found "when"`,
+		"merge into t.c using t.c s on c.id = s.id when matched and then delete": `expected a value, found "then"`,
 		"merge into t.c using t.c s on c.id = s.id when not matched then insert (id) values ()": `expected a value, found ")"`,
-		"insert into t.c replace where select 1":                                                `"select" stands where a condition is expected`,
-		"insert into t.c":                                                                       "the statement ends where a query is expected",
-		"create table t.d as":                                                                   "the statement ends where a query is expected",
-		"create table t.d (a int) comment":                                                      "the statement ends where a comment in quotes is expected",
-		"create table t.d (a int) location":                                                     "the statement ends where a folder or URL in quotes is expected",
-		"alter table t.c add constraint x check ()":                                             `")" stands where a condition is expected`,
-		"optimize t.c where":                                                                    "the statement ends where a condition is expected",
-		"restore table t.c to version as of":                                                    "the statement ends where the number of a version is expected",
+		"insert into t.c replace where select 1":                                                `expected a condition, found "select"`,
+		"insert into t.c":                                                                       "a query is missing",
+		"create table t.d as":                                                                   "a query is missing",
+		"create table t.d (a int) comment":                                                      "a comment in quotes is missing",
+		"create table t.d (a int) location":                                                     "a folder or URL in quotes is missing",
+		"alter table t.c add constraint x check ()":                                             `expected a value, found ")"`,
+		"optimize t.c where":                                                                    "a value is missing",
+		"restore table t.c to version as of":                                                    "a value is missing",
 	} {
 		if err := s.Run(t.Context(), text, &record{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\nsays %v\nwant %s", text, err, want)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A viewError is what a view is to those who want a table.
@@ -74,12 +75,11 @@ func (s *Session) showView(ctx context.Context, t ref, v *catalog.View) error {
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}
-	all := split(text)
+	all := Split(text)
 	if len(all) != 1 {
 		return fmt.Errorf("view %s is no query: CREATE OR REPLACE VIEW makes it one", t)
 	}
-	p := &parser{src: text, toks: all[0], within: v.Within}
-	q, err := s.prepare(ctx, p, 0, len(p.toks)-1)
+	q, err := s.prepare(ctx, newFragment(all[0], v.Within))
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}
@@ -94,11 +94,11 @@ func readable(v *catalog.View) (string, error) {
 	if strings.Contains(v.Spark, `\`) {
 		return "", errors.New("it is Spark's, with a backslash in a text: CREATE OR REPLACE VIEW here says the same without")
 	}
-	text := rewritten(v.Spark, func(src string, t token) string {
-		if t.kind == name && src[t.from] == '"' {
-			return literal(t.text)
+	text := rewritten(v.Spark, func(t syntax.Token, written string) string {
+		if t.Kind == syntax.NameToken && written[0] == '"' {
+			return literal(t.Text)
 		}
-		return src[t.from:t.to]
+		return written
 	})
 	var schema deltalake.Schema
 	if err := json.Unmarshal(v.Schema, &schema); err != nil || len(schema.Fields) == 0 {
@@ -116,62 +116,24 @@ func columnsAs(text string, fields []deltalake.Field, quote func(string) string)
 	return fmt.Sprintf("SELECT * FROM (%s\n) AS v(%s)", text, strings.Join(names, ", "))
 }
 
-// rewritten writes a text with other tokens.
-func rewritten(src string, as func(src string, t token) string) string {
-	var b strings.Builder
-	at := 0
-	for _, toks := range split(src) {
-		for _, t := range toks[:len(toks)-1] {
-			b.WriteString(src[at:t.from])
-			b.WriteString(as(src, t))
-			at = t.to
-		}
-	}
-	b.WriteString(src[at:])
-	return b.String()
-}
-
-func backticks(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
-
 // forSpark writes a query as Spark reads it: there "x" is a text, and \ begins an escape.
 func forSpark(src string) string {
-	return rewritten(src, func(src string, t token) string {
-		switch {
-		case t.kind == name:
-			return backticks(t.text)
-		case t.kind == text:
-			return "'" + strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(t.text) + "'"
+	return rewritten(src, func(t syntax.Token, written string) string {
+		switch t.Kind {
+		case syntax.NameToken:
+			return backticks(t.Text)
+		case syntax.StringToken:
+			return syntax.QuoteString(t.Text, syntax.Spark)
 		}
-		return src[t.from:t.to]
+		return written
 	})
 }
 
-// createView is CREATE [OR REPLACE] VIEW name [(columns)] AS query.
-func (s *Session) createView(ctx context.Context, p *parser, out Output) error {
-	replace, lenient := p.toks[1].is("or"), p.is("if not exists")
-	path, err := p.table()
-	if err != nil {
-		return err
-	}
-	var names []string
-	if p.peek().is("(") {
-		if names, err = p.names("a column"); err != nil {
-			return err
-		}
-	}
-	return s.saveView(ctx, p, path, names, replace, lenient, out)
-}
-
-// saveView keeps the query behind AS under a name.
-func (s *Session) saveView(ctx context.Context, p *parser, path, names []string, replace, lenient bool, out Output) error {
-	if err := p.need("as"); err != nil {
-		return err
-	}
-	last := len(p.toks) - 1
-	for _, t := range p.toks[p.i:last] {
-		if t.kind == param {
-			return fmt.Errorf("a view stays, and the value of :%s does not: write the value", t.text)
-		}
+// saveView keeps a query under a name.
+func (s *Session) saveView(ctx context.Context, f *fragment, n *syntax.CreateView, out Output) error {
+	path, names, body := f.table(n.View), syntax.Names(n.Columns), f.part(n.Query.Span)
+	if params := paramNames(body.toks); params != nil {
+		return fmt.Errorf("a view stays, and the value of :%s does not: write the value", params[0])
 	}
 	called := strings.Join(path, ".")
 	r, err := s.apart(ctx, ref{path: path})
@@ -184,7 +146,7 @@ func (s *Session) saveView(ctx context.Context, p *parser, path, names []string,
 	}
 	_, err = s.lake.open(ctx, path)
 	old, exists := errors.AsType[*viewError](err)
-	said := p.src[min(p.peek().from, p.toks[last-1].to):p.toks[last-1].to]
+	said := body.src
 	text, rerr := s.rooted(ctx, said)
 	switch {
 	case rerr != nil:
@@ -193,16 +155,13 @@ func (s *Session) saveView(ctx context.Context, p *parser, path, names []string,
 		return fmt.Errorf("%s is a table: a view needs a name of its own", called)
 	case !exists && !errors.Is(err, deltalake.ErrNotFound):
 		return err
-	case exists && (lenient || names == nil && (old.view.SQL == text || old.view.SQL == said) && old.view.Within == p.within): // a script may say it every night
+	case exists && (n.IfNotExists || names == nil && (old.view.SQL == text || old.view.SQL == said) && old.view.Within == f.within): // a script may say it every night
 		return out.Done(called+" is a view already", 0)
-	case exists && !replace:
+	case exists && !n.Replace:
 		return fmt.Errorf("view %s exists: CREATE OR REPLACE VIEW replaces it, IF NOT EXISTS leaves it", old.name)
 	}
-	if p.peek().kind == end {
-		return p.fault("a query")
-	}
 	s.open = append(s.open, r.view()) // it cannot read itself
-	q, err := s.prepare(ctx, p, p.i, last)
+	q, err := s.prepare(ctx, body)
 	s.open = s.open[:len(s.open)-1]
 	if err != nil {
 		return err
@@ -218,13 +177,13 @@ func (s *Session) saveView(ctx context.Context, p *parser, path, names []string,
 		}
 	}
 	fields := slices.Clone(shape.schema.Fields)
-	v := &catalog.View{SQL: text, Spark: forSpark(text), Within: p.within}
+	v := &catalog.View{SQL: text, Spark: forSpark(text), Within: f.within}
 	if names != nil {
 		if len(names) != len(fields) {
 			return fmt.Errorf("the query has %d columns, and %d are named", len(fields), len(names))
 		}
-		for i, n := range names {
-			fields[i].Name = n
+		for i, name := range names {
+			fields[i].Name = name
 		}
 		v.SQL, v.Spark = columnsAs(v.SQL, fields, ident), columnsAs(v.Spark, fields, backticks)
 	}
@@ -244,18 +203,15 @@ func (s *Session) saveView(ctx context.Context, p *parser, path, names []string,
 }
 
 // alterView is ALTER VIEW name AS query, or RENAME TO.
-func (s *Session) alterView(ctx context.Context, p *parser, out Output) error {
-	path, err := p.table()
-	if err != nil {
-		return err
-	}
+func (s *Session) alterView(ctx context.Context, f *fragment, n *syntax.AlterView, out Output) error {
+	path := f.table(n.View)
 	if _, err := s.lake.view(ctx, path); err != nil {
 		return err
 	}
-	if p.is("rename to") {
-		return s.rename(ctx, p, path, out)
+	if n.RenameTo != nil {
+		return s.rename(ctx, path, n.RenameTo, out)
 	}
-	return s.saveView(ctx, p, path, nil, true, false, out)
+	return s.saveView(ctx, f, &syntax.CreateView{Replace: true, View: n.View, Query: n.Query}, out)
 }
 
 // view returns a view that must be there.
@@ -275,18 +231,10 @@ func (l *lake) view(ctx context.Context, path []string) (*catalog.View, error) {
 }
 
 // dropView is DROP VIEW. A view of the session hides one of the lake.
-func (s *Session) dropView(ctx context.Context, p *parser, out Output) error {
-	lenient := p.is("if exists")
-	alone := !p.toks[min(p.i+1, len(p.toks)-1)].is(".")
-	path, err := p.table()
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
+func (s *Session) dropView(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
+	path := f.table(n.Name)
 	called := strings.Join(path, ".")
-	if alone {
+	if len(n.Name) == 1 {
 		name := path[len(path)-1]
 		hidden, err := s.hides(ctx, name)
 		if err != nil {
@@ -299,8 +247,8 @@ func (s *Session) dropView(ctx context.Context, p *parser, out Output) error {
 			return out.Done(name+" is dropped", 0)
 		}
 	}
-	_, err = s.lake.view(ctx, path)
-	if lenient && errors.As(err, new(*NoTableError)) {
+	_, err := s.lake.view(ctx, path)
+	if n.IfExists && errors.As(err, new(*NoTableError)) {
 		return out.Done("there is no "+called, 0)
 	}
 	if err != nil {
@@ -320,27 +268,20 @@ func (s *Session) dropView(ctx context.Context, p *parser, out Output) error {
 	return out.Done(called+" is dropped", 0)
 }
 
-func (s *Session) showViews(ctx context.Context, p *parser, out Output) error {
-	return s.showNames(ctx, p, out, func(name string) (bool, error) {
+func (s *Session) showViews(ctx context.Context, n *syntax.Show, out Output) error {
+	return s.showNames(ctx, n, out, func(name string) (bool, error) {
 		e, err := s.lake.entry(ctx, name)
 		return err == nil && e.View != nil, err
 	})
 }
 
 // showCreate answers with the statement that makes a table or view.
-func (s *Session) showCreate(ctx context.Context, p *parser, out Output) error {
-	path, err := p.table()
-	if err == nil {
-		err = p.end()
-	}
-	if err != nil {
-		return err
-	}
+func (s *Session) showCreate(ctx context.Context, path []string, out Output) error {
 	if err := s.lake.may(ctx, path, catalog.Select); err != nil {
 		return err
 	}
 	var text string
-	_, err = s.lake.open(ctx, path)
+	_, err := s.lake.open(ctx, path)
 	if v, ok := errors.AsType[*viewError](err); ok {
 		text = "CREATE VIEW " + nameOf(path) + " AS " + cmp.Or(v.view.SQL, v.view.Spark)
 	} else {

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // existing opens a table that must be there.
@@ -107,11 +108,11 @@ func (s *Session) exact(ctx context.Context, q query) (query, error) {
 	changed := false
 	for i, c := range r.cols {
 		from := "c" + strconv.Itoa(i)
-		as := rewritten(c.Type, func(src string, t token) string {
-			if to := exactly[t.text]; t.kind == word && to != "" {
+		as := rewritten(c.Type, func(t syntax.Token, written string) string {
+			if to := exactly[t.Text]; t.Kind == syntax.WordToken && to != "" {
 				return to
 			}
-			return src[t.from:t.to]
+			return written
 		})
 		names = append(names, from)
 		if as != c.Type {
@@ -125,105 +126,42 @@ func (s *Session) exact(ctx context.Context, q query) (query, error) {
 	return q, nil
 }
 
-// options are the clauses of CREATE TABLE.
-func (p *parser) options(o *deltalake.CreateOptions, at *string) (err error) {
-	for err == nil {
-		switch {
-		case p.is("using"):
-			if format, e := p.name("DELTA"); e != nil || !strings.EqualFold(format, "delta") {
-				return fmt.Errorf("a table is a Delta table: write USING DELTA, or leave it out")
-			}
-		case p.is("partitioned by"):
-			o.PartitionColumns, err = p.names("a column")
-		case p.is("cluster by"):
-			o.ClusterBy, err = p.names("a column")
-		case p.is("comment"):
-			t := p.take()
-			if t.kind != text {
-				return p.amiss("a comment in quotes")
-			}
-			o.Description = t.text
-		case p.is("tblproperties"):
-			o.Properties, err = p.properties()
-		case p.is("location"):
-			if t := p.take(); t.kind != text {
-				return p.amiss("a folder or URL in quotes")
-			} else {
-				*at = t.text
-			}
-		default:
-			return nil
+// createOptions returns what the clauses of CREATE TABLE say, apart from its location.
+func createOptions(f *fragment, n *syntax.CreateTable) (o deltalake.CreateOptions, err error) {
+	if n.Using.Name != "" && !strings.EqualFold(n.Using.Name, "delta") {
+		return o, f.errorAt(n.Using.Span, "a table is a Delta table: write USING DELTA, or leave it out")
+	}
+	o = deltalake.CreateOptions{IfNotExists: n.IfNotExists, Table: deltalake.TableOptions{Engine: "weir-sql"},
+		PartitionColumns: syntax.Names(n.PartitionBy), ClusterBy: syntax.Names(n.ClusterBy)}
+	if n.Comment != nil {
+		o.Description = n.Comment.Value
+	}
+	if n.Properties != nil {
+		o.Properties = map[string]string{}
+		for _, p := range n.Properties {
+			o.Properties[p.Key] = p.Value
 		}
 	}
-	return err
-}
-
-// properties reads ('key' = 'value', ...).
-func (p *parser) properties() (map[string]string, error) {
-	out := map[string]string{}
-	if err := p.need("("); err != nil {
-		return nil, err
+	if n.Columns != nil {
+		o.Schema, err = deltalake.DeclaredSchema(n.Columns, f.src)
 	}
-	for {
-		key, err := p.property()
-		if err == nil {
-			err = p.need("=")
-		}
-		if err != nil {
-			return nil, err
-		}
-		value := p.take()
-		if value.kind != text && value.kind != word && value.kind != number && value.kind != name {
-			return nil, p.amiss("a value in quotes")
-		}
-		out[key] = value.text
-		if p.is(")") {
-			return out, nil
-		}
-		if err := p.need(","); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// property reads a key, in quotes or not.
-func (p *parser) property() (string, error) {
-	key := p.take()
-	if key.kind != text && key.kind != word {
-		return "", p.amiss("the name of a property")
-	}
-	for p.is(".") {
-		key.text += "." + p.take().text
-	}
-	return key.text, nil
+	return o, f.located(err)
 }
 
 // create is CREATE [OR REPLACE] TABLE.
-func (s *Session) create(ctx context.Context, p *parser, out Output) error {
-	replace := p.toks[1].is("or")
-	o := deltalake.CreateOptions{IfNotExists: p.is("if not exists"), Table: deltalake.TableOptions{Engine: "weir-sql"}}
-	path, err := p.table()
+func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable, out Output) error {
+	o, err := createOptions(f, n)
 	if err != nil {
 		return err
 	}
-	if p.is("like") {
-		if replace {
-			return errors.New("CREATE TABLE … LIKE makes a new table: DROP TABLE takes the old one away first")
-		}
-		return s.createLike(ctx, path, p, o.IfNotExists, out)
-	}
-	if p.peek().is("(") {
-		cols, err := p.group()
-		if err == nil {
-			o.Schema, err = deltalake.ParseColumns(cols)
-		}
-		if err != nil {
-			return err
+	path, elsewhere := f.table(n.Table), ""
+	if n.Location != nil {
+		if elsewhere = n.Location.Value; elsewhere == "" {
+			return f.expected("a folder or URL", n.Location)
 		}
 	}
-	elsewhere := ""
-	if err := p.options(&o, &elsewhere); err != nil {
-		return err
+	if n.Like != nil {
+		return s.createLike(ctx, f, n, elsewhere, out)
 	}
 	at, err := s.lake.location(ctx, path)
 	if err == nil {
@@ -233,11 +171,11 @@ func (s *Session) create(ctx context.Context, p *parser, out Output) error {
 		return err
 	}
 	var r *rows
-	if p.is("as") || p.peek().is("select") || p.peek().is("with") {
+	if n.Query != nil {
 		if o.Schema != nil {
 			return errors.New("a table is made from columns or from a query: leave out one of them")
 		}
-		q, err := s.prepare(ctx, p, p.i, len(p.toks)-1)
+		q, err := s.prepare(ctx, f.part(n.Query.Span))
 		if err == nil {
 			err = s.distinct(ctx, q)
 		}
@@ -250,12 +188,6 @@ func (s *Session) create(ctx context.Context, p *parser, out Output) error {
 		defer r.drop()
 		o.Schema = r.schema
 	}
-	if err := p.end(); err != nil {
-		return err
-	}
-	if o.Schema == nil && elsewhere == "" {
-		return p.fault("its columns, or AS and a query,")
-	}
 	if elsewhere != "" {
 		return s.createAt(ctx, path, elsewhere, o, r, out)
 	}
@@ -264,7 +196,7 @@ func (s *Session) create(ctx context.Context, p *parser, out Output) error {
 		return err
 	}
 	switch t, err := s.lake.open(ctx, path); {
-	case err == nil && replace:
+	case err == nil && n.Replace:
 		return s.replace(ctx, t, path, o, r, out)
 	case err == nil && !o.IfNotExists && !s.did(t):
 		return fmt.Errorf("table %s exists: CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it", strings.Join(path, "."))

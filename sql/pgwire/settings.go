@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // told are the settings that a client hears of at the start.
@@ -206,7 +207,7 @@ func (s *settings) setModes(ctx context.Context, prefix, modes string) error {
 
 // run runs a SET, a RESET or a DISCARD.
 func (s *settings) run(ctx context.Context, text string) error {
-	text = strings.TrimSpace(sql.WithoutComments(text))
+	text = syntax.WithoutComments(text, syntax.DuckDB)
 	if words := plainWords(text); words == "reset all" || words == "discard all" {
 		var errs []error
 		for _, name := range append(slices.Collect(maps.Keys(s.values)), "search_path") {

@@ -1,0 +1,111 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// maintain runs a statement that is one call of deltalake's on a table.
+func (s *Session) maintain(ctx context.Context, f *fragment, table syntax.Name, out Output, call func(name string, t *deltalake.Table) (*deltalake.Metrics, error)) error {
+	name, t, err := s.target(ctx, f, table, catalog.Modify)
+	if err != nil {
+		return err
+	}
+	m, err := call(name, t)
+	if err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	return out.Done(told(name, m), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
+}
+
+func (s *Session) truncate(ctx context.Context, f *fragment, n *syntax.Truncate, out Output) error {
+	return s.maintain(ctx, f, n.Table, out, func(_ string, t *deltalake.Table) (*deltalake.Metrics, error) { return t.Delete(ctx, nil) })
+}
+
+func (s *Session) optimize(ctx context.Context, f *fragment, n *syntax.Optimize, out Output) error {
+	return s.maintain(ctx, f, n.Table, out, func(name string, t *deltalake.Table) (_ *deltalake.Metrics, err error) {
+		o := deltalake.OptimizeOptions{ZOrder: syntax.Names(n.ZOrder)}
+		if n.Where != nil {
+			if o.Where, err = s.partitionFilter(ctx, name, t, f.src, n.Where); err != nil {
+				return nil, err
+			}
+		}
+		return t.Optimize(ctx, o)
+	})
+}
+
+func (s *Session) restore(ctx context.Context, f *fragment, n *syntax.Restore, out Output) error {
+	return s.maintain(ctx, f, n.Table, out, func(_ string, t *deltalake.Table) (*deltalake.Metrics, error) {
+		at, err := f.version(n.To)
+		if err != nil {
+			return nil, err
+		}
+		version, err := strconv.ParseInt(at[1:], 10, 64)
+		if err != nil {
+			return nil, err
+		}
+		if at[0] == 't' {
+			snap, err := t.AtTime(ctx, time.UnixMicro(version))
+			if err != nil {
+				return nil, err
+			}
+			version = snap.Version()
+		}
+		return t.Restore(ctx, version)
+	})
+}
+
+// mostHours is the longest retention that a time.Duration holds, in round figures.
+const mostHours = 2_500_000
+
+func (s *Session) vacuum(ctx context.Context, f *fragment, n *syntax.Vacuum, out Output) error {
+	name, t, err := s.target(ctx, f, n.Table, catalog.Modify)
+	if err != nil {
+		return err
+	}
+	o := deltalake.VacuumOptions{DryRun: n.DryRun}
+	if n.Hours != nil {
+		const what = "a number of hours, as in RETAIN 168 HOURS"
+		text, err := f.constant(n.Hours, what, syntax.Number, syntax.String)
+		if err != nil {
+			return err
+		}
+		hours, err := strconv.ParseFloat(text, 64)
+		if err != nil || !(hours >= 0) {
+			return f.expected(what, n.Hours)
+		}
+		o.Retention, o.None = time.Duration(min(hours, mostHours)*float64(time.Hour)), hours == 0
+	}
+	r, err := t.Vacuum(ctx, o)
+	if err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	what := "deleted"
+	if o.DryRun {
+		what = "to be deleted"
+	}
+	return out.Done(fmt.Sprintf("%s: %d files %s", name, len(r.Files), what), 0)
+}
+
+// told says what a change did.
+func told(name string, m *deltalake.Metrics) string {
+	if !m.Committed {
+		return fmt.Sprintf("%s stays at version %d: there was nothing to do", name, m.Version)
+	}
+	text := fmt.Sprintf("%s is at version %d", name, m.Version)
+	for _, part := range []struct {
+		n    int64
+		what string
+	}{{m.RowsInserted, "inserted"}, {m.RowsUpdated, "updated"}, {m.RowsDeleted, "deleted"}} {
+		if part.n > 0 {
+			text += fmt.Sprintf(", %d rows %s", part.n, part.what)
+		}
+	}
+	return text
+}

@@ -1,0 +1,85 @@
+package sql
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+func lex(text string) []syntax.Token { return syntax.Lex(text, syntax.DuckDB) }
+
+// ident writes a name so that DuckDB takes it letter by letter.
+func ident(s string) string { return syntax.QuoteName(s, syntax.DuckDB) }
+
+// literal writes a text so that DuckDB takes it letter by letter.
+func literal(s string) string { return syntax.QuoteString(s, syntax.DuckDB) }
+
+// backticks writes a name as both DuckDB's and Spark's dialect read it.
+func backticks(s string) string { return syntax.QuoteName(s, syntax.Spark) }
+
+// Split returns the statements of a text.
+func Split(src string) (out []string) {
+	for _, span := range syntax.Split(src, syntax.DuckDB) {
+		out = append(out, span.Of(src))
+	}
+	return out
+}
+
+// paramNames returns the names of the parameters among some tokens, each once.
+func paramNames(toks []syntax.Token) (names []string) {
+	seen := map[string]bool{}
+	for _, t := range toks {
+		if t.Kind == syntax.ParamToken && !seen[t.Text] {
+			names, seen[t.Text] = append(names, t.Text), true
+		}
+	}
+	return names
+}
+
+// Unused returns which of some parameters no statement of a text has.
+func Unused(src string, params map[string]string) []string {
+	used := paramNames(lex(src))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(params)), func(name string) bool { return slices.Contains(used, name) })
+}
+
+// Positions returns how many parameters a text has that are called $1, $2 and so on.
+func Positions(src string) (most int) {
+	for _, name := range paramNames(lex(src)) {
+		if n, err := strconv.Atoi(name); err == nil {
+			most = max(most, n)
+		}
+	}
+	return most
+}
+
+// rewritten returns a text with each token replaced by what as returns for it and for the way it is written.
+func rewritten(src string, as func(t syntax.Token, written string) string) string {
+	var b strings.Builder
+	at := 0
+	for _, t := range lex(src) {
+		b.WriteString(src[at:t.From])
+		if t.Kind != syntax.EndToken {
+			b.WriteString(as(t, t.Of(src)))
+		}
+		at = t.To
+	}
+	return b.String()
+}
+
+// OutsideStrings applies rewrite to a text whose string literals are replaced by numbered
+// stand-ins, and then puts the literals back as they were written.
+func OutsideStrings(src string, rewrite func(string) string) string {
+	var pairs []string
+	masked := rewritten(src, func(t syntax.Token, written string) string {
+		if t.Kind != syntax.StringToken {
+			return written
+		}
+		standIn := "'\x00" + strconv.Itoa(len(pairs)) + "'" // the protocols end a statement at a NUL
+		pairs = append(pairs, standIn, written)
+		return standIn
+	})
+	return strings.NewReplacer(pairs...).Replace(rewrite(masked))
+}
