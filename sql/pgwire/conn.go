@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // maxMessage bounds what a client sends at once.
@@ -302,7 +303,7 @@ func (c *conn) control(ctx context.Context, out *answer, text string) (done bool
 		c.begun, c.failed, verb = true, false, "BEGIN"
 	case "COMMIT", "END", "ROLLBACK", "ABORT":
 		c.failed = false
-		if !strings.Contains(strings.ToUpper(text), " TO ") { // a savepoint
+		if !slices.ContainsFunc(syntax.Lex(text, syntax.DuckDB), func(t syntax.Token) bool { return t.Is("to") }) { // a savepoint
 			c.begun = false
 		}
 	case "SET", "RESET", "DISCARD":
@@ -341,7 +342,7 @@ func (c *conn) isolate() {
 
 // setting answers a statement that asks for a setting of PostgreSQL.
 func (c *conn) setting(text string) (col sql.Column, value string, ok bool) {
-	name, ok := strings.CutPrefix(plainWords(strings.TrimRight(text, "; ")), "show ")
+	name, ok := strings.CutPrefix(plainWords(strings.TrimRight(syntax.WithoutComments(text, syntax.DuckDB), "; ")), "show ")
 	if !ok {
 		return col, "", false
 	}
@@ -351,8 +352,12 @@ func (c *conn) setting(text string) (col sql.Column, value string, ok bool) {
 
 // verbOf returns a statement's first word.
 func verbOf(text string) string {
-	word, _, _ := strings.Cut(strings.TrimSpace(text), " ")
-	return strings.ToUpper(strings.TrimRight(strings.Fields(word + " ;")[0], ";"))
+	for t := range syntax.Tokens(text, syntax.DuckDB) {
+		if t.Kind == syntax.WordToken {
+			return strings.ToUpper(t.Text)
+		}
+	}
+	return ""
 }
 
 // parse keeps a statement.
@@ -371,7 +376,7 @@ func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
 		return nil
 	}
 	switch verbOf(m.Query) {
-	case "SELECT", "WITH", "FROM", "VALUES", "TABLE", "SHOW", "DESCRIBE", "SUMMARIZE", "EXPLAIN", "(SELECT", "INSERT", "UPDATE", "DELETE":
+	case "SELECT", "WITH", "FROM", "VALUES", "TABLE", "SHOW", "DESCRIBE", "SUMMARIZE", "EXPLAIN", "INSERT", "UPDATE", "DELETE":
 		err := c.during(ctx, func(ctx context.Context) (err error) {
 			text, err := c.translate(ctx, m.Query)
 			if err != nil {

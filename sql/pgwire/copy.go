@@ -4,19 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/sql"
-)
-
-var (
-	copiesOut  = regexp.MustCompile(`(?is)^\s*COPY\s+(.+)\s+TO\s+STDOUT\b(.*)$`)
-	copyTable  = regexp.MustCompile(`(?is)^([^(]+?)\s*(?:\(([^)]*)\))?$`)
-	copyOption = regexp.MustCompile(`(?i)^[\s,()]*(?:WITH\b\s*\(?\s*)?(?:(?:FORMAT\s+)?(CSV|TEXT)\b|(HEADER|ESCAPE_FORMULAS)\b(?:\s+(TRUE|ON|1|FALSE|OFF|0)\b)?|(DELIMITER|NULL)\s+(?:AS\s+)?(E?)'((?:[^']|'')*)')`)
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A copying is COPY … TO STDOUT: rows as lines of text.
@@ -29,38 +24,55 @@ type copying struct {
 // copyOut reads COPY (query) TO STDOUT, or of a table, and returns the query; nil for other
 // statements.
 func copyOut(text string) (*copying, string, error) {
-	m := copiesOut.FindStringSubmatch(text)
-	if m == nil {
+	statement, err := syntax.Parse(text, syntax.DuckDB)
+	if err != nil {
+		return nil, "", fault("42601", err)
+	}
+	n, ok := statement.(*syntax.Copy)
+	if !ok || n.From || !strings.EqualFold(n.Target.Pos().Of(text), "stdout") {
 		return nil, "", nil
 	}
-	c, from, rest := &copying{}, strings.TrimSpace(m[1]), strings.TrimRight(m[2], "; \t\r\n)")
-	null := false
-	for strings.Trim(rest, " \t\r\n,()") != "" {
-		o := copyOption.FindStringSubmatch(rest)
-		if o == nil {
-			return nil, "", fault("0A000", fmt.Errorf("COPY TO STDOUT knows FORMAT csv or text, HEADER, DELIMITER, NULL and ESCAPE_FORMULAS, not %s", strings.TrimSpace(rest)))
-		}
-		rest = rest[len(o[0]):]
-		value := strings.ReplaceAll(o[6], "''", "'")
-		if o[5] != "" && value == `\t` {
-			value = "\t"
-		}
-		switch {
-		case o[1] != "":
-			c.csv = strings.EqualFold(o[1], "csv")
-		case o[2] != "":
-			on := !strings.Contains(" FALSE OFF 0 ", " "+strings.ToUpper(o[3])+" ")
-			if strings.EqualFold(o[2], "header") {
-				c.header = on
-			} else {
-				c.escapeFormulas = on
+	c, err := copyOptions(n.Options)
+	if n.Query != nil {
+		return c, n.Query.Of(text), err
+	}
+	columns := "*"
+	if n.Columns != nil {
+		columns = text[n.Columns[0].From:n.Columns[len(n.Columns)-1].To]
+	}
+	return c, "SELECT " + columns + " FROM " + text[n.Table[0].From:n.Table[len(n.Table)-1].To], err
+}
+
+// copyOptions reads the options of COPY, in PostgreSQL's list form or in its older one without parentheses.
+func copyOptions(text string) (*copying, error) {
+	toks := slices.DeleteFunc(syntax.Lex(text, syntax.DuckDB), func(t syntax.Token) bool {
+		return slices.ContainsFunc([]string{"(", ")", ",", "with", "as"}, t.Is)
+	})
+	c, null := &copying{}, false
+	for i := 0; toks[i].Kind != syntax.EndToken; i++ {
+		switch option, value := toks[i], toks[i+1]; {
+		case option.Is("format") && (value.Is("csv") || value.Is("text")):
+		case option.Is("csv"), option.Is("text"):
+			c.csv = option.Is("csv")
+		case option.Is("header"), option.Is("escape_formulas"):
+			on, given := copySwitches[strings.ToLower(value.Text)]
+			if given {
+				i++
 			}
-		case strings.EqualFold(o[4], "null"):
-			c.null, null = value, true
-		case len(value) != 1:
-			return nil, "", fault("22023", errors.New("a delimiter of COPY is one character"))
+			if option.Is("header") {
+				c.header = on || !given
+			} else {
+				c.escapeFormulas = on || !given
+			}
+		case option.Is("null") && value.Kind == syntax.StringToken:
+			c.null, null, i = value.Text, true, i+1
+		case option.Is("delimiter") && value.Kind == syntax.StringToken:
+			if len(value.Text) != 1 {
+				return nil, fault("22023", errors.New("a delimiter of COPY is one character"))
+			}
+			c.delimiter, i = value.Text, i+1
 		default:
-			c.delimiter = value
+			return nil, fault("0A000", fmt.Errorf("COPY TO STDOUT knows FORMAT csv or text, HEADER, DELIMITER, NULL and ESCAPE_FORMULAS, not %s", strings.TrimRight(text[option.From:], ")")))
 		}
 	}
 	if c.delimiter == "" {
@@ -71,18 +83,10 @@ func copyOut(text string) (*copying, string, error) {
 	if !null && !c.csv {
 		c.null = `\N`
 	}
-	if !strings.HasPrefix(from, "(") {
-		t := copyTable.FindStringSubmatch(from)
-		if t == nil {
-			return nil, "", fault("42601", fmt.Errorf("COPY wants a table or a query in parentheses, not %s", from))
-		}
-		if t[2] == "" {
-			t[2] = "*"
-		}
-		return c, "SELECT " + t[2] + " FROM " + t[1], nil
-	}
-	return c, strings.TrimSuffix(from[1:], ")"), nil
+	return c, nil
 }
+
+var copySwitches = map[string]bool{"true": true, "on": true, "1": true, "false": false, "off": false, "0": false}
 
 var escapes = strings.NewReplacer(`\`, `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)
 
