@@ -1,10 +1,13 @@
 package from
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A dialect is the SQL of a property.
@@ -18,9 +21,8 @@ var (
 )
 
 var (
-	sqlToken = regexp.MustCompile(`^(?s:\s+|'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `|\w+|--|\|\||.)`)
-	sqlWord  = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-
+	// sameSymbols mean in a flow what they mean in the dialects.
+	sameSymbols = strings.Fields("( ) + - * % = == < <= > >= <> != <=> ! . ,")
 	// sameFunctions mean in a flow what they mean in the dialects.
 	sameFunctions = strings.Fields("abs cast char_length character_length coalesce decimal lower mod nullif replace trim upper")
 	// beforeParenthesis are the keywords that a parenthesis can follow.
@@ -31,79 +33,72 @@ var (
 	sameTypes = strings.Fields("bigint boolean date decimal double int integer timestamp varchar")
 )
 
-// tokens splits SQL into tokens, including the white space between them.
-func tokens(text string) (all []string) {
-	for text != "" {
-		token := sqlToken.FindString(text)
-		all, text = append(all, token), text[len(token):]
-	}
-	return all
-}
-
 // expression translates an SQL expression. It refuses what it does not know to mean the same in a flow.
 func (d dialect) expression(text string) (string, error) {
-	all := tokens(text)
+	all := syntax.Lex(text, syntax.DuckDB)
 	var out strings.Builder
-	previous := ""
-	for i, token := range all {
-		word := strings.ToLower(token)
-		call := strings.HasPrefix(strings.TrimSpace(strings.Join(all[i+1:min(i+3, len(all))], "")), "(")
-		quoted := len(token) > 1 && strings.Contains("'\"`", token[:1])
-		switch {
-		case strings.TrimSpace(token) == "":
+	previous, end := "", 0
+	for i, t := range all {
+		if gap := text[end:t.From]; strings.TrimSpace(gap) != "" {
+			return "", fmt.Errorf("%s cannot be translated", strings.TrimSpace(gap)[:2]) // comments differ between dialects
+		} else if gap != "" {
 			out.WriteString(" ")
-			continue
-		case quoted:
+		}
+		token := t.Of(text)
+		word := strings.ToLower(token)
+		switch {
+		case t.Kind == syntax.EndToken:
+		case t.Kind == syntax.NameToken, t.Kind == syntax.StringToken && token[0] == '\'':
 			var err error
-			token, err = d.quoted(token, previous)
+			token, err = d.quoted(token[0], t.Text, previous)
 			if err != nil {
-				return "", err
+				return "", fmt.Errorf("%s %w", t.Of(text), err)
 			}
 		case slices.Contains(otherClauses, word), previous == "as" && !slices.Contains(sameTypes, word):
 			return "", fmt.Errorf("%s cannot be translated: only conditions and expressions over one record can", token)
-		case sqlWord.MatchString(token):
-			if call && !slices.Contains(sameFunctions, word) && !slices.Contains(beforeParenthesis, word) {
+		case t.Kind == syntax.WordToken:
+			if all[i+1].Is("(") && !slices.Contains(sameFunctions, word) && !slices.Contains(beforeParenthesis, word) {
 				return "", fmt.Errorf("the function %s cannot be translated: add it to the imported flow by hand, and use a window step for aggregates", token)
 			}
 		case token == "/":
 			return "", fmt.Errorf("/ cannot be translated, because its result for integers differs between dialects: add it to the imported flow by hand")
-		case token == "||" && d != mySQL, len(token) == 1 && strings.Contains("()+-*%=<>!.,", token), token[0] >= '0' && token[0] <= '9':
+		case token == "||" && d != mySQL, slices.Contains(sameSymbols, token), t.Kind == syntax.NumberToken:
 		default:
 			return "", fmt.Errorf("%s cannot be translated", token)
 		}
 		out.WriteString(token)
-		previous = word
+		previous, end = word, t.To
 	}
 	return strings.TrimSpace(out.String()), nil
 }
 
-// quoted translates a quoted identifier or a string.
-func (d dialect) quoted(token, previous string) (string, error) {
-	mark := token[:1]
-	text := strings.ReplaceAll(token[1:len(token)-1], mark+mark, mark)
+// quoted translates the text of a quoted identifier or a string, which stood between two of mark.
+func (d dialect) quoted(mark byte, text, previous string) (string, error) {
 	switch {
-	case token[0] == d.quote:
-		return "`" + strings.ReplaceAll(text, "`", "``") + "`", nil
-	case mark == "`":
-		return "", fmt.Errorf("%s cannot be translated", token)
+	case mark == d.quote:
+		return syntax.QuoteName(text, syntax.Spark), nil
+	case mark == '`':
+		return "", errors.New("cannot be translated")
 	case strings.Contains(text, `\`) && (d == mySQL || previous == "like"):
-		return "", fmt.Errorf("%s cannot be translated, because a backslash there differs between dialects", token)
+		return "", errors.New("cannot be translated, because a backslash there differs between dialects")
 	}
 	return literal(text), nil
 }
 
 // splitList splits SQL at the commas that are outside of parentheses and quotes.
-func splitList(text string) []string {
-	parts, depth := []string{""}, 0
-	for _, token := range tokens(text) {
-		depth += map[string]int{"(": 1, ")": -1}[token]
-		if token == "," && depth == 0 {
-			parts = append(parts, "")
-			continue
+func splitList(text string) (parts []string) {
+	from, depth := 0, 0
+	for t := range syntax.Tokens(text, syntax.DuckDB) {
+		switch {
+		case t.Is("("):
+			depth++
+		case t.Is(")"):
+			depth--
+		case t.Is(",") && depth == 0:
+			parts, from = append(parts, text[from:t.From]), t.To
 		}
-		parts[len(parts)-1] += token
 	}
-	return parts
+	return append(parts, text[from:])
 }
 
 var query = regexp.MustCompile(`(?is)^\s*select\s+(.*?)\s+from\s+flowfile(?:\s+where\s+(.*?))?\s*;?\s*$`)
