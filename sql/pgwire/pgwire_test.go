@@ -213,7 +213,7 @@ func TestCopy(t *testing.T) {
 			t.Errorf("%s: %v, %v\n%q, want\n%q", tt.text, tag, err, out.String(), tt.want)
 		}
 	}
-	if _, err := c.PgConn().CopyTo(t.Context(), &strings.Builder{}, "copy a.t to stdout (format binary)"); err == nil || !strings.Contains(err.Error(), "not (format binary") {
+	if _, err := c.PgConn().CopyTo(t.Context(), &strings.Builder{}, "copy a.t to stdout (format binary)"); err == nil || !strings.Contains(err.Error(), "not format binary") {
 		t.Errorf("%v", err)
 	}
 }
