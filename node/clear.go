@@ -3,12 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
@@ -45,12 +44,31 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear) 
 	return err
 }
 
-// replacing matches a statement that is empty or adds nothing when it is repeated.
-var replacing = regexp.MustCompile(`(?i)^(\s|--.*(\n|$)|/\*[^*]*\*/)*` +
-	`($|(create\s+or\s+replace|create\s+\w+\s+if\s+not\s+exists|insert\s+overwrite|select|set|use)\b)`)
-
-// onlyReplaces reports whether all statements of a script can be repeated. A semicolon in a string or
-// a comment yields a part that is no such statement, so the answer errs towards false.
+// onlyReplaces reports whether all statements of a script can be repeated.
 func onlyReplaces(script string) bool {
-	return !slices.ContainsFunc(strings.Split(script, ";"), func(part string) bool { return !replacing.MatchString(part) })
+	return !slices.ContainsFunc(syntax.Split(script, syntax.DuckDB), func(span syntax.Span) bool { return !repeatable(span.Of(script)) })
+}
+
+// repeatable reports whether a statement is known to add nothing when it runs again.
+func repeatable(text string) bool {
+	statement, err := syntax.Parse(text, syntax.DuckDB)
+	if err != nil {
+		return false
+	}
+	switch n := statement.(type) {
+	case *syntax.Query, *syntax.Local, *syntax.Use:
+		return true
+	case *syntax.Raw:
+		return syntax.Lex(text, syntax.DuckDB)[0].Is("select")
+	case *syntax.Insert:
+		return n.Overwrite
+	case *syntax.CreateTable:
+		return n.Replace || n.IfNotExists
+	case *syntax.CreateView:
+		return n.Replace || n.IfNotExists
+	case *syntax.CreateDatabase:
+		return n.IfNotExists
+	default:
+		return false
+	}
 }
