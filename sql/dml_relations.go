@@ -94,11 +94,13 @@ func (d *dml) noteReads(n syntax.Node) {
 			if n.Method == "NATURAL" {
 				d.reads = nil
 			}
-			d.noteNames(n.Using)
+			for _, id := range n.Using {
+				d.noteName(syntax.Name{id})
+			}
 		case *syntax.Column:
-			d.noteNames(n.Name)
+			d.noteName(n.Name)
 		case *syntax.Call: // name.upper() is upper(name)
-			d.noteNames(n.Name[:len(n.Name)-1])
+			d.noteName(n.Name[:len(n.Name)-1])
 		}
 		return d.reads != nil
 	})
@@ -111,11 +113,14 @@ func (d *dml) noteReads(n syntax.Node) {
 	d.target.sql = fmt.Sprintf("SELECT %s WHERE false", strings.Join(items, ", "))
 }
 
-func (d *dml) noteNames(names []syntax.Ident) {
-	for _, id := range names {
-		if d.reads != nil {
-			d.reads[strings.ToLower(id.Name)] = true
-		}
+// noteName records the columns that a name may mean: its first part, or its second after the target's alias.
+func (d *dml) noteName(name syntax.Name) {
+	if d.reads == nil || len(name) == 0 {
+		return
+	}
+	d.reads[strings.ToLower(name[0].Name)] = true
+	if len(name) > 1 && d.target.named(name[0].Name) {
+		d.reads[strings.ToLower(name[1].Name)] = true
 	}
 }
 

@@ -45,7 +45,7 @@ func (in *scope) bindAll(ctx context.Context, written ...syntax.Expr) ([]syntax.
 		if err := in.unknownColumn(ctx, all); err != nil {
 			return nil, err
 		}
-		calls := &callRewriter{in: in, maps: map[syntax.Expr]bool{}}
+		calls := newCallRewriter(in)
 		for i := range all {
 			if all[i], err = calls.rewrite(ctx, all[i]); err != nil {
 				return nil, err
@@ -226,7 +226,7 @@ func (in *scope) typedList(ctx context.Context, e syntax.Expr) syntax.Expr {
 	of := "varchar"
 	if l, ok := in.d.s.args[p.Name].(List); ok && !strings.EqualFold(l.Of, of) {
 		of = l.Of
-	} else if left, err := in.bind(ctx, compare.Left); err == nil {
+	} else if left, err := newCallRewriter(in).rewrite(ctx, compare.Left); err == nil {
 		if types, err := in.types(ctx, left); err == nil {
 			of = types[0].Type
 		}
@@ -257,9 +257,10 @@ func innerSpans(e syntax.Expr) (inner spans) {
 	return inner
 }
 
+// hold tells whether a node was written within one of the spans.
 func (all spans) hold(n syntax.Node) bool {
 	at := n.Pos()
-	return at.To > at.From && slices.ContainsFunc(all, func(s syntax.Span) bool { return s.From <= at.From && at.To <= s.To })
+	return at != syntax.Span{} && slices.ContainsFunc(all, func(s syntax.Span) bool { return s.From <= at.From && at.To <= s.To })
 }
 
 // outside visits the nodes of an expression that are in no subquery.

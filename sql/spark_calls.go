@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -140,11 +141,33 @@ const jsonElement = `CASE json_type($1) WHEN 'ARRAY' THEN CAST($1 AS json[])[TRY
 type callRewriter struct {
 	in   *scope
 	maps map[syntax.Expr]bool // made from Spark's map(key, value, ..), whose element_at is Spark's too
+	left int                  // of maxProbed
+}
+
+// maxProbed bounds the nodes that DuckDB is asked about. Each call is asked about with all its arguments, and a form
+// repeats them, so their number grows much faster than the nesting.
+const maxProbed = 50_000
+
+var errProbed = errors.New("the expression is too large to look for Spark's functions and conversions in it: try it in a SELECT, and use what that accepts")
+
+func newCallRewriter(in *scope) *callRewriter {
+	return &callRewriter{in: in, maps: map[syntax.Expr]bool{}, left: maxProbed}
+}
+
+func (r *callRewriter) accepts(ctx context.Context, e syntax.Expr) bool {
+	syntax.Walk(e, func(syntax.Node) bool {
+		r.left--
+		return r.left >= 0
+	})
+	return r.left >= 0 && r.in.accepts(ctx, e)
 }
 
 func (r *callRewriter) rewrite(ctx context.Context, e syntax.Expr) (_ syntax.Expr, err error) {
 	inner := innerSpans(e)
 	e = syntax.Rewrite(e, func(n syntax.Node) syntax.Node {
+		if r.left < 0 {
+			err = errProbed
+		}
 		if err != nil || inner.hold(n) {
 			return n
 		}
@@ -168,7 +191,7 @@ func (r *callRewriter) rewrite(ctx context.Context, e syntax.Expr) (_ syntax.Exp
 // operator converts a string that DuckDB refuses as an operand of arithmetic or of a comparison, as Spark does.
 func (r *callRewriter) operator(ctx context.Context, b *syntax.Binary) syntax.Expr {
 	_, compares := comparators[b.Op]
-	if !compares && (len(b.Op) > 1 || !strings.Contains("+-*/%", b.Op)) || r.in.accepts(ctx, b) {
+	if !compares && (len(b.Op) > 1 || !strings.Contains("+-*/%", b.Op)) || r.accepts(ctx, b) {
 		return b
 	}
 	types, err := r.in.types(ctx, b.Left, b.Right)
@@ -195,7 +218,7 @@ func (r *callRewriter) call(ctx context.Context, c *syntax.Call) (syntax.Expr, e
 	if !plain || functions.All[name] == nil && name != "isodow" && sparkForms[fmt.Sprint(name, "/", len(c.Args))] == "" {
 		return c, nil
 	}
-	if !(name == "element_at" && r.maps[c.Args[0]]) && r.in.accepts(ctx, c) {
+	if !(name == "element_at" && r.maps[c.Args[0]]) && r.accepts(ctx, c) {
 		return c, nil
 	}
 	types, err := r.in.types(ctx, c.Args...)
@@ -204,16 +227,13 @@ func (r *callRewriter) call(ctx context.Context, c *syntax.Call) (syntax.Expr, e
 	}
 	all, err := r.substitutes(name, c.Args, types)
 	for _, as := range all {
-		if r.in.accepts(ctx, as) {
+		if r.accepts(ctx, as) {
 			r.maps[as] = name == "map"
 			return as, nil
 		}
 	}
 	return c, err
 }
-
-// maxSubstitute bounds the SQL of a form, which repeats its arguments and so grows exponentially with their nesting.
-const maxSubstitute = 1 << 20
 
 // substitutes returns what may stand for a call whose arguments have some types, the best first.
 func (r *callRewriter) substitutes(name string, args []syntax.Expr, types []Column) (all []syntax.Expr, err error) {
@@ -232,9 +252,6 @@ func (r *callRewriter) substitutes(name string, args []syntax.Expr, types []Colu
 			}
 			return n
 		})
-		if len(duckSQL(e)) > maxSubstitute {
-			return nil, fmt.Errorf("calls of %s nest too deep: use DuckDB's functions for lists", name)
-		}
 		all = append(all, e)
 	}
 	texts := make([]syntax.Expr, len(args))
