@@ -86,6 +86,11 @@ func (d Decimal) QuoRem(e Decimal) (quotient, remainder Decimal) {
 // Round brings an unscaled value from one scale to another, and rounds when that drops digits. A scale may be
 // negative.
 func (d Decimal) Round(from, to int) (rounded Decimal, ok bool) {
+	if x, small := d.Int64(); small && to < from && from-to <= 18 {
+		unit, sign := powersOfTen[from-to].Lo, x>>63
+		size := (uint64((x^sign)-sign) + unit/2) / unit
+		return DecimalFromInt64((int64(size) ^ sign) - sign), true
+	}
 	if to < from {
 		return magnitude(d).round(from - to).decimal(d.Hi < 0)
 	}

@@ -83,7 +83,7 @@ func NewAggregate(c AggregateCall) (*Aggregate, error) {
 		a.Type = column.Of(column.KindLong)
 	case "sum", "avg":
 		switch {
-		case t.Kind < column.KindByte || t.Kind > column.KindDecimal:
+		case t.Kind < column.KindByte || t.Kind > column.KindDecimal || t.IsInterval():
 			return nil, fmt.Errorf("%s takes numbers, and its argument is a %s", c.Function, t)
 		case t.Kind == column.KindDecimal && c.Function == "sum":
 			a.method, a.Type = exactSum, column.DecimalOf(min(t.Precision+10, column.MaxPrecision), t.Scale)

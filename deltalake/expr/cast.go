@@ -103,11 +103,29 @@ func parseValues(s *step) error {
 		if a.null(i) {
 			continue
 		}
+		if s.kind == column.IntScalar {
+			s.out.ints[i], ok[i] = digitsOf(a.text(i), mostDigits[s.typ.Kind])
+			if ok[i] {
+				continue
+			}
+		}
 		var x column.Scalar
 		x, ok[i] = column.TextOf(view(a.text(i))).Cast(s.typ)
 		s.out.put(i, x)
 	}
 	return s.exceptions(ok)
+}
+
+// mostDigits are the numbers of digits that always fit into the integer types.
+var mostDigits = [...]int{column.KindByte: 2, column.KindShort: 4, column.KindInteger: 9, column.KindLong: 18}
+
+// digitsOf reads the usual text of an integer: at most so many digits and nothing else.
+func digitsOf(text []byte, most int) (x int64, ok bool) {
+	var largest byte
+	for _, b := range text {
+		x, largest = x*10+int64(b-'0'), max(largest, b-'0')
+	}
+	return x, largest <= 9 && len(text) > 0 && len(text) <= most
 }
 
 // castValues serves the rare pairs of types.

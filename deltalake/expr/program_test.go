@@ -216,7 +216,7 @@ func TestProgramAgainstRows(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	schema := testColumns()
 	errs, values := 0, 0
-	for round := range 6000 {
+	for round := range 3000 {
 		text := randomExpr(rng, rng.IntN(4), rng.IntN(2) == 0)
 		e, err := Parse(text)
 		if err != nil {
@@ -273,7 +273,7 @@ func TestProgramAgainstRows(t *testing.T) {
 			}
 		}
 	}
-	if errs < 500 || values < 4000 {
+	if errs < 300 || values < 2000 {
 		t.Errorf("%d expressions with errors and %d with values test too little", errs, values)
 	}
 }

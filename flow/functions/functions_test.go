@@ -24,7 +24,7 @@ func value(text string) (string, error) {
 	if err != nil || x.Kind == column.NullScalar {
 		return "NULL", err
 	}
-	if t := p.Type(); !t.IsVariant() {
+	if t := p.Type(); t.Primitive() {
 		out, err := p.Column(&column.Batch{Len: 1}, t, "v")
 		if err != nil {
 			return "", err

@@ -3,6 +3,7 @@ package functions
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -163,7 +164,15 @@ func appendJSON(c *expr.Call, v *column.Vector, row int) error {
 		if err != nil {
 			return err
 		}
-		return appendValue(c, x)
+		if x.Kind != column.FloatScalar || math.IsNaN(x.Real) || math.IsInf(x.Real, 0) {
+			return appendValue(c, x)
+		}
+		bits := 64
+		if v.Type.Kind == column.KindFloat {
+			bits = 32
+		}
+		c.Out = append(c.Out, column.FormatFloat(x.Real, bits)...)
+		return nil
 	}
 	brackets, from, to := "{}", 0, len(v.Children)
 	if v.Type.Kind != column.KindStruct {

@@ -130,7 +130,12 @@ func roundKernel(args []*column.Type, returns *column.Type) *expr.Kernel {
 		})
 	case t.Kind == column.KindDecimal:
 		return kernelOf("xi", func(c *expr.Call) error {
-			d, err := roundDecimal(c.Decimal(0), t.Scale, digits(c), returns.Scale)
+			n := digits(c)
+			if n == int64(returns.Scale) {
+				d, _ := c.Decimal(0).Round(t.Scale, returns.Scale) // it gets no more digits
+				return c.SetDecimal(d)
+			}
+			d, err := roundDecimal(c.Decimal(0), t.Scale, n, returns.Scale)
 			if err != nil {
 				return err
 			}

@@ -67,6 +67,15 @@ func TestReference(t *testing.T) {
 			t.Errorf("%s is not documented: add it to reference in this file, then run: %s", name, rewriteReference)
 		}
 	}
+	for _, section := range operators {
+		page += "\n## " + section.title + "\n\n" + section.text + "\n\n| Example | Result |\n|---|---|\n"
+		for _, example := range section.examples {
+			page += fmt.Sprintf("| `%s` | `%s` |\n", example[0], example[1])
+			if got, err := value(example[0]); err != nil || got != example[1] {
+				t.Errorf("%s is %s (%v), not %s", example[0], got, err, example[1])
+			}
+		}
+	}
 	if *rewrite {
 		if err := os.WriteFile(referencePath, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
@@ -86,6 +95,48 @@ null, the result is null, unless the description says otherwise. An invalid argu
 
 No function reads the clock or generates random values. To aggregate rows, use the window step of a flow.
 `
+
+// operators are the sections about values and operators, each with expressions and their results.
+var operators = []struct {
+	title, text string
+	examples    [][2]string
+}{
+	{"Decimals", `Sums, products and remainders of decimals are exact, and have the type decimal(38, s). A result of more than 38 digits
+is an error. A quotient has Spark's precision and scale, with at least six digits after the point, and so has whatever
+is computed from it. Dividing two integers gives a double.`, [][2]string{
+		{"10.20 * 3 + 0.1", "30.70"},
+		{"10.20 / 3", "3.400000"},
+		{"round(10.00 / 3, 2)", "3.33"},
+		{"7 / 2", "3.5"},
+	}},
+	{"Intervals", `An interval counts either years and months, or days and time down to microseconds. The two kinds cannot be added to or
+compared with each other. You can add an interval to a date, a timestamp or another interval, subtract it, compare it,
+and multiply or divide it by a number. Text that is moved by an interval is read as a timestamp.
+
+A day that the new month lacks becomes its last day. A date stays a date if the interval has only years, months or days.
+Delta tables cannot store intervals, so cast them to string first.`, [][2]string{
+		{"timestamp '2026-03-01 14:05:00' - interval '90' minute", "2026-03-01 12:35:00"},
+		{"date '2026-01-31' + interval 1 month", "2026-02-28"},
+		{"date '2026-03-01' + interval '1 day 2 hours'", "2026-03-02 02:00:00"},
+		{"date '2026-03-01' - date '2026-02-01'", "INTERVAL '28' DAY"},
+		{"timestamp '2026-03-02 14:05:00' - date '2026-03-01'", "INTERVAL '1 14:05:00' DAY TO SECOND"},
+		{"interval '1-6' year to month * 2", "INTERVAL '3-0' YEAR TO MONTH"},
+		{"interval '1 12' day to hour > interval 35 hours", "true"},
+	}},
+	{"Arrays, maps and structs", "Read a field with `a.b`, an element with `a[0]` and the value of a key with `a['k']`. Subscripts start at 0. One that is\n" +
+		`out of range is an error, and a key that a map lacks gives null.
+
+The functions of arrays and objects take columns of the types array, map and struct as well as JSON values, and what
+they take out of such a column keeps its type. These columns also pass through CASE and coalesce. They cannot be compared.
+
+CAST converts between these types and variant. Unlike Spark, it matches the fields of two structs by name, and a cast to
+string gives JSON. A field that an object lacks is null, and members that the struct does not have are dropped.`, [][2]string{
+		{"cast(parse_json('[3, 1]') as array<int>)[0] + 1", "4"},
+		{`cast(parse_json('[{"sku": "a"}]') as array<struct<sku: string>>)[0].sku`, "a"},
+		{`cast(parse_json('{"a": 1}') as map<string, int>)['b']`, "NULL"},
+		{`to_json(cast(parse_json('{"n": "7"}') as struct<n: int, m: int>))`, `{"n":7}`},
+	}},
+}
 
 var reference = []struct {
 	title, text string
@@ -172,7 +223,7 @@ var reference = []struct {
 		{"hex(x)", "Returns the bytes of a string, or the digits of an integer, in hexadecimal.", "hex('Spark')", "537061726B"},
 		{"unhex(s)", "Decodes hexadecimal digits to a binary value.", "cast(unhex('537061726B') as string)", "Spark"},
 	}},
-	{"Arrays and objects", "These functions also work on the JSON arrays and objects of a record, as in `size(items)`. A value that is taken out\nof one needs a `cast` before it can be written to a table.", []function{
+	{"Arrays and objects", "These functions also work on the JSON arrays and objects of a record, as in `size(items)`. A value that is taken out\nof JSON needs a `cast` before it can be written to a table.", []function{
 		{"array(a, ...)", "Builds an array.", "array(3, 1, 2)", "[3,1,2]"},
 		{"split(s, pattern)", "Splits a string at a regular expression.", "split('a, b', ', *')", `["a","b"]`},
 		{"size(array); cardinality(array); array_size(array)", "Counts the elements.", "size(array(3, 1))", "2"},

@@ -26,7 +26,7 @@ for line in lines:
         text, tab, known = line.partition("\t")
         told[text] = known if tab else None
 if page.exists():
-    for text in re.findall(r"\. \| `([^`]*)` \| `[^`]*` \|$", page.read_text(), re.M):
+    for text in re.findall(r"(?:\. |^)\| `([^`]*)` \| `[^`]*` \|$", page.read_text(), re.M):
         told.setdefault(text)
 
 spark = (
