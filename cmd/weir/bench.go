@@ -86,6 +86,7 @@ func benchNexmarkCommand() *cobra.Command {
 	events, density := cli.Count(10e6), cli.Count(100e3)
 	var parallelism int
 	var beyond int64
+	var rel, relOnly bool
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use: "nexmark", Short: "Run the Nexmark queries", Args: cobra.NoArgs,
@@ -93,9 +94,15 @@ func benchNexmarkCommand() *cobra.Command {
 		Example: `  weir bench nexmark -q q5 --events 1M
   weir bench nexmark -o html > nexmark.html`,
 		RunE: func(cmd *cobra.Command, _ []string) (err1 error) {
-			o := bench.NexmarkOptions{Query: query, Parallelism: parallelism, Interval: interval, Dump: dump}
+			o := bench.NexmarkOptions{Query: query, Rel: relOnly, Parallelism: parallelism, Interval: interval, Dump: dump}
 			if parallelism < 1 {
 				return fmt.Errorf("--parallelism %d: want at least 1", parallelism)
+			}
+			if relOnly && (query == "all" || cmd.Flags().Changed("beyond")) {
+				return errors.New("--rel-only runs one query once: name it with -q, and drop --beyond")
+			}
+			if rel {
+				return f.nexmarkRel(cmd, query)
 			}
 			if cmd.Flags().Changed("beyond") {
 				return f.nexmarkBeyond(cmd, query, beyond)
@@ -137,6 +144,8 @@ func benchNexmarkCommand() *cobra.Command {
 	cmd.Flags().StringVar(&dump, "dump", "", "write the events and results as Parquet files to this folder")
 	cmd.Flags().StringVar(&beside, "beside", "", "set to duckdb to run the same queries on DuckDB and compare the results")
 	cmd.Flags().Int64Var(&beyond, "beyond", 0, "compare a run in memory with one whose state is this many times the budget; uses q9 and q20 at density 2500k by default")
+	cmd.Flags().BoolVar(&rel, "rel", false, "compare the CPU time of q1, q4, q5 and q9 as logical plans with that of the Go jobs")
+	cmd.Flags().BoolVar(&relOnly, "rel-only", false, "run only the logical plan of the query that -q names")
 	cmd.Flags().Duration("delays", 20*time.Second, "with -o html, also measure window latency for this long, as weir bench latency does; 0 skips it")
 	cmd.Flags().StringVar(&python, "python", "", "Python interpreter that has DuckDB (default: weir creates a virtual environment)")
 	return cmd
