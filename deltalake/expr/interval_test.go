@@ -18,7 +18,7 @@ func TestIntervalMistakes(t *testing.T) {
 		"interval '1 24' day to hour":                     `"1 24" is not a valid amount`,
 		"interval '1' month to day":                       "is not a range",
 		"interval '999999999' year":                       "too large",
-		"interval -a day":                                 "must be a literal",
+		"interval :n day":                                 "must be a literal",
 		"interval 1 day / 0":                              "INTERVAL '1' DAY / 0 has no result",
 		"interval 1 day + interval 1 month":               "has no meaning",
 		"interval 1 day < interval 1 month":               "cannot be compared",
