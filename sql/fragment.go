@@ -61,13 +61,18 @@ func (f *fragment) parse() (syntax.Statement, error) {
 	if err != nil {
 		return nil, f.located(err)
 	}
-	f.verb = strings.ToUpper(f.toks[0].Text)
-	syntax.Walk(n, func(child syntax.Node) bool {
-		if with, ok := child.(*syntax.With); ok {
-			f.verb = strings.ToUpper(f.toks[slices.IndexFunc(f.toks, func(t syntax.Token) bool { return t.From >= with.To })].Text)
-		}
-		return child == n && f.verb == "WITH"
-	})
+	switch n.(type) { // these may start with WITH
+	case *syntax.Insert:
+		f.verb = "INSERT"
+	case *syntax.Update:
+		f.verb = "UPDATE"
+	case *syntax.Delete:
+		f.verb = "DELETE"
+	case *syntax.Merge:
+		f.verb = "MERGE"
+	default:
+		f.verb = strings.ToUpper(f.toks[0].Text)
+	}
 	return n, nil
 }
 
