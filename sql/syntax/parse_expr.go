@@ -269,7 +269,7 @@ func (p *parser) primary() Expr {
 		x = &Literal{Kind: String, Value: p.take().Text, DoubleQuoted: p.src[from] == '"'}
 	case t.Kind == ParamToken:
 		x = &Param{Name: p.take().Text}
-	case t.Is(":") && p.ahead(1).Kind == WordToken && p.ahead(1).From == t.To: // as in THEN:name
+	case t.Is(":") && (p.ahead(1).Kind == WordToken || p.ahead(1).Kind == NumberToken) && p.ahead(1).From == t.To: // as in THEN:name
 		p.take()
 		x = &Param{Name: p.take().Text}
 	case p.accept("?"):

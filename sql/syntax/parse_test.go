@@ -16,6 +16,7 @@ var printed = []struct {
 	{Spark, `select "it's", 'a\n\%', r'\d', 1L, a<=>b, !c && d, e[0].f from t`, `SELECT 'it\'s', 'a` + "\n" + `\\%', '\\d', 1L, a IS NOT DISTINCT FROM b, NOT c AND d, e[0].f FROM t`},
 	{Spark, "select interval 1 day -2 hours, * except (a) from t lateral view outer explode(x) e as i group by a with rollup",
 		"SELECT INTERVAL 1 DAY + INTERVAL -2 HOUR, * EXCEPT (a) FROM t LATERAL VIEW OUTER explode(x) e AS i GROUP BY ROLLUP(a)"},
+	{Spark, "select case when:a then:1 end", "SELECT CASE WHEN :a THEN :1 END"},
 	{Spark, "select cast(a as array<array<int>>)>=b from t left semi join u minus table v", "SELECT CAST(a AS array<array<int>>) >= b FROM t SEMI JOIN u EXCEPT SELECT * FROM v"},
 	{DuckDB, "from `a b`.t@v3 select n: :n, E'\\x41\\n', $$'$$, {a:b}, x[1:n], x.f(1)[2].g(), offset 1", "SELECT $n AS n, 'A\n', '''', {'a': b}, x[1: n], g(x.f(1)[2]) FROM \"a b\".t VERSION AS OF 3 OFFSET 1"},
 	{DuckDB, "SELECT substring(s FROM 2 FOR 3), position('a' IN s), trim(BOTH FROM s), f(k => 1) FROM t GROUP BY GROUPING SETS ((a, b), ())", ""},
