@@ -36,15 +36,18 @@ func init() {
 	add("startswith", 2, 2, boolean, func(c *Call) error { return c.SetBool(bytes.HasPrefix(c.Text(0), c.Text(1))) }, text)
 	add("substring", 2, 3, text, substringRow, text, long)
 
-	add("to_date", 1, 1, date, func(c *Call) error { return c.SetInt(c.Int(0)) }, date)
 	add("date_trunc", 2, 2, timestamp, dateTruncRow, text, timestamp)
 	add("date_format", 2, 2, text, dateFormatRow, timestamp, text)
-	add("year", 1, 1, long, func(c *Call) error { y, _, _ := column.CivilDate(c.Int(0)); return c.SetInt(y) }, date)
-	add("month", 1, 1, long, func(c *Call) error { _, m, _ := column.CivilDate(c.Int(0)); return c.SetInt(m) }, date)
-	add("day", 1, 1, long, func(c *Call) error { _, _, d := column.CivilDate(c.Int(0)); return c.SetInt(d) }, date)
-	add("hour", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerHour) }, timestamp)
-	add("minute", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerMinute % 60) }, timestamp)
-	add("second", 1, 1, long, func(c *Call) error { return c.SetInt(timeOfDay(c.Int(0)) / column.MicrosPerSecond % 60) }, timestamp)
+	part := func(name string, takes, returns *column.Type, of func(int64) int64) {
+		builtin[name] = (&Kernel{Takes: []*column.Type{takes}, mapInts: of}).Function(name, 1, 1, returns)
+	}
+	part("to_date", date, date, func(days int64) int64 { return days })
+	part("year", date, long, func(days int64) int64 { y, _, _ := column.CivilDate(days); return y })
+	part("month", date, long, func(days int64) int64 { _, m, _ := column.CivilDate(days); return m })
+	part("day", date, long, func(days int64) int64 { _, _, d := column.CivilDate(days); return d })
+	part("hour", timestamp, long, func(t int64) int64 { return timeOfDay(t) / column.MicrosPerHour })
+	part("minute", timestamp, long, func(t int64) int64 { return timeOfDay(t) / column.MicrosPerMinute % 60 })
+	part("second", timestamp, long, func(t int64) int64 { return timeOfDay(t) / column.MicrosPerSecond % 60 })
 
 	builtin["abs"] = Function{Least: 1, Most: 1, Row: absValue}.WithKernels(absKernel)
 	builtin["nullif"] = Function{Least: 2, Most: 2, Nulls: true, Nested: true, Row: nullifValue}.WithKernels(Choice(func(c *Call) error {

@@ -20,6 +20,9 @@ type Kernel struct {
 
 	// Row computes one row and ends with a call of one of the Set methods, or with an error.
 	Row func(c *Call) error
+
+	// mapInts replaces Row in a function of one integer, date or timestamp that never fails.
+	mapInts func(int64) int64
 }
 
 // Function returns the function that the kernel computes for all arguments.
@@ -76,6 +79,12 @@ func (c *compiler) invoke(name string, k *Kernel, nulls bool, t *column.Type, ar
 		n.casts[i] = c.fold(cast)
 	}
 	n.kernel = func(s *step) error {
+		if k.mapInts != nil {
+			for i, x := range s.in[0].ints {
+				s.out.ints[i] = k.mapInts(x)
+			}
+			return nil
+		}
 		call := &s.call
 		call.step, call.Out = s, s.out.data
 		err := call.each(k.Row)
