@@ -41,6 +41,7 @@ type dml struct {
 	actions []deltalake.RowAction
 	aliases map[string]bool // of the tables in subqueries, in lower case
 	reads   map[string]bool // the names in expressions, in lower case; nil if any column may be read
+	tables  bool            // the statement reads others than its target and source
 	temps   []string        // files to delete at the end
 }
 
@@ -98,7 +99,7 @@ func (s *Session) newDML(name string, t *deltalake.Table, st syntax.Node) *dml {
 
 // begin takes the parts that all statements have.
 func (d *dml) begin(with *syntax.With, alias syntax.Ident, others []syntax.Table) {
-	d.with, d.others = with, others
+	d.with, d.others, d.tables = with, others, with != nil
 	if alias.Name != "" {
 		d.target.alias = alias.Name
 	}

@@ -71,7 +71,7 @@ func (d *dml) loadSource(ctx context.Context, st *syntax.Merge) error {
 	if d.target.named(source.alias) {
 		return fmt.Errorf("the target and the source are both called %s: give one of them another alias", source.alias)
 	}
-	q, err := d.prepare(ctx, "SELECT * FROM "+duckSQL(st.Source))
+	q, err := d.s.prepareText(ctx, d.withSQL()+"SELECT * FROM "+duckSQL(st.Source))
 	if err != nil {
 		return err
 	}

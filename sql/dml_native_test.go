@@ -140,7 +140,7 @@ func (m *statementMaker) statement() (ours, native string) {
 }
 
 // compareWithNative runs random statements on the Delta table a.t and on a table of DuckDB's own.
-func compareWithNative(t *testing.T, s *Session, seed uint64, properties string, statements int) {
+func compareWithNative(t *testing.T, s *Session, seed uint64, layout string, statements int) {
 	t.Helper()
 	m := &statementMaker{Rand: rand.New(rand.NewPCG(seed, 48))}
 	inLake, inDuckDB := strings.NewReplacer(" T", " a.t", " U", " a.u"), strings.NewReplacer(" T", " nt", " U", " nu")
@@ -157,7 +157,6 @@ func compareWithNative(t *testing.T, s *Session, seed uint64, properties string,
 			t.Fatal(err)
 		}
 	}
-	layout := m.pick("", "partitioned by (day)", "partitioned by (s, b)", "partitioned by (ts)") + " tblproperties (" + properties + ")"
 	both("create table T ("+randomColumns+") "+layout, "create temp table T ("+nativeColumns+")")
 	both("create table U ("+randomColumns+")", "create temp table U ("+nativeColumns+")")
 	insert := "insert into U values " + m.rows(14)
@@ -188,11 +187,12 @@ func TestChangesAgainstNative(t *testing.T) {
 			t.Parallel()
 			properties := fmt.Sprintf("'delta.enableDeletionVectors' = %t, 'delta.enableRowTracking' = %t, 'delta.enableChangeDataFeed' = %t, 'delta.columnMapping.mode' = '%s'",
 				seed&1 > 0, seed&2 > 0, seed&4 > 0, []string{"none", "name"}[seed>>3&1])
+			layout := []string{"", "partitioned by (day)", "", "partitioned by (s, b)", "partitioned by (ts)"}[seed%5] + " tblproperties (" + properties + ")"
 			statements := 20
 			if testing.Short() {
 				statements = 3
 			}
-			compareWithNative(t, begin(t, Options{Lake: t.TempDir(), Threads: 1}), seed, properties, statements)
+			compareWithNative(t, begin(t, Options{Lake: t.TempDir(), Threads: 1}), seed, layout, statements)
 		})
 	}
 }
@@ -208,7 +208,7 @@ os._exit(0)`
 	for seed := range uint64(2) {
 		lake := t.TempDir()
 		s := begin(t, Options{Lake: lake})
-		compareWithNative(t, s, seed, fmt.Sprintf("'delta.enableChangeDataFeed' = true, 'delta.enableDeletionVectors' = %t", seed == 1), 20)
+		compareWithNative(t, s, seed, fmt.Sprintf("partitioned by (day) tblproperties ('delta.enableChangeDataFeed' = true, 'delta.enableDeletionVectors' = %t)", seed == 1), 20)
 		rows, feed := filepath.Join(lake, "rows.parquet"), filepath.Join(lake, "feed.parquet")
 		if said, err := exec.Command(testenv.Python(t), "-c", script, filepath.Join(lake, "a", "t"), rows, feed).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, said)

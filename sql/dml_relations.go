@@ -89,7 +89,9 @@ func (d *dml) noteReads(n syntax.Node) {
 	syntax.Walk(n, func(n syntax.Node) bool {
 		switch n := n.(type) {
 		case *syntax.Raw:
-			d.reads = nil
+			d.reads, d.tables = nil, true
+		case *syntax.TableName, *syntax.TableFile:
+			d.tables = true
 		case *syntax.Join:
 			if n.Method == "NATURAL" {
 				d.reads = nil
@@ -102,7 +104,7 @@ func (d *dml) noteReads(n syntax.Node) {
 		case *syntax.Call: // name.upper() is upper(name)
 			d.noteName(n.Name[:len(n.Name)-1])
 		}
-		return d.reads != nil
+		return true
 	})
 	items := []string{"0 AS " + ident(fileColumn), "0 AS " + ident(rowColumn)}
 	for _, f := range d.schema.Fields {
@@ -183,10 +185,17 @@ func aliasOf(t syntax.Table) string {
 
 // prepare returns a query with the statement's WITH before it, ready for DuckDB.
 func (d *dml) prepare(ctx context.Context, text string) (query, error) {
-	if d.with != nil {
-		text = duckSQL(d.with) + " " + text
+	text = d.withSQL() + text
+	f := d.s.fragment(text, syntax.Span{To: len(text)})
+	f.noTables = !d.tables
+	return d.s.prepare(ctx, f)
+}
+
+func (d *dml) withSQL() string {
+	if d.with == nil {
+		return ""
 	}
-	return d.s.prepareText(ctx, text)
+	return duckSQL(d.with) + " "
 }
 
 // probe prepares a query that reads nothing, and so does not count as a scan.

@@ -130,6 +130,7 @@ func TestChangesWithOtherTables(t *testing.T) {
 		{"merge into t using (select 1 as id, 7 as file_row_number) s on t.id = s.id + (select 1) when matched then update set n = file_row_number when not matched then insert (id) values (9)", "1:10 2:7", ""},
 		{"update t set n = (select len(to_json(t)))", before, "name its columns"},
 		{"update t set n = n + '5' where id::string < 2 && nvl(n, 0) <=> 10L", "1:15 2:20", ""},
+		{"delete from t where n like '2%' and n::string not between 3 and 19", "1:10", ""},
 		{"insert into t replace where nvl(id, 0) % 2 = 1 values (3, 30)", "2:20 3:30", ""},
 		{"insert into t replace where id % 2 = 1 values (3, 30), (4, 40)", before, "violated by 1 of the new rows"},
 	})

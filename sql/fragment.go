@@ -22,6 +22,7 @@ type fragment struct {
 	within   string            // the database of tables that name none; "" for default
 	args     map[string]any    // values of parameters
 	literals map[string]string // parameters that are written out
+	noTables bool              // it is known to name none, so DuckDB need not parse it to find them
 }
 
 // newFragment returns a text that is read on its own: without parameters, and in the given database.

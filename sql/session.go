@@ -479,9 +479,11 @@ func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error)
 		text = strings.ReplaceAll(text, t.view(), asked[i].view())
 	}
 	q.text = text
-	named, err := s.tables(ctx, text, f)
-	if err != nil {
-		return q, err
+	var named []ref
+	if !f.noTables {
+		if named, err = s.tables(ctx, text, f); err != nil {
+			return q, err
+		}
 	}
 	s.named = named
 	for _, t := range asked {

@@ -137,7 +137,7 @@ var sparkForms = map[string]string{
 
 const jsonElement = `CASE json_type($1) WHEN 'ARRAY' THEN CAST($1 AS json[])[TRY_CAST($2 AS bigint)] ELSE CAST($1 AS map(varchar, json))[CAST($2 AS varchar)] END ->> '$'`
 
-// A callRewriter replaces the calls in an expression that DuckDB refuses.
+// A callRewriter replaces the calls and operators in an expression that DuckDB refuses.
 type callRewriter struct {
 	in   *scope
 	maps map[syntax.Expr]bool // made from Spark's map(key, value, ..), whose element_at is Spark's too
@@ -178,6 +178,19 @@ func (r *callRewriter) rewrite(ctx context.Context, e syntax.Expr) (_ syntax.Exp
 			return as
 		case *syntax.Binary:
 			return r.operator(ctx, n)
+		case *syntax.Between:
+			if !r.accepts(ctx, n) {
+				low, high := &syntax.Binary{Op: ">=", Left: n.X, Right: n.Low}, &syntax.Binary{Op: "<=", Left: n.X, Right: n.High}
+				within := &syntax.Binary{Op: "AND", Left: r.operator(ctx, low), Right: r.operator(ctx, high)}
+				if n.Not {
+					return &syntax.Unary{Op: "NOT", X: within}
+				}
+				return within
+			}
+		case *syntax.Like:
+			if !r.accepts(ctx, n) {
+				n.X = castNode(n.X, "varchar")
+			}
 		case *syntax.Cast: // DuckDB's cast would write the bytes beyond ASCII as escapes
 			if c, ok := n.X.(*syntax.Call); ok && c.Name.String() == sparkPrefix+"unbase64" && slices.Contains([]string{"string", "varchar", "text"}, n.Type.Name) {
 				return callNode("decode", c)
