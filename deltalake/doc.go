@@ -33,6 +33,11 @@
 // package does not keep. PartitionWriter splits batches that hold the partition
 // columns too, in bounded memory.
 //
+// # Changing rows
+//
+// Delete, Update and Merge evaluate expressions of package expr. A caller with an
+// engine of its own scans with ScanOptions.Positions and gives ChangeRows the result.
+//
 // # Concurrency
 //
 // Tables, snapshots and specs are safe for concurrent use; file writers, batches
