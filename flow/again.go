@@ -9,15 +9,22 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/connectors/scan"
-	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/stream"
 )
+
+// A Refusal is a record that a flow rejected, as its dead-letter queue holds it.
+type Refusal = lower.DeadLetter
+
+// PutBack is the reason of the second row that the error output has of a record that was put
+// back into the flow.
+const PutBack = dataflow.LetterReplayed
+
+// Done is the reason of the second row of a record that waits no more, though it was not put back.
+const Done = dataflow.LetterDone
 
 // againMark stands between the text of a flow and the refused records that it puts back, a JSON
 // object a line (docs/format/flow.md).
@@ -51,13 +58,13 @@ func (f *Flow) Code() string {
 // Errors returns the sink that gets the refused records, with the parameters of a command line.
 func (f *Flow) Errors(params map[string]string) (stream.Sink, error) {
 	p, err := f.compile(params)
-	if err == nil && p.refused.word != "" {
+	if err == nil && p.queue == nil {
 		err = fmt.Errorf("%s has no dead-letter queue: name a sink for it, such as errors: {files: {path: refused}}", f.file)
 	}
 	if err != nil {
 		return stream.Sink{}, err
 	}
-	return p.refused.sink.to, nil
+	return p.queue.out.Stream(), nil
 }
 
 // Back returns those of some refused records that can go back to the step that refused them, and a
@@ -68,12 +75,13 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 	if err != nil {
 		return nil, nil, err
 	}
+	steps := p.plannedSteps()
 	known, lines := p.entries(), map[string]string{} // lines: what a source reads
 	for _, r := range p.sources {
-		if r.source.Polls() {
-			known[r.name+unread] = 0
+		if r.input.Source.Polls() {
+			known[r.name+lower.PollSuffix] = 0
 		}
-		lines[r.name+" lines"] = r.input.Tabular
+		lines[r.name+lower.LinesSuffix] = r.input.Tabular
 	}
 	by := map[string][]Refusal{}
 	for _, r := range all {
@@ -83,19 +91,19 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 		at, ok := known[step]
 		n := len(by[step])
 		if lines[step] != "" {
-			stay = append(stay, fmt.Sprintf("%s that %q rejected stay pending (%d), because they cannot be read without their file: put the corrected rows into a new file for that source, then use weir errors done", lines[step], strings.TrimSuffix(step, " lines"), n))
+			stay = append(stay, fmt.Sprintf("%s that %q rejected stay pending (%d), because they cannot be read without their file: put the corrected rows into a new file for that source, then use weir errors done", lines[step], strings.TrimSuffix(step, lower.LinesSuffix), n))
 			continue
 		}
 		if !ok {
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the flow no longer has that step: choose another with --at", step, n))
 			continue
 		}
-		if i, sink := slices.IndexFunc(p.steps[at:], func(s passage) bool { return s.sums }), p.upsertSink(); i >= 0 && sink != "" {
-			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the window %q would aggregate only them, and the sink %q keeps one row per key, so it would discard that partial result or overwrite the full one: correct the stored results yourself or recompute them from the source, then use weir errors done", step, n, p.steps[at+i].name, sink))
+		if i, sink := slices.IndexFunc(steps[at:], is[rel.Aggregate]), p.upsertSink(); i >= 0 && sink != "" {
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the window %q would aggregate only them, and the sink %q keeps one row per key, so it would discard that partial result or overwrite the full one: correct the stored results yourself or recompute them from the source, then use weir errors done", step, n, steps[at+i].Step, sink))
 			continue
 		}
-		if i := slices.IndexFunc(p.steps[at:], func(s passage) bool { return s.counts }); i >= 0 && !apart {
-			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because they would pass the stateful step %q without the state of the running flow: --apart allows that", step, n, p.steps[at+i].name))
+		if i := slices.IndexFunc(steps[at:], isStateful); i >= 0 && !apart {
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because they would pass the stateful step %q without the state of the running flow: --apart allows that", step, n, steps[at+i].Step))
 			continue
 		}
 		can = append(can, by[step]...)
@@ -103,28 +111,41 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 	return can, stay, nil
 }
 
-// entries returns the number of steps before each source, step and sink.
-func (p *plan) entries() map[string]int {
-	before := map[string]int{}
-	for _, r := range p.sources {
-		before[r.name] = 0
+// plannedSteps returns the last node of each step, in their order.
+func (p *compiled) plannedSteps() (steps []*rel.Node) {
+	for _, n := range p.plan.Nodes {
+		switch n.Op.(type) {
+		case rel.Scan, rel.Mirror, rel.Union, rel.Provenance, rel.Branch, rel.OnlyDeclared, rel.Write:
+		default:
+			steps = append(steps, n)
+		}
 	}
-	for i, s := range p.steps {
-		before[s.name] = i
+	return steps
+}
+
+// isStateful reports whether what a node makes of a row depends on other rows.
+func isStateful(n *rel.Node) bool { return is[rel.Aggregate](n) || is[rel.Deduplicate](n) }
+
+// entries returns the number of steps before each source, step and sink.
+func (p *compiled) entries() map[string]int {
+	before, steps := map[string]int{}, p.plannedSteps()
+	for _, s := range p.sources {
+		before[s.name] = 0
+	}
+	for i, n := range steps {
+		before[n.Step] = i
 	}
 	for _, s := range p.sinks {
-		before[s.name] = len(p.steps)
+		before[s.name] = len(steps)
 	}
 	return before
 }
 
 // upsertSink returns the name of a sink that keeps one row per key, itself or in its failover, or "".
-func (p *plan) upsertSink() string {
+func (p *compiled) upsertSink() string {
 	for _, first := range p.sinks {
-		for w := &first; w != nil; w = w.standby {
-			if w.out.Keyed() {
-				return first.name
-			}
+		if slices.ContainsFunc(first.chain(), func(s *sink) bool { return s.out.Keyed() }) {
+			return first.name
 		}
 	}
 	return ""
@@ -141,76 +162,4 @@ func (f *Flow) Again(all []Refusal) ([]byte, error) {
 		}
 	}
 	return out.Bytes(), nil
-}
-
-// putBack reads refused records in place of all sources.
-func (b *builder) putBack(all []Refusal) {
-	tags := map[string]*stream.Tag[Refusal]{}
-	for _, r := range all {
-		if tags[r.Step] == nil && r.Reason != Done && !strings.HasSuffix(r.Step, unread) {
-			tags[r.Step] = stream.NewTag[Refusal](r.Step)
-		}
-	}
-	var uses []stream.Use
-	steps := slices.Sorted(maps.Keys(tags))
-	for _, step := range steps {
-		uses = append(uses, tags[step])
-	}
-	read := stream.Read(b.g, "refused records", gen.Sequence(int64(len(all)), func(i int64) Refusal { return all[i] }),
-		stream.EventTime(func(r Refusal) time.Time { return time.UnixMicro(max(noTime.UnixMicro(), r.Time.UnixMicro())) }, replayLag))
-	marks := stream.Process(read, PutBack, func(out stream.Emitter[Row], r Refusal) {
-		if r.Reason != Done {
-			if tag := tags[r.Step]; tag != nil {
-				tag.Emit(out, r)
-			}
-			r.Reason = PutBack
-		}
-		out.Emit(r.row())
-	}, uses...)
-	b.refused, b.again = append(b.refused, marks), map[string]stream.Stream[Refusal]{}
-	for _, step := range steps {
-		b.again[step] = stream.Side(marks, tags[step])
-	}
-}
-
-// letter is the scan.Letter of refused records.
-func letter(r *Refusal) (string, record.Origin) {
-	return r.Record, record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset}
-}
-
-// readAgain returns the records that a source had refused, and what its server answers now where it gave no
-// answer.
-func (b *builder) readAgain(r *reading, all []Refusal) (rows []stream.Stream[Row]) {
-	if raw, ok := b.again[r.name]; ok {
-		s := b.scan(r, r.input)
-		if r.time != "" { // the time may be what the flow could not read before it was corrected
-			raw = stream.AssignTime(raw, r.name+" time", stream.EventTime(scan.ReplayTime(s, r.time, letter), replayLag))
-		}
-		rows = append(rows, b.conformed(r, scan.Replay(s, raw, r.name+" fields", letter)))
-	}
-	asked := map[string]bool{}
-	for _, x := range all {
-		if x.Step != r.name+unread || x.Reason == Done || asked[x.Record] {
-			continue
-		}
-		asked[x.Record] = true
-		once := *r
-		once.again = fmt.Sprint(" ", len(asked))
-		rows = append(rows, b.open(&once, r.input.Reread(x.Record)))
-	}
-	return rows
-}
-
-// rowsAgain returns the rows that a step or a sink had refused, if there are any.
-func (b *builder) rowsAgain(name string, in *shape) []stream.Stream[Row] {
-	raw, ok := b.again[name]
-	if !ok {
-		return nil
-	}
-	all := &column.Schema{Fields: slices.Clone(in.schema.Fields)}
-	for i := range all.Fields {
-		all.Fields[i].Nullable = true // whoever checks that has done so
-	}
-	s := b.scan(&reading{name: name, schema: all}, new(spec.Input))
-	return []stream.Stream[Row]{b.added(scan.Replay(s, raw, name+" again", letter))}
 }

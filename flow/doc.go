@@ -1,13 +1,11 @@
-// Package flow makes jobs of YAML files: records are read, cleaned and written without a line
-// of Go. docs/reference/flows.md is the manual.
+// Package flow compiles YAML files into jobs. docs/reference/flows.md is the manual.
 //
-// Parse reads a file and finds its mistakes, each with its line and column; Build makes an
-// ordinary job of it with package stream. Rows are record.Rows, over whose columns the steps
-// compute (package deltalake/expr).
+// A file becomes a plan of package rel in three passes. The first reads the sources, steps and sinks, and parses their
+// expressions. The second finds which undeclared fields they need from the records. The third adds the nodes, whose
+// types are then all known. Each pass reports its mistakes with their line and column. Package lower runs the plan.
 //
 // What a flow can read from and write to comes from the Specs of its connectors (package connectors/spec), and what it
 // can do from Steps. They also make the descriptions and the JSON Schema for editors.
 //
-// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps
-// (docs/format/flow.md).
+// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/format/flow.md).
 package flow

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/rel"
 )
 
 // A Part is a source, a step or a sink of a flow, for people.
@@ -40,49 +41,39 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	}
 	var out []Part
 	for _, r := range p.sources {
-		out = append(out, Part{Name: r.name, Kind: r.source.Name, Does: "reads " + r.source.Doc, To: behind(0), Once: r.source.ExactlyOnce, Why: r.source.Guarantee})
+		out = append(out, Part{Name: r.name, Kind: r.input.Source.Name, Does: "reads " + r.input.Source.Doc, To: behind(0), Once: r.input.Source.ExactlyOnce, Why: r.input.Source.Guarantee})
 	}
-	kinds := Steps()
-	i := 0
-	if f.steps != nil {
-		for _, n := range f.steps.Content {
-			for key := range yamlfile.Pairs(n) {
-				k := slices.IndexFunc(kinds, func(s Step) bool { return s.Name == key.Value })
-				if k < 0 {
-					continue // its name
-				}
-				out = append(out, Part{Name: p.steps[i].name, Kind: key.Value, Does: kinds[k].Doc, To: behind(i + 1), Once: true, Why: kinds[k].Why})
-				i++
-			}
-		}
+	for i, s := range p.steps {
+		out = append(out, Part{Name: s.name, Kind: s.kind.Name, Does: s.kind.Doc, To: behind(i + 1), Once: true, Why: s.kind.Why})
 	}
+	policy := p.plan.Errors
 	for _, w := range p.sinks {
-		x := Part{Name: w.name, Kind: w.sink.Name, Does: "writes " + w.sink.Doc, Once: w.out.ExactlyOnce, Why: w.out.Guarantee}
+		x := Part{Name: w.name, Kind: w.spec.Name, Does: "writes " + w.spec.Doc, Once: w.out.ExactlyOnce, Why: w.out.Guarantee}
 		if p.mirror {
 			x.Does = "mirrors each source table into a Delta table (change data capture)"
 		}
 		after := ""
-		for second := range w.standby.chain() {
-			x.Does += "; " + second.sink.Name + " while " + cmp.Or(after, "it refuses rows")
+		for _, second := range w.failover.chain() {
+			x.Does += "; " + second.spec.Name + " while " + cmp.Or(after, "it refuses rows")
 			x.Once, after = x.Once && second.out.ExactlyOnce, "those before it do"
 		}
-		if w.standby == nil && (p.refused.retry.times > 0 || w.sink.Rejects != spec.RejectsNothing) && p.refused.word == "" && w.keeps() && p.refused.sink.keeps() {
+		if w.failover == nil && (policy.Retry.Times > 0 || w.spec.Rejects != spec.RejectsNothing) && p.queue != nil && w.canFailOver() && p.queue.canFailOver() {
 			x.Does += "; the errors while it refuses rows"
-			x.Once, after = x.Once && p.refused.sink.out.ExactlyOnce, "it does"
+			x.Once, after = x.Once && p.queue.out.ExactlyOnce, "it does"
 		}
 		if after != "" {
 			x.Why += "; the sink of each checkpoint's rows is recorded before they become visible, so each row is in exactly one sink. A batch whose outcome is unknown stays queued for the failed sink"
 		}
 		out = append(out, x)
 	}
-	switch p.refused.word {
-	case "fail":
+	switch policy.Action {
+	case rel.Fail:
 		out = append(out, Part{Name: "errors", Kind: "fail", Does: "a record that cannot be used stops the flow", Once: true})
-	case "drop":
+	case rel.Drop:
 		out = append(out, Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"})
 	default:
-		w := p.refused.sink
-		out = append(out, Part{Name: "errors", Kind: w.sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.out.ExactlyOnce, Why: w.out.Guarantee})
+		w := p.queue
+		out = append(out, Part{Name: "errors", Kind: w.spec.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.out.ExactlyOnce, Why: w.out.Guarantee})
 	}
 	return out, nil
 }

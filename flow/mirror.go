@@ -1,35 +1,37 @@
 package flow
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
 )
 
-// Rows of a database that no step has changed, and that go to Delta tables, are no records: the tables are kept as
-// those of the database are, whose columns and keys are known there.
-
-// mirrors tells whether a sink keeps the tables of the flow's source.
-func (c *compiler) mirrors(p *plan, w *writing) bool {
-	return w.sink.Mirror != nil && len(p.sources) == 1 && p.sources[0].input.Captured != nil && c.flow.steps == nil && !p.sources[0].set.Has("fields")
+// mirrors reports whether a sink reproduces the tables of a database. Their rows are no records then: no step changes
+// them, and their columns and keys are those that the database has.
+func (c *compiler) mirrors() bool {
+	from := c.sources[0]
+	return len(c.sources) == 1 && from.input.Captured != nil && !from.settings.Has("fields") && c.flow.steps == nil &&
+		slices.ContainsFunc(c.sinks, func(s *sink) bool { return s.spec.Mirror != nil })
 }
 
-// mirror makes the sink that keeps tables, and refuses what it has no use for.
-func (c *compiler) mirror(p *plan, w *writing) {
-	values := spec.Values{}
-	for _, name := range slices.Sorted(maps.Keys(w.set.values)) {
-		if slices.ContainsFunc(w.sink.Mirror.Options, func(o spec.Option) bool { return o.Name == name }) {
-			values[name] = w.set.values[name]
-		} else {
-			w.set.Fault(name, "change data capture without steps takes columns and keys from the database: leave %s out, or add steps", name)
+// planMirror adds the node that does so, and reports what it has no use for.
+func (c *compiler) planMirror() {
+	from, to := c.sources[0], c.sinks[slices.IndexFunc(c.sinks, func(s *sink) bool { return s.spec.Mirror != nil })]
+	for _, name := range slices.Sorted(maps.Keys(to.settings.values)) {
+		if !slices.ContainsFunc(to.spec.Mirror.Options, func(o spec.Option) bool { return o.Name == name }) {
+			to.settings.Fault(name, "change data capture without steps takes columns and keys from the database: leave %s out, or add steps", name)
+			delete(to.settings.values, name)
 		}
 	}
-	c.open(w, w.sink.Mirror, values)
-	if no := p.sources[0].input.NoMirror; no != nil {
-		p.sources[0].set.Fault(no.Option, "%s", no.Text)
+	c.openSink(to, to.spec.Mirror, shapeOf(new(column.Schema)))
+	if no := from.input.NoMirror; no != nil {
+		from.settings.Fault(no.Option, "%s", no.Text)
+	}
+	if to.failoverAt != nil {
+		c.at(to.failoverAt, "tables that are kept have no second place: leave failover out")
 	}
 	if c.flow.tests != nil {
 		c.at(c.flow.tests, "the tables are kept as they are in the database, and there is nothing to test: leave tests out")
@@ -38,18 +40,8 @@ func (c *compiler) mirror(p *plan, w *writing) {
 		c.at(c.flow.errors, "the tables are kept as they are in the database, and no row is refused: leave errors out")
 	}
 	if !c.flow.oneSink && len(c.flow.sinks.Content) > 2 {
-		c.at(c.flow.sinks, "the tables are kept as they are in the database: give %s a flow of its own, or add steps", w.name)
+		c.at(c.flow.sinks, "the tables are kept as they are in the database: give %s a flow of its own, or add steps", to.name)
 	}
-	p.mirror = true
-}
-
-// keep adds a source and a sink that keep tables.
-func (f *Flow) keep(g *stream.Graph, p *plan) error {
-	if f.buffer > 0 { // it could not hold them back
-		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
-	}
-	in := p.sources[0].input
-	rows := stream.Read(g, p.sources[0].name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
-	stream.Write(rows.Parallelism(1), p.sinks[0].name, p.sinks[0].to).Parallelism(1)
-	return nil
+	c.mirror = true
+	c.add(to.key, from.name, from.name, rel.Mirror{Source: from.connector(), Sink: to.connector(), SinkName: to.name})
 }

@@ -2,106 +2,44 @@ package flow
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/rel/lower"
 )
 
-// Columns that rows get for a select that asks where they come from.
-const (
-	originColumn = "*origin"
-	tickColumn   = "*tick"
-)
-
-// marks finds the functions that ask for them.
-var marks = regexp.MustCompile(`\b(origin|tick)\s*\(\s*\)`)
-
-// originText is what origin() says: the source, its split and the offset there.
-func originText(o *record.Origin) string {
-	if o.Offset < 0 { // of several rows
-		return o.Source + " " + o.Split
-	}
-	return fmt.Sprintf("%s %s:%d", o.Source, o.Split, o.Offset)
+// A Sample is what a source or a step has made of a record.
+type Sample struct {
+	Step string `json:"step"`
+	Row  string `json:"row"`
 }
 
-// rowsMark stands in the origin of a window's result between the number of its rows and where they were read.
-const rowsMark = " rows: "
-
-// marked adds the columns of origin() and tick() to the rows that a select gets, if it has these functions.
-func (x *step) marked() stage {
-	asks := false
-	for _, n := range x.at.Content {
-		found := marks.FindString(n.Value)
-		asks = asks || found != ""
-		if strings.HasPrefix(found, "tick") && !slices.ContainsFunc(x.p.sources, func(r reading) bool { return r.source.Ticks }) {
-			x.c.at(n, "tick() is the time of a poll or of a record's arrival, and no source of this flow has one: use a field of the records")
-		}
+// SampleTable returns where in the lake the sample of the flow is; "": it has none.
+func (f *Flow) SampleTable() string {
+	if !f.samples {
+		return ""
 	}
-	if !asks || x.in.lost {
-		return nil
-	}
-	x.p.places = true
-	in := *x.in
-	in.schema = &column.Schema{Fields: append(slices.Clone(x.in.schema.Fields), column.Col(originColumn, column.Of(column.KindString)), column.Col(tickColumn, column.Of(column.KindTimestamp)))}
-	x.in = &in
-	return func(b *builder, rows stream.Stream[Row]) stream.Stream[Row] {
-		b.trial.add(func(r Row) ([]Row, error) { return rowsOf(r, withOrigins(in.schema, alone(r), []Row{r}), nil) })
-		return stream.ProcessMany(rows, x.name+" origins", func(out stream.Emitter[Row], rows []Row) error {
-			for from, run := range record.Runs(rows) {
-				made := withOrigins(in.schema, run, rows[from:from+len(run.At)])
-				for i := range made.Len {
-					out.For(from + i)
-					out.Emit(Row{Batch: made, At: int32(i), From: rows[from+i].From})
-				}
-			}
-			return nil
-		})
-	}
+	return "_origin/" + f.Name
 }
 
-// withOrigins returns the rows of a run with those columns.
-func withOrigins(schema *column.Schema, run record.Run, rows []Row) *column.Batch {
-	had := run.Pick(nil)
-	origin, tick := column.NewVector(column.Of(column.KindString)), column.NewVector(column.Of(column.KindTimestamp))
-	split, at, ok := "", time.Time{}, false
-	for _, r := range rows {
-		if r.From == nil {
-			origin.AppendNull()
-			tick.AppendNull()
-			continue
-		}
-		origin.AppendString(originText(r.From))
-		if r.From.Split != split {
-			split = r.From.Split
-			_, at, ok = scan.CutTick(split)
-		}
-		if ok {
-			tick.AppendLong(at.UnixMicro())
-		} else {
-			tick.AppendNull()
-		}
+// secrets returns the references to secrets that the flow and its parameters have.
+func (f *Flow) secrets(params map[string]string) (refs []string) {
+	for _, m := range reference.FindAllStringSubmatch(string(f.text), -1) {
+		refs = append(refs, m[1])
 	}
-	return &column.Batch{Schema: schema, Len: had.Len, Columns: append(slices.Clone(had.Columns), origin, tick)}
-}
-
-// unmarked returns a row without the columns that marked adds.
-func unmarked(r Row) Row {
-	fields := r.Batch.Schema.Fields
-	if n := len(fields) - 2; n >= 0 && fields[n].Name == originColumn {
-		r.Batch = &column.Batch{Schema: &column.Schema{Fields: fields[:n]}, Len: r.Batch.Len, Columns: r.Batch.Columns[:n]}
+	for _, text := range params {
+		refs = append(refs, text)
 	}
-	return r
+	refs = slices.DeleteFunc(refs, func(ref string) bool { return !strings.HasPrefix(ref, "secret:") && !strings.HasPrefix(ref, "env:") })
+	slices.Sort(refs)
+	return slices.Compact(refs)
 }
 
 // Marks returns the names of columns that tell where rows come from. Tests need not name them.
@@ -110,10 +48,12 @@ func (f *Flow) Marks() (names []string) {
 		return nil
 	}
 	for _, n := range f.steps.Content {
-		made, _ := find(n, "select")
-		for key, value := range yamlfile.Pairs(made) {
-			if text := strings.TrimSpace(value.Value); value.Kind == yaml.ScalarNode && marks.FindString(text) == text && text != "" {
-				names = append(names, key.Value)
+		for _, kind := range []string{"select", "set"} {
+			columns, _ := find(n, kind)
+			for key, value := range yamlfile.Pairs(columns) {
+				if e, err := functions.All.Parse(value.Value); err == nil && provenanceColumns[e.Op] != "" {
+					names = append(names, key.Value)
+				}
 			}
 		}
 	}
@@ -134,13 +74,13 @@ func (p Place) String() string {
 	if !p.Tick.IsZero() {
 		o.Split = scan.WithTick(o.Split, p.Tick)
 	}
-	return originText(&o)
+	return lower.OriginText(&o)
 }
 
 // PlaceOf reads what origin() said of a row; ok is false for any other text.
 func PlaceOf(text string) (p Place, ok bool) {
 	source, rest, ok := strings.Cut(text, " ")
-	if ok && flowNames.MatchString(source) && strings.Contains(rest, rowsMark) {
+	if ok && flowNames.MatchString(source) && strings.Contains(rest, lower.RowsMark) {
 		return Place{Source: source, Split: rest, Offset: -1}, true
 	}
 	i := strings.LastIndex(rest, ":")

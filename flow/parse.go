@@ -25,7 +25,7 @@ type Flow struct {
 	file   string
 	lake   string // where tables are that steps look into
 	user   string // as whom programs run that steps ask
-	buffer int64  // as in builder
+	buffer int64  // bytes that may wait on the disk for each remote sink
 	text   []byte
 	files  map[string][]byte // that go with it
 	params *yaml.Node        // names and defaults
@@ -123,39 +123,6 @@ func (c *compiler) parts(root *yaml.Node) {
 	for what, n := range map[string]*yaml.Node{"steps": f.steps, "tests": f.tests} {
 		if n != nil && n.Kind != yaml.SequenceNode {
 			c.at(n, "%s are a list: begin each with a dash", what)
-		}
-	}
-}
-
-// A compiler makes a plan of a flow. Rows are known by their columns only, and what a source
-// must bring shows when expressions ask for it: then again is set, and the next try knows.
-type compiler struct {
-	faults
-	flow    *Flow
-	params  map[string]string
-	values  map[string]column.Scalar // of parameters, for expressions
-	origins map[string]*origin       // by source; they outlive a try
-	again   bool
-	read    []reading             // all sources
-	names   map[string]*yaml.Node // of operators
-	tables  []string              // that steps look into
-}
-
-// compile makes a plan with these parameters; others have their defaults.
-func (f *Flow) compile(params map[string]string) (*plan, error) {
-	origins := map[string]*origin{}
-	for {
-		c := &compiler{faults: faultsOf(f.file), flow: f, origins: origins, params: map[string]string{}, values: map[string]column.Scalar{}, names: map[string]*yaml.Node{}}
-		for key, value := range yamlfile.Pairs(f.params) {
-			text, given := params[key.Value]
-			if !given {
-				text = value.Value
-			}
-			c.params[key.Value], c.values[key.Value] = text, scalarOf(value.Tag, text)
-		}
-		p := c.plan()
-		if !c.again {
-			return p, c.Result()
 		}
 	}
 }

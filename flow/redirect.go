@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
 )
 
 // Redirect returns the dead letters that can enter the flow at the source, step or sink named at, with that name as
@@ -38,33 +40,33 @@ func (f *Flow) Redirect(params map[string]string, all []Refusal, at string) (can
 
 // obstacle says why a record that from rejected must not enter at to. It returns "" if nothing is known against it,
 // which includes a step that the flow no longer has.
-func (p *plan) obstacle(from, to string) string {
+func (p *compiled) obstacle(from, to string) string {
 	if from == to {
 		return ""
 	}
-	if strings.HasSuffix(from, unread) || strings.HasSuffix(from, " lines") {
+	if strings.HasSuffix(from, lower.PollSuffix) || strings.HasSuffix(from, lower.LinesSuffix) {
 		return "they would be taken for rows, but they are addresses or lines of a file"
 	}
-	entries := p.entries()
+	entries, steps := p.entries(), p.plannedSteps()
 	start, known := entries[from]
 	fromSink := p.hasSink(from)
 	if !known {
 		if from != "sink" { // the name of a flow's only sink, before the flow got several
 			return ""
 		}
-		start, fromSink = len(p.steps), true
+		start, fromSink = len(steps), true
 	}
 	if p.readsText(from) != p.readsText(to) {
 		return "they would have the wrong format, since a line of text is not a row"
 	}
 	end := entries[to]
-	for _, s := range p.steps[min(start, end):max(start, end)] {
+	for _, s := range steps[min(start, end):max(start, end)] {
 		switch {
-		case s.keeps:
+		case keepsRows(s):
 		case end < start:
-			return fmt.Sprintf("the step %q would be applied to its own output", s.name)
+			return fmt.Sprintf("the step %q would be applied to its own output", s.Step)
 		default:
-			return fmt.Sprintf("they would skip the step %q, which changes rows", s.name)
+			return fmt.Sprintf("they would skip the step %q, which changes rows", s.Step)
 		}
 	}
 	if fromSink && !p.hasSink(to) && len(p.sinks) > 1 {
@@ -73,11 +75,20 @@ func (p *plan) obstacle(from, to string) string {
 	return ""
 }
 
-func (p *plan) hasSink(name string) bool {
-	return slices.ContainsFunc(p.sinks, func(w writing) bool { return w.name == name })
+func (p *compiled) hasSink(name string) bool {
+	return slices.ContainsFunc(p.sinks, func(w *sink) bool { return w.name == name })
 }
 
 // readsText reports whether name is a source whose records are lines of text.
-func (p *plan) readsText(name string) bool {
-	return slices.ContainsFunc(p.sources, func(r reading) bool { return r.name == name && r.input.Encoding == spec.TextLines })
+func (p *compiled) readsText(name string) bool {
+	return slices.ContainsFunc(p.sources, func(r *source) bool { return r.name == name && r.input.Encoding == spec.TextLines })
+}
+
+// keepsRows reports whether the rows that a node emits are unchanged.
+func keepsRows(n *rel.Node) bool {
+	switch n.Op.(type) {
+	case rel.Filter, rel.Sample, rel.Throttle, rel.Deduplicate, rel.Route, rel.Spread:
+		return true
+	}
+	return false
 }

@@ -31,14 +31,14 @@ func SchemaWith(connectors *spec.Registry) ([]byte, error) {
 	}
 	one := func(of object) object {
 		most := 1
-		if of[failover] != nil {
+		if of[failoverKey] != nil {
 			most = 2
 		}
 		return object{"anyOf": []any{object{"type": "object", "properties": of, "additionalProperties": false, "minProperties": 1, "maxProperties": most}, object{"const": "console"}}}
 	}
 	many := func(of object) object { return object{"type": "object", "additionalProperties": of} }
 	refused := object{"anyOf": []any{object{"enum": []string{"fail", "drop"}}, one(maps.Clone(sinks))}}
-	sinks[failover] = object{"$ref": "#/$defs/sink", "description": "the sink that takes the rows while the other refuses them, which may have a failover, too"}
+	sinks[failoverKey] = object{"$ref": "#/$defs/sink", "description": "the sink that takes the rows while the other refuses them, which may have a failover, too"}
 	sink := object{"$ref": "#/$defs/sink"}
 	return json.MarshalIndent(object{
 		"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "Weir flow", "type": "object",
@@ -89,6 +89,8 @@ func settingSchema(s Setting) object {
 		out["type"] = []string{"string", "array"}
 	case t.IsMap():
 		out["type"] = "object"
+	case t == Columns:
+		out["type"] = []string{"object", "array", "string"}
 	case t == Fields:
 		out["type"] = []string{"object", "array"}
 	default:

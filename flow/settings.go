@@ -31,7 +31,8 @@ const (
 	List            = spec.List
 	Block           = spec.Block // without Setting.Options, whoever has the setting reads it
 	Expression Type = "expression"
-	Fields     Type = "fields" // names with a type or an expression each
+	Fields     Type = "fields"    // names with a type or an expression each
+	Columns    Type = "selection" // Fields, a list of columns, or "*"
 )
 
 // Settings are those that a file gives, checked.
@@ -40,7 +41,6 @@ type Settings struct {
 	at     *yaml.Node            // what has them, for faults
 	nodes  map[string]*yaml.Node // by path, as values
 	values spec.Values
-	in     *shape // rows that come, of a sink
 }
 
 // Has tells whether the file gives a setting.
@@ -158,7 +158,7 @@ func (s *Settings) add(path string, n *yaml.Node, k Setting) {
 			s.add(path+"."+key.Value, value, Setting{Name: key.Value, Secret: k.Secret})
 		}
 	case k.Type != Block && k.Type != Fields && k.Type != Expression:
-		s.c.typed(n, k)
+		s.c.checkValue(n, k)
 		s.values[path] = s.List(path)
 	}
 }
@@ -194,23 +194,23 @@ func (s *Settings) program() []string {
 	return command
 }
 
-// Column makes sure that the rows have the columns that a setting names.
-func (s *Settings) Column(name string) {
-	for _, col := range s.List(name) {
-		s.column(name, col)
-	}
+// hasColumns reports a fault, and returns false, unless the rows have all columns that a setting lists.
+func (s *Settings) hasColumns(setting string, in *shape) bool {
+	return s.c.clean(func() {
+		for _, name := range s.List(setting) {
+			s.hasColumn(setting, name, in)
+		}
+	})
 }
 
-func (s *Settings) column(setting, col string) {
+func (s *Settings) hasColumn(setting, name string, in *shape) {
 	switch {
-	case s.in.schema.Index(col) >= 0:
-	case s.in.inside:
-		s.Fault(setting, "the rows are JSON as it came: add a step select, which makes the column %s", col)
-	case s.in.origin != nil:
-		s.in.origin.ask(col, false)
-		s.c.again = true
+	case in.has(name):
+	case in.isValue():
+		s.Fault(setting, "the rows are JSON as it came: add a step select or set, which makes the column %s", name)
 	default:
-		s.c.noColumn(s.nodes[setting], col, s.in)
+		n := cmp.Or(s.nodes[setting], s.at)
+		s.c.noColumn(n, max(0, strings.Index(n.Value, name)), name, in)
 	}
 }
 
@@ -224,8 +224,8 @@ func needed(known []Setting) (out []Setting) {
 	return out
 }
 
-// typed checks a setting that is one value or a list.
-func (c *compiler) typed(n *yaml.Node, k Setting) {
+// checkValue checks a setting that is one value or a list.
+func (c *compiler) checkValue(n *yaml.Node, k Setting) {
 	if k.Type.IsList() && n.Kind == yaml.SequenceNode {
 		for _, e := range n.Content {
 			c.scalar(e, k)

@@ -28,7 +28,7 @@ func TypeOf(e *expr.Expr, in *column.Schema) (*column.Type, error) {
 	}
 	t := program.Type()
 	if t == nil || t.IsVoid() {
-		return nil, fmt.Errorf("%q: %w", e, ErrUntyped)
+		return nil, fmt.Errorf("%q: %w", e.String(), ErrUntyped)
 	}
 	return t, nil
 }

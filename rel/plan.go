@@ -2,6 +2,7 @@ package rel
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -14,8 +15,12 @@ type Plan struct {
 
 // A Node is an operator with its inputs, and what is known about the rows that it emits.
 type Node struct {
-	// Name identifies the node's state across restarts and upgrades, and names the step in dead letters.
-	Name   string
+	// Name identifies the node's state across restarts and upgrades.
+	Name string
+	// Step is what the user wrote, which may have become several nodes. Dead letters name it, and are replayed into its
+	// first node. It is empty for a node that only connects others.
+	Step string
+
 	Op     Op
 	Inputs []*Node
 
@@ -49,10 +54,15 @@ func (m Mode) String() string { return [...]string{"append", "upsert", "retract"
 
 // Add appends a node. It returns an error, and adds nothing, if the operator does not fit its inputs.
 func (p *Plan) Add(name string, op Op, inputs ...*Node) (*Node, error) {
+	return p.AddToStep(name, name, op, inputs...)
+}
+
+// AddToStep is Add for a node that is not a step of its own.
+func (p *Plan) AddToStep(step, name string, op Op, inputs ...*Node) (*Node, error) {
 	if want := op.arity(); want != len(inputs) && (want >= 0 || len(inputs) == 0) {
 		return nil, fmt.Errorf("%s cannot have %d inputs", op, len(inputs))
 	}
-	n := &Node{Name: name, Op: op, Inputs: inputs}
+	n := &Node{Name: name, Step: step, Op: op, Inputs: inputs}
 	if err := op.derive(n); err != nil {
 		return nil, err
 	}
@@ -65,6 +75,27 @@ func (n *Node) keepRows() {
 	in := n.Inputs[0]
 	n.Schema, n.Key, n.Mode = in.Schema, in.Key, in.Mode
 }
+
+// addColumns gives n the rows of its first input, with further columns.
+func (n *Node) addColumns(fields ...column.Field) error {
+	n.keepRows()
+	n.Schema = column.NewSchema(slices.Clone(n.Schema.Fields)...)
+	for _, f := range fields {
+		if err := addField(n.Schema, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A PartError says which column of a Project, or which case of a Route, is wrong.
+type PartError struct {
+	Index int
+	Err   error
+}
+
+func (e *PartError) Error() string { return e.Err.Error() }
+func (e *PartError) Unwrap() error { return e.Err }
 
 // Indexes returns the positions of columns in the node's schema.
 func (n *Node) Indexes(names []string) ([]int, error) {

@@ -1,6 +1,7 @@
 package rel
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,9 +53,21 @@ func (o Filter) derive(n *Node) error {
 	return checkCondition(o.Condition, n.Schema)
 }
 
+// Sample keeps a share of the rows. Equal rows are kept or dropped together, in every run.
+type Sample struct{ Share float64 }
+
+func (o Sample) String() string { return fmt.Sprintf("Sample %v%%", 100*o.Share) }
+func (Sample) arity() int       { return 1 }
+
+func (Sample) derive(n *Node) error {
+	n.keepRows()
+	return nil
+}
+
 // Project computes new columns for each row.
 type Project struct {
 	Columns []Column
+	Hide    []string // fields that are removed from the column Rest, whatever their letter case
 }
 
 // A Column is a named expression.
@@ -70,23 +83,30 @@ func (c Column) String() string {
 	return fmt.Sprint(c.Value, " AS ", c.Name)
 }
 
-func (o Project) String() string { return "Project " + list(o.Columns) }
-func (Project) arity() int       { return 1 }
+func (o Project) String() string {
+	if o.Hide == nil {
+		return "Project " + list(o.Columns)
+	}
+	return fmt.Sprintf("Project %s without %s", list(o.Columns), list(o.Hide))
+}
+
+func (Project) arity() int { return 1 }
 
 func (o Project) derive(n *Node) error {
 	in := n.Inputs[0]
 	n.Schema, n.Mode = new(column.Schema), in.Mode
-	for _, c := range o.Columns {
+	var errs []error
+	for i, c := range o.Columns {
 		t, err := TypeOf(c.Value, in.Schema)
-		if err != nil {
-			return err
+		if err == nil {
+			err = addField(n.Schema, column.Col(c.Name, t))
 		}
-		if err := addField(n.Schema, column.Col(c.Name, t)); err != nil {
-			return err
+		if err != nil {
+			errs = append(errs, &PartError{i, err})
 		}
 	}
 	n.Key = o.key(in)
-	return nil
+	return errors.Join(errs...)
 }
 
 // key returns the new names of the input's key columns, or nil if one of them is not kept.

@@ -131,6 +131,7 @@ var rowJSON = func() spi.Codec {
 
 // text returns a row as a dead letter holds it.
 func text(r Row) string {
+	r = withoutProvenance(r)
 	line, err := rowJSON.Append(nil, spi.Pointer(&r))
 	if err != nil {
 		return r.String()

@@ -2,14 +2,13 @@ package lower
 
 import (
 	"errors"
-	"time"
 
+	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/stream"
 )
 
-// noTime is the event time of a record whose time field is missing, null or unreadable. It is not 0, which
-// records do have, and sinks that keep milliseconds write it as 0.
-var noTime = time.UnixMicro(1)
+// noTime is the event time of a record that has none.
+var noTime = scan.NoTime
 
 var errNoTime = errors.New("the record belongs to no window, because its time field is missing or null: drop such records with a where step, or give them a time")
 

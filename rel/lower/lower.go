@@ -3,7 +3,9 @@ package lower
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
@@ -18,47 +20,154 @@ type Rows = stream.Stream[Row]
 
 // Options are what a plan needs from its surroundings.
 type Options struct {
-	Pipeline string          // for the log
-	Inputs   map[string]Rows // by the name of a rel.Input node
+	Pipeline   string          // for the log
+	Connectors *spec.Registry  // that the plan's sources and sinks name
+	Inputs     map[string]Rows // by the name of a rel.Input node
+
+	Lake   string // where the tables of lookups are
+	User   string // of the machine, as whom scripts run
+	Buffer int64  // bytes that may wait on the disk for each remote sink
+
+	// SampleTable is the table that gets what each step makes of a sample of the records, if there is one. Secrets are
+	// the references to secrets whose values must not appear there.
+	SampleTable string
+	Secrets     []string
+
+	// Replay, unless it is nil, has dead letters that are read in place of all sources.
+	Replay []DeadLetter
+
+	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
+	Test bool
 }
 
-// Build adds the operators of a plan to a graph, and returns the rows of each node.
+// Build adds the operators of a plan to a graph, and returns the rows of each node that emits any.
 func Build(g *stream.Graph, p *rel.Plan, o Options) (map[*rel.Node]Rows, error) {
-	b := &builder{g: g, Options: o, action: p.Errors.Action, rows: map[*rel.Node]Rows{}}
-	b.dropped = &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()}
-	b.late = &reporter{pipeline: o.Pipeline, message: lateMessage, clock: clock.Wall()}
+	b := newBuilder(g, p, o)
+	if err := b.openQueue(p.Errors); err != nil {
+		return nil, err
+	}
+	if o.Replay != nil {
+		b.startReplay()
+	}
 	for _, n := range p.Nodes {
-		var in []Rows
-		for _, from := range n.Inputs {
-			in = append(in, b.rows[from])
-		}
-		b.step = n.Name
-		rows, err := b.node(n, in)
-		if err != nil {
+		if err := b.add(p, n); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Name, err)
 		}
-		b.rows[n] = rows
 	}
+	b.writeSample()
+	b.writeDeadLetters()
 	return b.rows, nil
 }
 
 // A builder makes the graph of a plan.
 type builder struct {
 	Options
-	g      *stream.Graph
-	action rel.Action
-	rows   map[*rel.Node]Rows
-	step   string // the name of the node that is being lowered
+	g       *stream.Graph
+	rows    map[*rel.Node]Rows
+	outputs map[*rel.Node]map[string]Rows // of a Route or a Spread
+	sources []spec.NamedInput
+	step    string // of the node that is being lowered
 
-	provenance bool      // rows know where they were read
-	trial      *trial    // nil if rejected rows have no bearing on event time
-	rejected   []Rows    // the dead letters of each operator
-	dropped    *reporter // of rejected rows, if the action is Drop
-	late       *reporter // of late rows, unless the action is DeadLetter
-	timeless   bool      // some rows may have no event time
+	action   rel.Action
+	retry    rel.Retry
+	queue    *spec.Output // the sink of dead letters, or nil
+	rejected []Rows       // the dead letters of each operator
+	dropped  *reporter    // of rejected rows, if the action is Drop
+	late     *reporter    // of late rows, unless the action is DeadLetter
+
+	replayed map[string]stream.Stream[DeadLetter] // by the step that they enter
+
+	provenance bool     // rows know where they were read
+	sampler    *sampler // nil without a SampleTable
+	samples    []Rows   // what each step made of the sample
+
+	trial    *trial // nil if rejected rows have no bearing on event time
+	timeless bool   // some rows may have no event time
 }
 
-// node adds the operators of one node.
+func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
+	b := &builder{
+		Options: o, g: g, rows: map[*rel.Node]Rows{}, outputs: map[*rel.Node]map[string]Rows{},
+		action: p.Errors.Action, retry: p.Errors.Retry, timeless: o.Replay != nil,
+		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
+		late:    &reporter{pipeline: o.Pipeline, message: lateMessage, clock: clock.Wall()},
+	}
+	if o.Test {
+		b.action, b.retry.Within = rel.DeadLetter, 0
+	}
+	if o.SampleTable != "" && !o.Test && o.Replay == nil {
+		b.provenance, b.sampler = true, &sampler{clock: clock.Wall()}
+	}
+	for _, n := range p.Nodes {
+		switch op := n.Op.(type) {
+		case rel.Provenance:
+			b.provenance = true
+		case rel.Scan:
+			b.timeless = b.timeless || op.MayLackTime()
+		}
+	}
+	b.trial = newTrial(p, b.action)
+	return b
+}
+
+// add lowers a node. In a replay it adds nothing for a node that no dead letter reaches.
+func (b *builder) add(p *rel.Plan, n *rel.Node) error {
+	b.step = n.Step
+	in, err := b.inputs(n)
+	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
+		return err
+	}
+	switch op := n.Op.(type) {
+	case rel.Scan:
+		return b.scan(n, op)
+	case rel.Write:
+		return b.write(n, op, in[0])
+	case rel.Mirror:
+		return b.mirror(n, op)
+	case rel.Route:
+		return b.route(n, op, in[0])
+	case rel.Spread:
+		return b.spread(n, op, in[0])
+	}
+	rows, err := b.node(n, in)
+	if err == nil && endsStep(p, n) {
+		rows = b.sampled(rows)
+	}
+	b.rows[n] = rows
+	return err
+}
+
+// inputs returns the streams that reach a node, with the dead letters that are replayed into it.
+func (b *builder) inputs(n *rel.Node) (in []Rows, err error) {
+	if branch, ok := n.Op.(rel.Branch); ok {
+		if rows, reached := b.outputs[n.Inputs[0]][branch.Output]; reached {
+			in = append(in, rows)
+		}
+		return in, nil
+	}
+	for _, from := range n.Inputs {
+		if rows, reached := b.rows[from]; reached {
+			in = append(in, rows)
+		}
+	}
+	if _, merges := n.Op.(rel.Union); b.Replay == nil || merges || len(n.Inputs) == 0 {
+		return in, nil
+	}
+	if len(n.Inputs) > 1 {
+		return nil, errors.New("dead letters cannot be replayed in a job with a join")
+	}
+	if letters, ok := b.replayed[n.Step]; ok && n.Inputs[0].Step != n.Step {
+		in = []Rows{union(append(in, b.replayRows(letters, n.Inputs[0].Schema)))}
+	}
+	return in, nil
+}
+
+// endsStep reports whether the rows of a node are the result of a step.
+func endsStep(p *rel.Plan, n *rel.Node) bool {
+	return n.Step != "" && !slices.ContainsFunc(p.Nodes, func(next *rel.Node) bool { return next.Step == n.Step && slices.Contains(next.Inputs, n) })
+}
+
+// node adds the operators of a node that makes one stream of its inputs.
 func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 	switch op := n.Op.(type) {
 	case rel.Input:
@@ -67,12 +176,26 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 			return rows, errors.New("no stream was given for this input")
 		}
 		return rows, nil
-	case rel.Union:
+	case rel.Union, rel.Branch:
 		return union(in), nil
 	case rel.Filter:
 		return b.filter(n, op, in[0])
 	case rel.Project:
 		return b.project(n, op, in[0])
+	case rel.Unnest:
+		return b.unnest(n, op, in[0])
+	case rel.Sample:
+		return b.sample(n, op, in[0]), nil
+	case rel.Provenance:
+		return b.addProvenance(n, in[0]), nil
+	case rel.OnlyDeclared:
+		return b.onlyDeclared(n, in[0]), nil
+	case rel.Lookup:
+		return b.lookup(n, op, in[0]), nil
+	case rel.Script:
+		return b.script(n, op, in[0]), nil
+	case rel.Throttle:
+		return b.throttle(n, op, in[0]), nil
 	case rel.Aggregate:
 		return b.aggregate(n, op, in[0])
 	case rel.Deduplicate:

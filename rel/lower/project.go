@@ -1,7 +1,11 @@
 package lower
 
 import (
+	"hash/fnv"
+	"math"
+
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
 )
@@ -23,7 +27,7 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 			return rows, err
 		}
 	}
-	need := needs(in, terms...)
+	need, rest := needs(in, terms...), n.Schema.Index(rel.Rest)
 	return b.compute(rows, n.Name, func(run record.Run) (*column.Batch, error) {
 		in := run.Pick(need)
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
@@ -33,6 +37,52 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 				return nil, err
 			}
 		}
-		return out, nil
+		if rest < 0 || op.Hide == nil {
+			return out, nil
+		}
+		var err error
+		out.Columns[rest], err = hideFields(out.Columns[rest], op.Hide)
+		return out, err
 	}), nil
+}
+
+// hideFields returns the column rel.Rest without some fields.
+func hideFields(rest *column.Vector, names []string) (*column.Vector, error) {
+	out := column.NewVector(rest.Type)
+	keep := func(name string) bool { return !column.ContainsFold(names, name) }
+	var kept []byte
+	for i := range rest.Len {
+		members, err := codec.Members(rest, i)
+		if err != nil {
+			return nil, err
+		}
+		if kept, err = codec.KeepMembers(kept[:0], members, keep); err != nil {
+			return nil, err
+		}
+		if err := codec.AppendMembers(out, kept); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (b *builder) sample(n *rel.Node, op rel.Sample, rows Rows) Rows {
+	return b.keep(rows, n.Name, func(run record.Run) (kept []int32, err error) {
+		for i, at := range run.At {
+			if chosen(text(Row{Batch: run.Batch, At: at}), op.Share) {
+				kept = append(kept, int32(i))
+			}
+		}
+		return kept, nil
+	})
+}
+
+// chosen tells whether a row is among a share of all. Rows that are alike stay or go together.
+func chosen(text string, share float64) bool {
+	h := fnv.New64a()
+	h.Write([]byte(text)) //nolint:errcheck // a hash takes all
+	x := h.Sum64()
+	x ^= x >> 32 // the high bits of a short text hardly move
+	x *= 0x9e3779b97f4a7c15
+	return float64(x>>11)/math.Exp2(53) < share
 }

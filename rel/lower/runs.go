@@ -65,15 +65,25 @@ func (b *builder) compute(rows Rows, name string, made func(run record.Run) (*co
 	})
 	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		batch, err := made(run)
-		if err != nil {
-			return err
+		if err == nil {
+			emitAll(out, rows, from, batch)
 		}
-		for i := range batch.Len {
-			out.For(from + i)
-			out.Emit(Row{Batch: batch, At: int32(i), Change: rows[from+i].Change, From: rows[from+i].From})
-		}
-		return nil
+		return err
 	})
+}
+
+// emitAll emits a batch that has one row for each of those from rows[from] on.
+func emitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch) {
+	for i := range batch.Len {
+		out.For(from + i)
+		out.Emit(derived(rows[from+i], batch, i))
+	}
+}
+
+// derived returns row i of a batch as one that was made of r, whose change kind and origin it keeps.
+func derived(r Row, batch *column.Batch, i int) Row {
+	r.Batch, r.At = batch, int32(i)
+	return r
 }
 
 // alone returns a row as a run.

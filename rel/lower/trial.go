@@ -2,10 +2,12 @@ package lower
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -27,6 +29,37 @@ type trial struct {
 
 // A trialStep does to one row what an operator does, and has no other effect.
 type trialStep func(r Row) ([]Row, error)
+
+// newTrial returns nil for a plan that has no use for the watermark, or fails at a rejected record.
+func newTrial(p *rel.Plan, action rel.Action) *trial {
+	t, timed := &trial{untried: -1}, false
+	for _, n := range p.Nodes {
+		switch op := n.Op.(type) {
+		case rel.Scan:
+			if op.Time != nil {
+				t.lag = max(t.lag, op.Time.Lag)
+			}
+		case rel.Aggregate, rel.Deduplicate:
+			timed = true
+		}
+	}
+	if action == rel.Fail || !timed {
+		return nil
+	}
+	return t
+}
+
+// newSourceTrial returns the trial of the operators that one source has for itself.
+func newSourceTrial() *trial { return &trial{untried: -1} }
+
+// accepts returns the function that tries a row on the operators of its source, own, and then on those of t.
+func (t *trial) accepts(own *trial) func(Row) bool {
+	if t == nil {
+		return nil
+	}
+	steps := sync.OnceValue(func() []trialStep { return slices.Concat(own.steps, t.steps[:t.needed]) })
+	return func(row Row) bool { return passes(row, steps()) }
+}
 
 // add notes the next operator.
 func (t *trial) add(step trialStep) {

@@ -1,0 +1,92 @@
+package flow
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+)
+
+// A demand is what the steps and sinks of a flow need from its records, beyond the fields that the sources declare.
+type demand struct {
+	fields []wanted // in the order in which they are first named
+	rest   bool     // all other fields, too
+	whole  bool     // each record as one value, because it is an array
+
+	// These describe the rows at the step that is being visited.
+	closed   bool     // they no longer have the fields of the records
+	known    []string // names that do not refer to an undeclared field
+	reshaped bool     // a step has changed some fields and kept all others
+}
+
+// A wanted is an undeclared field.
+type wanted struct {
+	name     string
+	optional bool
+}
+
+// demand visits the steps and the sinks in their order.
+func (c *compiler) demand() *demand {
+	d := &demand{closed: !slices.ContainsFunc(c.sources, (*source).isOpen)}
+	for _, s := range c.sources {
+		d.rest = d.rest || len(s.columns) == 0
+		for _, f := range s.columns {
+			d.define(f.Name)
+		}
+	}
+	for _, s := range c.steps {
+		if s.action == nil {
+			return d
+		}
+		s.action.demand(d)
+	}
+	for _, first := range c.sinks {
+		for _, s := range first.chain() {
+			s.demand(d)
+		}
+	}
+	return d
+}
+
+// define notes names that a step gives a value, or removes.
+func (d *demand) define(names ...string) { d.known = append(d.known, names...) }
+
+// field notes that a name is read.
+func (d *demand) field(name string, optional bool) {
+	if d.closed || column.ContainsFold(d.known, name) {
+		return
+	}
+	i := slices.IndexFunc(d.fields, func(w wanted) bool { return strings.EqualFold(w.name, name) })
+	if i < 0 {
+		d.fields = append(d.fields, wanted{name, optional})
+	} else if optional {
+		d.fields[i].optional = true
+	}
+}
+
+// columns notes that columns are read.
+func (d *demand) columns(names []string) {
+	for _, name := range names {
+		d.field(name, false)
+	}
+}
+
+// reads notes the fields that an expression reads. It may be nil.
+func (d *demand) reads(e *expression) {
+	if e != nil {
+		d.visit(e.tree, false)
+	}
+}
+
+func (d *demand) visit(e *expr.Expr, optional bool) {
+	if e.Op == "col" {
+		d.field(e.Name[0], optional)
+	}
+	for _, a := range e.Args {
+		d.visit(a, e.Op == optionalCall)
+	}
+}
+
+// all notes that the rows are needed with all their fields.
+func (d *demand) all() { d.rest = d.rest || !d.closed }

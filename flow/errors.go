@@ -1,0 +1,81 @@
+package flow
+
+import (
+	"slices"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+)
+
+var retrySettings = []Setting{
+	{Name: "times", Type: Whole, Required: true, Doc: "how often a step tries again what another system did not do"},
+	{Name: "within", Type: Span, Doc: "the time over which the tries are spread, each after a pause twice as long as the last; 1m by default"},
+}
+
+var errorsParts = []string{"retry", "then"}
+
+// readErrors reads what happens to bad records.
+func (c *compiler) readErrors() {
+	policy := &c.plan.Errors
+	switch n := c.readRetry(c.flow.errors); {
+	case n == nil || n.Kind == yaml.ScalarNode && n.Value == "fail":
+		policy.Action = rel.Fail
+	case n.Kind == yaml.ScalarNode && n.Value == "drop":
+		policy.Action = rel.Drop
+	case n.Kind != yaml.MappingNode:
+		c.at(n, "errors are fail (the flow stops), drop (they are counted), or a sink that is the dead-letter queue, such as {files: {path: refused}}")
+	default:
+		if c.queue = c.readSink("errors", n); c.queue == nil {
+			return
+		}
+		if add := c.queue.spec.AddColumnsOption; add != "" { // a later version may tell more of a record
+			c.queue.settings.values[add] = []string{"true"}
+		}
+		c.openSink(c.queue, c.queue.spec, shapeOf(lower.DeadLetterSchema))
+		policy.Action, policy.Queue = rel.DeadLetter, c.queue.connector()
+	}
+}
+
+// readRetry reads {retry: ..., then: ...} and returns what stands behind then. Any other n is returned as it is.
+func (c *compiler) readRetry(n *yaml.Node) (then *yaml.Node) {
+	if n == nil || !slices.ContainsFunc(errorsParts, func(part string) bool { _, ok := find(n, part); return ok }) {
+		return n
+	}
+	for key, value := range yamlfile.Pairs(n) {
+		switch {
+		case key.Value == "then":
+			then = value
+		case key.Value == "retry":
+			s := c.settings(value, "retry", retrySettings)
+			r := rel.Retry{Times: s.Whole("times", 1), Within: s.Span("within", time.Minute)}
+			if r.Times < 1 || r.Times > 30 {
+				s.Fault("times", "retry tries again 1 to 30 times, not %d", r.Times)
+			}
+			c.plan.Errors.Retry = r
+		case c.flow.connectors.Sink(key.Value) != nil:
+			c.at(key, "with retry, the sink goes under then: write then: {%s: ...}", key.Value)
+		default:
+			c.Unknown(key, "part of errors", errorsParts)
+		}
+	}
+	if retry, ok := find(n, "retry"); ok && len(c.All) == 0 && !c.callsOtherSystems() {
+		c.at(retry, "no step or sink here calls another system, and an expression has the same result on every try: remove retry")
+	}
+	return then
+}
+
+// callsOtherSystems reports whether anything in the flow can fail in a way that passes.
+func (c *compiler) callsOtherSystems() bool {
+	return slices.ContainsFunc(c.sources, func(s *source) bool { return s.input.Source.Polls() }) ||
+		slices.ContainsFunc(c.plan.Nodes, is[rel.Lookup]) || slices.ContainsFunc(c.sinks, (*sink).canFailOver)
+}
+
+// is reports whether the operator of a node is an Op.
+func is[Op rel.Op](n *rel.Node) bool {
+	_, ok := n.Op.(Op)
+	return ok
+}

@@ -1,0 +1,197 @@
+package flow
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+)
+
+// failoverKey stands beside a sink, before the one that takes the rows while that does not.
+const failoverKey = "failover"
+
+// A sink is one that the file names.
+type sink struct {
+	name     string
+	spec     *spec.Sink
+	key      *yaml.Node // the name of the connector
+	settings *Settings
+	faulty   bool         // the settings have faults, which hide those that the Spec would find
+	out      *spec.Output // nil until it is opened
+
+	failover   *sink // or nil
+	failoverAt *yaml.Node
+}
+
+// chain returns a sink and those that stand in for it.
+func (s *sink) chain() (all []*sink) {
+	for ; s != nil; s = s.failover {
+		all = append(all, s)
+	}
+	return all
+}
+
+func (s *sink) connector() rel.Connector {
+	return rel.Connector{Name: s.spec.Name, Options: s.settings.values}
+}
+
+func (s *sink) needsTypes() bool { return s.spec.NeedsTypes(s.settings.values) }
+
+// canFailOver is false for a sink that could not be opened.
+func (s *sink) canFailOver() bool { return s.out != nil && lower.CanFailOver(s.out) }
+
+func (c *compiler) readSinks() {
+	add := func(name string, n *yaml.Node) {
+		if s := c.readSink(name, n); s != nil {
+			c.sinks = append(c.sinks, s)
+		}
+	}
+	if c.flow.oneSink {
+		add("sink", c.flow.sinks)
+		return
+	}
+	for key, value := range yamlfile.Pairs(c.flow.sinks) {
+		add(c.name(key), value)
+	}
+}
+
+// readSink returns nil if n names no connector.
+func (c *compiler) readSink(name string, n *yaml.Node) *sink {
+	var known []string
+	for _, s := range c.flow.connectors.Sinks() {
+		known = append(known, s.Name)
+	}
+	n, second := cutFailover(n)
+	for key := range yamlfile.Pairs(n) {
+		if len(n.Content) > 2 && !slices.Contains(known, key.Value) {
+			c.unknown(key, "sink", append(known, failoverKey))
+			return nil
+		}
+	}
+	key, value := c.single(n, "sink", known)
+	if key == nil {
+		return nil
+	}
+	s := &sink{name: name, spec: c.flow.connectors.Sink(key.Value), key: key, failoverAt: second}
+	s.faulty = !c.clean(func() { s.settings = c.settings(value, key.Value, s.spec.Offered()) })
+	if second != nil {
+		s.failover = c.readSink(name, second)
+	}
+	return s
+}
+
+// cutFailover takes the second sink from {kafka: ..., failover: {files: ...}}. It is nil if there is none.
+func cutFailover(n *yaml.Node) (first, second *yaml.Node) {
+	second, ok := find(n, failoverKey)
+	if !ok {
+		return n, nil
+	}
+	one := *n
+	one.Content = nil
+	for key, value := range yamlfile.Pairs(n) {
+		if key.Value != failoverKey {
+			one.Content = append(one.Content, key, value)
+		}
+	}
+	return &one, second
+}
+
+func (s *sink) demand(d *demand) {
+	if s.needsTypes() && !d.reshaped {
+		return
+	}
+	d.all()
+	for _, ref := range s.spec.Columns(s.settings.values) {
+		d.field(ref.Column, false)
+	}
+}
+
+// planSinks adds the sinks, unless nothing is known of their rows.
+func (c *compiler) planSinks(rows *shape, reshaped bool) {
+	if rows == nil {
+		return
+	}
+	_, routed := rows.node.Op.(interface{ Outputs() []string })
+	for _, s := range c.sinks {
+		in := rows
+		if routed {
+			in = in.with(c.add(s.key, "", rows.node.Name+" to "+s.name, rel.Branch{Output: s.name}, in.node))
+		}
+		if in != nil {
+			c.planSink(s, in, reshaped)
+		}
+	}
+}
+
+func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
+	chain := first.chain()
+	if i := slices.IndexFunc(chain, (*sink).needsTypes); i >= 0 {
+		if in = c.typedRows(chain[i], in, reshaped); in == nil {
+			return
+		}
+	}
+	op := rel.Write{Sink: first.connector()}
+	for i, s := range chain {
+		c.openSink(s, s.spec, in)
+		if i == 0 {
+			continue
+		}
+		op.Failover = append(op.Failover, s.connector())
+		for _, end := range chain[i-1 : i+1] {
+			if by := end.out.HeldBy; by != "" {
+				end.settings.Fault(by, "a failover decides where the rows of each checkpoint go, and %s holds them back over several: leave one of the two out", by)
+			} else if !end.canFailOver() {
+				c.at(chain[i-1].failoverAt, "failover is between sinks that keep rows, and %s does not, or moves whole files", end.spec.Name)
+			}
+		}
+	}
+	c.add(first.key, first.name, first.name, op, in.node)
+}
+
+// typedRows returns rows for a sink that needs a type for every column, or nil after a fault. If a step has said that
+// the other fields stay, the declared ones are the columns, and a record that has further fields is a bad one.
+func (c *compiler) typedRows(s *sink, in *shape, reshaped bool) *shape {
+	if in.isValue() || in.open && (!reshaped || len(in.node.Schema.Fields) == 1) {
+		c.at(s.key, "a table has columns, each with a type: add a last step that names them, such as select: {sku: sku, price: \"cast(price as decimal(10,2))\"}")
+		return nil
+	}
+	if !c.clean(func() {
+		for _, f := range in.node.Schema.Fields {
+			if in.isUntyped(f.Name) {
+				c.at(s.key, "the type of column %s is not known: declare it at the source, fields: {%s: string}, or cast it, \"cast(%s as string)\"", f.Name, f.Name, f.Name)
+			}
+		}
+	}) {
+		return nil
+	}
+	if !in.open {
+		return in
+	}
+	return in.with(c.add(s.key, s.name, s.name+" columns", rel.OnlyDeclared{}, in.node))
+}
+
+// openSink checks the settings of a sink by a Spec.
+func (c *compiler) openSink(s *sink, by *spec.Sink, in *shape) {
+	clean := c.clean(func() {
+		for _, ref := range by.Columns(s.settings.values) {
+			s.settings.hasColumn(ref.Option, ref.Column, in)
+		}
+	})
+	rows := spec.Rows{Schema: in.node.Schema}
+	for _, from := range c.sources {
+		rows.Sources = append(rows.Sources, spec.NamedInput{Name: from.name, Input: from.input})
+	}
+	var err error
+	s.out, err = by.Open(s.settings.values, rows)
+	if clean && !s.faulty {
+		s.settings.report(s.key, err)
+	}
+}
+
+// shapeOf returns the shape of rows that are not part of the plan.
+func shapeOf(schema *column.Schema) *shape { return &shape{node: &rel.Node{Schema: schema}} }

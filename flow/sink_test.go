@@ -1,0 +1,51 @@
+package flow
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Plans that earlier versions stored for an http sink name these operators, and their checkpoints are of the kind http.
+func TestHTTPSinkKeepsItsOperators(t *testing.T) {
+	for policy, want := range map[string]string{"drop": "drop_rejected=true", "{files: /refused}": "continues=http"} {
+		f, err := Parse("f.yaml", []byte("flow: f\nsource: {kafka: in}\nsink: {http: 'http://127.0.0.1:1'}\nerrors: "+policy))
+		if err != nil {
+			t.Fatal(err)
+		}
+		job, err := f.Build(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := job.Graph()
+		option, value, _ := strings.Cut(want, "=")
+		if options := g.Operator("sink").Connector.Options; g.Operator("sink refused") == nil || options[option] != value {
+			t.Errorf("errors: %s: the sink has the options %v, and its rejects go to %v", policy, options, g.Operator("sink refused"))
+		}
+	}
+}
+
+// Whatever a sink refuses for good under errors: drop is told: what its server does by a hook, other rows where they come out.
+func TestSinksTellOfDroppedRows(t *testing.T) {
+	for sink, settings := range map[string]string{
+		"redis": `{url: "redis://h", stream: s}`, "mqtt": `{url: "mqtt://h", topic: t}`, "opensearch": `{url: "http://h", index: i}`, "postgres": `{table: t}`, "mysql": `{table: t}`,
+		"kafka": "t", "files": "out", "delta": "t", "http": "http://h",
+	} {
+		f, err := Parse("f.yaml", fmt.Appendf(nil, "flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps: [{select: {n: n}}]\nsink: {%s: %s}\nerrors: drop\n", sink, settings))
+		if err != nil {
+			t.Fatal(err)
+		}
+		job, err := f.Build(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := job.Graph()
+		hook := slices.ContainsFunc(job.Hooks("sink"), func(h spi.Hook) bool { return h.Dropped != nil })
+		if !hook && g.Operator("sink refused") == nil {
+			t.Errorf("%s: nobody hears of rows that it drops", sink)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package rel
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// Lookup adds columns from the row of a table, a file or an HTTP service whose key equals a column. A row without a
+// match gets nulls, and is rejected unless all added columns are nullable.
+type Lookup struct {
+	By  string // the column whose value is looked up
+	Key string // the column of the table or file, or the query parameter, that has the value
+	Add []column.Field
+
+	Table, File, URL string        // exactly one is set
+	Bearer           string        // the token for URL, or a reference to a secret
+	Keep             time.Duration // for which results are cached
+}
+
+func (o Lookup) String() string {
+	return fmt.Sprintf("Lookup %s in %s", o.By, cmp.Or(o.Table, o.File, "an HTTP service"))
+}
+
+func (Lookup) arity() int { return 1 }
+
+func (o Lookup) derive(n *Node) error {
+	if _, err := n.Inputs[0].Indexes([]string{o.By}); err != nil {
+		return err
+	}
+	return n.addColumns(o.Add...)
+}
+
+// Script sends each row to a program as a line of JSON, and emits the rows with which that answers.
+type Script struct {
+	Command []string // the program and its arguments; nil for a WebAssembly module
+
+	Module string // its name
+	Code   []byte
+	Env    map[string]string // values may be references to secrets
+
+	Folder  string // where a command runs, or what a module can read
+	Timeout time.Duration
+	Fields  []column.Field // of the answers
+}
+
+func (o Script) String() string { return "Script " + cmp.Or(o.Module, strings.Join(o.Command, " ")) }
+func (Script) arity() int       { return 1 }
+
+func (o Script) derive(n *Node) error {
+	n.Schema, n.Mode = column.NewSchema(o.Fields...), n.Inputs[0].Mode
+	return nil
+}
+
+// Throttle lets at most so many rows pass in each period.
+type Throttle struct {
+	Rows int
+	Per  time.Duration
+}
+
+func (o Throttle) String() string { return fmt.Sprintf("Throttle to %d rows per %v", o.Rows, o.Per) }
+func (Throttle) arity() int       { return 1 }
+
+func (Throttle) derive(n *Node) error {
+	n.keepRows()
+	return nil
+}

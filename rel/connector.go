@@ -1,0 +1,134 @@
+package rel
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+)
+
+// Rest is the name of the column that holds the fields of a record for which there is no other column. It is either a
+// string with the members of a JSON object, or a variant with the whole value.
+const Rest = record.Rest
+
+// A Connector names a source or a sink, with options as its Spec defines them (package connectors/spec).
+type Connector struct {
+	Name    string
+	Options map[string][]string
+}
+
+// Scan emits the records of a source as rows.
+type Scan struct {
+	Source   Connector
+	Declared []column.Field // the fields whose types the user gave
+
+	Columns  *column.Schema // that are read, which may include Rest
+	Optional []bool         // by column: a record may lack the field
+	Order    []string       // of the columns that are emitted; nil: as they are read
+
+	Time *EventTime // nil: the rows have no event time
+}
+
+// An EventTime is the rule for the event time and the watermark of a Scan.
+type EventTime struct {
+	Field       string        // a timestamp column; "" for the time that the source gives its records
+	Lag         time.Duration // by which the watermark trails
+	Idle        time.Duration // after which a silent split no longer holds the watermark back
+	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
+	MaxAhead    time.Duration // of the clock; 0 for the default
+}
+
+func (o Scan) String() string { return "Scan " + o.Source.Name }
+func (Scan) arity() int       { return 0 }
+
+func (o Scan) derive(n *Node) error {
+	n.Schema = o.Columns
+	if o.Order == nil {
+		return nil
+	}
+	order, err := n.Indexes(o.Order)
+	n.Schema = new(column.Schema)
+	for _, i := range order {
+		n.Schema.Fields = append(n.Schema.Fields, o.Columns.Fields[i])
+	}
+	return err
+}
+
+// MayLackTime reports whether the scan accepts records without an event time.
+func (o Scan) MayLackTime() bool {
+	if o.Time == nil || o.Time.Field == "" {
+		return false
+	}
+	i := o.Columns.Index(o.Time.Field)
+	return i >= 0 && o.Optional[i]
+}
+
+// Write sends rows to a sink. Each of Failover takes them while the sinks before it do not.
+type Write struct {
+	Sink     Connector
+	Failover []Connector
+}
+
+func (o Write) String() string {
+	text := "Write " + o.Sink.Name
+	for _, c := range o.Failover {
+		text += ", failover " + c.Name
+	}
+	return text
+}
+
+func (Write) arity() int { return 1 }
+
+func (Write) derive(n *Node) error {
+	n.keepRows()
+	return nil
+}
+
+// Mirror reproduces the tables of a database in a sink, with the columns and keys that they have there. The node has
+// the name of the source, and emits no rows.
+type Mirror struct {
+	Source, Sink Connector
+	SinkName     string
+}
+
+func (o Mirror) String() string { return fmt.Sprintf("Mirror %s to %s", o.Source.Name, o.Sink.Name) }
+func (Mirror) arity() int       { return 0 }
+
+func (Mirror) derive(n *Node) error {
+	n.Schema, n.Mode = new(column.Schema), Upsert
+	return nil
+}
+
+// The columns that Provenance adds.
+const (
+	OriginColumn = "*origin" // the source, split and offset of the record
+	TickColumn   = "*tick"   // the time of the poll that fetched it
+)
+
+// Provenance adds columns that say where each row was read.
+type Provenance struct{}
+
+func (Provenance) String() string { return "Provenance" }
+func (Provenance) arity() int     { return 1 }
+
+func (Provenance) derive(n *Node) error {
+	return n.addColumns(column.Col(OriginColumn, column.Of(column.KindString)), column.Col(TickColumn, column.Of(column.KindTimestamp)))
+}
+
+// OnlyDeclared removes the column Rest, and rejects the rows that have fields in it. It stands before a sink that has
+// no place for such fields.
+type OnlyDeclared struct{}
+
+func (OnlyDeclared) String() string { return "OnlyDeclared" }
+func (OnlyDeclared) arity() int     { return 1 }
+
+func (OnlyDeclared) derive(n *Node) error {
+	n.keepRows()
+	if n.Schema.Index(Rest) < 0 {
+		return errors.New("the rows have only declared fields already")
+	}
+	n.Schema = n.Schema.Without([]string{Rest})
+	return nil
+}

@@ -1,0 +1,73 @@
+package lower
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// Rejected is the name of the operator that gets the dead letters of a job without a dead-letter queue, or of a test.
+const Rejected = "refused"
+
+// These follow the name of a source in the step of a dead letter whose record is not a row.
+const (
+	PollSuffix  = " readings" // a poll that the server did not answer; the record is its address
+	LinesSuffix = " lines"    // a line that means nothing without the header of its file
+)
+
+// openQueue opens the sink of dead letters, if there is one.
+func (b *builder) openQueue(e rel.Errors) (err error) {
+	if e.Action == rel.DeadLetter && e.Queue.Name != "" {
+		b.queue, err = b.openSink(e.Queue, DeadLetterSchema)
+	}
+	return err
+}
+
+// writeDeadLetters adds the sink of all rejected rows.
+func (b *builder) writeDeadLetters() {
+	switch {
+	case len(b.rejected) == 0:
+	case b.Test:
+		stream.Discard(stream.Map(union(b.rejected), Rejected, func(r Row) Row { return r }), "no more")
+	case b.queue == nil:
+		stream.Discard(union(b.rejected), Rejected)
+	default:
+		stream.Write(union(b.rejected), "errors", b.queue.Stream())
+	}
+}
+
+// atLine is how the files connector begins the reason of a record, whose Offset counts bytes.
+var atLine = regexp.MustCompile(`^line (\d+): `)
+
+// collectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
+func (b *builder) collectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
+	b.rejected = append(b.rejected, stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
+		r := DeadLetter{Step: step, Reason: x.Error, Record: string(x.Value), Time: out.Time(), ID: newID()}
+		if source != "" {
+			r.locate(source, x)
+		}
+		if b.action == rel.Drop {
+			b.dropped.add(1, r.Step, r.Reason)
+		}
+		out.Emit(r.row())
+	}))
+}
+
+// locate notes where a source read the record that it rejected.
+func (r *DeadLetter) locate(source string, x stream.Rejected) {
+	r.Source, r.Split, r.Offset = source, x.Split, x.Offset
+	if strings.Contains(x.Source, "://") {
+		r.Split = x.Source + scan.TickMark + x.Split
+	}
+	if len(x.Key) > 0 && string(x.Key) == x.Source {
+		r.Step += PollSuffix
+	}
+	if m := atLine.FindStringSubmatch(x.Error); m != nil {
+		r.Reason = x.Error[len(m[0]):]
+		r.Offset, _ = strconv.ParseInt(m[1], 10, 64) //nolint:errcheck // digits
+	}
+}

@@ -1,0 +1,106 @@
+package lower
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// A source is a rel.Scan whose connector is opened.
+type source struct {
+	rel.Scan
+	node  *rel.Node
+	input *spec.Input
+}
+
+func (b *builder) openSource(name string, c rel.Connector, declared []column.Field) (*spec.Input, error) {
+	s := b.Connectors.Source(c.Name)
+	if s == nil {
+		return nil, fmt.Errorf("this weir has no source %q", c.Name)
+	}
+	in, err := s.Open(c.Options, declared)
+	b.sources = append(b.sources, spec.NamedInput{Name: name, Input: in})
+	return in, err
+}
+
+func (b *builder) scan(n *rel.Node, op rel.Scan) error {
+	in, err := b.openSource(n.Name, op.Source, op.Declared)
+	if err != nil {
+		return err
+	}
+	s := source{op, n, in}
+	if b.Replay == nil {
+		b.rows[n] = b.sampled(b.read(s, in.WithRetries(b.retry.Times, b.retry.Within), ""))
+	} else if all := b.replaySource(s); all != nil {
+		b.rows[n] = union(all)
+	}
+	return nil
+}
+
+// read adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
+func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
+	name := s.node.Name
+	reader, own := b.reader(in, s.Columns, s.Optional), newSourceTrial()
+	if t := s.Time; t != nil {
+		reader.Time = &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead, Accept: b.trial.accepts(own)}
+	}
+	if b.action != rel.Fail {
+		step := name
+		if in.Tabular != "" {
+			step += LinesSuffix
+		}
+		reader.Undecodable = func(all stream.Stream[stream.Rejected]) { b.collectRejects(all, step, name, suffix) }
+	}
+	return b.ordered(s, b.rejecting(reader.Read(b.g, name+suffix)), own)
+}
+
+// reader says what the current step wants of records.
+func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
+	step := b.step
+	return &scan.Scan{
+		Source: step, Input: in, Schema: schema, Optional: optional,
+		Provenance: b.provenance || b.action == rel.DeadLetter && !b.Test, // dead letters say where they come from
+		Sample:     b.sampler.take, Test: b.Test, Uses: b.uses(),
+		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
+			return b.reject(out, step, text, from, why)
+		},
+	}
+}
+
+// ordered puts the columns of a source into the order of its node, which no row can fail.
+func (b *builder) ordered(s source, rows Rows, own *trial) Rows {
+	if s.Order == nil {
+		return rows
+	}
+	to := s.node.Schema
+	infallible := &builder{g: b.g, action: rel.Fail, trial: own}
+	return infallible.compute(rows, "columns", func(run record.Run) (*column.Batch, error) { return run.Pick(nil).Project(to), nil })
+}
+
+// mirror adds a source and a sink that exchange the changes of tables in a form of their own.
+func (b *builder) mirror(n *rel.Node, op rel.Mirror) error {
+	if b.Buffer > 0 { // it could not hold them back
+		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
+	}
+	in, err := b.openSource(n.Name, op.Source, nil)
+	if err != nil {
+		return err
+	}
+	sink := b.Connectors.Sink(op.Sink.Name)
+	if sink == nil || sink.Mirror == nil {
+		return fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
+	}
+	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: b.sources})
+	if err != nil {
+		return err
+	}
+	rows := stream.Read(b.g, n.Name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
+	stream.Write(rows.Parallelism(1), op.SinkName, out.Stream()).Parallelism(1)
+	return nil
+}

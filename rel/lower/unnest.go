@@ -1,0 +1,121 @@
+package lower
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// A level is one array of a rel.Unnest.
+type level struct {
+	array    *term
+	field    column.Field   // of the array, named as the user wrote it
+	elements *column.Schema // with the column rel.Element
+}
+
+func (b *builder) unnest(n *rel.Node, op rel.Unnest, rows Rows) (Rows, error) {
+	var levels []level
+	schema := n.Inputs[0].Schema
+	for _, array := range op.Arrays {
+		t, err := compile(array, schema)
+		if err != nil {
+			return rows, err
+		}
+		schema = rel.ElementSchema(t.program.Type())
+		levels = append(levels, level{t, column.Col(array.String(), t.program.Type()), schema})
+	}
+	expand := func(run record.Run) (*column.Batch, []int32, error) {
+		elements, parents, err := flatten(levels, run.Pick(levels[0].array.need))
+		if err != nil {
+			return nil, nil, err
+		}
+		return elementRows(n.Schema, op.As != "", run, elements, parents), parents, nil
+	}
+	b.trial.add(func(r Row) ([]Row, error) {
+		made, _, err := expand(alone(r))
+		return rowsOf(r, made, err)
+	})
+	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		made, parents, err := expand(run)
+		for i, parent := range parents {
+			out.For(from + int(parent))
+			out.Emit(derived(rows[from+int(parent)], made, i))
+		}
+		return err
+	}), nil
+}
+
+// flatten returns the elements of the innermost arrays, and for each the row of the batch that it comes from.
+func flatten(levels []level, in *column.Batch) (elements *column.Vector, parents []int32, err error) {
+	parents = column.AllRows(in.Len)
+	for _, l := range levels {
+		arrays, err := l.array.column(in, l.field)
+		if err != nil {
+			return nil, nil, err
+		}
+		elements = column.NewVector(l.elements.Fields[0].Type)
+		var next []int32
+		for i, parent := range parents {
+			if err := l.appendElements(elements, arrays, i); err != nil {
+				return nil, nil, err
+			}
+			for len(next) < elements.Len {
+				next = append(next, parent)
+			}
+		}
+		in, parents = &column.Batch{Schema: l.elements, Len: elements.Len, Columns: []*column.Vector{elements}}, next
+	}
+	return elements, parents, nil
+}
+
+func (l *level) appendElements(to, arrays *column.Vector, i int) error {
+	if arrays.Type.Kind == column.KindList {
+		for k := arrays.Offsets[i]; k < arrays.Offsets[i+1] && !arrays.Null(i); k++ {
+			to.AppendFrom(arrays.Children[0], int(k))
+		}
+		return nil
+	}
+	var value column.Variant // null
+	if !arrays.Null(i) {
+		var err error
+		if value, _, err = arrays.VariantAt(i); err != nil {
+			return err
+		}
+	}
+	all, isArray, err := value.Elements()
+	if err != nil || !isArray {
+		return cmp.Or(err, fmt.Errorf("%s is no array", l.field.Name))
+	}
+	for _, element := range all {
+		to.AppendVariant(element)
+	}
+	return nil
+}
+
+// elementRows makes the rows of a rel.Unnest. With beside they have the columns of their parents, too.
+func elementRows(schema *column.Schema, beside bool, run record.Run, elements *column.Vector, parents []int32) *column.Batch {
+	made := &column.Batch{Schema: schema, Len: elements.Len}
+	switch {
+	case beside:
+		at := make([]int32, len(parents))
+		for i, parent := range parents {
+			at[i] = run.At[parent]
+		}
+		for _, c := range run.Batch.Columns {
+			repeated := column.NewVector(c.Type)
+			repeated.Gather(c, at)
+			made.Columns = append(made.Columns, repeated)
+		}
+		made.Columns = append(made.Columns, elements)
+	case elements.Type.IsVariant():
+		made.Columns = []*column.Vector{elements}
+	default:
+		made.Columns = slices.Clone(elements.Children)
+	}
+	return made
+}

@@ -1,0 +1,127 @@
+package lower
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/failover"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+func (b *builder) openSink(c rel.Connector, schema *column.Schema) (*spec.Output, error) {
+	s := b.Connectors.Sink(c.Name)
+	if s == nil {
+		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
+	}
+	return s.Open(c.Options, spec.Rows{Schema: schema, Sources: b.sources})
+}
+
+// CanFailOver reports whether a sink can be one of several, of which exactly one gets each row.
+func CanFailOver(out *spec.Output) bool {
+	return out.Sink.BadRecords && !out.WholeFiles && out.HeldBy == ""
+}
+
+func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
+	var chain []*spec.Output
+	for _, c := range append([]rel.Connector{op.Sink}, op.Failover...) {
+		out, err := b.openSink(c, n.Schema)
+		if err != nil {
+			return err
+		}
+		chain = append(chain, out)
+	}
+	sink, to := chain[0].Sink, b.declare(n.Name, chain)
+	drops := b.action == rel.Drop && len(chain) == 1
+	legacy := b.keepsRejectsOperator(chain)
+	if sink.BadRecords && drops && (sink.Rejects != spec.RejectsNothing || to.Driver != nil) {
+		to.Hooks = append(slices.Clone(to.Hooks), stream.Hook{Name: "dropped", Elem: reflect.TypeFor[Row](), Dropped: b.countDropped(n.Name)})
+		if legacy {
+			to.Options[spec.DropRejectedOption] = "true"
+		} else {
+			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
+		}
+	}
+	written := stream.Write(rows, n.Name, to)
+	if sink.BadRecords && (b.action == rel.DeadLetter || drops) && (to.Driver == nil || legacy) {
+		b.collectRejects(written.Rejects(), n.Name, "", "")
+	}
+	return nil
+}
+
+// keepsRejectsOperator reports whether a sink has an operator for the rows that its writer rejects, although it needs
+// none. Released versions planned an http sink without retries, failover or buffer that way.
+func (b *builder) keepsRejectsOperator(chain []*spec.Output) bool {
+	return chain[0].Sink.Stores(spec.DropRejectedOption) && len(chain) == 1 && b.Buffer == 0 && (b.retry.Times == 0 || b.action != rel.DeadLetter)
+}
+
+func (b *builder) countDropped(step string) func(n int, why error) {
+	return func(n int, why error) { b.dropped.add(n, step, reason(why)) }
+}
+
+// declare returns a sink together with its failover, retries, dead-letter output and disk buffer.
+func (b *builder) declare(name string, chain []*spec.Output) stream.Sink {
+	if b.Test || !CanFailOver(chain[0]) {
+		return chain[0].Stream()
+	}
+	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer}
+	c.Drivers = failover.Drivers{Sink: func(kind string) spi.SinkDriver { return b.Connectors.SinkDrivers()[kind] }, Codec: b.Connectors.ValueCodec}
+	for _, out := range chain {
+		c.Targets = append(c.Targets, failover.Target{Name: out.Sink.Name, Sink: out.Stream(), Remote: out.Sink.Remote, Rejects: failover.Rejects(out.Sink.Rejects)})
+	}
+	switch {
+	case b.action == rel.Drop:
+		c.Dropped = b.countDropped(name)
+	case b.action == rel.DeadLetter && CanFailOver(b.queue):
+		c.DeadLetters = &failover.DeadLetters{Sink: b.queue.Stream(), Convert: rejectedBy(name)}
+	}
+	return failover.Declare(name, c)
+}
+
+// rejectedBy returns the function that makes dead letters of the rows that a sink rejected.
+func rejectedBy(sink string) func(rows []Row, whys []error) []Row {
+	return func(rows []Row, whys []error) []Row {
+		all := column.NewBatch(DeadLetterSchema)
+		for i, r := range rows {
+			letter := deadLetter(sink, reason(whys[min(i, len(whys)-1)]), text(r), noTime, r.From)
+			all.Gather(letter.Batch, []int32{0})
+		}
+		return record.All(all)
+	}
+}
+
+func (b *builder) onlyDeclared(n *rel.Node, rows Rows) Rows {
+	rest := n.Inputs[0].Schema.Index(rel.Rest)
+	return b.compute(rows, n.Name, func(run record.Run) (*column.Batch, error) {
+		in := run.Pick(nil)
+		for i := range in.Len {
+			members, err := codec.Members(in.Columns[rest], i)
+			if err != nil {
+				return nil, err
+			}
+			if len(members) > 0 {
+				return nil, undeclared(members)
+			}
+		}
+		return in.Project(n.Schema), nil
+	})
+}
+
+func undeclared(members []byte) error {
+	var names []string
+	_, err := codec.KeepMembers(nil, members, func(name string) bool {
+		names = append(names, name)
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("the record has fields that the source does not declare (%.200s), and a table needs a type for each column: declare them under fields, or remove them with drop", strings.Join(names, ", "))
+}
