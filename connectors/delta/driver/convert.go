@@ -53,12 +53,21 @@ func compile(c *codec.Column, t *deltalake.Type) filler {
 	}
 }
 
-// vectors copies a column from the batches in which the rows lie.
+// vectors copies a column from the batches in which the rows lie. A batch may have another type than the declared one,
+// because an older version may have stored the declaration, or staged the rows.
 func vectors(c *codec.Column) filler {
 	var at []int32
+	convert := compileOne(c, c.Of)
 	return func(v *deltalake.Vector, r *rowsAt) error {
 		for i := 0; i < len(r.at); {
 			from, k := c.Cell(r.row(i))
+			if !from.Type.Equal(c.Of) {
+				if err := convert(v, r.row(i)); err != nil {
+					return err
+				}
+				i++
+				continue
+			}
 			at = append(at[:0], int32(k))
 			for i++; i < len(r.at); i++ {
 				next, k := c.Cell(r.row(i))

@@ -24,6 +24,17 @@ func columnsOf(elem reflect.Type, cfg *config) ([]codec.Column, error) {
 	return codec.RowColumns(s), nil
 }
 
+// keepDoubles declares the decimal columns of a flow's rows as doubles where the table has doubles, so that they are
+// rounded when they are written. Older versions computed averages and quotients of decimals as doubles.
+func keepDoubles(cols []codec.Column, table *deltalake.Schema) {
+	for _, f := range table.Fields {
+		c := columnFor(cols, f.Name)
+		if c != nil && c.Type == codec.ColVector && c.Of.Kind == deltalake.KindDecimal && f.Type.Kind == deltalake.KindDouble {
+			c.Of = f.Type
+		}
+	}
+}
+
 // schemaOf derives a table's schema from the columns of a row type. All columns
 // can be null, so that later versions of a job may leave some out.
 func schemaOf(cols []codec.Column) *deltalake.Schema {

@@ -98,7 +98,6 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	if err != nil {
 		return nil, err
 	}
-	schema := schemaOf(cols)
 	if bad := cfg.unmade(cols, env); bad != nil {
 		// Only a table that is there can make the column.
 		if _, err := deltalake.Open(ctx, store, deltalake.TableOptions{}); errors.Is(err, deltalake.ErrNotFound) {
@@ -106,7 +105,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 		}
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
-		Schema: schema, PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
+		Schema: schemaOf(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
 		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget},
 	})
 	if err != nil {
@@ -117,7 +116,8 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 		return nil, explain(cfg, err)
 	}
 	cfg.settle(o.snap)
-	if err := o.fit(ctx, env, schema); err != nil {
+	keepDoubles(cols, o.snap.Schema())
+	if err := o.fit(ctx, env, schemaOf(cols)); err != nil {
 		return o, err
 	}
 	return o, o.findKey()
@@ -136,6 +136,7 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 	if err != nil {
 		return explain(cfg, err)
 	}
+	keepDoubles(cols, t.Latest().Schema())
 	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, schemaOf(cols)
 	if cfg.merge && len(mismatches(o.snap.Schema().Fields, schema.Fields, "")) > 0 {
 		if _, err := deltalake.MergeSchema(o.snap.Metadata(), schema); err != nil {
