@@ -21,11 +21,13 @@ import (
 
 func explainCommand() *cobra.Command {
 	var format cli.Format
+	var logical bool
 	cmd := &cobra.Command{
 		Use: "explain FLOW.yaml | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow and its delivery guarantees", Args: cobra.MinimumNArgs(1),
 		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
 reasons. It needs no cluster.`,
-		Example: `  weir explain orders.yaml`,
+		Example: `  weir explain orders.yaml
+  weir explain orders.yaml --plan`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			params := map[string]string{}
 			if err := parsePairs("parameter", args[1:], params); err != nil {
@@ -34,6 +36,9 @@ reasons. It needs no cluster.`,
 			files, _, err := flowFiles(args[0])
 			if err != nil {
 				return err
+			}
+			if logical {
+				return explainPlans(cmd.OutOrStdout(), format, files, params)
 			}
 			all := map[string][]flow.Part{}
 			for _, path := range files {
@@ -57,7 +62,29 @@ reasons. It needs no cluster.`,
 		},
 	}
 	cli.AddFormat(cmd, &format)
+	cmd.Flags().BoolVar(&logical, "plan", false, "show the logical plan, with the columns and their types after each step")
 	return cmd
+}
+
+// explainPlans prints the logical plans of flows. Its JSON has the text of each plan by file.
+func explainPlans(out io.Writer, format cli.Format, files []string, params map[string]string) error {
+	all := map[string]string{}
+	for _, path := range files {
+		f, err := readFlow(path)
+		if err != nil {
+			return err
+		}
+		plan, err := f.Plan(params)
+		if err != nil {
+			return err
+		}
+		all[path] = plan.Explain()
+	}
+	return format.Print(out, all, func(w io.Writer) {
+		for i, path := range files {
+			fmt.Fprintf(w, "%s%s\n\n%s", strings.Repeat("\n", min(i, 1)), path, all[path])
+		}
+	})
 }
 
 func explain(w io.Writer, parts []flow.Part) {

@@ -71,6 +71,9 @@ func TestApply(t *testing.T) {
 	if said, note, err := weir(t, "check", dir); err != nil || strings.Count(said, " is valid\n") != 3 || note != "skipped: "+filepath.Join(dir, "other.yaml")+" is not a flow: it has no key flow: NAME\n" {
 		t.Errorf("%v\n%s%s", err, said, note)
 	}
+	if said, _, err := weir(t, "explain", dir, "--plan"); err != nil || strings.Count(said, "source: Scan ") != 3 {
+		t.Errorf("explain --plan: %v\n%s", err, said)
+	}
 	if said, _, err := weir(t, "explain", dir); err != nil || strings.Count(said, "Each record counts exactly once") != 3 {
 		t.Errorf("%v\n%s", err, said)
 	}
