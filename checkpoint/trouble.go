@@ -103,6 +103,9 @@ func (c *Coordinator) Trouble(now time.Time) string {
 	return "the last checkpoint failed: " + c.aborted
 }
 
+// CommitsInTrouble reports whether Trouble is about commits.
+func (c *Coordinator) CommitsInTrouble(now time.Time) bool { return c.commitTrouble(now) != "" }
+
 func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(c.unfinished) == 0 {
 		return ""

@@ -2,7 +2,6 @@ package dataflow
 
 import (
 	"slices"
-	"strings"
 )
 
 // OpKind says what an operator is to the engine.
@@ -133,21 +132,4 @@ func (g *Graph) Out(name OperatorID) (edges []int) {
 		}
 	}
 	return edges
-}
-
-// Standby is how the result of a commit begins whose rows went to a sink that stands behind others, as those refuse
-// them. Their names follow, with StandbyNext between them, and then " rows".
-const (
-	Standby     = "instead of "
-	StandbyNext = " and "
-)
-
-// InsteadOf returns how many sinks a commit with this result passed over.
-func InsteadOf(result string) int {
-	names, is := strings.CutPrefix(result, Standby)
-	if !is {
-		return 0
-	}
-	names, _, _ = strings.Cut(names, " rows ")
-	return 1 + strings.Count(names, StandbyNext)
 }

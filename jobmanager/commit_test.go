@@ -114,3 +114,20 @@ func TestHeldIsReported(t *testing.T) {
 		}
 	})
 }
+
+// A failover that passes over sinks is the job's trouble, whatever the words of its result.
+func TestFailoverIsTrouble(t *testing.T) {
+	bubble(t, func(b *bench) {
+		b.node.hook = func(n *node, m control.Message) bool {
+			c, ok := m.(control.Commit)
+			if ok {
+				n.up.Send(control.Committed{To: c.To, Epoch: c.Epoch, Sink: c.Sink, Result: "in any words", Bypassed: 2})
+			}
+			return ok
+		}
+		i := b.until(b.submit(b.submission()), time.Minute, "it is in trouble", func(i Info) bool { return i.Trouble != "" })
+		if i.Trouble != "out: in any words" || i.Bypassed["out"] != 2 {
+			t.Errorf("trouble %q, bypassed %v", i.Trouble, i.Bypassed)
+		}
+	})
+}

@@ -20,21 +20,23 @@ import (
 // A view is what people may see of a job since this job manager leads. The driver
 // writes it, anyone reads it, also when the job is over.
 type view struct {
-	mu      sync.Mutex
-	reports map[string]reports // by node
-	stats   []checkpoint.Stat
-	aborted abortCount
-	results map[dataflow.OperatorID]string
-	trouble string
-	resting string   // until when the whole job waits to restart
-	mending string   // which region restarts, or that its nodes are awaited
-	notes   []string // of restores, the last ones
-	copies  string   // progress of adopting
-	held    histogram
-	banked  map[dataflow.OperatorID]sums
-	placed  []job.Placement
-	shares  []job.Share
-	stays   string // why it does not leave a drained node
+	mu        sync.Mutex
+	reports   map[string]reports // by node
+	stats     []checkpoint.Stat
+	aborted   abortCount
+	results   map[dataflow.OperatorID]string
+	bypassed  map[dataflow.OperatorID]int
+	ofCommits bool // trouble is about commits
+	trouble   string
+	resting   string   // until when the whole job waits to restart
+	mending   string   // which region restarts, or that its nodes are awaited
+	notes     []string // of restores, the last ones
+	copies    string   // progress of adopting
+	held      histogram
+	banked    map[dataflow.OperatorID]sums
+	placed    []job.Placement
+	shares    []job.Share
+	stays     string // why it does not leave a drained node
 
 	starting Start   // of the newest attempt that was deployed
 	starts   []Start // of the last ones that ran
@@ -122,9 +124,9 @@ func (v *view) message(m control.Message, now time.Time) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if v.results == nil {
-			v.results = map[dataflow.OperatorID]string{}
+			v.results, v.bypassed = map[dataflow.OperatorID]string{}, map[dataflow.OperatorID]int{}
 		}
-		v.results[m.Sink] = m.Result
+		v.results[m.Sink], v.bypassed[m.Sink] = m.Result, m.Bypassed
 	}
 }
 
@@ -195,14 +197,15 @@ func (v *view) checkpoints(d *job.Driver, now time.Time) {
 	defer v.mu.Unlock()
 	v.aborted.see(s)
 	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
+	v.ofCommits = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
 
 // standby tells of sinks whose rows go to another one now. Called with mu held.
 func (v *view) standby() string {
 	var all []string
 	for _, sink := range slices.Sorted(maps.Keys(v.results)) {
-		if said := v.results[sink]; strings.HasPrefix(said, dataflow.Standby) {
-			all = append(all, fmt.Sprintf("%s: %s", sink, said))
+		if v.bypassed[sink] > 0 {
+			all = append(all, fmt.Sprintf("%s: %s", sink, v.results[sink]))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -247,6 +250,7 @@ type Info struct {
 	Checkpoints []checkpoint.Stat              `json:"checkpoints,omitempty"`
 	Aborted     int64                          `json:"checkpoints_failed"` // since this job manager leads
 	Sinks       map[dataflow.OperatorID]string `json:"sinks,omitempty"`    // newest commit of each
+	Bypassed    map[dataflow.OperatorID]int    `json:"-"`                  // sinks that each failover passes over
 	Held        Histogram                      `json:"held"`               // times that epochs kept subtasks from their rows
 	Shares      []job.Share                    `json:"task_managers,omitempty"`
 	Operators   []OperatorInfo                 `json:"operators,omitempty"`
@@ -259,8 +263,10 @@ type Info struct {
 	Starts      []Start                        `json:"-"`                   // likewise, of attempts that this job manager deployed
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
-	nodes    []string // that told of its rows
-	outdated bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
+	nodes     []string // that told of its rows
+	outdated  bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
+	ofCommits bool     // Trouble is about commits that fail or take long
+	ofSources bool     // Trouble repeats what sources wait for
 }
 
 // A Failure is what ended attempts, one after the other for the same reason.
@@ -378,6 +384,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Stays, i.Shares, i.outdated = v.stays, v.shares, halted != ""
 	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
+	i.Bypassed = maps.Clone(v.bypassed)
+	i.ofCommits, i.ofSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Aborted = v.aborted.n
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)

@@ -109,19 +109,19 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		say("%s", bottleneck)
 	}
 	var own []SubtaskInfo
-	outside := ""
+	waits := false
 	for _, s := range all {
 		if s.Operator == operator {
 			own = append(own, s)
 		}
 		if s.Outside != "" {
-			outside = s.Outside
+			waits = true
 			say("%s waits: %s", s.name(), s.Outside)
 		}
 	}
 	switch {
-	case j.Trouble == "", outside != "" && strings.Contains(j.Trouble, outside):
-	case strings.HasPrefix(j.Trouble, ofCommits):
+	case j.Trouble == "", waits && j.ofSources:
+	case j.ofCommits:
 		say("output waits to be committed: %s", j.Trouble)
 	default:
 		say("%s", j.Trouble)
@@ -157,7 +157,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", s.name(), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
 	}
 	out = append(out, whyOfCounts(own)...)
-	if outside == "" && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
+	if !waits && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
 		say("%s has read all that there is", operator)
 	}
 	if len(out) == 0 {
@@ -165,9 +165,6 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 	}
 	return out
 }
-
-// ofCommits is how a Coordinator's Trouble begins where commits fail or take long.
-const ofCommits = `sink "`
 
 // mostly is the share of its time from which on a subtask is said to be slow, or held.
 const mostly = 0.5

@@ -55,7 +55,7 @@ func TestWhy(t *testing.T) {
 		"the job waits":       {Info{Phase: fsm.Created, Progress: "3 slots are missing"}, nil, "the job is created: 3 slots are missing"},
 		"it waits to restart": {Info{Phase: fsm.Restarting, Progress: "until noon", Reason: "no disk"}, nil, "the job is restarting: until noon: no disk"},
 		"it got over a fault": {Info{Phase: fsm.Finished, Reason: "a secret failure"}, nil, "the job is finished"},
-		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer"}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
+		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer", ofSources: true}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
 		"commits are refused": {Info{Phase: fsm.Running, Trouble: "the table is locked"}, []SubtaskInfo{sub("sums", 0, none)}, "the table is locked"},
 	} {
 		if got := strings.Join(why(&c.job, c.all, "sums"), "\n"); !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {

@@ -145,7 +145,7 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 	}
 	for _, op := range j.Plan.Graph.Operators {
 		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, flow.StandbyKind) {
-			gauge(ch, standby, float64(dataflow.InsteadOf(j.Sinks[op.Name])), p, string(op.Name))
+			gauge(ch, standby, float64(j.Bypassed[op.Name]), p, string(op.Name))
 		}
 	}
 	for _, o := range j.Operators {

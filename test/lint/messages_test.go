@@ -39,7 +39,6 @@ var stillReadText = map[string]string{
 	"cmd/weir/client.go":     "an error of net/http",
 	"cmd/weir/run.go":        "the name of the uploaded pack",
 	"rel/lower/queue.go":     "the line number in a reason of the files source",
-	"jobmanager/why.go":      "the kind of a job's trouble",
 	"sql/tables.go":          "errors of DuckDB",
 	"sql/write.go":           "errors of DuckDB",
 }
