@@ -19,7 +19,7 @@ func TestClearRunAfterChange(t *testing.T) {
 		redone      int
 	}{
 		{"replaces", "-- totals\nCREATE OR REPLACE TABLE a AS SELECT 1; insert overwrite b select * from a;\n", 1},
-		{"has a semicolon in a string", "create or replace table a as select ';' as s", 1},
+		{"quoted-semicolon", "create or replace table a as select ';' as s", 1},
 		{"appends", "create or replace table a as select 1; /* rows */ insert into b select * from a;", 0},
 	} {
 		submit := func(script string) {
