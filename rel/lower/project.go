@@ -3,11 +3,13 @@ package lower
 import (
 	"hash/fnv"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
 )
 
 func (b *builder) filter(n *rel.Node, op rel.Filter, rows Rows) (Rows, error) {
@@ -27,6 +29,9 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 			return rows, err
 		}
 	}
+	if op.Hide == nil && !slices.ContainsFunc(terms, func(t *term) bool { return t.col < 0 || len(t.into) > 0 }) {
+		return b.pickColumns(n, terms, rows), nil
+	}
 	need, rest := needs(in, terms...), n.Schema.Index(rel.Rest)
 	return b.compute(rows, n.Name, func(run record.Run) (*column.Batch, error) {
 		in := run.Pick(need)
@@ -44,6 +49,26 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 		out.Columns[rest], err = hideFields(out.Columns[rest], op.Hide)
 		return out, err
 	}), nil
+}
+
+// pickColumns is project for terms that are whole columns. Its rows share them with the input, so nothing is copied.
+func (b *builder) pickColumns(n *rel.Node, terms []*term, rows Rows) Rows {
+	pick := func(in *column.Batch) *column.Batch {
+		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
+		for i, t := range terms {
+			out.Columns[i] = in.Columns[t.col]
+		}
+		return out
+	}
+	b.trial.add(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
+	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		picked := pick(run.Batch)
+		for i, at := range run.At {
+			out.For(from + i)
+			out.Emit(derived(rows[from+i], picked, int(at)))
+		}
+		return nil
+	})
 }
 
 // hideFields returns the column rel.Rest without some fields.
