@@ -17,21 +17,20 @@ var (
 	coalesce     = &Function{Least: 1, Most: 64, Nulls: true, Nested: true, Row: firstValue}
 	nvl          = &Function{Least: 2, Most: 2, Nulls: true, Nested: true, Row: firstValue}
 	modulo       = &Function{Least: 2, Most: 2, Row: remainder}
-	concat       *Function
-	likeFunction *Function
+	concat       = (&Kernel{Takes: []*column.Type{text}, Row: concatRow}).Function("concat", 1, 64, text)
+	likeFunction = (&Kernel{Takes: []*column.Type{text}, Row: likeRow}).Function("like", 2, 2, boolean)
 )
 
-var builtin = Functions{"coalesce": coalesce, "nvl": nvl, "mod": modulo}
+var builtin = newBuiltin()
 
-// The kernels refer to the compiler, which refers to some of them, so variables cannot be initialized with them.
-func init() {
+func newBuiltin() Functions {
+	builtin := Functions{"coalesce": coalesce, "nvl": nvl, "mod": modulo, "concat": concat}
 	add := func(name string, least, most int, returns *column.Type, row func(*Call) error, takes ...*column.Type) {
 		builtin[name] = (&Kernel{Takes: takes, Row: row}).Function(name, least, most, returns)
 	}
 	add("upper", 1, 1, text, changeCase('a', unicode.ToUpper), text)
 	add("lower", 1, 1, text, changeCase('A', unicode.ToLower), text)
 	add("trim", 1, 1, text, func(c *Call) error { return c.SetText(bytes.Trim(c.Text(0), " ")) }, text)
-	add("concat", 1, 64, text, concatRow, text)
 	add("length", 1, 1, long, func(c *Call) error { return c.SetInt(int64(utf8.RuneCountInString(view(c.Text(0))))) }, text)
 	add("startswith", 2, 2, boolean, func(c *Call) error { return c.SetBool(bytes.HasPrefix(c.Text(0), c.Text(1))) }, text)
 	add("substring", 2, 3, text, substringRow, text, long)
@@ -59,8 +58,7 @@ func init() {
 	for name, same := range map[string]string{"dayofmonth": "day", "date": "to_date", "substr": "substring", "ifnull": "nvl"} {
 		builtin[name] = builtin[same]
 	}
-	concat = builtin["concat"]
-	likeFunction = (&Kernel{Takes: []*column.Type{text}, Row: likeRow}).Function("like", 2, 2, boolean)
+	return builtin
 }
 
 // Choice is for WithKernels and a function that returns one of its arguments. It chooses a kernel with the given Row

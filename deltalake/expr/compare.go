@@ -3,6 +3,7 @@ package expr
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -105,7 +106,7 @@ func equal(out []bool, a, b *vec) {
 	case column.FloatScalar:
 		y := b.reals[:n]
 		for i, x := range a.reals[:n] {
-			out[i] = bit(x == y[i])|bit(isNaN(x))&bit(isNaN(y[i])) != 0
+			out[i] = bit(x == y[i])|bit(math.IsNaN(x))&bit(math.IsNaN(y[i])) != 0
 		}
 	case column.TextScalar:
 		for i := range out {
@@ -115,8 +116,6 @@ func equal(out []bool, a, b *vec) {
 		equalValues(out, a.ints, b.ints)
 	}
 }
-
-func isNaN(x float64) bool { return !(x >= x) } //nolint:staticcheck // false for NaN alone
 
 func equalValues[T comparable](out []bool, x, y []T) {
 	x, y = x[:len(out)], y[:len(out)]
@@ -140,7 +139,7 @@ func less(out []bool, a, b *vec) {
 	case column.FloatScalar:
 		y := b.reals[:n]
 		for i, x := range a.reals[:n] {
-			out[i] = bit(x >= y[i])|bit(isNaN(x)) == 0
+			out[i] = bit(x >= y[i])|bit(math.IsNaN(x)) == 0
 		}
 	case column.TextScalar:
 		for i := range out {

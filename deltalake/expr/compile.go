@@ -31,6 +31,13 @@ func (c *compiler) constant(t *column.Type, x column.Scalar) *node {
 	return n
 }
 
+func (c *compiler) literal(x column.Scalar) *node {
+	if x.Kind == column.OtherScalar {
+		return c.constant(nil, x)
+	}
+	return c.constant(literalType(x), x)
+}
+
 // fold replaces an operation on constants by its value. One that fails stays, because only a row that needs it may
 // raise the error.
 func (c *compiler) fold(n *node) *node {
@@ -48,10 +55,7 @@ func (c *compiler) fold(n *node) *node {
 func (c *compiler) compile(e *Expr) *node {
 	switch e.Op {
 	case "lit":
-		if e.Val.Kind == column.OtherScalar {
-			return c.constant(nil, e.Val)
-		}
-		return c.constant(e.Type(), e.Val)
+		return c.literal(e.Val)
 	case "col":
 		return c.column(e)
 	case "or":

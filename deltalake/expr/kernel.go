@@ -32,7 +32,7 @@ func (k *Kernel) Function(name string, least, most int, returns *column.Type) *F
 		c := &compiler{mode: mode, scratch: frame{n: 1}}
 		nodes := make([]*node, len(args))
 		for i, x := range args {
-			nodes[i] = c.compile(&Expr{Op: "lit", Val: x})
+			nodes[i] = c.literal(x)
 		}
 		v, err := c.scratch.eval(c.invoke(name, k, false, returns, nodes), nil)
 		if err != nil {
