@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 
@@ -117,6 +118,11 @@ func (s *Sink) Open(values Values, rows Rows) (*Output, error) {
 	for _, ref := range s.Columns(values) {
 		if rows.Schema.Index(ref.Column) < 0 {
 			out.Fail(ref.Option, "%s names the column %q, which the rows do not have", ref.Option, ref.Column)
+		}
+	}
+	for _, f := range cmp.Or(rows.Schema, &column.Schema{}).Fields { // a mirror has no columns of its own
+		if f.Type != nil && f.Type.IsInterval() {
+			out.Fail("", "column %q is an %s, which no sink can store: cast it to string", f.Name, f.Type)
 		}
 	}
 	if len(out.faults) == 0 && s.Declare != nil {

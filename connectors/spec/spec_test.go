@@ -106,3 +106,12 @@ func TestWithLeavesRegistryUnchanged(t *testing.T) {
 		t.Errorf("the new registry has the driver: %v; the old one has the sink: %v", ok, empty.Sink("shop") != nil)
 	}
 }
+
+// An interval is held as a long, which a sink would write without its unit.
+func TestSinkRefusesIntervals(t *testing.T) {
+	rows := spec.Rows{Schema: column.NewSchema(column.Col("wait", column.IntervalOf(column.Days, column.Seconds)))}
+	_, err := spec.NewRegistry(shop).Sink("shop").Open(nil, rows)
+	if got := outcome(nil, err); !strings.Contains(got, `column "wait" is an interval day to second, which no sink can store`) {
+		t.Error(got)
+	}
+}
