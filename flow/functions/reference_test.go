@@ -127,7 +127,7 @@ Delta tables cannot store intervals, so cast them to string first.`, [][2]string
 		`out of range is an error, and a key that a map lacks gives null.
 
 The functions of arrays and objects take columns of the types array, map and struct as well as JSON values, and what
-they take out of such a column keeps its type. These columns also pass through CASE and coalesce. They cannot be compared.
+they take out of such a column keeps its type. They also pass through CASE and coalesce, but cannot be compared.
 
 CAST converts between these types and variant. Unlike Spark, it matches the fields of two structs by name, and a cast to
 string gives JSON. A field that an object lacks is null, and members that the struct does not have are dropped.`, [][2]string{
