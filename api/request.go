@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -23,6 +24,8 @@ type request struct {
 	json         any       // the body, or nil
 	stream       io.Reader // in place of json; it can be sent only once
 	recent       bool      // some servers that send no codes lack the operation, and respond with 404
+	header       http.Header
+	keepOpen     bool // the caller reads and closes the body of a successful response
 }
 
 // to returns a request. Each {} in the pattern stands for the next segment.
@@ -66,6 +69,7 @@ type response struct {
 	host   string
 	header http.Header
 	body   []byte
+	open   io.ReadCloser // in place of body, for request.keepOpen
 }
 
 func (r response) decode(v any) error {
@@ -133,6 +137,7 @@ func (c *Client) sendTo(ctx context.Context, server *url.URL, r request) (respon
 	if err != nil {
 		return response{}, Wrap(InvalidRequest, err)
 	}
+	maps.Copy(req.Header, r.header)
 	if body != nil {
 		req.Header.Set("Content-Type", mediaType)
 	}
@@ -143,6 +148,9 @@ func (c *Client) sendTo(ctx context.Context, server *url.URL, r request) (respon
 	if err != nil {
 		return response{}, cmp.Or(ctx.Err(), transportError(server.Host, errors.Unwrap(err), connected.Load(), answered.Load()))
 	}
+	if r.keepOpen && resp.StatusCode < http.StatusBadRequest {
+		return response{host: server.Host, header: resp.Header, open: resp.Body}, nil
+	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {
@@ -151,7 +159,7 @@ func (c *Client) sendTo(ctx context.Context, server *url.URL, r request) (respon
 	if resp.StatusCode >= http.StatusBadRequest {
 		return response{}, responseError(server, r, resp, b)
 	}
-	return response{server.Host, resp.Header, b}, nil
+	return response{host: server.Host, header: resp.Header, body: b}, nil
 }
 
 // transportError classifies a request that got no response, by how far it came.

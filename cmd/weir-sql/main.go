@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
+	"github.com/weirstream/weir/web/sqlproc"
 )
 
 func main() {
@@ -31,7 +32,12 @@ func main() {
 		cmd = tpchCommand()
 		cmd.SetArgs(os.Args[2:])
 	}
-	err := cmd.ExecuteContext(ctx)
+	var err error
+	if len(os.Args) == 2 && os.Args[1] == sqlproc.Flag {
+		err = serveRequest(ctx, os.Stdin, os.Stdout)
+	} else {
+		err = cmd.ExecuteContext(ctx)
+	}
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "weir sql:", err)

@@ -1,35 +1,19 @@
 package main
 
 import (
-	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 )
-
-// refusedOf is what weir errors knows of a flow or a Go job.
-type refusedOf struct {
-	flow   *flow.Flow       // nil for a Go job
-	job    *jobmanager.Info // of a Go job, as it was before its queue was read
-	params map[string]string
-	open   []flow.Refusal // neither put back nor done with
-	before string         // tells whether others were put back since
-}
 
 func (c *client) errorsCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -75,59 +59,41 @@ func (c *client) flowOf(cmd *cobra.Command, args []string) (f *flow.Flow, params
 	return f, params, rest, nil
 }
 
-// refused reads the dead-letter queue of the job or flow that a command names first.
-func (c *client) refused(cmd *cobra.Command, args []string) (r refusedOf, rest []string, err error) {
+// deadLetters reads the dead-letter queue of the job or flow that a command names first. ids are the arguments after it.
+func (c *client) deadLetters(cmd *cobra.Command, args []string) (q *deadletter.Queue, ids []string, err error) {
+	ctx, cluster := cmd.Context(), remoteCluster{c, cmd.ErrOrStderr()}
+	var params map[string]string
 	if namesFlowFile(args[0]) {
-		r.flow, r.params, rest, err = c.flowOf(cmd, args)
-	} else {
-		r, rest, err = c.jobWithLetters(cmd, args)
-	}
-	if err != nil {
-		return r, nil, err
-	}
-	to, err := r.queue()
-	if err != nil {
-		return r, nil, err
-	}
-	all, err := c.readRefused(cmd.Context(), to)
-	if err != nil {
-		return r, nil, err
-	}
-	back := map[string]bool{}
-	for _, x := range all {
-		if x.Reason == flow.PutBack || x.Reason == flow.Done {
-			back[x.ID] = true
+		var f *flow.Flow
+		f, params, ids, err = c.flowOf(cmd, args)
+		q = deadletter.OfFlow(cluster, f, params)
+	} else if ids, params, err = afterFirst(cmd, args); err == nil {
+		if err = c.reach(ctx); err == nil {
+			q, err = deadletter.OfJob(ctx, cluster, args[0], params)
 		}
 	}
-	var marks []string
-	for _, x := range all {
-		if !back[x.ID] {
-			r.open = append(r.open, x)
-		} else if x.Reason == flow.PutBack || x.Reason == flow.Done {
-			marks = append(marks, x.ID)
-		}
+	if err != nil {
+		return nil, nil, err
 	}
-	slices.Sort(marks)
-	sum := sha256.Sum256([]byte(strings.Join(marks, " ")))
-	r.before = hex.EncodeToString(sum[:4])
-	return r, rest, nil
+	return q, ids, q.Read(ctx)
 }
 
-// ofStep returns the letters that a step rejected, or all if step is "". If only other steps have letters,
-// it names them, because the step may be misspelled.
-func (c *client) ofStep(all []flow.Refusal, step string) (some []flow.Refusal) {
-	some, others := []flow.Refusal{}, map[string]bool{}
+// selectLetters returns the pending letters that match a filter. If only other steps have letters, it names them,
+// because the step may be misspelled.
+func (c *client) selectLetters(q *deadletter.Queue, f api.DeadLetterFilter) ([]flow.Refusal, error) {
+	some, err := q.Select(f)
+	if err != nil || len(some) > 0 {
+		return some, err
+	}
+	all, err := q.Select(api.DeadLetterFilter{IDs: f.IDs})
+	others := map[string]bool{}
 	for _, x := range all {
-		if step == "" || x.Step == step {
-			some = append(some, x)
-		} else {
-			others[x.Step] = true
-		}
+		others[x.Step] = true
 	}
-	if len(some) == 0 && len(others) > 0 {
-		c.said.Linef("no pending dead letter is from %q; these steps have some: %s", step, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
+	if len(others) > 0 {
+		c.said.Linef("no pending dead letter is from %q; these steps have some: %s", f.Step, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	}
-	return some
+	return some, err
 }
 
 // place tells people where a record was read.
@@ -150,15 +116,18 @@ and the reason.`,
 		Example: `  weir errors list prices
   weir errors list prices.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, _, err := c.refused(cmd, args)
+			q, _, err := c.deadLetters(cmd, args)
 			if err != nil {
 				return err
 			}
-			r.open = c.ofStep(r.open, step)
-			return c.print(r.open, func(w io.Writer) {
+			some, err := c.selectLetters(q, api.DeadLetterFilter{Step: step})
+			if err != nil {
+				return err
+			}
+			return c.print(some, func(w io.Writer) {
 				fmt.Fprintln(w, "ID\tSTEP\tFROM\tREASON")
-				for i := range r.open {
-					x := &r.open[i]
+				for i := range some {
+					x := &some[i]
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.ID, x.Step, place(x), firstLine(x.Reason))
 				}
 			})
@@ -175,11 +144,14 @@ func (c *client) errorsShow() *cobra.Command {
 the key and the stack of a panic.`,
 		Example: `  weir errors show prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, ids, err := c.refused(cmd, args)
+			q, ids, err := c.deadLetters(cmd, args)
 			if err != nil {
 				return err
 			}
-			some, err := r.named(ids)
+			if len(ids) == 0 {
+				return errors.New("name the dead letters to show: weir errors list shows their IDs")
+			}
+			some, err := q.Select(api.DeadLetterFilter{IDs: ids})
 			if err != nil {
 				return err
 			}
@@ -198,20 +170,6 @@ the key and the stack of a panic.`,
 			})
 		},
 	}
-}
-
-// named returns the refused records with these ids.
-func (r *refusedOf) named(ids []string) (out []flow.Refusal, err error) {
-	for _, id := range ids {
-		i := slices.IndexFunc(r.open, func(x flow.Refusal) bool { return x.ID == id })
-		if i < 0 {
-			return nil, fmt.Errorf("there is no pending dead letter %s: it may have been replayed or marked as done; weir errors list shows the pending ones", id)
-		}
-		if !slices.ContainsFunc(out, func(x flow.Refusal) bool { return x.ID == id }) {
-			out = append(out, r.open[i])
-		}
-	}
-	return out, nil
 }
 
 func (c *client) errorsReplay() *cobra.Command {
@@ -234,35 +192,21 @@ that cannot be replayed stays pending, and the command says why.`,
 			if cancel {
 				return c.cancelReplay(cmd.Context(), args)
 			}
-			r, ids, err := c.refused(cmd, args)
+			q, ids, err := c.deadLetters(cmd, args)
 			if err != nil {
 				return err
 			}
-			some := r.open
-			if len(ids) > 0 {
-				if some, err = r.named(ids); err != nil {
-					return err
-				}
-			}
-			some = c.ofStep(some, step)
-			some, stay, err := r.replayable(some, at, apart)
+			some, err := c.selectLetters(q, api.DeadLetterFilter{IDs: ids, Step: step})
 			if err != nil {
 				return err
 			}
-			if len(some) == 0 && len(stay) > 0 {
-				return errors.New(strings.Join(stay, "\n"))
+			done, err := q.Replay(cmd.Context(), some, at, apart)
+			if err != nil {
+				return err
 			}
-			if len(some) > 0 {
-				if err := c.putBack(cmd, &r, some); err != nil {
-					return err
-				}
-				if r, _, err = c.refused(cmd, args); err != nil { // some may have been refused again
-					return err
-				}
-			}
-			return c.print(map[string]any{"put_back": len(some), "waiting": len(r.open), "stay": stay}, func(w io.Writer) {
-				fmt.Fprintf(w, "replayed: %d, pending: %d\n", len(some), len(r.open))
-				for _, why := range stay {
+			return c.print(map[string]any{"put_back": done.Count, "waiting": done.Pending, "stay": done.Stay}, func(w io.Writer) {
+				fmt.Fprintf(w, "replayed: %d, pending: %d\n", done.Count, done.Pending)
+				for _, why := range done.Stay {
 					fmt.Fprintln(w, why)
 				}
 			})
@@ -278,25 +222,6 @@ that cannot be replayed stays pending, and the command says why.`,
 	return cmd
 }
 
-// replayable returns those of some letters that can be replayed, and a sentence for each kind that stays pending.
-func (r *refusedOf) replayable(some []flow.Refusal, at string, apart bool) (can []flow.Refusal, stay []string, err error) {
-	if r.job != nil {
-		if at != "" || apart {
-			return nil, nil, errors.New("--at and --apart are for flows: the records of a Go job go back to the operator that failed, with its state")
-		}
-		can, stay = replayableIn(r.job, some)
-		return can, stay, nil
-	}
-	var misplaced []string
-	if at != "" {
-		if some, misplaced, err = r.flow.Redirect(r.params, some, at); err != nil {
-			return nil, nil, err
-		}
-	}
-	can, stay, err = r.flow.Back(r.params, some, apart)
-	return can, append(misplaced, stay...), err
-}
-
 func (c *client) errorsDone() *cobra.Command {
 	return &cobra.Command{
 		Use: "done JOB ID... [-- KEY=VALUE ...]", Short: "Mark dead letters as done without replaying them", Args: cobra.MinimumNArgs(2),
@@ -304,84 +229,17 @@ func (c *client) errorsDone() *cobra.Command {
 dead-letter queue.`,
 		Example: `  weir errors done prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, ids, err := c.refused(cmd, args)
+			q, ids, err := c.deadLetters(cmd, args)
 			if err != nil {
 				return err
 			}
-			some, err := r.named(ids)
+			done, err := q.MarkDone(cmd.Context(), ids)
 			if err != nil {
 				return err
 			}
-			if len(some) == 0 {
-				return errors.New("name the dead letters to mark as done: weir errors list shows their IDs")
-			}
-			for i := range some {
-				some[i].Reason = flow.Done
-			}
-			if err := c.putBack(cmd, &r, some); err != nil {
-				return err
-			}
-			return c.print(map[string]int{"done": len(some), "waiting": len(r.open) - len(some)}, func(w io.Writer) {
-				fmt.Fprintf(w, "marked as done: %d, pending: %d\n", len(some), len(r.open)-len(some))
+			return c.print(map[string]int{"done": done.Count, "waiting": done.Pending}, func(w io.Writer) {
+				fmt.Fprintf(w, "marked as done: %d, pending: %d\n", done.Count, done.Pending)
 			})
 		},
-	}
-}
-
-// putBack runs the flow or the Go job on refused records until they are through.
-func (c *client) putBack(cmd *cobra.Command, r *refusedOf, some []flow.Refusal) error {
-	if r.job != nil {
-		return c.replayInJob(cmd.Context(), r.job, some)
-	}
-	text, err := r.flow.Again(some)
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp("", "weir-*")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "replay.yaml")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		return err
-	}
-	// Of two that put records back after the same others only one gets the name.
-	req := jobmanager.Request{Name: r.flow.Name + ".replay-" + r.before, Params: r.params, Parallelism: 1}
-	ctx := cmd.Context()
-	id, err := c.submit(ctx, cmd.ErrOrStderr(), file, req)
-	if err != nil {
-		return err
-	}
-	j, err := c.awaitRunning(ctx, id)
-	if err != nil {
-		return err
-	}
-	if j.Resumed != nil {
-		return errors.New("another replay ran in the meantime: run the command again")
-	}
-	return c.during(fmt.Sprintf("processing %d dead letters as job %s", len(some), id), func() error { return c.awaitEnd(ctx, id) })
-}
-
-// awaitEnd waits until a job is finished.
-func (c *client) awaitEnd(ctx context.Context, id string) error {
-	for said := ""; ; {
-		j, err := c.job(ctx, id)
-		if err != nil {
-			return err
-		}
-		if j.Reason != "" && j.Reason != said && !j.Phase.Terminal() {
-			said = j.Reason
-			c.said.Linef("job %s failed and is restarting (weir cancel %s ends it): %s", id, id, firstLine(said))
-		}
-		switch j.Phase {
-		case fsm.Finished:
-			return nil
-		case fsm.Failed, fsm.Canceled:
-			return fmt.Errorf("%s is %s: %s: the dead letters that it did not replay are still pending", id, j.Phase, j.Reason)
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
-			return err
-		}
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -12,12 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/broker"
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
-	"github.com/weirstream/weir/web"
 )
 
 const mended = `flow: prices
@@ -138,22 +134,5 @@ func finish(t *testing.T, c served, run func(args ...string) string, file string
 	}
 	if j := c.Jobs.Jobs()[0]; j.Phase != fsm.Finished {
 		t.Fatalf("the flow is %s: %s", j.Phase, j.Reason)
-	}
-}
-
-// Who puts records back hears that the job fails, while it is tried again.
-func TestPutBackSaysFailures(t *testing.T) {
-	answers := []jobmanager.Info{{Phase: fsm.Running}, {Phase: fsm.Restarting, Reason: "no program scrpt"}, {Phase: fsm.Running, Reason: "no program scrpt"}, {Phase: fsm.Finished}}
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if err := json.NewEncoder(w).Encode(answers[0]); err != nil {
-			t.Error(err)
-		}
-		answers = answers[1:]
-	}))
-	defer s.Close()
-	var said strings.Builder
-	c := &client{api: web.Client(s.Config.Handler), said: cli.NewProgress(&said, 0)}
-	if err := c.awaitEnd(t.Context(), "j"); err != nil || strings.Count(said.String(), "(weir cancel j ends it): no program scrpt") != 1 {
-		t.Errorf("%v, and it said %q", err, said.String())
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/node"
 )
 
 // isFlow tells whether a file is a flow, by its name.
@@ -93,19 +94,7 @@ func packFlow(path, to, sign string) error {
 	if err != nil {
 		return err
 	}
-	job, err := f.Build(nil)
-	if err != nil {
-		return err
-	}
-	g, err := pack.Describe(job)
-	if err != nil {
-		return err
-	}
-	text := to + ".text" // which has the files that go with the flow
-	if err := os.WriteFile(text, f.Text(), 0o600); err != nil {
-		return err
-	}
-	return errors.Join(pack.WriteFlow(to, f.Code(), text, sign, g), os.Remove(text))
+	return node.PackFlow(f, to, sign)
 }
 
 func checkCommand() *cobra.Command {

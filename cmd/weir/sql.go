@@ -2,13 +2,12 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/web/sqlproc"
 )
 
 // sqlCommand starts weir-sql, which lies beside this executable or on the PATH.
@@ -35,7 +34,7 @@ func benchTPCHCommand() *cobra.Command {
 }
 
 func runSQL(cmd *cobra.Command, args []string) error {
-	exe, err := sqlExecutable()
+	exe, err := sqlproc.Executable(version())
 	if err != nil {
 		return err
 	}
@@ -47,22 +46,4 @@ func runSQL(cmd *cobra.Command, args []string) error {
 		return exitError{max(failed.ExitCode(), 1)} // it has said why
 	}
 	return err
-}
-
-func sqlExecutable() (string, error) {
-	const name = "weir-sql"
-	if exe, err := os.Executable(); err == nil {
-		beside := filepath.Join(filepath.Dir(exe), name)
-		if _, err := os.Stat(beside); err == nil {
-			return beside, nil
-		}
-	}
-	if found, err := exec.LookPath(name); err == nil {
-		return found, nil
-	}
-	at := "latest"
-	if v, _, _ := strings.Cut(version(), " "); strings.HasPrefix(v, "v") {
-		at = v
-	}
-	return "", fmt.Errorf("SQL runs in a program of its own, %s, which is neither beside weir nor on the PATH: make build builds both, go install github.com/weirstream/weir/cmd/weir-sql@%s installs it", name, at)
 }

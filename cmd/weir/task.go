@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/web/sqlproc"
 )
 
 // taskCommand runs what a DAG's file says in place of a command. Task managers start it.
@@ -62,7 +63,7 @@ func sqlTask(cmd *cobra.Command, file string) error {
 
 // expectTask asks whether rules hold for a table, and fails with those that do not.
 func expectTask(cmd *cobra.Command, table string, rules []string) error {
-	exe, err := sqlExecutable()
+	exe, err := sqlproc.Executable(version())
 	if err != nil {
 		return err
 	}

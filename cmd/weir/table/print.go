@@ -1,16 +1,15 @@
 package table
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
 )
@@ -82,7 +81,7 @@ func printJSONRow(w io.Writer, b *deltalake.Batch, i int) error {
 		if err != nil {
 			return err
 		}
-		val, err := json.Marshal(jsonValue(c.Value(i)))
+		val, err := json.Marshal(browse.JSONValue(c.Value(i)))
 		if err != nil {
 			return err
 		}
@@ -93,42 +92,6 @@ func printJSONRow(w io.Writer, b *deltalake.Batch, i int) error {
 	out.WriteString("}\n")
 	_, err := io.WriteString(w, out.String())
 	return err
-}
-
-// jsonValue turns a row's value into what JSON can hold: numbers that are not
-// finite and binary become text.
-func jsonValue(v any) any {
-	switch v := v.(type) {
-	case float32:
-		return jsonValue(float64(v))
-	case float64:
-		if math.IsNaN(v) || math.IsInf(v, 0) {
-			return fmt.Sprint(v)
-		}
-	case deltalake.Number:
-		return json.Number(v)
-	case []byte:
-		return base64.StdEncoding.EncodeToString(v)
-	case []any:
-		out := make([]any, len(v))
-		for i, x := range v {
-			out[i] = jsonValue(x)
-		}
-		return out
-	case []deltalake.Entry:
-		out := make([]any, len(v))
-		for i, e := range v {
-			out[i] = map[string]any{"key": jsonValue(e.Key), "value": jsonValue(e.Value)}
-		}
-		return out
-	case deltalake.Row:
-		out := make(map[string]any, len(v))
-		for k, x := range v {
-			out[k] = jsonValue(x)
-		}
-		return out
-	}
-	return v
 }
 
 func printSchema(w io.Writer, s *deltalake.Schema) {

@@ -6,19 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
@@ -49,12 +47,16 @@ keeps printing new records.`,
 				return err
 			}
 			defer cl.Close()
-			r := &reader{cl: cl, adm: kadm.NewClient(cl), topic: args[0], readOptions: o, out: bufio.NewWriter(cmd.OutOrStdout())}
-			r.each = r.print
-			if err := r.begin(cmd.Context(), t); err != nil {
+			spans, err := o.spans(cmd.Context(), kadm.NewClient(cl), t, args[0])
+			if err != nil {
 				return err
 			}
-			return errors.Join(r.run(cmd.Context()), r.out.Flush())
+			r := &printer{readOptions: o, out: bufio.NewWriter(cmd.OutOrStdout())}
+			err = t.Read(cmd.Context(), browse.ReadOptions{Spans: spans, Follow: o.follow, NewPartitions: o.follow && o.partitions == nil, AfterFetch: r.out.Flush}, r.take)
+			if errors.Is(err, browse.ErrPageFull) || cmd.Context().Err() != nil { // the limit or an interrupt
+				err = nil
+			}
+			return errors.Join(err, r.out.Flush())
 		},
 	}
 	f := cmd.Flags()
@@ -67,221 +69,73 @@ keeps printing new records.`,
 	return cmd
 }
 
-// Values calls each for the value of every committed record that a topic holds now.
-func Values(ctx context.Context, brokers, topic string, each func(value []byte) error) error {
-	w := &where{brokers: brokers}
-	cl, t, err := w.open(ctx, topic)
+// spans returns the offsets that --partition and --from select.
+func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Topic, topic string) (map[int32]browse.Span, error) {
+	spans, err := t.Spans(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer cl.Close()
-	r := &reader{cl: cl, adm: kadm.NewClient(cl), topic: topic, readOptions: readOptions{from: "start"}, out: bufio.NewWriter(io.Discard)}
-	r.each = func(rec *kgo.Record) error { return each(rec.Value) }
-	if err := r.begin(ctx, t); err != nil {
-		return err
-	}
-	return r.run(ctx)
-}
-
-// A reader reads the partitions of a topic by requests of its own: so it knows how far
-// it is, where records that are not shown stand last as well.
-type reader struct {
-	readOptions
-	cl     *kgo.Client
-	adm    *kadm.Client
-	topic  string
-	each   func(*kgo.Record) error // what is done with a record
-	out    *bufio.Writer
-	shown  int
-	leader map[int32]int32
-	next   map[int32]int64
-	end    map[int32]int64 // where a partition ends, unless it is followed
-}
-
-// begin finds out where each partition begins and ends.
-func (r *reader) begin(ctx context.Context, t kadm.TopicDetail) error {
-	for _, p := range r.partitions {
-		if !slices.Contains(t.Partitions.Numbers(), p) {
-			return fmt.Errorf("--partition %d: topic %q has partitions 0 to %d", p, r.topic, len(t.Partitions)-1)
+	for _, p := range o.partitions {
+		if _, ok := spans[p]; !ok {
+			return nil, fmt.Errorf("--partition %d: topic %q has partitions 0 to %d", p, topic, len(spans)-1)
 		}
 	}
-	from, err := r.offsets(ctx)
+	from, err := o.offsets(ctx, adm, topic)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	ends, err := r.adm.ListCommittedOffsets(ctx, r.topic)
-	if err = errors.Join(err, ends.Error()); err != nil {
-		return fmt.Errorf("topic %q: %w", r.topic, err)
-	}
-	r.next, r.end = map[int32]int64{}, map[int32]int64{}
-	ends.Each(func(end kadm.ListedOffset) {
-		if r.partitions == nil || slices.Contains(r.partitions, end.Partition) {
-			r.next[end.Partition], r.end[end.Partition] = from(end), end.Offset
-		}
-	})
-	r.lead(t)
-	return nil
-}
-
-func (r *reader) lead(t kadm.TopicDetail) {
-	r.leader = map[int32]int32{}
-	for _, p := range t.Partitions {
-		r.leader[p.Partition] = p.Leader
-		if _, known := r.next[p.Partition]; !known && r.follow && r.partitions == nil {
-			r.next[p.Partition] = 0 // it was added meanwhile
+	for p, s := range spans {
+		if spans[p] = (browse.Span{From: min(max(from(p), s.From), s.To), To: s.To}); o.partitions != nil && !slices.Contains(o.partitions, p) {
+			delete(spans, p)
 		}
 	}
+	return spans, nil
 }
 
-// offsets reads --from: what it returns says where a partition begins whose end is given.
-func (r *reader) offsets(ctx context.Context) (func(end kadm.ListedOffset) int64, error) {
-	starts, err := r.adm.ListStartOffsets(ctx, r.topic)
-	if err = errors.Join(err, starts.Error()); err != nil {
-		return nil, fmt.Errorf("topic %q: %w", r.topic, err)
-	}
-	start := func(end kadm.ListedOffset) int64 { o, _ := starts.Lookup(r.topic, end.Partition); return o.Offset }
-	switch r.from {
+// offsets reads --from. The function that it returns may give an offset before a partition's start or after its end.
+func (o *readOptions) offsets(ctx context.Context, adm *kadm.Client, topic string) (func(partition int32) int64, error) {
+	switch o.from {
 	case "start", "beginning", "earliest":
-		return start, nil
+		return func(int32) int64 { return 0 }, nil
 	case "end", "latest":
-		return func(end kadm.ListedOffset) int64 { return end.Offset }, nil
+		return func(int32) int64 { return math.MaxInt64 }, nil
 	}
-	if n, err := strconv.ParseInt(r.from, 10, 64); err == nil && n >= 0 {
-		return func(end kadm.ListedOffset) int64 { return min(max(n, start(end)), end.Offset) }, nil
+	if n, err := strconv.ParseInt(o.from, 10, 64); err == nil && n >= 0 {
+		return func(int32) int64 { return n }, nil
 	}
-	at, err := time.Parse(time.RFC3339, r.from)
+	at, err := time.Parse(time.RFC3339, o.from)
 	if err != nil {
-		ago, err := time.ParseDuration(r.from)
+		ago, err := time.ParseDuration(o.from)
 		if err != nil || ago < 0 {
-			return nil, fmt.Errorf("--from %q: want start, end, an offset, a time such as 2026-12-18T15:04:05Z, or a duration such as 10m", r.from)
+			return nil, fmt.Errorf("--from %q: want start, end, an offset, a time such as 2026-12-18T15:04:05Z, or a duration such as 10m", o.from)
 		}
 		at = time.Now().Add(-ago)
 	}
-	after, err := r.adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), r.topic)
+	after, err := adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topic)
 	if err = errors.Join(err, after.Error()); err != nil {
-		return nil, fmt.Errorf("topic %q: %w", r.topic, err)
+		return nil, fmt.Errorf("topic %q: %w", topic, err)
 	}
-	return func(end kadm.ListedOffset) int64 {
-		if o, ok := after.Lookup(r.topic, end.Partition); ok && o.Offset >= 0 {
-			return min(o.Offset, end.Offset)
+	return func(partition int32) int64 {
+		if o, ok := after.Lookup(topic, partition); ok && o.Offset >= 0 {
+			return o.Offset
 		}
-		return end.Offset
+		return math.MaxInt64
 	}, nil
 }
 
-// run prints records until the end, the limit or an interrupt.
-func (r *reader) run(ctx context.Context) error {
-	const look = 5 * time.Second // for partitions that are added
-	looked := time.Now()
-	for ctx.Err() == nil {
-		todo := map[int32][]int32{} // by leader
-		for p, next := range r.next {
-			if r.follow || next < r.end[p] {
-				todo[r.leader[p]] = append(todo[r.leader[p]], p)
-			}
-		}
-		if len(todo) == 0 {
-			return nil
-		}
-		moved, err := r.round(ctx, todo)
-		if err != nil || r.limit > 0 && r.shown >= r.limit {
-			return err
-		}
-		if err := r.out.Flush(); err != nil {
-			return err
-		}
-		if moved || time.Since(looked) > look {
-			looked = time.Now()
-			all, err := r.adm.ListTopics(ctx, r.topic)
-			if err == nil && all[r.topic].Err == nil {
-				r.lead(all[r.topic])
-			} else if errors.Is(all[r.topic].Err, kerr.UnknownTopicOrPartition) {
-				return fmt.Errorf("topic %q was deleted", r.topic)
-			}
-		}
-	}
-	return nil
+// A printer prints records up to the limit.
+type printer struct {
+	readOptions
+	out   *bufio.Writer
+	shown int
 }
 
-// round asks all leaders once. moved tells that a partition may have another one.
-func (r *reader) round(ctx context.Context, todo map[int32][]int32) (moved bool, err error) {
-	var wg sync.WaitGroup
-	answers := make(chan *kmsg.FetchResponse, len(todo))
-	for leader, parts := range todo {
-		wg.Go(func() {
-			resp, err := r.request(parts).RequestWith(ctx, r.cl.Broker(int(leader)))
-			if err != nil {
-				resp = nil
-			}
-			answers <- resp
-		})
+func (r *printer) take(rec *kgo.Record) error {
+	r.shown++
+	if err := r.print(rec); err != nil || r.shown != r.limit {
+		return err
 	}
-	wg.Wait()
-	close(answers)
-	for resp := range answers {
-		if resp == nil {
-			moved = true
-			select { // the broker is away: it is asked again, not all the time
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
-			}
-			continue
-		}
-		for _, t := range resp.Topics {
-			for i := range t.Partitions {
-				again, err := r.take(&t.Partitions[i])
-				if err != nil {
-					return false, err
-				}
-				moved = moved || again
-			}
-		}
-	}
-	return moved, nil
-}
-
-func (r *reader) request(parts []int32) *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.IsolationLevel, req.SessionEpoch = 500, 1, 50<<20, 1, -1
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic = r.topic
-	slices.Sort(parts)
-	for _, p := range parts {
-		rp := kmsg.NewFetchRequestTopicPartition()
-		rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = p, r.next[p], 1<<20
-		t.Partitions = append(t.Partitions, rp)
-	}
-	req.Topics = append(req.Topics, t)
-	return req
-}
-
-// take prints what came of a partition.
-func (r *reader) take(p *kmsg.FetchResponseTopicPartition) (again bool, err error) {
-	switch err := kerr.ErrorForCode(p.ErrorCode); {
-	case errors.Is(err, kerr.OffsetOutOfRange): // deleted meanwhile: go on with what is left
-		r.next[p.Partition] = max(p.LogStartOffset, r.next[p.Partition]+1)
-		return true, nil
-	case kerr.IsRetriable(err):
-		return true, nil
-	case err != nil:
-		return false, fmt.Errorf("topic %q partition %d: %w", r.topic, p.Partition, err)
-	}
-	opts := kgo.ProcessFetchPartitionOpts{Offset: r.next[p.Partition], IsolationLevel: kgo.ReadCommitted(), Topic: r.topic, Partition: p.Partition}
-	got, next := kgo.ProcessFetchPartition(opts, p, kgo.DefaultDecompressor(), nil)
-	if got.Err != nil {
-		return false, fmt.Errorf("topic %q partition %d: %w", r.topic, p.Partition, got.Err)
-	}
-	for _, rec := range got.Records {
-		if !r.follow && rec.Offset >= r.end[p.Partition] || r.limit > 0 && r.shown >= r.limit {
-			break
-		}
-		r.shown++
-		if err := r.each(rec); err != nil {
-			return false, err
-		}
-	}
-	r.next[p.Partition] = max(next, r.next[p.Partition])
-	return false, nil
+	return browse.ErrPageFull
 }
 
 // line is a record as JSON. What is no text is in base64 under another name.
@@ -296,7 +150,7 @@ type line struct {
 	Headers   map[string]string `json:"headers,omitempty"`
 }
 
-func (r *reader) print(rec *kgo.Record) error {
+func (r *printer) print(rec *kgo.Record) error {
 	if r.format == "json" {
 		l := line{Partition: rec.Partition, Offset: rec.Offset, Time: rec.Timestamp.UTC()}
 		l.Key, l.KeyBytes = text(rec.Key)

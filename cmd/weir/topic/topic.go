@@ -11,15 +11,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
@@ -76,47 +74,32 @@ func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, erro
 			w.brokers, none = defaultBroker, "no cluster answers at "+w.manager+" and no Kafka at %s: start weir dev, or name one with --job-manager or --kafka: %w"
 		}
 	}
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // later ones name topics by id
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...), kgo.MaxVersions(versions), kgo.DisableClientMetrics())...)
+	cl, err := browse.ConnectKafka(ctx, append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...))...)
 	if err != nil {
-		return nil, fmt.Errorf("--kafka %s: %w", w.brokers, err)
-	}
-	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	if err := cl.Ping(soon); err != nil {
-		cl.Close()
 		return nil, fmt.Errorf(none, w.brokers, err)
 	}
 	return cl, nil
 }
 
 // open is connect for a topic that must be there.
-func (w *where) open(ctx context.Context, topic string) (*kgo.Client, kadm.TopicDetail, error) {
+func (w *where) open(ctx context.Context, topic string) (*kgo.Client, *browse.Topic, error) {
 	cl, err := w.connect(ctx)
 	if err != nil {
-		return nil, kadm.TopicDetail{}, err
+		return nil, nil, err
 	}
-	t, err := w.detail(ctx, cl, topic)
+	t, err := w.topic(ctx, cl, topic)
 	if err != nil {
 		cl.Close()
 	}
 	return cl, t, err
 }
 
-func (w *where) detail(ctx context.Context, cl *kgo.Client, topic string) (kadm.TopicDetail, error) {
-	all, err := kadm.NewClient(cl).ListTopics(ctx, topic)
-	if err != nil {
-		return kadm.TopicDetail{}, fmt.Errorf("topic %q: %w", topic, err)
+func (w *where) topic(ctx context.Context, cl *kgo.Client, name string) (*browse.Topic, error) {
+	t, err := browse.OpenTopic(ctx, cl, name)
+	if errors.Is(err, api.NotFound) {
+		err = fmt.Errorf("%w on %s: create it with weir topic create, weir topic list shows what is there", err, w.brokers)
 	}
-	t := all[topic]
-	switch {
-	case t.Err == nil && len(t.Partitions) == 0, errors.Is(t.Err, kerr.UnknownTopicOrPartition):
-		return t, fmt.Errorf("topic %q does not exist on %s: create it with weir topic create, weir topic list shows what is there", topic, w.brokers)
-	case t.Err != nil:
-		return t, fmt.Errorf("topic %q: %w", topic, t.Err)
-	}
-	return t, nil
+	return t, err
 }
 
 func createCommand(w *where) *cobra.Command {
@@ -173,7 +156,7 @@ func deleteCommand(w *where) *cobra.Command {
 			}
 			defer cl.Close()
 			for _, topic := range args { // before any is deleted
-				if _, err := w.detail(cmd.Context(), cl, topic); err != nil {
+				if _, err := w.topic(cmd.Context(), cl, topic); err != nil {
 					return err
 				}
 			}
@@ -199,17 +182,9 @@ func listCommand(w *where) *cobra.Command {
 				return err
 			}
 			defer cl.Close()
-			all, err := kadm.NewClient(cl).ListTopics(cmd.Context())
+			rows, err := browse.Topics(cmd.Context(), cl)
 			if err != nil {
 				return err
-			}
-			type row struct {
-				Topic      string `json:"topic"`
-				Partitions int    `json:"partitions"`
-			}
-			rows := []row{}
-			for _, t := range all.Sorted() {
-				rows = append(rows, row{t.Topic, len(t.Partitions)})
 			}
 			return format.Print(cmd.OutOrStdout(), rows, func(w io.Writer) {
 				fmt.Fprintln(w, "TOPIC\tPARTITIONS")

@@ -1,20 +1,22 @@
-package main
+package deadletter
 
 import (
-	"bytes"
+	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/weirstream/weir/cmd/weir/table"
-	"github.com/weirstream/weir/cmd/weir/topic"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/connectors/delta"
-	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/deltalake"
@@ -23,39 +25,36 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// readRefused reads what a dead-letter queue holds.
-func (c *client) readRefused(ctx context.Context, to stream.Sink) (all []flow.Refusal, err error) {
-	add := func(line []byte) error {
+// read calls each for the letters and marks that a sink has written.
+func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refusal) error) error {
+	decode := func(line []byte) error {
 		var r flow.Refusal
 		if err := json.Unmarshal(line, &r); err != nil || r.Step == "" {
 			return fmt.Errorf("the dead-letter queue holds %.80q, which is not a dead letter", line)
 		}
-		all = append(all, r)
-		return nil
+		return each(r)
 	}
-	switch to.Kind {
+	switch from.Kind {
 	case files.Kind:
-		return all, refusedFiles(to.Options["path"], add)
+		return readFolder(from.Options["path"], decode)
 	case kafka.Kind:
-		name := to.Options["connection"]
-		if name == "" {
-			name = "default"
-		}
-		if err := c.reach(ctx); err != nil {
-			return nil, err
-		}
-		k, err := c.connection(ctx, "kafka", name)
+		cl, err := c.Kafka(ctx, cmp.Or(from.Options["connection"], "default"))
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return all, topic.Values(ctx, k.Servers, to.Options["topic"], add)
+		defer cl.Close()
+		return readTopic(ctx, cl, from.Options["topic"], decode)
 	case delta.Kind:
-		return c.refusedRows(ctx, to.Options["path"])
+		t, err := c.Table(ctx, from.Options["path"])
+		if err != nil {
+			return err
+		}
+		return readTable(ctx, t, each)
 	}
-	return nil, errors.New("the dead-letter queue is the console, which keeps nothing: name another sink, such as errors: {files: {path: refused}}")
+	return errors.New("the dead-letter queue is the console, which keeps nothing: name another sink, such as errors: {files: {path: refused}}")
 }
 
-func refusedFiles(folder string, add func([]byte) error) error {
+func readFolder(folder string, each func([]byte) error) error {
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("there is no folder %s here: there are no dead letters yet, or the job runs on another machine or in another folder", folder)
 	}
@@ -64,47 +63,45 @@ func refusedFiles(folder string, add func([]byte) error) error {
 		return err
 	}
 	for _, name := range names {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		for line := range bytes.Lines(text) {
-			if err := add(line); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
+		if err := readFile(name, each); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// tableOf opens the table of a sink.
-func (c *client) tableOf(ctx context.Context, path string) (*deltalake.Table, error) {
-	root := ""
-	if !filepath.IsAbs(path) {
-		if err := c.reach(ctx); err != nil {
-			return nil, err
-		}
-		lake, err := c.connection(ctx, "lake", "default")
-		if err != nil {
-			return nil, err
-		}
-		root = lake.Root
-	}
-	uri, err := deltadriver.Find(ctx, path, root, nil)
+func readFile(name string, each func([]byte) error) error {
+	f, err := os.Open(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return table.Open(ctx, uri)
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	lines.Buffer(nil, math.MaxInt)
+	for lines.Scan() {
+		if err := each(lines.Bytes()); err != nil {
+			return err
+		}
+	}
+	return lines.Err()
 }
 
-func (c *client) refusedRows(ctx context.Context, path string) (all []flow.Refusal, err error) {
-	t, err := c.tableOf(ctx, path)
+func readTopic(ctx context.Context, cl *kgo.Client, name string, each func([]byte) error) error {
+	t, err := browse.OpenTopic(ctx, cl, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	spans, err := t.Spans(ctx)
+	if err != nil {
+		return err
+	}
+	return t.Read(ctx, browse.ReadOptions{Spans: spans}, func(rec *kgo.Record) error { return each(rec.Value) })
+}
+
+func readTable(ctx context.Context, t *deltalake.Table, each func(flow.Refusal) error) error {
 	for b, err := range t.Latest().Scan(ctx, deltalake.ScanOptions{}) {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for i := range b.Len {
 			value := func(name string) column.Scalar {
@@ -124,8 +121,10 @@ func (c *client) refusedRows(ctx context.Context, path string) (all []flow.Refus
 			if input := value("input"); input.Kind != column.NullScalar {
 				r.Input = &input.Int
 			}
-			all = append(all, r)
+			if err := each(r); err != nil {
+				return err
+			}
 		}
 	}
-	return all, nil
+	return nil
 }

@@ -1,0 +1,155 @@
+package api
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// A ChangeKind says what a Change is about. Later versions may add kinds.
+type ChangeKind string
+
+// The kinds of changes, with the fields that each one has.
+const (
+	JobChanged         ChangeKind = "job"         // Job, Pipeline, Attempt, State
+	CheckpointComplete ChangeKind = "checkpoint"  // Job, Pipeline, Epoch
+	TaskManagerChanged ChangeKind = "taskmanager" // Node, State
+	RunChanged         ChangeKind = "run"         // DAG, Run, State
+	TaskChanged        ChangeKind = "task"        // DAG, Run, Task, Try, State
+	LeaderChanged      ChangeKind = "leader"      // Node; a Reload follows
+	Reload             ChangeKind = "reload"      // earlier changes are not available: read again what you show
+	Heartbeat          ChangeKind = "heartbeat"   // nothing has changed for HeartbeatInterval
+)
+
+// HeartbeatInterval is the longest time between two events of a stream.
+const HeartbeatInterval = 15 * time.Second
+
+// Removed is the State of a job, task manager or run that the cluster no longer lists.
+const Removed = "removed"
+
+// EventStream is the media type of server-sent events.
+const EventStream = "text/event-stream"
+
+// A Change is an event of the stream of changes. It has names and states, and no data of users.
+type Change struct {
+	ID       string            `json:"id" doc:"The value for Last-Event-ID to continue after this event."`
+	Kind     ChangeKind        `json:"kind" doc:"One of job, checkpoint, taskmanager, run, task, leader, reload and heartbeat."`
+	Job      dataflow.JobID    `json:"job,omitempty"`
+	Pipeline dataflow.Pipeline `json:"pipeline,omitempty"`
+	Attempt  dataflow.Attempt  `json:"attempt,omitempty"`
+	Epoch    dataflow.Epoch    `json:"epoch,omitempty"`
+	Node     string            `json:"node,omitempty" doc:"The task manager, or the address of the new leader."`
+	DAG      string            `json:"dag,omitempty"`
+	Run      string            `json:"run,omitempty"`
+	Task     string            `json:"task,omitempty"`
+	Try      int               `json:"try,omitempty"`
+	State    string            `json:"state,omitempty" doc:"A phase, or ready, drained or silent for a task manager, or removed."`
+}
+
+// A ChangeStream reads the changes of a cluster. One goroutine at a time may use it.
+type ChangeStream struct {
+	client *Client
+	ctx    context.Context
+	lastID string
+
+	lines      *bufio.Scanner // nil while it is not connected
+	disconnect func()
+}
+
+// Changes opens the stream of changes after the one with an id. Without an id, the stream begins with a Reload. It
+// lasts until ctx ends or it is closed.
+func (c *Client) Changes(ctx context.Context, after string) (*ChangeStream, error) {
+	s := &ChangeStream{client: c, ctx: ctx, lastID: after}
+	if err := s.connect(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// silence is how long a stream waits for an event before it takes the connection for lost.
+const silence = 3 * HeartbeatInterval
+
+// reconnectPause is the time between the loss of a connection and the next attempt.
+const reconnectPause = 250 * time.Millisecond
+
+func (s *ChangeStream) connect() error {
+	r := to("GET", "/events").ifSupported()
+	r.header, r.keepOpen = http.Header{"Accept": {EventStream}, "Last-Event-Id": {s.lastID}}, true
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer clock.Wall().AfterFunc(silence, cancel).Stop()
+	resp, err := s.client.send(ctx, r)
+	if err != nil {
+		if ctx.Err() != nil && s.ctx.Err() == nil {
+			err = Errorf(NoResponse, "the job manager at %s says nothing for %v", s.client.Address(), silence)
+		}
+		cancel()
+		return err
+	}
+	s.lines, s.disconnect = bufio.NewScanner(resp.open), func() {
+		cancel()
+		_ = resp.open.Close() // it was only read
+	}
+	return nil
+}
+
+// Next waits for the next change, and skips heartbeats. If the connection is lost, it connects to any job manager and
+// continues. It fails when the context ends or a job manager refuses the stream, as it does for a revoked token.
+func (s *ChangeStream) Next() (Change, error) {
+	for {
+		if s.lines == nil {
+			if err := clock.Sleep(s.ctx, clock.Wall(), reconnectPause); err != nil {
+				return Change{}, err
+			}
+			if err := s.connect(); errors.Is(err, Unavailable) || errors.Is(err, NoResponse) || errors.Is(err, Unreachable) {
+				continue
+			} else if err != nil {
+				return Change{}, err
+			}
+		}
+		change, err := s.read()
+		if errors.Is(err, io.EOF) {
+			s.Close()
+			continue
+		}
+		if err != nil {
+			return Change{}, err
+		}
+		if s.lastID = change.ID; change.Kind != Heartbeat {
+			return change, nil
+		}
+	}
+}
+
+// read returns the next whole event, or io.EOF if the connection ends for any reason.
+func (s *ChangeStream) read() (change Change, err error) {
+	defer clock.Wall().AfterFunc(silence, s.disconnect).Stop()
+	var data []byte
+	for s.lines.Scan() {
+		if rest, ok := bytes.CutPrefix(s.lines.Bytes(), []byte("data:")); ok {
+			data = append(data, rest...)
+		} else if len(s.lines.Bytes()) == 0 && data != nil {
+			err := json.Unmarshal(data, &change)
+			return change, Wrap(NotJobManager, err)
+		}
+	}
+	if errors.Is(s.lines.Err(), bufio.ErrTooLong) {
+		return change, Errorf(NotJobManager, "%s sends no stream of changes: %w", s.client.Address(), s.lines.Err())
+	}
+	return change, io.EOF
+}
+
+// Close closes the connection. To interrupt Next from another goroutine, end the stream's context instead.
+func (s *ChangeStream) Close() {
+	if s.lines != nil {
+		s.disconnect()
+		s.lines = nil
+	}
+}

@@ -1,0 +1,23 @@
+package api
+
+import "context"
+
+// An SQLRequest is one statement in the dialect of weir sql.
+type SQLRequest struct {
+	Statement string            `json:"statement" required:"true"`
+	Params    map[string]string `json:"params,omitempty" doc:"The values of :name in the statement."`
+	Limit     int               `json:"limit,omitempty" minimum:"0" maximum:"10000" doc:"The most rows to return. The default is 100."`
+	Timeout   int               `json:"timeout_seconds,omitempty" minimum:"0" maximum:"600" doc:"The default is 60."`
+}
+
+// An SQLResult has the rows of a query, or says what another statement did.
+type SQLResult struct {
+	Rows
+	Done    string `json:"done,omitempty" doc:"What a statement without a result did."`
+	Changed int64  `json:"changed,omitempty" doc:"The rows that it changed, where that is known."`
+}
+
+// RunSQL runs a statement with the caller's rights. The end of ctx cancels the statement.
+func (c *Client) RunSQL(ctx context.Context, r SQLRequest) (SQLResult, error) {
+	return call[SQLResult](ctx, c, to("POST", "/sql").withBody(r).ifSupported())
+}

@@ -1,0 +1,235 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// A Lake is what one person may see of a lake. It reaches no table outside the lake.
+type Lake struct {
+	root   string
+	names  *catalog.Catalog
+	rights *catalog.Rights
+	who    catalog.Person
+}
+
+// OpenLake reads the present grants of the lake at a path or a URI.
+func OpenLake(ctx context.Context, root string, who catalog.Person) (*Lake, error) {
+	names, err := catalog.Open(ctx, root, clock.Wall())
+	if err != nil {
+		return nil, api.Wrap(api.Internal, err)
+	}
+	rights, err := names.Rights(ctx)
+	return &Lake{root, names, rights, who}, api.Wrap(api.Internal, err)
+}
+
+// Databases returns the names of the databases in which the person has any right, in order.
+func (l *Lake) Databases(ctx context.Context) ([]string, error) {
+	all, err := l.names.Databases(ctx)
+	return slices.DeleteFunc(all, func(name string) bool { return l.rights.May(l.who, name, catalog.See) != nil }), err
+}
+
+// Tables returns the names of a database's tables and views, in order.
+func (l *Lake) Tables(ctx context.Context, database string) ([]string, error) {
+	database, err := l.database(ctx, database, catalog.See)
+	if err != nil {
+		return nil, err
+	}
+	return l.names.Tables(ctx, database)
+}
+
+// database checks a right in a database, and returns its name as the lake spells it.
+func (l *Lake) database(ctx context.Context, name string, need catalog.Right) (string, error) {
+	if err := l.rights.May(l.who, name, need); err != nil {
+		return "", err
+	}
+	spelled, there, err := l.names.Spelled(ctx, "", name, false)
+	if err == nil && !there {
+		err = api.Errorf(api.NotFound, "there is no database %q", name)
+	}
+	return spelled, err
+}
+
+// maxNameBytes is the longest name of a table whose entry in the catalog a file system can hold.
+const maxNameBytes = 250
+
+// open returns the entry of a table and its store, which is nil for a view.
+func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry, deltalake.Store, error) {
+	database, err := l.database(ctx, database, catalog.Select)
+	if err != nil {
+		return nil, nil, err
+	}
+	missing := api.Errorf(api.NotFound, "there is no table %q in database %s", name, database)
+	if len(name) > maxNameBytes || !utf8.ValidString(name) {
+		return nil, nil, missing
+	}
+	e, err := l.names.Table(ctx, database, name)
+	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, syscall.ENOTDIR) { // a plain file has that name
+		return nil, nil, missing
+	}
+	if err != nil || e.View != nil {
+		return e, nil, err
+	}
+	owner := l.names.DatabaseAt(e.Location)
+	if owner == "" {
+		return nil, nil, api.Errorf(api.Refused, "table %s.%s lies outside of the lake: read it with weir sql on your own machine", database, name)
+	}
+	if err := l.rights.May(l.who, owner, catalog.Select); err != nil {
+		return nil, nil, err
+	}
+	at, local := strings.CutPrefix(e.Location, "file:") // the rest is a path, in which % and ? are characters
+	if !local {
+		at = catalog.Reach(l.root, at)
+	}
+	store, err := cloud.Open(ctx, at)
+	return e, store, err
+}
+
+// delta is open for what a view does not have.
+func (l *Lake) delta(ctx context.Context, database, name string) (deltalake.Store, error) {
+	e, store, err := l.open(ctx, database, name)
+	if err == nil && store == nil {
+		err = api.Errorf(api.Refused, "%s.%s is a view, which has no versions and no stored rows: query it with SQL", e.Database, name)
+	}
+	return store, err
+}
+
+// snapshot reads a version of a table, or the newest for nil.
+func snapshot(ctx context.Context, store deltalake.Store, version *int64) (*deltalake.Snapshot, error) {
+	if version != nil {
+		s, err := deltalake.ReadVersion(ctx, store, *version, deltalake.TableOptions{})
+		return s, orNotFound(err)
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{})
+	if err != nil {
+		return nil, orNotFound(err)
+	}
+	return t.Latest(), nil
+}
+
+func orNotFound(err error) error {
+	if errors.Is(err, deltalake.ErrNotFound) || errors.As(err, new(*deltalake.VersionError)) {
+		return api.Wrap(api.NotFound, err)
+	}
+	return err
+}
+
+func columnsOf(s *deltalake.Schema) []api.Column {
+	all := []api.Column{}
+	for _, f := range s.Fields {
+		all = append(all, api.Column{Name: f.Name, Type: f.Type.String(), NotNull: !f.Nullable})
+	}
+	return all
+}
+
+// Table describes a view or a version of a table. It reads no data file.
+func (l *Lake) Table(ctx context.Context, database, name string, version *int64) (api.Table, error) {
+	e, store, err := l.open(ctx, database, name)
+	if err != nil {
+		return api.Table{}, err
+	}
+	if e.View != nil {
+		var schema deltalake.Schema
+		if e.View.Schema != nil {
+			err = json.Unmarshal(e.View.Schema, &schema)
+		}
+		return api.Table{Database: e.Database, Name: name, View: cmp.Or(e.View.SQL, e.View.Spark), Columns: columnsOf(&schema)}, err
+	}
+	s, err := snapshot(ctx, store, version)
+	if err != nil {
+		return api.Table{}, err
+	}
+	i := s.Info()
+	return api.Table{Database: e.Database, Name: name, Columns: columnsOf(s.Schema()), PartitionBy: i.PartitionColumns, ClusterBy: i.ClusterBy,
+		Version: i.Version, Time: s.Timestamp().UTC(), Files: i.Files, Bytes: i.Bytes, Rows: i.Rows, Properties: i.Properties}, nil
+}
+
+// maxHistoryDepth is how far behind the newest commit a page of the history may begin.
+const maxHistoryDepth = 10_000
+
+// History returns up to limit commits below a version, or the newest if before is 0.
+func (l *Lake) History(ctx context.Context, database, name string, before int64, limit int) (api.TableHistory, error) {
+	page := api.TableHistory{Commits: []api.TableCommit{}}
+	store, err := l.delta(ctx, database, name)
+	if err != nil {
+		return page, err
+	}
+	newest, err := deltalake.ReadHistory(ctx, store, 1)
+	if err != nil || len(newest) == 0 {
+		return page, orNotFound(err)
+	}
+	before = cmp.Or(before, newest[0].Version+1)
+	skip := max(0, newest[0].Version+1-before)
+	if skip > maxHistoryDepth {
+		return page, api.Errorf(api.Refused, "version %d is more than %d commits behind the newest: weir table history lists all", before, maxHistoryDepth)
+	}
+	all, err := deltalake.ReadHistory(ctx, store, int(skip)+limit)
+	for _, h := range all {
+		if h.Version < before && len(page.Commits) < limit {
+			page.Commits = append(page.Commits, api.TableCommit{Version: h.Version, Time: h.Time.UTC(), Operation: h.Info.Operation,
+				Writer: catalog.Writer(&h), Parameters: h.Info.OperationParameters, Metrics: h.Info.OperationMetrics})
+		}
+	}
+	if len(all) == int(skip)+limit { // else the log has no more
+		page.Next = all[len(all)-1].Version
+	}
+	return page, orNotFound(err)
+}
+
+// Rows returns up to limit rows of a version of a table, after skipping some.
+func (l *Lake) Rows(ctx context.Context, database, name string, version *int64, skip, limit int) (api.TableRows, error) {
+	store, err := l.delta(ctx, database, name)
+	if err != nil {
+		return api.TableRows{}, err
+	}
+	s, err := snapshot(ctx, store, version)
+	if err != nil {
+		return api.TableRows{}, err
+	}
+	if slices.ContainsFunc(s.Files(), foreign) { // the grants of this table do not cover them
+		return api.TableRows{}, api.Errorf(api.Refused, "table %s.%s has files outside its own folder, as a clone does: query it with SQL", database, name)
+	}
+	page := NewRowPage(limit)
+	page.Columns = columnsOf(s.Schema())
+	if err := fill(ctx, page, s, skip); err != nil && !errors.Is(err, ErrPageFull) {
+		return api.TableRows{}, fmt.Errorf("table %s.%s: %w", database, name, err)
+	}
+	return api.TableRows{Rows: page.Rows, Version: s.Version()}, nil
+}
+
+// foreign reports whether a data file may lie outside the folder of its table.
+func foreign(f *deltalake.AddFile) bool {
+	first, _, _ := strings.Cut(f.Path, "/")
+	path, err := url.PathUnescape(f.Path)
+	return err != nil || strings.HasSuffix(first, ":") || !filepath.IsLocal(path)
+}
+
+func fill(ctx context.Context, page *RowPage, s *deltalake.Snapshot, skip int) error {
+	for b, err := range s.Scan(ctx, deltalake.ScanOptions{Parallelism: 1, BatchRows: 1024}) {
+		if err != nil {
+			return err
+		}
+		for row := skip; row < b.Len; row++ {
+			if err := page.Add(func(column int) any { return JSONValue(b.Columns[column].Value(row)) }); err != nil {
+				return err
+			}
+		}
+		skip = max(0, skip-b.Len)
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package deadletter
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// Replay replays those of some pending letters that can be, waits for the commit, and reads the queue again. For a
+// flow, at names another step to enter at, and apart lets the records pass stateful steps.
+func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apart bool) (api.DeadLetterOutcome, error) {
+	some, stay, err := q.replayable(some, at, apart)
+	switch {
+	case err != nil:
+	case len(some) > 0:
+		if err = q.send(ctx, some); err == nil {
+			err = q.refresh(ctx) // some may have been rejected again
+		}
+	case len(stay) > 0:
+		err = errors.New(strings.Join(stay, "\n"))
+	}
+	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay}, err
+}
+
+// Edit replaces the record of a letter that Select has returned, for Replay. The queue keeps the original.
+func (q *Queue) Edit(letter *flow.Refusal, record string) error {
+	if q.job != nil && !json.Valid([]byte(record)) {
+		return api.Errorf(api.InvalidRequest, "the edited record is not JSON, which the records of a Go job are")
+	}
+	letter.Record = record
+	return nil
+}
+
+// MarkDone marks pending letters as done, and waits for the commit. Read the queue again before the next change.
+func (q *Queue) MarkDone(ctx context.Context, ids []string) (api.DeadLetterOutcome, error) {
+	if len(ids) == 0 {
+		return api.DeadLetterOutcome{}, api.Errorf(api.InvalidRequest, "name the dead letters to mark as done: weir errors list shows their IDs")
+	}
+	some, err := q.Select(api.DeadLetterFilter{IDs: ids})
+	if err != nil {
+		return api.DeadLetterOutcome{}, err
+	}
+	for i := range some {
+		some[i].Reason = flow.Done
+	}
+	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending) - len(some)}, q.send(ctx, some)
+}
+
+// refresh is Read after a replay, which has changed the replay number of a Go job.
+func (q *Queue) refresh(ctx context.Context) (err error) {
+	if q.job != nil {
+		if *q.job, err = q.cluster.Job(ctx, string(q.job.ID)); err != nil {
+			return err
+		}
+	}
+	return q.Read(ctx)
+}
+
+// replayable returns those of some letters that can be replayed, and a sentence for each kind that stays pending.
+func (q *Queue) replayable(some []flow.Refusal, at string, apart bool) (can []flow.Refusal, stay []string, err error) {
+	if q.job != nil {
+		if at != "" || apart {
+			return nil, nil, errors.New("--at and --apart are for flows: the records of a Go job go back to the operator that failed, with its state")
+		}
+		can, stay = replayableIn(q.job, some)
+		return can, stay, nil
+	}
+	var misplaced []string
+	if at != "" {
+		if some, misplaced, err = q.flow.Redirect(q.params, some, at); err != nil {
+			return nil, nil, err
+		}
+	}
+	can, stay, err = q.flow.Back(q.params, some, apart)
+	return can, append(misplaced, stay...), err
+}
+
+// replayableIn returns those of some letters that a Go job can take back, and a sentence for each kind that stays.
+func replayableIn(j *jobmanager.Info, some []flow.Refusal) (can []flow.Refusal, stay []string) {
+	left := map[[2]string]int{} // by operator and reason
+	for _, x := range some {
+		switch {
+		case !j.Plan.Graph.HasDeadLetters(dataflow.OperatorID(x.Step)):
+			left[[2]string{x.Step, "the job no longer has an operator of that name with the option DeadLetters"}]++
+		case x.Input == nil:
+			left[[2]string{x.Step, "they are timers, or rows that JSON cannot represent exactly"}]++
+		case len(x.Record) > jobmanager.MaxReplayBytes:
+			left[[2]string{x.Step, fmt.Sprintf("each is larger than %d bytes", jobmanager.MaxReplayBytes)}]++
+		default:
+			can = append(can, x)
+		}
+	}
+	for why, n := range left {
+		stay = append(stay, fmt.Sprintf("dead letters of %q stay pending (%d), because %s: deal with them yourself, then use weir errors done", why[0], n, why[1]))
+	}
+	slices.Sort(stay)
+	return can, stay
+}
+
+// send runs the flow or the Go job on letters until they are through.
+func (q *Queue) send(ctx context.Context, some []flow.Refusal) error {
+	if q.job != nil {
+		return replayInJob(ctx, q.cluster, q.job, some)
+	}
+	text, err := q.flow.Again(some)
+	if err != nil {
+		return err
+	}
+	// Of two replays that follow the same marks, only one gets the name.
+	j, err := q.cluster.RunFlow(ctx, text, api.JobRequest{Name: q.flow.Name + ".replay-" + q.marks, Params: q.params, Parallelism: 1})
+	if err != nil {
+		return err
+	}
+	if j.Resumed != nil {
+		return api.Errorf(api.Conflict, "another replay ran in the meantime: try again")
+	}
+	return q.cluster.During(fmt.Sprintf("processing %d dead letters as job %s", len(some), j.ID), func() error { return awaitEnd(ctx, q.cluster, string(j.ID)) })
+}
+
+// awaitEnd waits until a job is finished.
+func awaitEnd(ctx context.Context, c Cluster, id string) error {
+	for said := ""; ; {
+		j, err := c.Job(ctx, id)
+		if err != nil {
+			return err
+		}
+		if j.Reason != "" && j.Reason != said && !j.Phase.Terminal() {
+			said = j.Reason
+			c.Warn("job %s failed and is restarting (weir cancel %s ends it): %s", id, id, firstLine(said))
+		}
+		switch j.Phase {
+		case fsm.Finished:
+			return nil
+		case fsm.Failed, fsm.Canceled:
+			return fmt.Errorf("%s is %s: %s: the dead letters that it did not replay are still pending", id, j.Phase, j.Reason)
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+func letterOf(x flow.Refusal) (dataflow.Letter, error) {
+	l := dataflow.Letter{ID: x.ID, Operator: dataflow.OperatorID(x.Step), Time: x.Time.UnixMicro(), Done: x.Reason == flow.Done}
+	if l.Done {
+		return l, nil
+	}
+	l.Input, l.Record = int(*x.Input), x.Record
+	for ; x.Change != "" && l.Change.String() != x.Change; l.Change++ {
+		if l.Change == dataflow.Delete {
+			return l, fmt.Errorf("dead letter %s has the unknown change %q", x.ID, x.Change)
+		}
+	}
+	return l, nil
+}
+
+// replayInJob sends letters back into a running Go job in the order of their event times, in as many replays as
+// the limits require, and waits for the commit of each.
+func replayInJob(ctx context.Context, c Cluster, j *jobmanager.Info, some []flow.Refusal) error {
+	// In both cases the queue may still get marks that were not read.
+	if j.Replay.Pending {
+		return api.Errorf(api.Conflict, "the previous replay of %s is not committed yet: wait for the job's next checkpoint, or cancel it with weir errors replay %[1]s --cancel", j.Pipeline)
+	}
+	if j.Phase != fsm.Running {
+		return api.Errorf(api.Conflict, "job %s is %s: the dead letters of a Go job go back into the job while it runs", j.ID, j.Phase)
+	}
+	some = slices.Clone(some)
+	slices.SortStableFunc(some, func(a, b flow.Refusal) int { return a.Time.Compare(b.Time) })
+	for follows := j.Replay.Number; len(some) > 0; follows++ {
+		req, bytes := jobmanager.ReplayRequest{Follows: follows}, 0
+		for ; len(some) > 0 && len(req.Letters) < jobmanager.MaxReplayLetters; some = some[1:] {
+			l, err := letterOf(some[0])
+			if err != nil {
+				return err
+			}
+			if bytes += len(l.Record); bytes > jobmanager.MaxReplayBytes {
+				break
+			}
+			req.Letters = append(req.Letters, l)
+		}
+		err := c.During(fmt.Sprintf("processing %d dead letters in job %s", len(req.Letters), j.ID), func() error {
+			if err := c.Replay(ctx, j.ID, req); err != nil {
+				return err
+			}
+			return awaitReplay(ctx, c, j.ID, follows+1)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitReplay waits until the output of a replay is committed. It asks for a checkpoint, which may otherwise be
+// far away.
+func awaitReplay(ctx context.Context, c Cluster, id dataflow.JobID, number int) error {
+	said, taken := "", false
+	for {
+		j, err := c.Job(ctx, string(id))
+		if err != nil {
+			return err
+		}
+		switch {
+		case j.Phase == fsm.Failed || j.Phase == fsm.Canceled:
+			return fmt.Errorf("%s is %s: %s: the dead letters that it did not replay are still pending", id, j.Phase, firstLine(j.Reason))
+		case j.Replay.Number == number+1 && j.Replay.Letters == 0:
+			return errors.New("the replay was canceled, and its dead letters are still pending")
+		case j.Replay.Number > number || !j.Replay.Pending:
+			return nil
+		case j.Phase == fsm.Running && !taken:
+			taken = c.Checkpoint(ctx, id) == nil // a failure shows in the job
+		}
+		if n := len(j.Failures); n > 0 && j.Failures[n-1].Last.After(j.Replay.At) && firstLine(j.Failures[n-1].Reason) != said {
+			said = firstLine(j.Failures[n-1].Reason)
+			c.Warn("job %s failed and is restarting (weir errors replay %[1]s --cancel withdraws the replay): %s", id, said)
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package jobmanager
+
+import (
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// A Status is the part of an Info that is cheap enough to read several times per second.
+type Status struct {
+	ID         dataflow.JobID
+	Pipeline   dataflow.Pipeline
+	Phase      fsm.Phase
+	Attempt    dataflow.Attempt
+	Checkpoint dataflow.Epoch // the job's newest complete one; 0 if it has none or has ended
+}
+
+// Statuses returns the status of every job, oldest first.
+func (m *Manager) Statuses() (all []Status) {
+	for _, j := range m.machine.jobs() {
+		s := Status{ID: j.ID, Pipeline: j.Pipeline, Phase: j.Phase, Attempt: j.Attempt}
+		if p := m.machine.pipeline(j.Pipeline); p != nil && !j.Phase.Terminal() {
+			for _, e := range p.Epochs {
+				if e.Epoch > j.After {
+					s.Checkpoint = max(s.Checkpoint, e.Epoch)
+				}
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}

@@ -1,0 +1,91 @@
+// Package sqlproc runs a statement in the program weir-sql, because weir itself does not link DuckDB.
+//
+// The parent starts weir-sql with Flag and writes one Request as JSON to its standard input. The child writes one
+// Response to its standard output and exits. The end of the standard input cancels the statement, so a child does not
+// outlive a parent that is killed.
+//
+// Concurrency: each call has a process of its own. Durability: that of the statement's commit.
+package sqlproc
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+)
+
+// Flag makes weir-sql serve one Request.
+const Flag = "--serve-request"
+
+// A Request is a statement with everything that the job manager knows about its caller and the cluster.
+type Request struct {
+	api.SQLRequest // with its defaults filled in
+
+	Lake   string // with secrets resolved, which is why it is not an argument
+	Person catalog.Person
+	Who    string         // NAME@ADDRESS, for the lake's history of statements
+	People []string       // who can be given grants; nil: anyone
+	Sinks  []catalog.Sink // tables that jobs write, which cannot be dropped or renamed
+}
+
+// A Response has a result or an error.
+type Response struct {
+	Result api.SQLResult
+	Error  *api.Error
+}
+
+// Executable returns the path of weir-sql. version is that of this program, for the advice on how to install it.
+func Executable(version string) (string, error) {
+	const name = "weir-sql"
+	if exe, err := os.Executable(); err == nil {
+		beside := filepath.Join(filepath.Dir(exe), name)
+		if _, err := os.Stat(beside); err == nil {
+			return beside, nil
+		}
+	}
+	if found, err := exec.LookPath(name); err == nil {
+		return found, nil
+	}
+	at := "latest"
+	if v, _, _ := strings.Cut(version, " "); strings.HasPrefix(v, "v") {
+		at = v
+	}
+	return "", fmt.Errorf("SQL runs in a program of its own, %s, which is neither beside weir nor on the PATH: make build builds both, go install github.com/weirstream/weir/cmd/weir-sql@%s installs it", name, at)
+}
+
+// grace is how long a child may take to end after its statement was canceled. Then it is killed.
+const grace = 5 * time.Second
+
+// Run runs a statement in a new process of the executable, and returns when that has ended.
+func Run(ctx context.Context, executable string, req Request) (api.SQLResult, error) {
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, executable, Flag)
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return api.SQLResult{}, api.Wrap(api.Internal, err)
+	}
+	cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = &stdout, &stderr, stdin.Close, grace
+	if err = cmd.Start(); err == nil {
+		_ = json.NewEncoder(stdin).Encode(req) // if the child does not read it, its exit says why
+		err = cmd.Wait()
+	}
+	var resp Response
+	answered := json.Unmarshal(stdout.Bytes(), &resp) == nil
+	switch {
+	case answered && resp.Error == nil:
+		return resp.Result, nil // also if the cancellation came too late
+	case ctx.Err() != nil:
+		return api.SQLResult{}, ctx.Err()
+	case answered:
+		return api.SQLResult{}, resp.Error
+	}
+	return api.SQLResult{}, api.Errorf(api.Internal, "%s ended without a result (%v), and may be of another version than weir: %.500s", executable, err, bytes.TrimSpace(stderr.Bytes()))
+}
