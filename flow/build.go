@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/record"
@@ -38,9 +39,15 @@ const Refused = lower.Rejected
 // Job returns what opens a pack of a flow: it makes a job of its text. Tables that steps look into are
 // in the lake of a process's settings, which also say whether rows wait on its disk, and as which user of the machine
 // programs run that steps ask.
-func Job(settings map[string]string) func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
+func Job(settings map[string]string) Opener { return JobWith(builtin.Connectors(), settings) }
+
+// An Opener makes a job of the text of a flow.
+type Opener = func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error)
+
+// JobWith is Job for flows that may use other connectors than Weir's own.
+func JobWith(connectors *spec.Registry, settings map[string]string) Opener {
 	return func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
-		f, err := Parse(file, text)
+		f, err := ParseWith(connectors, file, text)
 		if err != nil {
 			return nil, err
 		}

@@ -10,12 +10,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 )
 
-// The manual names every source, step and sink, and the page of each names all its settings.
+// The manual names every step with all its settings. Its parts about sources and sinks are generated.
 func TestManualIsWhole(t *testing.T) {
 	const flows = "reference/flows.md"
 	names := func(page, name string, settings []flow.Setting) {
@@ -32,17 +31,6 @@ func TestManualIsWhole(t *testing.T) {
 				t.Errorf("docs/%s does not mention `%s`", page, word)
 			}
 		}
-	}
-	connector := func(name string, settings []flow.Setting) {
-		names(flows, name, nil)
-		names("connectors/README.md", name, nil)
-		names("connectors/"+name+".md", name, settings)
-	}
-	for _, s := range builtin.Connectors().Sources() {
-		connector(s.Name, nil)
-	}
-	for _, s := range builtin.Connectors().Sinks() {
-		connector(s.Name, nil)
 	}
 	for _, s := range flow.Steps() {
 		names(flows, s.Name, s.Settings)

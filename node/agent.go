@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
@@ -75,8 +74,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		return nil, fmt.Errorf("local state: %w", err)
 	}
 	a.keep = keep
+	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
-		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
+		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
 		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: opts.Log,
 	}); err != nil {
 		a.Workers.Close()

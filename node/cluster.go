@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/control"
@@ -53,6 +54,7 @@ type Options struct {
 	KeepRunBytes int64             // of the run history with its logs; 10 GiB
 	Settings     map[string]string // named connections
 	Jobs         map[string]Build  // jobs linked into this process, by name
+	Connectors   *spec.Registry    // of jobs that run in this process; Weir's own
 	Apart        []string          // command that runs RunPlugin(FILE, ARGUMENTS), for plugins that this process cannot open beside others; may be nil
 	Log          *slog.Logger
 	Signers      []string      // keys, as weir key new prints them, one of which must have signed a pack; none: any pack runs
@@ -203,9 +205,17 @@ func (o Options) withDefaults() (_ Options, err error) {
 	return o, nil
 }
 
+// connectors returns Connectors, or else Weir's own.
+func (o Options) connectors() *spec.Registry {
+	if o.Connectors != nil {
+		return o.Connectors
+	}
+	return builtin.Connectors()
+}
+
 func newCluster(opts Options) *Cluster {
 	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Flow: flow.Job(flowSettings(opts.Secrets, opts.Settings))}}}
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Flow: flow.JobWith(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
@@ -441,7 +451,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 // check asks the drivers whether they take the connectors of a graph, in a job with a
 // checkpoint every so often.
 func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) error {
-	sources, sinks := builtin.Sources(), builtin.Sinks()
+	sources, sinks := c.opts.connectors().SourceDrivers(), c.opts.connectors().SinkDrivers()
 	settings, err := c.opts.Secrets.RevealAll(c.opts.Settings)
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -14,7 +13,9 @@ import (
 // jobRuntime implements jobmanager.Runtime.
 type jobRuntime struct{ c *Cluster }
 
-func (jobRuntime) Source(kind string) spi.SourceDriver { return builtin.Sources()[kind] }
+func (r jobRuntime) Source(kind string) spi.SourceDriver {
+	return r.c.opts.connectors().SourceDrivers()[kind]
+}
 
 func (r jobRuntime) Settings() (map[string]string, error) {
 	return r.c.opts.Secrets.RevealAll(r.c.opts.Settings)

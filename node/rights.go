@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
@@ -20,7 +20,7 @@ import (
 )
 
 // looksInto returns the tables that steps of a flow read: no source and no sink of its graph names them.
-func looksInto(s *jobmanager.Submission) ([]string, error) {
+func looksInto(connectors *spec.Registry, s *jobmanager.Submission) ([]string, error) {
 	if s.PackHash == "" { // linked into this program
 		return nil, nil
 	}
@@ -32,7 +32,7 @@ func looksInto(s *jobmanager.Submission) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := flow.Parse(file, text)
+	f, err := flow.ParseWith(connectors, file, text)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,8 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
-	looks, err := looksInto(s)
+	connectors := c.opts.connectors()
+	looks, err := looksInto(connectors, s)
 	if err != nil {
 		return err
 	}
@@ -59,12 +60,14 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 		errs = append(errs, c.may(ctx, names, rights, asker.Name, does, path, need))
 	}
 	for _, op := range s.Graph.Operators {
-		switch to := op.Connector; {
-		case to == nil || to.Own || to.Kind != delta.Kind && to.Kind != delta.MirrorKind:
-		case op.Kind == dataflow.KindSink:
-			may(fmt.Sprintf("operator %q writes", op.Name), to.Options["path"], catalog.Modify)
-		default:
-			may(fmt.Sprintf("operator %q reads", op.Name), to.Options["path"], catalog.Select)
+		for _, d := range connectors.Datasets(op) {
+			switch {
+			case d.Kind != spec.LakeTable:
+			case op.Kind == dataflow.KindSink:
+				may(fmt.Sprintf("operator %q writes", op.Name), d.Name, catalog.Modify)
+			default:
+				may(fmt.Sprintf("operator %q reads", op.Name), d.Name, catalog.Select)
+			}
 		}
 	}
 	for _, table := range looks {

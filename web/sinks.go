@@ -8,7 +8,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 )
@@ -34,12 +36,18 @@ func tableSinks(job dataflow.Pipeline, g *dataflow.Graph, lake string) (sinks []
 		if op.Kind != dataflow.KindSink || op.Connector == nil {
 			continue
 		}
-		kind := op.Connector.Kind
-		for option, path := range op.Connector.Options {
-			own := (kind == "delta" || kind == "delta-mirror") && option == "path"
-			if !own && (!strings.HasPrefix(kind, flow.StandbyKind) || !strings.HasSuffix(option, ".path")) {
-				continue
+		var paths []string
+		for _, d := range builtin.Connectors().Datasets(op) {
+			if d.Kind == spec.LakeTable {
+				paths = append(paths, d.Name)
 			}
+		}
+		for option, path := range op.Connector.Options {
+			if strings.HasPrefix(op.Connector.Kind, flow.StandbyKind) && strings.HasSuffix(option, ".path") {
+				paths = append(paths, path)
+			}
+		}
+		for _, path := range paths {
 			for _, at := range driver.Candidates(path, lake) {
 				sinks = append(sinks, api.Sink{Job: string(job), App: string(job) + "/" + string(op.Name), Location: publicLocation(at)})
 			}

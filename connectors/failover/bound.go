@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 )
@@ -25,7 +24,7 @@ type boundTable struct {
 // compare, because the lake records which ones are through.
 func (c *chooser) Check(ctx context.Context, restored dataflow.Epoch) error {
 	for k, x := range c.sides {
-		if c.sinks[k].Kind != delta.Kind {
+		if !c.spec(k).BindsTable {
 			continue
 		}
 		x.tableObject = c.box.Folder + ordinal(k) + ".table"

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -54,8 +53,9 @@ func (s *buffer) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer,
 		return nil, err
 	}
 	c.sides[0].within = bufferedTake
-	if own := c.sides[0].env.Connector; own.Kind == kafka.Kind && own.Options["buffer_bytes"] == "" {
-		own.Options["buffer_bytes"] = "2MiB" // what waits does so on the disk
+	for name, value := range c.spec(0).WhenBuffered {
+		options := c.sides[0].env.Connector.Options
+		options[name] = cmp.Or(options[name], value)
 	}
 	f := &forwarder{chooser: c, wake: make(chan struct{}, 1), left: len(c.queue)}
 	for _, n := range c.queue {

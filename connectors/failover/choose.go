@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/outbox"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -64,7 +65,7 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 		c.sides = append(c.sides, x)
 	}
 	for _, x := range c.sides {
-		if x.last || x.rejects != RejectsInTransaction { // a table that is not there is told at once
+		if x.last || x.rejects != spec.RejectsInTransaction { // a table that is not there is told at once
 			continue
 		}
 		w, err := x.driver.OpenWriter(ctx, x.env, nil)
@@ -293,7 +294,7 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		x := c.sides[k]
 		if x.why == nil {
 			p, others, err := c.offer(ctx, n, k, left)
-			if x.rejects == RejectsInTransaction && errors.Is(err, spi.ErrStop) {
+			if x.rejects == spec.RejectsInTransaction && errors.Is(err, spi.ErrStop) {
 				return nil, false, err
 			}
 			if err == nil {
@@ -382,14 +383,14 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 	var never []int
 	var whys []error
 	from, some := 0, slices.Collect(slices.Chunk(p.Handles, 1))
-	if x.rejects == RejectsInTransaction {
+	if x.rejects == spec.RejectsInTransaction {
 		some = [][][]byte{p.Handles}
 	}
 	for i, handles := range some {
 		_, err := x.commit(ctx, n.Epoch, handles)
 		refused := new(spi.RowsError)
 		is := errors.As(err, &refused)
-		if err != nil && !is && (x.rejects == RejectsInTransaction || !errors.Is(err, spi.ErrStop)) {
+		if err != nil && !is && (x.rejects == spec.RejectsInTransaction || !errors.Is(err, spi.ErrStop)) {
 			if i > 0 && errors.Is(err, spi.ErrNotSent) { // but batches before this one were
 				err = errors.New(err.Error())
 			}
@@ -488,7 +489,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 		}
 		var said string
 		var more []part // of rows that the sink's server refused
-		if !x.last && x.rejects != RejectsOnWrite {
+		if !x.last && x.rejects != spec.RejectsNothing {
 			said, more, err = c.post(ctx, n, p)
 		} else {
 			said, err = x.commit(ctx, n.Epoch, p.Handles)

@@ -9,13 +9,14 @@
 package failover
 
 import (
+	"cmp"
 	"errors"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
@@ -28,25 +29,10 @@ const KindPrefix = "standby."
 // Row is the type of the rows that a failover sink takes.
 type Row = record.Row
 
-// Rejects says when a sink finds out that it can never write a row.
-type Rejects uint8
-
-const (
-	// RejectsOnWrite is a sink whose writer finds all such rows.
-	RejectsOnWrite Rejects = iota
-	// RejectsBatches is a sink whose server may also reject a batch, or rows of it, at the commit.
-	RejectsBatches
-	// RejectsInTransaction is a sink that commits a checkpoint as one database transaction. The database may reject
-	// rows for their values. Any other permanent error stops the job.
-	RejectsInTransaction
-)
-
 // A Target is one of the sinks of a failover sink.
 type Target struct {
 	stream.Sink
-	Name    string // for messages
-	Rejects Rejects
-	Remote  bool // it may be unreachable, so it gets the disk buffer if there is one
+	Name string // for messages
 }
 
 // Retry says how often a failed call is repeated, and over what time. Each pause is twice as long as the one before.
@@ -67,17 +53,11 @@ type DeadLetters struct {
 	Convert func(rows []Row, reasons []error) []Row
 }
 
-// Drivers finds the implementations of the targets.
-type Drivers struct {
-	Sink  func(kind string) spi.SinkDriver
-	Codec func(op dataflow.Operator, elem reflect.Type) (spi.Codec, error) // of a connector's format
-}
-
 // A Config describes a sink and what happens when it does not take rows.
 type Config struct {
-	Targets []Target // one or more, the preferred one first
-	Retry   Retry    // of each target, before the next one takes over
-	Drivers Drivers
+	Targets    []Target       // one or more, the preferred one first
+	Retry      Retry          // of each target, before the next one takes over
+	Connectors *spec.Registry // has the drivers and the abilities of the targets
 
 	// The rest applies only if there is one target.
 
@@ -93,7 +73,7 @@ const defaultQuota = 1 << 30
 // needs no failover sink.
 func Declare(operator string, c Config) stream.Sink {
 	first := c.Targets[0]
-	s := &chain{sinks: slices.Clone(c.Targets), drivers: c.Drivers, patience: c.Retry, most: defaultQuota}
+	s := &chain{sinks: slices.Clone(c.Targets), connectors: c.Connectors, patience: c.Retry, most: defaultQuota}
 	if len(c.Targets) > 1 {
 		return s.declared(operator)
 	}
@@ -104,12 +84,12 @@ func Declare(operator string, c Config) stream.Sink {
 	s.sinks = append(s.sinks, last)
 	switch {
 	case c.DeadLetters != nil && c.Retry.Times > 0:
-	case c.DeadLetters != nil && c.Buffer == 0 && first.Rejects != RejectsOnWrite:
+	case c.DeadLetters != nil && c.Buffer == 0 && s.spec(0).Rejects != spec.RejectsNothing:
 		s.alone = true
 		if n, err := spi.ParseSize(first.Options["quota"]); err == nil { // Check reports a wrong size
 			s.most = n
 		}
-	case c.Buffer > 0 && first.Remote:
+	case c.Buffer > 0 && s.spec(0).Remote:
 		s.alone, s.patience, s.most, s.dropped = true, Retry{}, c.Buffer, c.Dropped
 		to := s.declared(operator)
 		to.Driver = &buffer{s}
@@ -118,7 +98,7 @@ func Declare(operator string, c Config) stream.Sink {
 		return first.Sink
 	}
 	to := s.declared(operator)
-	if first.Rejects != RejectsOnWrite { // the chooser adopts its batches, so its checkpoints may be restored
+	if s.spec(0).Rejects != spec.RejectsNothing { // the chooser adopts its batches, so its checkpoints may be restored
 		to.Options["continues"] = first.Kind
 	}
 	return to
@@ -126,13 +106,13 @@ func Declare(operator string, c Config) stream.Sink {
 
 // A chain is the driver of a failover sink. Its writers are in staged.go, and its committer is in choose.go.
 type chain struct {
-	sinks    []Target // two or more, the preferred one first
-	drivers  Drivers
-	patience Retry                                // with each but the last, before the next takes over
-	alone    bool                                 // the second gets only what the first can never write; its Kind may be ""
-	turned   func(rows []Row, whys []error) []Row // makes the rows of the last sink; nil: it gets the rows as they are
-	dropped  func(n int, why error)               // nil: a row that no sink can write stops the job
-	most     int64                                // bytes of rows that may wait, about
+	sinks      []Target // two or more, the preferred one first
+	connectors *spec.Registry
+	patience   Retry                                // with each but the last, before the next takes over
+	alone      bool                                 // the second gets only what the first can never write; its Kind may be ""
+	turned     func(rows []Row, whys []error) []Row // makes the rows of the last sink; nil: it gets the rows as they are
+	dropped    func(n int, why error)               // nil: a row that no sink can write stops the job
+	most       int64                                // bytes of rows that may wait, about
 }
 
 // ordinal names a sink, counted from 0, in options, operators and stored objects.
@@ -141,6 +121,11 @@ func ordinal(k int) string {
 		return [...]string{"first", "second", "third"}[k]
 	}
 	return strconv.Itoa(k+1) + "th"
+}
+
+// spec describes sink k. A sink without a kind has no abilities.
+func (s *chain) spec(k int) *spec.Sink {
+	return cmp.Or(s.connectors.SinkOfKind(s.sinks[k].Kind), new(spec.Sink))
 }
 
 // names returns the names of the first n sinks.
@@ -180,7 +165,7 @@ func (s *chain) Check(c dataflow.Connector, settings map[string]string) error {
 	var errs []error
 	for k, to := range s.sinks {
 		if to.Kind != "" {
-			errs = append(errs, s.drivers.Sink(to.Kind).Check(s.connector(k, c), settings))
+			errs = append(errs, s.spec(k).Driver.Check(s.connector(k, c), settings))
 		}
 	}
 	return errors.Join(errs...)

@@ -90,9 +90,6 @@ func TestWaitingRowsAreBounded(t *testing.T) {
 func targets(names string, sinks ...stream.Sink) (all []Target) {
 	for i, name := range strings.Split(names, ",") {
 		all = append(all, Target{Name: name, Sink: sinks[i]})
-		if sinks[i].Kind == weirhttp.Kind {
-			all[i].Rejects = RejectsBatches
-		}
 	}
 	return all
 }
@@ -100,7 +97,7 @@ func targets(names string, sinks ...stream.Sink) (all []Target) {
 // openChain opens both halves of a sink with another one behind it, for http.
 func openChain(t *testing.T, s *chain) (spi.Bounded, *chooser) {
 	t.Helper()
-	s.drivers = Drivers{Sink: func(kind string) spi.SinkDriver { return builtin.Sinks()[kind] }, Codec: builtin.ValueCodec}
+	s.connectors = builtin.Connectors()
 	for i := range s.sinks {
 		if s.sinks[i].Err != nil {
 			t.Fatal(s.sinks[i].Err)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -18,7 +19,7 @@ const takeTimeout = 15 * time.Second
 // A side is one of the sinks, as the committer uses it.
 type side struct {
 	name      string // for people
-	rejects   Rejects
+	rejects   spec.Rejection
 	last      bool // nothing is behind it
 	driver    spi.SinkDriver
 	env       spi.Env
@@ -40,11 +41,11 @@ type side struct {
 }
 
 func (s *chain) side(k int, env spi.Env) (*side, error) {
-	x := &side{name: s.sinks[k].Name, rejects: s.sinks[k].Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
+	x := &side{name: s.sinks[k].Name, rejects: s.spec(k).Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}
-	x.driver = s.drivers.Sink(s.sinks[k].Kind)
+	x.driver = s.spec(k).Driver
 	x.env.Connector, x.env.Hooks, x.env.Index, x.env.Parallelism = s.connector(k, env.Connector), s.sinks[k].Hooks, 0, 1
 	x.env.Connector.Options = maps.Clone(x.env.Connector.Options)
 	x.env.Connector.Options[spi.BadRecordsOption] = string(spi.BadRoute)
@@ -65,7 +66,7 @@ func (s *chain) side(k int, env spi.Env) (*side, error) {
 		return x, nil
 	}
 	var err error
-	x.env.Value, err = s.drivers.Codec(dataflow.Operator{Kind: dataflow.KindSink, Connector: &x.env.Connector}, env.Elem)
+	x.env.Value, err = s.connectors.ValueCodec(dataflow.Operator{Kind: dataflow.KindSink, Connector: &x.env.Connector}, env.Elem)
 	return x, err
 }
 

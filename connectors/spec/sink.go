@@ -22,6 +22,11 @@ type Sink struct {
 	Remote  bool // a machine can lose its connection to it, so an agent buffers its rows on disk
 	Rejects Rejection
 
+	// BindsTable says that the writer's state is a JSON object whose member "table" identifies what it has written to.
+	BindsTable bool
+	// WhenBuffered are stored options that replace the defaults while rows wait in a buffer on disk.
+	WhenBuffered map[string]string
+
 	TypedWith func(Values) bool // reports whether these values make a sink Typed that is not otherwise; may be nil
 
 	KeyOption        string // the option with which a row replaces the earlier row of its key, if there is one

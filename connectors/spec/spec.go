@@ -160,6 +160,11 @@ func (r *Registry) linkedSinks() (all []*Sink) {
 	return all
 }
 
+// SinkOfKind returns the sink whose driver a worker has under a kind, or nil.
+func (r *Registry) SinkOfKind(kind string) *Sink {
+	return find(r.linkedSinks(), func(s *Sink) bool { return s.Kind == kind })
+}
+
 // SourceDrivers returns the source drivers by kind. The map belongs to the caller.
 func (r *Registry) SourceDrivers() map[string]spi.SourceDriver {
 	drivers := map[string]spi.SourceDriver{}
@@ -187,7 +192,7 @@ func (r *Registry) endpoint(op dataflow.Operator) *Endpoint {
 	if s := find(r.sources, func(s *Source) bool { return s.Kind == c.Kind }); s != nil && op.Kind == dataflow.KindSource {
 		return &s.Endpoint
 	}
-	if s := find(r.linkedSinks(), func(s *Sink) bool { return s.Kind == c.Kind }); s != nil && op.Kind == dataflow.KindSink {
+	if s := r.SinkOfKind(c.Kind); s != nil && op.Kind == dataflow.KindSink {
 		return &s.Endpoint
 	}
 	return new(Endpoint)

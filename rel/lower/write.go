@@ -71,10 +71,9 @@ func (b *builder) declare(name string, chain []*spec.Output) stream.Sink {
 	if b.Test || !CanFailOver(chain[0]) {
 		return chain[0].Stream()
 	}
-	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer}
-	c.Drivers = failover.Drivers{Sink: func(kind string) spi.SinkDriver { return b.Connectors.SinkDrivers()[kind] }, Codec: b.Connectors.ValueCodec}
+	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer, Connectors: b.Connectors}
 	for _, out := range chain {
-		c.Targets = append(c.Targets, failover.Target{Name: out.Sink.Name, Sink: out.Stream(), Remote: out.Sink.Remote, Rejects: failover.Rejects(out.Sink.Rejects)})
+		c.Targets = append(c.Targets, failover.Target{Name: out.Sink.Name, Sink: out.Stream()})
 	}
 	switch {
 	case b.action == rel.Drop:

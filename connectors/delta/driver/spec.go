@@ -28,7 +28,7 @@ func Spec() spec.Spec {
 				Doc: "a Delta table, exactly once; it is created if it does not exist", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "each checkpoint commits one table version, which records the checkpoint's number",
 			},
-			Driver: Sink{}, Declare: declareSink, Typed: true, Deletes: true, Remote: true, KeyOption: "key", AddColumnsOption: "add_columns",
+			Driver: Sink{}, Declare: declareSink, Typed: true, Deletes: true, Remote: true, BindsTable: true, KeyOption: "key", AddColumnsOption: "add_columns",
 			Mirror: &spec.Sink{
 				Endpoint: spec.Endpoint{
 					Name: delta.Kind, Kind: delta.MirrorKind, Options: mirrorOptions,

@@ -100,11 +100,11 @@ func (f *config) agree(format string) error {
 	case pages > 1:
 		return fmt.Errorf("%s: there are several ways to the next page: keep one of the header Link, a path in the response and a page number", who)
 	case has("page_parameter") && f.items == nil:
-		return fmt.Errorf("%s: option \"page_parameter\" counts pages until one has no items: set items, such as $.items[*]", who)
+		return fmt.Errorf("%s: pages are counted until one has no items: set items, such as $.items[*]", who)
 	case f.Switch("items_optional") && f.items == nil:
 		return fmt.Errorf("%s: option \"items_optional\" needs items, such as $.items[*]", who)
 	case has("next_parameter") && f.next == nil:
-		return fmt.Errorf("%s: option \"next_parameter\" sends what next finds: set next, such as $.cursor", who)
+		return fmt.Errorf("%s: the parameter of a cursor sends what next finds: set next, such as $.cursor", who)
 	case format != "json" && format != "raw" && f.items != nil: // raw: the text of each part
 		return fmt.Errorf("%s: option \"items\" takes parts of JSON, and the format is %s", who, format)
 	case has("bearer") && has("user") || has("bearer") && has("token_url") || has("user") && has("token_url"):

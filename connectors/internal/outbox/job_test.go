@@ -64,9 +64,9 @@ type checkpoint struct {
 func (j *job) lake() string { return filepath.Join(j.Dir, "lake") }
 
 func (j *job) sink() stream.Sink {
-	first := failover.Target{Name: "http", Sink: weirhttp.To(j.Server, weirhttp.Batch(4)), Rejects: failover.RejectsBatches, Remote: true}
+	first := failover.Target{Name: "http", Sink: weirhttp.To(j.Server, weirhttp.Batch(4))}
 	c := failover.Config{Targets: []failover.Target{first}}
-	c.Drivers = failover.Drivers{Sink: func(kind string) spi.SinkDriver { return builtin.Sinks()[kind] }, Codec: builtin.ValueCodec}
+	c.Connectors = builtin.Connectors()
 	switch j.User {
 	case "http":
 		return first.Sink

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	untyped "github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -31,6 +31,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "rows are in transactions, which end with their checkpoint: readers need isolation.level=read_committed",
 			},
 			Driver: Sink{Producers: new(Producers)}, Declare: declareSink, Remote: true,
+			WhenBuffered: map[string]string{"buffer_bytes": "2MiB"}, // what waits does so on the disk
 		},
 	}
 }
@@ -158,7 +159,7 @@ func declareSink(out *spec.Output) {
 	}
 	add := func(name string, h spi.Hook) {
 		if v.Has(name) {
-			h.Name, h.Elem = name, reflect.TypeFor[record.Row]()
+			h.Name, h.Elem = name, reflect.TypeFor[untyped.Row]()
 			out.Hooks = append(out.Hooks, h)
 		}
 	}
@@ -174,7 +175,7 @@ func declareSink(out *spec.Output) {
 // textOf returns a function that appends the text of a column, and nothing for null.
 func textOf(col int) func(dst []byte, p spi.Pointer) []byte {
 	return func(dst []byte, p spi.Pointer) []byte {
-		r := (*record.Row)(p)
+		r := (*untyped.Row)(p)
 		if v := r.Batch.Columns[col]; v.Type.Kind == column.KindString && !v.Null(int(r.At)) {
 			return append(dst, v.Bytes(int(r.At))...)
 		}
@@ -194,7 +195,7 @@ func headersOf(out *spec.Output) func(p spi.Pointer, yield func(string, []byte))
 	}
 	return func(p spi.Pointer, yield func(string, []byte)) {
 		for i, col := range cols {
-			if v := (*record.Row)(p).Value(col); v.Kind != column.NullScalar {
+			if v := (*untyped.Row)(p).Value(col); v.Kind != column.NullScalar {
 				yield(names[i], []byte(v.Text()))
 			}
 		}
@@ -208,7 +209,7 @@ func numberOf(out *spec.Output, name string, null int64, kinds ...column.Kind) f
 		out.Fail(name, "%s names a column of type %s, and %s is a %s: declare it so, or cast it", name, column.Of(kinds[0]), out.Values.Text(name), out.Schema.Fields[col].Type)
 	}
 	return func(p spi.Pointer) int64 {
-		if v := (*record.Row)(p).Value(col); v.Kind != column.NullScalar {
+		if v := (*untyped.Row)(p).Value(col); v.Kind != column.NullScalar {
 			return v.Int
 		}
 		return null
