@@ -140,8 +140,8 @@ func set(flags *pflag.FlagSet, f *pflag.Flag, texts []string) error {
 
 // reason leaves out the flag that a value was refused for.
 func reason(err error) error {
-	if m := wrongValue.FindStringSubmatch(err.Error()); m != nil {
-		return whyWrong(m)
+	if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return whyWrong(wrong)
 	}
 	return err
 }
@@ -196,10 +196,8 @@ func document(path string, b []byte) (root *yaml.Node, err error) {
 		switch err := d.Decode(&doc); {
 		case errors.Is(err, io.EOF):
 			return root, nil
-		case err != nil && strings.Contains(err.Error(), "unknown anchor"): // whose name may be a password
-			return nil, fmt.Errorf("%s%s: an alias has no anchor: put a value that begins with * in quotes", path, aliasLine(b, err))
 		case err != nil:
-			return nil, fmt.Errorf("%s: %w", path, err)
+			return nil, syntaxError(path, b, err)
 		case len(doc.Content) == 0 || isNull(doc.Content[0]):
 		case root != nil:
 			return nil, fmt.Errorf("%s:%d: a second document begins: take out the --- before its keys", path, doc.Line)
@@ -222,14 +220,18 @@ func keyAt(root *yaml.Node, line int) (name string) {
 	return name
 }
 
-// aliasLine returns a colon and the line of the alias that err quotes, for the parser tells none.
-func aliasLine(b []byte, err error) string {
+// syntaxError words an error of the YAML library, which has only text. It leaves out the name of an alias without an
+// anchor, because that may be a password, and adds its line, which the library does not give.
+func syntaxError(path string, b []byte, err error) error {
+	if !strings.Contains(err.Error(), "unknown anchor") {
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	if quoted := strings.Split(err.Error(), "'"); len(quoted) > 1 {
 		if before, _, ok := strings.Cut(string(b), "*"+quoted[1]); ok {
-			return fmt.Sprintf(":%d", 1+strings.Count(before, "\n"))
+			path += fmt.Sprintf(":%d", 1+strings.Count(before, "\n"))
 		}
 	}
-	return ""
+	return fmt.Errorf("%s: an alias has no anchor: put a value that begins with * in quotes", path)
 }
 
 // resolve returns what an alias stands for, at the line of the alias, and other nodes as they are.

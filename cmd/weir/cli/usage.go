@@ -3,8 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -65,11 +64,6 @@ func commandFault(cmd *cobra.Command, name string) error {
 	return fmt.Errorf("%s has no command %q%s", cmd.CommandPath(), name, orNearest(name, known, cmd))
 }
 
-var (
-	unknownFlag = regexp.MustCompile(`^unknown flag: --(\S+)$`)
-	wrongValue  = regexp.MustCompile(`(?s)^invalid argument (".*") for "(?:-\w, )?(--\S+)" flag: (?:strconv\.(\w+): parsing ".*": )?(.*)$`)
-)
-
 // flagFault names a flag that is unknown, or has a value it cannot have.
 func flagFault(cmd *cobra.Command, err error) error {
 	if errors.Is(err, pflag.ErrHelp) {
@@ -78,32 +72,38 @@ func flagFault(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		return commandFault(cmd, cmd.Flags().Arg(0)) // its flags are not what is wrong
 	}
-	if m := wrongValue.FindStringSubmatch(err.Error()); m != nil {
-		return fmt.Errorf("%s: %s %s: %w", cmd.CommandPath(), m[2], m[1], whyWrong(m))
+	if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return fmt.Errorf("%s: --%s %q: %w", cmd.CommandPath(), wrong.GetFlag().Name, wrong.GetValue(), whyWrong(wrong))
 	}
-	m := unknownFlag.FindStringSubmatch(err.Error())
-	if m == nil {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedShortnames() != "" {
 		return fmt.Errorf("%s: %w", cmd.CommandPath(), err)
 	}
 	var known []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
-	return fmt.Errorf("%s has no flag --%s%s", cmd.CommandPath(), m[1], orNearest("--"+m[1], known, cmd))
+	name := "--" + unknown.GetSpecifiedName()
+	return fmt.Errorf("%s has no flag %s%s", cmd.CommandPath(), name, orNearest(name, known, cmd))
 }
 
-// whyWrong says what a flag wants, of a match of wrongValue.
-func whyWrong(m []string) error {
-	why := m[4]
+// whyWrong says what a flag wants. A flag of our own type says that itself.
+func whyWrong(wrong *pflag.InvalidValueError) error {
+	cause := wrong.Unwrap()
+	parsing, isParsing := cause.(*strconv.NumError)
+	_, notNumber := strconv.ParseFloat(wrong.GetValue(), 64)
+	isDuration := wrong.GetFlag().Value.Type() == "duration"
 	switch {
-	case m[3] == "ParseBool":
-		why = "want true or false"
-	case m[3] != "" && why == "invalid syntax":
-		why = "want a number"
-	case strings.HasPrefix(why, "time: missing unit"):
-		why = "want a time with its unit, such as " + strings.Trim(m[1], `"`) + "s"
-	case strings.HasPrefix(why, "time: "):
-		why = "want a time such as 10s, 500ms or 2m"
+	case isParsing && parsing.Func == "ParseBool":
+		return errors.New("want true or false")
+	case errors.Is(cause, strconv.ErrSyntax) && isParsing:
+		return errors.New("want a number")
+	case isParsing:
+		return parsing.Err
+	case isDuration && notNumber == nil:
+		return fmt.Errorf("want a time with its unit, such as %ss", wrong.GetValue())
+	case isDuration:
+		return errors.New("want a time such as 10s, 500ms or 2m")
 	}
-	return errors.New(why)
+	return cause
 }
 
 func orNearest(name string, known []string, cmd *cobra.Command) string {
