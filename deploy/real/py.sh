@@ -5,6 +5,7 @@
 #	deploy/real/py.sh            make it if it is absent or of other versions
 #	deploy/real/py.sh path       print the interpreter, fail if it was not made
 #	deploy/real/py.sh airflow    make one with Airflow and mypy
+#	deploy/real/py.sh api        make one with schemathesis
 #
 # It may be called at the same time by several tests: the first makes it, the
 # others wait. An interrupted run leaves nothing that a later one would believe.
@@ -31,8 +32,14 @@ airflow)
 	venv=$real/airflow
 	stamp=$venv/.pins
 	;;
+api)
+	PINS="schemathesis==4.32.5"
+	READERS="schemathesis"
+	venv=$real/api
+	stamp=$venv/.pins
+	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path or airflow" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow or api" >&2
 	exit 2
 	;;
 esac
