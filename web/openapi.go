@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"path"
 	"reflect"
@@ -44,6 +45,7 @@ func describe(operations []operation) *huma.OpenAPI {
 		described.RequestBody = bodies[op.name]
 		doc.AddOperation(described)
 	}
+	addShadowed(types)
 	forEachField(types, allowNull)
 	for _, schema := range types.Map() {
 		schema.PrecomputeMessages()
@@ -68,14 +70,39 @@ func newRegistry() huma.Registry {
 	})
 }
 
+// jsonFields returns the fields of a struct that encoding/json writes, by their names there.
+func jsonFields(t reflect.Type) map[string]reflect.StructField {
+	all, own := map[string]reflect.StructField{}, map[string]reflect.StructField{}
+	for f := range t.Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		switch {
+		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct:
+			maps.Copy(all, jsonFields(f.Type))
+		case f.IsExported() && name != "-":
+			own[cmp.Or(name, f.Name)] = f
+		}
+	}
+	maps.Copy(all, own)
+	return all
+}
+
+// addShadowed adds the fields of embedded structs that huma leaves out because an outer field has the same name in Go.
+// encoding/json goes by the names in JSON.
+func addShadowed(types huma.Registry) {
+	for typeName, object := range maps.Clone(types.Map()) {
+		for name, f := range jsonFields(types.TypeFromRef(schemaPrefix + typeName)) {
+			if object.Properties[name] == nil {
+				object.Properties[name] = huma.SchemaFromField(types, f, typeName+f.Name)
+			}
+		}
+	}
+}
+
 // forEachField calls visit with each property of the registry's objects.
 func forEachField(types huma.Registry, visit func(object *huma.Schema, name string, f reflect.StructField)) {
 	for typeName, object := range types.Map() {
-		for _, f := range reflect.VisibleFields(types.TypeFromRef(schemaPrefix + typeName)) {
-			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			if name = cmp.Or(name, f.Name); object.Properties[name] != nil {
-				visit(object, name, f)
-			}
+		for name, f := range jsonFields(types.TypeFromRef(schemaPrefix + typeName)) {
+			visit(object, name, f)
 		}
 	}
 }

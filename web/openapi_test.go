@@ -70,6 +70,20 @@ func TestResponsesThatBreakTheirSchemaAreNoticed(t *testing.T) {
 	}
 }
 
+func TestFieldsOfOneNameInGoAreBothDescribed(t *testing.T) {
+	type Inner struct {
+		Size int `json:"inner_size"`
+	}
+	type Outer struct {
+		Inner
+		Size int `json:"size"`
+	}
+	doc := describe([]operation{{name: "Get", route: "GET /x", handler: plain(func(*http.Request) (Outer, error) { return Outer{}, nil })}})
+	if got := doc.Components.Schemas.Map()["Outer"].Properties; got["inner_size"] == nil || got["size"] == nil {
+		t.Errorf("the properties are %v", got)
+	}
+}
+
 func TestEveryOperationHasSchemas(t *testing.T) {
 	typed := func(content map[string]*huma.MediaType) bool {
 		for _, media := range content {

@@ -2,8 +2,10 @@ package web
 
 import (
 	_ "embed"
+	"encoding/json"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/cluster/token"
 )
@@ -22,10 +24,11 @@ var page = []byte(strings.NewReplacer("/* dags.js */", pageDAGs, "/* history.js 
 
 // pageOperations have no name, so the OpenAPI description leaves them out.
 func (s *server) pageOperations() []operation {
+	description := sync.OnceValues(func() (json.RawMessage, error) { return json.Marshal(describe(s.operations())) })
 	return []operation{
 		{route: "GET /{$}", role: token.Anyone, handler: handler{serve: func(w http.ResponseWriter, _ *http.Request, _ view) error {
 			return respond(w, "text/html; charset=utf-8", page, everything)
 		}}},
-		{route: "GET /openapi.json", role: token.Anyone, handler: plain(func(*http.Request) (any, error) { return describe(s.operations()), nil })},
+		{route: "GET /openapi.json", role: token.Anyone, handler: plain(func(*http.Request) (json.RawMessage, error) { return description() })},
 	}
 }
