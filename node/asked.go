@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httputil"
 	"slices"
 	"strings"
 	"time"
@@ -54,21 +53,6 @@ func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, 
 		return nil, errors.Join(errs...)
 	}
 	return &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
-}
-
-// ask is what the processes of a task manager reach the cluster by.
-func ask(transport http.RoundTripper) http.Handler {
-	return &httputil.ReverseProxy{
-		Transport: transport,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", "cluster"
-			r.Out.Header.Set(fromUser, r.In.RemoteAddr) // it may ask what users may
-		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			api.Errorf(api.Unavailable, "no job manager answers: ask again: %w", err).Write(w)
-		},
-		FlushInterval: -1,
-	}
 }
 
 // keeper is who gives out tokens by a log, to tasks too.

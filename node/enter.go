@@ -86,7 +86,7 @@ func (j *JobManager) askAll(ctx context.Context, addresses []string) (_ map[stri
 	for _, address := range addresses {
 		asked.Go(func() {
 			var theirs agreement
-			err := j.ahead.ask(ctx, "GET", address, "/cluster", nil, &theirs)
+			err := j.peers.Describe(ctx, address, &theirs)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -171,7 +171,7 @@ func (j *JobManager) agree(ctx context.Context) (cluster string, err error) {
 	for {
 		var errs []error
 		for _, address := range j.opts.Join {
-			no := j.ahead.ask(ctx, "GET", address, "/cluster", nil, &theirs)
+			no := j.peers.Describe(ctx, address, &theirs)
 			if no == nil {
 				if err = j.differs(address, theirs); err == nil {
 					err = j.sharesStore(ctx, address)

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/web/peer"
 )
 
 // JobManagerOptions configures a job manager in a process of its own. Options.Dir and
@@ -53,7 +54,7 @@ type JobManager struct {
 	failed  chan error
 	inner   *http.Server // for the other job managers
 	gossip  *gossip.Gossip
-	ahead   forwarder
+	peers   *peer.Server
 
 	office   atomic.Pointer[office] // nil while another one leads, or none
 	standbys standbys
@@ -89,7 +90,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "cluster", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.refused}); err != nil {
 		return nil, err
 	}
-	j.ahead = newForwarder(j)
+	j.peers = j.newPeers()
 	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log, Isolated: true}
 	log.Join = func() (string, error) { return j.enter(ctx) }
 	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
@@ -103,7 +104,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, err
 	}
 	close(j.begun)
-	j.inner = conns.HTTP(j.innerAPI())
+	j.inner = conns.HTTP(j.peers)
 	j.wg.Go(func() { _ = j.inner.Serve(j.port.Take(apiKind)) }) // until it is closed
 	j.wg.Go(func() { welcome(j.port, j.takeTaskManager) })
 	j.wg.Go(j.takePart)

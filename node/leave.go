@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/web/peer"
 )
 
 // leaveEvery is how often a task manager that leaves looks whether it is empty.
@@ -77,7 +78,7 @@ func (l leaving) ask(ctx context.Context, method, path string, answer any) (done
 		return false, err
 	}
 	req.Header.Set("Authorization", "Bearer "+l.secret())
-	req.Header.Set(fromUser, url.PathEscape(l.agent.ledger.Node))
+	req.Header.Set(peer.FromUser, url.PathEscape(l.agent.ledger.Node))
 	resp, err := l.api.RoundTrip(req)
 	if err != nil {
 		return false, nil

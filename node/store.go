@@ -2,13 +2,10 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/objstore"
@@ -54,20 +51,16 @@ func (j *JobManager) withStore(ctx context.Context, f func(objstore.Store) error
 	return errors.Join(f(store), store.Close())
 }
 
-// serveMark writes the mark for a job manager that wants to join, and answers with its name.
-func (j *JobManager) serveMark(w http.ResponseWriter, r *http.Request) {
+// putMark writes the mark for a job manager that wants to join, and returns its name.
+func (j *JobManager) putMark(ctx context.Context) (string, error) {
 	mark := markOf(j.log)
-	if err := j.withStore(r.Context(), func(s objstore.Store) error { return putMark(r.Context(), s, mark) }); err != nil {
-		api.Errorf(api.Unavailable, "%w", err).Write(w)
-		return
-	}
-	_ = json.NewEncoder(w).Encode(mark) // who asked may be gone
+	return mark, j.withStore(ctx, func(s objstore.Store) error { return putMark(ctx, s, mark) })
 }
 
 // sharesStore refuses to join a job manager whose checkpoints this one would not find when it led.
 func (j *JobManager) sharesStore(ctx context.Context, address string) error {
-	var mark string
-	if err := j.ahead.ask(ctx, "PUT", address, "/cluster/mark", nil, &mark); err != nil { // an older weir, or the store is away
+	mark, err := j.peers.Mark(ctx, address)
+	if err != nil { // an older weir, or the store is away
 		j.opts.Log.Warn("it is not known whether this job manager sees the cluster's checkpoints", "err", err)
 		return nil
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/taskmanager/exchange"
 	"github.com/weirstream/weir/taskmanager/process"
+	"github.com/weirstream/weir/web/peer"
 )
 
 // TaskManagerOptions configures a task manager in a process of its own. JobManager and
@@ -109,7 +110,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 				return nil, fmt.Errorf("the job manager's configuration: %w", err)
 			}
 			s.Mark = cmp.Or(mark, s.Mark)
-			j, err := o.begin(ctx, node, s, rows, m, ask(api))
+			j, err := o.begin(ctx, node, s, rows, m, peer.Gateway(api))
 			if err != nil {
 				return nil, err
 			}

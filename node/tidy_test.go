@@ -1,11 +1,8 @@
 package node
 
 import (
-	"fmt"
-	"net/http/httptest"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,21 +59,5 @@ func TestTidy(t *testing.T) {
 	c.sharing.RUnlock()
 	if got, want := left(later), []string{sharedMark, sharedPacks + sum + pack.Suffix}; !slices.Equal(got, want) {
 		t.Errorf("%v are left, want %v", got, want)
-	}
-}
-
-// What a job manager could not do since it leads no more is no answer to the question.
-func TestAnswerOfOneThatLeft(t *testing.T) {
-	for _, tt := range []struct {
-		left       bool
-		code, want int
-	}{{false, 400, 400}, {true, 400, 503}, {true, 200, 200}} {
-		w := httptest.NewRecorder()
-		a := &answering{ResponseWriter: w, left: func() bool { return tt.left }}
-		a.WriteHeader(tt.code)
-		fmt.Fprint(a, `{"errors":["closed"]}`)
-		if said := w.Body.String(); w.Code != tt.want || strings.Contains(said, "ask again") != (tt.want == 503) || strings.Count(said, "errors") != 1 {
-			t.Errorf("left: %v, refused with %d: the user hears %d %s", tt.left, tt.code, w.Code, said)
-		}
 	}
 }

@@ -47,7 +47,7 @@ func knows(who string, v control.Versions, level int) error {
 func (j *JobManager) tell(address string, why error) bool {
 	ctx, cancel := context.WithTimeout(j.ctx, askWithin)
 	defer cancel()
-	return j.ahead.ask(ctx, "POST", address, "/cluster/refused", jobmanager.Refusal{Name: j.Address(), Reason: why.Error()}, nil) == nil
+	return j.peers.Report(ctx, address, jobmanager.Refusal{Name: j.Address(), Reason: why.Error()}) == nil
 }
 
 // raise lets the log have what is new as soon as every job manager knows it.
@@ -82,7 +82,7 @@ func (j *JobManager) raiseOnce() error {
 			continue
 		}
 		var theirs agreement
-		if err := j.ahead.ask(j.ctx, "GET", v.Address, "/cluster", nil, &theirs); err != nil {
+		if err := j.peers.Describe(j.ctx, v.Address, &theirs); err != nil {
 			return err
 		}
 		to = min(to, theirs.Speaks.OrFirst().Most)

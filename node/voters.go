@@ -1,17 +1,12 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"net/http/httputil"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,119 +16,32 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/web/peer"
 )
 
-// Job managers speak HTTP to one another, over their ports: what users ask goes to the one
-// that leads, and who wants to join asks as they do.
-
-// apiKind is what they say to a port that they want.
+// apiKind is what a node asks of a job manager's port to speak HTTP with it.
 const apiKind = "api"
 
-// fromPeer marks a request that was passed on: it is not passed on again. fromUser has the
-// address of the user whose request it was: what job managers ask each other is not for him.
-const (
-	fromPeer = "Weir-From-Peer"
-	fromUser = "Weir-From-User"
-)
-
-// userKey is where the context of a request has the address of the user who made it.
-type userKey struct{}
-
-// A forwarder sends requests to the job manager that leads.
-type forwarder struct {
-	j     *JobManager
-	proxy *httputil.ReverseProxy
-	http  *http.Client
+// newPeers returns what serves other nodes, and calls other job managers.
+func (j *JobManager) newPeers() *peer.Server {
+	return peer.New(peer.JobManager{
+		Address: j.Address(), MaxBodyBytes: MaxPackBytes, API: j.leadingAPI, Mark: j.putMark, Admit: j.consider, Refused: j.noteRefusal,
+		Dial:     func(ctx context.Context, address string) (net.Conn, error) { return j.port.Dial(ctx, address, apiKind) },
+		Leader:   func() string { return j.log.Leader() }, // the log is opened later
+		Describe: func() any { return j.agreement() },
+	})
 }
 
-func newForwarder(j *JobManager) forwarder {
-	t := &http.Transport{
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return j.port.Dial(ctx, address, apiKind)
-		},
-		IdleConnTimeout: time.Minute,
-	}
-	return forwarder{j: j, http: &http.Client{Transport: t}, proxy: &httputil.ReverseProxy{
-		Transport: t,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", j.log.Leader()
-			r.Out.Header.Set(fromPeer, j.Address())
-			r.Out.Header.Del(fromUser)
-			if from, ok := r.In.Context().Value(userKey{}).(string); ok {
-				r.Out.Header.Set(fromUser, from)
-			}
-		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			api.Errorf(api.Unavailable, "the job manager that leads does not answer, another may be elected: ask again: %w", err).Write(w)
-		},
-		FlushInterval: -1,
-	}}
-}
+// Users returns the handler for users' requests, which forwards them unless this job manager leads.
+func (j *JobManager) Users() http.Handler { return http.HandlerFunc(j.peers.ServeUser) }
 
-// ServeHTTP answers users: it does so itself or lets the job manager answer that leads.
-func (j *JobManager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	j.answer(w, r.WithContext(context.WithValue(r.Context(), userKey{}, r.RemoteAddr)))
-}
-
-func (j *JobManager) answer(w http.ResponseWriter, r *http.Request) {
+// leadingAPI returns the REST API once it is certain that this job manager still leads, and otherwise nil.
+func (j *JobManager) leadingAPI() (h http.Handler, left func() bool) {
 	o := j.office.Load()
-	if o != nil && !failpoint.Off(failpoint.Verify) && (j.log.Verify() != nil || j.log.Term() != uint64(o.Jobs.Term())) {
-		o = nil // another one was elected while this process stood still
+	if o == nil || !failpoint.Off(failpoint.Verify) && (j.log.Verify() != nil || j.log.Term() != uint64(o.Jobs.Term())) {
+		return nil, nil // another one may have been elected while this process stood still
 	}
-	leader := j.log.Leader()
-	if o != nil {
-		o.api.ServeHTTP(&answering{ResponseWriter: w, left: func() bool { return j.office.Load() != o }}, r)
-	} else if r.Header.Get(fromPeer) != "" || leader == "" || leader == j.Address() {
-		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them run; ask again, or if they are lost see weir jobmanager recover --help").Write(w)
-	} else {
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		go func() { // one that hangs never says that it leads no more
-			for clock.Sleep(ctx, clock.Wall(), lookEvery) == nil {
-				if j.log.Leader() != leader {
-					cancel()
-				}
-			}
-		}()
-		j.ahead.proxy.ServeHTTP(w, r.WithContext(ctx))
-	}
-}
-
-// An answering is the answer of a job manager while it leads. What it cannot do since it left
-// the office says nothing about the question, which is one for the next.
-type answering struct {
-	http.ResponseWriter
-	left func() bool
-	over bool // what follows is not for the user
-}
-
-// Unwrap is for http.ResponseController.
-func (a *answering) Unwrap() http.ResponseWriter { return a.ResponseWriter }
-
-func (a *answering) WriteHeader(code int) {
-	if code >= http.StatusBadRequest && a.left() {
-		a.over = true
-		api.Errorf(api.Unavailable, "the job manager that was at it does not lead any more: look what came of it, and ask again").Write(a.ResponseWriter)
-		return
-	}
-	a.ResponseWriter.WriteHeader(code)
-}
-
-func (a *answering) Write(b []byte) (int, error) {
-	if a.over {
-		return len(b), nil
-	}
-	return a.ResponseWriter.Write(b)
-}
-
-// An applicant wants to be a job manager of the cluster.
-type applicant struct {
-	Node    string `json:"id"`
-	Address string `json:"address"`
-	KeepsUp bool   `json:"keeps_up"` // its log has all that was decided
-
-	Speaks  control.Versions `json:"speaks,omitzero"`
-	Cluster string           `json:"cluster,omitempty"` // of its log; an older weir does not say
+	return o.api, func() bool { return j.office.Load() != o }
 }
 
 // agreement is what job managers of one cluster have in common.
@@ -177,47 +85,27 @@ func (j *JobManager) agreement() agreement {
 	return a
 }
 
-// innerAPI is what other job managers ask.
-func (j *JobManager) innerAPI() http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /cluster", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(j.agreement()) })
-	mux.HandleFunc("PUT /cluster/mark", j.serveMark)
-	mux.HandleFunc("POST /cluster/jobmanagers", func(w http.ResponseWriter, r *http.Request) {
-		if j.Leads() == nil {
-			j.answer(w, r)
-			return
-		}
-		var a applicant
-		err := json.NewDecoder(r.Body).Decode(&a)
-		if err == nil {
-			if err = j.admit(a); err == nil {
-				j.refused(a.Address, "")
-			} else if !errors.Is(err, cluster.ErrNotLeader) {
-				j.refused(a.Address, err.Error())
-			}
-		}
-		if err != nil {
-			api.Errorf(api.Refused, "%w", err).Write(w)
-		}
-	})
-	mux.HandleFunc("POST /cluster/refused", func(w http.ResponseWriter, r *http.Request) {
-		var who jobmanager.Refusal
-		if c := j.Leads(); c == nil {
-			api.Errorf(api.Unavailable, "%w", cluster.ErrNotLeader).Write(w)
-		} else if json.NewDecoder(r.Body).Decode(&who) == nil {
-			c.Jobs.Refused(who.Name, who.Reason)
-		}
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if user := r.Header.Get(fromUser); user != "" {
-			r.RemoteAddr = user
-			j.ServeHTTP(w, r)
-			// Who passed it on still sends what was refused unread, and would lose the answer with the connection.
-			_, _ = io.CopyN(io.Discard, r.Body, MaxPackBytes)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	})
+// consider admits a job manager, or tells users why not.
+func (j *JobManager) consider(a peer.Applicant) error {
+	if j.Leads() == nil {
+		return peer.ErrFollower
+	}
+	err := j.admit(a)
+	if err == nil {
+		j.refused(a.Address, "")
+	} else if !errors.Is(err, cluster.ErrNotLeader) {
+		j.refused(a.Address, err.Error())
+	}
+	return err
+}
+
+func (j *JobManager) noteRefusal(who jobmanager.Refusal) error {
+	c := j.Leads()
+	if c == nil {
+		return peer.ErrFollower
+	}
+	c.Jobs.Refused(who.Name, who.Reason)
+	return nil
 }
 
 // refused tells users of a process that may not connect, through the job manager that leads.
@@ -230,7 +118,7 @@ func (j *JobManager) refused(name, reason string) {
 	if c := j.Leads(); c != nil {
 		c.Jobs.Refused(name, reason)
 	} else if j.log.Leader() != "" {
-		_ = j.ahead.ask(j.ctx, "POST", j.log.Leader(), "/cluster/refused", jobmanager.Refusal{Name: name, Reason: reason}, nil) // the log here has it
+		_ = j.peers.Report(j.ctx, j.log.Leader(), jobmanager.Refusal{Name: name, Reason: reason}) // the log here has it
 	}
 }
 
@@ -244,7 +132,7 @@ type standbys struct {
 const announceEvery = time.Second
 
 // admit lets a job manager follow, and vote when there are enough who would.
-func (j *JobManager) admit(a applicant) error {
+func (j *JobManager) admit(a peer.Applicant) error {
 	s := &j.standbys
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -275,39 +163,6 @@ func (j *JobManager) admit(a applicant) error {
 	return nil
 }
 
-// ask sends a request to another job manager.
-func (f *forwarder) ask(ctx context.Context, method, address, path string, body, answer any) error {
-	b, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, bytes.NewReader(b))
-	if err != nil {
-		return err
-	}
-	resp, err := f.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if b, err = io.ReadAll(resp.Body); err != nil {
-		return err
-	}
-	if resp.StatusCode >= 400 {
-		var refusal struct{ Errors []string }
-		if json.Unmarshal(b, &refusal) == nil && resp.StatusCode == http.StatusBadRequest {
-			return &cluster.RefusedError{Address: address, Reason: strings.Join(refusal.Errors, "; ")}
-		}
-		return fmt.Errorf("%s answers %s: %s", address, resp.Status, bytes.TrimSpace(b))
-	}
-	if answer != nil {
-		return json.Unmarshal(b, answer)
-	}
-	return nil
-}
-
 // announce tells the cluster where this job manager is, at each start and until it has a vote
 // there. It goes on only if it can speak with the one that leads.
 func (j *JobManager) announce() {
@@ -322,7 +177,7 @@ func (j *JobManager) announce() {
 		if leader := j.log.Leader(); leader != "" {
 			known = append([]string{leader}, known...)
 			var theirs agreement
-			if leader != j.Address() && !met && j.ahead.ask(j.ctx, "GET", leader, "/cluster", nil, &theirs) == nil {
+			if leader != j.Address() && !met && j.peers.Describe(j.ctx, leader, &theirs) == nil {
 				met = true
 				if no := j.meets(leader, theirs); no != nil {
 					j.tell(leader, no)
@@ -335,7 +190,7 @@ func (j *JobManager) announce() {
 			if address == j.Address() {
 				continue
 			}
-			err = j.ahead.ask(j.ctx, "POST", address, "/cluster/jobmanagers", applicant{self, j.Address(), j.log.KeepsUp(), j.speaks, j.log.Self().Cluster}, nil)
+			err = j.peers.Apply(j.ctx, address, peer.Applicant{Node: self, Address: j.Address(), KeepsUp: j.log.KeepsUp(), Speaks: j.speaks, Cluster: j.log.Self().Cluster})
 			if told = err == nil; told {
 				break
 			}
@@ -364,7 +219,7 @@ func (j *JobManager) JobManagers() ([]cluster.Voter, error) {
 		case !v.Missing:
 			asked.Go(func() {
 				var theirs agreement
-				if j.ahead.ask(ctx, "GET", v.Address, "/cluster", nil, &theirs) == nil {
+				if j.peers.Describe(ctx, v.Address, &theirs) == nil {
 					v.Version = theirs.Version
 				}
 			})
