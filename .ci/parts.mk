@@ -9,7 +9,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed
+	operations disasters tables real-kills relays edge metastore speed api
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -45,7 +45,7 @@ test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, wit
 CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
-	./internal/inbox/...
+	./internal/inbox/... ./api ./web/...
 RACE = $(TEST) -race -tags invariants,pebblegozstd -short -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
 	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)
@@ -174,6 +174,9 @@ test-edge: build ## weir agent under kills, beside log rotation, Flume and rsysl
 test-metastore: build ## the catalog with a real Hive Metastore and Trino
 	deploy/real/metastore.sh bin/weir
 	deploy/real/trino.sh bin/weir
+
+test-api: build ## schemathesis sends 100 generated requests to each operation of the REST API
+	deploy/real/api.sh bin/weir
 
 test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their size
 	WEIR_DELTA_SPEED=1000000 WEIR_DELTA_LOG_SPEED=100000 WEIR_EXPR_SPEED=1000000 WEIR_DELTA_TINY=1000 $(PART) -p 1 -v

@@ -2,6 +2,7 @@
 
 import atexit
 import collections
+import hashlib
 import zlib
 from typing import Any
 
@@ -17,15 +18,14 @@ REAL: dict[str, Any] = {
 # These may end what they name, so each gets a job or a DAG of its own.
 ENDING = {"CancelJob": "cancelled", "StopJob": "stopped", "TakeSavepoint": "saved", "DisposeSavepoint": "saved", "RemoveDAG": "spare"}
 
-# The operations that poll for the outcome of others.
-POLLED = {"TakeCheckpoint": "PollCheckpoint", "RescaleJob": "PollRescale"}
+# What the operations that poll ask about.
+POLLED = {"PollCheckpoint": "checkpoint", "PollSavepoint": "savepoint", "PollRescale": "rescaling"}
 
 # The fields of a body that name a folder or a table to write.
 TARGETS = {"to", "target-directory", "targetDirectory"}
 
 sent: collections.Counter[str] = collections.Counter()
 statuses: collections.defaultdict[str, collections.Counter[int]] = collections.defaultdict(collections.Counter)
-request_ids: dict[str, str] = {}  # by the operation that polls
 
 
 def without_urls(value: Any) -> Any:
@@ -43,6 +43,11 @@ def folder_for(text: str) -> str:
     return f"/out/{zlib.crc32(text.encode(errors='replace'))}"
 
 
+def request_id(kind: str) -> str:
+    """Returns the id of a request that ended with the first epoch of the first job, as web/trigger.go computes it."""
+    return f"{1:016x}" + hashlib.sha256(f"{kind} job-000001 1".encode()).hexdigest()[:16]
+
+
 @schemathesis.hook
 def before_call(ctx: schemathesis.HookContext, case: schemathesis.Case, kwargs: dict[str, Any]) -> None:
     """Of four requests, one stays as generated, one gets a real path, and two also get real names in their body."""
@@ -55,7 +60,7 @@ def before_call(ctx: schemathesis.HookContext, case: schemathesis.Case, kwargs: 
         if name in ("id", "pipeline", "dag") and operation in ENDING:
             path[name] = ENDING[operation] if turn else f"x{path[name]}"  # schemathesis reuses ids that it has seen
         elif turn and name == "request":
-            path[name] = request_ids.get(operation, path[name])
+            path[name] = request_id(POLLED[operation])
         elif turn and name in REAL:
             path[name] = REAL[name]
     if turn not in (1, 2) or not isinstance(case.body, dict):
@@ -78,8 +83,6 @@ def before_call(ctx: schemathesis.HookContext, case: schemathesis.Case, kwargs: 
 def after_call(ctx: schemathesis.HookContext, case: schemathesis.Case, response: schemathesis.Response) -> None:
     operation = case.operation.definition.raw["operationId"]
     statuses[operation][response.status_code] += 1
-    if operation in POLLED and response.status_code == 200:
-        request_ids[POLLED[operation]] = response.json()["request-id"]
 
 
 @atexit.register

@@ -19,6 +19,7 @@ var textReaders = map[string]string{
 
 	"cluster/keys.go:aboutCertificate":            "crypto/tls has no error values for its alerts",
 	"cluster/voters.go:noOtherVoter":              "hashicorp/raft has no error value for it",
+	"cmd/weir/cli/config.go:syntaxError":          "the YAML library's errors are text",
 	"connectors/redis/driver/client.go:wrongType": "go-redis only tests prefixes, and a script puts words before the code",
 	"internal/objstore/gcs/gcs.go:judge":          "Google's field reason is a code",
 	"internal/pack/build.go:outsideModule":        "the go command answers in text",
@@ -34,13 +35,9 @@ var textReaders = map[string]string{
 
 // stillReadText are files that branch on the text of messages and should not. Do not add to them.
 var stillReadText = map[string]string{
-	"cmd/weir/cli/config.go": "errors of the YAML and flag libraries",
-	"cmd/weir/cli/usage.go":  "errors of the flag library",
-	"cmd/weir/client.go":     "an error of net/http",
-	"cmd/weir/run.go":        "the name of the uploaded pack",
-	"rel/lower/queue.go":     "the line number in a reason of the files source",
-	"sql/tables.go":          "errors of DuckDB",
-	"sql/write.go":           "errors of DuckDB",
+	"rel/lower/queue.go": "the line number in a reason of the files source",
+	"sql/tables.go":      "errors of DuckDB",
+	"sql/write.go":       "errors of DuckDB",
 }
 
 // Rewording a message changes no behaviour.

@@ -118,6 +118,7 @@ var houses = []house{
 	{row: 6, path: "browse", never: engine},
 	{row: 7, path: "deadletter"},
 	{row: 7, path: "web", also: []string{"deadletter"}},
+	{row: 5, path: "web/peer", also: []string{"api"}},
 	{row: 7, path: "stream/streamtest"},
 	{row: 7, path: "flow/flowtest", also: []string{"stream/streamtest"}, never: engine},
 	{row: 7, path: "examples", also: []string{"stream/streamtest"}, never: engine},
