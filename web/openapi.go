@@ -153,6 +153,8 @@ func (op *operation) describe(types huma.Registry) *huma.Operation {
 	}
 	ok := &huma.Response{Description: "Success."}
 	switch op.out {
+	case reflect.TypeFor[*api.ChangeStream]():
+		ok = changesResponse(types)
 	case reflect.TypeFor[api.Log]():
 		header := func(doc string) *huma.Param {
 			return &huma.Param{Description: doc, Schema: &huma.Schema{Type: huma.TypeString}}
@@ -201,6 +203,7 @@ var pathDocs = map[string]string{
 	"jobmanagers/{id}":  "A job manager's id or address.",
 	"run":               "A run's id, the day of its data interval, or the word last.",
 	"request":           "The request-id of an earlier response.",
+	"connection":        "The name of a Kafka connection in the cluster's settings, such as default.",
 	"epoch":             "The number of a savepoint.",
 	"from":              "The operator that sends the rows.",
 	"to":                "The operator that receives the rows.",

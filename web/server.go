@@ -42,6 +42,9 @@ type server struct {
 	metrics   http.Handler
 	tables    func() (*history.Tables, error)
 	copies    recentCopies
+	changes   *changeFeed
+
+	reads, statements, queues, streams gate
 }
 
 // New returns the API of a cluster that this process leads.
@@ -53,6 +56,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 		lake, err := c.Lake()
 		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
 	})
+	s.changes = newChangeFeed(s.leaderAddress, s.survey)
 	return newRouter(s.tokens, o.Audit, s.operations())
 }
 
@@ -70,7 +74,8 @@ func Front(o Options, readiness func() health.State) http.Handler {
 func (s *server) operations() []operation {
 	return slices.Concat(s.pageOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
-		dagAPI{s.cluster}.operations())
+		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
+		s.changeOperations())
 }
 
 // processOperations are those that every job manager answers for itself.

@@ -1,0 +1,95 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/web/sqlproc"
+)
+
+func (s *server) sqlOperations() []operation {
+	return []operation{
+		{name: "RunSQL", route: "POST /sql", role: token.Operator, maxBytes: 1 << 20, handler: withBody(s.runSQL),
+			fails:   []api.Code{api.InvalidSource, api.NotFound, api.Conflict, api.Timeout},
+			summary: "Run one SQL statement on the lake with the caller's rights"},
+	}
+}
+
+// The timeouts of a statement, in seconds.
+const (
+	defaultSQLTimeout = 60
+	maxSQLTimeout     = 600
+	sqlStartTimeout   = 30 // for the process to start and end, in addition
+)
+
+func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResult, err error) {
+	note(r, "statement", withoutStrings(in.Statement))
+	if err := cmp.Or(inRange("limit", in.Limit, maxRows), inRange("timeout_seconds", in.Timeout, maxSQLTimeout)); err != nil {
+		return result, err
+	}
+	if n := len(syntax.Split(in.Statement, syntax.DuckDB)); n != 1 {
+		return result, api.Errorf(api.InvalidRequest, "the text has %d statements: send one in each request", n)
+	}
+	in.Limit, in.Timeout = cmp.Or(in.Limit, defaultPage), cmp.Or(in.Timeout, defaultSQLTimeout)
+	executable, err := sqlproc.Executable(s.Version)
+	if err != nil {
+		return result, err
+	}
+	if err := s.statements.enter(maxStatements, "SQL statements"); err != nil {
+		return result, err
+	}
+	defer s.statements.leave()
+	err = s.within(r, time.Duration(in.Timeout+sqlStartTimeout)*time.Second, func(ctx context.Context) error {
+		req, err := s.sqlRequest(r, in)
+		if err == nil {
+			result, err = sqlproc.Run(ctx, executable, req)
+		}
+		return err
+	})
+	return result, err
+}
+
+// sqlRequest adds what the PostgreSQL server would ask the cluster for.
+func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Request, err error) {
+	req = sqlproc.Request{SQLRequest: in, Person: s.person(r)}
+	req.Who = cmp.Or(req.Person.Name, "anyone") + "@" + r.RemoteAddr
+	if s.tokens.Secret != "" {
+		req.People = []string{}
+		for _, t := range s.tokens.List() {
+			req.People = append(req.People, t.Name)
+		}
+	}
+	if req.Lake, err = s.cluster.Lake(); err != nil {
+		return req, api.Wrap(api.Internal, err)
+	}
+	written, err := s.sinks(r)
+	for _, sink := range written.Sinks {
+		req.Sinks = append(req.Sinks, catalog.Sink(sink))
+	}
+	return req, err
+}
+
+// withoutStrings returns the start of a statement for the audit log. It leaves out strings and comments, which may
+// have passwords.
+func withoutStrings(statement string) string {
+	var words []string
+	for t := range syntax.Tokens(statement, syntax.DuckDB) {
+		if t.Kind == syntax.EndToken || len(words) == 200 {
+			break
+		}
+		word := t.Of(statement)
+		if t.Kind == syntax.StringToken || t.Kind == syntax.UnclosedToken {
+			word = "'…'"
+		}
+		words = append(words, word)
+	}
+	return fmt.Sprintf("%.500s", strings.Join(words, " "))
+}

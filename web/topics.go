@@ -1,0 +1,110 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/browse"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/kafka/driver"
+)
+
+func (s *server) topicOperations() []operation {
+	fails := []api.Code{api.Timeout}
+	return []operation{
+		{name: "Topics", route: "GET /kafka/{connection}/topics", role: token.Viewer, viewer: everything, fails: fails, handler: withQuery(s.listTopics),
+			summary: "List the topics of a named Kafka connection"},
+		{name: "Topic", route: "GET /kafka/{connection}/topics/{topic}", role: token.Viewer, fails: fails, handler: plain(s.topic),
+			viewer:  fields{"problem": masked}.showing("topic", "config", "partitions", "groups").view,
+			summary: "Get the partitions and offsets of a topic, and the lag of its consumer groups"},
+		{name: "Messages", route: "POST /kafka/{connection}/topics/{topic}/messages", role: token.Operator, fails: fails, handler: withOptionalBody(s.messages),
+			summary: "Read the newest committed messages of a topic, or those from an offset"},
+	}
+}
+
+// kafka connects to the brokers that the cluster's settings give a connection.
+func (s *server) kafka(ctx context.Context, connection string) (*kgo.Client, error) {
+	prefix, settings := "connections.kafka."+connection+".", maps.Clone(s.cluster.Settings())
+	if settings[prefix+"bootstrap.servers"] == "" {
+		return nil, api.Errorf(api.NotFound, "the cluster has no Kafka connection %q: GET /connections lists them", connection)
+	}
+	maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, prefix) })
+	settings, err := s.cluster.Secrets().RevealAll(settings)
+	if err != nil {
+		return nil, api.Wrap(api.Internal, err)
+	}
+	opts, err := driver.ConnectionOptions(connection, settings)
+	if err != nil {
+		return nil, api.Wrap(api.Internal, err)
+	}
+	cl, err := browse.ConnectKafka(ctx, opts...)
+	if err != nil {
+		return nil, api.Errorf(api.Unavailable, "no broker of the Kafka connection %q answers: %w", connection, err)
+	}
+	return cl, nil
+}
+
+// withKafka calls f with a client of the connection that a request names.
+func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client) error) error {
+	return s.reading(r, func(ctx context.Context) error {
+		cl, err := s.kafka(ctx, r.PathValue("connection"))
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		return f(ctx, cl)
+	})
+}
+
+func (s *server) listTopics(r *http.Request, p api.PageParams) (page api.Topics, err error) {
+	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
+		all, err := browse.Topics(ctx, cl)
+		page.Topics, page.Next = pageOf(all, func(t api.TopicSummary) string { return t.Topic }, p)
+		return err
+	})
+	return page, err
+}
+
+func (s *server) topic(r *http.Request) (d api.Topic, err error) {
+	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
+		t, err := browse.OpenTopic(ctx, cl, r.PathValue("topic"))
+		if err != nil {
+			return err
+		}
+		if d, err = t.Describe(ctx); err != nil {
+			return err
+		}
+		if d.Groups, err = t.Groups(ctx, d.Partitions); err != nil {
+			d.Problem = s.cluster.Secrets().Hide(err.Error())
+		}
+		return nil
+	})
+	return d, err
+}
+
+func (s *server) messages(r *http.Request, req api.MessagesRequest) (page api.Messages, err error) {
+	if req.Offset != nil && req.Partition == nil {
+		return page, api.Errorf(api.InvalidRequest, "an offset belongs to one partition: give the field partition too")
+	}
+	if err := cmp.Or(inRange("limit", req.Limit, maxPage), inRange("offset", *cmp.Or(req.Offset, new(int64)), math.MaxInt64)); err != nil {
+		return page, err
+	}
+	req.Limit = cmp.Or(req.Limit, defaultPage)
+	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
+		t, err := browse.OpenTopic(ctx, cl, r.PathValue("topic"))
+		if err == nil {
+			page, err = t.Messages(ctx, req)
+		}
+		return err
+	})
+	note(r, "messages", strconv.Itoa(len(page.Messages)))
+	return page, err
+}

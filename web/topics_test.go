@@ -1,0 +1,86 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/broker"
+	"github.com/weirstream/weir/node"
+)
+
+func TestTopics(t *testing.T) {
+	ctx := t.Context()
+	b, err := broker.Start(broker.Options{Topics: map[string]int32{"a.b": 2, "empty": 1}})
+	noError(t, err)
+	defer b.Close()
+	t.Setenv("TEST_BROKERS", b.Addr())
+	t.Setenv("TEST_PROTOCOL", "not-to-be-shown")
+	c := newConsole(t, node.Options{Settings: map[string]string{"connections.kafka.eu.bootstrap.servers": "${env:TEST_BROKERS}",
+		"connections.kafka.bad.bootstrap.servers": b.Addr(), "connections.kafka.bad.security.protocol": "${env:TEST_PROTOCOL}"}})
+	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("a.b"), kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	noError(t, err)
+	defer producer.Close()
+	at := time.UnixMilli(1000)
+	begin := func(records ...*kgo.Record) {
+		noError(t, producer.BeginTransaction())
+		for _, r := range records {
+			at = at.Add(time.Second)
+			r.Timestamp = at
+		}
+		noError(t, producer.ProduceSync(ctx, records...).FirstErr())
+	}
+	begin(&kgo.Record{Key: []byte{0}, Value: []byte{0xff, 0}, Headers: []kgo.RecordHeader{{Key: "h"}}}, &kgo.Record{Partition: 1, Value: []byte("x")}, kgo.StringRecord("y"))
+	noError(t, producer.EndTransaction(ctx, kgo.TryCommit))
+	begin(kgo.StringRecord("aborted"), kgo.StringRecord("aborted"), kgo.StringRecord("aborted"))
+	noError(t, producer.EndTransaction(ctx, kgo.TryAbort))
+	begin(kgo.StringRecord("open"))
+	var offsets kadm.Offsets
+	offsets.AddOffset("a.b", 0, 1, -1)
+	noError(t, kadm.NewClient(producer).CommitAllOffsets(ctx, "<g>", offsets))
+
+	list, err := c.viewer.Topics(ctx, "eu", api.PageParams{Limit: 1})
+	wantJSON(t, list, err, `{"topics":[{"topic":"a.b","partitions":2}],"next":"a.b"}`)
+	topic, err := c.viewer.Topic(ctx, "eu", "a.b")
+	noError(t, err)
+	wantJSON(t, []any{topic.Partitions[0].Committed, topic.Partitions[0].End, topic.Groups, topic.Problem}, err,
+		`[7,8,[{"group":"<g>","lag":7,"offsets":[{"partition":0,"offset":1,"lag":7}]}],""]`)
+
+	first, err := c.operator.Messages(ctx, "eu", "a.b", api.MessagesRequest{Partition: new(int32), Offset: new(int64), Limit: 1})
+	wantJSON(t, first, err, `{"messages":[{"partition":0,"offset":0,"timestamp":2000,"key":"AA==","value":"/wA=","headers":[{"key":"h","value":null}]}],"next":1}`)
+	c.wantAudited("operator POST /kafka/eu/topics/a.b/messages map[messages:1]")
+	for want, r := range map[string]api.MessagesRequest{
+		`["\xff\x00" "x" "y"]`: {},
+		`["x" "y"]`:            {Limit: 2},
+		`["y"]`:                {Partition: new(int32), Limit: 1},
+		`["x"]`:                {Partition: new(int32(1)), Offset: new(int64)},
+		`[]`:                   {Partition: new(int32), Offset: new(int64(2))},
+	} {
+		page, err := c.operator.Messages(ctx, "eu", "a.b", r)
+		var values [][]byte
+		for _, m := range page.Messages {
+			values = append(values, m.Value)
+		}
+		if got := fmt.Sprintf("%q", values); got != want || err != nil {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	}
+	none, err := c.operator.Messages(ctx, "eu", "empty", api.MessagesRequest{})
+	wantJSON(t, none, err, `{"messages":[]}`)
+
+	wantCode(t, "a viewer", errorOf(c.viewer.Messages(ctx, "eu", "a.b", api.MessagesRequest{})), api.Forbidden)
+	wantCode(t, "an address", errorOf(c.admin.Topics(ctx, b.Addr(), api.PageParams{})), api.NotFound)
+	wantCode(t, "a partition", errorOf(c.admin.Messages(ctx, "eu", "a.b", api.MessagesRequest{Partition: new(int32(2))})), api.NotFound)
+	wantCode(t, "an offset alone", errorOf(c.admin.Messages(ctx, "eu", "a.b", api.MessagesRequest{Offset: new(int64)})), api.InvalidRequest)
+	for _, name := range []string{"missing", "<b>/../a.b", ".."} {
+		wantCode(t, name, errorOf(c.admin.Topic(ctx, "eu", name)), api.NotFound)
+	}
+	if e := wantCode(t, "a wrong setting", errorOf(c.admin.Topics(ctx, "bad", api.PageParams{})), api.Internal); strings.Contains(e.Message, "not-to-be-shown") {
+		t.Errorf("the error shows a secret: %v", e)
+	}
+}
