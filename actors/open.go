@@ -243,6 +243,11 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 	if err != nil {
 		return err
 	}
+	for _, h := range env.Hooks {
+		if h.Wrap != nil {
+			w = h.Wrap(w)
+		}
+	}
 	c.Writer = fencedWriter{w, a.ctx}
 	with.writers = append(with.writers, w)
 	if d.id.Index != 0 {

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/cell"
 	"github.com/weirstream/weir/internal/record"
@@ -104,7 +106,28 @@ func (c *rowJSON) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			return nil, fmt.Errorf("field %s: %w", k.of.Fields[i].Name, err)
 		}
 	}
-	return append(w.b, '}'), nil
+	w.b = append(w.b, '}')
+	if row.Change == dataflow.Delete {
+		return append(w.b[:len(dst)], MarkDelete(w.b[len(dst):])...), nil
+	}
+	return w.b, nil
+}
+
+// MarkDelete returns a copy of a JSON object whose record.KindField says that it is a delete. Other text is returned as
+// it is.
+func MarkDelete(object []byte) []byte {
+	object = bytes.TrimSpace(object)
+	if !bytes.HasPrefix(object, []byte("{")) || !bytes.HasSuffix(object, []byte("}")) {
+		return object
+	}
+	marked, err := KeepMembers([]byte("{"), object[1:len(object)-1], func(name string) bool { return name != record.KindField })
+	if err != nil {
+		return object
+	}
+	if len(marked) > 1 {
+		marked = append(marked, ',')
+	}
+	return append(marked, `"`+record.KindField+`":"delete"}`...)
 }
 
 func (*rowJSON) Decode([]byte, unsafe.Pointer, *spi.Arena) error {

@@ -30,7 +30,11 @@ type Row struct {
 	Batch  *column.Batch
 	At     int32
 	Change dataflow.ChangeKind // of a result that changes; otherwise Insert
-	From   *Origin             // nil: nobody asked for it, or it is made of several
+	// Excluded marks a change that is not part of the result, such as a tombstone or an update that a filter rejected. It
+	// travels on only so that keyed sinks delete the row of its key.
+	Excluded bool
+	From     *Origin   // nil: nobody asked for it, or it is made of several
+	Envelope *Envelope // nil unless the record had one and a sink can use it
 }
 
 // Value returns the value of column i, also where that is a variant.

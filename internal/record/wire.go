@@ -21,6 +21,7 @@ func AppendRows(dst []byte, rows []Row) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	schema = withEnvelopes(schema, rows)
 	dst = slices.Grow(dst, len(schema)+int(b.Bytes())+64*(len(b.Columns)+1)) // about
 	dst = append(binary.AppendUvarint(dst, uint64(len(schema))), schema...)
 	for _, c := range b.Columns {
@@ -90,7 +91,8 @@ func ReadRows(src []byte, n int) ([]Row, error) {
 	}
 	r := reader{src: src}
 	schema := new(column.Schema)
-	if text := r.take(r.length()); r.err == nil {
+	text, envelopes := cutEnvelopes(r.take(r.length()))
+	if r.err == nil {
 		r.err = json.Unmarshal(text, schema)
 	}
 	b := column.NewBatch(schema)
@@ -104,7 +106,11 @@ func ReadRows(src []byte, n int) ([]Row, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	return takeChanges(b)
+	rows, err := takeChanges(b)
+	if err != nil {
+		return nil, err
+	}
+	return rows, setEnvelopes(rows, envelopes)
 }
 
 type reader struct {
