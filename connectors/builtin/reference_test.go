@@ -62,7 +62,11 @@ func reference(t *testing.T, connectors *spec.Registry) map[string]string {
 	}
 	for _, s := range connectors.Sinks() {
 		put("connectors/"+s.Name+".md", "sink options", "Sink", optionTable(s.Offered()))
-		sinks = append(sinks, row(link(s.Name, ""), s.ExactlyOnce, s.Typed, code(s.KeyOption), s.Deletes, s.Rejects != spec.RejectsNothing))
+		upsertsBy := s.KeyOption
+		if s.Log {
+			upsertsBy = ""
+		}
+		sinks = append(sinks, row(link(s.Name, ""), s.ExactlyOnce, s.Typed, code(upsertsBy), s.Deletes, s.Rejects != spec.RejectsNothing))
 		sinkNames = append(sinkNames, link(s.Name, "../connectors/"))
 	}
 	put("connectors/README.md", "abilities", "Abilities", table(sources)+"\n"+table(sinks))

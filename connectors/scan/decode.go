@@ -9,17 +9,29 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 )
 
 // bytesForm is the form of records whose bytes come from the driver.
-func bytesForm[T any](s *Scan, value func(*T) []byte) form[T] {
-	f := jsonForm(s, value, nil)
-	if s.Input.Encoding == spec.TextLines {
-		schema, optional := s.decodedSchema()
-		f.decode = func(records []T) (decoded, error) { return decodeLines(schema, optional, records, value) }
+func bytesForm[T any](s *Scan, value func(*T) []byte, kind kindOf[T]) form[T] {
+	f := jsonForm(s, value, nil, kind)
+	if s.Input.Encoding != spec.TextLines {
+		return f
+	}
+	schema, optional := s.decodedSchema()
+	decodeDeletes := f.decode
+	f.decode = func(records []T) (decoded, error) {
+		first, n := kind.of(&records[0]), 1
+		for n < len(records) && kind.of(&records[n]) == first {
+			n++
+		}
+		if first == dataflow.Delete {
+			return decodeDeletes(records[:n])
+		}
+		return decodeLines(schema, optional, records[:n], value)
 	}
 	return f
 }
@@ -57,9 +69,15 @@ func lineParser(in *spec.Input) parser {
 }
 
 // jsonForm is the form of records that are JSON objects, or that parse turns into such.
-func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser) form[T] {
+func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser, kind kindOf[T]) form[T] {
 	schema, optional := s.decodedSchema()
 	readers := sync.Pool{New: func() any { return codec.NewRowReader(schema, optional) }}
+	partials := sync.Pool{New: func() any { return partialReader(schema) }}
+	readPartial := func(text []byte, to *column.Batch) error {
+		x, _ := partials.Get().(*codec.RowReader)
+		defer partials.Put(x)
+		return x.Read(text, to)
+	}
 	decode := func(records []T) (decoded, error) {
 		x, _ := readers.Get().(*codec.RowReader)
 		defer readers.Put(x)
@@ -70,14 +88,23 @@ func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser) form[T] {
 			}
 		}
 		for i := range records {
+			var err error
 			text := value(&records[i])
-			if err := parse.read(x, text, d.batch); err != nil {
+			switch kind.of(&records[i]) {
+			case spec.Truncate:
+				err = errTruncate
+			case dataflow.Delete, dataflow.UpdateBefore:
+				err = readPartial(text, d.batch)
+			default:
+				err = parse.read(x, text, d.batch)
+			}
+			if err != nil {
 				d.rejected = append(d.rejected, rejection{i, string(text), err})
 			}
 		}
 		return d, nil
 	}
-	return form[T]{decode: decode, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, value, parse) }}
+	return form[T]{decode: decode, kind: kind, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, value, parse) }}
 }
 
 func timeSchema(field string) *column.Schema {
@@ -172,6 +199,9 @@ func columnForm(s *Scan) form[record.Row] {
 	f.describe = func(row *record.Row, scratch *spec.Record) *spec.Record {
 		scratch.Split, scratch.Offset = row.From.Split, row.From.Offset
 		return scratch
+	}
+	if s.Changes {
+		f.kind = kindInFeed
 	}
 	if s.Provenance {
 		f.origins = func(rows []record.Row) []record.Origin {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 )
@@ -22,6 +23,10 @@ type form[T any] struct {
 	// describe returns a record for Metadata.Append, and may use scratch for it. If it is nil, the values of metadata
 	// columns come from decode.
 	describe func(rec *T, scratch *spec.Record) *spec.Record
+	// kind is nil if all records are inserts.
+	kind kindOf[T]
+	// envelopes returns the key and the headers of each record. It is nil if they are not wanted.
+	envelopes func(records []T) []record.Envelope
 }
 
 // decoded is the result for some records. Each of them is either a row of the batch or rejected.
@@ -91,7 +96,14 @@ func noOrigins[T any]([]T) []record.Origin { return nil }
 
 // recordForm is the form of a driver that fills spec.Records.
 func recordForm(s *Scan, located bool) form[spec.Record] {
-	f := bytesForm(s, func(r *spec.Record) []byte { return r.Value })
+	var kind kindOf[spec.Record]
+	if s.Changes {
+		kind = func(r *spec.Record) dataflow.ChangeKind { return r.Change }
+	}
+	f := bytesForm(s, valueOrKey, kind)
+	if s.Envelopes {
+		f.envelopes = envelopesOf
+	}
 	f.describe = func(r, _ *spec.Record) *spec.Record { return r }
 	if !located {
 		return f
@@ -116,7 +128,8 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 
 // testForm is the form of the records that a test gives.
 func testForm(s *Scan) form[[]byte] {
-	f := jsonForm(s, func(value *[]byte) []byte { return *value }, lineParser(s.Input))
+	value := func(text *[]byte) []byte { return *text }
+	f := jsonForm(s, value, lineParser(s.Input), kindInText(s, value))
 	if !s.Provenance {
 		return f
 	}
@@ -136,10 +149,11 @@ func testForm(s *Scan) form[[]byte] {
 
 // letterForm is the form of dead letters that are replayed.
 func letterForm[T any](s *Scan, letter Letter[T]) form[T] {
-	f := jsonForm(s, func(l *T) []byte {
+	value := func(l *T) []byte {
 		text, _ := letter(l)
 		return []byte(text)
-	}, lineParser(s.Input))
+	}
+	f := jsonForm(s, value, lineParser(s.Input), kindInText(s, value))
 	f.origins = func(letters []T) []record.Origin {
 		origins := make([]record.Origin, len(letters))
 		for i := range letters {

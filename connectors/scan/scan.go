@@ -8,10 +8,13 @@
 package scan
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream"
 )
@@ -26,6 +29,11 @@ type Scan struct {
 	Optional []bool // by column: a record may lack the field; nil if none may
 
 	Time *EventTime // nil if the rows have no event time
+
+	// Changes gives rows their change kind. A delete may then lack any field, and a truncation is rejected.
+	Changes bool
+	// Envelopes gives rows the key and the headers of their records.
+	Envelopes bool
 
 	Provenance bool            // rows get their Origin
 	Sample     func(n int) int // returns how many of the next n rows are sampled; may be nil
@@ -65,14 +73,20 @@ func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
 		return read(s, g, name, testForm(s))
 	case s.Input.Encoding == spec.ColumnBatches:
 		return read(s, g, name, columnForm(s))
-	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0):
+	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes):
 		return read(s, g, name, recordForm(s, located))
 	}
-	return read(s, g, name, bytesForm(s, func(value *[]byte) []byte { return *value }))
+	return read(s, g, name, bytesForm(s, func(value *[]byte) []byte { return *value }, nil))
 }
 
 func read[T any](s *Scan, g *stream.Graph, name string, f form[T]) stream.Stream[record.Row] {
 	source := stream.Source[T]{Kind: s.Input.Source.Kind, Options: s.Input.Options, Format: s.Input.Format}
+	if s.Input.Source.Deletes {
+		source.Hooks = []stream.Hook{{Name: spec.EventsHook, Elem: reflect.TypeFor[T]()}}
+		if s.Changes {
+			source.Hooks[0].Name = spec.ChangesHook
+		}
+	}
 	records := stream.Read(g, name, source, timeRules(s, f)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))
@@ -106,7 +120,12 @@ func timeRules[T any](s *Scan, f form[T]) []stream.TimeRule[T] {
 
 // rows adds the operator that makes rows of records.
 func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stream.Stream[record.Row] {
+	tombstones := s.Input.Source != nil && s.Input.Source.Keyed // its deletes are no records
 	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
+		var envelopes []record.Envelope
+		if f.envelopes != nil {
+			envelopes = f.envelopes(records)
+		}
 		origins := f.origins(records)
 		if s.Sample != nil && origins != nil {
 			for i := range s.Sample(len(origins)) {
@@ -120,13 +139,20 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			}
 			for _, r := range d.rejected {
 				out.For(first + r.record)
+				if f.kind.of(&records[first+r.record]) == dataflow.Delete {
+					r.text = string(codec.MarkDelete([]byte(r.text)))
+				}
 				if err := s.Reject(out, r.text, at(origins, first+r.record), r.why); err != nil {
 					return err
 				}
 			}
 			for row, i := range d.accepted() {
 				out.For(first + i)
-				out.Emit(record.Row{Batch: d.batch, At: int32(row), From: at(origins, first+i)})
+				kind := f.kind.of(&records[first+i])
+				out.Emit(record.Row{
+					Batch: d.batch, At: int32(row), Change: kind, Excluded: tombstones && kind == dataflow.Delete,
+					From: at(origins, first+i), Envelope: at(envelopes, first+i),
+				})
 			}
 			first += d.batch.Len + len(d.rejected)
 		}
@@ -134,11 +160,11 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 	}, s.Uses...)
 }
 
-func at(origins []record.Origin, i int) *record.Origin {
-	if origins == nil {
+func at[T any](all []T, i int) *T {
+	if all == nil {
 		return nil
 	}
-	return &origins[i]
+	return &all[i]
 }
 
 // A Letter returns the text of a dead letter and where its record was read.

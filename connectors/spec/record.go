@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
 )
 
 // A Record is what any source read, with what the source knows about it. A driver fills the fields that it has.
@@ -15,17 +16,14 @@ type Record struct {
 	Time    int64  // microseconds since 1970: the record's timestamp, or the time of the poll; 0 if there is none
 	Key     []byte // nil for a null key
 	Headers []Header
-	Change  dataflow.ChangeKind
+	Change  dataflow.ChangeKind // or Truncate. A Delete without a Value is a tombstone
 }
 
 // RecordType is the spi.Env.Elem of a source that is asked for Records.
 var RecordType = reflect.TypeFor[Record]()
 
 // A Header is a header of a Record.
-type Header struct {
-	Key   string
-	Value []byte // nil for null
-}
+type Header = record.Header
 
 // Metadata is something that a source knows about each record and can put into a column.
 type Metadata struct {

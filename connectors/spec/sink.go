@@ -32,6 +32,11 @@ type Sink struct {
 	KeyOption        string // the option with which a row replaces the earlier row of its key, if there is one
 	AddColumnsOption string // the Boolean option that adds missing columns to the target, if there is one
 
+	// Log says that it keeps the earlier rows of a key too, as a topic does.
+	Log bool
+	// Inherits reports whether the sink writes the key and the headers that a row's record had. It may be nil.
+	Inherits func(Values) (key, headers bool)
+
 	// Mirror is the sink that reproduces the tables of Input.Captured in place of this one, if there is one.
 	Mirror *Sink
 
@@ -58,6 +63,9 @@ const DropRejectedOption = "drop_rejected"
 type Rows struct {
 	Schema  *column.Schema
 	Sources []NamedInput // from which the rows come
+
+	Changes   bool // the sink applies deletes, and gets the rows of each key in order
+	Envelopes bool // rows have the key and the headers of their records
 }
 
 // A NamedInput is a source with its name in the job.
@@ -141,7 +149,7 @@ func (out *Output) Column(option string) int { return out.Schema.Index(out.Value
 
 // Keyed reports whether a row replaces the earlier row of its key.
 func (out *Output) Keyed() bool {
-	return out.Sink.KeyOption != "" && out.Values.Has(out.Sink.KeyOption)
+	return !out.Sink.Log && out.Sink.KeyOption != "" && out.Values.Has(out.Sink.KeyOption)
 }
 
 // Datasets returns what the sink writes.

@@ -79,6 +79,13 @@ type Input struct {
 	// WholeFiles says that each record stands for a file, which its provenance names.
 	WholeFiles bool
 
+	// Deletes says that the source yields deletes with these options.
+	Deletes bool
+	// ChangeFields are the fields that the source adds to each record if it reads the change log of a table.
+	ChangeFields []string
+	// Identity are the fields that are the same in all changes of a row, and that its delete has too.
+	Identity []string
+
 	// Captured are the database tables whose changes the source yields, and which a Sink.Mirror can reproduce.
 	Captured []string
 	// NoMirror says why the captured tables cannot be mirrored, if they cannot.

@@ -82,8 +82,8 @@ var houses = []house{
 	{row: 3, path: "cluster"},
 	{row: 3, path: "actors", never: append(within("=stream"), "github.com/hashicorp/raft", "github.com/hashicorp/memberlist", "github.com/cockroachdb/pebble/v2")},
 	{row: 4, path: "stream/pattern", only: within("stream")},
-	{row: 3, path: "connectors/spec", also: []string{"stream"}, only: within("dataflow", "deltalake/column", "internal/codec", "stream", "stream/spi"), never: io},
-	{row: 4, path: "connectors/scan", only: within("connectors/spec", "deltalake/column", "internal/codec", "internal/record", "stream"), never: io},
+	{row: 3, path: "connectors/spec", also: []string{"stream"}, only: within("dataflow", "deltalake/column", "internal/codec", "internal/record", "stream", "stream/spi"), never: io},
+	{row: 4, path: "connectors/scan", only: within("connectors/spec", "dataflow", "deltalake/column", "internal/codec", "internal/record", "stream"), never: io},
 	{row: 4, path: "connectors/internal", never: engine},
 	{row: 4, path: "connectors/internal/located", also: []string{"connectors/files"}, never: engine}, // whose Line tells where a record stands
 	{row: 4, path: "connectors/internal/taken", also: []string{"connectors/http", "connectors/internal"}, never: engine},

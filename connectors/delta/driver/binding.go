@@ -85,7 +85,7 @@ func (w *writer) identify(wrote bool) (*binding, error) {
 	defer cancel()
 	table := w.filer.table
 	var err error
-	if w.env.Index == 0 && !w.gone {
+	if w.env.Index == 0 && !w.gone && !w.later {
 		_, err = table.Refresh(ctx)
 	} else if wrote {
 		err = table.Latest().Fingerprint().Check(ctx, table.Store())

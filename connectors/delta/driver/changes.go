@@ -9,7 +9,7 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -42,25 +42,27 @@ func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 
 // Prepare implements spi.Writer.
 func (w *changeWriter) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
-	var mu sync.Mutex
-	var both spi.Prepared
-	var failed error
-	waiting := 2
-	half := func(p spi.Prepared, err error) {
-		mu.Lock()
-		both.Handles, failed = append(both.Handles, p.Handles...), errors.Join(failed, err)
-		if both.Writer == nil { // it only names the table
-			both.Writer = p.Writer
-		}
-		waiting--
-		over := waiting == 0
-		mu.Unlock()
-		if over {
-			done(both, failed)
-		}
+	prepareBoth(w.come, w.gone, epoch, last, done)
+}
+
+// prepareBoth prepares the two writers of a subtask. The second one keeps no rows in its state.
+func prepareBoth(first, second *writer, epoch dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
+	var halves [2]spi.Prepared
+	var errs [2]error
+	var finished atomic.Int32
+	for i, w := range []*writer{first, second} {
+		w.Prepare(epoch, last, func(p spi.Prepared, err error) {
+			halves[i], errs[i] = p, err
+			if finished.Add(1) < 2 {
+				return
+			}
+			both := spi.Prepared{Handles: slices.Concat(halves[0].Handles, halves[1].Handles), Writer: halves[0].Writer}
+			if both.Writer == nil { // it only names the table
+				both.Writer = halves[1].Writer
+			}
+			done(both, errors.Join(errs[:]...))
+		})
 	}
-	w.come.Prepare(epoch, last, half)
-	w.gone.Prepare(epoch, last, half)
 }
 
 // Finished needs nothing: the files are merged.

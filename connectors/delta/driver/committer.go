@@ -89,7 +89,7 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		adds, prepared = append(adds, f.Adds...), append(prepared, f)
 		rows += f.Rows
 	}
-	if len(adds) == 0 {
+	if len(adds) == 0 && rows == 0 {
 		return "nothing to commit", nil
 	}
 	for _, a := range adds {
@@ -167,7 +167,7 @@ func (c *committer) put(ctx context.Context, tx deltalake.Commit, prepared []fil
 // another are read, for their rows decide whether the newest table can take them.
 func (c *committer) vouch(ctx context.Context, tx deltalake.Commit, prepared []files) (*deltalake.FileSpec, error) {
 	expected := termsOf(c.spec)
-	if !slices.ContainsFunc(prepared, func(f files) bool { return f.terms != expected }) {
+	if !slices.ContainsFunc(prepared, func(f files) bool { return len(f.Adds) > 0 && f.terms != expected }) {
 		return c.spec, nil
 	}
 	snap, err := c.table.Refresh(ctx)

@@ -1,7 +1,12 @@
 package driver
 
 import (
+	"cmp"
+	"iter"
+
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/record"
 )
 
 var changeFields = []deltalake.Field{
@@ -43,15 +48,24 @@ func (r *reader) feed(at place) (err error) {
 
 // versions reads the changes of versions up to one.
 func (r *reader) versions(at place, to int64, columns []string) (place, error) {
+	deletesFirst := spec.HasHook(r.env, spec.ChangesHook)
+	if at.Row > 0 && at.DeletesFirst != deletesFirst { // the version is finished in the order in which it was begun
+		to, deletesFirst = at.Version, at.DeletesFirst
+	}
+	batches := r.table.Changes(r.ctx, deltalake.ChangeOptions{From: at.Version, To: to, Until: true, Columns: columns})
+	if deletesFirst {
+		batches = withDeletesFirst(batches)
+	}
 	begin := func(version int64) place {
 		p := at.then(version)
+		p.DeletesFirst = deletesFirst
 		if version == at.Version {
 			p.Row = at.Row
 		}
 		return p
 	}
 	var now *run
-	for b, err := range r.table.Changes(r.ctx, deltalake.ChangeOptions{From: at.Version, To: to, Until: true, Columns: columns}) {
+	for b, err := range batches {
 		if err != nil {
 			return at, err
 		}
@@ -74,6 +88,40 @@ func (r *reader) versions(at place, to int64, columns []string) (place, error) {
 	}
 	at = begin(to + 1)
 	return at, r.put(piece{share: -1, next: at, end: now != nil})
+}
+
+// withDeletesFirst yields the deletes and preimages of each version before its other rows. A version's changes have no
+// order, and a key may be among both. It reads the feed twice, so that no version has to fit into memory.
+func withDeletesFirst(feed iter.Seq2[*deltalake.Batch, error]) iter.Seq2[*deltalake.Batch, error] {
+	return func(yield func(*deltalake.Batch, error) bool) {
+		pass := func(b *deltalake.Batch, gone bool) bool {
+			var at []int32
+			for i, kinds := 0, b.Column(deltalake.ChangeType); i < b.Len; i++ {
+				if kind := string(kinds.Bytes(i)); (kind == "delete" || kind == "update_preimage") == gone {
+					at = append(at, int32(i))
+				}
+			}
+			return at == nil || yield(record.Run{Batch: b, At: at}.Pick(nil), nil)
+		}
+		version := func(b *deltalake.Batch) int64 { return b.Column(deltalake.CommitVersion).Longs[0] }
+		next, stop := iter.Pull2(feed)
+		defer stop()
+		ahead, aheadErr, more := next()
+		for b, err := range feed {
+			for ; err == nil && more && aheadErr == nil && version(ahead) <= version(b); ahead, aheadErr, more = next() {
+				if !pass(ahead, true) {
+					return
+				}
+			}
+			if err = cmp.Or(err, aheadErr); err != nil {
+				yield(nil, err)
+				return
+			}
+			if !pass(b, false) {
+				return
+			}
+		}
+	}
 }
 
 // whole reads the rows of a version as inserted ones.

@@ -29,6 +29,7 @@ type config struct {
 	version     string   // of two rows with one key the one with the greater value stays; "": all stay
 	key         []string // columns
 	deleted     string   // column by which a row deletes that of its key; "": none does
+	inOrder     bool     // without a version, the last row of a key stays
 	merge       bool
 	fileSize    int64 // 0 until the table's own is known
 	interval    time.Duration
@@ -44,7 +45,7 @@ type config struct {
 }
 
 // changes tells whether rows come and go: those that remain are the table's.
-func (c *config) changes() bool { return len(c.key) > 0 && c.version == "" }
+func (c *config) changes() bool { return len(c.key) > 0 && c.version == "" && !c.inOrder }
 
 // knownPrefixes begin the names of table properties; whether Delta knows the
 // property is for the table to say.
@@ -72,6 +73,7 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 		version:     o.Text("upsert_version"),
 		key:         o.List("upsert_key"),
 		deleted:     o.Text("upsert_deleted"),
+		inOrder:     o.Switch("in_order"),
 		merge:       o.Switch("merge_schema"),
 		fileSize:    o.Size("target_file_size"),
 		interval:    o.Span("commit_interval"),
@@ -96,7 +98,7 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	if cfg.changes() && cfg.interval > 0 {
 		errs = append(errs, fmt.Errorf("%s: changes of rows cannot wait for commit_interval, for some could take back what others have yet to bring: leave it out, and take checkpoints less often", who))
 	}
-	if cfg.deleted != "" && cfg.version == "" {
+	if cfg.deleted != "" && cfg.version == "" && !cfg.inOrder {
 		errs = append(errs, fmt.Errorf("%s: upsert_deleted deletes rows by their key, and there is none: give upsert_key and upsert_version, too", who))
 	}
 	if cfg.path != "" {

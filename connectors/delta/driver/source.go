@@ -216,6 +216,8 @@ type place struct {
 	File    int    `json:"file,omitempty"`
 	Row     int64  `json:"row,omitempty"`
 	Until   *int64 `json:"until,omitempty"` // the last version to read
+	// DeletesFirst says that Row counts the deletes and preimages of the version before its other changes.
+	DeletesFirst bool `json:"deletes_first,omitempty"`
 	// Seen is the newest version that the reader knew of. Only checkpoints have it, and older ones do not.
 	Seen *deltalake.Fingerprint `json:"seen,omitempty"`
 

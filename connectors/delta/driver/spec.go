@@ -59,6 +59,11 @@ var sourceOptions = []spec.Option{
 func declareSource(in *spec.Input) {
 	in.Encoding, in.Format = spec.ColumnBatches, ""
 	in.Options["rows"] = "json" // all columns, as JSON or as they are, whichever the job's rows take
+	if in.Deletes = in.Values.Text("changes") == feed; in.Deletes {
+		for _, f := range changeFields {
+			in.ChangeFields = append(in.ChangeFields, f.Name)
+		}
+	}
 }
 
 var metadata = []spec.Metadata{
@@ -74,9 +79,10 @@ var metadata = []spec.Metadata{
 
 var sinkOptions = []spec.Option{
 	tableOption,
-	{Name: "key", Stored: "upsert_key", Type: spec.Columns, Doc: "The key for an upsert, which requires `newest_by`. Without it, rows are appended."},
+	{Name: "key", Stored: "upsert_key", Type: spec.Columns, Doc: "The key for an upsert. It requires `newest_by`, except with change data capture."},
 	{Name: "newest_by", Stored: "upsert_version", Type: spec.Column, Doc: "The column that orders the rows of a key. The row with the greatest value wins."},
 	{Name: "deleted", Stored: "upsert_deleted", Type: spec.Column, Doc: "With `key`: a boolean column. If it is true, the row of the key is deleted."},
+	spec.ChangesOption,
 	{Name: "partition_by", Type: spec.Columns, Doc: "The partition columns of a new table."},
 	{Name: "add_columns", Stored: "merge_schema", Type: spec.Boolean, Default: "false", Doc: "Adds columns that the rows have and the table lacks (schema evolution)."},
 	{Name: "commit_interval", Type: spec.Duration, Doc: "How long rows may wait for their commit, so that files are larger."},
@@ -89,16 +95,20 @@ var sinkOptions = []spec.Option{
 	{Name: "table_name", Doc: "The name in the metadata of a new table."},
 	{Name: "table_description", Doc: "The description in the metadata of a new table."},
 	{Name: "properties", Type: spec.Map, Doc: "Properties of a new table, such as `{delta.enableChangeDataFeed: true}`."},
-	{Name: "named", Type: spec.Boolean, Internal: true}, // the path may be a name as in SQL
+	{Name: "named", Type: spec.Boolean, Internal: true},    // the path may be a name as in SQL
+	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true}, // the schema of rows that have no Go type
 	option.BadRecords,
 }
 
 func declareSink(out *spec.Output) {
 	v := out.Values
+	inOrder := v.Has("key") && !v.Has("newest_by")
 	switch {
-	case v.Has("key") && !v.Has("newest_by"):
+	case inOrder && (!out.Changes || slices.ContainsFunc(out.Sources, func(in spec.NamedInput) bool { return in.ChangeFields == nil })):
 		out.Fail("key", "key needs newest_by, the column that tells which of two rows is newer")
+	case inOrder && v.Has("commit_interval"):
+		out.Fail("commit_interval", "without newest_by, the changes of each checkpoint are merged at once: leave commit_interval out")
 	case v.Has("newest_by") && !v.Has("key"):
 		out.Fail("newest_by", "newest_by needs key, the columns that tell rows from each other")
 	case v.Has("deleted") && !v.Has("key"):
@@ -108,6 +118,9 @@ func declareSink(out *spec.Output) {
 	}
 	if slices.ContainsFunc(v["partition_by"], func(name string) bool { return strings.Contains(name, ",") }) {
 		out.Fail("partition_by", "the name of a partition column cannot contain a comma")
+	}
+	if inOrder {
+		out.Options["in_order"] = "true"
 	}
 	if v.Has("commit_interval") {
 		out.HeldBy = "commit_interval"

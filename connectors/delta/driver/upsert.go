@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -70,7 +69,7 @@ func (c *committer) upsert(ctx context.Context, tx deltalake.Commit, prepared []
 	if c.cfg.changes() {
 		rows, err = c.remaining(ctx, snap, prepared)
 	} else {
-		rows, err = c.newest(ctx, snap, tx.Adds)
+		rows, err = c.newest(ctx, snap, prepared)
 	}
 	if err != nil {
 		return nil, err
@@ -87,10 +86,11 @@ func (c *committer) upsert(ctx context.Context, tx deltalake.Commit, prepared []
 	if err != nil {
 		return nil, err
 	}
-	clauses, err := c.clauses()
+	clausesFor := c.clauses
 	if c.cfg.changes() {
-		clauses, err = changeClauses(rows)
+		clausesFor = changeClauses
 	}
+	clauses, err := clausesFor(rows)
 	if err != nil {
 		return nil, err
 	}
@@ -104,82 +104,29 @@ func (c *committer) upsert(ctx context.Context, tx deltalake.Commit, prepared []
 		return nil, err
 	}
 	if m.Committed { // else a repeat reads them again
-		for _, a := range tx.Adds {
-			path, err := url.PathUnescape(a.Path)
+		var merged []string
+		for _, f := range prepared {
+			for _, a := range f.Adds {
+				merged = append(merged, a.Path)
+			}
+			if f.Deleted != "" {
+				merged = append(merged, f.Deleted)
+			}
+		}
+		for _, file := range merged {
+			path, err := url.PathUnescape(file)
 			if err == nil {
 				err = c.table.Store().Delete(ctx, path)
 			}
 			if err != nil {
-				c.env.Log.Debug("delta sink: a merged file is left to the next vacuum", "table", c.cfg.path.String(), "file", a.Path, "error", err)
+				c.env.Log.Debug("delta sink: a merged file is left to the next vacuum", "table", c.cfg.path.String(), "file", file, "error", err)
 			}
 		}
 	}
 	return &deltalake.CommitResult{Version: m.Version, Snapshot: c.table.Latest()}, nil
 }
 
-// clauses are what becomes of the newest row of each key.
-func (c *committer) clauses() ([]deltalake.MergeClause, error) {
-	newer, err := deltalake.ParseExpr(fmt.Sprintf("source.%[1]s > target.%[1]s", quoted(c.cfg.version)))
-	if err != nil || c.cfg.deleted == "" {
-		return []deltalake.MergeClause{{Action: deltalake.MatchedUpdate, If: newer}, {Action: deltalake.NotMatchedInsert}}, err
-	}
-	gone := fmt.Sprintf("source.%s IS TRUE", quoted(c.cfg.deleted))
-	deletes, err := deltalake.ParseExpr(newer.Text + " AND " + gone)
-	if err != nil {
-		return nil, err
-	}
-	stays, err := deltalake.ParseExpr("NOT (" + gone + ")")
-	return []deltalake.MergeClause{{Action: deltalake.MatchedDelete, If: deletes}, {Action: deltalake.MatchedUpdate, If: newer}, {Action: deltalake.NotMatchedInsert, If: stays}}, err
-}
-
 func quoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
-// newest reads files that are not in the table yet and returns the newest row of each key.
-func (c *committer) newest(ctx context.Context, snap *deltalake.Snapshot, adds []*deltalake.AddFile) (*deltalake.Batch, error) {
-	var all *deltalake.Batch
-	index := []int32{}
-	err := snap.ReadFiles(ctx, adds, deltalake.ScanOptions{}, func(b *deltalake.Batch) error {
-		if all == nil {
-			all = deltalake.NewBatch(b.Schema)
-		}
-		for len(index) < b.Len {
-			index = append(index, int32(len(index)))
-		}
-		all.Gather(b, index[:b.Len])
-		return nil
-	})
-	if err != nil || all == nil {
-		return all, errors.Join(err)
-	}
-	version, keys := all.Column(c.cfg.version), make([]*deltalake.Vector, len(c.cfg.key))
-	for i, k := range c.cfg.key {
-		keys[i] = all.Column(k)
-	}
-	best := map[string]int32{}
-	var keep []int32 // rows without a key equal none
-	var key []byte
-rows:
-	for i := range int32(all.Len) {
-		key = key[:0]
-		for _, k := range keys {
-			var ok bool
-			if key, ok = k.AppendKey(key, int(i)); !ok {
-				keep = append(keep, i)
-				continue rows
-			}
-		}
-		if was, ok := best[string(key)]; !ok || compare(version, i, was) > 0 {
-			best[string(key)] = i
-		}
-	}
-	for _, i := range best {
-		keep = append(keep, i)
-	}
-	slices.Sort(keep)
-	out := deltalake.NewBatch(all.Schema)
-	out.Gather(all, keep)
-	return out, nil
-}
 
 // compare orders two rows by a column; null comes first.
 func compare(v *column.Vector, i, j int32) int {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -32,6 +33,7 @@ type writer struct {
 	rules   *ruleCheck // nil: rows are not checked against the table's rules before they are written
 	good    []int32    // of fitting
 	gone    bool       // of changes it has the rows that go, not those that come
+	later   bool       // it has the rows that a keyedWriter held back
 	own     []int32    // of mine
 	ctx     context.Context
 
@@ -56,10 +58,12 @@ const heldFiles = 1000
 
 // files is a commit handle.
 type files struct {
-	Adds  []*deltalake.AddFile   `json:"adds"`
-	Rows  int64                  `json:"rows"`
-	Gone  bool                   `json:"gone,omitempty"`  // the rows are to go
-	Table *deltalake.Fingerprint `json:"table,omitempty"` // that the files are in; nil from older versions
+	Adds    []*deltalake.AddFile   `json:"adds"`
+	Rows    int64                  `json:"rows"`
+	Gone    bool                   `json:"gone,omitempty"`    // the rows are to go
+	Later   bool                   `json:"later,omitempty"`   // the rows came after those of the other files
+	Deleted string                 `json:"deleted,omitempty"` // the object with the keys that were deleted before the later rows
+	Table   *deltalake.Fingerprint `json:"table,omitempty"`   // that the files are in; nil from older versions
 	terms
 }
 
@@ -93,15 +97,18 @@ var mixedTerms = terms{"mixed", "mixed"}
 // the writer of one subtask.
 func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
 	w, err := s.openWriter(ctx, env, restored)
-	if err != nil || !w.cfg.changes() {
+	if err != nil || !w.cfg.changes() && (len(w.cfg.key) == 0 || !codec.IsRow(env.Elem)) {
 		return w, err
 	}
-	gone, err := s.openWriter(ctx, env, nil)
+	second, err := s.openWriter(ctx, env, nil)
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
-	gone.gone = true
-	return &changeWriter{w, gone}, nil
+	if !w.cfg.changes() {
+		return newKeyedWriter(w, second), nil
+	}
+	second.gone = true
+	return &changeWriter{w, second}, nil
 }
 
 func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (*writer, error) {
@@ -225,6 +232,12 @@ func (w *writer) run(b spi.Batch, from, n int) error {
 	}
 	rows := rowsAt{size: b.Elem().Size(), at: at}
 	rows.base = unsafe.Add(b.Base(), uintptr(from)*rows.size)
+	return w.add(rows)
+}
+
+// add copies rows that fit the table.
+func (w *writer) add(rows rowsAt) error {
+	at := rows.at
 	if w.split == nil {
 		return w.copy(w.whole, &rows)
 	}
@@ -417,7 +430,7 @@ func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err e
 			n, _ := a.NumRecords()
 			w.held.Rows += n
 		}
-		w.held.Gone, w.held.Table = w.gone, &table.Seen
+		w.held.Gone, w.held.Later, w.held.Table = w.gone, w.later, &table.Seen
 		var h []byte
 		if h, err = json.Marshal(w.held); err != nil {
 			return p, err

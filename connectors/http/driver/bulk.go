@@ -46,7 +46,14 @@ func (Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, bulkWho, o.Text("index"), env, o)
+	w, err := outbox.Open(ctx, bulkWho, o.Text("index"), env, o)
+	if err != nil {
+		return nil, err
+	}
+	if o.Has("id") {
+		w.Key = []string{o.Text("id")}
+	}
+	return w, nil
 }
 
 // OpenCommitter opens what sends batches.
@@ -74,12 +81,15 @@ func (p *poster) bulk(ctx context.Context, key string, body []byte) error {
 	rejected := make([]error, len(rows))
 	var actions []action
 	for i, row := range rows {
-		head, err := p.head(key, i, row)
-		if err != nil {
+		object, deleted := outbox.CutDelete(row)
+		switch head, err := p.head(key, i, object, deleted); {
+		case err != nil:
 			rejected[i] = err
-			continue
+		case deleted && p.Has("id"):
+			actions = append(actions, action{i, append(head, '\n')})
+		default:
+			actions = append(actions, action{i, slices.Concat(head, []byte("\n"), row, []byte("\n"))})
 		}
-		actions = append(actions, action{i, slices.Concat(head, []byte("\n"), row, []byte("\n"))})
 	}
 	if err := p.index(ctx, key, actions, rejected); err != nil {
 		return err
@@ -167,6 +177,7 @@ func (p *poster) results(said []byte, actions []action, rejected []error) error 
 		for op, x := range item {
 			switch {
 			case x.Status/100 == 2, x.Status == http.StatusConflict && (op == "create" || p.Has("version")): // it is there, or a newer one
+			case x.Status == http.StatusNotFound && op == "delete": // it is gone already
 			case transient(x.Status), x.Error.blocked():
 				return fmt.Errorf("it does not take all rows now: %w", x.Error)
 			case x.Status/100 == 4:
@@ -180,7 +191,7 @@ func (p *poster) results(said []byte, actions []action, rejected []error) error 
 }
 
 // head is the line before a row.
-func (p *poster) head(key string, i int, text json.RawMessage) ([]byte, error) {
+func (p *poster) head(key string, i int, text json.RawMessage, deleted bool) ([]byte, error) {
 	type line struct {
 		Index   string `json:"_index"`
 		ID      string `json:"_id"`
@@ -198,8 +209,11 @@ func (p *poster) head(key string, i int, text json.RawMessage) ([]byte, error) {
 	if l.ID = outbox.Member(row, p.Text("id")); l.ID == "" || l.ID == "null" {
 		return nil, fmt.Errorf("it has no %s, which is its id", p.Text("id"))
 	}
-	if name := p.Text("version"); name != "" {
-		said := outbox.Member(row, name)
+	op, name := "index", p.Text("version")
+	if deleted {
+		op = "delete"
+	}
+	if said := outbox.Member(row, name); name != "" && (said != "" || !deleted) { // a delete may have only its key
 		var err error
 		if l.Version, err = strconv.ParseInt(said, 10, 64); err != nil {
 			at, terr := time.Parse(time.RFC3339Nano, said)
@@ -210,5 +224,5 @@ func (p *poster) head(key string, i int, text json.RawMessage) ([]byte, error) {
 		}
 		l.Type = "external_gte"
 	}
-	return json.Marshal(map[string]line{"index": l})
+	return json.Marshal(map[string]line{op: l})
 }

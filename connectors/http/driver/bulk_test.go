@@ -17,6 +17,8 @@ import (
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -43,7 +45,7 @@ func (x *index) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			ID      string `json:"_id"`
 			Version int64
 		}
-		if err := json.Unmarshal(in.Bytes(), &head); err != nil || !in.Scan() {
+		if err := json.Unmarshal(in.Bytes(), &head); err != nil || head["delete"].ID == "" && !in.Scan() {
 			http.Error(w, "no lines", http.StatusBadRequest)
 			return
 		}
@@ -51,6 +53,10 @@ func (x *index) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			had, there := x.docs[h.ID]
 			item := map[string]any{"_id": h.ID, "status": 201}
 			switch {
+			case op == "delete" && !there:
+				item["status"] = 404
+			case op == "delete":
+				delete(x.docs, h.ID)
 			case strings.Contains(in.Text(), `"cents":-`):
 				item["status"], item["error"] = 400, map[string]string{"type": "mapper_parsing_exception", "reason": "no price"}
 			case there && (op == "create" || h.Version < had):
@@ -225,5 +231,19 @@ func TestBulkRejectsOnlyRowsAtFault(t *testing.T) {
 	defer mu.Unlock()
 	if n := strings.Count(taken.String(), `"sku"`); !ok || !slices.Equal(some.Rows, []int{6}) || n != 8 {
 		t.Errorf("%d rows were indexed, and the error is %v", n, err)
+	}
+}
+
+func TestBulkDeletes(t *testing.T) {
+	url, name := indexes(t)
+	schema := column.NewSchema(column.Col("sku", column.Of(column.KindString)), column.Col("cents", column.Of(column.KindLong)))
+	o := batchtest.Open[record.Row](t, Bulk{}, httpdecl.Bulk(url, name, httpdecl.ID("sku"), httpdecl.NewestBy("cents")), t.TempDir())
+	rows := batchtest.Changes(t, schema, `{"sku":"a","cents":1}`, `{"sku":"b","cents":1}`, `{"sku":"c","cents":1}`,
+		`-{"sku":"a"}`, `-{"sku":"b","cents":2}`, `-{"sku":"unknown"}`, `{"sku":"b","cents":9}`)
+	if err := o.Commit(o.Prepare(rows...)); err != nil {
+		t.Fatal(err)
+	}
+	if n := documents(t, url, name); n != 2 {
+		t.Errorf("the index has %d documents, want b and c", n)
 	}
 }

@@ -57,7 +57,7 @@ func OpenSearchSpec() spec.Spec {
 			Doc: "an index of OpenSearch or Elasticsearch", Options: bulkOptions, BadRecords: true,
 			ExactlyOnce: true, Guarantee: "a document has the same id however often it is sent",
 		},
-		Driver: Bulk{}, Declare: declareBulk, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "id",
+		Driver: Bulk{}, Declare: declareBulk, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "id", Deletes: true,
 	}}
 }
 
@@ -162,6 +162,7 @@ var bulkOptions = slices.Concat([]spec.Option{
 	{Name: "index", Required: true, Dataset: "index", Doc: "The index, in lower case."},
 	{Name: "id", Type: spec.Column, Doc: "The column that holds the document ID. A row replaces the document with its ID."},
 	{Name: "newest_by", Stored: "version", Type: spec.Column, Doc: "With `id`: a positive integer or a timestamp. An older row never replaces a newer one."},
+	spec.ChangesOption,
 }, option.Outbox(bulkBatch), requestOptions)
 
 func declareBulk(out *spec.Output) {

@@ -28,7 +28,7 @@ type Outlet[T any] struct {
 // Open opens both halves of a sink whose rows wait in a folder.
 func Open[T any](t *testing.T, driver spi.SinkDriver, to stream.Sink, lake string) *Outlet[T] {
 	t.Helper()
-	text, err := codec.NewJSON(reflect.TypeFor[T]())
+	text, err := codec.ForFormat("json", reflect.TypeFor[T]())
 	if err = errors.Join(err, to.Err); err != nil {
 		t.Fatal(err)
 	}

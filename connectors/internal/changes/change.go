@@ -3,6 +3,9 @@ package changes
 import (
 	"context"
 	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 )
 
 // Open begins a transaction of the log. again tells that it comes a second time, because the connection broke.
@@ -29,6 +32,7 @@ type Change struct {
 	Kind     string // Insert, After or Delete
 	Old, New []Value
 	Key      bool // of the old one only the key is known
+	Vanished bool // the new one lacks values, and a later change has deleted it or given it another key
 }
 
 // Changed adds what became of a row. rel is nil for a table that nobody reads.
@@ -55,10 +59,12 @@ func (r *Reader) Changed(ctx context.Context, rel *Relation, at Moment, c Change
 	if c.Kind == Delete {
 		before = Delete
 	}
+	oldAs, newAs := c.kinds(rel)
 	for _, row := range []struct {
 		values []Value
 		kind   string
-	}{{c.Old, before}, {c.New, c.Kind}} {
+		as     dataflow.ChangeKind
+	}{{c.Old, before, oldAs}, {c.New, c.Kind, newAs}} {
 		if row.values == nil {
 			continue
 		}
@@ -72,8 +78,24 @@ func (r *Reader) Changed(ctx context.Context, rel *Relation, at Moment, c Change
 		if err := r.Rows.Add(rel.Table, row.kind, at, row.values); err != nil {
 			return err
 		}
+		r.Rows.applyAs(row.as)
 	}
 	return r.full(at)
+}
+
+// kinds returns what the old and the new row do in a keyed sink.
+func (c *Change) kinds(rel *Relation) (before, after dataflow.ChangeKind) {
+	before, after = dataflow.Delete, dataflow.UpdateAfter
+	if c.Old != nil && c.New != nil && slices.Equal(rel.keyOf(c.Old), rel.keyOf(c.New)) {
+		before = dataflow.UpdateBefore
+	}
+	switch {
+	case c.Vanished:
+		after = dataflow.Delete
+	case c.Kind == Insert:
+		after = dataflow.Insert
+	}
+	return before, after
 }
 
 // Emptied adds that all rows of a table are gone.
@@ -91,6 +113,7 @@ func (r *Reader) Emptied(ctx context.Context, rel *Relation, at Moment) error {
 	if err := r.Rows.Add(rel.Table, Empty, at, values); err != nil {
 		return err
 	}
+	r.Rows.applyAs(spec.Truncate)
 	return r.full(at)
 }
 

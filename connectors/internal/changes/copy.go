@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 // chunkRows is how many rows one statement copies.
@@ -117,6 +119,7 @@ func (r *Reader) begin(rel *Relation, at Moment, known bool) error {
 	if err := r.Rows.Add(rel.Table, kind, at, values); err != nil {
 		return err
 	}
+	r.Rows.applyAs(spec.Truncate)
 	return r.Hand(at.Micros, rel.Name, true)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/outside"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/codec"
@@ -21,12 +22,13 @@ const aheadBytes = 8 << 20 // read and not yet handed out
 
 // A Piece is some rows and the way behind them.
 type Piece struct {
-	Rows  *column.Batch // nil: none
-	Time  int64         // when they changed, microseconds
-	More  bool          // what follows belongs together with them
-	Next  any           // the place behind the piece, as JSON; without More
-	Where string        // the rows come from, for people
-	Over  bool          // nothing follows
+	Rows  *column.Batch         // nil: none
+	Kinds []dataflow.ChangeKind // of the rows, for spec.Record.Change
+	Time  int64                 // when they changed, microseconds
+	More  bool                  // what follows belongs together with them
+	Next  any                   // the place behind the piece, as JSON; without More
+	Where string                // the rows come from, for people
+	Over  bool                  // nothing follows
 
 	// Catalog is the field catalog of Next. It is large and seldom changes, so it is encoded only for checkpoints.
 	Catalog json.RawMessage
@@ -124,6 +126,12 @@ func (f *Feed) Put(p Piece) error {
 		}
 		for i := range q.rows.Head().Times {
 			q.rows.Head().Times[i] = p.Time
+		}
+		if q.rows.Elem() == spec.RecordType {
+			records := unsafe.Slice((*spec.Record)(q.rows.Base()), q.rows.Len())
+			for i, kind := range p.Kinds {
+				records[i].Change = kind
+			}
 		}
 		q.bytes = p.Rows.Bytes()
 	}

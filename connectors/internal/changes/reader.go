@@ -248,12 +248,14 @@ func (r *Reader) Aside(ctx context.Context) (Session, error) {
 
 // Hand hands on what was gathered. more tells that what follows belongs to it; else reading goes on at r.At.
 func (r *Reader) Hand(micros int64, where string, more bool) error {
+	kinds := r.Rows.kinds
 	all, next := r.Rows.Take(), r.At
 	next.Catalog = nil
 	for i, b := range all {
-		if err := r.Put(Piece{Rows: b, Time: micros, More: more || i < len(all)-1, Next: next, Catalog: r.At.Catalog, Where: where}); err != nil {
+		if err := r.Put(Piece{Rows: b, Kinds: kinds[:b.Len], Time: micros, More: more || i < len(all)-1, Next: next, Catalog: r.At.Catalog, Where: where}); err != nil {
 			return err
 		}
+		kinds = kinds[b.Len:]
 	}
 	if len(all) == 0 && !more {
 		return r.Put(Piece{Next: next, Catalog: r.At.Catalog})

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 )
 
@@ -84,7 +85,7 @@ type Rows struct {
 	lacks []byte
 	open  *column.Batch
 	done  []*column.Batch
-	count int
+	kinds []dataflow.ChangeKind // of all rows that were not taken
 	bytes int
 }
 
@@ -129,12 +130,15 @@ func (r *Rows) Add(t *Table, kind string, at Moment, values []Value) error {
 		rest[0].AppendString(t.Name)
 	}
 	r.open.Len++
-	r.count++
+	r.kinds = append(r.kinds, dataflow.Insert)
 	return nil
 }
 
+// applyAs says what the last row does to the row of its key in a keyed sink, unless it is an insert.
+func (r *Rows) applyAs(kind dataflow.ChangeKind) { r.kinds[len(r.kinds)-1] = kind }
+
 // Full tells whether the rows that were not taken are enough for a piece.
-func (r *Rows) Full() bool { return r.count >= 1000 || r.bytes >= 1<<20 }
+func (r *Rows) Full() bool { return len(r.kinds) >= 1000 || r.bytes >= 1<<20 }
 
 func (r *Rows) cut() {
 	if r.open != nil {
@@ -146,7 +150,7 @@ func (r *Rows) cut() {
 func (r *Rows) Take() []*column.Batch {
 	r.cut()
 	out := r.done
-	r.done, r.count, r.bytes = nil, 0, 0
+	r.done, r.kinds, r.bytes = nil, nil, 0
 	return out
 }
 

@@ -48,6 +48,9 @@ func declare(in *spec.Input) {
 	if !v.Has("growing") {
 		in.Captured = tables
 	}
+	if in.Deletes = in.Captured != nil; in.Deletes {
+		in.ChangeFields, in.Identity = []string{KindColumn, VersionColumn, TimeColumn, TableColumn}, []string{TableColumn}
+	}
 	if v.Text("start") == "now" {
 		in.NoMirror = &spec.Fault{Option: "start", Text: "a table that is kept needs the rows that there are: leave start out, or add steps"}
 	}

@@ -11,10 +11,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/internal/deletes"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -25,6 +28,8 @@ type Writer struct {
 	// Check, if set, returns why the system can never take a row, which it gets as JSON. Such a row is a bad record and
 	// never enters a checkpoint.
 	Check func(row []byte) error
+	// Key are the columns by which a delete names its row. Without them, a delete is written like any other row.
+	Key []string
 
 	*Stager
 	to   string
@@ -50,6 +55,10 @@ func (s *Writer) Start(ctx context.Context) error { return s.Clean(ctx, nil) }
 // Write encodes rows into batches.
 func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 	base, size := b.Base(), b.Elem().Size()
+	var rows []record.Row
+	if len(s.Key) > 0 {
+		rows = deletes.Rows(b)
+	}
 	for i := from; i < b.Len(); i++ {
 		if s.rows == s.most {
 			if !s.Ready() {
@@ -62,11 +71,14 @@ func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 			if err = s.env.Refuse(b, i, spi.Refusal{Sink: s.to, Err: err}); err != nil {
 				return consumed, fmt.Errorf("%s: a row cannot be JSON: %w", s.cfg.Who, err)
 			}
-		} else if no, unfit := s.check(body[len(s.body)+1:]); unfit {
-			if err = s.env.Refuse(b, i, no); err != nil {
+		} else if why := s.check(body[len(s.body)+1:], rows, i); why != nil {
+			if err = s.env.Refuse(b, i, spi.Refusal{Sink: s.to, Value: bytes.Clone(body[len(s.body)+1:]), Err: why}); err != nil {
 				return consumed, fmt.Errorf("%s: a row cannot be written to %s: %w", s.cfg.Who, s.to, err)
 			}
 		} else {
+			if deletes.At(rows, i) {
+				body = append(slices.Insert(body, len(s.body)+1, []byte(deletePrefix)...), ']')
+			}
 			s.body = body
 			s.rows++
 		}
@@ -75,14 +87,28 @@ func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 	return consumed, s.Err()
 }
 
-func (s *Writer) check(row []byte) (no spi.Refusal, unfit bool) {
+// check returns why the system can never take row i, which has this text.
+func (s *Writer) check(text []byte, rows []record.Row, i int) error {
+	if deletes.At(rows, i) {
+		if err := deletes.CheckKey(rows[i], s.Key); err != nil {
+			return err
+		}
+	}
 	if s.Check == nil {
-		return no, false
+		return nil
 	}
-	if err := s.Check(row); err != nil {
-		return spi.Refusal{Sink: s.to, Value: bytes.Clone(row), Err: err}, true
+	return s.Check(text)
+}
+
+// deletePrefix begins a delete in a batch. It is an array, so that no field of a row can be mistaken for it.
+const deletePrefix = `["delete",`
+
+// CutDelete returns the JSON object of a row in a batch, and reports whether the row is a delete.
+func CutDelete(row []byte) (object []byte, deleted bool) {
+	if object, deleted = bytes.CutPrefix(row, []byte(deletePrefix)); deleted {
+		object = object[:len(object)-1]
 	}
-	return no, false
+	return object, deleted
 }
 
 // flush stages the current batch, if it has rows.
@@ -91,7 +117,7 @@ func (s *Writer) flush() {
 		return
 	}
 	body := append(s.body, ']')
-	if s.most == 1 {
+	if s.most == 1 && !bytes.HasPrefix(body[1:], []byte(deletePrefix)) {
 		body = body[1 : len(body)-1]
 	}
 	s.Add(s.rows, int64(len(body)), func() ([]byte, error) { return body, nil })

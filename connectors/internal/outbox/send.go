@@ -116,6 +116,14 @@ var column = regexp.MustCompile(`\{[^{}]+\}`)
 // NamesColumn reports whether Fill depends on the row.
 func NamesColumn(form string) bool { return column.MatchString(form) }
 
+// Columns returns the columns that a text names, as in price:{sku}.
+func Columns(form string) (names []string) {
+	for _, name := range column.FindAllString(form, -1) {
+		names = append(names, name[1:len(name)-1])
+	}
+	return names
+}
+
 // Fill puts the values of a row where a text names its columns, as in price:{sku}.
 func Fill(form string, row json.RawMessage) (string, error) {
 	if !NamesColumn(form) {

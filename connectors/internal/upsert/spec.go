@@ -15,7 +15,7 @@ func Spec(driver spi.SinkDriver, product string) *spec.Sink {
 			Doc: "a table of " + product + ", exactly once", Options: sinkOptions, BadRecords: true,
 			ExactlyOnce: true, Guarantee: "the rows of a checkpoint come in one transaction, which notes the checkpoint in the table weir_epochs",
 		},
-		Driver: driver, Declare: declare, Typed: true, Rejects: spec.RejectsInTransaction, KeyOption: "key",
+		Driver: driver, Declare: declare, Typed: true, Rejects: spec.RejectsInTransaction, KeyOption: "key", Deletes: true,
 	}
 }
 
@@ -23,6 +23,7 @@ var sinkOptions = append([]spec.Option{
 	{Name: "table", Required: true, Dataset: spec.DatabaseTable, Doc: "An existing table that has the columns of the rows."},
 	option.Connection,
 	{Name: "key", Type: spec.Columns, Doc: "A primary or unique key, for an upsert. Within a checkpoint, the last row of a key wins."},
+	spec.ChangesOption,
 	{Name: "columns", Internal: true}, // of rows that have no Go type
 }, option.Outbox(rowsAtOnce)...)
 

@@ -115,6 +115,7 @@ func newWriter(ctx context.Context, o Options, d Dialect, env spi.Env) (spi.Writ
 	if err != nil {
 		return nil, err
 	}
+	w.Key = o.Key
 	if slices.ContainsFunc(t.columns, func(c changes.Column) bool { return c.Type.Kind == column.KindBinary }) {
 		w.Check = t.checkBinary
 	}

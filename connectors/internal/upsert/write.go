@@ -3,7 +3,6 @@ package upsert
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -18,6 +17,7 @@ import (
 type line struct {
 	row       int    // its number in the epoch
 	key, text string // lines with the same key write the same row
+	deleted   bool   // it deletes the row of its key, which is all that text has
 	why       error  // it is refused
 }
 
@@ -25,8 +25,10 @@ type line struct {
 // database can never take, and writes the others.
 type writing struct {
 	*Committer
-	head, end string            // of each statement
-	refused   map[string][]line // by key, but those that a later row makes good
+	head, end  string            // of each INSERT
+	deleteHead string            // of each DELETE
+	lastWrite  map[string]int    // by the key of a delete, the last row that writes it again; nil before the first delete
+	refused    map[string][]line // by key, but those that a later row makes good
 }
 
 func (c *Committer) writing() *writing {
@@ -42,6 +44,7 @@ func (c *Committer) writing() *writing {
 	w := &writing{Committer: c, refused: map[string][]line{}, head: "INSERT INTO " + c.rel.SQL + " (" + strings.Join(all, ", ") + ") VALUES "}
 	if key != nil {
 		w.end = c.dialect.Conflict(key, others)
+		w.deleteHead = "DELETE FROM " + c.rel.SQL + " WHERE (" + strings.Join(key, ", ") + ") IN ("
 	}
 	return w
 }
@@ -92,9 +95,33 @@ func (w *writing) all(ctx context.Context, batches *outbox.Epoch) (rows int, err
 			return err
 		}
 		rows += len(lines)
-		return w.put(ctx, byKey(lines))
+		if w.lastWrite == nil && slices.ContainsFunc(lines, func(l line) bool { return l.deleted }) {
+			if err := w.findLastWrites(ctx, batches); err != nil {
+				return err
+			}
+		}
+		return w.put(ctx, byKey(slices.DeleteFunc(lines, func(l line) bool { return l.deleted && w.lastWrite[l.key] > l.row })))
 	})
 	return rows, err
+}
+
+// findLastWrites finds the keys that are deleted and written again within the epoch. Their rows are updated in place, so
+// that no foreign key cascades and columns that the sink does not write keep their values.
+func (w *writing) findLastWrites(ctx context.Context, batches *outbox.Epoch) error {
+	w.lastWrite = map[string]int{}
+	rows := 0
+	return batches.Each(ctx, func(text []byte) error {
+		lines, err := w.lines(text, rows)
+		rows += len(lines)
+		for _, l := range lines {
+			if _, known := w.lastWrite[l.key]; l.deleted {
+				w.lastWrite[l.key] = -1
+			} else if known {
+				w.lastWrite[l.key] = l.row
+			}
+		}
+		return err
+	})
 }
 
 // lasting returns the lines that are refused, in order.
@@ -108,29 +135,49 @@ func (w *writing) lasting() (all []line) {
 
 // lines reads a batch whose first row has a number.
 func (w *writing) lines(text []byte, first int) (lines []line, err error) {
-	var rows []map[string]any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if err := d.Decode(&rows); err != nil {
+	rows, err := outbox.Rows(text)
+	if err != nil {
 		return nil, err
 	}
+	lines = make([]line, len(rows))
 	for i, row := range rows {
-		var values, key []string
-		for _, col := range w.columns {
-			v, err := w.value(row[col.Name], col.Type)
-			if err != nil {
-				return nil, fmt.Errorf("column %s: %w", col.Name, err)
-			}
-			if values = append(values, v); slices.Contains(w.Key, col.Name) {
-				key = append(key, v)
-			}
+		if lines[i], err = w.line(row, first+i); err != nil {
+			return nil, err
 		}
-		if key == nil {
-			key = []string{strconv.Itoa(first + i)}
-		}
-		lines = append(lines, line{row: first + i, key: strings.Join(key, "\x00"), text: "(" + strings.Join(values, ", ") + ")"})
 	}
 	return lines, nil
+}
+
+func (w *writing) line(text []byte, number int) (l line, err error) {
+	l.row = number
+	text, l.deleted = outbox.CutDelete(text)
+	var row map[string]json.RawMessage
+	if err := json.Unmarshal(text, &row); err != nil {
+		return l, err
+	}
+	var values, key []string
+	for _, col := range w.columns {
+		v, err := w.value(row[col.Name], col.Type)
+		if err != nil {
+			return l, fmt.Errorf("column %s: %w", col.Name, err)
+		}
+		values = append(values, v)
+		if !slices.Contains(w.Key, col.Name) {
+			continue
+		}
+		if col.Type.Kind == column.KindString && v != "NULL" { // an INSERT converts a number to text, and a comparison does not
+			v = w.dialect.Literal(outbox.Member(row, col.Name), col.Type)
+		}
+		key = append(key, v)
+	}
+	if l.deleted {
+		values = key
+	}
+	if key == nil {
+		key = []string{strconv.Itoa(number)}
+	}
+	l.key, l.text = strings.Join(key, "\x00"), "("+strings.Join(values, ", ")+")"
+	return l, nil
 }
 
 // byKey puts lines with the same key together.
@@ -153,15 +200,11 @@ func (w *writing) put(ctx context.Context, rows [][]line) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	var last []string
-	for _, lines := range rows {
-		last = append(last, lines[len(lines)-1].text)
-	}
-	sql := w.head + strings.Join(last, ", ") + w.end
+	sql := w.statements(rows)
 	if !w.refuses {
-		return w.do(ctx, sql)
+		return w.do(ctx, sql...)
 	}
-	err := w.do(ctx, "SAVEPOINT weir", sql)
+	err := w.do(ctx, append([]string{"SAVEPOINT weir"}, sql...)...)
 	if err == nil {
 		for _, lines := range rows {
 			taken := lines[len(lines)-1]
@@ -193,22 +236,59 @@ func (w *writing) put(ctx context.Context, rows [][]line) error {
 	return w.put(ctx, [][]line{lines})
 }
 
-// value writes one of JSON for a statement.
-func (c *Committer) value(v any, t *column.Type) (string, error) {
-	switch v := v.(type) {
-	case nil:
-		return "NULL", nil
-	case json.Number:
-		return v.String(), nil
-	case bool:
-		return strconv.FormatBool(v), nil
-	case string:
-		if t.Kind == column.KindBinary {
-			b, err := base64.StdEncoding.DecodeString(v)
-			return c.dialect.Literal(string(b), t), err
+// statements returns those that write the last line of each key. Deletes keep their place among the other lines,
+// because unique and foreign keys may depend on the order.
+func (w *writing) statements(rows [][]line) (all []string) {
+	last := make([]line, len(rows))
+	for i, lines := range rows {
+		last[i] = lines[len(lines)-1]
+	}
+	if slices.ContainsFunc(last, func(l line) bool { return l.deleted }) {
+		slices.SortFunc(last, func(a, b line) int { return a.row - b.row })
+	}
+	for len(last) > 0 {
+		var texts []string
+		deleted := last[0].deleted
+		for ; len(last) > 0 && last[0].deleted == deleted; last = last[1:] {
+			texts = append(texts, last[0].text)
 		}
-		return c.dialect.Literal(v, t), nil
+		if deleted {
+			all = append(all, w.deleteHead+strings.Join(texts, ", ")+")")
+		} else {
+			all = append(all, w.head+strings.Join(texts, ", ")+w.end)
+		}
+	}
+	return all
+}
+
+// value writes one of JSON for a statement.
+func (c *Committer) value(v json.RawMessage, t *column.Type) (string, error) {
+	switch {
+	case v == nil || string(v) == "null":
+		return "NULL", nil
+	case v[0] == '{' || v[0] == '[':
+		text, err := normalJSON(v)
+		return c.dialect.Literal(text, t), err
+	case v[0] != '"': // a number or a boolean
+		return string(v), nil
+	case t.Kind == column.KindBinary:
+		var b []byte
+		err := json.Unmarshal(v, &b)
+		return c.dialect.Literal(string(b), t), err
+	}
+	var text string
+	err := json.Unmarshal(v, &text)
+	return c.dialect.Literal(text, t), err
+}
+
+// normalJSON returns a JSON value without spaces, and with the members of objects sorted.
+func normalJSON(text []byte) (string, error) {
+	var v any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		return "", err
 	}
 	text, err := json.Marshal(v)
-	return c.dialect.Literal(string(text), t), err
+	return string(text), err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 	"unsafe"
@@ -12,8 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/internal/deletes"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/codec"
+	untyped "github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -33,6 +37,8 @@ type encoder struct {
 	compacted  bool // null deletes what a key had
 	needsKey   bool // the topic takes no record without a key
 	gone       bool // the next row is one that deletes
+
+	inheritKey, inheritHeaders bool // rows are record.Rows, whose envelopes have these
 
 	maxBytes int    // of a batch, and so of a record
 	maxName  string // the setting that says so
@@ -61,6 +67,11 @@ func newEncoder(env spi.Env, cfg *sinkConfig, partitions int) (encoder, error) {
 			e.timestamp = h
 		case h.Name == "partition" && h.Int != nil:
 			e.partition = h
+		case h.Name == inheritKeyHook:
+			e.inheritKey = true
+		case h.Name == inheritHeadersHook:
+			e.inheritHeaders = true
+		case h.Wrap != nil:
 		default:
 			return e, fmt.Errorf("kafka sink: unknown hook %q: known are key, value, headers, timestamp and partition", h.Name)
 		}
@@ -80,6 +91,11 @@ func (e *encoder) encode(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) err
 		if len(s.buf) > from {
 			r.Key = s.buf[from:len(s.buf):len(s.buf)]
 		}
+	}
+	if from := envelope(p, e.inheritKey); from != nil {
+		r.Key = s.keep(from.Key)
+	} else if e.gone && r.Key == nil && codec.IsRow(e.elem) {
+		return badRow{deletes.WithoutKey("key")}
 	}
 	if e.needsKey && len(r.Key) == 0 {
 		return badRow{errors.New("its key is empty, and a compacted topic has no records without one")}
@@ -115,9 +131,29 @@ func (e *encoder) encode(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) err
 	return nil
 }
 
+// envelope returns that of the record.Row at p if it is wanted, and otherwise nil.
+func envelope(p unsafe.Pointer, wanted bool) *untyped.Envelope {
+	if !wanted {
+		return nil
+	}
+	return (*untyped.Row)(p).Envelope
+}
+
+// keep copies bytes into the slab, where they count towards its size. Null and empty stay what they are.
+func (s *slab) keep(b []byte) []byte {
+	if len(b) == 0 {
+		return b
+	}
+	s.buf = append(s.buf, b...)
+	return slices.Clip(s.buf[len(s.buf)-len(b):])
+}
+
 // refuse lets the sink's policy decide on row i of b, of which r is what came of it.
 func (e *encoder) refuse(b spi.Batch, i int, r *kgo.Record, bad badRow) error {
 	refusal := spi.Refusal{Sink: e.topic, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Err: bad.error}
+	if rows := deletes.Rows(b); deletes.At(rows, i) {
+		refusal.Value = deletes.Text(rows[i])
+	}
 	if err := e.env.Refuse(b, i, refusal); err != nil {
 		return fmt.Errorf("kafka sink: a row%s cannot be written to topic %q: %w", option.Of(e.elem), e.topic, err)
 	}
@@ -157,6 +193,11 @@ func (e *encoder) dress(r *kgo.Record, s *slab, p unsafe.Pointer, at int64) {
 				s.headers = append(s.headers, kgo.RecordHeader{Key: key, Value: append([]byte(nil), value...)})
 			}
 		})
+	}
+	if from := envelope(p, e.inheritHeaders); from != nil {
+		for _, h := range from.Headers {
+			s.headers = append(s.headers, kgo.RecordHeader{Key: h.Key, Value: s.keep(h.Value)})
+		}
 	}
 	if known {
 		from := len(s.buf)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -282,16 +283,29 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	return n, nil
 }
 
+// tombstones returns what becomes of a record with a null value: as the option says, or else as the job can use it.
+func (r *reader) tombstones() string {
+	switch {
+	case r.cfg.tombstones != "":
+		return r.cfg.tombstones
+	case spec.HasHook(r.env, spec.ChangesHook):
+		return "emit"
+	case spec.HasHook(r.env, spec.EventsHook):
+		return "drop"
+	}
+	return "bad"
+}
+
 // special decides on records that are not plain values: control records,
 // tombstones, oversized ones, missing keys.
 func (r *reader) special(rec *kgo.Record, bad *[]spi.Rejected) (keep bool, err error) {
 	switch {
 	case rec.Attrs.IsControl():
 		return false, nil
-	case rec.Value == nil && r.cfg.tombstones == "drop":
+	case rec.Value == nil && r.tombstones() == "drop":
 		r.env.Count("tombstones_total", 1)
 		return false, nil
-	case rec.Value == nil && r.cfg.tombstones == "bad":
+	case rec.Value == nil && r.tombstones() == "bad":
 		return false, r.reject(rec, errors.New("the value is null (option tombstones takes drop or emit)"), bad)
 	case len(rec.Value) > r.cfg.maxRecord:
 		return false, r.reject(rec, fmt.Errorf("the value has %d bytes, more than max_record_bytes %d", len(rec.Value), r.cfg.maxRecord), bad)

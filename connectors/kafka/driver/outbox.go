@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/internal/deletes"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -227,7 +228,7 @@ func (o *outbox) crowded(bytes int64) bool {
 // send hands rows from index from on to the client, until its room is used up.
 func (o *outbox) send(client *lane, enc *encoder, b spi.Batch, from int) (consumed int, err error) {
 	ctx := client.context()
-	base, size, times := b.Base(), enc.size, b.Head().Times
+	base, size, times, rows := b.Base(), enc.size, b.Head().Times, deletes.Rows(b)
 	for i := from; i < b.Len(); i++ {
 		if o.full() {
 			break
@@ -238,7 +239,7 @@ func (o *outbox) send(client *lane, enc *encoder, b spi.Batch, from int) (consum
 		s := o.slab
 		r := &s.recs[s.n]
 		before, restamped := len(s.buf), enc.restamped
-		enc.gone = enc.compacted && b.Head().Change(i) == dataflow.Delete
+		enc.gone = enc.compacted && b.Head().Change(i) == dataflow.Delete || deletes.At(rows, i)
 		if err := enc.encode(r, s, unsafe.Add(base, uintptr(i)*size), times[i]); err != nil {
 			if bad, ok := err.(badRow); ok { //nolint:errorlint // as it was made
 				err = enc.refuse(b, i, r, bad)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -27,6 +28,7 @@ type rowShape struct {
 
 	// For rows that are spec.Records: the split of the last one.
 	records   bool
+	deletes   bool // a null value is a delete
 	split     string
 	topic     string
 	partition int32
@@ -49,6 +51,7 @@ func rowShapeOf(env spi.Env, props map[string]string) (s rowShape, err error) {
 	typ := env.Elem
 	if s.records = typ == spec.RecordType; s.records {
 		s.value, typ = unsafe.Offsetof(spec.Record{}.Value), reflect.TypeFor[[]byte]()
+		s.deletes = spec.HasHook(env, spec.ChangesHook)
 	}
 	if isMessage(env.Elem) {
 		value, _ := env.Elem.FieldByName("Value")
@@ -133,6 +136,9 @@ func (s *rowShape) describe(rec *kgo.Record, to *spec.Record, a *spi.Arena) {
 		s.split, s.topic, s.partition = splitID(rec.Topic, rec.Partition), rec.Topic, rec.Partition
 	}
 	to.Split, to.Offset, to.Time = s.split, rec.Offset, rec.Timestamp.UnixMicro()
+	if rec.Value == nil && s.deletes {
+		to.Change = dataflow.Delete
+	}
 	if rec.Key != nil {
 		to.Key = a.Bytes(rec.Key)
 	}

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -23,13 +24,14 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the offsets",
 			},
 			Driver: Source{}, Declare: declareSource, Metadata: metadata,
-			Bounded: true, Replayable: true, Keyed: true, RecordTime: true, Records: true,
+			Bounded: true, Replayable: true, Keyed: true, Deletes: true, RecordTime: true, Records: true,
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
 				Doc: "a topic, one JSON object per record, exactly once", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "rows are in transactions, which end with their checkpoint: readers need isolation.level=read_committed",
 			},
+			Deletes: true, Log: true, KeyOption: "key", Inherits: inherits,
 			Driver: Sink{Producers: new(Producers)}, Declare: declareSink, Remote: true,
 			WhenBuffered: map[string]string{"buffer_bytes": "2MiB"}, // what waits does so on the disk
 		},
@@ -56,7 +58,7 @@ var sourceOptions = []spec.Option{
 	{Name: "end_offsets", Type: spec.List, Doc: "For `end: specific`: the offsets before which reading ends."},
 	{Name: "discovery_interval", Type: spec.Duration, AllowZero: true, Default: defaultDiscovery.String(), Doc: "The longest time between searches for new partitions. `0s` means never."},
 	{Name: "commit_offsets", Type: spec.Boolean, Default: "true", Doc: "Commits the offsets of each checkpoint to the consumer group."},
-	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit"}, Default: "bad", Doc: "Whether a null value is a bad record, dropped, or an empty record."},
+	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit"}, Doc: "Makes a null value a bad record, dropped or an empty record, and not a delete."},
 	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A larger record is a bad record."},
 	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
@@ -70,6 +72,12 @@ func checkTopic(name string) error { return kafka.To(name).Err }
 
 func declareSource(in *spec.Input) {
 	option.DeclareBody(in)
+	in.Deletes = !in.Values.Has("tombstones")
+	for col, name := range in.Values.Entries(spec.MetadataOption) {
+		if slices.Contains([]string{"key", "key_bytes", "topic"}, name) {
+			in.Identity = append(in.Identity, col)
+		}
+	}
 	for _, topic := range in.Values["topic"] {
 		in.Check("topic", checkTopic(topic))
 	}
@@ -127,9 +135,12 @@ func appendHeaders(to *column.Vector, r *spec.Record) {
 var sinkOptions = []spec.Option{
 	{Name: "topic", Required: true, Dataset: spec.Topic, Doc: "The topic."},
 	option.Connection,
-	{Name: "key", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose value becomes the record key. Without it, keys are null."},
+	{Name: "key", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose value becomes the record key."},
 	{Name: "value", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose text becomes the record value, in place of the row as JSON."},
 	{Name: "headers", Stored: spec.NotStored, Type: spec.ColumnMap, Doc: "Headers with the columns that hold their values, such as `{trace-id: trace}`."},
+	{Name: "inherit", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"all", "key", "headers", "none"}, Default: "all",
+		Doc: "What is kept of a Kafka source's record, unless `key` or `headers` replaces it."},
+	spec.ChangesOption,
 	{Name: "timestamp", Stored: spec.NotStored, Type: spec.Column, Doc: "The timestamp column that replaces the event time as the record timestamp."},
 	{Name: "partition", Stored: spec.NotStored, Type: spec.Column, Doc: "The integer column that holds the partition, counted from 0."},
 	{Name: "partitioner", Type: spec.Choice, Choices: []string{"default", "round_robin"}, Default: "default", Doc: "`default` hashes keys as Kafka's producer does."},
@@ -144,11 +155,29 @@ var sinkOptions = []spec.Option{
 	option.BadRecords,
 }
 
+func inherits(v spec.Values) (key, headers bool) {
+	what := cmp.Or(v.Text("inherit"), "all")
+	return !v.Has("key") && (what == "all" || what == "key"), !v.Has("headers") && (what == "all" || what == "headers")
+}
+
+// The hooks without functions by which a sink writes the key and the headers of a row's record.Envelope.
+const (
+	inheritKeyHook     = "inherit key"
+	inheritHeadersHook = "inherit headers"
+)
+
 // declareSink turns the options that name columns into the hooks for which a Go job gives functions.
 func declareSink(out *spec.Output) {
 	v := out.Values
 	out.Check("topic", checkTopic(v.Text("topic")))
-	if v.Is("compacted") && (!v.Has("key") || v.Has("partition") || out.Options["partitioner"] != "") {
+	key, headers := inherits(v)
+	if key = key && out.Envelopes; key {
+		out.Hooks = append(out.Hooks, spi.Hook{Name: inheritKeyHook, Elem: reflect.TypeFor[untyped.Row]()})
+	}
+	if headers && out.Envelopes {
+		out.Hooks = append(out.Hooks, spi.Hook{Name: inheritHeadersHook, Elem: reflect.TypeFor[untyped.Row]()})
+	}
+	if v.Is("compacted") && (!v.Has("key") && !key || v.Has("partition") || out.Options["partitioner"] != "") {
 		out.Fail("compacted", "a compacted topic has one record for each key, in the key's partition: give key, and neither partition nor partitioner")
 	}
 	if v.Has("partition") && out.Options["partitioner"] != "" {

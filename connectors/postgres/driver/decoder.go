@@ -18,6 +18,7 @@ type decoder struct {
 	tables    map[uint32]*loggedTable // nil for tables that are published but not read
 	last      *loggedTable            // described by the previous message
 	partition uint32                  // the next change is in this partition; 0 if the log has not said
+	visibleAt pglogrepl.LSN           // of the last transaction that queries are known to see
 }
 
 // A loggedTable is a table with the columns that the log's next rows have.
@@ -140,6 +141,9 @@ func (d *decoder) row(ctx context.Context, id uint32, at changes.Moment, c chang
 		default: // a partition has logged only the key, although the table's identity is FULL
 			c.Old[i].Absent = true
 		}
+	}
+	if err := d.fillToast(ctx, t.rel, &c); err != nil {
+		return err
 	}
 	return d.Changed(ctx, t.rel, at, c)
 }

@@ -203,6 +203,8 @@ func (s *fake) do(w []string) string {
 		for _, name := range w[2:] {
 			delete(h, name)
 		}
+	case "DEL":
+		delete(s.keys, w[1])
 	case "SET":
 		s.keys[w[1]] = w[2]
 	case "GET":

@@ -58,6 +58,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 	if err != nil {
 		return nil, err
 	}
+	w.Key = outbox.Columns(o.Text("key"))
 	w.Check = func(text []byte) error {
 		_, err := parseRow(o, text)
 		return err
@@ -170,6 +171,8 @@ func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
 	for i, r := range rows {
 		switch {
 		case r == nil:
+		case r.deleted:
+			commands, of = append(commands, newCommand(1, "DEL", r.key)), append(of, i)
 		case w.Text("type") == "hash":
 			queue(i, "HSET", r.words...)
 			queue(i, "HDEL", r.nulls...)
@@ -204,11 +207,14 @@ type row struct {
 	key   string   // "" for a stream
 	words []string // names and values of the columns that are not null
 	nulls []string // names of the others
+
+	deleted bool // its key is to be deleted
 }
 
 // parseRow returns an error for a row that can never be written with these options.
 func parseRow(o option.Set, text []byte) (_ *row, err error) {
 	var columns map[string]json.RawMessage
+	text, deleted := outbox.CutDelete(text)
 	switch {
 	case len(text) > mostBytes:
 		return nil, fmt.Errorf("it has %d bytes, and Redis takes at most %d MiB", len(text), mostBytes>>20)
@@ -217,7 +223,7 @@ func parseRow(o option.Set, text []byte) (_ *row, err error) {
 	case json.Unmarshal(text, &columns) != nil:
 		return nil, errors.New("it is not a JSON object")
 	}
-	r := &row{text: text}
+	r := &row{text: text, deleted: deleted}
 	for _, name := range slices.Sorted(maps.Keys(columns)) {
 		if string(columns[name]) == "null" {
 			r.nulls = append(r.nulls, name)

@@ -27,7 +27,7 @@ func Spec() spec.Spec {
 				Doc: "a stream of Redis or Valkey, or a key for each row", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "a batch of a stream is known by a mark beside it, and the row of a key is the same however often it is written",
 			},
-			Driver: Sink{}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "key",
+			Driver: Sink{}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "key", Deletes: true,
 		},
 	}
 }
@@ -51,6 +51,7 @@ var sinkOptions = slices.Concat(serverOptions, []spec.Option{
 	{Name: "key", Type: spec.Template, Dataset: "keys", Doc: "The key for each row. `{column}` stands for that column's value, as in `price:{sku}`."},
 	{Name: "type", Type: spec.Choice, Choices: []string{"hash", "string"}, Default: "hash", Doc: "With `key`: the columns as a hash, or the row as a JSON string."},
 	{Name: "expire", Type: spec.Duration, Doc: "With `key`: how long a key lives after its latest write."},
+	spec.ChangesOption,
 }, option.Outbox(batch))
 
 func declareSink(out *spec.Output) {
