@@ -29,6 +29,8 @@ type compiler struct {
 	params map[string]string
 	values map[string]column.Scalar // of parameters, for expressions
 	names  map[string]bool          // of sources, steps and sinks
+
+	envelopes bool // rows carry the key and the headers of their records
 }
 
 // compile makes a plan with these parameters; others have their defaults.
@@ -50,6 +52,7 @@ func (f *Flow) compile(params map[string]string) (*compiled, error) {
 		c.planMirror()
 	default:
 		d := c.demand()
+		c.chooseChanges(d)
 		c.planSinks(c.planSteps(c.planSources(d)), d.reshaped)
 	}
 	c.readErrors()

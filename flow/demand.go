@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/record"
 )
 
 // A demand is what the steps and sinks of a flow need from its records, beyond the fields that the sources declare.
@@ -13,6 +14,9 @@ type demand struct {
 	fields []wanted // in the order in which they are first named
 	rest   bool     // all other fields, too
 	whole  bool     // each record as one value, because it is an array
+
+	readsKind bool // a step or a sink's option reads the change type of the records
+	windowed  bool // a step is a window
 
 	// These describe the rows at the step that is being visited.
 	closed   bool     // they no longer have the fields of the records
@@ -57,6 +61,7 @@ func (d *demand) field(name string, optional bool) {
 	if d.closed || column.ContainsFold(d.known, name) {
 		return
 	}
+	d.readsKind = d.readsKind || strings.EqualFold(name, record.KindField)
 	i := slices.IndexFunc(d.fields, func(w wanted) bool { return strings.EqualFold(w.name, name) })
 	if i < 0 {
 		d.fields = append(d.fields, wanted{name, optional})
@@ -90,3 +95,8 @@ func (d *demand) visit(e *expr.Expr, optional bool) {
 
 // all notes that the rows are needed with all their fields.
 func (d *demand) all() { d.rest = d.rest || !d.closed }
+
+// passesKind reports whether the rows still have the change type of their records among their undeclared fields.
+func (d *demand) passesKind() bool {
+	return !d.closed && !column.ContainsFold(d.known, record.KindField)
+}

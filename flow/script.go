@@ -59,6 +59,7 @@ func readModule(x *step, s *Settings, op *rel.Script) {
 
 func (script) demand(d *demand) {
 	d.all()
+	d.readsKind = d.readsKind || d.passesKind() // the program may
 	d.closed = true
 }
 

@@ -23,6 +23,7 @@ type sink struct {
 	settings *Settings
 	faulty   bool         // the settings have faults, which hide those that the Spec would find
 	out      *spec.Output // nil until it is opened
+	changes  bool         // it applies deletes
 
 	failover   *sink // or nil
 	failoverAt *yaml.Node
@@ -135,8 +136,9 @@ func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
 			return
 		}
 	}
-	op := rel.Write{Sink: first.connector()}
+	op := rel.Write{Sink: first.connector(), Changes: first.changes}
 	for i, s := range chain {
+		s.changes = first.changes
 		c.openSink(s, s.spec, in)
 		if i == 0 {
 			continue
@@ -172,7 +174,7 @@ func (c *compiler) typedRows(s *sink, in *shape, reshaped bool) *shape {
 	if !in.open {
 		return in
 	}
-	return in.with(c.add(s.key, s.name, s.name+" columns", rel.OnlyDeclared{}, in.node))
+	return in.with(c.add(s.key, s.name, s.name+" columns", rel.OnlyDeclared{Ignore: c.changeFields()}, in.node))
 }
 
 // openSink checks the settings of a sink by a Spec.
@@ -182,7 +184,7 @@ func (c *compiler) openSink(s *sink, by *spec.Sink, in *shape) {
 			s.settings.hasColumn(ref.Option, ref.Column, in)
 		}
 	})
-	rows := spec.Rows{Schema: in.node.Schema}
+	rows := spec.Rows{Schema: in.node.Schema, Changes: s.changes, Envelopes: c.envelopes}
 	for _, from := range c.sources {
 		rows.Sources = append(rows.Sources, spec.NamedInput{Name: from.name, Input: from.input})
 	}

@@ -140,6 +140,7 @@ func readCall(s *step, name string, at *yaml.Node, call *syntax.Call) aggregateC
 }
 
 func (w *window) demand(d *demand) {
+	d.windowed = true
 	d.columns(w.List("by"))
 	for _, c := range w.calls {
 		d.reads(c.argument)

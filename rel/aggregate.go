@@ -198,6 +198,7 @@ func (o Aggregate) deriveWindow(n *Node) error {
 }
 
 // Deduplicate emits the first row of each key, and drops those that follow it within a span of event time.
+// Deletes pass, and the row after a delete is new.
 type Deduplicate struct {
 	Keys   []string
 	Within time.Duration
@@ -220,5 +221,5 @@ func (o Deduplicate) derive(n *Node) error {
 			return err
 		}
 	}
-	return needMode(n.Inputs[0], "deduplication", Append)
+	return needMode(n.Inputs[0], "deduplication", Append, Upsert)
 }

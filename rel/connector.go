@@ -29,6 +29,10 @@ type Scan struct {
 	Order    []string       // of the columns that are emitted; nil: as they are read
 
 	Time *EventTime // nil: the rows have no event time
+
+	Changes   bool     // rows have the change kinds of their records; otherwise all are inserts
+	Identity  []string // with Changes, as Node.Identity
+	Envelopes bool     // rows carry the key and the headers of their records
 }
 
 // An EventTime is the rule for the event time and the watermark of a Scan.
@@ -45,6 +49,9 @@ func (Scan) arity() int       { return 0 }
 
 func (o Scan) derive(n *Node) error {
 	n.Schema = o.Columns
+	if o.Changes {
+		n.Mode, n.Identity = Upsert, o.Identity
+	}
 	if o.Order == nil {
 		return nil
 	}
@@ -69,12 +76,18 @@ func (o Scan) MayLackTime() bool {
 type Write struct {
 	Sink     Connector
 	Failover []Connector
+	// Changes says that the sink applies an input of the mode Upsert by its key. Otherwise it gets the records of the
+	// source as events.
+	Changes bool
 }
 
 func (o Write) String() string {
 	text := "Write " + o.Sink.Name
 	for _, c := range o.Failover {
 		text += ", failover " + c.Name
+	}
+	if o.Changes {
+		text += ", applying deletes"
 	}
 	return text
 }
@@ -119,7 +132,9 @@ func (Provenance) derive(n *Node) error {
 
 // OnlyDeclared removes the column Rest, and rejects the rows that have fields in it. It stands before a sink that has
 // no place for such fields.
-type OnlyDeclared struct{}
+type OnlyDeclared struct {
+	Ignore []string // fields that are dropped without a rejection
+}
 
 func (OnlyDeclared) String() string { return "OnlyDeclared" }
 func (OnlyDeclared) arity() int     { return 1 }

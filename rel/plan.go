@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 // A Plan is a directed acyclic graph of nodes.
@@ -27,6 +28,9 @@ type Node struct {
 	Schema *column.Schema
 	Key    []string // columns that identify a row; nil if none are known to
 	Mode   Mode
+	// Identity are columns that are the same in all changes of a row, and that its delete has too, such as the name of its
+	// table. A condition on them holds for all versions of the row or for none.
+	Identity []string
 }
 
 // An Op is a relational operator. The types of this package are all that there are.
@@ -73,7 +77,19 @@ func (p *Plan) AddToStep(step, name string, op Op, inputs ...*Node) (*Node, erro
 // keepRows gives n the schema, key and mode of its first input.
 func (n *Node) keepRows() {
 	in := n.Inputs[0]
-	n.Schema, n.Key, n.Mode = in.Schema, in.Key, in.Mode
+	n.Schema, n.Key, n.Mode, n.Identity = in.Schema, in.Key, in.Mode, in.Identity
+}
+
+// ReadsOnlyIdentity reports whether an expression over the node's rows reads columns of Identity, and no others.
+func (n *Node) ReadsOnlyIdentity(e *expr.Expr) bool {
+	read := map[string]bool{}
+	e.Columns(read)
+	for name := range read {
+		if !column.ContainsFold(n.Identity, name) {
+			return false
+		}
+	}
+	return len(read) > 0
 }
 
 // addColumns gives n the rows of its first input, with further columns.

@@ -37,12 +37,13 @@ func (Union) derive(n *Node) error {
 		if !in.Schema.Struct().Equal(n.Schema.Struct()) {
 			return fmt.Errorf("%q and %q have different columns, so their rows cannot be merged", n.Inputs[0].Name, in.Name)
 		}
-		n.Mode = max(n.Mode, in.Mode)
+		n.Mode, n.Identity = max(n.Mode, in.Mode), append(n.Identity, in.Identity...)
 	}
 	return nil
 }
 
-// Filter emits the rows for which a condition is true.
+// Filter emits the rows for which a condition is true. In the mode Upsert, an update for which it is not becomes a
+// delete, and deletes always pass. The same holds for Sample, and for each output of a Route or a Spread.
 type Filter struct{ Condition *expr.Expr }
 
 func (o Filter) String() string { return fmt.Sprint("Filter ", o.Condition) }
@@ -103,6 +104,9 @@ func (o Project) derive(n *Node) error {
 		}
 		if err != nil {
 			errs = append(errs, &PartError{i, err})
+		}
+		if in.ReadsOnlyIdentity(c.Value) {
+			n.Identity = append(n.Identity, c.Name)
 		}
 	}
 	n.Key = o.key(in)

@@ -5,6 +5,7 @@ package flowtest
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -110,16 +112,21 @@ func compare(want *yaml.Node, marks []string, rows []flow.Row) (says []string) {
 		return []string{err.Error()}
 	}
 	var got []string
+	spare := map[string][]string{} // the fields of a row that need not be expected
 	for i := range rows {
 		text, err := json.Append(nil, spi.Pointer(&rows[i]))
 		if err != nil {
 			return []string{err.Error()}
 		}
-		got = append(got, string(text))
+		got, spare[string(text)] = append(got, string(text)), marks
+		if rows[i].Gone() {
+			spare[string(text)] = valueFields(text)
+		}
 	}
+	differs := func(want *yaml.Node, got string) string { return flow.Differs(want, []byte(got), spare[got]...) }
 	var missing []int
 	for i, w := range want.Content {
-		k := slices.IndexFunc(got, func(text string) bool { return flow.Differs(w, []byte(text), marks...) == "" })
+		k := slices.IndexFunc(got, func(text string) bool { return differs(w, text) == "" })
 		if k < 0 {
 			missing = append(missing, i)
 		} else {
@@ -128,7 +135,7 @@ func compare(want *yaml.Node, marks []string, rows []flow.Row) (says []string) {
 	}
 	for k, i := range missing {
 		if k < len(got) {
-			says = append(says, fmt.Sprintf("row %d: %s, in %s", i+1, flow.Differs(want.Content[i], []byte(got[k]), marks...), got[k]))
+			says = append(says, fmt.Sprintf("row %d: %s, in %s", i+1, differs(want.Content[i], got[k]), got[k]))
 		} else {
 			says = append(says, fmt.Sprintf("row %d is missing", i+1))
 		}
@@ -137,6 +144,16 @@ func compare(want *yaml.Node, marks []string, rows []flow.Row) (says []string) {
 		says = append(says, "a row is not expected: "+text)
 	}
 	return says
+}
+
+// valueFields returns the fields of a delete, except for the one that says that it is one.
+func valueFields(text []byte) []string {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(text, &fields) != nil {
+		return nil
+	}
+	delete(fields, record.KindField)
+	return slices.Collect(maps.Keys(fields))
 }
 
 func refused(want []string, rows []flow.Row) (says []string) {

@@ -119,7 +119,7 @@ func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
 		return joinRows(n, op, left, right, in, pairCondition(residual, pairs, left, right)), nil
 	}
 	// A filter over columns costs less than a test of each pair, and follows the error policy.
-	return b.keep(joinRows(n, op, left, right, in, nil), n.Name+" condition", func(run record.Run) ([]int32, error) {
+	return b.keep(joinRows(n, op, left, right, in, nil), n.Name+" condition", nil, func(run record.Run) ([]int32, error) {
 		return residual.program.Rows(run.Pick(residual.need))
 	}), nil
 }

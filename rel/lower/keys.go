@@ -101,7 +101,7 @@ func (b *builder) deduplicate(n *rel.Node, op rel.Deduplicate, rows Rows) (Rows,
 	}
 	rows, keeps := b.trial.before(b, rows, false), fmt.Sprint(op.Within, " by ", op.Keys)
 	if op.TextKeys {
-		return stream.First(stream.KeyBy(rows, textKeyOf(keys)), n.Name, op.Within).Keeps(keeps).KeyColumns(textKeyColumns(n.Schema, keys)...), nil
+		return firstOfKey(b, n, op, stream.KeyBy(rows, textKeyOf(keys))).Keeps(keeps).KeyColumns(textKeyColumns(n.Schema, keys)...), nil
 	}
-	return stream.First(stream.KeyBy(rows, binaryKeyOf(keys)), n.Name, op.Within).Keeps(keeps + " " + typesOf(n.Schema, keys)), nil
+	return firstOfKey(b, n, op, stream.KeyBy(rows, binaryKeyOf(keys))).Keeps(keeps + " " + typesOf(n.Schema, keys)), nil
 }

@@ -25,13 +25,18 @@ func (b *builder) lookup(n *rel.Node, op rel.Lookup, rows Rows) Rows {
 		tries = []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
 	}
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
-		found, err := find(ctx, r.Value(by).Text())
+		var found *Row
+		var err error
+		deleted := n.Mode == rel.Upsert && r.Gone()
+		if value := r.Value(by); !deleted || value.Kind != column.NullScalar {
+			found, err = find(ctx, value.Text())
+		}
 		if err != nil && !isBadRow(err) {
 			return Row{}, err
 		}
 		var made *column.Batch
-		if err == nil {
-			made, err = joined(n.Schema, r, found)
+		if err == nil || deleted {
+			made, err = joined(n.Schema, r, found, deleted)
 		}
 		if err != nil {
 			made = textRow(failureSchema, err.Error(), text(r))
@@ -85,8 +90,8 @@ func textRow(schema *column.Schema, values ...string) *column.Batch {
 	return made
 }
 
-// joined puts the columns that were found, or nulls, behind those of a row.
-func joined(to *column.Schema, r Row, found *Row) (*column.Batch, error) {
+// joined puts the columns that were found, or nulls, behind those of a row. In a delete, any of them may be null.
+func joined(to *column.Schema, r Row, found *Row, deleted bool) (*column.Batch, error) {
 	made := &column.Batch{Schema: to, Len: 1}
 	for _, c := range r.Batch.Columns {
 		v := column.NewVector(c.Type)
@@ -100,7 +105,7 @@ func joined(to *column.Schema, r Row, found *Row) (*column.Batch, error) {
 		} else {
 			v.AppendNull()
 		}
-		if v.Null(0) && !f.Nullable {
+		if v.Null(0) && !f.Nullable && !deleted {
 			return nil, fmt.Errorf("nothing is found for %s, which the type \"%s?\" would allow", f.Name, f.Type)
 		}
 		made.Columns = append(made.Columns, v)

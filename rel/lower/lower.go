@@ -77,6 +77,7 @@ type builder struct {
 
 	replayed map[string]stream.Stream[DeadLetter] // by the step that they enter
 
+	envelopes  bool     // rows have the key and the headers of their records
 	provenance bool     // rows know where they were read
 	sampler    *sampler // nil without a SampleTable
 	samples    []Rows   // what each step made of the sample
@@ -104,6 +105,7 @@ func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 			b.provenance = true
 		case rel.Scan:
 			b.timeless = b.timeless || op.MayLackTime()
+			b.envelopes = b.envelopes || op.Envelopes
 		}
 	}
 	b.trial = newTrial(p, b.action)
@@ -157,7 +159,7 @@ func (b *builder) inputs(n *rel.Node) (in []Rows, err error) {
 		return nil, errors.New("dead letters cannot be replayed in a job with a join")
 	}
 	if letters, ok := b.replayed[n.Step]; ok && n.Inputs[0].Step != n.Step {
-		in = []Rows{union(append(in, b.replayRows(letters, n.Inputs[0].Schema)))}
+		in = []Rows{union(append(in, b.replayRows(letters, n.Inputs[0])))}
 	}
 	return in, nil
 }
@@ -185,11 +187,11 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 	case rel.Unnest:
 		return b.unnest(n, op, in[0])
 	case rel.Sample:
-		return b.sample(n, op, in[0]), nil
+		return b.sample(n, op, in[0])
 	case rel.Provenance:
 		return b.addProvenance(n, in[0]), nil
 	case rel.OnlyDeclared:
-		return b.onlyDeclared(n, in[0]), nil
+		return b.onlyDeclared(n, op, in[0]), nil
 	case rel.Lookup:
 		return b.lookup(n, op, in[0]), nil
 	case rel.Script:

@@ -17,7 +17,8 @@ func (b *builder) filter(n *rel.Node, op rel.Filter, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
-	return b.keep(rows, n.Name, func(run record.Run) ([]int32, error) { return t.program.Rows(run.Pick(t.need)) }), nil
+	changes, err := newChooser(n, 1, false, op.Condition)
+	return b.keep(rows, n.Name, changes, func(run record.Run) ([]int32, error) { return t.program.Rows(run.Pick(t.need)) }), err
 }
 
 func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) {
@@ -33,13 +34,16 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 		return b.pickColumns(n, terms, rows), nil
 	}
 	need, rest := needs(in, terms...), n.Schema.Index(rel.Rest)
-	return b.compute(rows, n.Name, func(run record.Run) (*column.Batch, error) {
+	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(need)
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
 		for i, t := range terms {
 			var err error
-			if out.Columns[i], err = t.column(in, n.Schema.Fields[i]); err != nil {
+			if out.Columns[i], err = t.column(in, n.Schema.Fields[i]); err != nil && !deleted {
 				return nil, err
+			} else if err != nil {
+				out.Columns[i] = column.NewVector(n.Schema.Fields[i].Type)
+				out.Columns[i].AppendNull()
 			}
 		}
 		if rest < 0 || op.Hide == nil {
@@ -91,15 +95,16 @@ func hideFields(rest *column.Vector, names []string) (*column.Vector, error) {
 	return out, nil
 }
 
-func (b *builder) sample(n *rel.Node, op rel.Sample, rows Rows) Rows {
-	return b.keep(rows, n.Name, func(run record.Run) (kept []int32, err error) {
+func (b *builder) sample(n *rel.Node, op rel.Sample, rows Rows) (Rows, error) {
+	changes, err := newChooser(n, 1, false)
+	return b.keep(rows, n.Name, changes, func(run record.Run) (kept []int32, err error) {
 		for i, at := range run.At {
 			if chosen(text(Row{Batch: run.Batch, At: at}), op.Share) {
 				kept = append(kept, int32(i))
 			}
 		}
 		return kept, nil
-	})
+	}), err
 }
 
 // chosen tells whether a row is among a share of all. Rows that are alike stay or go together.

@@ -22,7 +22,7 @@ const (
 // openQueue opens the sink of dead letters, if there is one.
 func (b *builder) openQueue(e rel.Errors) (err error) {
 	if e.Action == rel.DeadLetter && e.Queue.Name != "" {
-		b.queue, err = b.openSink(e.Queue, DeadLetterSchema)
+		b.queue, err = b.openSink(e.Queue, DeadLetterSchema, false)
 	}
 	return err
 }

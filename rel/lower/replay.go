@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -59,6 +60,7 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
 		reader := b.reader(s.input, s.Columns, s.Optional)
+		reader.Changes = s.Changes
 		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
 			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.Time.Field, letterRecord), replayLag))
 		}
@@ -75,10 +77,12 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 }
 
 // replayRows returns the rows that the current step had rejected.
-func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *column.Schema) Rows {
-	schema := &column.Schema{Fields: slices.Clone(in.Fields)}
+func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *rel.Node) Rows {
+	schema := &column.Schema{Fields: slices.Clone(in.Schema.Fields)}
 	for i := range schema.Fields {
 		schema.Fields[i].Nullable = true // the source has checked that
 	}
-	return b.rejecting(scan.Replay(b.reader(new(spec.Input), schema, nil), letters, b.step+" again", letterRecord))
+	reader := b.reader(new(spec.Input), schema, nil)
+	reader.Changes = in.Mode == rel.Upsert
+	return b.rejecting(scan.Replay(reader, letters, b.step+" again", letterRecord))
 }

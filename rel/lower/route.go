@@ -6,16 +6,20 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
 
 // A routed is a row of a run with the index of an output that gets it.
-type routed struct{ row, output int }
+type routed struct {
+	row, output int
+	excluded    bool // the output gets it only to delete an earlier version
+}
 
 // split adds an operator with several outputs, of which the last is its main one.
-func (b *builder) split(n *rel.Node, rows Rows, outputs []string, choose func(run record.Run) ([]routed, error)) {
+func (b *builder) split(n *rel.Node, rows Rows, outputs []string, changes *chooser, choose func(run record.Run) ([]routed, error)) {
 	var tags []*stream.Tag[Row]
 	var uses []stream.Use
 	for i, name := range outputs[:len(outputs)-1] {
@@ -23,13 +27,15 @@ func (b *builder) split(n *rel.Node, rows Rows, outputs []string, choose func(ru
 		uses = append(uses, tags[i])
 	}
 	main := b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		own := rows[from : from+len(run.At)]
 		all, err := choose(run)
+		all, err = changes.complete(own, all, err)
 		for _, r := range all {
 			out.For(from + r.row)
 			if r.output < len(tags) {
-				tags[r.output].Emit(out, rows[from+r.row])
+				tags[r.output].Emit(out, r.of(own))
 			} else {
-				out.Emit(rows[from+r.row])
+				out.Emit(r.of(own))
 			}
 		}
 		return err
@@ -42,14 +48,17 @@ func (b *builder) split(n *rel.Node, rows Rows, outputs []string, choose func(ru
 
 func (b *builder) route(n *rel.Node, op rel.Route, rows Rows) error {
 	conditions := make([]*term, len(op.Cases))
+	var trees []*expr.Expr
 	for i, c := range op.Cases {
+		trees = append(trees, c.Condition)
 		var err error
 		if conditions[i], err = compile(c.Condition, n.Schema); err != nil {
 			return err
 		}
 	}
-	b.split(n, rows, op.Outputs(), func(run record.Run) ([]routed, error) { return routeRun(run, op, conditions) })
-	return nil
+	changes, err := newChooser(n, len(op.Outputs()), !op.All, trees...)
+	b.split(n, rows, op.Outputs(), changes, func(run record.Run) ([]routed, error) { return routeRun(run, op, conditions) })
+	return err
 }
 
 // routeRun chooses the outputs of a run. A condition is evaluated only for the rows that may still go to its output.
@@ -69,7 +78,7 @@ func routeRun(run record.Run, op rel.Route, conditions []*term) ([]routed, error
 			return nil, err
 		}
 		for _, i := range hits {
-			out, taken[open[i]] = append(out, routed{int(open[i]), k}), true
+			out, taken[open[i]] = append(out, routed{row: int(open[i]), output: k}), true
 		}
 		if !op.All {
 			open = slices.DeleteFunc(open, func(i int32) bool { return taken[i] })
@@ -77,7 +86,7 @@ func routeRun(run record.Run, op rel.Route, conditions []*term) ([]routed, error
 	}
 	for i := range taken {
 		if !taken[i] && op.Otherwise != "" {
-			out = append(out, routed{i, len(conditions)})
+			out = append(out, routed{row: i, output: len(conditions)})
 		}
 	}
 	return out, nil
@@ -88,15 +97,19 @@ func (b *builder) spread(n *rel.Node, op rel.Spread, rows Rows) error {
 	if err != nil {
 		return err
 	}
+	changes, err := newChooser(n, len(op.To), false)
+	if err != nil {
+		return err
+	}
 	var turn atomic.Uint64
-	b.split(n, rows, op.To, func(run record.Run) ([]routed, error) {
+	b.split(n, rows, op.To, changes, func(run record.Run) ([]routed, error) {
 		to := make([]routed, len(run.At))
 		for i, at := range run.At {
 			choice := turn.Add(1) - 1
 			if len(by) > 0 {
 				choice = hashColumns(Row{Batch: run.Batch, At: at}, by)
 			}
-			to[i] = routed{i, int(choice % uint64(len(op.To)))}
+			to[i] = routed{row: i, output: int(choice % uint64(len(op.To)))}
 		}
 		return to, nil
 	})

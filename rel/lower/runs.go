@@ -3,6 +3,7 @@ package lower
 import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -38,14 +39,28 @@ func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) 
 	}, append(b.uses(), uses...)...))
 }
 
-// keep adds an operator that emits the rows whose positions in a run are returned by which.
-func (b *builder) keep(rows Rows, name string, which func(run record.Run) ([]int32, error)) Rows {
+// keep adds an operator that emits the rows whose positions in a run are returned by which. changes may be nil.
+func (b *builder) keep(rows Rows, name string, changes *chooser, which func(run record.Run) ([]int32, error)) Rows {
 	b.trial.add(func(r Row) ([]Row, error) {
 		kept, err := which(alone(r))
 		return []Row{r}[:len(kept)], err
 	})
 	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		kept, err := which(run)
+		if own := rows[from : from+len(run.At)]; changes.needed(own) {
+			chosen := make([]routed, len(kept))
+			for k, i := range kept {
+				chosen[k].row = int(i)
+			}
+			if chosen, err = changes.complete(own, chosen, err); err != nil {
+				return err
+			}
+			for _, r := range chosen {
+				out.For(from + r.row)
+				out.Emit(r.of(own))
+			}
+			return nil
+		}
 		if err != nil {
 			return err
 		}
@@ -59,12 +74,18 @@ func (b *builder) keep(rows Rows, name string, which func(run record.Run) ([]int
 
 // compute adds an operator that makes one row of each row.
 func (b *builder) compute(rows Rows, name string, made func(run record.Run) (*column.Batch, error)) Rows {
+	return b.computeChanges(&rel.Node{Name: name}, rows, func(run record.Run, _ bool) (*column.Batch, error) { return made(run) })
+}
+
+// computeChanges is compute for a node that may have the mode rel.Upsert. There, deleted is true for a run of one row
+// that is gone, which must not fail.
+func (b *builder) computeChanges(n *rel.Node, rows Rows, made func(run record.Run, deleted bool) (*column.Batch, error)) Rows {
 	b.trial.add(func(r Row) ([]Row, error) {
-		batch, err := made(alone(r))
+		batch, err := made(alone(r), false)
 		return rowsOf(r, batch, err)
 	})
-	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
-		batch, err := made(run)
+	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		batch, err := made(run, n.Mode == rel.Upsert && loneDelete(rows[from:from+len(run.At)]))
 		if err == nil {
 			emitAll(out, rows, from, batch)
 		}
@@ -80,7 +101,7 @@ func emitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch)
 	}
 }
 
-// derived returns row i of a batch as one that was made of r, whose change kind and origin it keeps.
+// derived returns row i of a batch as one that was made of r, whose change kind, origin and envelope it keeps.
 func derived(r Row, batch *column.Batch, i int) Row {
 	r.Batch, r.At = batch, int32(i)
 	return r

@@ -47,6 +47,7 @@ func (b *builder) scan(n *rel.Node, op rel.Scan) error {
 func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.reader(in, s.Columns, s.Optional), newSourceTrial()
+	reader.Changes, reader.Envelopes = s.Changes, s.Envelopes
 	if t := s.Time; t != nil {
 		reader.Time = &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead, Accept: b.trial.accepts(own)}
 	}

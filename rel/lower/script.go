@@ -21,6 +21,10 @@ func (b *builder) script(n *rel.Node, op rel.Script, rows Rows) Rows {
 	b.trial.stop(b.rejected)
 	program := b.talkTo(n.Name, op)
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
+		if n.Mode == rel.Upsert && r.Gone() { // nobody knows what the program made of the row, so only its envelope is left
+			r.Excluded = true
+			return derived(r, nullRow(n.Schema), 0), nil
+		}
 		question := text(r)
 		answer, err := program.ask(ctx, []byte(question))
 		if err != nil {
@@ -36,6 +40,10 @@ func (b *builder) script(n *rel.Node, op rel.Script, rows Rows) Rows {
 		reader := codec.NewRowReader(n.Schema, optional)
 		for i, r := range rows {
 			out.For(i)
+			if r.Excluded {
+				out.Emit(r)
+				continue
+			}
 			made, err := readAnswer(reader, n.Schema, []byte(r.Value(0).Text()))
 			if err != nil {
 				if err = b.reject(out, n.Step, r.Value(1).Text(), r.From, err); err != nil {

@@ -2,9 +2,11 @@ package lower
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
@@ -41,13 +43,49 @@ func (b *builder) unnest(n *rel.Node, op rel.Unnest, rows Rows) (Rows, error) {
 		return rowsOf(r, made, err)
 	})
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		own := rows[from : from+len(run.At)]
 		made, parents, err := expand(run)
+		if n.Mode == rel.Upsert && slices.ContainsFunc(own, Row.Gone) {
+			if len(own) > 1 {
+				return errSplitRun
+			}
+			out.For(from)
+			unnestDelete(out, n, op, levels[0].array, own[0], made)
+			return nil
+		}
 		for i, parent := range parents {
 			out.For(from + int(parent))
-			out.Emit(derived(rows[from+int(parent)], made, i))
+			out.Emit(derived(own[parent], made, i))
 		}
 		return err
 	}), nil
+}
+
+// errSplitRun makes byRuns try the halves of a run.
+var errSplitRun = errors.New("the run has a delete among other rows")
+
+// unnestDelete emits a delete for each of the elements of a row that is gone, which may be nil. Without elements it emits
+// one with a null element, which is enough for a sink whose key does not depend on the element.
+func unnestDelete(out stream.Emitter[Row], n *rel.Node, op rel.Unnest, array *term, r Row, elements *column.Batch) {
+	if elements != nil && elements.Len > 0 {
+		if r.Change == dataflow.UpdateBefore { // the new elements need not match the old ones
+			r.Change = dataflow.Delete
+		}
+		for i := range elements.Len {
+			out.Emit(derived(r, elements, i))
+		}
+		return
+	}
+	made := nullRow(n.Schema)
+	if op.As != "" {
+		copy(made.Columns, alone(r).Pick(nil).Columns)
+	}
+	value, err := array.column(alone(r).Pick(array.need), column.Col(rel.Element, array.program.Type()))
+	if r.Change != dataflow.Delete || err == nil && !value.Null(0) { // it is known to have no elements, so a null key is no fault
+		r.Change = dataflow.UpdateAfter
+	}
+	r.Excluded = true
+	out.Emit(derived(r, made, 0))
 }
 
 // flatten returns the elements of the innermost arrays, and for each the row of the batch that it comes from.

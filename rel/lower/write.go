@@ -16,12 +16,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-func (b *builder) openSink(c rel.Connector, schema *column.Schema) (*spec.Output, error) {
+func (b *builder) openSink(c rel.Connector, schema *column.Schema, changes bool) (*spec.Output, error) {
 	s := b.Connectors.Sink(c.Name)
 	if s == nil {
 		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
 	}
-	return s.Open(c.Options, spec.Rows{Schema: schema, Sources: b.sources})
+	return s.Open(c.Options, spec.Rows{Schema: schema, Sources: b.sources, Changes: changes, Envelopes: b.envelopes})
 }
 
 // CanFailOver reports whether a sink can be one of several, of which exactly one gets each row.
@@ -32,7 +32,7 @@ func CanFailOver(out *spec.Output) bool {
 func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
 	var chain []*spec.Output
 	for _, c := range append([]rel.Connector{op.Sink}, op.Failover...) {
-		out, err := b.openSink(c, n.Schema)
+		out, err := b.openSink(c, n.Schema, op.Changes)
 		if err != nil {
 			return err
 		}
@@ -48,6 +48,10 @@ func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
 		} else {
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
+	}
+	rows, err := b.adaptChanges(n, op, sink, rows, &to)
+	if err != nil {
+		return err
 	}
 	written := stream.Write(rows, n.Name, to)
 	if sink.BadRecords && (b.action == rel.DeadLetter || drops) && (to.Driver == nil || legacy) {
@@ -96,30 +100,33 @@ func rejectedBy(sink string) func(rows []Row, whys []error) []Row {
 	}
 }
 
-func (b *builder) onlyDeclared(n *rel.Node, rows Rows) Rows {
+func (b *builder) onlyDeclared(n *rel.Node, op rel.OnlyDeclared, rows Rows) Rows {
 	rest := n.Inputs[0].Schema.Index(rel.Rest)
-	return b.compute(rows, n.Name, func(run record.Run) (*column.Batch, error) {
+	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(nil)
-		for i := range in.Len {
+		for i := 0; i < in.Len && !deleted; i++ {
 			members, err := codec.Members(in.Columns[rest], i)
+			if err == nil && len(members) > 0 {
+				err = undeclared(members, op.Ignore)
+			}
 			if err != nil {
 				return nil, err
-			}
-			if len(members) > 0 {
-				return nil, undeclared(members)
 			}
 		}
 		return in.Project(n.Schema), nil
 	})
 }
 
-func undeclared(members []byte) error {
+// undeclared returns an error unless all members of an object are to be ignored.
+func undeclared(members []byte, ignore []string) error {
 	var names []string
 	_, err := codec.KeepMembers(nil, members, func(name string) bool {
-		names = append(names, name)
+		if !slices.Contains(ignore, name) {
+			names = append(names, name)
+		}
 		return false
 	})
-	if err != nil {
+	if err != nil || names == nil {
 		return err
 	}
 	return fmt.Errorf("the record has fields that the source does not declare (%.200s), and a table needs a type for each column: declare them under fields, or remove them with drop", strings.Join(names, ", "))

@@ -23,13 +23,18 @@ type flow struct {
 }
 
 func newFlow(t *testing.T, program, name string, db database) *flow {
+	text := fmt.Sprintf("flow: %s\nsource: %s\nsink: {delta: {table: \"bronze.{table}\"}}\n", name, db.source())
+	return flowOf(t, program, text, 1, db)
+}
+
+// flowOf is newFlow for any flow.
+func flowOf(t *testing.T, program, text string, parallelism int, db database) *flow {
 	f := &flow{t: t, program: program, dir: t.TempDir()}
 	file := filepath.Join(f.dir, "flow.yaml")
-	text := fmt.Sprintf("flow: %s\nsource: %s\nsink: {delta: {table: \"bronze.{table}\"}}\n", name, db.source())
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	f.args = []string{"dev", file, "--dir", filepath.Join(f.dir, "data"), "--listen", "", "-p", "1", "--checkpoint-interval", "300ms"}
+	f.args = []string{"dev", file, "--dir", filepath.Join(f.dir, "data"), "--listen", "", "-p", strconv.Itoa(parallelism), "--checkpoint-interval", "300ms"}
 	for _, setting := range db.settings() {
 		f.args = append(f.args, "--set", setting)
 	}

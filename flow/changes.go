@@ -1,0 +1,64 @@
+package flow
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+)
+
+// chooseChanges decides which sinks apply deletes, and whether rows carry the key and the headers of their records.
+func (c *compiler) chooseChanges(d *demand) {
+	keyed := !d.windowed && c.anySource(func(in *spec.Input) bool { return in.Source.Keyed })
+	deletes := c.anySource(func(in *spec.Input) bool { return in.Deletes })
+	logged := c.changeFields() != nil
+	ownWay := logged && (d.readsKind || c.anySource(func(in *spec.Input) bool { return column.FieldIndex(in.Fields, record.KindField) >= 0 }))
+	for _, s := range c.sinks {
+		for _, one := range s.chain() {
+			key, headers := one.inherits()
+			c.envelopes = c.envelopes || keyed && (key || headers)
+		}
+		inheritsKey, _ := s.inherits()
+		hasKey := s.spec.Deletes && (keyed && inheritsKey || s.spec.KeyColumns(s.settings.values) != nil)
+		switch option := spec.ChangesOption.Name; {
+		case s.settings.Text(option) == spec.ChangesAsEvents:
+		case s.settings.Text(option) != spec.ApplyChanges:
+			publishes := logged && s.spec.Log && d.passesKind() // it writes complete change events
+			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
+		case !deletes:
+			s.settings.Fault(option, "no source of this flow yields deletes: leave changes out")
+		case d.windowed:
+			s.settings.Fault(option, "a window takes changes as events, and its results are never deleted: leave changes out")
+		case !hasKey:
+			s.settings.Fault(option, "a sink applies changes by key: give it %s", s.spec.KeyOption)
+		default:
+			s.changes = true
+		}
+	}
+}
+
+func (c *compiler) anySource(is func(*spec.Input) bool) bool {
+	return slices.ContainsFunc(c.sources, func(s *source) bool { return is(s.input) })
+}
+
+// appliesChanges reports whether any sink applies deletes.
+func (c *compiler) appliesChanges() bool {
+	return slices.ContainsFunc(c.sinks, func(s *sink) bool { return s.changes })
+}
+
+// changeFields returns the fields that the sources add to the rows of a change log.
+func (c *compiler) changeFields() (names []string) {
+	for _, s := range c.sources {
+		names = append(names, s.input.ChangeFields...)
+	}
+	return names
+}
+
+// inherits reports whether the sink would write the key and the headers of a row's record.
+func (s *sink) inherits() (key, headers bool) {
+	if s.spec.Inherits == nil {
+		return false, false
+	}
+	return s.spec.Inherits(s.settings.values)
+}
