@@ -3,6 +3,7 @@ package column
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -150,41 +151,61 @@ func (l *Layout) Pack(dst []Packed, b *Batch) []Packed {
 
 // Unpack adds rows to the columns, which have the layout's types.
 func (l *Layout) Unpack(columns []*Vector, rows ...Packed) error {
-	var r reader
 	for _, row := range rows {
 		if len(row) < l.fixed {
 			return ErrDamaged
 		}
 	}
+	var r reader
 	for c, slot := range l.slots {
 		v := columns[c]
 		if v.Len == 0 && v.Type.Primitive() && len(rows) > 1 {
-			v.Reserve(len(rows))
+			l.reserve(v, slot, rows)
 		}
+		fixed := fixedWidth(v.Type.Kind) > 0
 		for _, row := range rows {
 			switch {
 			case row[c/8]&(1<<(c%8)) != 0:
 				v.AppendNull()
-			case fixedWidth(v.Type.Kind) > 0:
+			case fixed:
 				r.rest = string(row[slot.at:])
 				r.packed(v)
+			case v.Type.Primitive():
+				v.AppendString(r.tail(l, slot, row))
 			default:
-				from, to := l.fixed, int(binary.LittleEndian.Uint32([]byte(row[slot.at:slot.at+4])))
-				if slot.previous > 0 {
-					from = int(binary.LittleEndian.Uint32([]byte(row[slot.previous : slot.previous+4])))
-				}
-				if from < 0 || from > to || to > len(row) {
-					return ErrDamaged
-				}
-				if r.rest = string(row[from:to]); v.Type.Primitive() {
-					v.AppendString(r.rest)
-				} else {
-					r.packed(v)
-				}
+				r.rest = r.tail(l, slot, row)
+				r.packed(v)
 			}
 		}
 	}
 	return r.err
+}
+
+// reserve makes room in an empty vector for a column of the rows.
+func (l *Layout) reserve(v *Vector, slot packedSlot, rows []Packed) {
+	if fixedWidth(v.Type.Kind) > 0 {
+		v.Reserve(len(rows))
+		return
+	}
+	var r reader
+	size := 0
+	for _, row := range rows {
+		size += len(r.tail(l, slot, row))
+	}
+	v.Data, v.Offsets = slices.Grow(v.Data, size), slices.Grow(v.Offsets, len(rows))
+}
+
+// tail returns the bytes of a column of variable length.
+func (r *reader) tail(l *Layout, slot packedSlot, row Packed) string {
+	from, to := l.fixed, int(binary.LittleEndian.Uint32([]byte(row[slot.at:slot.at+4])))
+	if slot.previous > 0 {
+		from = int(binary.LittleEndian.Uint32([]byte(row[slot.previous : slot.previous+4])))
+	}
+	if from < 0 || from > to || to > len(row) {
+		r.err = ErrDamaged
+		return ""
+	}
+	return string(row[from:to])
 }
 
 func (r *reader) uint32() uint32 {
