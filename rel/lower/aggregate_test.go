@@ -49,7 +49,11 @@ func TestWindowAggregatesAgainstRecomputation(t *testing.T) {
 	for seed := range testenv.Seeds(24) {
 		p, calls, slide := &testPlan{t: t}, []int{1, 4, 6}[seed/4%3], int64(6>>(seed%2))
 		window := &rel.Window{Size: 6 * time.Second, Slide: time.Duration(slide) * time.Second}
-		p.add("totals", rel.Aggregate{Keys: []string{"ak"}, Window: window, Calls: testCalls(p, calls), TextKeys: seed%4 < 2}, p.input("a", false))
+		in := p.input("a", false)
+		if seed >= 12 { // a key that is not a long
+			in = p.add("narrow", rel.Project{Columns: []rel.Column{{Name: "ak", Value: p.expr("cast(ak as int)")}, {Name: "av", Value: rel.Col("av")}}}, in)
+		}
+		p.add("totals", rel.Aggregate{Keys: []string{"ak"}, Window: window, Calls: testCalls(p, calls), TextKeys: seed%4 < 2}, in)
 		rows, _ := history(rand.New(rand.NewPCG(seed, 1)), 60, false)
 		groups := map[[2]int64][]fact{}
 		for _, f := range rows {

@@ -113,9 +113,14 @@ func (l lifetimes) topN(n *rel.Node, op rel.TopN, in []Rows) (Rows, error) {
 }
 
 func (g *groupJoin[A, Out]) operator(name string, in []Rows, keeps string) stream.Stream[Out] {
-	left, right := stream.KeyBy(in[0], binaryKeyOf(g.left.keys)), stream.KeyBy(in[1], binaryKeyOf(g.right.keys))
-	return stream.Connect(left, right, name, func() *group[A, Out] { return &group[A, Out]{of: g} }).
-		Keeps(fmt.Sprint(g.left.keeps(), ", ", g.right.keeps(), ", times ", []int{g.from, g.until, g.at}, keeps)).AwaitsTime()
+	var out stream.Stream[Out]
+	init := func() *group[A, Out] { return &group[A, Out]{of: g} }
+	if l, r := g.left, g.right; isLongKey(l.schema, l.keys) && isLongKey(r.schema, r.keys) {
+		out = stream.Connect(stream.KeyBy(in[0], longKeyOf(l.keys[0])), stream.KeyBy(in[1], longKeyOf(r.keys[0])), name, init)
+	} else {
+		out = stream.Connect(stream.KeyBy(in[0], binaryKeyOf(l.keys)), stream.KeyBy(in[1], binaryKeyOf(r.keys)), name, init)
+	}
+	return out.Keeps(fmt.Sprint(g.left.keeps(), ", ", g.right.keeps(), ", times ", []int{g.from, g.until, g.at}, keeps)).AwaitsTime()
 }
 
 // A group is the actor of a join key.

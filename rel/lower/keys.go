@@ -73,6 +73,36 @@ func unpackKey(columns []*column.Vector, key string) (err error) {
 	return nil
 }
 
+// A longKey is the key of one long column, which is the most common. It costs no allocation.
+type longKey struct {
+	Value int64
+	Null  bool
+}
+
+// isLongKey reports whether some columns are a single long one.
+func isLongKey(s *column.Schema, columns []int) bool {
+	return len(columns) == 1 && s.Fields[columns[0]].Type.Kind == column.KindLong
+}
+
+func longKeyOf(c int) func(Row) longKey {
+	return func(r Row) longKey {
+		v := r.Batch.Columns[c]
+		if v.Null(int(r.At)) {
+			return longKey{Null: true}
+		}
+		return longKey{Value: v.Longs[r.At]}
+	}
+}
+
+func unpackLongKey(columns []*column.Vector, key longKey) error {
+	if key.Null {
+		columns[0].AppendNull()
+	} else {
+		columns[0].AppendLong(key.Value)
+	}
+	return nil
+}
+
 // typesOf names the types of some columns, on which binary keys and packed rows in state depend.
 func typesOf(s *column.Schema, columns []int) string {
 	var types []string

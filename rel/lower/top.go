@@ -47,12 +47,12 @@ func (k *ranking) appendSortKey(key []byte, r Row) []byte {
 
 // ranked returns a row with its sort key, in memory of their own.
 func (k *ranking) ranked(sort []byte, r Row) rankedRow {
-	both := string(k.layout.Append(sort, r.Batch.Columns, int(r.At)))
+	both := string(k.layout.Append(append(make([]byte, 0, 512), sort...), r.Batch.Columns, int(r.At)))
 	return rankedRow{both[:len(sort)], column.Packed(both[len(sort):])}
 }
 
-// bestRows is the accumulator of a top-n whose rows only come. It collects rows, and sorts and cuts them whenever
-// their number has doubled.
+// bestRows is the accumulator of a top-n whose rows only come. It collects rows, and sorts and cuts them when
+// there are n, and then whenever their number has doubled.
 type bestRows struct {
 	Rows  []rankedRow
 	Kept  int    // by the last cut
@@ -60,14 +60,14 @@ type bestRows struct {
 }
 
 func (b *bestRows) add(k *ranking, r Row) {
-	sort := k.appendSortKey(make([]byte, 0, 512), r)
+	sort := k.appendSortKey(make([]byte, 0, 64), r)
 	if b.Bound == "" || string(sort) <= b.Bound {
 		b.keep(k, k.ranked(sort, r))
 	}
 }
 
 func (b *bestRows) keep(k *ranking, rows ...rankedRow) {
-	if b.Rows = append(b.Rows, rows...); len(b.Rows)/2 >= max(b.Kept, k.N) {
+	if b.Rows = append(b.Rows, rows...); len(b.Rows) >= max(2*b.Kept, k.N) {
 		b.cut(k)
 	}
 }
@@ -87,8 +87,10 @@ func (b *bestRows) cut(k *ranking) {
 // numbered yields the result. It leaves the accumulator as it is.
 func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 	return func(yield func(int64, column.Packed) bool) {
-		b.Rows = slices.Clone(b.Rows)
-		b.cut(k)
+		if len(b.Rows) > b.Kept {
+			b.Rows = slices.Clone(b.Rows)
+			b.cut(k)
+		}
 		number := 0
 		for i, r := range b.Rows {
 			if !k.Rank || i == 0 || r.Sort != b.Rows[i-1].Sort {
@@ -147,9 +149,9 @@ func (b *builder) topN(n *rel.Node, op rel.TopN, rows Rows) (Rows, error) {
 	panes := stream.Windowed(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, windowOf(op.Window),
 		func(best *bestRows, r Row) { best.add(k, r) },
 		func(best *bestRows, other bestRows) { best.keep(k, other.Rows...) },
-		paneOf[bestRows], late.use()).Keeps(k.keeps)
+		paneOf[string, bestRows], late.use()).Keeps(k.keeps)
 	collectLate(late, panes)
-	places := stream.FlatMap(panes, n.Name+" places", func(p pane[bestRows]) iter.Seq[place] {
+	places := stream.FlatMap(panes, n.Name+" places", func(p pane[string, bestRows]) iter.Seq[place] {
 		return func(yield func(place) bool) {
 			for number, row := range p.Acc.numbered(k) {
 				if !yield(place{Row: row, Number: number, Start: p.Start, End: p.End}) {

@@ -17,7 +17,7 @@ type contender struct {
 // rows one rank, and does not emit a row again whose number has changed unless the number is a column.
 func (k *ranking) changing(rows Rows, name string, partition []int, retracts bool) stream.Stream[place] {
 	packed := pack(rows, name+" packed", func(p *rowPacker, r Row) (contender, bool) {
-		return contender{p.key(r, partition), r.Gone(), k.ranked(k.appendSortKey(make([]byte, 0, 512), r), r)}, true
+		return contender{p.key(r, partition), r.Gone(), k.ranked(k.appendSortKey(make([]byte, 0, 64), r), r)}, true
 	})
 	return stream.Actors(stream.KeyBy(packed, func(c contender) string { return c.Partition }), name,
 		func() *leaders { return &leaders{of: k, retracts: retracts} }).Keeps(fmt.Sprint(k.keeps, ", retractions: ", retracts))
