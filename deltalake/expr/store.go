@@ -44,11 +44,16 @@ func (p *Program) Column(b *column.Batch, t *column.Type, name string) (*column.
 			return v.appendTo(out, n, b.Len)
 		})
 	}
+	// Arithmetic with a variant has the type of its other operand, which must not cut off a fraction.
+	guessed := p.root.kind == mixed && t.Kind == column.KindLong && p.Type() != nil && p.Type().Equal(t)
 	return out, p.each(b, func(v *vec, _, n int) error {
 		for i := range n {
 			x, err := v.at(i)
 			if err != nil {
 				return err
+			}
+			if guessed && hasFraction(x) {
+				return fmt.Errorf("%w, which comes from a field without a declared type: declare it, or cast it to double or decimal", refuse(x))
 			}
 			if !out.AppendScalar(x) {
 				return refuse(x)
@@ -56,6 +61,15 @@ func (p *Program) Column(b *column.Batch, t *column.Type, name string) (*column.
 		}
 		return nil
 	})
+}
+
+func hasFraction(x column.Scalar) bool {
+	whole, ok := x.Cast(long)
+	if !ok || x.Kind != column.FloatScalar && x.Kind != column.DecimalScalar {
+		return false
+	}
+	order, _ := x.Compare(whole)
+	return order != 0
 }
 
 // fewRows is the size of a batch below which the memory for a cast's kernel costs more than the kernel saves.
