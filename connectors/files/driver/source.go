@@ -480,7 +480,7 @@ func (r *reader) Lag() (n int64) {
 	}
 	for _, s := range r.splits {
 		if !s.done {
-			n += max(s.size-s.next, 0)
+			n += max(s.size-s.next, 1) // the text of a compressed file is longer than the file
 		}
 	}
 	return n
