@@ -85,6 +85,19 @@ func (f *Flow) Datasets(params map[string]string) (all []spec.Dataset, err error
 	for _, s := range c.sources {
 		all = append(all, s.input.Datasets()...)
 	}
+	return append(all, c.outputs()...), nil
+}
+
+// Outputs returns what the sinks of the flow write, including failovers and the dead-letter queue.
+func (f *Flow) Outputs(params map[string]string) ([]spec.Dataset, error) {
+	c, err := f.compile(params)
+	if err != nil {
+		return nil, err
+	}
+	return c.outputs(), nil
+}
+
+func (c *compiled) outputs() (all []spec.Dataset) {
 	for _, first := range c.sinks {
 		for _, s := range first.chain() {
 			all = append(all, s.out.Datasets()...)
@@ -93,7 +106,7 @@ func (f *Flow) Datasets(params map[string]string) (all []spec.Dataset, err error
 	if c.queue != nil {
 		all = append(all, c.queue.out.Datasets()...)
 	}
-	return all, nil
+	return all
 }
 
 // Build makes the job with the parameters of its command line.

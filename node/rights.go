@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
@@ -19,24 +20,35 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 )
 
-// looksInto returns the tables that steps of a flow read: no source and no sink of its graph names them.
-func looksInto(connectors *spec.Registry, s *jobmanager.Submission) ([]string, error) {
+// flowTables returns the tables that a flow looks into and those that it writes. Its graph does not name the first,
+// nor a sink that has a failover or retries.
+func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, writes []string, err error) {
 	if s.PackHash == "" { // linked into this program
-		return nil, nil
+		return nil, nil, nil
 	}
 	m, err := pack.Open(s.Pack)
 	if err != nil || m.Kind != pack.KindFlow {
-		return nil, err
+		return nil, nil, err
 	}
 	file, text, err := pack.ReadFlow(s.Pack, m)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	f, err := flow.ParseWith(connectors, file, text)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return f.Tables(s.Params)
+	outputs, err := f.Outputs(s.Params)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, d := range outputs {
+		if d.Kind == spec.LakeTable {
+			writes = append(writes, d.Name)
+		}
+	}
+	looks, err = f.Tables(s.Params)
+	return looks, writes, err
 }
 
 // mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts
@@ -51,7 +63,7 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 		return err
 	}
 	connectors := c.opts.connectors()
-	looks, err := looksInto(connectors, s)
+	looks, writes, err := flowTables(connectors, s)
 	if err != nil {
 		return err
 	}
@@ -65,10 +77,14 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 			case d.Kind != spec.LakeTable:
 			case op.Kind == dataflow.KindSink:
 				may(fmt.Sprintf("operator %q writes", op.Name), d.Name, catalog.Modify)
+				writes = slices.DeleteFunc(writes, func(table string) bool { return table == d.Name })
 			default:
 				may(fmt.Sprintf("operator %q reads", op.Name), d.Name, catalog.Select)
 			}
 		}
+	}
+	for _, table := range writes {
+		may("the flow writes", table, catalog.Modify)
 	}
 	for _, table := range looks {
 		may("the flow looks into", table, catalog.Select)

@@ -77,7 +77,7 @@ func TestRightsOfJobs(t *testing.T) {
 		}
 	}
 	file, packed := filepath.Join(lake, "f.yaml"), filepath.Join(lake, "f.weir")
-	err = os.WriteFile(file, []byte("flow: f\nsource: {files: {path: in, format: json}}\nsteps: [{name: people, enrich: {by: id, table: silver.people, add: {name: string}}}]\nsink: {console: {}}\n"), 0o600)
+	err = os.WriteFile(file, []byte("flow: f\nsource: {files: {path: in, format: json}}\nsteps: [{name: people, enrich: {by: id, table: silver.people, add: {name: string}}}, {select: [name]}]\nsink: {kafka: out, failover: {delta: silver.spare}}\n"), 0o600)
 	if err == nil {
 		err = pack.WriteFlow(packed, "f", file, "", dataflow.Graph{})
 	}
@@ -86,5 +86,7 @@ func TestRightsOfJobs(t *testing.T) {
 	}
 	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: packed}, PackHash: "f"}); err == nil || !strings.Contains(err.Error(), "the flow looks into silver.people: anna has no right to select") {
 		t.Errorf("a flow that looks into a table: %v", err)
+	} else if !strings.Contains(err.Error(), "the flow writes silver.spare: anna has no right to modify") {
+		t.Errorf("a flow whose failover is a table: %v", err)
 	}
 }
