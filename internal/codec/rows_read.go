@@ -422,7 +422,7 @@ func appendText(v *column.Vector, t *column.Type, text []byte, quoted bool) erro
 			}
 		}
 		c, fits := n.Cast(t)
-		if !ok || !fits {
+		if !ok || !fits || t.Kind == column.KindFloat && math.IsInf(float64(float32(c.Real)), 0) && !math.IsInf(n.Float(), 0) {
 			return no()
 		}
 		if t.Kind != column.KindFloat && t.Kind != column.KindDouble {

@@ -17,7 +17,7 @@ func TestRowsReadJSON(t *testing.T) {
 	for _, tt := range []struct{ typ, in, want string }{
 		{"string", `"a\"b"`, `"a\"b"`}, {"string", `1.50`, `"1.50"`}, {"string", `{}`, "want a string"},
 		{"long", `-7`, `-7`}, {"long", `"12"`, `12`}, {"long", `1.0`, `1`}, {"long", `1.5`, `"1.5" is no long`}, {"long", `1e3`, `1000`}, {"long", `99999999999999999999`, "is no long"},
-		{"integer", `3000000000`, "is no integer"}, {"integer", `5`, `5`},
+		{"integer", `3000000000`, "is no integer"}, {"integer", `5`, `5`}, {"float", `1e300`, "is no float"},
 		{"double", `-0.25`, `-0.25`}, {"double", `"1e3"`, `1000`}, {"double", `"x"`, `"x" is no double`}, {"double", `12345678901234567890`, `12345678901234567000`},
 		{"decimal(5,2)", `1.5`, `1.50`}, {"decimal(5,2)", `"-999.99"`, `-999.99`}, {"decimal(5,2)", `1000`, "is no decimal(5,2)"}, {"decimal(5,2)", `1.999`, "is no decimal"}, {"decimal(5,2)", `1.990`, `1.99`},
 		{"decimal(38,0)", `12345678901234567890123`, `12345678901234567890123`},
