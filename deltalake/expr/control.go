@@ -136,7 +136,11 @@ func alternatives(e *Expr, to []*Expr) []*Expr {
 
 // branches compiles CASE: pairs of a condition and a value, and a value for the rest.
 func (c *compiler) branches(t *column.Type, args []*node) *node {
-	n := c.node(t)
+	values := []*node{args[len(args)-1]}
+	for k := 1; k < len(args); k += 2 {
+		values = append(values, args[k])
+	}
+	n := c.choice(t, values)
 	for k, a := range args {
 		if k%2 == 0 && k < len(args)-1 {
 			n.args = append(n.args, c.condition(a, ""))
@@ -148,8 +152,17 @@ func (c *compiler) branches(t *column.Type, args []*node) *node {
 	return n
 }
 
+// choice returns a node whose value is one of several, which have the common type t. Arithmetic with a variant only
+// guesses its type, so a number that is chosen among such values keeps its own.
+func (c *compiler) choice(t *column.Type, values []*node) *node {
+	if kind, _ := kindOf(t); isExact(kind) && slices.ContainsFunc(values, func(a *node) bool { return a.kind == mixed }) {
+		t = nil
+	}
+	return c.node(t)
+}
+
 func (c *compiler) coalesce(t *column.Type, args []*node) *node {
-	n := c.node(t)
+	n := c.choice(t, args)
 	for _, a := range args {
 		n.args = append(n.args, c.branch(a, n.typ))
 	}
