@@ -69,10 +69,17 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 		return err
 	}
 	for i := range cfg.Outs {
-		if out := &cfg.Outs[i]; out.Exchange == dataflow.Hash {
-			if out.Router, err = a.opts.Job.NewRouter(a.opts.Plan.Edges[out.Edge].Edge); err != nil {
-				return err
-			}
+		out := &cfg.Outs[i]
+		if out.Exchange != dataflow.Hash && out.Exchange != dataflow.Rebalance {
+			continue
+		}
+		router, err := a.opts.Job.NewRouter(a.opts.Plan.Edges[out.Edge].Edge)
+		if err != nil {
+			return err
+		}
+		// The graph has an edge of stream.Partition as Rebalance, but each of its rows has one receiver, as with Hash.
+		if _, chooses := router.(interface{ ChoosesReceivers() }); chooses || out.Exchange == dataflow.Hash {
+			out.Exchange, out.Router = dataflow.Hash, router
 		}
 	}
 	return nil

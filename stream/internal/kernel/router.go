@@ -202,6 +202,9 @@ func (r *partitioner[T]) Route(batch spi.Batch, from int, _ []int32, room []int,
 	return batch.Len() - from
 }
 
+// ChoosesReceivers tells the engine that it must not send these rows to whichever receiver has room.
+func (*partitioner[T]) ChoosesReceivers() {}
+
 // A broadcast gives every row to every receiver.
 type broadcast[T any] struct{}
 
