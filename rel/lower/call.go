@@ -75,7 +75,7 @@ func (b *builder) throttle(n *rel.Node, op rel.Throttle, rows Rows) Rows {
 	turn, ahead := turns(op.Rows, op.Per)
 	wait := paced(turn)
 	pass := func(ctx context.Context, r Row) (Row, error) { return r, wait(ctx) }
-	return inOrder(n, callInOrder(rows, n.Name, pass, stream.Capacity(ahead), stream.Timeout(max(time.Minute, 2*op.Per))).Parallelism(1))
+	return b.inOrder(n, callInOrder(rows, n.Name, pass, stream.Capacity(ahead), stream.Timeout(max(time.Minute, 2*op.Per))).Parallelism(1))
 }
 
 // turns returns how long each row has at a rate, and how many wait for their turns at once: a turn may be shorter

@@ -135,9 +135,9 @@ func (r routed) of(rows []Row) Row {
 	return row
 }
 
-// inOrder keeps the rows of a node with one subtask in their order, if they are changes.
-func inOrder(n *rel.Node, rows Rows) Rows {
-	if n.Mode != rel.Upsert {
+// inOrder keeps the rows of a node with one subtask in their order, if they are changes. A replay has no order.
+func (b *builder) inOrder(n *rel.Node, rows Rows) Rows {
+	if n.Mode != rel.Upsert || b.Replay != nil {
 		return rows
 	}
 	return stream.Partition(rows, func(Row, int) int { return 0 })
@@ -156,7 +156,7 @@ func firstOfKey[K comparable](b *builder, n *rel.Node, op rel.Deduplicate, rows 
 		return r.Change
 	})
 	if slices.ContainsFunc(b.sources, func(in spec.NamedInput) bool { return in.ChangeFields != nil }) {
-		return inOrder(n, first.Parallelism(1))
+		return b.inOrder(n, first.Parallelism(1))
 	}
 	return first
 }

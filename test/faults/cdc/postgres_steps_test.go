@@ -80,7 +80,7 @@ func changesThroughSteps(t *testing.T, seed uint64, changes string) (lake, copie
 	settle := func() { // until both sinks have a row that was written after all others
 		mark++
 		query(fmt.Sprintf("INSERT INTO items VALUES (%d, 0, NULL)", mark))
-		for end := clock.Wall().Monotonic() + patience; ; {
+		for end := clock.Wall().Monotonic() + patience/3; ; {
 			got, err := readDelta(t.Context(), f.tablePath("items"))
 			if err != nil {
 				t.Fatal(err)
