@@ -20,8 +20,8 @@ type changeAdapter struct {
 	applies bool
 	key     []int // the columns of the sink's key
 
-	// before is the preimage of the update that comes next, if it has a Batch. Sources take no checkpoint between the
-	// two, so it is not state.
+	// before is the preimage of the update that comes next, if it has a Batch. It is not state: a source takes no
+	// checkpoint between the two, and a preimage whose primary key has changed comes as a delete.
 	before Row
 }
 
