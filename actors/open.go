@@ -284,3 +284,10 @@ func (w fencedWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 	}
 	return w.Writer.Write(b, from)
 }
+
+// Completed implements spi.Bounded.
+func (w fencedWriter) Completed(epoch dataflow.Epoch) {
+	if bounded, ok := w.Writer.(spi.Bounded); ok {
+		bounded.Completed(epoch)
+	}
+}
