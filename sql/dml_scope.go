@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -52,10 +54,24 @@ func (in *scope) bindAll(ctx context.Context, written ...syntax.Expr) ([]syntax.
 			}
 		}
 		if _, err = in.types(ctx, all...); err != nil {
-			return nil, err
+			return nil, in.ownSyntaxError(written, err)
 		}
 	}
 	return all, nil
+}
+
+// ownSyntaxError replaces a syntax error of DuckDB's, which is about a query that the user did not write, by that of the
+// parser for the expression.
+func (in *scope) ownSyntaxError(written []syntax.Expr, err error) error {
+	if e, ok := errors.AsType[*duckdb.Error](err); !ok || e.Type != duckdb.ErrorTypeParser {
+		return err
+	}
+	for _, e := range written {
+		if raw, ok := e.(*syntax.Raw); ok && raw.Err != nil {
+			return raw.Err.In(in.src)
+		}
+	}
+	return err
 }
 
 // unknownColumn returns a hint at the right name if the target is the only table and lacks a column that expressions name.
