@@ -1,8 +1,6 @@
 package lower
 
 import (
-	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/scan"
@@ -40,9 +38,6 @@ func (b *builder) writeDeadLetters() {
 	}
 }
 
-// atLine is how the files connector begins the reason of a record, whose Offset counts bytes.
-var atLine = regexp.MustCompile(`^line (\d+): `)
-
 // collectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
 func (b *builder) collectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
 	b.rejected = append(b.rejected, stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
@@ -65,9 +60,5 @@ func (r *DeadLetter) locate(source string, x stream.Rejected) {
 	}
 	if len(x.Key) > 0 && string(x.Key) == x.Source {
 		r.Step += PollSuffix
-	}
-	if m := atLine.FindStringSubmatch(x.Error); m != nil {
-		r.Reason = x.Error[len(m[0]):]
-		r.Offset, _ = strconv.ParseInt(m[1], 10, 64) //nolint:errcheck // digits
 	}
 }

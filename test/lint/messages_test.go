@@ -3,7 +3,6 @@ package lint
 import (
 	"go/ast"
 	"go/token"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,24 +26,18 @@ var textReaders = map[string]string{
 	"internal/sftp/dial.go:loginRefused":          "x/crypto/ssh has no error value for it",
 	"internal/yamlfile/file.go:syntaxError":       "the YAML library's errors are text, with the line in it",
 	"node/secrets.go:say":                         "it only adds advice to the operating system's sentence about a full disk",
+	"sql/tables.go:explain":                       "DuckDB's errors have only a broad type, and the name at fault is in the text",
+	"sql/write.go:withoutLine":                    "DuckDB puts the excerpt of a query into the text",
 
 	"connectors/internal/batchtest":  "test code",
 	"internal/objstore/objstoretest": "test code",
 	"test":                           "test code",
 }
 
-// stillReadText are files that branch on the text of messages and should not. Do not add to them.
-var stillReadText = map[string]string{
-	"rel/lower/queue.go": "the line number in a reason of the files source",
-	"sql/tables.go":      "errors of DuckDB",
-	"sql/write.go":       "errors of DuckDB",
-}
-
 // Rewording a message changes no behaviour.
 func TestNoDecisionOnMessageText(t *testing.T) {
 	var bad []string
-	allowed, used := maps.Clone(textReaders), map[string]bool{}
-	maps.Copy(allowed, stillReadText)
+	allowed, used := textReaders, map[string]bool{}
 	for _, f := range mustFiles(t) {
 		for _, d := range f.ast.Decls {
 			fn, ok := d.(*ast.FuncDecl)

@@ -186,9 +186,9 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 	if h.rows != nil && h.rows.cells == nil && !r.shape.Located && len(record) > 0 && bytes.IndexByte([]byte("[]"), record[0]) >= 0 {
 		why = fmt.Errorf("%w: records stand one a line, without the brackets of an array: weir sql \"select * from 'FILE'\" -o json writes them so", why)
 	}
-	where, hint := fmt.Sprintf("at byte %d", at), ""
+	where, hint, line := fmt.Sprintf("at byte %d", at), "", int64(0)
 	if h.line >= 0 && h.rows != nil {
-		line := h.line + 1
+		line = h.line + 1
 		if at > h.at {
 			line += count(h.data[:at-h.at], h.rows.form.End)
 		}
@@ -202,7 +202,11 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 		return nil
 	case spi.BadRoute:
 		r.env.Count("bad_records_total", 1)
-		*bad = append(*bad, spi.Rejected{Source: path, Split: path, Offset: at, Error: where + ": " + why.Error(), Value: bytes.Clone(record)})
+		rejected := spi.Rejected{Source: path, Split: path, Offset: at, Error: where + ": " + why.Error(), Value: bytes.Clone(record)}
+		if line > 0 && option.Untyped(r.env.Elem) { // the offsets of a flow's records are lines
+			rejected.Offset, rejected.Error = line, why.Error()
+		}
+		*bad = append(*bad, rejected)
 		return nil
 	}
 	if h.rows == nil { // the file as a whole

@@ -12,7 +12,7 @@ import (
 // Only flows have rows without a Go type. Both flows and Go jobs read bytes, so those get both cures.
 func Advice(elem reflect.Type, inFlow, inGo string) string {
 	switch {
-	case untyped(elem):
+	case Untyped(elem):
 		return inFlow
 	case raw(elem):
 		return inFlow + " (in a Go job, " + inGo + ")"
@@ -22,7 +22,7 @@ func Advice(elem reflect.Type, inFlow, inGo string) string {
 
 // Of returns the words that name the Go type of rows in a message, such as " of shop.Sale", or "" if they have none.
 func Of(elem reflect.Type) string {
-	if untyped(elem) {
+	if Untyped(elem) {
 		return ""
 	}
 	return " of " + elem.String()
@@ -30,7 +30,7 @@ func Of(elem reflect.Type) string {
 
 // As returns the words that say what a record was to become, such as " as shop.Sale", or "" for bytes.
 func As(elem reflect.Type) string {
-	if untyped(elem) || raw(elem) {
+	if Untyped(elem) || raw(elem) {
 		return ""
 	}
 	return " as " + elem.String()
@@ -42,6 +42,6 @@ func Cure(name string, elem reflect.Type) string {
 		name+".BadRecords(stream.DropBad) drops such records, stream.Rejects reads them")
 }
 
-func untyped(elem reflect.Type) bool { return codec.IsRow(elem) || elem == spec.RecordType }
+func Untyped(elem reflect.Type) bool { return codec.IsRow(elem) || elem == spec.RecordType }
 
 func raw(elem reflect.Type) bool { return strings.Contains(elem.String(), "[]uint8") }
