@@ -166,6 +166,9 @@ func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 			i := column.FieldIndex(fields, n)
 			if i < 0 {
 				name := strings.Join(e.Name[:depth+1], ".")
+				if depth > 0 {
+					return nil, errorAt(UnknownColumn, e.Pos, name, "column %q is not there: %s is a %s", name, strings.Join(e.Name[:depth], "."), c.Field)
+				}
 				return nil, errorAt(UnknownColumn, e.Pos, name, "column %q is not in the table", name)
 			}
 			c.Path, c.Field = append(c.Path, i), fields[i].Type

@@ -43,6 +43,8 @@ func (e *Expr) inferred() inference {
 	case e.Op == "lit":
 		d, _ := e.Val.Exact()
 		in.whole = max(0, len(d.Abs().Text(0))-scale)
+	case e.Op == "fn:nullif": // its value is the first argument or null
+		in.whole, in.quotient = args[0].whole, args[0].quotient
 	case kind == column.IntScalar:
 		in.whole = [...]int{column.KindByte: 3, column.KindShort: 5, column.KindInteger: 10, column.KindLong: 20}[in.typ.Kind]
 	case e.Op == "col" || e.Op == "cast" || e.Op == "index" || e.fn != nil && (e.fn.Type != nil || e.fn.TypeOf != nil),
