@@ -74,7 +74,7 @@ func TestUpgradeLooksFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	for pack, want := range map[string]string{
-		"column": `operator "out": delta sink: table "numbers" does not fit rows of local.numberText`,
+		"column": `operator "out": delta sink: table "numbers" does not fit rows of node.numberText`,
 		"feed":   `operator "changes": delta source: table "numbers": it keeps no change feed`,
 		"topic":  `operator "orders": kafka: topic "ordres" does not exist`,
 		"v2":     "",
