@@ -62,7 +62,7 @@ type ReplayDeadLettersRequest struct {
 	All    bool    `json:"all,omitempty" doc:"Required if there is no filter."`
 	Record *string `json:"record,omitempty" doc:"An edited record to replay in place of the stored one. It requires exactly one id."`
 	At     string  `json:"at,omitempty" doc:"Another step of a flow at which the records enter."`
-	Apart  bool    `json:"apart,omitempty" doc:"Let the records pass stateful steps of a flow, which start with empty state."`
+	Apart  bool    `json:"apart,omitempty" doc:"Let the records pass stateful steps of a flow, which start with empty state, and let old changes reach keyed sinks."`
 }
 
 // A DoneRequest names dead letters to mark as done.

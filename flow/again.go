@@ -106,6 +106,10 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because they would pass the stateful step %q without the state of the running flow: --apart allows that", step, n, steps[at+i].Step))
 			continue
 		}
+		if p.changeFields() != nil && p.appliesChanges() && !apart {
+			stay = append(stay, fmt.Sprintf("changes that %q rejected stay pending (%d), because an old change would undo later updates and deletes of its row: update the rows at the source and use weir errors done, or replay with --apart if they have not changed since", step, n))
+			continue
+		}
 		can = append(can, by[step]...)
 	}
 	return can, stay, nil

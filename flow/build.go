@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/yamlfile"
@@ -22,9 +21,6 @@ type Row = record.Row
 
 // UserSetting is the setting that names the user of the machine as whom the processes of jobs run.
 const UserSetting = "node.task_user"
-
-// StandbyKind begins the kind of a sink that has a failover, a dead-letter output or a disk buffer.
-const StandbyKind = failover.KindPrefix
 
 // BufferSetting is the setting of a process that gives each remote sink a disk buffer of that many bytes.
 const BufferSetting = "buffer.bytes"

@@ -26,6 +26,7 @@ func (c *compiler) chooseChanges(d *demand) {
 		case s.settings.Text(option) != spec.ApplyChanges:
 			publishes := logged && s.spec.Log && d.passesKind() // it writes complete change events
 			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
+			s.ignoresDeletes = deletes && hasKey && !d.windowed && !s.changes
 		case !deletes:
 			s.settings.Fault(option, "no source of this flow yields deletes: leave changes out")
 		case d.windowed:
@@ -43,12 +44,12 @@ func (c *compiler) anySource(is func(*spec.Input) bool) bool {
 }
 
 // appliesChanges reports whether any sink applies deletes.
-func (c *compiler) appliesChanges() bool {
+func (c *compiled) appliesChanges() bool {
 	return slices.ContainsFunc(c.sinks, func(s *sink) bool { return s.changes })
 }
 
 // changeFields returns the fields that the sources add to the rows of a change log.
-func (c *compiler) changeFields() (names []string) {
+func (c *compiled) changeFields() (names []string) {
 	for _, s := range c.sources {
 		names = append(names, s.input.ChangeFields...)
 	}

@@ -64,6 +64,9 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 		if after != "" {
 			x.Why += "; the sink of each checkpoint's rows is recorded before they become visible, so each row is in exactly one sink. A batch whose outcome is unknown stays queued for the failed sink"
 		}
+		if w.ignoresDeletes {
+			x.Why += "; it has a key but applies no deletes, because the flow reads or keeps _change_type: changes: apply makes it apply them"
+		}
 		out = append(out, x)
 	}
 	switch policy.Action {

@@ -20,6 +20,10 @@ func (c *compiler) fields(n *yaml.Node) (out []column.Field) {
 		c.at(n, "fields are names with their types, such as {sku: string, price: \"decimal(10,2)\"}")
 	}
 	for key, value := range yamlfile.Pairs(n) {
+		if value.Kind != yaml.ScalarNode {
+			c.at(value, "a type is one text: write nested fields as \"struct<a: long>\" or \"array<string>\"")
+			continue
+		}
 		if c.cutShort(value, "()", "[]", "<>") {
 			return nil
 		}

@@ -66,3 +66,38 @@ sink: {`+sink+`}`))
 		}
 	}
 }
+
+// An old change of a database is not replayed into a sink that applies changes, unless the user insists.
+func TestReplayOfChanges(t *testing.T) {
+	for sink, applies := range map[string]bool{`{table: a.b, key: id}`: true, `{table: a.b}`: false} {
+		f, err := flow.Parse("f.yaml", []byte(`flow: f
+source: {postgres: {table: t, fields: {id: long}}}
+steps: [{name: ids, select: [id]}]
+sink: {delta: `+sink+`}
+errors: {files: refused}
+`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, apart := range []bool{false, true} {
+			can, stay, err := f.Back(nil, []flow.Refusal{{Step: "ids"}}, apart)
+			if pending := applies && !apart; err != nil || (len(stay) == 1) != pending || len(can)+len(stay) != 1 {
+				t.Errorf("%s, apart %v: replays %v and leaves %q: %v", sink, apart, can, stay, err)
+			}
+		}
+	}
+}
+
+// A keyed sink that gets changes as events says so.
+func TestExplainNamesIgnoredDeletes(t *testing.T) {
+	for option, warns := range map[string]bool{"": true, ", changes: apply": false} {
+		f, err := flow.Parse("f.yaml", []byte("flow: f\nsource: {postgres: {table: t}}\nsink: {kafka: {topic: b, key: id"+option+"}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts, err := f.Explain(nil)
+		if err != nil || strings.Contains(parts[1].Why, "applies no deletes") != warns {
+			t.Errorf("%q: %+v, %v", option, parts, err)
+		}
+	}
+}

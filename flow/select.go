@@ -76,6 +76,7 @@ func readSet(s *step) action {
 		s.at(s.value, "set names columns with their values, such as {total: price * amount}")
 	}
 	for name, value := range yamlfile.Pairs(s.value) {
+		s.checkFieldName(name, "set names columns with their values, such as {total: price * amount}")
 		p.add(s, name, s.expression(value), name.Value)
 	}
 	return p
@@ -100,6 +101,7 @@ func readRename(s *step) action {
 	}
 	for old, name := range yamlfile.Pairs(s.value) {
 		s.checkFieldName(old, want)
+		s.checkFieldName(name, want)
 		p.add(s, name, &expression{old, rel.Col(old.Value)}, old.Value)
 		p.removed = append(p.removed, old)
 	}
@@ -114,7 +116,7 @@ func (s *step) checkFieldName(n *yaml.Node, want string) {
 	case strings.Contains(n.Value, star) || strings.Contains(n.Value, "${"):
 		s.at(n, "%s takes the exact names of fields, and no patterns or parameters", s.kind.Name)
 	case strings.ContainsAny(n.Value, ".[") && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0:
-		s.at(n, "%s takes top-level fields only: rebuild the outer field with set, or put the name in quotes if a field is called %s", s.kind.Name, n.Value)
+		s.at(n, "%s takes top-level fields only: give the outer field a new value, or put the name in quotes if a field is called %s", s.kind.Name, n.Value)
 	}
 }
 
@@ -161,7 +163,11 @@ func (p *projection) plan(s *step, in *shape) *shape {
 		return nil
 	}
 	if p.others >= 0 && in.has(rel.Rest) {
-		op.Hide = slices.DeleteFunc(p.touched(), in.has)
+		for _, name := range p.touched() {
+			if !in.has(name) {
+				op.Hide = append(op.Hide, name)
+			}
+		}
 	}
 	return out.with(s.node(op, reads))
 }

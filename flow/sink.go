@@ -25,6 +25,8 @@ type sink struct {
 	out      *spec.Output // nil until it is opened
 	changes  bool         // it applies deletes
 
+	ignoresDeletes bool // it has a key and could apply them, but the flow handles changes itself
+
 	failover   *sink // or nil
 	failoverAt *yaml.Node
 }

@@ -16,6 +16,7 @@ var absentFunctions = []struct{ names, instead string }{
 		"expressions cannot read the clock; use a time from the record, or tick() in a select if the source has one"},
 	{"rand random randn uuid newid gen_random_uuid monotonically_increasing_id",
 		"expressions cannot generate random values; derive an id from the record, as in md5(concat(a, b))"},
+	{"explode unnest posexplode explode_outer", "an expression gives one value; make a row of each element with an each step"},
 	{"count sum avg min max mean stddev",
 		"an expression sees one row; aggregate rows in a window step, or compare values with greatest and least"},
 }

@@ -155,7 +155,9 @@ func (w *window) plan(s *step, in *shape) *shape {
 	if !s.clean(func() {
 		w.hasColumns("by", in)
 		for _, name := range op.Keys {
-			if in.isUntyped(name) {
+			if outer, _, isPath := strings.Cut(name, "."); isPath && in.has(outer) && in.isUntyped(name) {
+				w.Fault("by", "by names columns, and %s is a field within one: make it a column first, as in set: {key: %s}", name, name)
+			} else if in.isUntyped(name) {
 				w.Fault("by", "the type of column %s is not known: declare it at the source, fields: {%s: string}", name, name)
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/jobmanager"
 )
 
@@ -144,7 +144,7 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 		}
 	}
 	for _, op := range j.Plan.Graph.Operators {
-		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, flow.StandbyKind) {
+		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, failover.KindPrefix) {
 			gauge(ch, standby, float64(j.Bypassed[op.Name]), p, string(op.Name))
 		}
 	}

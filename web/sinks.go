@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
 )
 
 // sinks lists where unfinished jobs write Delta tables, so that DROP and RENAME can refuse those.
@@ -43,7 +43,7 @@ func tableSinks(job dataflow.Pipeline, g *dataflow.Graph, lake string) (sinks []
 			}
 		}
 		for option, path := range op.Connector.Options {
-			if strings.HasPrefix(op.Connector.Kind, flow.StandbyKind) && strings.HasSuffix(option, ".path") {
+			if strings.HasPrefix(op.Connector.Kind, failover.KindPrefix) && strings.HasSuffix(option, ".path") {
 				paths = append(paths, path)
 			}
 		}

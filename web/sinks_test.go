@@ -1,11 +1,10 @@
 package web
 
 import (
-	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
 )
 
 // Tables are found behind every kind of sink that writes them, and their keys stay secret.
@@ -16,7 +15,7 @@ func TestTableSinks(t *testing.T) {
 	}
 	add(dataflow.KindSink, "delta", "path", "gold/a")
 	add(dataflow.KindSink, "delta-mirror", "path", "bronze.{table}")
-	add(dataflow.KindSink, flow.StandbyKind+"x", "second.path", "s3://me:key@other/c?token=key")
+	add(dataflow.KindSink, failover.KindPrefix+"x", "second.path", "s3://me:key@other/c?token=key")
 	add(dataflow.KindSink, "files", "path", "out")
 	add(dataflow.KindSource, "delta", "path", "gold/read")
 	var got []string

@@ -214,7 +214,7 @@ that cannot be replayed stays pending, and the command says why.`,
 	}
 	cmd.Flags().StringVar(&step, "step", "", "replay only the records that this step rejected")
 	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead, such as one that was renamed; they must be input of that step")
-	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which start with empty state and see only the replayed records")
+	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which see only the replayed records, and old changes to reach keyed sinks")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "withdraw a replay on which a Go job keeps failing; its records stay pending")
 	for _, other := range []string{"step", "at", "apart"} {
 		cmd.MarkFlagsMutuallyExclusive("cancel", other)

@@ -79,12 +79,12 @@ func syntaxError(text []byte, err error) (*yaml.Node, string) {
 		said = m[2]
 	}
 	if strings.Contains(said, "mapping values are not allowed") || strings.Contains(said, "did not find expected") {
-		said += ": text with a colon, braces, brackets, # or * in it needs quotes"
+		said += ": text with a colon, braces, brackets, #, * or ? in it needs quotes"
 	}
 	if tab := tabNear(text, at.Line, said); tab != nil {
 		at, said = tab, "a tab stands before the text: indent with spaces"
 	} else if strings.Contains(said, "cannot start any token") {
-		said = "text that begins with @, % or ` needs quotes"
+		said = "text that begins with @, % or `, or has a ? within { }, needs quotes"
 	}
 	return at, said
 }
