@@ -176,7 +176,7 @@ func TestJobManagers(t *testing.T) {
 	for _, j := range c.all {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest("GET", "/cluster", nil) // what job managers ask each other is not for users
-		j.Users().ServeHTTP(w, r)
+		j.ServeHTTP(w, r)
 		if want := fmt.Sprint(r.RemoteAddr, " in term ", lead.Jobs.Term()); w.Body.String() != want {
 			t.Errorf("a job manager answers %d %q, want %q", w.Code, w.Body, want)
 		}
@@ -213,7 +213,7 @@ func TestEarlyAnswerIsPassedOn(t *testing.T) {
 	for range 20 {
 		leader, _ := c.leader()
 		w, body := httptest.NewRecorder(), &upload{Reader: strings.NewReader(strings.Repeat("x", 16<<20))}
-		c.all[(leader+1)%3].Users().ServeHTTP(w, httptest.NewRequest("POST", "/packs", body))
+		c.all[(leader+1)%3].ServeHTTP(w, httptest.NewRequest("POST", "/packs", body))
 		if c.all[leader].Leads() != nil && strings.Contains(w.Body.String(), "write tcp") {
 			t.Fatalf("got %d %s", w.Code, w.Body)
 		}

@@ -32,8 +32,8 @@ func (j *JobManager) newPeers() *peer.Server {
 	})
 }
 
-// Users returns the handler for users' requests, which forwards them unless this job manager leads.
-func (j *JobManager) Users() http.Handler { return http.HandlerFunc(j.peers.ServeUser) }
+// ServeHTTP serves a user's request, which it forwards unless this job manager leads.
+func (j *JobManager) ServeHTTP(w http.ResponseWriter, r *http.Request) { j.peers.ServeUser(w, r) }
 
 // leadingAPI returns the REST API once it is certain that this job manager still leads, and otherwise nil.
 func (j *JobManager) leadingAPI() (h http.Handler, left func() bool) {

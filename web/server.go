@@ -66,7 +66,7 @@ func Front(o Options, readiness func() health.State) http.Handler {
 	jm := o.JobManager
 	s := &server{Options: o, readiness: readiness, metrics: metricsHandler(jm.Jobs, o.MetricsKeys, keyCollector{jm, o.Keys})}
 	r := newRouter(jm.Tokens(o.Keys.Secret()), nil, s.processOperations())
-	r.mux.Handle("/", jm.Users())
+	r.mux.Handle("/", jm)
 	return r
 }
 
