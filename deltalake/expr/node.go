@@ -181,14 +181,6 @@ func (s *step) apply() (*vec, error) {
 	return &s.out, s.kernel(s)
 }
 
-// exception computes a row that a kernel cannot, unless it is null anyway.
-func (s *step) exception(i int) error {
-	if s.out.null(i) {
-		return nil
-	}
-	return s.byRow(i)
-}
-
 // byRow computes row i with the row form.
 func (s *step) byRow(i int) error {
 	var err error

@@ -42,6 +42,7 @@ func Cure(name string, elem reflect.Type) string {
 		name+".BadRecords(stream.DropBad) drops such records, stream.Rejects reads them")
 }
 
+// Untyped reports whether a source or sink has the rows or records of a flow, and not those of a Go job.
 func Untyped(elem reflect.Type) bool { return codec.IsRow(elem) || elem == spec.RecordType }
 
 func raw(elem reflect.Type) bool { return strings.Contains(elem.String(), "[]uint8") }
