@@ -129,7 +129,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	interrupted, again := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(again, syscall.SIGHUP)
-	defer signal.Stop(interrupted)
+	defer stopAfterEcho(interrupted)
 	defer signal.Stop(again)
 	d := &dev{opts: o.devOptions, started: time.Now(), out: newStatus(out), log: lines, brokers: o.broker}
 	if err := d.startCluster(ctx, keys, log, secrets, nil, func(dataflow.Pipeline) bool { return true }); err != nil {

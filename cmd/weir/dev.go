@@ -148,7 +148,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	defer cancel()
 	interrupted := make(chan os.Signal, 2)
 	signal.Notify(interrupted, os.Interrupt)
-	defer signal.Stop(interrupted)
+	defer stopAfterEcho(interrupted)
 
 	stopBroker, err := d.startBroker(ctx)
 	if err != nil {
@@ -513,6 +513,11 @@ func suspend(ctx context.Context, c *node.Cluster, out *status, interrupted <-ch
 // echo is how long a second signal is the first once more: timeout, npm and others pass on to a process what its whole
 // group gets.
 const echo = 500 * time.Millisecond
+
+// stopAfterEcho stops catching signals once the echo of the last one is over. It would kill a process that stopped quickly.
+func stopAfterEcho(signals chan<- os.Signal) {
+	time.AfterFunc(echo, func() { signal.Stop(signals) })
+}
 
 // untilEnd returns a context that ends when the process is asked to.
 func untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -155,7 +155,7 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 	m := &manager{opts: o, settings: map[string]string{}, log: lines, out: newStatus(out), health: readiness}
 	interrupted := make(chan os.Signal, 2)
 	signal.Notify(interrupted, os.Interrupt)
-	defer signal.Stop(interrupted)
+	defer stopAfterEcho(interrupted)
 
 	jm, err := m.start(ctx, keys, log, secrets)
 	if err != nil {
