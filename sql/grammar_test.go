@@ -187,7 +187,7 @@ func TestErrorPositions(t *testing.T) {
 		"select 1; create table u (a int,\n b lon)":             `statement 2: line 2, column 4: column "b": type lon is not supported`,
 		"\ninsert into t\nselect * from t version as of 'soon'": `line 3, column 31: expected the number of a version, found "'soon'"`,
 		"-- first\ncache table t":                               "line 2, column 1: nothing is kept in memory",
-		"delete from t\nwhere a = 1 or":                         "line 2, column 15",
+		"delete from t\nwhere a = 1 or":                         "table t: line 2, column 15: a value is missing",
 		"delete from t /* where a = 1":                          "line 1, column 15: the comment is not closed",
 	} {
 		if err := s.Run(t.Context(), text, &record{}); err == nil || !strings.HasPrefix(err.Error(), want) {
