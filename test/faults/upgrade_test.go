@@ -20,7 +20,11 @@ func olderBuild(t *testing.T, commit string) string {
 	t.Helper()
 	dir, weir := testenv.OlderWeir(t, commit)
 	bin := filepath.Dir(weir)
-	if _, err := command(dir, weir, "build", "--name", pipeline, "-o", filepath.Join(bin, pipeline+".wj"), "./test/faults/job"); err != nil {
+	job := "./test/faults/job"
+	if _, err := os.Stat(filepath.Join(dir, job)); err != nil {
+		job = "./internal/faults/job" // where older commits have it
+	}
+	if _, err := command(dir, weir, "build", "--name", pipeline, "-o", filepath.Join(bin, pipeline+".wj"), job); err != nil {
 		t.Fatal(err)
 	}
 	return bin
