@@ -107,6 +107,7 @@ func TestStreamsShareOneWatcherThatWaitsForNone(t *testing.T) {
 		noError(t, clock.Sleep(ctx, clock.Wall(), watched))
 		cancel()
 		noError(t, clock.Sleep(t.Context(), clock.Wall(), time.Minute))
+		synctest.Wait()
 		if n := looks.Load(); n > int64(watched/watchInterval)+1 {
 			t.Errorf("the cluster was looked at %d times", n)
 		}
