@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -153,6 +154,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if err := r.restore(restored); err != nil {
 		return nil, err
 	}
+	r.mayBeEmpty = restored != nil && r.after != afterKeep
 	found, err := r.list(ctx)
 	if err == nil && len(found) == 0 && r.watch > 0 {
 		r.env.Log.Warn("files source: no file matches yet", "path", r.where())
@@ -259,6 +261,9 @@ type split struct {
 // A reader is the spi.Reader of one subtask.
 type reader struct {
 	outside.State
+
+	mayBeEmpty bool // it resumes, and may have moved or deleted all its files
+
 	env     spi.Env
 	path    string
 	named   func(path string) bool // whether a file that path finds is one that is read
@@ -342,7 +347,9 @@ func (r *reader) list(ctx context.Context) (out []*split, err error) {
 		return nil, fmt.Errorf("%s: option \"path\" is %q: %w", sourceWho, r.path, err)
 	}
 	if err == nil && len(files) == 0 && !strings.ContainsAny(r.path, "*?[") {
-		_, err = r.disk.Stat(r.path)
+		if _, err = r.disk.Stat(r.path); r.mayBeEmpty && errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w%s", sourceWho, err, cure(err))
@@ -357,7 +364,7 @@ func (r *reader) list(ctx context.Context) (out []*split, err error) {
 	} else {
 		r.Here()
 	}
-	if len(out) == 0 && r.watch == 0 && len(r.known) == 0 {
+	if len(out) == 0 && r.watch == 0 && len(r.known) == 0 && !r.mayBeEmpty {
 		return nil, fmt.Errorf("%s: no file matches %q: correct the path, or set watch to wait for files", sourceWho, r.where())
 	}
 	return out, nil

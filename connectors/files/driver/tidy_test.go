@@ -2,6 +2,7 @@ package driver
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -219,5 +220,23 @@ func moveWhole(t *testing.T, farIn, farOut bool) {
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// A source that has deleted its only file resumes, so that rows which wait in a sink are still delivered.
+func TestResumeAfterTheFileWent(t *testing.T) {
+	s, path := newStage(t), filepath.Join(t.TempDir(), "a.txt")
+	rested(t, path, "1\n")
+	env := s.env(0, 1, "path", path, "after", "delete")
+	r := s.open(env, nil)
+	s.drain(r, 1, nil)
+	state := r.Snapshot()
+	if err := errors.Join(r.Close(), os.Remove(path)); err != nil {
+		t.Fatal(err)
+	}
+	state[0].Position = fmt.Appendf(nil, `{"next":2,"size":2,"line":2,"text":true,"done":true,"mod":%d}`, 1)
+	s.open(env, state)
+	if _, err := (Source{}).Open(t.Context(), env, nil, nil); err == nil {
+		t.Error("a new source accepts a file that is not there")
 	}
 }
