@@ -3,6 +3,7 @@ package rel
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -12,6 +13,10 @@ import (
 type Plan struct {
 	Nodes  []*Node // each after its inputs
 	Errors Errors
+
+	// TTL frees the state of a key when so much processing time has passed since its last change, as Flink's
+	// table.exec.state.ttl does. It applies to operators that otherwise keep their state forever. 0: nothing expires.
+	TTL time.Duration
 }
 
 // A Node is an operator with its inputs, and what is known about the rows that it emits.
