@@ -16,7 +16,7 @@ import (
 )
 
 // viewOf returns the query that gives the rows of a version. DuckDB reads data files
-// itself where each holds the table's columns under their names and all its rows count;
+// itself where each holds the table's columns under their names;
 // another version is first written to one such file. With a part, nothing else need be there.
 func (s *Session) viewOf(ctx context.Context, store deltalake.Store, snap *deltalake.Snapshot, only *part) (string, error) {
 	fields := snap.Schema().Fields
@@ -58,7 +58,10 @@ func (s *Session) viewOf(ctx context.Context, store deltalake.Store, snap *delta
 		}
 		options = ", hive_partitioning = true, hive_types = {" + strings.Join(of, ", ") + "}"
 	}
-	all := fmt.Sprintf("read_parquet(%s, union_by_name = true%s)", literals(files), options)
+	all, err := parquetScan{snap, options, filepath.Join(s.temp, "deleted")}.of(ctx, files)
+	if err != nil {
+		return "", err
+	}
 	r := &shape{}
 	if err := s.answer(ctx, query{text: "SELECT * FROM " + all + " LIMIT 0"}, r); err != nil {
 		return "", err
@@ -130,7 +133,7 @@ func duckType(t *deltalake.Type) (string, error) {
 
 // files returns the data files of a version as local paths, and the partition columns,
 // whose values the paths tell. ok is false where the files do not tell all.
-func (s *Session) files(ctx context.Context, store deltalake.Store, snap *deltalake.Snapshot, adds iter.Seq[*deltalake.AddFile]) (files []string, hive []string, ok bool, err error) {
+func (s *Session) files(ctx context.Context, store deltalake.Store, snap *deltalake.Snapshot, adds iter.Seq[*deltalake.AddFile]) (files []dataFile, hive []string, ok bool, err error) {
 	if mode := snap.Metadata().Configuration["delta.columnMapping.mode"]; mode != "" && mode != "none" {
 		return nil, nil, false, nil
 	}
@@ -142,21 +145,25 @@ func (s *Session) files(ctx context.Context, store deltalake.Store, snap *deltal
 	}
 	var paths []string
 	var bytes int64
+	hidden := snap.Schema().Index(scannedRow) >= 0 || snap.Schema().Index(scannedFile) >= 0 // by the table's own columns
 	for a := range adds {
 		p, err := url.PathUnescape(a.Path)
-		if err != nil || a.DeletionVector != nil || strings.Contains(p, "://") || strings.HasPrefix(p, "/") || !tells(p, hive, a.PartitionValues) {
+		if err != nil || a.DeletionVector != nil && hidden || strings.Contains(p, "://") || strings.HasPrefix(p, "/") || !tells(p, hive, a.PartitionValues) {
 			return nil, nil, false, nil
 		}
-		paths, bytes = append(paths, p), bytes+a.Size
+		paths, files, bytes = append(paths, p), append(files, dataFile{add: a}), bytes+a.Size
 	}
 	if folder, ok := store.(*deltalake.FolderStore); ok && s.reaches(folder.Root()) {
 		for i, p := range paths {
 			paths[i] = filepath.Join(folder.Root(), filepath.FromSlash(p))
 		}
-		return paths, hive, true, nil
+	} else if paths, err = s.copies.of(ctx, store, snap.Metadata().ID, paths, bytes); err != nil {
+		return nil, nil, false, err
 	}
-	files, err = s.copies.of(ctx, store, snap.Metadata().ID, paths, bytes)
-	return files, hive, true, err
+	for i, p := range paths {
+		files[i].path = p
+	}
+	return files, hive, true, nil
 }
 
 // tells reports whether a path says the value of every partition column, as Hive does.
@@ -185,16 +192,16 @@ type part struct {
 }
 
 // exported writes a version, or a part of it, to one file of the session.
-func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *part) (files []string, err error) {
+func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *part) (files []dataFile, err error) {
 	name := filepath.Join(s.temp, fmt.Sprintf("%x.parquet", sha256.Sum256(fmt.Append(nil, snap.Fingerprint()))))
 	if exists(name) {
-		return []string{name}, nil
+		return []dataFile{{path: name}}, nil
 	}
 	var o deltalake.ScanOptions
 	if only != nil {
 		o.Filter = only.where
 		if name = strings.TrimSuffix(name, ".parquet") + "-" + only.name + ".parquet"; exists(name) {
-			return []string{name}, nil
+			return []dataFile{{path: name}}, nil
 		}
 	}
 	f, err := os.Create(name + ".part")
@@ -208,7 +215,7 @@ func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *
 	if err == nil {
 		err = os.Rename(name+".part", name)
 	}
-	return []string{name}, err
+	return []dataFile{{path: name}}, err
 }
 
 func exists(name string) bool {
