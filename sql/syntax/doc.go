@@ -9,6 +9,9 @@
 // The grammar covers less than DuckDB's. In that dialect a statement, a query, or a condition or value of a
 // writing statement that does not parse becomes a Raw node, so that DuckDB can judge it.
 //
+// The statements and clauses of streaming SQL, which are Flink's and Spark's, are read in the dialects Spark and
+// Flink only. ParseScript reads a whole file of them.
+//
 // The package does no I/O and imports only the standard library. Trees are not changed after parsing and may be
 // shared between goroutines.
 package syntax

@@ -33,6 +33,9 @@ func FuzzParse(f *testing.F) {
 	for _, c := range printed {
 		f.Add(c.text)
 	}
+	for _, c := range streamingTexts {
+		f.Add(c.text)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, d := range dialects {
 			check := func(n Node, err error) {
@@ -55,6 +58,13 @@ func FuzzParse(f *testing.F) {
 			check(Parse(text, d))
 			check(ParseExpr(text, d))
 			check(ParseType(text, d))
+			statements, mistakes := ParseScript(text, d)
+			for _, s := range statements {
+				check(s, nil)
+			}
+			for _, e := range mistakes {
+				check(nil, e)
+			}
 		}
 	})
 }

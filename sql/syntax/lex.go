@@ -11,10 +11,11 @@ import (
 // A Dialect is a way of writing SQL.
 type Dialect uint8
 
-// The dialects. Both quote names with backticks and write parameters as :name.
+// The dialects. All quote names with backticks and write parameters as :name.
 const (
 	Spark  Dialect = iota // "text" is a string, and a backslash escapes
 	DuckDB                // "text" is a name, only E'..' has escapes, and $name and $1 are parameters
+	Flink                 // Spark's grammar, but "text" is a name, strings have no escapes and numbers no suffix
 )
 
 // A TokenKind is what a token is.
@@ -104,6 +105,7 @@ type lexer struct {
 
 // operators are the symbols of several characters, longest first.
 var operators = [...][]string{
+	Flink: {"<=>", "->", "::", "=>", "<=", ">=", "<>", "!=", "==", "||", "&&", "<<", ">>"},
 	Spark: {"<=>", "->", "::", "=>", "<=", ">=", "<>", "!=", "==", "||", "&&", "<<", ">>"},
 	DuckDB: {"!~~*", "!~~", "~~*", "~~~", "->>", "<=>", "<->", "~~", "!~", "->", "::", ":=", "=>", "<=", ">=", "<>",
 		"!=", "==", "||", "&&", "<<", ">>", "**", "//", "^@", "@>", "<@"},
@@ -112,7 +114,7 @@ var operators = [...][]string{
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 func (d Dialect) isLetter(c byte) bool {
-	return c == '_' || c|0x20 >= 'a' && c|0x20 <= 'z' || c >= utf8.RuneSelf || d == Spark && (c == '$' || c == '#')
+	return c == '_' || c|0x20 >= 'a' && c|0x20 <= 'z' || c >= utf8.RuneSelf || d != DuckDB && (c == '$' || c == '#')
 }
 
 // alphanumeric returns the offset of the first byte at or after from that is no letter or digit.
@@ -211,7 +213,7 @@ func (l *lexer) scan(s string) (kind TokenKind, n int, text string) {
 		return NumberToken, n, s[:n]
 	case c == '$':
 		return d.dollar(s)
-	case c == ':' && (d.isLetter(second) || d == Spark && isDigit(second)) && !l.afterValue():
+	case c == ':' && (d.isLetter(second) || d != DuckDB && isDigit(second)) && !l.afterValue():
 		n = d.alphanumeric(s, 1)
 		return ParamToken, n, s[1:n]
 	}

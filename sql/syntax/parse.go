@@ -57,7 +57,11 @@ func ParseAsOf(text string, d Dialect, toks []Token, i int) (*AsOf, int, error) 
 }
 
 func parse[N Node](text string, d Dialect, rule func(*parser) N) (N, error) {
-	p := newParser(text, d)
+	return parseAll(newParser(text, d, Lex(text, d)), rule)
+}
+
+// parseAll applies a rule that must take all tokens.
+func parseAll[N Node](p *parser, rule func(*parser) N) (N, error) {
 	n := rule(p)
 	if p.peek().Kind != EndToken {
 		p.unexpected()
@@ -69,7 +73,7 @@ func parse[N Node](text string, d Dialect, rule func(*parser) N) (N, error) {
 	}
 	if p.err != nil {
 		var none N
-		return none, p.err.In(text)
+		return none, p.err.In(p.src)
 	}
 	return n, nil
 }
@@ -83,7 +87,9 @@ type parser struct {
 	brackets map[int]bracket // by the index of the opening token; only those that are closed
 	i        int
 	depth    int
-	inQuery  bool // reserved words are not names of columns
+	inQuery  bool         // reserved words are not names of columns
+	inMatch  bool         // RUNNING and FINAL are operators
+	hinted   map[int]bool // the tokens before which hints were read
 	err      *Error
 }
 
@@ -92,8 +98,8 @@ type bracket struct {
 	query bool // it holds a query, not an expression or a join
 }
 
-func newParser(text string, d Dialect) *parser {
-	p := &parser{src: text, dialect: d, toks: Lex(text, d), brackets: map[int]bracket{}}
+func newParser(text string, d Dialect, toks []Token) *parser {
+	p := &parser{src: text, dialect: d, toks: toks, hinted: map[int]bool{}, brackets: map[int]bracket{}}
 	var open []int
 	for i, t := range p.toks {
 		switch {

@@ -32,7 +32,7 @@ func (p *parser) call(name Name) *Call {
 		c.Filter = p.expr()
 		p.expect(")")
 	}
-	if p.dialect == Spark {
+	if p.dialect != DuckDB {
 		c.IgnoreNulls = p.ignoreNulls()
 	}
 	if p.accept("OVER") {
@@ -71,6 +71,8 @@ func (p *parser) arguments(function string) []Expr {
 			side.Value = p.expr()
 		}
 		args = []Expr{finish(p, from, side)}
+	case p.dialect != DuckDB && flinkArguments(function) != nil:
+		return flinkArguments(function)(p)
 	case function == "position":
 		args = commaList(p, func() Expr { return p.exprFrom(precIn + 1) })
 	default:
@@ -88,11 +90,11 @@ func (p *parser) arguments(function string) []Expr {
 
 func (p *parser) argument() Expr {
 	if !p.peek().IsName() || !p.ahead(1).Is("=>") && !p.ahead(1).Is(":=") {
-		return p.expr()
+		return p.argumentValue()
 	}
 	name := p.ident("the name of an argument")
 	p.take()
-	return finish(p, name.From, &NamedArg{Name: name, Value: p.expr()})
+	return finish(p, name.From, &NamedArg{Name: name, Value: p.argumentValue()})
 }
 
 var windowWords = wordSet("partition order rows range groups")
@@ -141,16 +143,18 @@ func (p *parser) orderBy() []*Order {
 	if !p.accept("ORDER BY") {
 		return nil
 	}
-	return commaList(p, func() *Order {
-		from := p.pos()
-		o := &Order{X: p.exprOrAll(), Direction: p.oneOf("ASC", "DESC")}
-		if p.accept("NULLS") {
-			if o.Nulls = p.oneOf("FIRST", "LAST"); o.Nulls == "" {
-				p.expected("FIRST or LAST")
-			}
+	return commaList(p, p.order)
+}
+
+func (p *parser) order() *Order {
+	from := p.pos()
+	o := &Order{X: p.exprOrAll(), Direction: p.oneOf("ASC", "DESC")}
+	if p.accept("NULLS") {
+		if o.Nulls = p.oneOf("FIRST", "LAST"); o.Nulls == "" {
+			p.expected("FIRST or LAST")
 		}
-		return finish(p, from, o)
-	})
+	}
+	return finish(p, from, o)
 }
 
 func (p *parser) exprOrAll() Expr {

@@ -17,15 +17,22 @@ func (p *parser) create(start int) Statement {
 	case p.accept("TABLE"):
 		return p.createTable(replace)
 	case p.accept("VIEW"):
-		s := &CreateView{Replace: replace, IfNotExists: p.accept("IF NOT EXISTS"), View: p.name("the name of a view")}
-		if p.at("(") {
-			s.Columns = p.distinctColumns()
-		}
-		p.expect("AS")
-		s.Query = p.queryOrRaw()
-		return s
+		return p.createView(&CreateView{Replace: replace})
 	}
 	return nil
+}
+
+func (p *parser) createView(s *CreateView) Statement {
+	s.IfNotExists, s.View = p.accept("IF NOT EXISTS"), p.name("the name of a view")
+	if p.at("(") {
+		s.Columns = p.distinctColumns()
+	}
+	if p.dialect != DuckDB && p.accept("COMMENT") {
+		s.Comment = p.comment()
+	}
+	p.expect("AS")
+	s.Query = p.queryOrRaw()
+	return s
 }
 
 func (p *parser) createTable(replace bool) Statement {

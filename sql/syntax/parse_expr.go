@@ -28,7 +28,7 @@ const (
 // precedence returns how tightly a binary or postfix operator binds, or 0 if the dialect has no such operator.
 func (d Dialect) precedence(op string) int {
 	pick := func(spark, duckdb int) int {
-		if d == Spark {
+		if d != DuckDB {
 			return spark
 		}
 		return duckdb
@@ -50,7 +50,9 @@ func (d Dialect) precedence(op string) int {
 		return pick(precCompare, precIn)
 	case "RLIKE", "REGEXP":
 		return pick(precCompare, 0)
-	case "GLOB", "SIMILAR TO", "~", "!~", "~~", "!~~", "~~*", "!~~*", "~~~":
+	case "SIMILAR TO":
+		return pick(precCompare, precIn)
+	case "GLOB", "~", "!~", "~~", "!~~", "~~*", "!~~*", "~~~":
 		return pick(0, precIn)
 	case "|":
 		return pick(precBitOr, precShift)
@@ -101,9 +103,9 @@ func (p *parser) operator() (op string, not bool, n int) {
 		return "=", false, 1
 	case t.Is("!="):
 		return "<>", false, 1
-	case t.Is("&&") && p.dialect == Spark:
+	case t.Is("&&") && p.dialect != DuckDB:
 		return "AND", false, 1
-	case t.Is("<=>") && p.dialect == Spark:
+	case t.Is("<=>") && p.dialect != DuckDB:
 		return "IS NOT DISTINCT FROM", false, 1
 	case t.Kind == SymbolToken:
 		return t.Text, false, 1
@@ -160,6 +162,9 @@ func (p *parser) infix(x Expr, op string, not bool, prec int) Expr {
 	switch op {
 	case "IS":
 		is := &Is{X: x, Not: p.accept("NOT"), What: p.oneOf("NULL", "TRUE", "FALSE", "UNKNOWN")}
+		if is.What == "" && p.dialect != DuckDB {
+			is.What = strings.TrimSuffix(p.oneOf("JSON VALUE", "JSON SCALAR", "JSON ARRAY", "JSON OBJECT", "JSON"), " VALUE")
+		}
 		if is.What == "" {
 			p.expected("NULL, TRUE, FALSE or DISTINCT FROM")
 		}
@@ -171,7 +176,7 @@ func (p *parser) infix(x Expr, op string, not bool, prec int) Expr {
 		switch {
 		case p.atSubquery():
 			in.Query = p.subquery()
-		case p.at("(") || p.dialect == Spark:
+		case p.at("(") || p.dialect != DuckDB:
 			in.List = parenList(p, p.expr)
 		default:
 			in.Value = p.postfixed()
@@ -193,7 +198,7 @@ func (p *parser) infix(x Expr, op string, not bool, prec int) Expr {
 	case "COLLATE":
 		return &Collate{X: x, Name: p.name("the name of a collation")}
 	}
-	if from := p.pos(); prec == precCompare && p.dialect == DuckDB && (p.at("ANY (") || p.at("SOME (") || p.at("ALL (")) {
+	if from := p.pos(); prec == precCompare && (p.dialect == DuckDB || p.brackets[p.i+1].query) && (p.at("ANY (") || p.at("SOME (") || p.at("ALL (")) {
 		q := &Quantified{Quantifier: "ANY"}
 		if p.take().Is("ALL") {
 			q.Quantifier = "ALL"
@@ -209,6 +214,9 @@ func (p *parser) prefixed() Expr {
 	op := p.oneOf("NOT", "-", "+", "~")
 	if op == "" && p.accept("!") {
 		op = "NOT"
+	}
+	if op == "" && p.inMatch && p.ahead(1).Kind == WordToken && !infixWords.has(p.ahead(1)) && p.ahead(2).Is("(") {
+		op = p.oneOf("RUNNING", "FINAL")
 	}
 	if op == "" {
 		return p.postfixed()
@@ -348,7 +356,7 @@ func (p *parser) star(table Name) Expr {
 	column := func() *Column {
 		return finish(p, p.pos(), &Column{Name: p.name("the name of a column")})
 	}
-	if p.accept("EXCLUDE") || p.dialect == Spark && p.at("EXCEPT (") && !p.brackets[p.i+1].query && p.accept("EXCEPT") {
+	if p.accept("EXCLUDE") || p.dialect != DuckDB && p.at("EXCEPT (") && !p.brackets[p.i+1].query && p.accept("EXCEPT") {
 		if p.at("(") {
 			s.Exclude = parenList(p, column)
 		} else {
@@ -364,8 +372,9 @@ func (p *parser) star(table Name) Expr {
 // named reads a column, table.* or a call.
 func (p *parser) named() Expr {
 	t, next := p.peek(), p.ahead(1)
-	callable := next.Is("(") && (t.Is("ARRAY") || p.dialect == Spark && (t.Is("WINDOW") || t.Is("ANY") || t.Is("SOME")))
-	if p.inQuery && reserved.has(t) && !callable && !p.at("DEFAULT .") {
+	callable := next.Is("(") && (t.Is("ARRAY") || p.dialect != DuckDB && (t.Is("ANY") || t.Is("SOME")))
+	window := p.dialect != DuckDB && t.Is("WINDOW") // the column that Spark's window() makes
+	if p.inQuery && reserved.has(t) && !callable && !window && !p.at("DEFAULT .") {
 		p.expected("a value")
 	}
 	name := Name{p.ident("a value")}
@@ -381,7 +390,7 @@ func (p *parser) named() Expr {
 	return &Column{Name: name}
 }
 
-var sparkLiteralTypes = wordSet("date timestamp timestamp_ntz timestamp_ltz x")
+var sparkLiteralTypes = wordSet("date time timestamp timestamp_ntz timestamp_ltz x")
 
 // keywordForm reads the expressions that start with a keyword. It returns nil if none comes next.
 func (p *parser) keywordForm() Expr {
@@ -415,6 +424,8 @@ func (p *parser) keywordForm() Expr {
 		return &Subquery{Array: true, Query: p.subquery()}
 	case duckdb && next.Is("[") && p.accept("ARRAY"):
 		return &List{Array: true, Items: p.listItems()}
+	case !duckdb && next.Is("[") && (t.Is("ARRAY") && (p.inQuery || p.dialect == Flink) || (t.Is("ARRAY") || t.Is("MAP")) && p.listsSeveral(p.i+1)):
+		return &Call{Name: Name{p.ident("ARRAY or MAP")}, Args: p.listItems()}
 	case duckdb && next.Is("{") && p.accept("MAP"):
 		return p.structLiteral(true)
 	case duckdb && next.IsName() && (p.ahead(2).Is(":") || p.ahead(2).Is(",")) && p.accept("LAMBDA"):
@@ -476,7 +487,7 @@ func (p *parser) atQuantity(n int) bool {
 func (p *parser) interval() Expr {
 	from := p.take().From
 	x := p.quantity(from)
-	for p.dialect == Spark && p.atQuantity(0) {
+	for p.dialect != DuckDB && p.atQuantity(0) {
 		x = finish(p, from, &Binary{Op: "+", Left: x, Right: p.quantity(p.pos())})
 	}
 	return x
@@ -491,9 +502,11 @@ func (p *parser) quantity(from int) Expr {
 	}
 	if v.Unit = unitOf(p.peek()); v.Unit != "" {
 		p.take()
+		p.unitPrecision()
 		if p.at("TO") && unitOf(p.ahead(1)) != "" {
 			p.take()
 			v.ToUnit = unitOf(p.take())
+			p.unitPrecision()
 		}
 	}
 	return finish(p, from, v)

@@ -19,7 +19,7 @@ func (p *parser) startsQuery(i int) bool {
 	case t.Is("SELECT"):
 		return p.dialect == DuckDB || p.startsValue(i+1) || next.Is("*") || next.Is("-") || next.Is("+") || next.Is("~") || next.Is("?") || next.Is("NOT")
 	case t.Is("VALUES"):
-		return next.Is("(")
+		return next.Is("(") || p.dialect != DuckDB && next.Is("ROW")
 	}
 	return (t.Is("WITH") || p.dialect == DuckDB && duckdbQueries.has(t)) && p.startsValue(i+1)
 }
@@ -99,7 +99,7 @@ func (p *parser) setOperations(intersect bool) QueryBody {
 	body := operand()
 	for {
 		op := p.oneOf(ops...)
-		if op == "" && !intersect && p.dialect == Spark && p.accept("MINUS") {
+		if op == "" && !intersect && p.dialect != DuckDB && p.accept("MINUS") {
 			op = "EXCEPT"
 		}
 		if op == "" {
@@ -126,7 +126,13 @@ func (p *parser) queryTerm() QueryBody {
 	return &Select{}
 }
 
-func (p *parser) row() *Row { return finish(p, p.pos(), &Row{Items: parenList(p, p.expr)}) }
+func (p *parser) row() *Row {
+	from := p.pos()
+	if p.dialect != DuckDB {
+		p.accept("ROW")
+	}
+	return finish(p, from, &Row{Items: parenList(p, p.expr)})
+}
 
 // allColumns is the select list of a query that has none in its text.
 func allColumns(at int) []*SelectItem {
@@ -137,6 +143,7 @@ func (p *parser) selectBody() *Select {
 	s := &Select{Items: allColumns(p.pos())}
 	s.From = p.tablesAfter("FROM")
 	if p.accept("SELECT") {
+		s.Hints = p.hints()
 		s.Distinct = p.quantifier()
 		if s.Distinct && p.accept("ON") {
 			s.DistinctOn = parenList(p, p.expr)
@@ -205,10 +212,7 @@ func (p *parser) selectItem() *SelectItem {
 	return finish(p, from, &SelectItem{X: p.expr(), Alias: p.alias()})
 }
 
-func (p *parser) atAlias() bool {
-	t := p.peek()
-	return t.IsName() && !reserved.has(t) && !semiReserved.has(t)
-}
+func (p *parser) atAlias() bool { return plainName(p.peek()) && !p.atTableClause() }
 
 // alias reads an optional [AS] name.
 func (p *parser) alias() Ident {
@@ -285,11 +289,22 @@ func (p *parser) lateralView(left Table) *LateralView {
 // table reads an item of FROM without joins, unless they are in parentheses.
 func (p *parser) table() Table {
 	from := p.pos()
+	return p.tableClauses(from, p.plainTable())
+}
+
+func (p *parser) plainTable() Table {
+	from := p.pos()
 	lateral := p.accept("LATERAL")
 	switch t := p.peek(); {
 	case p.atSubquery():
 		return finish(p, from, &DerivedTable{Lateral: lateral, Query: p.subquery(), Alias: p.tableAlias()})
+	case p.dialect != DuckDB && p.accept("TABLE ("):
+		call := p.tableCall(p.name("a table function"))
+		p.expect(")")
+		return finish(p, from, &TableFunc{Lateral: lateral, Call: call, Ordinality: p.accept("WITH ORDINALITY"), Alias: p.tableAlias()})
 	case lateral:
+	case p.atStream():
+		return finish(p, from, p.stream())
 	case p.accept("("):
 		joined := p.joins()
 		p.expect(")")
@@ -304,9 +319,9 @@ func (p *parser) table() Table {
 	}
 	name := p.name("a table")
 	if lateral || p.at("(") {
-		return finish(p, from, &TableFunc{Lateral: lateral, Call: p.call(name), Ordinality: p.accept("WITH ORDINALITY"), Alias: p.tableAlias()})
+		return finish(p, from, &TableFunc{Lateral: lateral, Call: p.tableCall(name), Ordinality: p.accept("WITH ORDINALITY"), Alias: p.tableAlias()})
 	}
-	return finish(p, from, &TableName{Name: name, AsOf: p.asOf(), Alias: p.tableAlias()})
+	return finish(p, from, &TableName{Name: name, Hints: p.hints(), AsOf: p.asOf(), Alias: p.tableAlias()})
 }
 
 // asOf reads the optional version or time after the name of a table.
@@ -317,6 +332,8 @@ func (p *parser) asOf() *AsOf {
 		return finish(p, from, &AsOf{Kind: "VERSION", Value: p.primary()})
 	case p.oneOf("TIMESTAMP AS OF", "FOR TIMESTAMP AS OF") != "":
 		return finish(p, from, &AsOf{Kind: "TIMESTAMP", Value: p.primary()})
+	case p.dialect != DuckDB && p.accept("FOR SYSTEM_TIME AS OF"):
+		return finish(p, from, &AsOf{Kind: "SYSTEM_TIME", Value: p.primary()})
 	case p.adjacent() && p.accept("@"):
 		t := p.peek()
 		digits, ok := strings.CutPrefix(strings.ToLower(t.Text), "v")

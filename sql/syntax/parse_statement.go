@@ -4,6 +4,9 @@ import "strings"
 
 func (p *parser) statement() Statement {
 	from, start := p.pos(), p.i
+	if s := p.streamingStatement(); s != nil {
+		return finish(p, from, s)
+	}
 	p.refuse("SHOW TABLE EXTENDED", "MSCK REPAIR TABLE", "CACHE TABLE", "UNCACHE TABLE", "COMMENT ON", "SHOW FUNCTIONS",
 		"PREPARE", "EXECUTE", "DEALLOCATE", "INSTALL", "LOAD", "ATTACH")
 	var s Statement

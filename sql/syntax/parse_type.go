@@ -16,19 +16,22 @@ func (p *parser) dataType() *Type {
 	if t.Name == "" {
 		t.Name = strings.ToLower(p.take().Text)
 	}
+	if t.Name == "row" && p.dialect != DuckDB {
+		t.Name = "struct"
+	}
 	switch {
-	case t.Name == "array" && p.accept("<"):
-		t.Elem = p.dataType()
+	case (t.Name == "array" || t.Name == "multiset" && p.dialect != DuckDB) && p.accept("<"):
+		t.Elem = p.elementType()
 		p.closeAngle()
 	case t.Name == "map" && (p.at("<") || p.at("(")):
 		p.typeArguments(func() {
-			t.Key = p.dataType()
+			t.Key = p.elementType()
 			p.expect(",")
-			t.Elem = p.dataType()
+			t.Elem = p.elementType()
 		})
 	case t.Name == "struct" && (p.at("<") || p.at("(")):
 		p.typeArguments(func() {
-			t.Fields = commaList(p, func() *ColumnDef { return p.definition(precAdd) })
+			t.Fields = commaList(p, func() *ColumnDef { return p.definition(precAdd, nil) })
 		})
 	case p.at("("):
 		t.Args = parenList(p, p.digits)
@@ -37,8 +40,11 @@ func (p *parser) dataType() *Type {
 			t.Name += " " + zone
 		}
 	}
+	if p.dialect != DuckDB {
+		return p.typeSuffixes(from, t)
+	}
 	finish(p, from, t)
-	for p.dialect == DuckDB && p.accept("[") {
+	for p.accept("[") {
 		t = &Type{Name: "array", Elem: t}
 		if !p.at("]") {
 			t.Args = []string{p.digits()}
@@ -87,10 +93,11 @@ func (p *parser) integer() int64 {
 	return n
 }
 
-func (p *parser) columnDef() *ColumnDef { return p.definition(precArrow) }
+func (p *parser) columnDef() *ColumnDef { return p.definition(precArrow, nil) }
 
-// definition reads a column or a field. The operators of its default bind at least as tightly as least.
-func (p *parser) definition(least int) *ColumnDef {
+// definition reads a column or a field. The operators of its default bind at least as tightly as least. more,
+// unless it is nil, reads one further clause of the column and reports whether there was one.
+func (p *parser) definition(least int, more func(*ColumnDef) bool) *ColumnDef {
 	c := &ColumnDef{Name: p.declaredName()}
 	p.colon()
 	if p.peek().Kind != WordToken {
@@ -99,6 +106,9 @@ func (p *parser) definition(least int) *ColumnDef {
 	c.Type = p.dataType()
 	for {
 		switch from := p.pos(); {
+		case more != nil && more(c):
+		case p.dialect != DuckDB && c.Comment == nil && p.peek().Kind == StringToken: // of a field of Flink's ROW
+			c.Comment = p.comment()
 		case p.accept("NOT NULL"):
 			c.NotNull = true
 		case p.accept("NULL"):

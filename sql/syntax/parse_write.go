@@ -40,7 +40,7 @@ func (p *parser) where(stops ...string) Expr {
 func (p *parser) insert(with *With) *Insert {
 	s := &Insert{With: with, Overwrite: p.oneOf("INSERT INTO", "INSERT OVERWRITE") == "INSERT OVERWRITE"}
 	p.accept("TABLE")
-	s.Table = p.tableName()
+	s.Table, s.Hints = p.tableName(), p.hints()
 	for {
 		switch {
 		case s.Partition == nil && p.accept("PARTITION"):

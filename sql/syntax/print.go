@@ -8,7 +8,7 @@ import (
 
 // Print writes a tree as SQL on one line, with the quotes and parentheses that the dialect needs. Parsing the result
 // gives the same tree. Functions, types and operators keep their names: to change those, Rewrite the tree first.
-// Parameters are written :name for Spark and $name for DuckDB.
+// Parameters are written :name for Spark and Flink, and $name for DuckDB.
 func Print(n Node, d Dialect) string {
 	p := printer{dialect: d}
 	p.node(n)
@@ -18,7 +18,7 @@ func Print(n Node, d Dialect) string {
 // QuoteName writes a name so that the dialect reads it as that name, whatever it holds.
 func QuoteName(name string, d Dialect) string {
 	quote := `"`
-	if d == Spark {
+	if d != DuckDB {
 		quote = "`"
 	}
 	return quote + strings.ReplaceAll(name, quote, quote+quote) + quote
@@ -200,7 +200,7 @@ func (p *printer) operation(x Expr) bool {
 	switch x := x.(type) {
 	case *Unary:
 		p.write(x.Op)
-		p.when(x.Op == "NOT", " ")
+		p.when(len(x.Op) > 1, " ")
 		p.write(tight(x.X))
 	case *Binary:
 		left := tight(x.Left)
@@ -243,7 +243,7 @@ func (p *printer) expr(x Expr) {
 	case *Star:
 		p.when(x.Table != nil, x.Table, ".")
 		p.write("*")
-		list(p, [...]string{Spark: " EXCEPT (", DuckDB: " EXCLUDE ("}[p.dialect], x.Exclude, ")")
+		list(p, [...]string{Spark: " EXCEPT (", Flink: " EXCEPT (", DuckDB: " EXCLUDE ("}[p.dialect], x.Exclude, ")")
 		list(p, " REPLACE (", x.Replace, ")")
 	case *Quantified:
 		p.write(x.Quantifier, " ")
@@ -262,8 +262,9 @@ func (p *printer) expr(x Expr) {
 	case *NamedArg:
 		p.write(x.Name, " => ", x.Value)
 	case *KeywordArg:
-		p.write(x.Keyword)
-		p.when(x.Value != nil, " ", operand{x.Value, precIn + 1})
+		p.keywordArg(x)
+	case *TableArg:
+		p.tableArg(x)
 	case *Extract:
 		p.write("EXTRACT(", x.Part, " FROM ", x.X, ")")
 	case *Cast:
@@ -326,7 +327,7 @@ func (p *printer) value(x Expr) bool {
 		p.write(x.Name)
 	case *Param:
 		p.when(x.Name == "", "?")
-		p.when(x.Name != "", [...]string{Spark: ":", DuckDB: "$"}[p.dialect], x.Name)
+		p.when(x.Name != "", [...]string{Spark: ":", Flink: ":", DuckDB: "$"}[p.dialect], x.Name)
 	case *Keyword:
 		p.write(x.Word)
 	case *Row:
@@ -351,7 +352,7 @@ func (p *printer) value(x Expr) bool {
 
 func (p *printer) interval(x *Interval) {
 	least := precPostfix + 1
-	if l, ok := x.Value.(*Literal); p.dialect == Spark || ok && (l.Kind == String || l.Kind == Number && x.Unit != "" && strings.Trim(l.Value, "0123456789") == "") {
+	if l, ok := x.Value.(*Literal); p.dialect != DuckDB || ok && (l.Kind == String || l.Kind == Number && x.Unit != "" && strings.Trim(l.Value, "0123456789") == "") {
 		least = precUnary
 	}
 	p.write("INTERVAL ", operand{x.Value, least})
@@ -380,7 +381,7 @@ func (p *printer) call(c *Call) {
 	p.write(")")
 	list(p, " WITHIN GROUP (ORDER BY ", c.WithinGroup, ")")
 	p.when(c.Filter != nil, " FILTER (WHERE ", c.Filter, ")")
-	p.when(c.IgnoreNulls && p.dialect == Spark, " IGNORE NULLS")
+	p.when(c.IgnoreNulls && p.dialect != DuckDB, " IGNORE NULLS")
 	if w := c.Over; w != nil && w.Base.Name != "" && w.PartitionBy == nil && w.OrderBy == nil && w.Unit == "" {
 		p.write(" OVER ", w.Base)
 	} else {
@@ -398,6 +399,8 @@ func (p *printer) dataType(t *Type) {
 		p.write("map", open, t.Key, ", ", t.Elem, end)
 	case t.Elem != nil && p.dialect == DuckDB:
 		p.write(t.Elem, "[", strings.Join(t.Args, ""), "]")
+	case t.Name == "multiset" && t.Elem != nil:
+		p.write("multiset<", t.Elem, ">")
 	case t.Elem != nil:
 		p.write("array<", t.Elem, ">")
 	case t.Fields != nil:
@@ -406,10 +409,14 @@ func (p *printer) dataType(t *Type) {
 		p.write(t.Name)
 		p.when(t.Args != nil, "(", strings.Join(t.Args, ","), ")")
 	}
+	p.when(t.NotNull && p.dialect != DuckDB, " NOT NULL")
 }
 
 func (p *printer) columnDef(c *ColumnDef) {
-	p.write(c.Name, " ", c.Type)
+	p.write(c.Name)
+	p.clause(" ", c.Type)
+	p.clause(" AS ", c.Computed)
+	p.clause(" ", c.Metadata)
 	p.when(c.NotNull, " NOT NULL")
 	p.when(c.Default != nil, " DEFAULT ", operand{c.Default, precAdd})
 	p.when(c.Generated != nil, " GENERATED ALWAYS AS (", c.Generated, ")")

@@ -47,7 +47,8 @@ func (p *printer) command(statement Statement) {
 	case *Explain:
 		p.write("EXPLAIN ")
 		p.when(s.Analyze, "ANALYZE ")
-		p.write(s.Query)
+		p.clause("", s.Query)
+		p.clause("", s.Statement)
 	case *Transaction:
 		p.write(s.Action)
 		p.when(s.Modes != "", " ", s.Modes)
@@ -88,9 +89,14 @@ func (p *printer) definition(statement Statement) {
 		list(p, " TBLPROPERTIES (", s.Properties, ")")
 		p.clause(" AS ", s.Query)
 	case *CreateView:
-		create(s.Replace, "VIEW", s.IfNotExists)
+		kind := "VIEW"
+		if s.Temporary {
+			kind = "TEMPORARY VIEW"
+		}
+		create(s.Replace, kind, s.IfNotExists)
 		p.write(s.View)
 		list(p, " (", s.Columns, ")")
+		p.clause(" COMMENT ", s.Comment)
 		p.write(" AS ", s.Query)
 	case *CreateDatabase:
 		create(false, "DATABASE", s.IfNotExists)
@@ -109,7 +115,7 @@ func (p *printer) definition(statement Statement) {
 		p.write(s.Name)
 		p.when(s.Cascade, " CASCADE")
 	default:
-		panic(fmt.Sprintf("syntax: cannot print a %T", statement))
+		p.streamingStatement(statement)
 	}
 }
 

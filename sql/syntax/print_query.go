@@ -11,7 +11,9 @@ func (p *printer) queryBody(body QueryBody) {
 		p.clause(" LIMIT ", q.Limit)
 		p.clause(" OFFSET ", q.Offset)
 	case *Select:
-		p.write("SELECT ")
+		p.write("SELECT")
+		p.hints(q.Hints)
+		p.write(" ")
 		p.when(q.Distinct, "DISTINCT ")
 		list(p, "ON (", q.DistinctOn, ") ")
 		join(p, ", ", q.Items)
@@ -61,7 +63,9 @@ func (p *printer) tableAlias(a Alias) {
 func (p *printer) table(table Table) {
 	switch t := table.(type) {
 	case *TableName:
-		p.write(t.Name)
+		p.when(t.Stream, "STREAM(", t.Name, ")")
+		p.when(!t.Stream, t.Name)
+		p.hints(t.Hints)
 		p.clause(" ", t.AsOf)
 		p.tableAlias(t.Alias)
 	case *TableFile:
@@ -90,6 +94,13 @@ func (p *printer) table(table Table) {
 		p.write(t.Call)
 		p.when(t.Alias.Name.Name != "", " ", t.Alias.Name)
 		list(p, " AS ", t.Alias.Columns, "")
+	case *Watermarked:
+		p.singleTable(t.Table)
+		p.write(" WATERMARK ", t.X)
+		p.alias(t.As)
+		p.write(" DELAY OF ", t.Delay)
+	case *MatchRecognize:
+		p.matchRecognize(t)
 	default:
 		panic(fmt.Sprintf("syntax: cannot print a %T", table))
 	}
@@ -139,6 +150,7 @@ func (p *printer) part(node Node) {
 	case *NamedWindow:
 		p.write(n.Name, " AS ", n.Window)
 	case *AsOf:
+		p.when(n.Kind == "SYSTEM_TIME", "FOR ")
 		p.write(n.Kind, " AS OF ", primary{n.Value})
 	case *Assignment:
 		p.write(n.Column)
@@ -146,7 +158,7 @@ func (p *printer) part(node Node) {
 	case *MergeClause:
 		p.mergeClause(n)
 	default:
-		panic(fmt.Sprintf("syntax: cannot print a %T", node))
+		p.streamingPart(node)
 	}
 }
 

@@ -7,6 +7,7 @@ func (p *printer) statement(statement Statement) {
 		p.when(s.Overwrite, "INSERT OVERWRITE ")
 		p.when(!s.Overwrite, "INSERT INTO ")
 		p.write(s.Table)
+		p.hints(s.Hints)
 		list(p, " PARTITION (", s.Partition, ")")
 		list(p, " (", s.Columns, ")")
 		p.when(s.ByName, " BY NAME")

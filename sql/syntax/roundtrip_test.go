@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-var dialects = []Dialect{Spark, DuckDB}
+var dialects = []Dialect{Spark, DuckDB, Flink}
 
 // shape writes a tree without what printing need not keep: positions, and the kind of quotes.
 func shape(n Node) string {
@@ -32,7 +32,7 @@ func shape(n Node) string {
 			b.WriteString(v.Type().Name() + "{")
 			for i := range v.NumField() {
 				name := v.Type().Field(i).Name
-				if name != "Span" && name != "Quoted" && name != "DoubleQuoted" && name != "Err" && !v.Field(i).IsZero() {
+				if name != "Span" && name != "Quoted" && name != "DoubleQuoted" && name != "Err" && name != "ValueAt" && !v.Field(i).IsZero() {
 					b.WriteString(name + ":")
 					write(v.Field(i))
 				}
@@ -200,7 +200,7 @@ func (g generator) expr(depth int) Expr {
 		return choose[Expr](g, &Subquery{Query: q}, &Exists{Query: q}, &In{X: g.leaf(), Query: q})
 	case n == 19:
 		return choose[Expr](g, &Row{Items: several(g, 2, sub)}, &Collate{X: sub(), Name: g.name()}, &Extract{Part: "year", X: sub()})
-	case g.dialect == Spark:
+	case g.dialect != DuckDB:
 		return g.leaf()
 	}
 	return choose[Expr](g, &List{Array: g.flag(), Items: several(g, 0, sub)}, &Struct{Map: true, Entries: []*Entry{{Key: sub(), Value: sub()}}},

@@ -122,13 +122,14 @@ type (
 		Name string
 	}
 
-	// Keyword is DEFAULT as a value, or ALL in GROUP BY, ORDER BY and LIMIT.
+	// Keyword is DEFAULT as a value, ALL in GROUP BY, ORDER BY and LIMIT, or the unit in TIMESTAMPADD(DAY, ..),
+	// TIMESTAMPDIFF(DAY, ..) and FLOOR(ts TO DAY).
 	Keyword struct {
 		Span
 		Word string
 	}
 
-	// Unary is NOT, -, + or ~ before an operand.
+	// Unary is NOT, -, + or ~ before an operand, or RUNNING or FINAL before a call in MATCH_RECOGNIZE.
 	Unary struct {
 		Span
 		Op string
@@ -144,7 +145,7 @@ type (
 		Left, Right Expr
 	}
 
-	// Is is x IS [NOT] NULL, TRUE, FALSE or UNKNOWN.
+	// Is is x IS [NOT] NULL, TRUE, FALSE, UNKNOWN, JSON, JSON SCALAR, JSON ARRAY or JSON OBJECT.
 	Is struct {
 		Span
 		X    Expr
@@ -199,7 +200,9 @@ type (
 		Query *Query
 	}
 
-	// Call is a call of a scalar, aggregate, window or table function. ROLLUP and CUBE are calls too.
+	// Call is a call of a scalar, aggregate, window or table function. ROLLUP, CUBE, DESCRIPTOR and ROW are calls
+	// too. Flink's ARRAY[a], MAP[k, v] and JSON_OBJECT(KEY k VALUE v) are read as ARRAY(a), MAP(k, v) and
+	// JSON_OBJECT(k, v).
 	Call struct {
 		Span
 		Name        Name
@@ -221,10 +224,14 @@ type (
 
 	// KeywordArg is an argument that follows a keyword instead of a comma, as in substring(s FROM 2 FOR 3),
 	// position('a' IN s) and trim(BOTH 'x' FROM s). The value after BOTH, LEADING and TRAILING may be nil.
+	//
+	// FLOOR and CEIL take TO with a Keyword. The JSON functions take RETURNING with a Type, DEFAULT ON EMPTY and
+	// DEFAULT ON ERROR with a value, and clauses such as NULL ON ERROR and WITH CONDITIONAL WRAPPER with neither.
 	KeywordArg struct {
 		Span
 		Keyword string
 		Value   Expr
+		Type    *Type
 	}
 
 	// Extract is EXTRACT(part FROM x).
@@ -356,14 +363,16 @@ func (*Struct) isExpr()       {}
 func (*GroupingSets) isExpr() {}
 
 type (
-	// Type is a type as written: a name, array<elem> or elem[], map<key, elem>, or struct<fields>.
+	// Type is a type as written: a name, array<elem> or elem[], map<key, elem>, struct<fields>, or
+	// multiset<elem>. ROW is read as struct, and TIMESTAMP WITH LOCAL TIME ZONE as timestamp_ltz.
 	Type struct {
 		Span
-		Name   string   // in lower case, with one blank between words
-		Args   []string // the numbers of decimal(10,2), varchar(10) and int[3]
-		Key    *Type
-		Elem   *Type
-		Fields []*ColumnDef
+		Name    string   // in lower case, with one blank between words
+		Args    []string // the numbers of decimal(10,2), varchar(10) and int[3]
+		Key     *Type
+		Elem    *Type
+		Fields  []*ColumnDef
+		NotNull bool // of a key or an element, as in array<int NOT NULL>
 	}
 
 	// ColumnDef declares a column of a table or a field of a struct.
@@ -376,6 +385,8 @@ type (
 		Generated Expr // GENERATED ALWAYS AS (..)
 		Identity  *Identity
 		Comment   *Literal
+		Computed  Expr      // name AS value in a DeclareTable, without a Type
+		Metadata  *Metadata // in a DeclareTable
 	}
 
 	// Identity is GENERATED ALWAYS|BY DEFAULT AS IDENTITY [(START WITH start INCREMENT BY step)].

@@ -6,7 +6,8 @@ type QueryBody interface {
 	isBody()
 }
 
-// A Table is an item of FROM: *TableName, *TableFile, *TableFunc, *DerivedTable, *Join or *LateralView.
+// A Table is an item of FROM: *TableName, *TableFile, *TableFunc, *DerivedTable, *Join, *LateralView,
+// *Watermarked or *MatchRecognize.
 type Table interface {
 	Node
 	isTable()
@@ -41,6 +42,7 @@ type (
 	// Select is one SELECT. TABLE t, and DuckDB's FROM t, are read as SELECT * FROM t.
 	Select struct {
 		Span
+		Hints      []*Hint
 		Distinct   bool
 		DistinctOn []Expr
 		Items      []*SelectItem
@@ -115,15 +117,18 @@ type (
 	// TableName is a table, view or common table expression.
 	TableName struct {
 		Span
-		Name  Name
-		AsOf  *AsOf
-		Alias Alias
+		Stream bool // Spark's STREAM t or STREAM(t)
+		Name   Name
+		Hints  []*Hint
+		AsOf   *AsOf
+		Alias  Alias
 	}
 
-	// AsOf is [FOR] VERSION AS OF value or [FOR] TIMESTAMP AS OF value. t@v12 is read as t VERSION AS OF 12.
+	// AsOf is [FOR] VERSION AS OF value, [FOR] TIMESTAMP AS OF value or FOR SYSTEM_TIME AS OF value. t@v12 is
+	// read as t VERSION AS OF 12.
 	AsOf struct {
 		Span
-		Kind  string // VERSION or TIMESTAMP
+		Kind  string // VERSION, TIMESTAMP or SYSTEM_TIME
 		Value Expr
 	}
 
@@ -134,7 +139,7 @@ type (
 		Alias Alias
 	}
 
-	// TableFunc is [LATERAL] call [WITH ORDINALITY].
+	// TableFunc is [LATERAL] call [WITH ORDINALITY]. TABLE(call) is read as the call alone.
 	TableFunc struct {
 		Span
 		Lateral    bool

@@ -26,10 +26,12 @@ type (
 	// Property is key = value in TBLPROPERTIES, each with or without quotes.
 	Property struct{ Key, Value string }
 
-	// CreateView is CREATE [OR REPLACE] VIEW name [(columns)] AS query.
+	// CreateView is CREATE [OR REPLACE] [TEMPORARY] VIEW name [(columns)] AS query.
 	CreateView struct {
 		Span
 		Replace, IfNotExists bool
+		Temporary            bool // never in DuckDB's dialect, where such a statement is Local
+		Comment              *Literal
 		View                 Name
 		Columns              []Ident
 		Query                *Query
@@ -139,11 +141,12 @@ type (
 		ID *Literal
 	}
 
-	// Explain is EXPLAIN [ANALYZE] query.
+	// Explain is EXPLAIN [ANALYZE] query, or EXPLAIN of a statement of streaming SQL.
 	Explain struct {
 		Span
-		Analyze bool
-		Query   *Query
+		Analyze   bool
+		Query     *Query
+		Statement Statement // instead of a query
 	}
 
 	// Transaction begins or ends one. START is read as BEGIN, END as COMMIT and ABORT as ROLLBACK.

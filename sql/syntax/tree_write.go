@@ -23,6 +23,7 @@ type (
 		With         *With
 		Overwrite    bool
 		Table        Name
+		Hints        []*Hint
 		Partition    []*Assignment // the value is nil for a column whose values the query supplies
 		Columns      []Ident
 		ByName       bool
