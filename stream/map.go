@@ -50,6 +50,10 @@ func (e Emitter[Out]) Emit(v Out) { e.e.Main.Batch().Add(v, e.e.Sides.At) }
 // Time returns the event time of the row being handled, in UTC.
 func (e Emitter[Out]) Time() time.Time { return time.UnixMicro(e.e.Sides.At).UTC() }
 
+// SetTime sets the event time of what is emitted from here on for the row being handled. The
+// watermark does not change, so a time before the row's own may be late for whatever reads it.
+func (e Emitter[Out]) SetTime(at time.Time) { e.e.Sides.At = at.UnixMicro() }
+
 func (e Emitter[Out]) sides() *kernel.Sides { return e.e.Sides }
 
 // Process calls f for each row; f emits any number of rows to the main output and

@@ -1,0 +1,93 @@
+package kernel
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// ReloadsFailed counts the times that a value could not be loaded again, so that the old one stayed in use.
+const ReloadsFailed = "reloads_failed_total"
+
+// processLoaded is a processMany whose function needs a value that is loaded in the background. It takes no row
+// before the value is there, so it never holds one.
+type processLoaded[In, Out, T any] struct {
+	processMany[In, Out]
+	load    func(context.Context) (T, error)
+	refresh int64 // microseconds; 0: never
+
+	value  T
+	loaded bool
+	next   int64 // the processing time from which a row starts the next load
+	err    error // of the first load
+}
+
+// NewProcessLoaded returns that operator.
+func NewProcessLoaded[In, Out, T any](load func(context.Context) (T, error), refresh int64, f func(e *Emission[Out], value T, rows []In) error, sides *Sides) spi.Runner {
+	p := &processLoaded[In, Out, T]{load: load, refresh: refresh}
+	p.out = Emission[Out]{Sides: sides, Main: NewPort[Out](0)}
+	p.f = func(e *Emission[Out], rows []In) error { return f(e, p.value, rows) }
+	return p
+}
+
+// Open implements spi.Runner.
+func (p *processLoaded[In, Out, T]) Open(h spi.Host, _ []byte) error {
+	p.H = h
+	p.start()
+	return nil
+}
+
+func (p *processLoaded[In, Out, T]) start() {
+	var value T
+	var err error
+	p.next = math.MaxInt64
+	p.H.Go(func(ctx context.Context) { value, err = p.load(ctx) }, func() {
+		switch {
+		case err == nil:
+			p.value, p.loaded = value, true
+		case p.loaded:
+			p.H.Count(ReloadsFailed, 1)
+		default:
+			p.err = err
+		}
+		if p.refresh > 0 {
+			p.next = p.H.Now() + p.refresh
+		}
+	})
+}
+
+// Step implements spi.Runner.
+func (p *processLoaded[In, Out, T]) Step(port int, batch spi.Batch, from int) (int, error) {
+	if !p.loaded {
+		return 0, nil
+	}
+	if p.H.Now() >= p.next {
+		p.start()
+	}
+	return p.processMany.Step(port, batch, from)
+}
+
+// Room implements spi.Waiter.
+func (p *processLoaded[In, Out, T]) Room() int {
+	if !p.loaded {
+		return 0
+	}
+	return math.MaxInt
+}
+
+// Returned implements spi.Waiter.
+func (p *processLoaded[In, Out, T]) Returned() (bool, error) { return true, p.err }
+
+// Holds implements spi.Waiter.
+func (*processLoaded[In, Out, T]) Holds() int64 { return dataflow.MaxTime }
+
+// Loose implements spi.Waiter.
+func (*processLoaded[In, Out, T]) Loose() ([][]byte, error) { return nil, nil }
+
+// Resume implements spi.Waiter.
+func (*processLoaded[In, Out, T]) Resume([][]byte) error {
+	return errors.New("the checkpoint has rows whose calls were under way, and the operator no longer makes calls: drain the job before it is changed like that")
+}

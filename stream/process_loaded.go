@@ -1,0 +1,29 @@
+package stream
+
+import (
+	"context"
+	"time"
+
+	"github.com/weirstream/weir/stream/internal/kernel"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// ProcessLoaded is ProcessMany for a function that needs a value from outside the job, such as a small table. Each
+// subtask calls load when it starts, on another goroutine, and its rows wait until that has returned. An error then
+// fails the attempt. The value is not checkpointed.
+//
+// Unless refresh is 0, the first row after that much processing time starts another load, during which rows get the
+// old value. If it fails, the old value stays in use for another period, which counts in reloads_failed_total.
+func ProcessLoaded[In, Out, T any](s Stream[In], name string, load func(context.Context) (T, error), refresh time.Duration, f func(out Emitter[Out], loaded T, rows []In) error, tags ...Use) Stream[Out] {
+	if load == nil || f == nil || refresh < 0 {
+		s.g.fault("operator %q needs both of its functions, and a refresh period that is not negative", name)
+	}
+	return addOp[Out](s.g, opSpec{
+		name: name, typ: "process", ins: []input{s.in()},
+		runner: func(sides *kernel.Sides) (spi.Runner, error) {
+			return kernel.NewProcessLoaded(load, refresh.Microseconds(), func(e *kernel.Emission[Out], loaded T, rows []In) error {
+				return f(Emitter[Out]{e}, loaded, rows)
+			}, sides), nil
+		},
+	}, tags...)
+}

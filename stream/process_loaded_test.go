@@ -1,0 +1,49 @@
+package stream_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/streamtest"
+)
+
+// Rows wait for the first load. They do not wait for a later one, and one that fails changes nothing.
+func TestProcessLoaded(t *testing.T) {
+	loads := int64(0)
+	load := func(context.Context) (int64, error) {
+		if loads++; loads == 2 {
+			return 0, errors.New("unreachable")
+		}
+		return 100 * loads, nil
+	}
+	h := streamtest.New(t, func(g *stream.Graph) error {
+		in := stream.Read(g, "in", gen.Sequence(0, func(i int64) int64 { return i }))
+		stream.Discard(stream.ProcessLoaded(in, "sums", load, time.Minute, func(out stream.Emitter[int64], loaded int64, rows []int64) error {
+			for i, n := range rows {
+				out.For(i)
+				out.SetTime(time.Unix(n, 0))
+				out.Emit(loaded + n)
+			}
+			return nil
+		}), "end")
+		return nil
+	}, nil)
+	for n := range int64(6) {
+		h.Push("in", n)
+		h.Wait(40 * time.Second)
+	}
+	if got, want := streamtest.Rows[int64](h, "sums"), []int64{100, 101, 102, 103, 104, 305}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if got := streamtest.Times(h, "sums")[5]; got.Unix() != 5 {
+		t.Errorf("the last row has the time %v, want the one that was set", got)
+	}
+	if got := h.Counter("sums", "reloads_failed_total"); got != 1 {
+		t.Errorf("%d failed reloads were counted, want 1", got)
+	}
+}
