@@ -23,6 +23,9 @@ func (s *Snapshot) Clone(ctx context.Context, target Store, opts TableOptions) (
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: clone: %w", err)
 	}
+	if s.protocol.IsView() {
+		return nil, errors.New("deltalake: a materialized view cannot have a shallow clone, because its job deletes the files that it replaces: copy the rows with CREATE TABLE AS SELECT")
+	}
 	if err := s.checkWrite(); err != nil {
 		return nil, err
 	}

@@ -206,6 +206,12 @@ func (t *Table) allowed(ctx context.Context, c *Commit, s *Snapshot) error {
 	if err := protocol.checkWrite(); err != nil {
 		return err
 	}
+	if err := t.guardView(s.protocol, s.metadata); err != nil {
+		return err
+	}
+	if protocol.IsView() && !t.opts.MaintainsView {
+		return fmt.Errorf("deltalake: the feature %s belongs to materialized views: use CREATE MATERIALIZED VIEW in a job", ViewFeature)
+	}
 	if err := protocol.checkRowTracking(meta); err != nil {
 		return err
 	}

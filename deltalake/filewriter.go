@@ -142,6 +142,7 @@ func (s *FileSpec) wantsStats() func(string) bool {
 type FileOptions struct {
 	Compression   Compression      // snappy
 	RowGroupBytes int64            // encoded size that ends a row group, also the memory of a writer; 64 MiB
+	PageBytes     int              // encoded size that ends a page after a Write; small pages make single rows cheap to read; 1 MiB
 	Folder        string           // of the new file, relative to the table; the partition's folder
 	Now           func() time.Time // stamps files; time.Now
 	Identity      *IdentityValues  // of the table, for identity columns that rows lack
@@ -240,6 +241,9 @@ func newFileWriter(ctx context.Context, store Store, spec *FileSpec, partition m
 	}
 	w.out = &lazyWriter{open: func() (ObjectWriter, error) { return store.Create(ctx, w.path) }}
 	w.pq = parquet.NewWriter(w.out, parquet.NewSchema(spec.data.Fields, func(f *Field) (string, int32) { return f.Physical(spec.mapped) }), comp, opts.RowGroupBytes)
+	if opts.PageBytes > 0 {
+		w.pq.PageSize = opts.PageBytes
+	}
 	return w, nil
 }
 

@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
@@ -413,29 +411,10 @@ func (rw *rewriter) copyBatch(b *Batch, first int64, alive []int32, hit *rowSet)
 // writeVectors stores the new deletion vectors in one file and adds the data
 // files again with them.
 func (rw *rewriter) writeVectors(ctx context.Context) error {
-	if len(rw.vectors) == 0 {
-		return nil
-	}
-	id := uuid.New()
-	sets := make([][]byte, len(rw.vectors))
-	for i, v := range rw.vectors {
-		sets[i] = v.rows.encode()
-	}
-	file, offsets := encodeVectorFile(sets)
-	if err := rw.t.store.Put(ctx, "deletion_vector_"+id.String()+".bin", file); err != nil {
-		return fmt.Errorf("deltalake: write deletion vectors: %w", err)
-	}
-	for i, v := range rw.vectors {
-		n := *v.add
-		n.DeletionVector = &DeletionVector{
-			StorageType: "u", PathOrInlineDv: z85Encode(id[:]), Offset: &offsets[i], SizeInBytes: int32(len(sets[i])), Cardinality: v.rows.count,
-		}
-		n.DataChange = true
-		n.Stats = strings.Replace(n.Stats, `"tightBounds":true`, `"tightBounds":false`, 1)
-		rw.d.adds = append(rw.d.adds, &n)
-		rw.d.m.VectorsAdded++
-	}
-	return nil
+	adds, err := rw.t.writeVectors(ctx, rw.vectors)
+	rw.d.adds = append(rw.d.adds, adds...)
+	rw.d.m.VectorsAdded += len(adds)
+	return err
 }
 
 // Update sets columns, by name, to the values of expressions in the rows for

@@ -41,6 +41,9 @@ func (t *Table) Vacuum(ctx context.Context, o VacuumOptions) (*VacuumResult, err
 	if err := s.protocol.checkWrite(); err != nil {
 		return nil, err
 	}
+	if err := t.guardView(s.protocol, s.metadata); err != nil { // its job keeps files that the log does not name yet
+		return nil, err
+	}
 	keep := s.tombstoneRetention()
 	switch {
 	case o.Retention < 0:
@@ -98,12 +101,8 @@ func (s *Snapshot) usedFiles(cutoff time.Time) map[string]bool {
 		if p, ok := s.table.local(logPath); ok {
 			used[p] = true
 		}
-		if d != nil && d.StorageType != "i" {
-			if f, err := d.file(); err == nil {
-				if p, ok := s.table.local(f); ok {
-					used[p] = true
-				}
-			}
+		if p, ok := s.table.localVector(d); ok {
+			used[p] = true
 		}
 	}
 	for a := range s.files.bare() {

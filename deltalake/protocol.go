@@ -74,7 +74,7 @@ func writerFeature(name string) bool {
 	case "appendOnly", "invariants", "columnMapping", "deletionVectors", "timestampNtz", "v2Checkpoint", "vacuumProtocolCheck",
 		"domainMetadata", "changeDataFeed", "checkConstraints", "generatedColumns", "identityColumns",
 		"inCommitTimestamp", "allowColumnDefaults", "typeWidening", "typeWidening-preview", "rowTracking", "clustering",
-		"variantType", "variantType-preview":
+		"variantType", "variantType-preview", ViewFeature:
 		return true
 	}
 	return false
@@ -84,6 +84,9 @@ func writerFeature(name string) bool {
 // anything.
 func (s *Snapshot) checkWrite() error {
 	if err := s.protocol.checkWrite(); err != nil {
+		return err
+	}
+	if err := s.table.guardView(s.protocol, s.metadata); err != nil {
 		return err
 	}
 	if err := s.protocol.checkRowTracking(s.metadata); err != nil {

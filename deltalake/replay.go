@@ -250,18 +250,31 @@ func (t *Table) applyNewer(ctx context.Context, s *Snapshot) (*Snapshot, error) 
 		if next == s {
 			next = s.fork()
 		}
-		next.version, next.ict, next.digest = version, 0, digestOf(data)
-		for i := range actions {
-			if err := next.apply(&actions[i]); err != nil {
-				return nil, fmt.Errorf("%w (version %d)", err, next.version)
-			}
+		if err := next.applyCommit(version, data, actions); err != nil {
+			return nil, err
 		}
 	}
 	if next == s {
 		return s, nil
 	}
-	if info, err := t.store.Stat(ctx, commitPath(next.version)); err == nil {
-		next.millis = info.Modified.UnixMilli()
+	return next, t.finishNewest(ctx, next)
+}
+
+// applyCommit moves a snapshot that is not handed out yet to the next version. data are the bytes of the actions.
+func (s *Snapshot) applyCommit(version int64, data []byte, actions []action) error {
+	s.version, s.ict, s.digest = version, 0, digestOf(data)
+	for i := range actions {
+		if err := s.apply(&actions[i]); err != nil {
+			return fmt.Errorf("%w (version %d)", err, version)
+		}
 	}
-	return next, next.finish()
+	return nil
+}
+
+// finishNewest completes a snapshot after the last applyCommit.
+func (t *Table) finishNewest(ctx context.Context, s *Snapshot) error {
+	if info, err := t.store.Stat(ctx, commitPath(s.version)); err == nil {
+		s.millis = info.Modified.UnixMilli()
+	}
+	return s.finish()
 }

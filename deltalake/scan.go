@@ -278,6 +278,11 @@ func (s *Snapshot) readFile(ctx context.Context, a *AddFile, schema *Schema, fil
 }
 
 func (s *Snapshot) readPath(ctx context.Context, logPath string, size int64, partition map[string]*string, deleted *rowSet, schema *Schema, filter *Expr, batchRows int, fn func(b *Batch, first int64, live []int32) error) error {
+	return s.readSome(ctx, logPath, size, partition, deleted, nil, schema, filter, batchRows, fn)
+}
+
+// readSome is readPath that reads only the pages with the rows in only, unless that is nil. fn may get further rows.
+func (s *Snapshot) readSome(ctx context.Context, logPath string, size int64, partition map[string]*string, deleted *rowSet, only rowList, schema *Schema, filter *Expr, batchRows int, fn func(b *Batch, first int64, live []int32) error) error {
 	store, path, err := s.table.resolve(logPath)
 	if err != nil {
 		return err
@@ -326,7 +331,12 @@ func (s *Snapshot) readPath(ctx context.Context, logPath string, size int64, par
 				continue
 			}
 		}
-		r, err := f.Filtered(ctx, g, p, plans, filter, bySchema)
+		var r *parquet.GroupReader
+		if only != nil {
+			r, err = f.Ranged(ctx, g, p, plans, only.ranges(base, group.Rows))
+		} else {
+			r, err = f.Filtered(ctx, g, p, plans, filter, bySchema)
+		}
 		if err != nil {
 			return err
 		}

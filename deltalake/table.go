@@ -30,6 +30,8 @@ type TableOptions struct {
 	// and compacted all the time has many for a week. It is for who reads for long or
 	// writes data files: a Delta checkpoint and Vacuum then read them from the log.
 	ForgetRemoved bool
+	// MaintainsView allows writes to a materialized view, which otherwise fail with a *ViewError. It is for the view's job.
+	MaintainsView bool
 }
 
 func (o TableOptions) filled() (TableOptions, error) {

@@ -423,7 +423,12 @@ func (f *File) Filtered(ctx context.Context, group int, p *Planner, plans []*Pla
 	if filter == nil {
 		return NewGroupReader(ctx, f, group, p, plans)
 	}
-	ranges := f.PageRanges(ctx, g, filter, bySchema)
+	return f.Ranged(ctx, group, p, plans, f.PageRanges(ctx, g, filter, bySchema))
+}
+
+// Ranged returns a reader of some rows of a group, which are in order. It may read further ones.
+func (f *File) Ranged(ctx context.Context, group int, p *Planner, plans []*Plan, ranges []RowRange) (*GroupReader, error) {
+	g := &f.Meta.Groups[group]
 	switch {
 	case len(ranges) == 0:
 		return &GroupReader{plans: plans, At: g.Rows}, nil
