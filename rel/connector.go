@@ -33,7 +33,18 @@ type Scan struct {
 	Changes   bool     // rows have the change kinds of their records; otherwise all are inserts
 	Identity  []string // with Changes, as Node.Identity
 	Envelopes bool     // rows carry the key and the headers of their records
+
+	Follow Follow // for a source with spec.Source.Versioned; it excludes Changes
 }
+
+// Follow says how a Scan reads a table that has versions. It reads only its Columns, and no checkpoint has a part of a
+// commit.
+type Follow uint8
+
+const (
+	FollowAppends Follow = iota + 1 // the table's rows, then those that are appended; an update or a delete stops the job
+	FollowChanges                   // the table's rows, then all changes, in the mode Retract
+)
 
 // An EventTime is the rule for the event time and the watermark of a Scan.
 type EventTime struct {
@@ -51,6 +62,9 @@ func (o Scan) derive(n *Node) error {
 	n.Schema = o.Columns
 	if o.Changes {
 		n.Mode, n.Identity = Upsert, o.Identity
+	}
+	if o.Follow == FollowChanges {
+		n.Mode = Retract
 	}
 	if o.Order == nil {
 		return nil
