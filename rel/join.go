@@ -16,6 +16,7 @@ import (
 type Join struct {
 	Kind                JoinKind
 	LeftKeys, RightKeys []string
+	NullsMatch          []bool     // by key: a null equals a null, as with <=>; nil: for none
 	Residual            *expr.Expr // over the columns of both inputs; nil: the keys decide alone
 	Interval            *Interval  // nil: rows are kept until they are retracted
 
@@ -48,6 +49,11 @@ type Interval struct{ From, To time.Duration }
 
 func (o Join) String() string {
 	text := fmt.Sprintf("Join %s on (%s) = (%s)", o.Kind, list(o.LeftKeys), list(o.RightKeys))
+	for i, match := range o.NullsMatch {
+		if match {
+			text += ", nulls match in " + o.LeftKeys[i]
+		}
+	}
 	if o.Residual != nil {
 		text += fmt.Sprint(" and ", o.Residual)
 	}
@@ -138,7 +144,7 @@ func (o Join) key(left, right *Node) []string {
 	case (o.Kind == InnerJoin || o.Kind == RightJoin) && left.uniqueBy(o.LeftKeys):
 		return right.Key
 	case o.Kind != FullJoin && left.Key != nil && right.Key != nil:
-		return slices.Concat(left.Key, right.Key)
+		return append(slices.Clone(left.Key), right.Key...)
 	}
 	return nil
 }

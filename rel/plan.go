@@ -26,6 +26,8 @@ type Node struct {
 	// Step is what the user wrote, which may have become several nodes. Dead letters name it, and are replayed into its
 	// first node. It is empty for a node that only connects others.
 	Step string
+	// Pos is the offset in an SQL text of what the node comes from, for messages.
+	Pos int
 
 	Op     Op
 	Inputs []*Node
@@ -68,15 +70,28 @@ func (p *Plan) Add(name string, op Op, inputs ...*Node) (*Node, error) {
 
 // AddToStep is Add for a node that is not a step of its own.
 func (p *Plan) AddToStep(step, name string, op Op, inputs ...*Node) (*Node, error) {
+	n, err := (&Node{Name: name, Step: step}).With(op, inputs...)
+	if err == nil {
+		p.Nodes = append(p.Nodes, n)
+	}
+	return n, err
+}
+
+// New returns a node that has no name and is in no plan yet. Package optimize makes a plan of such nodes.
+func New(pos int, op Op, inputs ...*Node) (*Node, error) {
+	return (&Node{Pos: pos}).With(op, inputs...)
+}
+
+// With returns a node with the name, step and position of n, and another operator or other inputs.
+func (n *Node) With(op Op, inputs ...*Node) (*Node, error) {
 	if want := op.arity(); want != len(inputs) && (want >= 0 || len(inputs) == 0) {
 		return nil, fmt.Errorf("%s cannot have %d inputs", op, len(inputs))
 	}
-	n := &Node{Name: name, Step: step, Op: op, Inputs: inputs}
-	if err := op.derive(n); err != nil {
+	other := &Node{Name: n.Name, Step: n.Step, Pos: n.Pos, Op: op, Inputs: inputs}
+	if err := op.derive(other); err != nil {
 		return nil, err
 	}
-	p.Nodes = append(p.Nodes, n)
-	return n, nil
+	return other, nil
 }
 
 // keepRows gives n the schema, key and mode of its first input.

@@ -14,13 +14,15 @@ import (
 type Input struct {
 	Schema *column.Schema
 	Key    []string
+	Mode   Mode
+	Time   string // the column that holds the event time of the rows, if one does
 }
 
 func (Input) String() string { return "Input" }
 func (Input) arity() int     { return 0 }
 
 func (o Input) derive(n *Node) error {
-	n.Schema, n.Key = o.Schema, o.Key
+	n.Schema, n.Key, n.Mode = o.Schema, o.Key, o.Mode
 	_, err := n.Indexes(o.Key)
 	return err
 }
@@ -114,7 +116,8 @@ func (o Project) derive(n *Node) error {
 }
 
 // key returns the new names of the input's key columns, or nil if one of them is not kept.
-func (o Project) key(in *Node) (key []string) {
+func (o Project) key(in *Node) []string {
+	key := slices.Clone(in.Key[:0]) // empty but not nil for an input of at most one row
 	for _, name := range in.Key {
 		i := slices.IndexFunc(o.Columns, func(c Column) bool { return columnOf(c.Value, in.Schema) == in.Schema.Index(name) })
 		if i < 0 {

@@ -17,6 +17,7 @@ type joinSide struct {
 	schema *column.Schema
 	layout *column.Layout
 	keys   []int
+	strict []int         // the keys in which a null matches nothing
 	nulls  column.Packed // the row that stands for a missing one
 }
 
@@ -35,7 +36,15 @@ func newJoinSide(name string, in *rel.Node, keys []string) (*joinSide, error) {
 func joinSides(n *rel.Node, op rel.Join) (left, right *joinSide, err error) {
 	left, leftErr := newJoinSide("left", n.Inputs[0], op.LeftKeys)
 	right, rightErr := newJoinSide("right", n.Inputs[1], op.RightKeys)
-	return left, right, cmp.Or(leftErr, rightErr)
+	if err := cmp.Or(leftErr, rightErr); err != nil {
+		return nil, nil, err
+	}
+	for i := range op.LeftKeys {
+		if op.NullsMatch == nil || !op.NullsMatch[i] {
+			left.strict, right.strict = append(left.strict, left.keys[i]), append(right.strict, right.keys[i])
+		}
+	}
+	return left, right, nil
 }
 
 // keeps says what the stored rows of the side depend on.
@@ -48,7 +57,7 @@ func anyNull(r Row, columns []int) bool {
 // pack returns a row in memory of its own, because the join keeps it. A row with a null key matches nothing. It is
 // dropped unless the result has such rows, and otherwise gets a key that no row of the other side can have.
 func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
-	null := anyNull(r, s.keys)
+	null := anyNull(r, s.strict)
 	if null && !unmatched {
 		return keyedRow{}, false
 	}

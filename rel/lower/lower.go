@@ -178,6 +178,12 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 			return rows, errors.New("no stream was given for this input")
 		}
 		return rows, nil
+	case rel.Values:
+		return b.constantRows(n, op)
+	case rel.Repeat:
+		return repeat(n, op, in[0]), nil
+	case rel.Explode:
+		return b.explode(n, op, in[0])
 	case rel.Union, rel.Branch:
 		return union(in), nil
 	case rel.Filter:
