@@ -1,0 +1,164 @@
+package optimize
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+)
+
+// join is push for a join that has only a condition. The result may have further columns, in any order.
+func (p *pusher) join(n *rel.Node, op rel.Join, above []*expr.Expr) *rel.Node {
+	left, right := n.Inputs[0], n.Inputs[1]
+	on := conjuncts(op.Residual)
+	if slices.ContainsFunc(on, (*expr.Expr).Volatile) {
+		refuse(n, "the condition of a join must give the same result each time: compute the value in a view of one side")
+	}
+	if op.Kind < rel.SemiJoin {
+		keepsLeft := (op.Kind == rel.LeftJoin || op.Kind == rel.FullJoin) && !rejectsNulls(right, above)
+		keepsRight := (op.Kind == rel.RightJoin || op.Kind == rel.FullJoin) && !rejectsNulls(left, above)
+		op.Kind = map[[2]bool]rel.JoinKind{{true, false}: rel.LeftJoin, {false, true}: rel.RightJoin, {true, true}: rel.FullJoin}[[2]bool{keepsLeft, keepsRight}]
+	}
+	if op.Kind == rel.InnerJoin {
+		return p.innerJoins(n, append(on, above...))
+	}
+	var toLeft, toRight, more []*expr.Expr
+	switch op.Kind {
+	case rel.LeftJoin, rel.SemiJoin, rel.AntiJoin:
+		toLeft, above = split(above, left.Covers)
+		if toRight, on = split(on, right.Covers); op.Kind == rel.SemiJoin {
+			more, on = split(on, left.Covers)
+		}
+	case rel.RightJoin:
+		toRight, above = split(above, right.Covers)
+		toLeft, on = split(on, left.Covers)
+	}
+	return filter(keyedJoin(n, op.Kind, p.push(left, append(more, toLeft...)), p.push(right, toRight), on), above)
+}
+
+// innerJoins orders a tree of inner joins. It keeps the order in which the tables are written, but puts off a table
+// until a condition connects it to those before.
+func (p *pusher) innerJoins(n *rel.Node, conditions []*expr.Expr) *rel.Node {
+	type table struct{ node, join *rel.Node }
+	var tables []table
+	var collect func(join *rel.Node)
+	collect = func(join *rel.Node) {
+		for _, in := range join.Inputs {
+			if op, ok := in.Op.(rel.Join); ok && op.Kind == rel.InnerJoin && op.LeftKeys == nil && op.Interval == nil && !p.shared(in) && (op.Residual == nil || !op.Residual.Volatile()) {
+				conditions = append(conjuncts(op.Residual), conditions...)
+				collect(in)
+			} else {
+				tables = append(tables, table{in, join})
+			}
+		}
+	}
+	collect(n)
+	for i, t := range tables {
+		var own []*expr.Expr
+		own, conditions = split(conditions, t.node.Covers)
+		for _, e := range conditions {
+			if part := implied(t.node, e); e.Op == "or" && part != nil {
+				own = append(own, part)
+			}
+		}
+		tables[i].node = p.push(t.node, own)
+	}
+	joined, tables := tables[0].node, tables[1:]
+	for len(tables) > 0 {
+		next, best := 0, 0
+		for i, t := range tables {
+			if score := connection(joined, t.node, conditions); score > best {
+				next, best = i, score
+			}
+		}
+		t := tables[next]
+		var on []*expr.Expr
+		on, conditions = split(conditions, both(joined, t.node).Covers)
+		joined = pick(keyedJoin(t.join, rel.InnerJoin, joined, t.node, on), slices.Concat(joined.Names(), t.node.Names()))
+		tables = slices.Delete(tables, next, next+1)
+	}
+	return joined
+}
+
+// both returns a node that has only the schema of the pairs of two others.
+func both(left, right *rel.Node) *rel.Node {
+	return &rel.Node{Schema: &column.Schema{Fields: slices.Concat(left.Schema.Fields, right.Schema.Fields)}}
+}
+
+// connection returns 2 if a join of two nodes would have a key, 1 if it would have any condition, and else 0.
+func connection(left, right *rel.Node, conditions []*expr.Expr) (score int) {
+	on, _ := split(conditions, both(left, right).Covers)
+	for _, e := range on {
+		if l, _ := keyOf(left, right, e); l != nil {
+			return 2
+		}
+		score = 1
+	}
+	return score
+}
+
+// keyOf returns the sides of an equality between two nodes, with types whose equal values have equal keys, or nil.
+func keyOf(left, right *rel.Node, e *expr.Expr) (l, r *expr.Expr) {
+	if e.Op != "=" && e.Op != "<=>" {
+		return nil, nil
+	}
+	if l, r = e.Args[0], e.Args[1]; !left.Covers(l) {
+		l, r = r, l
+	}
+	if !left.Covers(l) || !right.Covers(r) || len(rel.Reads(l)) == 0 || len(rel.Reads(r)) == 0 {
+		return nil, nil
+	}
+	leftType, leftErr := rel.TypeOf(l, left.Schema)
+	rightType, rightErr := rel.TypeOf(r, right.Schema)
+	if leftErr != nil || rightErr != nil {
+		return nil, nil
+	}
+	t := rel.ComparedAs(leftType, rightType)
+	if t == nil {
+		return nil, nil
+	}
+	if !rel.SameKeys(leftType, t) {
+		l = expr.CastTo(l, t)
+	}
+	if !rel.SameKeys(rightType, t) {
+		r = expr.CastTo(r, t)
+	}
+	return l, r
+}
+
+// keyedJoin returns a join whose keys are the equalities among its conditions. It has further columns for keys that
+// are computed.
+func keyedJoin(at *rel.Node, kind rel.JoinKind, left, right *rel.Node, on []*expr.Expr) *rel.Node {
+	op, taken := rel.Join{Kind: kind}, slices.Concat(left.Names(), right.Names())
+	var residual []*expr.Expr
+	var computed [2][]rel.Column
+	name := func(side int, e *expr.Expr) string {
+		if e.Op == "col" && len(e.Name) == 1 {
+			return e.Name[0]
+		}
+		c := rel.Column{Name: rel.NewName(e.Format(), taken), Value: rel.Formatted(e)}
+		taken, computed[side] = append(taken, c.Name), append(computed[side], c)
+		return c.Name
+	}
+	for _, e := range on {
+		l, r := keyOf(left, right, e)
+		if l == nil {
+			residual = append(residual, e)
+			continue
+		}
+		op.LeftKeys, op.RightKeys = append(op.LeftKeys, name(0, l)), append(op.RightKeys, name(1, r))
+		op.NullsMatch = append(op.NullsMatch, e.Op == "<=>")
+	}
+	if !slices.Contains(op.NullsMatch, true) {
+		op.NullsMatch = nil
+	}
+	op.Residual = rel.Chain("and", residual...)
+	inputs := []*rel.Node{left, right}
+	for side, in := range inputs {
+		if computed[side] != nil {
+			inputs[side] = add(at, rel.Pick(in.Names(), computed[side]...), in)
+		}
+	}
+	return add(at, op, inputs...)
+}

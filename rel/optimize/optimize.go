@@ -1,0 +1,149 @@
+// Package optimize turns the logical nodes of SQL queries into a plan that can run, by rewrites that keep their rows.
+//
+// It moves filters towards the sources, orders joins and finds their keys, chooses streaming operators, removes
+// unused columns, merges equal nodes, and names the nodes. It uses no statistics, so the same queries always get the
+// same plan. The package does no I/O, and calls share nothing.
+package optimize
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Options change the choice of operators.
+type Options struct{}
+
+// Plan returns a plan that computes the roots. The node of the last root is its last node. An error is a
+// *syntax.Error at the position of a node that cannot run.
+func Plan(roots []*rel.Node, o Options) (p *rel.Plan, err error) {
+	defer func() {
+		if recovered := recover(); recovered != nil {
+			r, ok := recovered.(refusal)
+			if !ok {
+				panic(recovered)
+			}
+			p, err = nil, r.Error
+		}
+	}()
+	g := newGraph(roots)
+	g = g.pushFilters()
+	g = g.rewrite(chooseTopN)
+	g = g.pruneColumns()
+	g = g.rewrite(mergeProjects)
+	g = g.share()
+	g.checkVolatile()
+	return &rel.Plan{Nodes: g.named().nodes}, nil
+}
+
+// A graph is the nodes that some roots depend on.
+type graph struct {
+	roots   []*rel.Node
+	nodes   []*rel.Node       // each after its inputs
+	readers map[*rel.Node]int // being a root counts as one
+}
+
+func newGraph(roots []*rel.Node) *graph {
+	g := &graph{roots: roots, readers: map[*rel.Node]int{}}
+	var visit func(n *rel.Node)
+	visit = func(n *rel.Node) {
+		if g.readers[n]++; g.readers[n] > 1 {
+			return
+		}
+		for _, in := range n.Inputs {
+			visit(in)
+		}
+		g.nodes = append(g.nodes, n)
+	}
+	for _, n := range roots {
+		visit(n)
+	}
+	return g
+}
+
+// shared reports whether a node has several readers, so that a rewrite for one of them would compute it twice.
+func (g *graph) shared(n *rel.Node) bool { return g.readers[n] > 1 }
+
+// rewrite replaces each node by what rule returns for it, inputs first. rule gets a node whose inputs are replaced
+// already, and returns it or another with the same columns.
+func (g *graph) rewrite(rule func(g *graph, n *rel.Node) *rel.Node) *graph {
+	return g.replace(func(was *rel.Node, inputs []*rel.Node) *rel.Node {
+		n := was
+		if !slices.Equal(inputs, was.Inputs) {
+			n = with(was, was.Op, inputs...)
+		}
+		now := rule(g, n)
+		if slices.Contains(inputs, now) {
+			g.readers[now]--
+		}
+		if now != was {
+			g.readers[now] += g.readers[was]
+		}
+		return now
+	})
+}
+
+// replace returns the graph of the nodes that f makes of each node and the replacements of its inputs.
+func (g *graph) replace(f func(was *rel.Node, inputs []*rel.Node) *rel.Node) *graph {
+	now := map[*rel.Node]*rel.Node{}
+	all := func(nodes []*rel.Node) []*rel.Node {
+		replaced := make([]*rel.Node, len(nodes))
+		for i, n := range nodes {
+			replaced[i] = now[n]
+		}
+		return replaced
+	}
+	for _, n := range g.nodes {
+		now[n] = f(n, all(n.Inputs))
+	}
+	return newGraph(all(g.roots))
+}
+
+// A refusal is what a rewrite panics with. Plan recovers it.
+type refusal struct{ *syntax.Error }
+
+func refuse(n *rel.Node, format string, args ...any) {
+	panic(refusal{&syntax.Error{Code: expr.Unsupported, Pos: n.Pos, Message: fmt.Sprintf(format, args...)}})
+}
+
+func check(at *rel.Node, n *rel.Node, err error) *rel.Node {
+	if located, ok := errors.AsType[*syntax.Error](err); ok && located.Pos > 0 {
+		panic(refusal{located})
+	}
+	if err != nil {
+		refuse(at, "%v", err)
+	}
+	return n
+}
+
+// with returns the node that replaces another, with its name and position.
+func with(was *rel.Node, op rel.Op, inputs ...*rel.Node) *rel.Node {
+	n, err := was.With(op, inputs...)
+	return check(was, n, err)
+}
+
+// add returns a further node at the position of another.
+func add(at *rel.Node, op rel.Op, inputs ...*rel.Node) *rel.Node {
+	n, err := rel.New(at.Pos, op, inputs...)
+	return check(at, n, err)
+}
+
+// pick returns a node with the named columns of another, in that order.
+func pick(n *rel.Node, names []string) *rel.Node {
+	if slices.Equal(names, n.Names()) {
+		return n
+	}
+	return add(n, rel.Pick(names), n)
+}
+
+// filter returns a node with the rows of another for which all conditions are true.
+func filter(n *rel.Node, conditions []*expr.Expr) *rel.Node {
+	if len(conditions) == 0 {
+		return n
+	}
+	return add(n, rel.Filter{Condition: rel.Chain("and", conditions...)}, n)
+}

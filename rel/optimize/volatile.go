@@ -1,0 +1,29 @@
+package optimize
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+)
+
+// checkVolatile refuses functions such as now() over rows that are retracted, where the retraction would not equal the
+// row. They are allowed in the last projection of a result with a key, because its rows are matched by that.
+func (g *graph) checkVolatile() {
+	for _, n := range g.nodes {
+		i := slices.IndexFunc(rel.Exprs(n.Op), (*expr.Expr).Volatile)
+		if i < 0 || !slices.ContainsFunc(n.Inputs, func(in *rel.Node) bool { return in.Mode != rel.Append }) {
+			continue
+		}
+		if _, projects := n.Op.(rel.Project); !projects || n.Key == nil || !g.isResult(n) {
+			refuse(n, "%s gives another value when its row is updated or deleted: compute it where rows are only added, or in the last SELECT of a result with a key", rel.Exprs(n.Op)[i].Format())
+		}
+	}
+}
+
+// isResult reports whether only outputs read a node.
+func (g *graph) isResult(n *rel.Node) bool {
+	return !slices.ContainsFunc(g.nodes, func(reader *rel.Node) bool {
+		return slices.Contains(reader.Inputs, n) && (!slices.Contains(g.roots, reader) || reader.Name == "")
+	})
+}

@@ -1,0 +1,35 @@
+package streaming
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Query returns the optimized plan of one query over nodes of the caller, which it knows by their names in lower
+// case. The last node of the plan is the result.
+func Query(text string, tables map[string]*rel.Node, d dialect.Dialect, o optimize.Options) (*rel.Plan, error) {
+	q, err := syntax.ParseQuery(text, syntax.Spark)
+	if err != nil {
+		return nil, err
+	}
+	b := &binder{dialect: d, table: func(t *syntax.TableName) *relation {
+		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
+			return relationOf(n)
+		}
+		return nil
+	}}
+	var root *rel.Node
+	if err := b.try(func() { root = b.result(q, b.query(q)) }); err != nil {
+		return nil, err.In(text)
+	}
+	plan, err := optimize.Plan([]*rel.Node{root}, o)
+	if located, ok := errors.AsType[*syntax.Error](err); ok {
+		return nil, located.In(text)
+	}
+	return plan, err
+}
