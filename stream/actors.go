@@ -32,17 +32,19 @@ type Timed[Out any] interface {
 	OnTimer(ctx Context[Out], name string, at time.Time)
 }
 
-// A bundler is an actor that tells what a bundle of its rows changed, not what each did.
-// bundled is called at least once behind the last of them; the event time is that of one of them.
-type bundler[Out any] interface {
-	bundles() bool // false: it does not, though its type could
-	bundled(ctx Context[Out])
+// Bundled is an Actor that emits what a bundle of its rows has changed, and not what each row did. A bundle is the
+// rows that a subtask handles in one step. No checkpoint comes within it, so what the actor notes for OnBundle may be
+// in fields that are not stored.
+type Bundled[Out any] interface {
+	// OnBundle is called at least once after the last row of a bundle, with the event time of one of its rows.
+	OnBundle(ctx Context[Out])
 }
 
-// bundling is for actors that always tell bundles.
-type bundling struct{}
-
-func (bundling) bundles() bool { return true }
+// bundles reports whether an actor that is Bundled uses that. One of this package may decline it.
+func bundles(actor any) bool {
+	optional, ok := actor.(interface{ bundles() bool })
+	return !ok || optional.bundles()
+}
 
 // An Actor2 handles the rows of one key from two streams.
 type Actor2[L, R, Out any] interface {
@@ -81,8 +83,8 @@ func addActors[K comparable, A, Out any](g *Graph, name, typ string, init func()
 	if init == nil {
 		g.fault("operator %q has no factory: pass a function that returns a new %v", name, reflect.TypeFor[A]())
 	}
-	if reflect.TypeFor[A]().Implements(reflect.TypeFor[bundler[Out]]()) && any(init()).(bundler[Out]).bundles() {
-		spec.Bundle = func(a A, r *kernel.Run[Out]) { any(a).(bundler[Out]).bundled(Context[Out]{r}) }
+	if reflect.TypeFor[A]().Implements(reflect.TypeFor[Bundled[Out]]()) && init != nil && bundles(init()) {
+		spec.Bundle = func(a A, r *kernel.Run[Out]) { any(a).(Bundled[Out]).OnBundle(Context[Out]{r}) }
 	}
 	op.states = kernel.ActorStates[A](spec.Timer != nil)
 	for _, u := range uses {

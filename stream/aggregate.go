@@ -74,9 +74,8 @@ type aggregation[K comparable, In, Acc, Out any] struct {
 type aggregate[K comparable, In, Acc, Out any] struct {
 	Open []running[Acc, Out] // by start; a single one for all time
 
-	bundling `state:"-"`
-	of       *aggregation[K, In, Acc, Out] `state:"-"`
-	stale    []int64                       `state:"-"` // starts of the windows that a bundle changed
+	of    *aggregation[K, In, Acc, Out] `state:"-"`
+	stale []int64                       `state:"-"` // starts of the windows that a bundle changed
 }
 
 // running is the accumulator of a window. Times are microseconds.
@@ -143,7 +142,7 @@ func (a *aggregate[K, In, Acc, Out]) add(ctx Context[Change[Out]], start, end in
 	}
 }
 
-func (a *aggregate[K, In, Acc, Out]) bundled(ctx Context[Change[Out]]) {
+func (a *aggregate[K, In, Acc, Out]) OnBundle(ctx Context[Change[Out]]) {
 	if len(a.stale) > fewRows {
 		ctx.InPortions(func() { a.tell(ctx) })
 		return

@@ -18,10 +18,9 @@ type last[T any] struct {
 	At  int64
 	Row T
 
-	bundling `state:"-"`
-	order    func(a, b T) int `state:"-"`
-	open     bool             `state:"-"` // a bundle is
-	was      *T               `state:"-"` // the row before it; nil: there was none
+	order func(a, b T) int `state:"-"`
+	open  bool             `state:"-"` // a bundle is
+	was   *T               `state:"-"` // the row before it; nil: there was none
 }
 
 // Receive implements Actor.
@@ -39,7 +38,7 @@ func (l *last[T]) Receive(ctx Context[Change[T]], row T) {
 	l.Has, l.At, l.Row = true, ctx.r.Now, row
 }
 
-func (l *last[T]) bundled(ctx Context[Change[T]]) {
+func (l *last[T]) OnBundle(ctx Context[Change[T]]) {
 	if l.open {
 		now := l.Row
 		tell(ctx, l.was, &now)

@@ -35,7 +35,6 @@ type newest[T any] struct {
 	Told content // the row that the sink has
 	Has  bool
 
-	bundling `state:"-"`
 	rows     *bag[T] `state:"-"`
 	gone     *T      `state:"-"` // the last row that went; nil: nothing is to be told
 	stray    bool    `state:"-"` // a retraction found no row, which the sink may have from an earlier job
@@ -52,8 +51,8 @@ func (n *newest[T]) Receive(ctx Context[T], c Change[T]) {
 	n.gone, n.stray, n.repaired = &c.Row, n.stray || e.n == 0, true
 }
 
-// bundled tells the row that came last of those that are there.
-func (n *newest[T]) bundled(ctx Context[T]) {
+// OnBundle tells the row that came last of those that are there.
+func (n *newest[T]) OnBundle(ctx Context[T]) {
 	if n.gone == nil {
 		return
 	}

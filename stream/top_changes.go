@@ -51,7 +51,7 @@ func (t *top[K, T, Out]) remember(w *ranked[T], first, last int) {
 	}
 }
 
-func (t *top[K, T, Out]) bundled(ctx Context[Out]) {
+func (t *top[K, T, Out]) OnBundle(ctx Context[Out]) {
 	ranks := 0
 	for _, f := range t.was {
 		ranks += f.to - f.from
