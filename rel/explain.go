@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Explain describes a plan for people: each node with its operator, inputs, columns, key and change mode.
+// Explain describes a plan for people: each node with its operator, inputs, columns, key, change mode and state.
 func (p *Plan) Explain() string {
 	var b strings.Builder
 	for _, n := range p.Nodes {
@@ -25,6 +25,13 @@ func (p *Plan) Explain() string {
 			fmt.Fprintf(&b, ", key: %s", list(n.Key))
 		}
 		b.WriteByte('\n')
+		if s := p.StateOf(n); s.Keeps != "" {
+			fmt.Fprintf(&b, "  state: %s\n  freed: %s", s.Keeps, s.Freed)
+			if s.Unbounded {
+				b.WriteString(", so it grows without bound")
+			}
+			b.WriteByte('\n')
+		}
 	}
 	return b.String()
 }

@@ -65,6 +65,8 @@ counts: Aggregate count(*) AS n by size
   from: each
   columns: size long, n long
   changes: retract, key: size
+  state: the accumulators of each group
+  freed: never, so it grows without bound
 `
 	if got := p.Explain(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

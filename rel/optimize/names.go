@@ -2,30 +2,84 @@ package optimize
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/rel"
 )
 
-// named gives each node that has no name one that comes from its operator and those of its inputs.
+// generationMark stands in a node's name before the number of the upgrade that added it beside older nodes.
+const generationMark = "@"
+
+// InGeneration returns the name that a node has in a generation. The first one is 0.
+func InGeneration(name string, generation int) string {
+	if generation == 0 {
+		return name
+	}
+	return fmt.Sprint(name, generationMark, generation)
+}
+
+// BaseName returns the name of a node without its generation.
+func BaseName(name string) string {
+	base, _, _ := strings.Cut(name, generationMark)
+	return base
+}
+
+// GenerationOf returns the generation of the node with a name.
+func GenerationOf(name string) int {
+	_, number, _ := strings.Cut(name, generationMark)
+	generation, err := strconv.Atoi(number)
+	if err != nil {
+		return 0
+	}
+	return generation
+}
+
+// Hash returns a short text that differs for different lists of parts.
+func Hash(parts ...string) string {
+	h := sha256.New()
+	for _, part := range parts {
+		fmt.Fprintf(h, "%d:%s", len(part), part)
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// ShortHash is the number of a hash's characters that a name has.
+const ShortHash = 12
+
+// named names the nodes. Sources and sinks keep the names of their tables. The name of another node has its kind, its
+// first table and a hash of what its state depends on, so equal names stand for equal state.
 func (g *graph) named() *graph {
-	taken := map[string]bool{}
+	meanings, taken := Meanings(g.nodes), map[string]bool{}
+	for _, n := range g.nodes {
+		taken[n.Name] = true
+	}
 	return g.replace(func(was *rel.Node, inputs []*rel.Node) *rel.Node {
-		n := with(was, was.Op, inputs...)
-		if n.Name != "" {
-			return n
+		m, op := meanings[was], was.Op
+		label, hash := strings.ToLower(reflect.TypeOf(op).Name()), m.layout
+		if m.table != "" {
+			label += "_" + m.table
 		}
-		meaning := rel.Fingerprint(n.Op)
-		for _, in := range inputs {
-			meaning += " " + in.Name
+		view, isView := op.(rel.Materialize)
+		if isView {
+			view.Fingerprint = m.All
+			op, label, hash = view, view.Table, m.All
 		}
-		for ; n.Name == "" || taken[n.Name]; meaning += " again" {
-			sum := sha256.Sum256([]byte(meaning))
-			n.Name = fmt.Sprintf("%s-%x", strings.ToLower(reflect.TypeOf(n.Op).Name()), sum[:5])
+		n := with(was, op, inputs...)
+		if n.Name == "" || isView {
+			label = strings.ReplaceAll(label, generationMark, "_")
+			for taken[label+"_"+hash[:ShortHash]] { // by an equal node that cannot be shared
+				hash = Hash(hash)
+			}
+			n.Name = label + "_" + hash[:ShortHash]
+			n.Step, taken[n.Name] = n.Name, true
 		}
-		taken[n.Name], n.Step = true, n.Name
+		if strings.Contains(n.Name, generationMark) {
+			refuse(n, "the name of the table %s cannot contain %s: give it another", n.Name, generationMark)
+		}
 		return n
 	})
 }

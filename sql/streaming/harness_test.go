@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/rel/optimize"
@@ -120,6 +121,13 @@ func startQuery(t testing.TB, text string, tables map[string]testTable, options 
 
 func startPlan(t testing.TB, plan *rel.Plan, tables map[string]testTable, options ...streamtest.Option) *testQuery {
 	t.Helper()
+	stored, err := plan.Encode() // a job runs its stored plan
+	if err == nil {
+		plan, err = rel.Decode(stored, functions.All)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	q := &testQuery{t: t, plan: plan, tables: map[string]testTable{}}
 	q.Harness = streamtest.New(t, func(g *stream.Graph) error {
 		inputs := map[string]lower.Rows{}

@@ -1,0 +1,105 @@
+package rel
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A State says what a node remembers of its rows, for people. It is zero for a node that remembers nothing.
+type State struct {
+	Keeps string
+	Freed string // when
+	// Expires says that Plan.TTL frees it too.
+	Expires bool
+	// Unbounded says that it grows with an endless input, unless it expires.
+	Unbounded bool
+}
+
+const (
+	never       = "never"
+	undescribed = "it is not known when"
+)
+
+// State returns what the node keeps.
+func (n *Node) State() State {
+	switch op := n.Op.(type) {
+	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
+		Lookup, Script, Throttle, Write:
+		return State{}
+	case Scan, Mirror, Values:
+		return State{Keeps: "its position in the input", Freed: never}
+	case Materialize:
+		if n.Mode == Append {
+			return State{Keeps: "the version of its table", Freed: never}
+		}
+		return State{Keeps: "the position of each row in its table", Freed: "when the row is deleted"}
+	case Aggregate:
+		return op.state(n)
+	case Deduplicate:
+		return State{Keeps: "each key", Freed: fmt.Sprint("when the watermark is ", op.Within, " past its first row")}
+	case Join:
+		if op.Interval != nil {
+			return State{Keeps: "the rows of both inputs", Freed: "when the watermark has passed the last row that could join them"}
+		}
+		return n.untilRetracted("the rows of both inputs", "when a row is retracted", true)
+	case GroupJoin:
+		return State{Keeps: "each left row with the result of its right rows", Freed: "when the watermark has passed " + op.Until}
+	case TopN:
+		return op.state(n)
+	case Over:
+		return n.untilRetracted("the rows of each partition", "when a row is retracted", true)
+	default:
+		return State{Keeps: fmt.Sprintf("that of %T", op), Freed: undescribed}
+	}
+}
+
+// untilRetracted describes state that only retractions or the TTL free. If all inputs have retractions, it is as large
+// as they are. Otherwise it is unbounded if it grows at all.
+func (n *Node) untilRetracted(keeps, freed string, grows bool) State {
+	s := State{Keeps: keeps, Freed: freed, Expires: true}
+	s.Unbounded = grows && slices.ContainsFunc(n.Inputs, func(in *Node) bool { return in.Mode == Append })
+	if !slices.ContainsFunc(n.Inputs, func(in *Node) bool { return in.Mode != Append }) {
+		s.Freed = never
+	}
+	return s
+}
+
+const whenWindowCloses = "when the watermark has passed the end of the window"
+
+func (o Aggregate) state(n *Node) State {
+	keeps := "the accumulators of each group"
+	keepsValues := slices.ContainsFunc(o.Calls, func(c Call) bool {
+		return c.Distinct || n.Inputs[0].Mode != Append && (c.Function == "min" || c.Function == "max")
+	})
+	if keepsValues {
+		keeps += ", with its distinct values"
+	}
+	if o.Window != nil {
+		return State{Keeps: keeps + " in each open window", Freed: whenWindowCloses}
+	}
+	return n.untilRetracted(keeps, "when the group has no rows", len(o.Keys) > 0 || keepsValues)
+}
+
+func (o TopN) state(n *Node) State {
+	keeps := fmt.Sprintf("the first %d rows of each partition", o.N)
+	if n.Inputs[0].Mode != Append {
+		keeps = "all rows of each partition"
+	}
+	if o.Window != nil {
+		return State{Keeps: keeps + " in each open window", Freed: whenWindowCloses}
+	}
+	return n.untilRetracted(keeps, "when a row is retracted", len(o.Partition) > 0)
+}
+
+// StateOf returns the state of one of the plan's nodes, with the effect of the plan's TTL.
+func (p *Plan) StateOf(n *Node) State {
+	s := n.State()
+	if s.Expires && p.TTL > 0 {
+		expiry := fmt.Sprint(p.TTL, " after the last change of its key")
+		if s.Freed != never {
+			expiry = s.Freed + ", or " + expiry
+		}
+		s.Freed, s.Unbounded = expiry, false
+	}
+	return s
+}

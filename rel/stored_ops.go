@@ -1,0 +1,44 @@
+package rel
+
+import "reflect"
+
+// storedOps has the operators that a stored plan may contain, by the names of their types. Stored plans have these
+// names and those of the operators' fields, so neither may change, and a new field's zero value must mean what plans
+// meant without it.
+var storedOps = typesByName(
+	Aggregate{},
+	Branch{},
+	Deduplicate{},
+	Explode{},
+	Filter{},
+	GroupJoin{},
+	Input{},
+	Join{},
+	Lookup{},
+	Materialize{},
+	Mirror{},
+	OnlyDeclared{},
+	Over{},
+	Project{},
+	Provenance{},
+	Repeat{},
+	Route{},
+	Sample{},
+	Scan{},
+	Script{},
+	Spread{},
+	Throttle{},
+	TopN{},
+	Union{},
+	Unnest{},
+	Values{},
+	Write{},
+)
+
+func typesByName(ops ...Op) map[string]reflect.Type {
+	types := map[string]reflect.Type{}
+	for _, op := range ops {
+		types[reflect.TypeOf(op).Name()] = reflect.TypeOf(op)
+	}
+	return types
+}
