@@ -3,7 +3,6 @@ package stream
 import (
 	"fmt"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
@@ -46,9 +45,7 @@ func (c Context[Out]) SetTime(at time.Time) {
 // weir_operator_METRIC. The name is a constant of the program, of small letters, digits and
 // underscores, and ends in _total; another panics, which fails the attempt.
 func (c Context[Out]) Count(metric string, n int64) {
-	if !strings.HasSuffix(metric, "_total") || strings.Trim(metric, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-		panic(fmt.Sprintf("stream: Count(%q): name the counter by small letters, digits and underscores, with _total at its end", metric))
-	}
+	checkCounter(metric)
 	c.r.Count(metric, n)
 }
 

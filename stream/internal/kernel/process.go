@@ -9,6 +9,7 @@ import (
 type Emission[Out any] struct {
 	Sides *Sides // Sides.At is the event time of what is emitted, Sides.Change what it does
 	Main  *Port[Out]
+	Host  spi.Host // while the function runs
 
 	// Of a processMany, while its function runs.
 	rows  *spi.Head
@@ -34,6 +35,7 @@ func (*process[In, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In
 // Step implements spi.Runner. One call of f may emit more than there is room for.
 func (p *process[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
 	in := batch.(*Rows[In])
+	p.out.Host = p.H
 	room := p.out.Main.Room(p.H)
 	out, sides := p.out.Main.Batch(), p.out.Sides
 	branches, changes := len(sides.ports) > 0, len(in.Meta.Changes) > 0

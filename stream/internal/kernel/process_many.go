@@ -28,6 +28,7 @@ func (p *processMany[In, Out]) Step(_ int, batch spi.Batch, from int) (int, erro
 		return 0, nil
 	}
 	p.out.rows, p.out.from, p.out.since = &in.Meta, from, len(p.out.Main.Batch().Values)
+	p.out.Host = p.H
 	p.out.For(0)
 	err := p.f(&p.out, in.Values[from:from+n])
 	p.out.For(0)
