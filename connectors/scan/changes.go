@@ -79,12 +79,12 @@ func valueOrKey(r *spec.Record) []byte {
 }
 
 // partialReader returns a reader for deletes, which may lack any field.
-func partialReader(schema *column.Schema) *codec.RowReader {
+func (s *Scan) partialReader(schema *column.Schema) *codec.RowReader {
 	fields := slices.Clone(schema.Fields)
 	for i := range fields {
 		fields[i].Nullable = true
 	}
-	return codec.NewRowReader(&column.Schema{Fields: fields}, slices.Repeat([]bool{true}, len(fields)))
+	return s.rowReader(&column.Schema{Fields: fields}, slices.Repeat([]bool{true}, len(fields)))
 }
 
 // envelopesOf returns the key and the headers of each record.

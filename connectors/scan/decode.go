@@ -16,8 +16,8 @@ import (
 )
 
 // bytesForm is the form of records whose bytes come from the driver.
-func bytesForm[T any](s *Scan, value func(*T) []byte, kind kindOf[T]) form[T] {
-	f := jsonForm(s, value, nil, kind)
+func bytesForm[T any](s *Scan, value func(*T) []byte, object objectOf[T], kind kindOf[T]) form[T] {
+	f := jsonForm(s, object, nil, kind)
 	if s.Input.Encoding != spec.TextLines {
 		return f
 	}
@@ -69,10 +69,10 @@ func lineParser(in *spec.Input) parser {
 }
 
 // jsonForm is the form of records that are JSON objects, or that parse turns into such.
-func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser, kind kindOf[T]) form[T] {
+func jsonForm[T any](s *Scan, object objectOf[T], parse parser, kind kindOf[T]) form[T] {
 	schema, optional := s.decodedSchema()
-	readers := sync.Pool{New: func() any { return codec.NewRowReader(schema, optional) }}
-	partials := sync.Pool{New: func() any { return partialReader(schema) }}
+	readers := sync.Pool{New: func() any { return s.rowReader(schema, optional) }}
+	partials := sync.Pool{New: func() any { return s.partialReader(schema) }}
 	readPartial := func(text []byte, to *column.Batch) error {
 		x, _ := partials.Get().(*codec.RowReader)
 		defer partials.Put(x)
@@ -88,15 +88,18 @@ func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser, kind kindOf[T
 			}
 		}
 		for i := range records {
-			var err error
-			text := value(&records[i])
-			switch kind.of(&records[i]) {
-			case spec.Truncate:
+			text, err := object(&records[i])
+			switch change := kind.of(&records[i]); {
+			case err != nil:
+				err = s.tolerate(err, text, false, x, d.batch)
+			case change == spec.Truncate:
 				err = errTruncate
-			case dataflow.Delete, dataflow.UpdateBefore:
+			case change == dataflow.Delete || change == dataflow.UpdateBefore:
 				err = readPartial(text, d.batch)
 			default:
-				err = parse.read(x, text, d.batch)
+				if err = parse.read(x, text, d.batch); err != nil {
+					err = s.tolerate(err, text, true, x, d.batch)
+				}
 			}
 			if err != nil {
 				d.rejected = append(d.rejected, rejection{i, string(text), err})
@@ -104,7 +107,7 @@ func jsonForm[T any](s *Scan, value func(*T) []byte, parse parser, kind kindOf[T
 		}
 		return d, nil
 	}
-	return form[T]{decode: decode, kind: kind, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, value, parse) }}
+	return form[T]{decode: decode, kind: kind, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, object, parse) }}
 }
 
 func timeSchema(field string) *column.Schema {
@@ -119,11 +122,11 @@ func timeAt(v *column.Vector, row int) time.Time {
 }
 
 // jsonTime reads the time of a record before the rest of it.
-func jsonTime[T any](field string, value func(*T) []byte, parse parser) func(T) time.Time {
+func jsonTime[T any](field string, object objectOf[T], parse parser) func(T) time.Time {
 	type reader struct {
 		json *codec.RowReader
 		to   *column.Batch
-		rec  T // here, so that a record is not moved to the heap for value
+		rec  T // here, so that a record is not moved to the heap for object
 	}
 	schema := timeSchema(field)
 	readers := sync.Pool{New: func() any { return &reader{json: codec.NewRowReader(schema, nil), to: column.NewBatch(schema)} }}
@@ -132,7 +135,8 @@ func jsonTime[T any](field string, value func(*T) []byte, parse parser) func(T) 
 		defer readers.Put(x)
 		x.to.Reset()
 		x.rec = rec
-		if parse.read(x.json, value(&x.rec), x.to) != nil {
+		text, err := object(&x.rec)
+		if err != nil || parse.read(x.json, text, x.to) != nil {
 			return NoTime
 		}
 		return timeAt(x.to.Columns[0], 0)

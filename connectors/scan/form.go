@@ -64,11 +64,15 @@ func (f form[T]) convert(s *Scan, records []T) (decoded, error) {
 	}
 	var scratch spec.Record
 	for _, m := range s.Input.Metadata {
-		v := column.NewVector(m.Type)
+		at := s.Schema.Index(m.Column)
+		if at < 0 {
+			continue
+		}
+		v := column.NewVector(s.Schema.Fields[at].Type)
 		for _, i := range d.accepted() {
 			m.Append(v, f.describe(&records[i], &scratch))
 		}
-		d.batch.Columns[s.Schema.Index(m.Column)] = v
+		d.batch.Columns[at] = v
 	}
 	d.batch.Schema = s.Schema
 	return d, nil
@@ -84,6 +88,9 @@ func (s *Scan) decodedSchema() (*column.Schema, []bool) {
 	copy(optional, s.Optional)
 	for _, m := range s.Input.Metadata {
 		i := s.Schema.Index(m.Column)
+		if i < 0 {
+			continue
+		}
 		optional[i] = true
 		if !s.Test {
 			fields[i] = column.Col(m.Column, column.VariantType())
@@ -100,7 +107,7 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 	if s.Changes {
 		kind = func(r *spec.Record) dataflow.ChangeKind { return r.Change }
 	}
-	f := bytesForm(s, valueOrKey, kind)
+	f := bytesForm(s, valueOrKey, recordObject(s), kind)
 	if s.Envelopes {
 		f.envelopes = envelopesOf
 	}
@@ -129,7 +136,7 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 // testForm is the form of the records that a test gives.
 func testForm(s *Scan) form[[]byte] {
 	value := func(text *[]byte) []byte { return *text }
-	f := jsonForm(s, value, lineParser(s.Input), kindInText(s, value))
+	f := jsonForm(s, objectOrFormatted(s, value), lineParser(s.Input), kindInText(s, value))
 	if !s.Provenance {
 		return f
 	}
@@ -153,7 +160,7 @@ func letterForm[T any](s *Scan, letter Letter[T]) form[T] {
 		text, _ := letter(l)
 		return []byte(text)
 	}
-	f := jsonForm(s, value, lineParser(s.Input), kindInText(s, value))
+	f := jsonForm(s, objectOrFormatted(s, value), lineParser(s.Input), kindInText(s, value))
 	f.origins = func(letters []T) []record.Origin {
 		origins := make([]record.Origin, len(letters))
 		for i := range letters {

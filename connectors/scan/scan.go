@@ -9,6 +9,7 @@ package scan
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -24,9 +25,14 @@ type Scan struct {
 	Source string      // its name in provenance
 	Input  *spec.Input // for Replay, the zero Input stands for JSON objects
 
-	// Schema has the wanted columns, including those of Input.Metadata. The column record.Rest takes all other fields.
+	// Schema has the wanted columns, which may include those of Input.Metadata. A timestamp of the metadata may be
+	// wanted without a time zone. The column record.Rest takes all other fields.
 	Schema   *column.Schema
 	Optional []bool // by column: a record may lack the field; nil if none may
+
+	// Format is that of the values of records, if the Input does not decide it. KeyFormat, unless it is nil, is that of
+	// their keys. A key is read only for the fields that the value lacks, and in a tombstone.
+	Format, KeyFormat *record.Format
 
 	Time *EventTime // nil if the rows have no event time
 
@@ -57,6 +63,10 @@ type EventTime struct {
 	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
 	MaxAhead    time.Duration // of the clock; 0 for the default
 
+	// Compute, unless it is nil, gives the value of Field. It returns the time of a batch of one row with the columns Reads.
+	Compute func(row *column.Batch) time.Time
+	Reads   *column.Schema
+
 	// Accept reports whether a row may advance the watermark. If it is set, records that do not fit the schema may not.
 	Accept func(record.Row) bool
 }
@@ -70,16 +80,18 @@ func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
 	located := s.Provenance || s.Input.WholeFiles
 	switch {
 	case s.Test:
-		return read(s, g, name, testForm(s))
+		return read(s, g, name, testForm)
 	case s.Input.Encoding == spec.ColumnBatches:
-		return read(s, g, name, columnForm(s))
-	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes):
-		return read(s, g, name, recordForm(s, located))
+		return read(s, g, name, columnForm)
+	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.KeyFormat != nil):
+		return read(s, g, name, func(s *Scan) form[spec.Record] { return recordForm(s, located) })
 	}
-	return read(s, g, name, bytesForm(s, func(value *[]byte) []byte { return *value }, nil))
+	value := func(value *[]byte) []byte { return *value }
+	return read(s, g, name, func(s *Scan) form[[]byte] { return bytesForm(s, value, formatted(s, value), nil) })
 }
 
-func read[T any](s *Scan, g *stream.Graph, name string, f form[T]) stream.Stream[record.Row] {
+func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[T]) stream.Stream[record.Row] {
+	f := formOf(s)
 	source := stream.Source[T]{Kind: s.Input.Source.Kind, Options: s.Input.Options, Format: s.Input.Format}
 	if s.Input.Source.Deletes {
 		source.Hooks = []stream.Hook{{Name: spec.EventsHook, Elem: reflect.TypeFor[T]()}}
@@ -87,21 +99,38 @@ func read[T any](s *Scan, g *stream.Graph, name string, f form[T]) stream.Stream
 			source.Hooks[0].Name = spec.ChangesHook
 		}
 	}
-	records := stream.Read(g, name, source, timeRules(s, f)...)
+	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))
 	}
 	return rows(s, records, name+" fields", f)
 }
 
-func timeRules[T any](s *Scan, f form[T]) []stream.TimeRule[T] {
+// timeOf returns the function that gives the time of one record, or NoTime.
+func timeOf[T any](s *Scan, t *EventTime, formOf func(*Scan) form[T]) func(T) time.Time {
+	if t.Compute == nil {
+		return formOf(s).time(t.Field)
+	}
+	narrow := *s
+	narrow.Schema, narrow.Optional = t.Reads, slices.Repeat([]bool{true}, len(t.Reads.Fields))
+	f := formOf(&narrow)
+	return func(rec T) time.Time {
+		d, err := f.convert(&narrow, []T{rec})
+		if err != nil || d.batch.Len == 0 {
+			return NoTime
+		}
+		return t.Compute(d.batch)
+	}
+}
+
+func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.TimeRule[T] {
 	t := s.Time
 	if t == nil {
 		return nil
 	}
 	rule := stream.RecordTime[T](t.Lag)
 	if t.Field != "" {
-		rule = stream.EventTime(f.time(t.Field), t.Lag)
+		rule = stream.EventTime(timeOf(s, t, formOf), t.Lag)
 	}
 	if t.FollowClock > 0 {
 		rule = rule.FollowClock(t.FollowClock)
@@ -175,7 +204,7 @@ func Replay[T any](s *Scan, letters stream.Stream[T], name string, letter Letter
 	return rows(s, letters, name, letterForm(s, letter))
 }
 
-// ReplayTime returns the function that reads a timestamp field of a dead letter, or gives NoTime.
-func ReplayTime[T any](s *Scan, field string, letter Letter[T]) func(T) time.Time {
-	return letterForm(s, letter).time(field)
+// ReplayTime returns the function that reads the time of a dead letter by a rule with a Field, or gives NoTime.
+func ReplayTime[T any](s *Scan, t *EventTime, letter Letter[T]) func(T) time.Time {
+	return timeOf(s, t, func(s *Scan) form[T] { return letterForm(s, letter) })
 }

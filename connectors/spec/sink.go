@@ -19,8 +19,10 @@ type Sink struct {
 
 	Typed   bool // every column needs a type
 	Deletes bool // it can delete the row of a key
-	Remote  bool // a machine can lose its connection to it, so an agent buffers its rows on disk
-	Rejects Rejection
+	// Retractions says that it takes the rows that are added to a result and those that are taken back, without a key.
+	Retractions bool
+	Remote      bool // a machine can lose its connection to it, so an agent buffers its rows on disk
+	Rejects     Rejection
 
 	// BindsTable says that the writer's state is a JSON object whose member "table" identifies what it has written to.
 	BindsTable bool
@@ -65,6 +67,7 @@ type Rows struct {
 	Sources []NamedInput // from which the rows come
 
 	Changes   bool // the sink applies deletes, and gets the rows of each key in order
+	Ordered   bool // with Changes: whatever the sources are, the last row of a key is the one that counts
 	Envelopes bool // rows have the key and the headers of their records
 }
 

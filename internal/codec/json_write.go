@@ -18,7 +18,8 @@ import (
 
 // A jsonWriter is one encoding.
 type jsonWriter struct {
-	b []byte
+	b        []byte
+	sqlTimes bool // cell writes timestamps as Flink does
 }
 
 // A jsonPathError grows a path on its way up.

@@ -160,6 +160,10 @@ func (w *jsonWriter) cell(v *column.Vector, i int) error {
 		w.b = append(w.b, "null"...)
 		return nil
 	}
+	if w.sqlTimes && isTimestamp(v.Type) {
+		w.b = append(appendSQLTime(append(w.b, '"'), v, i), '"')
+		return nil
+	}
 	switch t := v.Type; t.Kind {
 	case column.KindBoolean:
 		w.b = strconv.AppendBool(w.b, v.Bools[i])

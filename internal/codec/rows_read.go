@@ -20,6 +20,9 @@ import (
 //
 // It is not safe for concurrent use.
 type RowReader struct {
+	// ObjectsAsText lets a string column take an object or an array, as its JSON text.
+	ObjectsAsText bool
+
 	fields []jsonField
 	schema *column.Schema
 	spare  []bool // fields that an object may lack
@@ -365,7 +368,10 @@ func (x *RowReader) rare(i int, t *column.Type, v *column.Vector) int {
 	case '"':
 		text, next = r.stringBytes(i, "a string")
 	case '{', '[':
-		return r.want(i, "a "+t.String())
+		if !x.ObjectsAsText || t.Kind != column.KindString {
+			return r.want(i, "a "+t.String())
+		}
+		fallthrough
 	default:
 		if next = r.skip(i); next >= 0 {
 			text = src[i:next]

@@ -105,7 +105,7 @@ func declareSink(out *spec.Output) {
 	v := out.Values
 	inOrder := v.Has("key") && !v.Has("newest_by")
 	switch {
-	case inOrder && (!out.Changes || slices.ContainsFunc(out.Sources, func(in spec.NamedInput) bool { return in.ChangeFields == nil })):
+	case inOrder && !out.Ordered && (!out.Changes || slices.ContainsFunc(out.Sources, func(in spec.NamedInput) bool { return in.ChangeFields == nil })):
 		out.Fail("key", "key needs newest_by, the column that tells which of two rows is newer")
 	case inOrder && v.Has("commit_interval"):
 		out.Fail("commit_interval", "without newest_by, the changes of each checkpoint are merged at once: leave commit_interval out")
