@@ -46,6 +46,8 @@ func Connectors() *spec.Registry {
 		postgres.Spec(),
 		mysql.Spec(),
 		console.Spec(),
+		console.BlackholeSpec(),
+		gen.DatagenSpec(),
 		gen.Spec(),
 		batch.Spec(),
 	)

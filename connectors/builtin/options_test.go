@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin"
+	gen "github.com/weirstream/weir/connectors/gen/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -50,7 +51,8 @@ func optionsByFolder() map[string][]spec.Option {
 	for _, s := range builtin.Connectors().Sinks() {
 		add(s.Driver, &s.Endpoint)
 	}
-	delete(by, "console") // flows have their own driver for it
+	by["gen"] = append(by["gen"], gen.Spec().Source.Options...) // which datagen builds on
+	delete(by, "console")                                       // flows have their own driver for it
 	return by
 }
 

@@ -18,3 +18,25 @@ var options = []spec.Option{
 	{Name: "count", Type: spec.Integer, Doc: "The number of rows of all splits. Without it, the source never ends."},
 	{Name: "rate", Type: spec.Number, Doc: "The number of rows per second."},
 }
+
+// DatagenSpec describes the connector that generates rows for declared columns.
+func DatagenSpec() spec.Spec {
+	return spec.Spec{Name: "datagen", Source: &spec.Source{
+		Endpoint: spec.Endpoint{
+			Doc: "generated rows with the declared columns, the same in every run", Options: datagenOptions,
+			ExactlyOnce: true, Guarantee: "checkpoints hold the number of the next row",
+		},
+		Driver: Datagen{}, Declare: declareDatagen, Bounded: true, Replayable: true, Columnar: true,
+	}}
+}
+
+const generateOption = "generate"
+
+var datagenOptions = []spec.Option{
+	{Name: "rows_per_second", Type: spec.Number, Min: 1, Default: "10000", Doc: "The rate of all subtasks together."},
+	{Name: "number_of_rows", Type: spec.Integer, Doc: "Where the source ends. Without it and without a sequence, it never does."},
+	{Name: generateOption, Stored: fieldsPrefix, Type: spec.Map, Doc: "[Settings of columns](#values), such as `{id.kind: sequence, id.start: 1, id.end: 9}`."},
+	{Name: "start_time", Type: spec.Time, Default: "2026-01-01T00:00:00Z", Doc: "The value of timestamps in the first row."},
+	{Name: "splits", Type: spec.Integer, Min: 1, Default: "1", Doc: "How many subtasks can share the work."},
+	{Name: "columns", Internal: true}, // the schema of the declared fields
+}
