@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
 )
 
@@ -28,9 +29,14 @@ type Scan struct {
 	Optional []bool         // by column: a record may lack the field
 	Order    []string       // of the columns that are emitted; nil: as they are read
 
+	// Format is that of the values of records, if the source's options do not decide it. KeyFormat is that of their
+	// keys, if these hold columns.
+	Format, KeyFormat *Format
+
 	Time *EventTime // nil: the rows have no event time
 
 	Changes   bool     // rows have the change kinds of their records; otherwise all are inserts
+	Retracts  bool     // as Changes, but a row that is gone has all its values
 	Identity  []string // with Changes, as Node.Identity
 	Envelopes bool     // rows carry the key and the headers of their records
 
@@ -49,6 +55,7 @@ const (
 // An EventTime is the rule for the event time and the watermark of a Scan.
 type EventTime struct {
 	Field       string        // a timestamp column; "" for the time that the source gives its records
+	Value       *expr.Expr    // if not nil, computes Field, which follows the other columns
 	Lag         time.Duration // by which the watermark trails
 	Idle        time.Duration // after which a silent split no longer holds the watermark back
 	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
@@ -65,6 +72,12 @@ func (o Scan) derive(n *Node) error {
 	}
 	if o.Follow == FollowChanges {
 		n.Mode = Retract
+	}
+	if o.Retracts {
+		n.Mode = Retract
+	}
+	if o.Time != nil && o.Time.Value != nil {
+		return o.addComputedTime(n)
 	}
 	if o.Order == nil {
 		return nil
@@ -93,6 +106,27 @@ type Write struct {
 	// Changes says that the sink applies an input of the mode Upsert by its key. Otherwise it gets the records of the
 	// source as events.
 	Changes bool
+	// With a Format, the sink gets the columns of Encoded. KeyFormat may be nil.
+	Format, KeyFormat *Format
+}
+
+// The columns with the bytes of a record, which the options of a Write with a Format name.
+const (
+	ValueColumn = "*value"
+	KeyColumn   = "*key"
+)
+
+// Encoded returns the columns that the sink gets for rows with a schema.
+func (o Write) Encoded(rows *column.Schema) *column.Schema {
+	if o.Format == nil {
+		return rows
+	}
+	encoded := column.NewSchema(column.Col(ValueColumn, column.Of(column.KindString)))
+	if o.KeyFormat != nil {
+		encoded.Fields = append(encoded.Fields, column.Col(KeyColumn, column.Of(column.KindString)))
+	}
+	encoded.Fields = append(encoded.Fields, rows.Fields...)
+	return encoded
 }
 
 func (o Write) String() string {

@@ -1,13 +1,25 @@
 package rel
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
 
 // Errors is a job's policy for rows that an operator cannot process.
 type Errors struct {
 	Action Action
 	Queue  Connector // the sink of dead letters, if the action is DeadLetter
 	Retry  Retry
+	SQL    bool // the policy comes from an SQL file, for messages that say how to change it
 }
+
+// DeadLetterSchema has the columns of the dead-letter queue.
+var DeadLetterSchema = &column.Schema{Fields: []column.Field{
+	column.Col("step", column.Of(column.KindString)), column.Col("reason", column.Of(column.KindString)), column.Col("record", column.Of(column.KindString)),
+	column.Col("source", column.Of(column.KindString)), column.Col("split", column.Of(column.KindString)), column.Col("offset", column.Of(column.KindLong)),
+	column.Col("time", column.Of(column.KindTimestamp)), column.Col("id", column.Of(column.KindString)),
+}}
 
 // An Action is what happens to a row that an operator cannot process.
 type Action uint8

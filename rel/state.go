@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write:
+		Lookup, Script, Throttle, Write, Expect:
 		return State{}
 	case Scan, Mirror, Values:
 		return State{Keeps: "its position in the input", Freed: never}
@@ -35,6 +35,13 @@ func (n *Node) State() State {
 		return State{Keeps: "the position of each row in its table", Freed: "when the row is deleted"}
 	case Aggregate:
 		return op.state(n)
+	case Normalize:
+		return State{Keeps: "the row of each key", Freed: "when the key is deleted", Expires: true}
+	case Upserts:
+		if n.Inputs[0].Mode == Append {
+			return State{}
+		}
+		return State{Keeps: "the rows of each key", Freed: "when a row is retracted", Expires: true}
 	case Deduplicate:
 		return State{Keeps: "each key", Freed: fmt.Sprint("when the watermark is ", op.Within, " past its first row")}
 	case Join:

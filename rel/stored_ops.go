@@ -9,6 +9,7 @@ var storedOps = typesByName(
 	Aggregate{},
 	Branch{},
 	Deduplicate{},
+	Expect{},
 	Explode{},
 	Filter{},
 	GroupJoin{},
@@ -17,6 +18,7 @@ var storedOps = typesByName(
 	Lookup{},
 	Materialize{},
 	Mirror{},
+	Normalize{},
 	OnlyDeclared{},
 	Over{},
 	Project{},
@@ -31,6 +33,7 @@ var storedOps = typesByName(
 	TopN{},
 	Union{},
 	Unnest{},
+	Upserts{},
 	Values{},
 	Write{},
 )

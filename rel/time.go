@@ -33,7 +33,7 @@ func (n *Node) TimeOf(name string) TimeKind {
 		case nameOf(e) != "":
 			return n.Inputs[0].TimeOf(nameOf(e))
 		}
-	case Filter, Unnest, Explode, Repeat:
+	case Filter, Unnest, Explode, Repeat, Expect, Normalize:
 		return n.Inputs[0].TimeOf(name)
 	case Union:
 		kind := n.Inputs[0].TimeOf(name)

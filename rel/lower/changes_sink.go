@@ -63,8 +63,11 @@ func (a *changeAdapter) sameKey(x, y Row) bool {
 // adaptChanges puts a changeAdapter before a sink. It wraps the sink's writer, because the graphs that older versions
 // stored have no operator for it. A test has no writers, so there it is an operator.
 func (b *builder) adaptChanges(n *rel.Node, op rel.Write, sink *spec.Sink, rows Rows, to *stream.Sink) (Rows, error) {
+	if n.Mode != rel.Upsert {
+		return rows, nil
+	}
 	key, err := n.Indexes(sink.KeyColumns(op.Sink.Options))
-	if err != nil || n.Mode != rel.Upsert {
+	if err != nil {
 		return rows, err
 	}
 	a := changeAdapter{applies: op.Changes, key: key}

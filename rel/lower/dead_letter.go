@@ -2,6 +2,7 @@ package lower
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -34,12 +35,8 @@ type DeadLetter struct {
 	Change string  `json:"change,omitempty"`
 }
 
-// DeadLetterSchema has the columns of the dead-letter queue.
-var DeadLetterSchema = &column.Schema{Fields: []column.Field{
-	column.Col("step", column.Of(column.KindString)), column.Col("reason", column.Of(column.KindString)), column.Col("record", column.Of(column.KindString)),
-	column.Col("source", column.Of(column.KindString)), column.Col("split", column.Of(column.KindString)), column.Col("offset", column.Of(column.KindLong)),
-	column.Col("time", column.Of(column.KindTimestamp)), column.Col("id", column.Of(column.KindString)),
-}}
+// DeadLetterSchema has the columns of a DeadLetter.
+var DeadLetterSchema = rel.DeadLetterSchema
 
 func (r *DeadLetter) row() Row {
 	b := column.NewBatch(DeadLetterSchema)
@@ -105,8 +102,14 @@ func (b *builder) rejecting(rows Rows) Rows {
 // reject applies the error policy to a record that a step cannot process. An error fails the job.
 func (b *builder) reject(out stream.Emitter[Row], step, text string, from *record.Origin, err error) error {
 	why := reason(err)
+	if _, ok := errors.AsType[fatal](err); ok {
+		return fmt.Errorf("%s, in %.500s", why, text)
+	}
 	switch b.action {
 	case rel.Fail:
+		if b.sql {
+			return fmt.Errorf("%s, in %.500s: SET 'errors' = 'drop' skips such records, and SET 'errors' = 'files' with 'errors.path' keeps them", why, text)
+		}
 		return fmt.Errorf("%s, in %.500s: errors: drop passes over such records, and errors: {files: {path: ...}} keeps them", why, text)
 	case rel.Drop:
 		b.dropped.add(1, step, why)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/clock"
@@ -67,9 +68,11 @@ type builder struct {
 	outputs map[*rel.Node]map[string]Rows // of a Route or a Spread
 	sources []spec.NamedInput
 	step    string // of the node that is being lowered
+	ttl     time.Duration
 
 	action   rel.Action
 	retry    rel.Retry
+	sql      bool         // as rel.Errors.SQL
 	queue    *spec.Output // the sink of dead letters, or nil
 	rejected []Rows       // the dead letters of each operator
 	dropped  *reporter    // of rejected rows, if the action is Drop
@@ -89,10 +92,11 @@ type builder struct {
 func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 	b := &builder{
 		Options: o, g: g, rows: map[*rel.Node]Rows{}, outputs: map[*rel.Node]map[string]Rows{},
-		action: p.Errors.Action, retry: p.Errors.Retry, timeless: o.Replay != nil,
+		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateMessage, clock: clock.Wall()},
 	}
+	b.ttl = p.TTL
 	if o.Test {
 		b.action, b.retry.Within = rel.DeadLetter, 0
 	}
@@ -192,6 +196,12 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.project(n, op, in[0])
 	case rel.Unnest:
 		return b.unnest(n, op, in[0])
+	case rel.Normalize:
+		return b.normalize(n, op, in[0])
+	case rel.Upserts:
+		return b.upserts(n, op, in[0])
+	case rel.Expect:
+		return b.expect(n, op, in[0])
 	case rel.Sample:
 		return b.sample(n, op, in[0])
 	case rel.Provenance:

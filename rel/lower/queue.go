@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
@@ -20,7 +21,7 @@ const (
 // openQueue opens the sink of dead letters, if there is one.
 func (b *builder) openQueue(e rel.Errors) (err error) {
 	if e.Action == rel.DeadLetter && e.Queue.Name != "" {
-		b.queue, err = b.openSink(e.Queue, DeadLetterSchema, false)
+		b.queue, err = b.openSink(e.Queue, spec.Rows{Schema: DeadLetterSchema})
 	}
 	return err
 }

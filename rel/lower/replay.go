@@ -59,12 +59,11 @@ func letterRecord(r *DeadLetter) (string, record.Origin) {
 func (b *builder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
-		reader := b.reader(s.input, s.Columns, s.Optional)
-		reader.Changes = s.Changes
+		reader := b.sourceReader(s, s.input)
 		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
-			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.Time.Field, letterRecord), replayLag))
+			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
-		rows = append(rows, b.ordered(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), nil))
+		rows = append(rows, b.ordered(s, b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), nil))
 	}
 	polled := map[string]bool{}
 	for _, r := range b.Replay {
@@ -83,6 +82,6 @@ func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *rel.Node) Ro
 		schema.Fields[i].Nullable = true // the source has checked that
 	}
 	reader := b.reader(new(spec.Input), schema, nil)
-	reader.Changes = in.Mode == rel.Upsert
+	reader.Changes = in.Mode != rel.Append
 	return b.rejecting(scan.Replay(reader, letters, b.step+" again", letterRecord))
 }

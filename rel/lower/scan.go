@@ -12,11 +12,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// SkippedMetric counts the records that a source skips because its format says so.
+const SkippedMetric = "records_skipped_total"
+
 // A source is a rel.Scan whose connector is opened.
 type source struct {
 	rel.Scan
 	node  *rel.Node
 	input *spec.Input
+	rule  *scan.EventTime // nil if the rows have no event time
 }
 
 func (b *builder) openSource(name string, c rel.Connector, declared []column.Field) (*spec.Input, error) {
@@ -34,7 +38,10 @@ func (b *builder) scan(n *rel.Node, op rel.Scan) error {
 	if err != nil {
 		return err
 	}
-	s := source{op, n, in}
+	s := source{Scan: op, node: n, input: in}
+	if s.rule, err = s.timeRule(); err != nil {
+		return err
+	}
 	if b.Replay == nil {
 		b.rows[n] = b.sampled(b.read(s, in.WithRetries(b.retry.Times, b.retry.Within), ""))
 	} else if all := b.replaySource(s); all != nil {
@@ -46,10 +53,11 @@ func (b *builder) scan(n *rel.Node, op rel.Scan) error {
 // read adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
 func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
-	reader, own := b.reader(in, s.Columns, s.Optional), newSourceTrial()
-	reader.Changes, reader.Envelopes = s.Changes, s.Envelopes
-	if t := s.Time; t != nil {
-		reader.Time = &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead, Accept: b.trial.accepts(own)}
+	reader, own := b.sourceReader(s, in), newSourceTrial()
+	reader.Envelopes = s.Envelopes
+	if s.rule != nil {
+		rule := *s.rule
+		rule.Accept, reader.Time = b.trial.accepts(own), &rule
 	}
 	if b.action != rel.Fail {
 		step := name
@@ -58,7 +66,7 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 		}
 		reader.Undecodable = func(all stream.Stream[stream.Rejected]) { b.collectRejects(all, step, name, suffix) }
 	}
-	return b.ordered(s, b.rejecting(reader.Read(b.g, name+suffix)), own)
+	return b.ordered(s, b.finishRows(s, b.rejecting(reader.Read(b.g, name+suffix)), name+suffix), own)
 }
 
 // reader says what the current step wants of records.
@@ -69,6 +77,10 @@ func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool)
 		Provenance: b.provenance || b.action == rel.DeadLetter && !b.Test, // dead letters say where they come from
 		Sample:     b.sampler.take, Test: b.Test, Uses: b.uses(),
 		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
+			if errors.Is(why, scan.ErrSkipped) {
+				out.Count(SkippedMetric, 1)
+				return nil
+			}
 			return b.reject(out, step, text, from, why)
 		},
 	}

@@ -16,12 +16,13 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-func (b *builder) openSink(c rel.Connector, schema *column.Schema, changes bool) (*spec.Output, error) {
+func (b *builder) openSink(c rel.Connector, rows spec.Rows) (*spec.Output, error) {
 	s := b.Connectors.Sink(c.Name)
 	if s == nil {
 		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
 	}
-	return s.Open(c.Options, spec.Rows{Schema: schema, Sources: b.sources, Changes: changes, Envelopes: b.envelopes})
+	rows.Sources, rows.Envelopes = b.sources, b.envelopes
+	return s.Open(c.Options, rows)
 }
 
 // CanFailOver reports whether a sink can be one of several, of which exactly one gets each row.
@@ -31,8 +32,9 @@ func CanFailOver(out *spec.Output) bool {
 
 func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
 	var chain []*spec.Output
+	_, ordered := n.Inputs[0].Op.(rel.Upserts)
 	for _, c := range append([]rel.Connector{op.Sink}, op.Failover...) {
-		out, err := b.openSink(c, n.Schema, op.Changes)
+		out, err := b.openSink(c, spec.Rows{Schema: op.Encoded(n.Schema), Changes: op.Changes, Ordered: ordered})
 		if err != nil {
 			return err
 		}
@@ -49,7 +51,13 @@ func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
 	}
-	rows, err := b.adaptChanges(n, op, sink, rows, &to)
+	var err error
+	if op.Format != nil && !b.Test { // a test gets the rows themselves
+		rows, err = b.encode(n, op, rows)
+	}
+	if err == nil && !ordered {
+		rows, err = b.adaptChanges(n, op, sink, rows, &to)
+	}
 	if err != nil {
 		return err
 	}

@@ -89,8 +89,10 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 	switch op := n.Op.(type) {
 	case rel.Scan:
 		return narrowScan(op, wanted), nil
-	case rel.Filter:
+	case rel.Filter, rel.Expect:
 		return op, wanted.reading(op)
+	case rel.Normalize:
+		return op, wanted.with(op.Key...)
 	case rel.Project:
 		op.Columns, _ = split(op.Columns, func(c rel.Column) bool { return wanted.has(c.Name) })
 		return op, names{}.reading(op)
@@ -123,7 +125,7 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 
 func narrowScan(op rel.Scan, wanted names) rel.Scan {
 	if op.Time != nil {
-		wanted = wanted.with(op.Time.Field)
+		wanted = wanted.with(op.Time.Field).reading(op)
 	}
 	wanted = wanted.with(op.Identity...)
 	columns, optional := op.Columns.Fields, op.Optional
@@ -132,6 +134,9 @@ func narrowScan(op rel.Scan, wanted names) rel.Scan {
 		if wanted.has(f.Name) {
 			op.Columns.Fields, op.Optional = append(op.Columns.Fields, f), append(op.Optional, optional[i])
 		}
+	}
+	if op.Optional == nil { // the event time is computed from no column, and rows need one
+		op.Columns.Fields, op.Optional = columns[:1], optional[:1]
 	}
 	op.Order, _ = split(op.Order, wanted.has)
 	return op

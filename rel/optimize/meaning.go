@@ -62,7 +62,7 @@ func (known meanings) of(n *rel.Node) (m Meaning) {
 	case rel.Explode:
 		op.Discard = false
 		m = known.passing(n, op)
-	case rel.TopN, rel.Join, rel.Union, rel.Repeat, rel.Over:
+	case rel.TopN, rel.Join, rel.Union, rel.Repeat, rel.Over, rel.Expect, rel.Normalize:
 		m = known.passing(n, op)
 	default: // it may depend on all its columns, and change any of them
 		m.unfiltered = Hash(n.Name, rel.Fingerprint(op))
@@ -82,6 +82,7 @@ func (known meanings) of(n *rel.Node) (m Meaning) {
 func scanMeaning(n *rel.Node, op rel.Scan) (m Meaning) {
 	rows := op
 	rows.Source.Options, rows.Declared, rows.Columns, rows.Optional, rows.Order, rows.Identity = nil, nil, nil, nil, nil, nil
+	rows.Format, rows.KeyFormat = nil, nil
 	if op.Time != nil {
 		rule := *op.Time
 		rule.Lag, rule.Idle, rule.FollowClock, rule.MaxAhead = 0, 0, 0, 0

@@ -21,9 +21,19 @@ func (g *graph) checkVolatile() {
 	}
 }
 
-// isResult reports whether only outputs read a node.
+// isResult reports whether only outputs read a node, directly or through the nodes that check and key their rows.
 func (g *graph) isResult(n *rel.Node) bool {
 	return !slices.ContainsFunc(g.nodes, func(reader *rel.Node) bool {
-		return slices.Contains(reader.Inputs, n) && (!slices.Contains(g.roots, reader) || reader.Name == "")
+		if !slices.Contains(reader.Inputs, n) {
+			return false
+		}
+		switch op := reader.Op.(type) {
+		case rel.Upserts:
+			return false
+		case rel.Expect:
+			return op.OnViolation == rel.DropRow || !g.isResult(reader)
+		default:
+			return !slices.Contains(g.roots, reader) || reader.Name == ""
+		}
 	})
 }
