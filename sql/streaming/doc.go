@@ -1,5 +1,7 @@
 // Package streaming compiles SQL into the plans of streaming jobs. docs/reference/streaming-sql is the manual.
 //
+// Compile reads a file: its settings, its tables with their connectors, its views and its INSERT statements.
+//
 // The binder resolves names and builds logical nodes of package rel, which mean what the query means in batch. Package
 // optimize then chooses the streaming operators. Columns of nodes are named after what they hold, never after
 // aliases, so that renaming does not change a plan. Errors are of type *syntax.Error.

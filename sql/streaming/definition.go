@@ -1,0 +1,84 @@
+package streaming
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// definition returns the script of a view: the statements that it needs, and then its own.
+func (c *compiler) definition(view *object) string {
+	var script strings.Builder
+	write := func(s syntax.Statement) { script.WriteString(syntax.Print(s, c.settings.lexing) + ";\n") }
+	for _, o := range []*syntax.Option{
+		{Key: dialectSetting, Value: c.settings.dialect}, {Key: ttlSetting, Value: c.job.Settings[ttlSetting]},
+	} {
+		if o.Value != "" {
+			write(&syntax.Set{Option: c.resolved(o)})
+		}
+	}
+	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result
+		write(&syntax.Set{Option: &syntax.Option{Key: errorsSetting, Value: "drop"}})
+	}
+	needed := map[*object]bool{view: true}
+	for i := len(c.defined) - 1; i >= 0; i-- {
+		for _, read := range c.defined[i].reads {
+			needed[read] = needed[read] || needed[c.defined[i]]
+		}
+	}
+	for _, o := range c.defined {
+		if needed[o] {
+			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table) }))
+		}
+	}
+	return script.String()
+}
+
+// published returns a node of a definition with the values of parameters and without those of secrets. t is the table
+// that the statement declares, or nil.
+func (c *compiler) published(n syntax.Node, t *table) syntax.Node {
+	o, ok := n.(*syntax.Option)
+	if !ok {
+		return n
+	}
+	if t == nil { // those of a table are resolved
+		o = c.resolved(o)
+	}
+	if isSecret(o, t) {
+		o.Value = redacted
+	}
+	o.Value = passwordInURL.ReplaceAllString(o.Value, "$1@")
+	return o
+}
+
+// redacted stands for a secret value that was written into the file.
+const redacted = "${secret:redacted}"
+
+var (
+	secretName    = regexp.MustCompile(`(?i)passw|secret|token|credential|authoriz|cookie|user\.info|jaas|api.?key`)
+	passwordInURL = regexp.MustCompile(`(://[^/:@\s]*):[^/@\s]*@`)
+)
+
+// isSecret reports whether an option holds a secret itself, and no reference to one.
+func isSecret(o *syntax.Option, t *table) bool {
+	if reference.FindString(o.Value) == o.Value || strings.HasPrefix(o.Value, "secret:") || strings.HasPrefix(o.Value, "env:") {
+		return false
+	}
+	if t == nil {
+		return secretName.MatchString(o.Key)
+	}
+	var options []spec.Option
+	if t.source != nil {
+		options = t.source.Offered()
+	}
+	if t.sink != nil {
+		options = append(options, t.sink.Offered()...)
+	}
+	known, _ := optionAt(options, o.Key)
+	if t.flavor.connector == "kafka" { // most of its properties only say where the topic is
+		return known.Secret && secretName.MatchString(o.Key)
+	}
+	return known.Secret
+}

@@ -1,0 +1,138 @@
+package streaming
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// formats are those of the records of a table.
+type formats struct {
+	value, key  *rel.Format // nil where the connector decides, or the key has no columns
+	needsFields bool        // a record that lacks a field is a bad one
+}
+
+// readFormats takes the options that say how rows are written in records.
+func (e *endpoint) readFormats(t *table, sink bool) {
+	fields := t.physical
+	if t.flavor.connector == "kafka" {
+		fields = e.readKeyFormat(t)
+	}
+	prefix, named := "", e.take("format")
+	if t.flavor.connector == "kafka" {
+		if other := e.take("value.format"); other != nil && named != nil {
+			e.fail(other, "'format' and 'value.format' exclude each other")
+		} else if other != nil {
+			prefix, named = "value.", other
+		}
+	}
+	if named != nil && named.Value == "parquet" && t.connector == "filesystem" {
+		if e.set(e.values, "format", named, "parquet"); sink {
+			e.fail(named, "filesystem does not write Parquet: use 'connector' = 'delta', whose files are Parquet")
+		}
+		return
+	}
+	e.value = e.format(prefix, cmp.Or(named, &syntax.Option{Span: t.at.Pos(), Value: record.JSON}), fields)
+	if e.value.Name == record.Debezium && (t.flavor.upserts || sink && e.value.Wrapped) {
+		e.fail(named, "debezium-json is for the connectors kafka and filesystem, and is written without its schema")
+	}
+}
+
+// readKeyFormat takes the options of Kafka's keys, and returns the fields of the value.
+func (e *endpoint) readKeyFormat(t *table) []column.Field {
+	named, listed, prefix := e.take("key.format"), e.take("key.fields"), e.text("key.fields-prefix", "")
+	exceptKey := e.choice("value.fields-include", "ALL", "EXCEPT_KEY") == "EXCEPT_KEY"
+	names := t.Key
+	switch {
+	case t.flavor.upserts && listed != nil:
+		e.fail(listed, "the key of upsert-kafka is the PRIMARY KEY: remove 'key.fields'")
+	case t.flavor.upserts && (names == nil || named == nil):
+		e.fail(nil, "upsert-kafka needs a PRIMARY KEY and 'key.format', such as 'json' or 'raw'")
+		return t.physical
+	case t.flavor.upserts:
+	case named == nil && listed == nil && !exceptKey && prefix == "":
+		return t.physical
+	case named == nil || listed == nil || splitList(listed.Value) == nil:
+		e.fail(cmp.Or(named, listed), "the options of Kafka's key need both 'key.format' and 'key.fields'")
+		return t.physical
+	default:
+		names = splitList(listed.Value)
+	}
+	var key []column.Field
+	for _, name := range names {
+		i := column.FieldIndex(t.physical, name)
+		if i < 0 || !strings.HasPrefix(t.physical[i].Name, prefix) {
+			e.fail(listed, "the key field %s is no physical column of %s, or lacks the 'key.fields-prefix'", name, t.Name)
+			return t.physical
+		}
+		key = append(key, t.physical[i])
+	}
+	if named == nil || key == nil {
+		e.fail(listed, "Kafka's key needs 'key.format' and at least one field")
+		return t.physical
+	}
+	if e.key = e.format("key.", named, key); e.key.Name == record.Debezium {
+		e.fail(named, "the format of a key is json, csv or raw")
+	}
+	if e.key.Prefix = prefix; prefix != "" && !exceptKey {
+		e.fail(named, "'key.fields-prefix' needs 'value.fields-include' = 'EXCEPT_KEY'")
+	}
+	return slices.DeleteFunc(slices.Clone(t.physical), func(f column.Field) bool { return exceptKey && column.FieldIndex(key, f.Name) >= 0 })
+}
+
+// format takes the options of the format that an option names. Their keys start with prefix and the format's name.
+func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.Field) *rel.Format {
+	f := &rel.Format{Name: named.Value, Fields: fields}
+	switch prefix += f.Name + "."; f.Name {
+	case record.JSON, record.Debezium:
+		f.IgnoreErrors = e.flag(prefix + "ignore-parse-errors")
+		f.ISOTimes = e.choice(prefix+"timestamp-format.standard", "SQL", "ISO-8601") != "SQL"
+		f.OmitNulls = e.flag(prefix + "encode.ignore-null-fields")
+		e.flag(prefix + "encode.decimal-as-plain-number") // they never have an exponent
+		e.flag(prefix + "decode.json-parser.enabled")
+		e.choice(prefix+"map-null-key.mode", "FAIL")
+		if f.Name == record.Debezium {
+			f.Wrapped = e.flag(prefix + "schema-include")
+		} else if e.flag(prefix + "fail-on-missing-field") {
+			e.needsFields = true
+		}
+	case record.CSV:
+		e.readCSV(prefix, f, named)
+	case record.Raw:
+		e.choice(prefix+"charset", "UTF-8")
+		e.choice(prefix+"endianness", "big-endian")
+		if len(fields) != 1 || codec.RawWidth(fields[0].Type) < 0 {
+			e.fail(named, "the format raw is for one column: a string, bytes, a boolean, an integer, a float or a double")
+		}
+	default:
+		e.reject(named, errors.New("that format is not supported: json, csv, raw and debezium-json are"))
+		e.takeAll(func(o *syntax.Option) bool { return strings.HasPrefix(o.Key, prefix) })
+	}
+	return f
+}
+
+func (e *endpoint) readCSV(prefix string, f *rel.Format, named *syntax.Option) {
+	f.IgnoreErrors, f.Comments = e.flag(prefix+"ignore-parse-errors"), e.flag(prefix+"allow-comments")
+	f.Delimiter = strings.ReplaceAll(e.text(prefix+"field-delimiter", ","), `\t`, "\t")
+	if f.Quote = e.text(prefix+"quote-character", `"`); e.flag(prefix + "disable-quote-character") {
+		f.Quote = ""
+	}
+	if f.Delimiter == "" || len(f.Quote) > 1 || f.Quote == f.Delimiter {
+		e.fail(named, "csv needs a field delimiter, and another character as its quote")
+	}
+	if o := e.take(prefix + "null-literal"); o != nil {
+		f.Null = &o.Value
+	}
+	for _, field := range f.Fields {
+		if !field.Type.Primitive() {
+			e.fail(named, "the column %s is a %s, which has no place in a CSV line: use json", field.Name, field.Type)
+		}
+	}
+}

@@ -1,0 +1,316 @@
+package streaming
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A sink is a table with the rows that all statements insert into it, or the console with the rows of a query.
+type sink struct {
+	at     syntax.Node
+	table  *table // nil for a query
+	hints  string
+	op     rel.Write
+	schema *column.Schema // of the columns that are written
+	key    []string       // by which it applies changes, if it does
+	// retractions says that it takes a changing result as it is.
+	retractions bool
+
+	rows []*rel.Node
+	name string // of its node
+}
+
+// openSink checks that a table can be written, and returns it without rows.
+func (c *compiler) openSink(t *table, hints []*syntax.Option) *sink {
+	if t.sink == nil {
+		c.fail(t.at, Invalid, "%s cannot be written, because the connector %s only reads", t.Name, t.connector)
+	}
+	e := c.endpoint(t, hints, true)
+	s := &sink{table: t, hints: reading{hints: hints}.String(), schema: new(column.Schema), retractions: t.sink.Retractions}
+	s.op = rel.Write{Sink: rel.Connector{Name: t.sink.Name, Options: e.Values}, Format: e.value, KeyFormat: e.key}
+	for _, def := range t.Syntax.Columns {
+		if def.Computed != nil || def.Metadata != nil && def.Metadata.Virtual {
+			continue
+		}
+		f := t.stored.Fields[t.stored.Index(def.Name.Name)]
+		if def.Metadata != nil {
+			if t.sink.Name != "kafka" || metadataKey(def) != "timestamp" {
+				c.fail(def.Metadata, BadOption, "the connector %s cannot write the metadata '%s': add VIRTUAL", t.connector, metadataKey(def))
+			}
+			f.Type = column.Of(column.KindTimestamp)
+			e.set(e.values, "timestamp", nil, f.Name)
+		}
+		s.schema.Fields = append(s.schema.Fields, f)
+	}
+	s.chooseKey(e)
+	s.setColumnOptions(e)
+	_, err := t.sink.Open(e.Values, spec.Rows{Schema: s.op.Encoded(s.schema), Changes: s.op.Changes, Ordered: s.op.Changes})
+	if e.faults(err, e.values); e.mistakes != nil {
+		c.stop(e.mistakes...)
+	}
+	return s
+}
+
+// chooseKey decides whether the sink applies changes by the table's primary key.
+func (s *sink) chooseKey(e *endpoint) {
+	t, option := s.table, s.table.sink.KeyOption
+	switch {
+	case e.value != nil && e.value.Name == record.Debezium:
+		s.retractions = true
+	case t.flavor.upserts:
+		s.key = t.Key
+	case t.Key == nil || option == "" || !t.sink.Deletes || t.sink.Log:
+	case e.Has(option):
+		var named []string
+		for _, name := range t.sink.KeyColumns(e.Values) {
+			named = append(named, strings.ToLower(name))
+		}
+		if s.key = t.Key; len(unique(named)) != len(t.Key) || slices.ContainsFunc(t.Key, func(name string) bool { return !column.ContainsFold(named, name) }) {
+			e.fail(e.from[option], "'%s' must name exactly the columns of the primary key", option)
+		}
+	default:
+		s.key = t.Key
+		if known, _ := optionAt(t.sink.Options, option); known.Type == spec.Template {
+			e.set(e.values, option, nil, "{"+strings.Join(t.Key, "}:{")+"}")
+		} else {
+			e.set(e.values, option, nil, t.Key...)
+		}
+	}
+	s.op.Changes = s.key != nil
+	if o := e.from["newest_by"]; o != nil && s.key != nil {
+		e.fail(o, "with a primary key, the table holds the current row of each key: remove 'newest_by', or use 'key' in place of the primary key")
+	}
+}
+
+// setColumnOptions tells the connector which columns have the encoded records, and which partition the table.
+func (s *sink) setColumnOptions(e *endpoint) {
+	t := s.table
+	if t.Syntax.PartitionBy != nil {
+		e.set(e.values, "partition_by", nil, syntax.Names(t.Syntax.PartitionBy)...)
+	}
+	switch {
+	case e.value == nil:
+	case t.connector == "filesystem":
+		e.set(e.values, "format", nil, "text")
+	default:
+		e.set(e.values, "value", nil, rel.ValueColumn)
+	}
+	if e.key != nil {
+		e.set(e.values, "key", nil, rel.KeyColumn)
+	}
+	if s.key != nil && t.sink.Log && (e.Has("partition") || e.Has("partitioner")) {
+		e.fail(nil, "upsert-kafka writes each key to the partition of its hash: remove the partitioner")
+	}
+}
+
+func (c *compiler) insert(s *syntax.Insert) {
+	switch {
+	case s.Overwrite, s.ReplaceWhere != nil:
+		c.refuse(s, "a streaming job cannot replace the rows of a table: write INSERT INTO, or CREATE MATERIALIZED VIEW")
+	case s.Partition != nil:
+		c.refuse(s.Partition[0], "PARTITION is not supported: select the values of the partition columns like the others")
+	}
+	query := s.Query
+	if s.With != nil {
+		query = &syntax.Query{Span: query.Span, With: s.With, Body: query}
+	}
+	var rows *relation
+	c.attempt(func() { rows = c.bind(query) })
+	o := c.lookup(s.Table)
+	switch {
+	case o == nil:
+		c.fail(&s.Table[0], UnknownTable, "there is no table %s: declare it with CREATE TABLE before this statement", s.Table)
+	case o.table == nil && o.rows == nil && o.mistake == nil:
+		c.stop()
+	case o.table == nil, o.table.lake != nil && o.table.lake.View:
+		c.fail(&s.Table[0], Invalid, "%s is a view, which only its own query writes: insert into a table", s.Table)
+	}
+	o.used = true
+	c.insertRows(s, o.table, rows)
+}
+
+// insertRows adds rows to the sink of a table. They are nil if their query has a mistake.
+func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
+	to := c.openSink(t, c.hintOptions(t, s.Hints))
+	if rows == nil {
+		return
+	}
+	targets := c.targets(s, to, rows)
+	var p rel.Project
+	for _, f := range to.schema.Fields {
+		value := rel.Null(f.Type)
+		if i := slices.Index(targets, f.Name); i >= 0 {
+			value = c.assigned(s, rows, rows.columns[i], f)
+		} else if !f.Nullable {
+			c.fail(s, Invalid, "the column %s of %s is NOT NULL, and gets no value: add it to the list of columns", f.Name, t.Name)
+		}
+		p.Columns = append(p.Columns, rel.Column{Name: f.Name, Value: value})
+	}
+	node := c.add(s, p, rows.node)
+	i := slices.IndexFunc(c.outputs.sinks, func(other *sink) bool { return other.table == t && other.hints == to.hints })
+	if i < 0 {
+		to.at, i, c.outputs.sinks = s, len(c.outputs.sinks), append(c.outputs.sinks, to)
+	}
+	c.outputs.sinks[i].rows = append(c.outputs.sinks[i].rows, node)
+}
+
+// targets returns the column of a sink for each column of a query.
+func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation) (targets []string) {
+	names := s.Columns
+	for _, col := range rows.columns {
+		if s.ByName && s.Columns == nil {
+			names = append(names, syntax.Ident{Span: s.Query.Span, Name: col.name})
+		}
+	}
+	for _, name := range names {
+		i := to.schema.Index(name.Name)
+		if i < 0 || slices.Contains(targets, to.schema.Fields[i].Name) {
+			c.fail(&name, expr.UnknownColumn, "%s has no column %s that can be written, or it gets two values", to.table.Name, name.Name)
+		}
+		targets = append(targets, to.schema.Fields[i].Name)
+	}
+	for _, f := range to.schema.Fields {
+		if names == nil {
+			targets = append(targets, f.Name)
+		}
+	}
+	if len(targets) != len(rows.columns) {
+		c.fail(s, Invalid, "the query has %d columns, and %s takes %d: %s", len(rows.columns), to.table.Name, len(targets), strings.Join(targets, ", "))
+	}
+	return targets
+}
+
+// assigned returns a column of a query as a value of the column that stores it.
+func (c *compiler) assigned(at syntax.Node, rows *relation, from namedColumn, to column.Field) *expr.Expr {
+	if t := rows.typeOfField(from.field); !from.untyped && !assignable(t, to.Type) {
+		c.fail(at, Invalid, "the column %s is a %s, and the query's column %s is a %s: change the order of the columns, or add a CAST", to.Name, to.Type, from.name, t)
+	}
+	return rows.cast(from, to.Type)
+}
+
+// assignable reports whether values of one type are stored in a column of another without a CAST, as in standard SQL.
+func assignable(from, to *column.Type) bool {
+	class := func(t *column.Type) string {
+		switch {
+		case t.IsVariant(), t.IsInterval():
+			return t.String()
+		case t.Kind == column.KindDate || isTimestamp(t):
+			return "time"
+		case slices.Contains([]column.Kind{column.KindByte, column.KindShort, column.KindInteger, column.KindLong, column.KindFloat, column.KindDouble, column.KindDecimal}, t.Kind):
+			return "number"
+		}
+		return fmt.Sprint(t.Kind)
+	}
+	switch {
+	case from.IsVoid(), to.Kind == column.KindString && from.Primitive():
+		return true
+	case class(from) != class(to):
+		return false
+	case from.Kind == column.KindStruct:
+		return slices.EqualFunc(from.Fields, to.Fields, func(a, b column.Field) bool { return assignable(a.Type, b.Type) })
+	}
+	return (from.Key == nil || assignable(from.Key, to.Key)) && (from.Elem == nil || assignable(from.Elem, to.Elem))
+}
+
+// print adds a query whose changes go to the console.
+func (c *compiler) print(q *syntax.Query) {
+	rows := c.bind(q)
+	var p rel.Project
+	var names []string
+	for _, col := range rows.columns {
+		names = append(names, rel.NewName(col.name, names))
+		value := rel.Col(col.field)
+		if rows.typeOfField(col.field).IsInterval() {
+			value = rows.cast(col, column.Of(column.KindString))
+		}
+		p.Columns = append(p.Columns, rel.Column{Name: names[len(names)-1], Value: value})
+	}
+	node := c.add(q, p, rows.node)
+	op := rel.Write{Sink: rel.Connector{Name: "console", Options: spec.Values{"format": {"changes"}}}}
+	c.outputs.sinks = append(c.outputs.sinks, &sink{at: q, op: op, schema: node.Schema, retractions: true, rows: []*rel.Node{node}})
+}
+
+// notNull returns a node that rejects the rows with a null in a column that cannot have one.
+func (c *compiler) notNull(at syntax.Node, n *rel.Node, table string, fields []column.Field) *rel.Node {
+	for _, f := range fields {
+		if !f.Nullable {
+			why := fmt.Sprintf("the column %s of %s cannot be null", f.Name, table)
+			n = c.add(at, rel.Expect{Name: why, Condition: rel.Apply("not", rel.Apply("isnull", rel.Col(f.Name))), OnViolation: rel.RejectRow}, n)
+		}
+	}
+	return n
+}
+
+// write returns the logical node that writes the rows of a sink.
+func (c *compiler) write(s *sink) *rel.Node {
+	n := s.rows[0]
+	if len(s.rows) > 1 {
+		n = c.add(s.at, rel.Union{}, s.rows...)
+	}
+	if s.table == nil {
+		s.name = c.nodeName("select", "again")
+	} else {
+		s.name = c.nodeName(s.table.Name, "sink")
+		n = c.notNull(s.at, n, s.table.Name, s.schema.Fields)
+	}
+	if s.key != nil {
+		op := rel.Upserts{Key: s.key}
+		for _, name := range n.Names() {
+			if isVolatile(n, name) {
+				op.Volatile = append(op.Volatile, name)
+			}
+		}
+		n = c.add(s.at, op, n)
+	}
+	n = c.add(s.at, s.op, n)
+	n.Name = s.name
+	return n
+}
+
+// isVolatile reports whether a column may differ between a row and its retraction. Only the last projections of a
+// result can have such a column.
+func isVolatile(n *rel.Node, name string) bool {
+	switch op := n.Op.(type) {
+	case rel.Expect:
+		return isVolatile(n.Inputs[0], name)
+	case rel.Project:
+		if n.Mode == rel.Append {
+			return false
+		}
+		for read := range rel.Reads(op.Value(name)) {
+			if isVolatile(n.Inputs[0], read) {
+				return true
+			}
+		}
+		return op.Value(name).Volatile()
+	default:
+		return false
+	}
+}
+
+// finishSink checks the node of a sink in the plan, where it is known whether its rows change.
+func (c *compiler) finishSink(s *sink, n *rel.Node, explained bool) {
+	insert := &Insert{Node: n}
+	if s.table != nil {
+		insert.Table = s.table.Name
+	}
+	if !explained {
+		c.job.Inserts = append(c.job.Inserts, insert)
+	}
+	if n.Mode != rel.Retract || s.retractions {
+		return
+	}
+	cure := "use a materialized view, or a table with a PRIMARY KEY whose connector applies changes, such as upsert-kafka, delta or postgres"
+	if t := s.table.sink; t.Deletes && !t.Log {
+		cure = "give it a PRIMARY KEY"
+	}
+	c.report(errorAt(s.at.Pos().From, expr.Unsupported, "the query updates and deletes its rows, and %s can only add rows: %s", insert.Table, cure))
+}

@@ -1,0 +1,109 @@
+package streaming
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Options are what a file needs from its surroundings.
+type Options struct {
+	Connectors *spec.Registry
+	// Dialect is "spark" or "flink" for a file that sets none. If it is empty, such a file is read as Spark's, or as
+	// dialect.Either if it has syntax of Flink's.
+	Dialect string
+	Lake    Lake              // nil if there is none
+	Params  map[string]string // the values of ${name} in options
+}
+
+// A Lake finds the tables that a file reads or writes without declaring them.
+type Lake interface {
+	// Table returns the table or materialized view of a name such as gold.revenue, or nil if there is none.
+	Table(name string) (*LakeTable, error)
+}
+
+// A LakeTable is a Delta table.
+type LakeTable struct {
+	Schema     *column.Schema
+	View       bool // it is a materialized view
+	AppendOnly bool // its rows are never updated or deleted
+}
+
+// A Job is a compiled file.
+type Job struct {
+	Name    string // from SET 'pipeline.name'; empty if the file has none
+	Dialect dialect.Dialect
+	// Plan computes all outputs, except the views with a Schedule. It has no nodes if there are no others. The nodes that
+	// read and write a table have its name, with a suffix if two would have the same.
+	Plan *rel.Plan
+
+	Settings   map[string]string // of all SET statements
+	Parameters map[string]string // with the values that the plan has
+	Warnings   []*syntax.Error
+
+	Tables         []*Table // those that are declared, and then those of the lake that are read
+	TemporaryViews []*syntax.CreateView
+	Views          []*View
+	Inserts        []*Insert
+	Explained      []*rel.Plan // one for each EXPLAIN, whose statement is not part of Plan
+}
+
+// A Table is an input or output of a job.
+type Table struct {
+	Name string
+	// Syntax is its declaration, with LIKE and parameters resolved. It is nil for a table of the lake.
+	Syntax *syntax.DeclareTable
+	Schema *column.Schema // as queries see it
+	Key    []string       // its primary key
+
+	// Input is its source and Rows the logical node with all its columns, above a rel.Scan. Both are nil if it cannot be read.
+	Input *spec.Input
+	Rows  *rel.Node
+}
+
+// A View is a materialized view or a streaming table.
+type View struct {
+	Name   string
+	Syntax *syntax.CreateMaterialized
+	// Definition is a script that ends with the view, after all that it needs of the file. It has no secret values.
+	Definition string
+	Update     bool // it shows open windows too
+
+	// Node is its rel.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
+	// view is refreshed in full, and its query is not bound.
+	Node *rel.Node
+}
+
+// An Insert is all that a file writes into one table, or a query whose changes it prints.
+type Insert struct {
+	Table string    // empty for a query
+	Node  *rel.Node // its rel.Write in the plan
+}
+
+// Mistakes is the error of Compile.
+type Mistakes struct {
+	File string
+	All  []*syntax.Error // in the order of the text
+}
+
+func (m *Mistakes) Error() string {
+	lines := make([]string, len(m.All))
+	for i, e := range m.All {
+		lines[i] = fmt.Sprintf("%s:%d:%d: %s", m.File, e.Line, e.Column, e.Message)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Unwrap returns each mistake.
+func (m *Mistakes) Unwrap() []error {
+	all := make([]error, len(m.All))
+	for i, e := range m.All {
+		all[i] = e
+	}
+	return all
+}

@@ -1,0 +1,296 @@
+package streaming
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// The keys of SET. Each holds for the whole file, wherever it stands.
+const (
+	dialectSetting  = "sql.dialect"
+	nameSetting     = "pipeline.name"
+	ttlSetting      = "table.exec.state.ttl"
+	idleSetting     = "table.exec.source.idle-timeout"
+	errorsSetting   = "errors"
+	parameterPrefix = "parameter."
+)
+
+// settings are what the SET statements of a file say.
+type settings struct {
+	lexing    syntax.Dialect
+	dialect   string // as it was named, or empty
+	errors    rel.Errors
+	ttl, idle time.Duration
+	defaults  map[string]string // of parameters
+}
+
+// parse reads the statements of the file in its dialect.
+func (c *compiler) parse(text string) []syntax.Statement {
+	named := &syntax.Option{Value: c.Options.Dialect}
+	for toks := syntax.Lex(text, syntax.Flink); len(toks) > 1 && (toks[0].Is("SET") || toks[0].Is(";")); {
+		end := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Is(";") || t.Kind == syntax.EndToken })
+		s, _ := syntax.Parse(text[toks[0].From:toks[end].From], syntax.Flink) // ParseScript reports the mistakes
+		if set, ok := s.(*syntax.Set); ok && set.Option.Key == dialectSetting {
+			named = &syntax.Option{Value: set.Option.Value, ValueAt: toks[0].From + set.Option.ValueAt}
+		}
+		toks = toks[end+1:]
+	}
+	switch c.settings.dialect = strings.ToLower(named.Value); c.settings.dialect {
+	case "flink":
+		c.dialect, c.settings.lexing = dialect.Flink, syntax.Flink
+	case "spark", "":
+	default:
+		c.report(errorAt(named.ValueAt, BadOption, "the dialect of a job is spark or flink, not %q", named.Value))
+	}
+	statements, mistakes := syntax.ParseScript(text, c.settings.lexing)
+	c.report(mistakes...)
+	for _, e := range mistakes {
+		c.defineBroken(text, e.Pos)
+	}
+	if c.settings.dialect == "" && slices.ContainsFunc(statements, hasFlinkSyntax) {
+		c.dialect = dialect.Either
+		c.refuseEscapes(text)
+	}
+	c.job.Dialect = c.dialect
+	return statements
+}
+
+// defineBroken defines the name in a CREATE that has a syntax error at an offset, so that its uses are no further mistakes.
+func (c *compiler) defineBroken(text string, at int) {
+	spans := syntax.Split(text[:at], c.settings.lexing)
+	if len(spans) == 0 {
+		return
+	}
+	toks := syntax.Lex(spans[len(spans)-1].Of(text), c.settings.lexing)
+	kind := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Is("TABLE") || t.Is("VIEW") })
+	if kind < 0 || !toks[0].Is("CREATE") || strings.Contains(text[spans[len(spans)-1].To:at], ";") {
+		return
+	}
+	if toks = toks[kind+1:]; len(toks) > 3 && toks[0].Is("IF") {
+		toks = toks[3:]
+	}
+	name := toks[0].Text
+	for ; len(toks) > 2 && toks[1].Is("."); toks = toks[2:] {
+		name += "." + toks[2].Text
+	}
+	c.objects[strings.ToLower(name)] = &object{name: name, statement: &syntax.CreateView{}}
+}
+
+func hasFlinkSyntax(s syntax.Statement) (found bool) {
+	syntax.Walk(s, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.DeclareTable, *syntax.StatementSet, *syntax.TableArg, *syntax.MatchRecognize:
+			found = true
+		case *syntax.AsOf:
+			found = found || n.Kind == "SYSTEM_TIME"
+		}
+		return !found
+	})
+	return found
+}
+
+// refuseEscapes reports the strings that Spark and Flink read differently.
+func (c *compiler) refuseEscapes(text string) {
+	for t := range syntax.Tokens(text, syntax.Spark) {
+		written := t.Of(text)
+		if t.Kind != syntax.StringToken || written[0] != '\'' {
+			continue
+		}
+		if flink := strings.ReplaceAll(written[1:len(written)-1], "''", "'"); flink != t.Text {
+			c.report(errorAt(t.From, Ambiguous, "this string is %.60q in Spark, where a backslash escapes, and %.60q in Flink: "+
+				"start the file with SET '%s' = 'spark' or 'flink'", t.Text, flink, dialectSetting))
+		}
+	}
+}
+
+// tuning are the settings of Flink and Spark that do not change a result, or the prefixes of such, with advice.
+var tuning = map[string]string{
+	"table.exec.mini-batch.": "", "table.optimizer.": "", "table.exec.async-state.": "", "table.dynamic-table-options.enabled": "",
+	"sql-client.": "", "pipeline.operator-chaining": "", "pipeline.object-reuse": "", "pipeline.auto-watermark-interval": "",
+	"state.backend": "", "spark.sql.shuffle.partitions": "", "table.dml-sync": "",
+	"parallelism.default":      ": set it with weir run --parallelism",
+	"execution.checkpointing.": ": checkpoints are configured when the job is started",
+}
+
+// fixed are the settings of which only one value is supported.
+var fixed = map[string]string{"execution.runtime-mode": "streaming", "table.local-time-zone": "UTC", "spark.sql.session.timeZone": "UTC", "spark.sql.ansi.enabled": "true"}
+
+func (c *compiler) readSettings(statements []syntax.Statement) {
+	c.settings.defaults = map[string]string{}
+	var all []*syntax.Option
+	for _, statement := range statements {
+		s, ok := statement.(*syntax.Set)
+		if !ok {
+			continue
+		}
+		o := s.Option
+		if old, twice := c.job.Settings[o.Key]; twice && old != o.Value {
+			c.report(errorAt(o.From, syntax.Duplicate, "'%s' is set to two values, and a setting holds for the whole file: keep one", o.Key))
+		}
+		c.job.Settings[o.Key] = o.Value
+		if name, ok := strings.CutPrefix(o.Key, parameterPrefix); ok {
+			c.settings.defaults[name] = o.Value
+		} else {
+			all = append(all, o)
+		}
+	}
+	var policy []*syntax.Option
+	for _, o := range all {
+		c.attempt(func() {
+			if o = c.resolved(o); o.Key == errorsSetting || strings.HasPrefix(o.Key, errorsSetting+".") {
+				policy = append(policy, o)
+			} else {
+				c.setting(o)
+			}
+		})
+	}
+	c.readErrorPolicy(policy)
+}
+
+func (c *compiler) setting(o *syntax.Option) {
+	var err error
+	switch only, isFixed := fixed[o.Key]; {
+	case o.Key == dialectSetting:
+		if !strings.EqualFold(o.Value, c.settings.dialect) {
+			c.fail(o, BadOption, "the dialect decides how the file is read: set it before all statements other than SET")
+		}
+	case o.Key == nameSetting:
+		c.job.Name = o.Value
+	case o.Key == ttlSetting:
+		c.settings.ttl, err = parseDuration(o.Value)
+	case o.Key == idleSetting:
+		c.settings.idle, err = parseDuration(o.Value)
+	case isFixed:
+		if !strings.EqualFold(o.Value, only) {
+			err = fmt.Errorf("only '%s' is supported", only)
+		}
+	default:
+		for prefix, advice := range tuning {
+			if strings.HasPrefix(o.Key, prefix) {
+				c.warn(o, "the setting '%s' is ignored%s", o.Key, advice)
+				return
+			}
+		}
+		known := []string{dialectSetting, nameSetting, ttlSetting, idleSetting, errorsSetting}
+		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))
+	}
+	if err != nil {
+		c.report(badValue(o, err))
+	}
+}
+
+func badValue(o *syntax.Option, err error) *syntax.Error {
+	return errorAt(o.ValueAt, BadOption, "'%s' is '%s': %v", o.Key, o.Value, err)
+}
+
+// suggestion names the known word that is nearest to a wrong one, or else all.
+func suggestion(wrong string, known []string) string {
+	if near := dataflow.Nearest(wrong, known); near != "" {
+		return fmt.Sprintf("did you mean '%s'?", near)
+	}
+	return "there are " + strings.Join(unique(known), ", ")
+}
+
+// readErrorPolicy reads 'errors', which is fail, drop or a sink, and 'errors.NAME', which are the options of that.
+func (c *compiler) readErrorPolicy(all []*syntax.Option) {
+	policy := &c.settings.errors
+	policy.SQL = true
+	if all == nil {
+		return
+	}
+	o := newOptionSet(all[0], "the error policy", all)
+	defer func() { c.report(o.mistakes...) }()
+	if times := o.take("errors.retry.times"); times != nil {
+		n, err := strconv.Atoi(times.Value)
+		if err != nil || n < 1 || n > 30 {
+			o.reject(times, errors.New("want a number from 1 to 30"))
+		}
+		policy.Retry = rel.Retry{Times: n, Within: o.duration("errors.retry.within", time.Minute)}
+	}
+	names := []string{"fail", "drop"}
+	for _, s := range c.Connectors.Sinks() {
+		names = append(names, s.Name)
+	}
+	switch name := o.choice(errorsSetting, names...); name {
+	case "fail":
+	case "drop":
+		policy.Action = rel.Drop
+	default:
+		sink, values := c.Connectors.Sink(name), newValues()
+		o.native(errorsSetting+".", sink.Offered(), nil, values)
+		if add := sink.AddColumnsOption; add != "" { // a later version may tell more of a record
+			values.Values[add] = []string{"true"}
+		}
+		_, err := sink.Open(values.Values, spec.Rows{Schema: rel.DeadLetterSchema})
+		o.faults(err, values)
+		policy.Action, policy.Queue = rel.DeadLetter, rel.Connector{Name: name, Options: values.Values}
+	}
+	o.refuseRest()
+}
+
+var reference = regexp.MustCompile(`\$\{([^}]*)\}`)
+
+// resolved returns an option with the values of the parameters that it names. References to secrets stay.
+func (c *compiler) resolved(o *syntax.Option) *syntax.Option {
+	out := *o
+	out.Value = reference.ReplaceAllStringFunc(o.Value, func(ref string) string {
+		name := ref[2 : len(ref)-1]
+		if kind, rest, ok := strings.Cut(name, ":"); ok {
+			if kind != "secret" && kind != "env" || rest == "" {
+				c.stop(errorAt(o.ValueAt, BadOption, "%s is not understood: write ${name} for a parameter, ${secret:name} or ${env:NAME}", ref))
+			}
+			return ref
+		}
+		value, ok := c.Params[name]
+		if !ok {
+			value, ok = c.settings.defaults[name]
+		}
+		if !ok {
+			cure := fmt.Sprintf("give it when the job is started, or a default with SET '%s%s' = '..'", parameterPrefix, name)
+			if near := dataflow.Nearest(name, slices.Sorted(maps.Keys(c.settings.defaults))); near != "" {
+				cure = fmt.Sprintf("did you mean %s?", near)
+			}
+			c.stop(errorAt(o.ValueAt, BadOption, "the parameter %s has no value: %s", name, cure))
+		}
+		c.job.Parameters[name] = value
+		return value
+	})
+	return &out
+}
+
+var durationUnits = map[string]time.Duration{
+	"": time.Millisecond, "ms": time.Millisecond, "milli": time.Millisecond, "millisecond": time.Millisecond,
+	"s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute, "min": time.Minute, "minute": time.Minute,
+	"h": time.Hour, "hour": time.Hour, "d": 24 * time.Hour, "day": 24 * time.Hour, "week": 7 * 24 * time.Hour,
+}
+
+// parseDuration reads a duration as Flink or Go writes it. A number alone is milliseconds.
+func parseDuration(text string) (time.Duration, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	name := strings.TrimLeft(text, "0123456789")
+	n, err := strconv.ParseInt(text[:len(text)-len(name)], 10, 64)
+	unit, ok := durationUnits[strings.TrimSpace(name)]
+	if !ok {
+		unit, ok = durationUnits[strings.TrimSuffix(strings.TrimSpace(name), "s")]
+	}
+	if err == nil && ok && n <= math.MaxInt64/int64(unit) {
+		return time.Duration(n) * unit, nil
+	}
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return d, nil
+	}
+	return 0, errors.New("want a duration such as 500 ms, 10 s, 36 h or 7 d")
+}

@@ -1,0 +1,130 @@
+package streaming
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// named returns the objects of the file that a query names, as they are defined now.
+func (c *compiler) named(q *syntax.Query) (all []*object) {
+	syntax.Walk(q, func(n syntax.Node) bool {
+		if t, ok := n.(*syntax.TableName); ok {
+			if o := c.objects[strings.ToLower(t.Name.String())]; o != nil && o.statement != nil && !slices.Contains(all, o) {
+				all = append(all, o)
+			}
+		}
+		return true
+	})
+	return all
+}
+
+// temporaryView binds CREATE VIEW, which lasts as long as the file whether or not it says TEMPORARY.
+func (c *compiler) temporaryView(s *syntax.CreateView) {
+	reads := c.named(s.Query)
+	var rows *relation
+	err := c.try(func() {
+		rows = c.aliased(s, c.bind(s.Query), syntax.Alias{Name: s.View[len(s.View)-1], Columns: s.Columns})
+	})
+	if o := c.define(s, s.View, s.Replace, s.IfNotExists); o != nil {
+		o.reads, o.rows, o.mistake = reads, rows, err
+		c.job.TemporaryViews = append(c.job.TemporaryViews, s)
+	}
+}
+
+var violations = map[string]rel.Violation{"": rel.KeepRow, "DROP ROW": rel.DropRow, "FAIL UPDATE": rel.FailJob}
+
+func (c *compiler) materialize(s *syntax.CreateMaterialized) {
+	v, reads := &View{Name: s.View.String(), Syntax: s}, c.named(s.Query)
+	var rows *relation
+	if s.Schedule == nil {
+		c.attempt(func() { rows = c.bind(s.Query) })
+	}
+	o := c.define(s, s.View, false, s.IfNotExists)
+	if o == nil {
+		return
+	}
+	op := c.viewOptions(v)
+	if o.reads = reads; s.Schedule == nil && rows == nil {
+		c.stop()
+	}
+	v.Definition = c.definition(o)
+	if op.Definition = v.Definition; s.Schedule != nil {
+		c.job.Views = append(c.job.Views, v)
+		return
+	}
+	n := c.viewColumns(s, rows)
+	seen := map[string]bool{}
+	for _, e := range s.Expectations {
+		if name := strings.ToLower(e.Name.Name); seen[name] {
+			c.fail(e, syntax.Duplicate, "two constraints are named %s", e.Name.Name)
+		} else {
+			seen[name] = true
+		}
+		n = c.add(e, rel.Expect{Name: e.Name.Name, Condition: c.scalar(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
+		n.Name = c.nodeName(v.Name+" expects "+e.Name.Name, "again") // its metric has this name
+		n.Step = n.Name
+	}
+	v.Node, o.rows = c.add(s, op, n), relationOf(n)
+	c.job.Views, c.outputs.views = append(c.job.Views, v), append(c.outputs.views, v)
+}
+
+// viewOptions reads the clauses of a view other than its columns and its query.
+func (c *compiler) viewOptions(v *View) rel.Materialize {
+	s := v.Syntax
+	op := rel.Materialize{Table: v.Name, PartitionBy: syntax.Names(s.PartitionBy)}
+	if s.Comment != nil {
+		op.Comment = s.Comment.Value
+	}
+	if s.PrimaryKey != nil {
+		c.warn(&s.PrimaryKey[0], "the PRIMARY KEY of a view is ignored: its key follows from its query")
+	}
+	if s.Schedule != nil && s.Schedule.Cron == nil && s.Schedule.Every < 1 {
+		c.fail(s.Schedule, Invalid, "a schedule is EVERY 1 %s or more", s.Schedule.Unit)
+	}
+	var given []*syntax.Option
+	for _, o := range s.Options {
+		given = append(given, c.resolved(o))
+	}
+	for _, p := range s.Properties {
+		if p = c.resolved(p); p.Key == "output.mode" {
+			given = append(given, p)
+			continue
+		}
+		if op.Properties == nil {
+			op.Properties = map[string]string{}
+		}
+		op.Properties[p.Key] = p.Value
+	}
+	o := newOptionSet(s, "a view", given)
+	v.Update = o.choice("output.mode", "append", "update") == "update"
+	o.refuseRest()
+	c.report(o.mistakes...)
+	return op
+}
+
+// viewColumns returns a node with the rows of a query under the names and types that its view declares.
+func (c *compiler) viewColumns(s *syntax.CreateMaterialized, rows *relation) *rel.Node {
+	if s.Columns == nil {
+		return c.result(s.Query, rows)
+	}
+	if len(s.Columns) != len(rows.columns) {
+		c.fail(s.Columns[0], Invalid, "the view names %d columns, and its query has %d", len(s.Columns), len(rows.columns))
+	}
+	var p rel.Project
+	var fields []column.Field
+	for i, def := range s.Columns {
+		f := column.Field{Name: def.Name.Name, Type: rows.typeOfField(rows.columns[i].field), Nullable: !def.NotNull}
+		if def.Type != nil {
+			f.Type = c.columnType(def)
+		}
+		if def.Comment != nil {
+			c.warn(def.Comment, "the comment of a column is kept only in the view's definition")
+		}
+		fields, p.Columns = append(fields, f), append(p.Columns, rel.Column{Name: f.Name, Value: c.assigned(def, rows, rows.columns[i], f)})
+	}
+	return c.notNull(s, c.add(s, p, rows.node), s.View.String(), fields)
+}
