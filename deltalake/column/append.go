@@ -99,29 +99,17 @@ func (v *Vector) pushRun(n int) {
 func (v *Vector) AppendIndexed(src *Vector, idx []int32) {
 	switch v.Type.Kind {
 	case KindBoolean:
-		for _, i := range idx {
-			v.Bools = append(v.Bools, src.Bools[i])
-		}
+		v.Bools = appendIndexed(v.Bools, src.Bools, idx)
 	case KindByte, KindShort, KindInteger, KindDate:
-		for _, i := range idx {
-			v.Ints = append(v.Ints, src.Ints[i])
-		}
+		v.Ints = appendIndexed(v.Ints, src.Ints, idx)
 	case KindLong, KindTimestamp, KindTimestampNTZ:
-		for _, i := range idx {
-			v.Longs = append(v.Longs, src.Longs[i])
-		}
+		v.Longs = appendIndexed(v.Longs, src.Longs, idx)
 	case KindFloat:
-		for _, i := range idx {
-			v.Floats = append(v.Floats, src.Floats[i])
-		}
+		v.Floats = appendIndexed(v.Floats, src.Floats, idx)
 	case KindDouble:
-		for _, i := range idx {
-			v.Doubles = append(v.Doubles, src.Doubles[i])
-		}
+		v.Doubles = appendIndexed(v.Doubles, src.Doubles, idx)
 	case KindDecimal:
-		for _, i := range idx {
-			v.Decimals = append(v.Decimals, src.Decimals[i])
-		}
+		v.Decimals = appendIndexed(v.Decimals, src.Decimals, idx)
 	default:
 		size := len(v.Data)
 		for _, i := range idx {
@@ -132,12 +120,22 @@ func (v *Vector) AppendIndexed(src *Vector, idx []int32) {
 			copy(grown, v.Data)
 			v.Data = grown
 		}
+		data, offsets := v.Data, slices.Grow(v.Offsets, len(idx))
 		for _, i := range idx {
-			v.Data = append(v.Data, src.Data[src.Offsets[i]:src.Offsets[i+1]]...)
-			v.Offsets = append(v.Offsets, int32(len(v.Data)))
+			data = append(data, src.Data[src.Offsets[i]:src.Offsets[i+1]]...)
+			offsets = append(offsets, int32(len(data)))
 		}
+		v.Data, v.Offsets = data, offsets
 	}
 	v.pushRun(len(idx))
+}
+
+func appendIndexed[T any](to, from []T, idx []int32) []T {
+	to = slices.Grow(to, len(idx))
+	for _, i := range idx {
+		to = append(to, from[i])
+	}
+	return to
 }
 
 // AppendNulls adds n null rows.

@@ -24,6 +24,7 @@ type Layout struct {
 }
 
 type packedSlot struct {
+	kind     Kind
 	at       int
 	previous int // the slot of the last column before this one that is in the tail; 0: there is none
 }
@@ -33,7 +34,7 @@ func NewLayout(s *Schema) *Layout {
 	l := &Layout{fixed: (len(s.Fields) + 7) / 8}
 	previous := 0
 	for _, f := range s.Fields {
-		l.slots = append(l.slots, packedSlot{l.fixed, previous})
+		l.slots = append(l.slots, packedSlot{f.Type.Kind, l.fixed, previous})
 		width := fixedWidth(f.Type.Kind)
 		if width == 0 {
 			width, previous = 4, l.fixed
@@ -68,18 +69,25 @@ func (l *Layout) Append(dst []byte, columns []*Vector, i int) []byte {
 		if null {
 			dst[start+c/8] |= 1 << (c % 8)
 		}
-		if fixedWidth(v.Type.Kind) > 0 {
+		switch slot.kind {
+		case KindLong, KindTimestamp, KindTimestampNTZ:
+			if !null {
+				binary.LittleEndian.PutUint64(dst[at:], uint64(v.Longs[i]))
+			}
+			continue
+		case KindString, KindBinary:
+			if !null {
+				dst = append(dst, v.Bytes(i)...)
+			}
+		case KindStruct, KindList, KindMap:
+			if !null {
+				dst = v.appendPacked(dst, i)
+			}
+		default:
 			if !null {
 				v.appendPacked(dst[at:at], i)
 			}
 			continue
-		}
-		switch {
-		case null:
-		case v.Type.Primitive():
-			dst = append(dst, v.Bytes(i)...)
-		default:
-			dst = v.appendPacked(dst, i)
 		}
 		binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-start))
 	}
@@ -149,57 +157,92 @@ func (l *Layout) Pack(dst []Packed, b *Batch) []Packed {
 	return dst
 }
 
-// Unpack adds rows to the columns, which have the layout's types.
+// Unpack adds rows to the columns, which have the layout's types. It skips columns that are nil.
 func (l *Layout) Unpack(columns []*Vector, rows ...Packed) error {
+	nulls := false
 	for _, row := range rows {
 		if len(row) < l.fixed {
 			return ErrDamaged
 		}
+		for i := 0; i*8 < len(l.slots); i++ {
+			nulls = nulls || row[i] != 0
+		}
 	}
 	var r reader
 	for c, slot := range l.slots {
-		v := columns[c]
-		if v.Len == 0 && v.Type.Primitive() && len(rows) > 1 {
-			l.reserve(v, slot, rows)
-		}
-		fixed := fixedWidth(v.Type.Kind) > 0
-		for _, row := range rows {
-			switch {
-			case row[c/8]&(1<<(c%8)) != 0:
-				v.AppendNull()
-			case fixed:
-				r.rest = string(row[slot.at:])
-				r.packed(v)
-			case v.Type.Primitive():
-				v.AppendString(r.tail(l, slot, row))
-			default:
-				r.rest = r.tail(l, slot, row)
-				r.packed(v)
+		switch v := columns[c]; {
+		case v == nil:
+		case !v.Type.Primitive():
+			for _, row := range rows {
+				if row.null(c) {
+					v.AppendNull()
+				} else {
+					r.rest = r.tail(l, slot, row)
+					r.packed(v)
+				}
+			}
+		default:
+			r.slots(v, l, slot, rows)
+			v.pushRun(len(rows))
+			for i := 0; nulls && i < len(rows); i++ {
+				if rows[i].null(c) {
+					v.setNull(v.Len - len(rows) + i)
+				}
 			}
 		}
 	}
 	return r.err
 }
 
-// reserve makes room in an empty vector for a column of the rows.
-func (l *Layout) reserve(v *Vector, slot packedSlot, rows []Packed) {
-	if fixedWidth(v.Type.Kind) > 0 {
-		v.Reserve(len(rows))
-		return
+func (p Packed) null(column int) bool { return p[column/8]&(1<<(column%8)) != 0 }
+
+func (p Packed) uint32(at int) uint32 { return binary.LittleEndian.Uint32([]byte(p[at : at+4])) }
+
+func (p Packed) uint64(at int) uint64 { return binary.LittleEndian.Uint64([]byte(p[at : at+8])) }
+
+// slots appends the values of a primitive column, which are zero or empty for nulls, and does not count them.
+func (r *reader) slots(v *Vector, l *Layout, slot packedSlot, rows []Packed) {
+	at := slot.at
+	switch slot.kind {
+	case KindBoolean:
+		v.Bools = appendEach(v.Bools, rows, func(p Packed) bool { return p[at] != 0 })
+	case KindByte, KindShort, KindInteger, KindDate:
+		v.Ints = appendEach(v.Ints, rows, func(p Packed) int32 { return int32(p.uint32(at)) })
+	case KindLong, KindTimestamp, KindTimestampNTZ:
+		v.Longs = appendEach(v.Longs, rows, func(p Packed) int64 { return int64(p.uint64(at)) })
+	case KindFloat:
+		v.Floats = appendEach(v.Floats, rows, func(p Packed) float32 { return math.Float32frombits(p.uint32(at)) })
+	case KindDouble:
+		v.Doubles = appendEach(v.Doubles, rows, func(p Packed) float64 { return math.Float64frombits(p.uint64(at)) })
+	case KindDecimal:
+		v.Decimals = appendEach(v.Decimals, rows, func(p Packed) Decimal { return Decimal{int64(p.uint64(at + 8)), p.uint64(at)} })
+	default:
+		size := 0
+		for _, row := range rows {
+			size += len(r.tail(l, slot, row))
+		}
+		data, offsets := slices.Grow(v.Data, size), slices.Grow(v.Offsets, len(rows))
+		for _, row := range rows {
+			data = append(data, r.tail(l, slot, row)...)
+			offsets = append(offsets, int32(len(data)))
+		}
+		v.Data, v.Offsets = data, offsets
 	}
-	var r reader
-	size := 0
+}
+
+func appendEach[T any](to []T, rows []Packed, value func(Packed) T) []T {
+	to = slices.Grow(to, len(rows))
 	for _, row := range rows {
-		size += len(r.tail(l, slot, row))
+		to = append(to, value(row))
 	}
-	v.Data, v.Offsets = slices.Grow(v.Data, size), slices.Grow(v.Offsets, len(rows))
+	return to
 }
 
 // tail returns the bytes of a column of variable length.
 func (r *reader) tail(l *Layout, slot packedSlot, row Packed) string {
-	from, to := l.fixed, int(binary.LittleEndian.Uint32([]byte(row[slot.at:slot.at+4])))
+	from, to := l.fixed, int(row.uint32(slot.at))
 	if slot.previous > 0 {
-		from = int(binary.LittleEndian.Uint32([]byte(row[slot.previous : slot.previous+4])))
+		from = int(row.uint32(slot.previous))
 	}
 	if from < 0 || from > to || to > len(row) {
 		r.err = ErrDamaged

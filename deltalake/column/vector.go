@@ -3,6 +3,7 @@ package column
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // Vector holds the values of one column, or of one member of a nested column,
@@ -310,14 +311,20 @@ func (v *Vector) Gather(src *Vector, rows []int32) {
 		}
 		return
 	}
-	for i := 0; i < len(rows); {
-		j := i + 1
-		for j < len(rows) && rows[j] == rows[j-1]+1 {
-			j++
+	v.AppendIndexed(src, rows)
+	for i := 0; src.Valid != nil && i < len(rows); i++ {
+		if !src.Valid[rows[i]] {
+			v.setNull(v.Len - len(rows) + i)
 		}
-		v.AppendSlots(src, int(rows[i]), int(rows[i])+j-i)
-		i = j
 	}
+}
+
+// setNull marks row i as null.
+func (v *Vector) setNull(i int) {
+	if v.Valid == nil {
+		v.Valid = slices.Repeat([]bool{true}, v.Len)
+	}
+	v.Valid[i] = false
 }
 
 // AppendSlots adds rows [lo, hi) of a primitive vector, nulls included.
