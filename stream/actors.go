@@ -87,11 +87,7 @@ func addActors[K comparable, A, Out any](g *Graph, name, typ string, init func()
 		spec.Bundle = func(a A, r *kernel.Run[Out]) { any(a).(Bundled[Out]).OnBundle(Context[Out]{r}) }
 	}
 	op.states = kernel.ActorStates[A](spec.Timer != nil)
-	for _, u := range uses {
-		if h, ok := u.(interface{ handle() kernel.Handle }); ok && !isNil(u) {
-			spec.States = append(spec.States, h.handle())
-		}
-	}
+	spec.States = handlesOf(uses)
 	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewActors(spec, sides) }
 	if call := processingTimerOf[A, Out](g, name); call != nil {
 		op.states = append(op.states, kernel.ProcessingTimerStates()...)

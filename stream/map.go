@@ -106,3 +106,7 @@ func ProcessMany[In, Out any](s Stream[In], name string, f func(out Emitter[Out]
 // For gives what is emitted next the event time of row i, of those that the function of
 // ProcessMany was given.
 func (e Emitter[Out]) For(i int) { e.e.For(i) }
+
+// Extend emits one row for each of the n rows from i on, of those that the function of ProcessMany was given. It
+// returns them as zero values, which the caller sets before it emits anything else. That costs less than For and Emit.
+func (e Emitter[Out]) Extend(i, n int) []Out { return e.e.Extend(i, n) }

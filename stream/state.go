@@ -48,6 +48,16 @@ func (c stateConfig) declare(g *Graph, o *opSpec, name string) {
 	}
 }
 
+// handlesOf returns the state handles among what an operator uses.
+func handlesOf(uses []Use) (handles []kernel.Handle) {
+	for _, u := range uses {
+		if h, ok := u.(interface{ handle() kernel.Handle }); ok && !isNil(u) {
+			handles = append(handles, h.handle())
+		}
+	}
+	return handles
+}
+
 // A ValueState is a value per key, beside the actor's struct.
 type ValueState[V any] struct {
 	name string
@@ -104,6 +114,14 @@ func (s *MapState[K, V]) handle() kernel.Handle { return s.h }
 
 // Get returns the value of an entry of the current key's map.
 func (s *MapState[K, V]) Get(ctx Scope, k K) (v V, ok bool) { return s.h.Get(ctx.core(), k) }
+
+// Peek is Get that does not keep in memory what it reads from disk. It is for one call that reads more entries than
+// the state budget holds.
+func (s *MapState[K, V]) Peek(ctx Scope, k K) (v V, ok bool) { return s.h.Peek(ctx.core(), k) }
+
+// Edit returns the value of an entry of the current key's map for writing, and adds a zero value if there is none.
+// Until the call returns or the entry is deleted, the value and what it points to may be changed in place.
+func (s *MapState[K, V]) Edit(ctx Scope, k K) *V { return s.h.Edit(ctx.core(), k) }
 
 // Put sets an entry of the current key's map.
 func (s *MapState[K, V]) Put(ctx Scope, k K, v V) { s.h.Put(ctx.core(), k, v) }

@@ -50,6 +50,7 @@ type Machine struct {
 	progress   bool // an operator consumed or emitted something in this piece of work
 	returned   bool // calls of some operator came back
 	yields     bool // answers of calls were sent last and more wait, so other work comes first
+	releasing  bool // the head is sending the results that it held back
 	stalled    bool // dirty memory is over the budget while a file is being written
 
 	aside *aside // nil: no input has a twin
@@ -301,6 +302,9 @@ func (m *Machine) proceed() bool {
 	if !m.drain() {
 		return m.progress // rows wait for room: nothing may follow them
 	}
+	if m.releasing {
+		return m.releaseHeld()
+	}
 	if len(m.cfg.Replays) > 0 && m.phase == running {
 		m.replay()
 		return true
@@ -308,6 +312,9 @@ func (m *Machine) proceed() bool {
 	if m.due != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.defers() {
 		if m.open != nil && m.open.spill || m.early {
 			return false // until the spilled file is written, and the sinks have their rows
+		}
+		if m.holding() {
+			return m.releaseHeld()
 		}
 		m.barrier()
 		m.tendOverflow()
@@ -378,7 +385,7 @@ func (m *Machine) clear() bool {
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.clear() || m.src != nil && m.src.held || m.behind() {
+	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing {
 		return true
 	}
 	for i, in := range m.ins {

@@ -26,6 +26,16 @@ type Ticker interface {
 	Tick(budget int) (done bool, err error)
 }
 
+// A Releaser is a Runner that holds results back, to emit one for many changes. They are part of no checkpoint, so
+// the host lets it release them before each barrier. It is the head of its chain.
+type Releaser interface {
+	Runner
+	// Holding reports whether Release would emit anything. It is not asked while the Runner is paused.
+	Holding() bool
+	// Release emits what is held; done is as for Advance. Nothing else is called until it is done.
+	Release() (done bool, err error)
+}
+
 // A Follower is a SourceRunner whose watermark may follow the clock.
 type Follower interface {
 	SourceRunner

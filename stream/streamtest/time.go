@@ -32,9 +32,22 @@ func (t *task) silent() int64 {
 	return high
 }
 
-// goOn moves event time where the silence of sources lets it, or else fires processing-time timers;
-// false if neither happens anywhere.
+// release emits the results that the operator holds back, and reports whether there were any.
+func (t *task) release() bool {
+	r, ok := t.runner.(spi.Releaser)
+	if !ok || !r.Holding() {
+		return false
+	}
+	t.until("release", r.Release)
+	return true
+}
+
+// goOn releases results that are held back, or else moves event time where the silence of sources lets it, or else
+// fires processing-time timers; false if none of that happens anywhere.
 func (h *Harness) goOn() bool {
+	if slices.ContainsFunc(h.order, func(n *node) bool { return slices.ContainsFunc(n.tasks, (*task).release) }) {
+		return true
+	}
 	if len(h.calls) > 0 {
 		return false // rows wait for them
 	}

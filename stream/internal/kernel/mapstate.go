@@ -92,12 +92,7 @@ func (x *cells) lookup() (id uint32, err error) {
 	if x.known(h) {
 		return 0, nil
 	}
-	x.row = dataflow.AppendRowKey(x.row[:0], dataflow.GroupOf(h, x.groups.total), x.id, h, x.key)
-	x.core.asked++
-	err = x.core.host.Load([]uint64{dataflow.FilterHash(x.id, 0, h)}, [][]byte{x.row}, func(_ int, row []byte) error {
-		if row == nil {
-			return nil
-		}
+	err = x.loadRow(h, func(row []byte) error {
 		id = x.put(ih, h)
 		return x.load(x.at(id), row)
 	})

@@ -51,3 +51,18 @@ func (e *Emission[Out]) For(i int) {
 	e.since = len(out.Values)
 	e.Sides.At, e.Sides.Change = e.rows.Times[e.from+i], e.rows.Change(e.from+i)
 }
+
+// Extend emits a zero row for each of n rows from i on, of those that the function was given, and returns them.
+func (e *Emission[Out]) Extend(i, n int) []Out {
+	if e.rows == nil {
+		panic("stream: Extend outside of ProcessMany")
+	}
+	e.For(i)
+	out := e.Main.Batch()
+	at := len(out.Values)
+	out.Extend(n)
+	copy(out.Meta.Times[at:], e.rows.Times[e.from+i:][:n])
+	out.Meta.CopyChanges(at, e.rows, e.from+i, n)
+	e.since = at + n
+	return out.Values[at:]
+}

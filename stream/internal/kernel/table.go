@@ -53,6 +53,8 @@ type table struct {
 	warmed uint32 // keeps the reads of warm alive
 	recall recall
 	glance glance
+
+	estimates int // calls of entryBytes
 	cleared
 	shedding shedding
 }
@@ -63,7 +65,7 @@ type head struct {
 	gen   uint32 // generation whose dirty list holds the entry; 0: none yet
 	pos   uint32 // its place there
 	flags uint8  // changed under touch only
-	ref   uint8  // used since the clock passed
+	ref   uint8  // 1: used since the clock passed; or pinned
 	name  uint16 // of the earliest timer
 }
 
@@ -94,6 +96,7 @@ type layout struct {
 	bytes  uintptr // of a state
 	ptrs   bool    // states hold pointers
 	deep   bool    // what is stored of them lies, in part, behind pointers
+	sized  bool    // they say how much that is
 	steady bool    // states are unchanged when their bytes are
 	shape  keyShape
 	steps  []keyStep
@@ -139,6 +142,7 @@ func newLayout(k reflect.Type, shape keyShape, steps []keyStep, state reflect.Ty
 	return &layout{
 		elem: elem, size: elem.Size(), offT: off("T"), offL: off("L"), offK: off("K"), offS: off("S"),
 		state: state, bytes: state.Size(), ptrs: hasPointers(state), deep: isDeep(state), steady: isSteady(state), shape: shape, steps: steps,
+		sized: reflect.PointerTo(state).Implements(reflect.TypeFor[sized]()),
 		timed: timed, expiry: expiry, linked: linked, multi: linked, strs: bytePointers(nil, state, 0), tails: tailsOf(nil, state, 0),
 	}
 }

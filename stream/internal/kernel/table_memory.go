@@ -21,7 +21,8 @@ func (t *table) entryBytes() int64 {
 	}
 	if live := t.live(); live > 0 {
 		n += t.arena.used / int64(live)
-		if t.lay.deep && (live > 2*t.inners || 2*live < t.inners) {
+		t.estimates++
+		if t.lay.deep && (live > 2*t.inners || 2*live < t.inners || t.lay.sized && t.estimates%remeasureEvery == 0) {
 			t.measure(live)
 		}
 	}
@@ -45,16 +46,31 @@ func isDeep(t reflect.Type) bool {
 	return false
 }
 
-// measure estimates what states hold behind their pointers from the size of their
+// A sized state says how much memory it has behind its pointers. Asking is cheap, so a table of such states notices
+// when they grow although their number does not.
+type sized interface{ HeapBytes() int }
+
+// remeasureEvery is the number of estimates after which sized states are sampled again.
+const remeasureEvery = 64
+
+// measure estimates what states hold behind their pointers: from what they say, or else from the size of their
 // encoding.
 func (t *table) measure(live int) {
 	t.inners = live
-	const samples = 32
+	samples := uint32(32)
+	if t.lay.sized {
+		samples = 256
+	}
 	var bytes, n int64
 	step := max(1, t.n/samples)
 	for id := uint32(1); id <= t.n; id += step {
 		p := t.at(id)
 		if h := (*head)(p); h.flags&(flagUsed|flagAbsent) != flagUsed {
+			continue
+		}
+		if t.lay.sized {
+			bytes += int64(reflect.NewAt(t.lay.state, t.stateOf(p)).Interface().(sized).HeapBytes())
+			n++
 			continue
 		}
 		b, err := t.appendValue(t.sample[:0], p)
@@ -65,8 +81,11 @@ func (t *table) measure(live int) {
 		bytes += int64(len(b))
 		n++
 	}
+	if !t.lay.sized {
+		bytes = bytes * 3 / 2 // growth and rounding of allocations
+	}
 	if n > 0 {
-		t.inner = bytes * 3 / 2 / n // growth and rounding of allocations
+		t.inner = bytes / n
 	}
 }
 
@@ -116,7 +135,7 @@ func (t *table) evict(n int64, stays func(p unsafe.Pointer) bool) (freed int64) 
 		}
 		p := t.at(t.hand)
 		h := (*head)(p)
-		if h.flags&flagUsed == 0 || t.busy(h) {
+		if h.flags&flagUsed == 0 || t.busy(h) || h.ref == pinned {
 			continue
 		}
 		if h.ref != 0 {

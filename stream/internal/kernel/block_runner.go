@@ -1,0 +1,178 @@
+package kernel
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// HoldMicros is the longest processing time for which a key is held while there is room for its results.
+const HoldMicros = 200_000
+
+// A BlockSpec says what an operator is that processes blocks of keyed rows. Its functions belong to one subtask.
+type BlockSpec[K comparable, In, Out any] struct {
+	Keys    []func(In) K // of each input port
+	Process func(r *Run[Out], b *Block, port int, rows []In) error
+	Full    func() bool                       // the keys that are held must be released now
+	Release func(r *Run[Out], b *Block) error // b has the held keys, in the order in which they were held
+	Expire  func(r *Run[Out], b *Block)       // b has one key; nil: keys do not expire
+	States  []Handle
+}
+
+// blocks is the runner of such an operator. It is an actor operator whose timers follow the clock, and each of whose
+// calls runs in portions.
+type blocks[K comparable, S, In, Out any] struct {
+	*actors[K, *S, Out]
+	of     BlockSpec[K, In, Out]
+	ports  []*actorInput[K, *S, Out, In]
+	block  Block
+	input  []In  // the rows of the call, which may outlast their Step
+	latest int64 // event time of the latest row, which all results get
+}
+
+// NewBlocks makes the runner of one subtask, whose keys have states of type S.
+func NewBlocks[S any, K comparable, In, Out any](of BlockSpec[K, In, Out], sides *Sides) (spi.Runner, error) {
+	x := &blocks[K, S, In, Out]{of: of, latest: dataflow.MinTime}
+	spec := ActorSpec[K, *S, Out]{Init: func() *S { return new(S) }, States: of.States}
+	for _, key := range of.Keys {
+		port := &actorInput[K, *S, Out, In]{key: key}
+		x.ports, spec.Inputs = append(x.ports, port), append(spec.Inputs, port)
+	}
+	if of.Expire != nil {
+		spec.Timer = x.expire
+	}
+	inner, err := NewActors(spec, sides)
+	if err != nil {
+		return nil, err
+	}
+	x.actors = inner.(*actors[K, *S, Out])
+	x.block.core = &x.Core
+	return x, nil
+}
+
+// Step implements spi.Runner.
+func (x *blocks[K, S, In, Out]) Step(port int, batch spi.Batch, from int) (int, error) {
+	if !x.resume() {
+		return 0, x.err
+	}
+	in, i := batch.(*Rows[In]), from
+	if x.owed {
+		x.owed = false
+		x.settle(1)
+		i++
+	}
+	for i < len(in.Values) && x.err == nil && x.room() > len(x.rows.Values) {
+		n := min(len(in.Values)-i, outputRows)
+		if err := x.ports[port].resolve(x.actors, in, i, n); err != nil {
+			return i - from, err
+		}
+		x.input = append(x.input[:0], in.Values[i:i+n]...)
+		x.latest = max(x.latest, slices.Max(in.Meta.Times[i:i+n]))
+		if !x.call(func() error { return x.process(port) }) {
+			x.owed = true // the last row stands for the call
+			return i + n - 1 - from, x.err
+		}
+		x.settle(n)
+		i += n
+	}
+	x.flush()
+	return i - from, x.err
+}
+
+// call runs f as far as there is room for what it emits, and reports whether it has returned.
+func (x *blocks[K, S, In, Out]) call(f func() error) bool {
+	x.Now, x.Sides.At = x.latest, x.latest
+	x.InPortions(func() {
+		if err := f(); err != nil {
+			x.fail(err)
+		}
+	})
+	return x.goOn()
+}
+
+// over returns the block with other keys, the first of which is the current one.
+func (x *blocks[K, S, In, Out]) over(ids []uint32) *Block {
+	x.block.ids = ids
+	x.block.choose(0)
+	return &x.block
+}
+
+func (x *blocks[K, S, In, Out]) process(port int) error {
+	err := x.of.Process(&x.Run, x.over(x.ids), port, x.input)
+	clear(x.input)
+	if err == nil && x.Holding() && x.of.Full() {
+		return x.release()
+	}
+	return err
+}
+
+func (x *blocks[K, S, In, Out]) release() error {
+	held := x.block.held
+	for _, id := range held {
+		x.table.head(id).ref = 1
+	}
+	x.block.held = nil
+	err := x.of.Release(&x.Run, x.over(held))
+	if x.Holding() {
+		panic("stream: Hold in Release")
+	}
+	x.block.held = held[:0]
+	return err
+}
+
+// expire is the timer function. A key that is held expires after its release.
+func (x *blocks[K, S, In, Out]) expire(*S, *Run[Out], string, int64) {
+	if (*head)(x.entry).ref == pinned {
+		x.SetTimer(expiryTimer, x.host.Now()+HoldMicros)
+		return
+	}
+	x.ids = append(x.ids[:0], x.id)
+	x.of.Expire(&x.Run, x.over(x.ids))
+}
+
+// Holding implements spi.Releaser.
+func (x *blocks[K, S, In, Out]) Holding() bool { return len(x.block.held) > 0 }
+
+// Release implements spi.Releaser.
+func (x *blocks[K, S, In, Out]) Release() (done bool, err error) {
+	defer x.flush()
+	if !x.resume() || x.Holding() && !x.call(x.release) {
+		return false, x.err
+	}
+	x.settle(0)
+	return true, x.err
+}
+
+// releaseAt returns when the held keys are due.
+func (x *blocks[K, S, In, Out]) releaseAt() int64 {
+	if !x.Holding() {
+		return dataflow.MaxTime
+	}
+	return x.block.since + HoldMicros
+}
+
+// NextTick implements spi.Ticker.
+func (x *blocks[K, S, In, Out]) NextTick() int64 { return min(x.releaseAt(), x.actors.NextTimer()) }
+
+// Tick implements spi.Ticker.
+func (x *blocks[K, S, In, Out]) Tick(budget int) (done bool, err error) {
+	if x.Paused() || x.releaseAt() <= x.host.Now() {
+		if done, err := x.Release(); !done || err != nil {
+			return false, err
+		}
+	}
+	return x.actors.Advance(x.host.Now(), budget)
+}
+
+// End implements spi.Runner.
+func (x *blocks[K, S, In, Out]) End() (done bool, err error) { return x.Release() }
+
+// Advance implements spi.Runner: nothing waits for event time.
+func (*blocks[K, S, In, Out]) Advance(int64, int) (done bool, err error) { return true, nil }
+
+// NextTimer implements spi.Runner.
+func (*blocks[K, S, In, Out]) NextTimer() int64 { return dataflow.MaxTime }
+
+// Overtake implements spi.Overtaker: no timer is ever due before a row.
+func (*blocks[K, S, In, Out]) Overtake(int64) bool { return false }

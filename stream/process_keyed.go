@@ -1,0 +1,110 @@
+package stream
+
+import (
+	"errors"
+	"time"
+
+	"github.com/weirstream/weir/stream/internal/kernel"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A KeyedProcessor is the code of one subtask of ProcessKeyed. S is the state of a key: a struct as that of an Actor,
+// which begins as its zero value. Calls come one after the other, and an error fails the attempt.
+//
+// If *S, or a pointer to the value of a MapState, has the method HeapBytes() int, the state budget counts that for
+// the memory behind its pointers. Otherwise it estimates that memory from the size of the stored value.
+type KeyedProcessor[S, In, Out any] interface {
+	// Process handles rows of one input. Key i is that of row i. It must not change or keep the slice.
+	Process(keys Keys[S, Out], input int, rows []In) error
+
+	// Full reports whether the keys that are held must be released now. It is asked after Process.
+	Full() bool
+
+	// Release emits the results of the keys that were held, which come in the order of Keys.Hold. It is called before
+	// each checkpoint, at the end of the input, and 200 ms after the first of them was held.
+	Release(keys Keys[S, Out]) error
+
+	// Expire is called with one key whose Keys.SetExpiry has come. It must not emit.
+	Expire(key Keys[S, Out])
+}
+
+// Keys are the keys of one call of a KeyedProcessor, and must not be kept. One of them is the current key, to which
+// state handles and KeyOf refer. The pointers to their states are valid until the call returns.
+type Keys[S, Out any] struct {
+	r *kernel.Run[Out]
+	b *kernel.Block
+}
+
+// Len returns the number of keys.
+func (k Keys[S, Out]) Len() int { return k.b.Len() }
+
+// Read makes key i the current one. It returns its state, which must not be changed, or nil if it has none.
+func (k Keys[S, Out]) Read(i int) *S { return (*S)(k.b.Read(i)) }
+
+// Change makes key i the current one, and returns its state for writing.
+func (k Keys[S, Out]) Change(i int) *S { return (*S)(k.b.Change(i)) }
+
+// Hold adds the current key, which must have a state, to those of the next Release. It returns false if it is there
+// already.
+func (k Keys[S, Out]) Hold() bool { return k.b.Hold() }
+
+// Drop removes the state of the current key, which must not be held. The entries of state handles stay.
+func (k Keys[S, Out]) Drop() { k.b.Drop() }
+
+// SetExpiry sets or moves the processing time at which Expire is called for the current key, which must have a state.
+func (k Keys[S, Out]) SetExpiry(at time.Time) { k.b.SetExpiry(at.UnixMicro()) }
+
+// Emit sends v to the output, with the latest event time that the subtask has seen. It waits while there is no room,
+// so a call may emit any number of rows.
+func (k Keys[S, Out]) Emit(v Out) { k.r.Emit(v) }
+
+// Scope returns what state handles and KeyOf take. It stays valid for the subtask.
+func (k Keys[S, Out]) Scope() Scope { return Context[Out]{k.r} }
+
+// ProcessingTime is as that of a Context.
+func (k Keys[S, Out]) ProcessingTime() time.Time { return Context[Out]{k.r}.ProcessingTime() }
+
+// Count is as that of a Context.
+func (k Keys[S, Out]) Count(metric string, n int64) { Context[Out]{k.r}.Count(metric, n) }
+
+// A KeyedSpec describes an operator of ProcessKeyed.
+type KeyedSpec[S, In, Out any] struct {
+	New     func() KeyedProcessor[S, In, Out] // called for each subtask
+	Expires bool                              // the processor calls Keys.SetExpiry
+	Uses    []Use                             // its state handles
+}
+
+// ProcessKeyed is Actors for code that gains from many rows at once, as code that computes over columns does. It can
+// hold a key's result back, and so emit it once for many changes. It has no event-time timers, and watermarks
+// overtake the results that it holds.
+func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, In, Out], first Keyed[K, In], more ...Keyed[K, In]) Stream[Out] {
+	op := opSpec{name: name, typ: "keyed process"}
+	var keys []func(In) K
+	for _, in := range append([]Keyed[K, In]{first}, more...) {
+		in = in.keysOf(name)
+		op.ins, keys = append(op.ins, in.in()), append(keys, in.key)
+	}
+	err := kernel.CheckActor[*S]()
+	if spec.New == nil {
+		err = errors.Join(err, errors.New("it has no processor: set KeyedSpec.New"))
+	}
+	if err != nil {
+		return addOp[Out](first.s.g, op, spec.Uses...).Refuse(err)
+	}
+	op.states = kernel.ActorStates[*S](spec.Expires)
+	op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
+		p := spec.New()
+		of := kernel.BlockSpec[K, In, Out]{
+			Keys: keys, States: handlesOf(spec.Uses), Full: p.Full,
+			Process: func(r *kernel.Run[Out], b *kernel.Block, port int, rows []In) error {
+				return p.Process(Keys[S, Out]{r, b}, port, rows)
+			},
+			Release: func(r *kernel.Run[Out], b *kernel.Block) error { return p.Release(Keys[S, Out]{r, b}) },
+		}
+		if spec.Expires {
+			of.Expire = func(r *kernel.Run[Out], b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }
+		}
+		return kernel.NewBlocks[S](of, sides)
+	}
+	return addOp[Out](first.s.g, op, spec.Uses...).unsteady(true)
+}
