@@ -1,7 +1,6 @@
 package lower
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/stream"
 )
 
 // An aggregation is a rel.Aggregate that is compiled. Its keyed operator gets rows of values: the keys, and then the
@@ -28,6 +26,7 @@ type aggregation struct {
 type call struct {
 	*expr.Aggregate
 	label
+	source           rel.Call
 	argument, filter *term // nil: count(*); all rows
 }
 
@@ -66,7 +65,7 @@ func compileCall(c rel.Call, in *rel.Node) (compiled call, err error) {
 	if compiled.Aggregate, err = c.Bind(in); err != nil {
 		return compiled, err
 	}
-	compiled.label = labelOf(c.Name, compiled.Aggregate)
+	compiled.label, compiled.source = labelOf(c.Name, compiled.Aggregate), c
 	if c.Argument != nil {
 		compiled.argument, err = compile(c.Argument, in.Schema)
 	}
@@ -85,6 +84,13 @@ func (c *call) column(in *column.Batch) (*column.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(kept) == in.Len {
+		return c.unfiltered(in)
+	}
+	if c.argument == nil || c.argument.col >= 0 && len(c.argument.into) == 0 && c.Argument.Primitive() {
+		v, err := c.unfiltered(in)
+		return onlyAt(v, kept), err
+	}
 	out := column.NewVector(c.Argument)
 	if len(kept) > 0 {
 		v, err := c.unfiltered(record.Run{Batch: in, At: kept}.Pick(needs(in.Schema, c.argument)))
@@ -98,6 +104,16 @@ func (c *call) column(in *column.Batch) (*column.Vector, error) {
 	}
 	out.AppendNulls(in.Len - out.Len)
 	return out, nil
+}
+
+// onlyAt returns a column that shares the values of v, and is null but for some rows.
+func onlyAt(v *column.Vector, rows []int32) *column.Vector {
+	masked := *v
+	masked.Valid = make([]bool, v.Len)
+	for _, i := range rows {
+		masked.Valid[i] = !v.Null(int(i))
+	}
+	return &masked
 }
 
 func (c *call) unfiltered(in *column.Batch) (*column.Vector, error) {
@@ -151,7 +167,7 @@ func (b *builder) aggregate(n *rel.Node, op rel.Aggregate, rows Rows) (Rows, err
 		return rows, err
 	}
 	if op.Window == nil {
-		return a.updating(b.values(a, rows, a.values)), nil
+		return b.updating(a, b.values(a, rows, a.values), n.Inputs[0].Mode == rel.Retract)
 	}
 	late := lateRows{b, n.Name, a.in}
 	rows = b.trial.before(b, b.values(a, b.withTime(rows), late.schema(a.values)), true)
@@ -179,34 +195,6 @@ func (p *scratches) get() *scratch {
 	s := p.Get().(*scratch)
 	s.Reset()
 	return s
-}
-
-// updating adds the operators of an aggregation without windows.
-func (a *aggregation) updating(values Rows) Rows {
-	keys := firstColumns(len(a.keys))
-	in, out := column.NewLayout(a.values), column.NewLayout(a.out)
-	inputs, outputs := newScratches(a.values), newScratches(a.out)
-	packed := pack(values, a.name+" packed", func(p *rowPacker, r Row) (stream.Change[keyedRow], bool) {
-		return stream.Change[keyedRow]{Kind: r.Change, Row: keyedRow{p.key(r, keys), p.row(r, in)}}, true
-	})
-	add := func(s *slots, c stream.Change[keyedRow]) {
-		row := inputs.get()
-		defer inputs.Put(row)
-		must(in.Unpack(row.Columns, c.Row.Row))
-		must(s.update(a, row.Columns[len(keys):], 0, c.Gone()))
-	}
-	result := func(p stream.Pane[string], s slots) column.Packed {
-		row := outputs.get()
-		defer outputs.Put(row)
-		must(cmp.Or(unpackKey(row.Columns[:len(keys)], p.Key), s.results(a, row.Columns[len(keys):])))
-		row.buf = out.Append(row.buf[:0], row.Columns, 0)
-		return column.Packed(row.buf)
-	}
-	// The state has the row that was emitted last, so the calls cannot change.
-	changes := stream.Aggregate(stream.KeyBy(packed, keyOfChange), a.name, stream.AllTime(), add, result).Keeps(a.keepsCalls())
-	return unpack(changes, a.name, a.out, kindOf, func(to []*column.Vector, changes []stream.Change[column.Packed]) error {
-		return unpackEach(to, out, changes, func(c *stream.Change[column.Packed]) column.Packed { return c.Row })
-	})
 }
 
 // keepsCalls says what state depends on if it cannot follow a change of the calls.

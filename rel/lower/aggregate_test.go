@@ -71,7 +71,7 @@ func TestWindowAggregatesAgainstRecomputation(t *testing.T) {
 
 // The changes of the aggregation also pass a filter and a projection.
 func TestUpdatingAggregatesAgainstRecomputation(t *testing.T) {
-	for seed := range testenv.Seeds(16) {
+	for seed := range testenv.Seeds(32) {
 		p, retracts := &testPlan{t: t}, seed%2 == 0
 		totals := p.add("totals", rel.Aggregate{Keys: []string{"ak"}, Calls: testCalls(p, 6)}, p.input("a", retracts))
 		var columns []rel.Column
@@ -79,7 +79,11 @@ func TestUpdatingAggregatesAgainstRecomputation(t *testing.T) {
 			columns = append(columns, rel.Column{Name: f.Name, Value: rel.Col(f.Name)})
 		}
 		p.add("copy", rel.Project{Columns: columns}, p.add("some", rel.Filter{Condition: p.expr("big <> 1")}, totals))
-		changes, remain := history(rand.New(rand.NewPCG(seed, 2)), 60, retracts)
+		rng := rand.New(rand.NewPCG(seed, 2))
+		changes, remain := history(rng, 60, retracts)
+		if seed%4 == 0 {
+			overtake(rng, changes)
+		}
 		var want []string
 		for k := int64(-1); k < 3; k++ {
 			rows := slices.DeleteFunc(slices.Clone(remain), func(f fact) bool { return f.K != k })

@@ -77,13 +77,6 @@ func (s *joinSide) rows(rows Rows, join string, unmatched bool) stream.Keyed[str
 	return stream.KeyBy(packed, func(r keyedRow) string { return r.Key })
 }
 
-func (s *joinSide) changes(rows Rows, join string, unmatched bool) stream.Keyed[string, stream.Change[keyedRow]] {
-	return stream.KeyBy(pack(rows, join+" "+s.name, func(p *rowPacker, r Row) (stream.Change[keyedRow], bool) {
-		row, ok := s.pack(p, r, unmatched)
-		return stream.Change[keyedRow]{Kind: r.Change, Row: row}, ok
-	}), keyOfChange)
-}
-
 func (s *joinSide) orNulls(r *keyedRow) column.Packed {
 	if r == nil {
 		return s.nulls
@@ -94,18 +87,17 @@ func (s *joinSide) orNulls(r *keyedRow) column.Packed {
 // A pair is a result of a join.
 type pair struct{ Left, Right column.Packed }
 
-// joinKinds has the kinds of package stream, in the order of rel's.
+// joinKinds has the kinds of interval joins, in the order of rel's.
 var joinKinds = [...]struct {
-	all         stream.JoinKind
 	near        func(stream.Near) stream.Near
 	left, right bool // rows without a match are results
 }{
-	rel.InnerJoin: {stream.InnerJoin, func(n stream.Near) stream.Near { return n }, false, false},
-	rel.LeftJoin:  {stream.LeftJoin, stream.Near.Left, true, false},
-	rel.RightJoin: {stream.RightJoin, stream.Near.Right, false, true},
-	rel.FullJoin:  {stream.FullJoin, stream.Near.Full, true, true},
-	rel.SemiJoin:  {stream.SemiJoin, stream.Near.Semi, false, false},
-	rel.AntiJoin:  {stream.AntiJoin, stream.Near.Anti, true, false},
+	rel.InnerJoin: {func(n stream.Near) stream.Near { return n }, false, false},
+	rel.LeftJoin:  {stream.Near.Left, true, false},
+	rel.RightJoin: {stream.Near.Right, false, true},
+	rel.FullJoin:  {stream.Near.Full, true, true},
+	rel.SemiJoin:  {stream.Near.Semi, false, false},
+	rel.AntiJoin:  {stream.Near.Anti, true, false},
 }
 
 func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
@@ -117,18 +109,27 @@ func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
+	join := func(on *term) Rows {
+		switch {
+		case op.Interval == nil:
+			return b.unboundedJoin(n, op, [2]*joinSide{left, right}, in, on, pairs)
+		case on == nil:
+			return joinRows(n, op, left, right, in, nil)
+		}
+		return joinRows(n, op, left, right, in, pairCondition(on, pairs, left, right))
+	}
 	if op.Residual == nil {
-		return joinRows(n, op, left, right, in, nil), nil
+		return join(nil), nil
 	}
 	residual, err := compile(op.Residual, pairs)
 	if err != nil {
 		return Rows{}, err
 	}
 	if op.Kind != rel.InnerJoin {
-		return joinRows(n, op, left, right, in, pairCondition(residual, pairs, left, right)), nil
+		return join(residual), nil
 	}
 	// A filter over columns costs less than a test of each pair, and follows the error policy.
-	return b.keep(joinRows(n, op, left, right, in, nil), n.Name+" condition", nil, func(run record.Run) ([]int32, error) {
+	return b.keep(join(nil), n.Name+" condition", nil, func(run record.Run) ([]int32, error) {
 		return residual.program.Rows(run.Pick(residual.need))
 	}), nil
 }
@@ -147,20 +148,16 @@ func pairCondition(residual *term, pairs *column.Schema, left, right *joinSide) 
 	}
 }
 
-// joinRows adds the operators of a join with the condition on, which may be nil.
+// joinRows adds the operators of an interval join with the condition on, which may be nil.
 func joinRows(n *rel.Node, op rel.Join, left, right *joinSide, in []Rows, on func(l, r *keyedRow) bool) Rows {
 	kind, keeps := joinKinds[op.Kind], fmt.Sprint(op.Kind, ", ", left.keeps(), ", ", right.keeps())
 	if on != nil {
 		keeps += fmt.Sprint(", ", op.Residual)
 	}
 	paired := func(l, r *keyedRow) pair { return pair{left.orNulls(l), right.orNulls(r)} }
-	if op.Interval != nil {
-		near := kind.near(stream.Between(op.Interval.From, op.Interval.To))
-		joined := stream.JoinOn(left.rows(in[0], n.Name, kind.left), right.rows(in[1], n.Name, kind.right), n.Name, near, on, paired)
-		return unpackPairs(joined.Keeps(fmt.Sprint(keeps, ", ", *op.Interval)), n, left, right, nil, func(p *pair) *pair { return p })
-	}
-	joined := stream.JoinAllOn(left.changes(in[0], n.Name, kind.left), right.changes(in[1], n.Name, kind.right), n.Name, kind.all, on, paired)
-	return unpackPairs(joined.Keeps(keeps), n, left, right, kindOf, func(c *stream.Change[pair]) *pair { return &c.Row })
+	near := kind.near(stream.Between(op.Interval.From, op.Interval.To))
+	joined := stream.JoinOn(left.rows(in[0], n.Name, kind.left), right.rows(in[1], n.Name, kind.right), n.Name, near, on, paired)
+	return unpackPairs(joined.Keeps(fmt.Sprint(keeps, ", ", *op.Interval)), n, left, right, nil, func(p *pair) *pair { return p })
 }
 
 func unpackPairs[T any](results stream.Stream[T], n *rel.Node, left, right *joinSide, kind func(T) stream.ChangeKind, pairOf func(*T) *pair) Rows {

@@ -39,19 +39,26 @@ func nestedLoops(kind rel.JoinKind, left, right []fact, on func(l, r fact) bool)
 
 func TestJoinsAgainstNestedLoops(t *testing.T) {
 	for kind := rel.InnerJoin; kind <= rel.AntiJoin; kind++ {
-		for seed := range testenv.Seeds(12) {
+		for seed := range testenv.Seeds(40) {
 			rng := rand.New(rand.NewPCG(seed, uint64(kind)))
 			p, op := &testPlan{t: t}, rel.Join{Kind: kind, LeftKeys: []string{"ak"}, RightKeys: []string{"bk"}}
 			if rng.IntN(3) > 0 {
 				op.Residual = p.expr("av + 2 < bv")
 			}
-			form := rng.IntN(3)
-			if form == 0 {
+			form := rng.IntN(5) // its two bits say which sides have retractions
+			if form == 4 {
 				op.Interval = &rel.Interval{From: -time.Second, To: 2 * time.Second}
+			} else if rng.IntN(4) == 0 {
+				p.TTL = time.Hour
 			}
-			p.add("joined", op, p.input("a", form == 1), p.input("b", form == 1))
-			a, left := history(rng, 30, form == 1)
-			b, right := history(rng, 30, form == 1)
+			p.add("joined", op, p.input("a", form&1 != 0), p.input("b", form&2 != 0))
+			size := 6 + rng.IntN(30)
+			a, left := history(rng, size, form&1 != 0)
+			b, right := history(rng, size, form&2 != 0)
+			if p.TTL == 0 && rng.IntN(2) == 0 {
+				overtake(rng, a)
+				overtake(rng, b)
+			}
 			p.check(seed, map[string][]fact{"a": a, "b": b}, nestedLoops(kind, left, right, func(l, r fact) bool {
 				return (op.Residual == nil || l.V >= 0 && l.V+2 < r.V) && (op.Interval == nil || r.At-l.At >= -1 && r.At-l.At <= 2)
 			}))

@@ -83,6 +83,17 @@ func history(rng *rand.Rand, n int, retracts bool) (changes, remain []fact) {
 	return changes, remain
 }
 
+// overtake lets some retractions come before their insertions, as those from different splits may. It leaves null keys
+// alone, whose rows pass an outer join in the order in which they come.
+func overtake(rng *rand.Rand, changes []fact) {
+	for i, f := range changes {
+		if to := rng.IntN(i + 1); f.Change == stream.Delete && f.K >= 0 && rng.IntN(2) == 0 {
+			copy(changes[to+1:i+1], changes[to:i])
+			changes[to] = f
+		}
+	}
+}
+
 // A testPlan adds nodes, and fails its test if one is refused.
 type testPlan struct {
 	rel.Plan
@@ -143,6 +154,9 @@ func (p *testPlan) run(seed uint64, inputs map[string][]fact) (remain []string, 
 	options := []streamtest.Option{streamtest.Parallelism(2)}
 	if seed%3 == 0 {
 		options = append(options, streamtest.EvictAlways())
+	}
+	if seed%5 < 2 {
+		options = append(options, streamtest.Room(3))
 	}
 	h = p.start(options...)
 	const turns = 6

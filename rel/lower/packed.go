@@ -12,8 +12,6 @@ type keyedRow struct {
 	Row column.Packed
 }
 
-func keyOfChange(c stream.Change[keyedRow]) string { return c.Row.Key }
-
 // A rowPacker makes the strings of the rows of a batch.
 type rowPacker struct {
 	column.Packer
@@ -75,6 +73,9 @@ func unpackEach[T any](to []*column.Vector, layout *column.Layout, results []T, 
 	}
 	return layout.Unpack(to, rows...)
 }
+
+// fewRows are emitted at once, because InPortions is not worth its cost for them.
+const fewRows = 256
 
 // must fails the job from a function that cannot return an error.
 func must(err error) {

@@ -66,10 +66,9 @@ func (b *builder) pickColumns(n *rel.Node, terms []*term, rows Rows) Rows {
 	}
 	b.trial.add(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
-		picked := pick(run.Batch)
+		picked, made := pick(run.Batch), out.Extend(from, len(run.At))
 		for i, at := range run.At {
-			out.For(from + i)
-			out.Emit(derived(rows[from+i], picked, int(at)))
+			made[i] = derived(rows[from+i], picked, int(at))
 		}
 		return nil
 	})

@@ -95,9 +95,9 @@ func (b *builder) computeChanges(n *rel.Node, rows Rows, made func(run record.Ru
 
 // emitAll emits a batch that has one row for each of those from rows[from] on.
 func emitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch) {
-	for i := range batch.Len {
-		out.For(from + i)
-		out.Emit(derived(rows[from+i], batch, i))
+	made := out.Extend(from, batch.Len)
+	for i := range made {
+		made[i] = derived(rows[from+i], batch, i)
 	}
 }
 

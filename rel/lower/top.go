@@ -105,14 +105,11 @@ func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 
 // A place is a result of a top-n.
 type place struct {
-	Kind       stream.ChangeKind
 	Left       column.Packed // of a rel.GroupJoin
 	Row        column.Packed
 	Number     int64
 	Start, End int64
 }
-
-func (p place) kind() stream.ChangeKind { return p.Kind }
 
 // fill adds places to the columns of the ranked rows and to those that follow them.
 func (k *ranking) fill(to []*column.Vector, places []place) error {
@@ -142,7 +139,7 @@ func (b *builder) topN(n *rel.Node, op rel.TopN, rows Rows) (Rows, error) {
 		return rows, err
 	}
 	if op.Window == nil {
-		return unpack(k.changing(rows, n.Name, partition, in.Mode == rel.Retract), n.Name, n.Schema, place.kind, k.fill), nil
+		return b.changingTop(n, k, rows, partition), nil
 	}
 	late := lateRows{b, n.Name, in.Schema}
 	rows = b.trial.before(b, b.withTime(rows), true)

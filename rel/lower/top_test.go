@@ -66,6 +66,9 @@ func TestChangingTopNAgainstSorting(t *testing.T) {
 		op, order := randomTopN(rng)
 		p.add("best", op, p.input("a", retracts))
 		changes, remain := history(rng, 70, retracts)
+		if seed%4 == 0 {
+			overtake(rng, changes)
+		}
 		p.check(seed, map[string][]fact{"a": changes}, topOf(op, order, remain))
 	}
 }
