@@ -211,7 +211,7 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 	if err != nil {
 		return err
 	}
-	env.Skips = spi.SkipsOf(op.Name, a.opts.Skips)
+	env.Skips, env.Watched = spi.SkipsOf(op.Name, a.opts.Skips), c.Watchers != nil
 	c.Reader, err = a.opts.Sources[op.Connector.Kind].Open(ctx, env, c.Splits, gen)
 	with.reader = c.Reader
 	return err

@@ -79,6 +79,9 @@ type Op struct {
 	// Letters is where a sink's writer leaves the rows that it refused.
 	Letters *Letters
 
+	// Watchers are the sinks that get the spi.Progress of this source or sink.
+	Watchers []dataflow.OperatorID
+
 	// State answers Host.State; nil if the operator has none.
 	State func(name string) (id dataflow.StateID, key, value spi.Codec, err error)
 

@@ -43,6 +43,7 @@ type cut struct {
 	epoch    dataflow.Epoch
 	spill    bool
 	part     dataflow.Part
+	source   spi.Progress
 	ops      []int // operators with frozen rows
 	frozen   []spi.Frozen
 	writing  bool
@@ -195,6 +196,7 @@ func (m *Machine) barrier() {
 		}
 		m.at[e] = st.Splits
 		m.rest(e)
+		c.source = m.src.progress()
 		c.part.Operators[m.ops[0].cfg.Name] = st
 		failpoint.Hit(failpoint.OffsetsSnapshotted, failpoint.Int("epoch", int64(e)), failpoint.Str("subtask", m.cfg.Subtask.String()))
 	}
@@ -387,6 +389,7 @@ func (m *Machine) ack(c *cut) {
 		p.Files = slices.DeleteFunc(p.Files, func(f dataflow.FileRef) bool { return m.skipped[f.Epoch] })
 		p.Commits = slices.DeleteFunc(p.Commits, func(h dataflow.CommitHandle) bool { return m.skipped[h.Epoch] })
 	}
+	p.Commits = append(p.Commits, m.progressHandles(c)...)
 	slices.SortStableFunc(p.Commits, func(a, b dataflow.CommitHandle) int {
 		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Seq, b.Seq))
 	})

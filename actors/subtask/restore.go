@@ -88,6 +88,9 @@ func (w formers) restore(plan *dataflow.Plan, chain *dataflow.Chain, i, index in
 		e := g.Edges[g.In(name)[0]]
 		c.Parent, c.ParentPort, c.Port = slices.Index(chain.Operators, e.From), e.Port, e.ToPort
 	}
+	if op.Kind == dataflow.KindSource || wantsProgress(op) {
+		c.Watchers = watchers(g, name)
+	}
 	switch op.Kind {
 	case dataflow.KindSource:
 		err := w.source(&c)

@@ -33,6 +33,7 @@ type source struct {
 	ahead    []bool // splits that are left unread
 	early    bool   // some are, or all
 	follows  bool   // its watermark follows the clock while it is caught up
+	caughtUp bool   // see spi.Progress
 	asked    int64  // when it last asked whether it is, µs
 }
 
@@ -119,6 +120,7 @@ func (s *source) read(head *op, room int) (n int, moved bool) {
 			return n, true
 		}
 		s.dry = true
+		s.noteCaughtUp()
 	}
 	return n, s.gave || head.target > before
 }

@@ -59,6 +59,9 @@ type Env struct {
 	Note func(text string)
 	// Skips are the records that the reader of a Skipper must not hand out.
 	Skips *Skips
+	// Watched tells a source that a sink with ProgressOption waits for it to catch up, so Supplier.Supply is asked even
+	// if the job takes no watermarks from it.
+	Watched bool
 }
 
 // OwnConnectors is what a Job with connectors that are not Weir's own implements too.

@@ -69,7 +69,7 @@ type Runner interface {
 	// Extra returns small state that is not rows (what Open receives), or nil. What is
 	// there at subtask 0 alone is the whole operator's: every subtask of a restore
 	// receives it, at any parallelism. Otherwise each receives its own, and another
-	// parallelism is refused.
+	// parallelism is refused. It is called at each barrier, and at no other time.
 	Extra() []byte
 	// Memory returns the bytes held and how many of them are dirty or frozen, thus
 	// not evictable.

@@ -58,7 +58,11 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		r.wg.Add(1)
 		go r.tails()
 	}
-	if every, ends := r.cfg.lookEvery(gen); every > 0 {
+	every, ends := r.cfg.lookEvery(gen)
+	if env.Watched && !ends && !r.cfg.bounded() { // an empty partition would never be known to be read to its end
+		every, ends = cmp.Or(every, defaultDiscovery), true
+	}
+	if every > 0 {
 		r.wg.Add(1)
 		go r.look(every, ends)
 	}

@@ -1,0 +1,34 @@
+package spi
+
+import "github.com/weirstream/weir/dataflow"
+
+// ProgressOption is the stored option by which a sink asks how far its inputs have come. If it is "true", the sink's
+// Committer is called for every epoch. Besides what its writers prepared, it gets a handle with the Seq ProgressSeq from
+// each subtask of the sink, and of every source upstream of it. The Data of such a handle is a Progress as JSON.
+const ProgressOption = "progress"
+
+// ProgressSeq is the dataflow.CommitHandle.Seq of a Progress.
+const ProgressSeq = -1
+
+// A Progress is where one subtask of a source or of a sink stands at a barrier.
+type Progress struct {
+	Operator  dataflow.OperatorID `json:"operator"`
+	Watermark int64               `json:"watermark"`
+	Ended     bool                `json:"ended,omitempty"`
+
+	Writer []byte `json:"writer,omitempty"` // of a sink: Prepared.Writer
+
+	Splits   []dataflow.SplitState `json:"splits,omitempty"`    // of a source
+	CaughtUp bool                  `json:"caught_up,omitempty"` // at some moment of this attempt, it had nothing left to read
+	Partial  bool                  `json:"partial,omitempty"`   // see VersionedReader
+}
+
+// A VersionedReader is a Reader of a table that changes from version to version.
+type VersionedReader interface {
+	Reader
+	// Partial reports whether the rows that Poll has handed out are not those of any version. It is true during the first
+	// snapshot, which is too large to be one transaction of a Transactor.
+	Partial() bool
+	// CaughtUp reports whether they are those of the newest version that the reader has looked for.
+	CaughtUp() bool
+}
