@@ -21,6 +21,7 @@ import (
 	socket "github.com/weirstream/weir/connectors/socket/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	tail "github.com/weirstream/weir/connectors/tail/driver"
+	view "github.com/weirstream/weir/connectors/view/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
@@ -50,6 +51,7 @@ func Connectors() *spec.Registry {
 		gen.DatagenSpec(),
 		gen.Spec(),
 		batch.Spec(),
+		view.Spec(),
 	)
 }
 

@@ -139,7 +139,7 @@ func (k *compactor) run(ctx context.Context) {
 func (k *compactor) tidy(ctx context.Context) {
 	for n := 1; clock.Sleep(ctx, k.clock, tidyEvery) == nil; n++ {
 		r, err := k.table.Sweep(ctx, deltalake.SweepOptions{Unread: func(ctx context.Context) (int64, error) {
-			return unreadOf(ctx, k.table.Store(), k.table.Latest().Version()+1, k.clock.Now())
+			return FirstUnread(ctx, k.table.Store(), k.table.Latest().Version()+1, k.clock.Now())
 		}})
 		if err == nil && n%expireEvery == 1 {
 			r, err = k.table.Expire(ctx)

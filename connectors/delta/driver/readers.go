@@ -84,9 +84,9 @@ func (r *reader) agree(ctx context.Context, mine place) (place, error) {
 	return theirs, json.Unmarshal(b, &theirs)
 }
 
-// unreadOf returns the first version that some job has yet to read, next if there is
+// FirstUnread returns the first version that some job has yet to read, next if there is
 // none.
-func unreadOf(ctx context.Context, store deltalake.Store, next int64, now time.Time) (int64, error) {
+func FirstUnread(ctx context.Context, store deltalake.Store, next int64, now time.Time) (int64, error) {
 	for info, err := range store.List(ctx, readersDir, "") {
 		if err != nil {
 			return 0, err

@@ -327,7 +327,7 @@ func TestSweepWaitsForReaders(t *testing.T) {
 	r := openReader[item](s, env[item](s, 0, 1, "look_interval", "1ms"), nil)
 	defer r.Close()
 	unread := func(ctx context.Context) (int64, error) {
-		return unreadOf(ctx, table.Store(), table.Latest().Version()+1, time.Now())
+		return FirstUnread(ctx, table.Store(), table.Latest().Version()+1, time.Now())
 	}
 	until := func(version int64) {
 		t.Helper()

@@ -1,0 +1,103 @@
+package driver
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A checkpoint is what the commit handles of an epoch say.
+type checkpoint struct {
+	epoch   dataflow.Epoch
+	build   string
+	changes []handle // of this epoch, and of aborted ones before it
+
+	before, after uint64 // the stamps of the last change of rows, without and with changes
+	ended         bool   // no row follows
+	watermark     *int64
+
+	inputs   []stored.Input
+	caughtUp bool // all sources have
+	partial  bool // some source is
+}
+
+func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*checkpoint, error) {
+	cp := &checkpoint{epoch: epoch, ended: true, caughtUp: true}
+	before := map[int]uint64{} // by subtask
+	progress := map[dataflow.OperatorID][]spi.Progress{}
+	for _, h := range handles { // ordered by epoch
+		if h.Seq != spi.ProgressSeq {
+			var c handle
+			if err := json.Unmarshal(h.Data, &c); err != nil {
+				return nil, stop("what subtask %d prepared in checkpoint %d is damaged: %w", h.Subtask, h.Epoch, err)
+			}
+			if earlier, ok := before[h.Subtask]; !ok || c.Previous < earlier {
+				before[h.Subtask] = c.Previous
+			}
+			cp.changes = append(cp.changes, c)
+			continue
+		}
+		var p spi.Progress
+		var st writerState
+		err := json.Unmarshal(h.Data, &p)
+		if err == nil && len(p.Writer) > 0 {
+			err = json.Unmarshal(p.Writer, &st)
+		}
+		if err != nil {
+			return nil, stop("the input positions of checkpoint %d are damaged: %w", h.Epoch, err)
+		}
+		if progress[p.Operator] = append(progress[p.Operator], p); p.Operator != t.env.Operator {
+			cp.caughtUp, cp.partial = cp.caughtUp && p.CaughtUp, cp.partial || p.Partial
+			continue
+		}
+		if _, ok := before[h.Subtask]; !ok {
+			before[h.Subtask] = st.Changed
+		}
+		cp.build, cp.after, cp.ended = max(cp.build, st.Build), max(cp.after, st.Changed), cp.ended && p.Ended
+	}
+	if cp.build == "" {
+		return nil, stop("checkpoint %d does not say which build it belongs to", epoch)
+	}
+	cp.before, cp.watermark = slices.Max(slices.Collect(maps.Values(before))), lowestWatermark(progress[t.env.Operator])
+	delete(progress, t.env.Operator)
+	cp.inputs = []stored.Input{}
+	for _, name := range slices.Sorted(maps.Keys(progress)) {
+		cp.inputs = append(cp.inputs, t.input(string(name), progress[name]))
+	}
+	return cp, nil
+}
+
+// input joins what the subtasks of a source report.
+func (t *target) input(name string, subtasks []spi.Progress) stored.Input {
+	in := stored.Input{Name: name, Connector: t.Sources[name].Connector, Datasets: t.Sources[name].Datasets, Ended: true, Watermark: lowestWatermark(subtasks)}
+	for _, p := range subtasks {
+		in.Ended = in.Ended && p.Ended
+		for _, s := range p.Splits {
+			if json.Valid(s.Position) {
+				in.Splits = append(in.Splits, stored.Split{Name: view.WithoutQuery(s.Split), Position: s.Position})
+			} else {
+				in.Splits = append(in.Splits, stored.Split{Name: view.WithoutQuery(s.Split), Bytes: s.Position})
+			}
+		}
+	}
+	slices.SortFunc(in.Splits, func(a, b stored.Split) int { return cmp.Compare(a.Name, b.Name) })
+	return in
+}
+
+// lowestWatermark returns nil if some subtask has no watermark yet.
+func lowestWatermark(subtasks []spi.Progress) *int64 {
+	lowest := dataflow.MaxTime
+	for _, p := range subtasks {
+		lowest = min(lowest, p.Watermark)
+	}
+	if lowest == dataflow.MinTime {
+		return nil
+	}
+	return &lowest
+}

@@ -1,0 +1,219 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// The files of a view that retracts have small pages, because a view downstream decodes each page with a deleted row.
+const (
+	pageRows  = 1024
+	pageBytes = 8 << 10
+)
+
+// inlineDeletes is the size up to which a handle holds the ids of deleted rows itself.
+const inlineDeletes = 32 << 10
+
+func (t *target) fileOptions() deltalake.FileOptions {
+	o := deltalake.FileOptions{Now: t.now}
+	if t.Retracts {
+		o.PageBytes = pageBytes
+	}
+	return o
+}
+
+// An editBuffer is the rowBuffer of a view that retracts. It takes view.Edits.
+type editBuffer struct {
+	*target
+	layout *column.Layout
+	open   openSegment
+	// toggled has, by segment, the slot of each Delete and Restore outside the open segment since the last barrier.
+	toggled map[int64][]int32
+}
+
+// An openSegment holds the rows of the newest segment.
+type openSegment struct {
+	id    int64
+	data  []byte
+	slots []slot
+}
+
+type slot struct {
+	at, size, room int32 // in data
+	deleted        bool
+}
+
+func newEditBuffer(t *target) *editBuffer {
+	return &editBuffer{target: t, layout: column.NewLayout(t.Schema), toggled: map[int64][]int32{}}
+}
+
+func (e *editBuffer) take(b spi.Batch, from int) (int, task, error) {
+	edits := unsafe.Slice((*view.Edit)(b.Base()), b.Len())[from:]
+	for i := range edits {
+		id, op, s := edits[i].ID, edits[i].Op, &e.open
+		if op == view.Put && id.Segment != s.id {
+			if len(s.slots) > 0 {
+				return i, e.closeSegment(false), nil
+			}
+			s.id = id.Segment
+		}
+		switch {
+		case op != view.Put && op != view.Delete && op != view.Restore:
+			return i, nil, fmt.Errorf("the edit %d is unknown", op)
+		case id.Segment != s.id:
+			e.toggled[id.Segment] = append(e.toggled[id.Segment], id.Slot)
+		case op == view.Put && int(id.Slot) <= len(s.slots):
+			s.put(id.Slot, edits[i].Row)
+		case int(id.Slot) < len(s.slots):
+			s.slots[id.Slot].deleted = op == view.Delete
+		default:
+			return i, nil, fmt.Errorf("row %d of a segment came before row %d: the sink needs the parallelism of the operator before it", id.Slot, len(s.slots))
+		}
+	}
+	return len(edits), nil, nil
+}
+
+func (s *openSegment) put(i int32, row column.Packed) {
+	if int(i) == len(s.slots) {
+		s.slots = append(s.slots, slot{})
+	}
+	at, size := &s.slots[i], int32(len(row))
+	if size > at.room {
+		at.at, at.room = int32(len(s.data)), size
+		s.data = append(s.data, row...)
+	} else {
+		copy(s.data[at.at:], row)
+	}
+	at.size, at.deleted = size, false
+}
+
+// closeSegment returns the task that writes the open segment. Before the barrier a deleted row can still be restored,
+// so it is written and listed as deleted.
+func (e *editBuffer) closeSegment(atBarrier bool) task {
+	s := e.open
+	e.open = openSegment{}
+	kept := make([]int32, 0, len(s.slots))
+	for i, at := range s.slots {
+		if at.deleted && !atBarrier {
+			e.toggled[s.id] = append(e.toggled[s.id], int32(i))
+		}
+		if !at.deleted || !atBarrier {
+			kept = append(kept, int32(i))
+		}
+	}
+	return func(ctx context.Context, to *handle) error {
+		partitions, err := e.partitions(&s, kept)
+		for i := 0; err == nil && i < len(partitions); i++ {
+			var add *deltalake.AddFile
+			add, err = e.writeFile(ctx, &s, partitions[i])
+			to.Adds = append(to.Adds, add)
+		}
+		return err
+	}
+}
+
+// A partitionRows is the slots of a segment whose rows are in one partition.
+type partitionRows struct {
+	values map[string]*string
+	slots  []int32
+}
+
+// unpack calls f with the rows of some slots, batch by batch.
+func (e *editBuffer) unpack(s *openSegment, slots []int32, f func(b *column.Batch, slots []int32) error) error {
+	data := column.Packed(unsafe.String(unsafe.SliceData(s.data), len(s.data))) // the segment does not change any more
+	b, rows := column.NewBatch(e.Schema), make([]column.Packed, 0, min(len(slots), pageRows))
+	for some := range slices.Chunk(slots, pageRows) {
+		rows = rows[:0]
+		for _, i := range some {
+			rows = append(rows, data[s.slots[i].at:][:s.slots[i].size])
+		}
+		b.Reset()
+		b.Len = len(rows)
+		if err := e.layout.Unpack(b.Columns, rows...); err != nil {
+			return err
+		}
+		if err := f(b, some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partitions groups slots by the partitions of their rows.
+func (e *editBuffer) partitions(s *openSegment, slots []int32) (all []*partitionRows, err error) {
+	if len(slots) > 0 && len(e.PartitionBy) == 0 {
+		return []*partitionRows{{slots: slots}}, nil
+	}
+	schema := column.NewSchema(e.spec.PartitionFields()...)
+	layout, byKey := column.NewLayout(schema), map[string]*partitionRows{}
+	var key []byte
+	err = e.unpack(s, slots, func(b *column.Batch, slots []int32) error {
+		columns := b.Project(schema).Columns
+		for row, slot := range slots {
+			key = layout.Append(key[:0], columns, row)
+			p := byKey[string(key)]
+			if p == nil {
+				p = &partitionRows{values: map[string]*string{}}
+				for i, f := range schema.Fields {
+					p.values[f.Name] = column.FormatPartitionValue(columns[i], row)
+				}
+				byKey[string(key)], all = p, append(all, p)
+			}
+			p.slots = append(p.slots, slot)
+		}
+		return nil
+	})
+	return all, err
+}
+
+func (e *editBuffer) writeFile(ctx context.Context, s *openSegment, p *partitionRows) (*deltalake.AddFile, error) {
+	f, err := deltalake.NewFileWriter(ctx, e.store, e.spec, p.values, e.fileOptions())
+	if err != nil {
+		return nil, err
+	}
+	add, err := closeFile(f, e.unpack(s, p.slots, func(b *column.Batch, _ []int32) error { return f.Write(b.Project(e.spec.DataSchema())) }))
+	if err != nil {
+		return nil, err
+	}
+	var ids idList
+	for _, slot := range p.slots {
+		ids.add(blockOf(view.RowID{Segment: s.id, Slot: slot}))
+	}
+	return add, tagIDs(ctx, e.store, add, ids)
+}
+
+func (e *editBuffer) seal() task {
+	write, toggled := e.closeSegment(true), e.toggled
+	e.toggled = map[int64][]int32{}
+	return func(ctx context.Context, to *handle) (err error) {
+		if err := write(ctx, to); err != nil {
+			return err
+		}
+		to.Deletes, err = storeIDs(ctx, e.store, deletedIDs(toggled), deletesDir, inlineDeletes)
+		return err
+	}
+}
+
+// deletedIDs returns the ids that were toggled an odd number of times.
+func deletedIDs(toggled map[int64][]int32) (ids idList) {
+	for _, segment := range slices.Sorted(maps.Keys(toggled)) {
+		slots := toggled[segment]
+		slices.Sort(slots)
+		for i := 0; i < len(slots); i++ {
+			if i+1 < len(slots) && slots[i+1] == slots[i] {
+				i++
+			} else {
+				ids.add(blockOf(view.RowID{Segment: segment, Slot: slots[i]}))
+			}
+		}
+	}
+	return ids
+}

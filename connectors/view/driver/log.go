@@ -1,0 +1,192 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/failpoint"
+)
+
+// The folders in which a view keeps what Delta does not know.
+const (
+	ownDir     = "_weir_view/"
+	stagingDir = ownDir + "staging/"
+	idsDir     = ownDir + "ids/"
+	deletesDir = ownDir + "deletes/"
+	inputsDir  = ownDir + "inputs/"
+	deltaLog   = "_delta_log/"
+)
+
+// A log is the Delta log of a view, or the staging log of a build.
+type log struct {
+	table   *deltalake.Table
+	snap    *deltalake.Snapshot
+	record  stored.Record // of snap; zero before the first result
+	staging bool
+
+	files   *fileIndex // of snap; nil until it is needed
+	inputs  string     // of record, if they are known
+	sweeper sweeper
+}
+
+// openLog opens the log in a store. It returns nil if there is none.
+func (t *target) openLog(ctx context.Context, store deltalake.Store) (*log, error) {
+	table, err := deltalake.Open(ctx, store, t.tableOptions())
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return newLog(ctx, table)
+}
+
+// createLog is openLog that creates an empty table if there is none.
+func (t *target) createLog(ctx context.Context, store deltalake.Store) (*log, error) {
+	table, err := deltalake.Create(ctx, store, t.creation())
+	if err != nil {
+		return nil, err
+	}
+	return newLog(ctx, table)
+}
+
+func newLog(ctx context.Context, table *deltalake.Table) (*log, error) {
+	l := &log{table: table}
+	_, l.staging = table.Store().(stagingStore)
+	return l, l.refresh(ctx)
+}
+
+// refresh reads the commits that were not made through l, or whose outcome was unknown.
+func (l *log) refresh(ctx context.Context) error {
+	snap, err := l.table.Refresh(ctx)
+	if err != nil || l.snap != nil && snap.Version() == l.snap.Version() {
+		return err
+	}
+	record, err := stored.RecordOf(snap)
+	if err != nil {
+		return stop("%w", err)
+	}
+	if l.snap, l.files, l.record = snap, nil, (stored.Record{}); record != nil {
+		l.record = *record
+	}
+	l.inputs = string(l.record.Inputs)
+	return nil
+}
+
+// mayReplace refuses to start a build for a table, which may be nil, that is not a view of this job.
+func (t *target) mayReplace(main *log) error {
+	if main == nil {
+		return nil
+	}
+	switch info, isView := stored.Describe(main.snap.Protocol(), main.snap.Metadata()); {
+	case !isView:
+		return stop("a table with this name exists and is not a materialized view: drop it, or give the view another name")
+	case info.Owner != t.job():
+		return stop("the job %q maintains it, and this is %q: upgrade that job, or cancel it and remove the view with DROP TABLE", info.Owner, t.job())
+	}
+	return nil
+}
+
+// published reports whether the view, which may be nil, shows a build. It refuses a build that cannot go on.
+func (t *target) published(main *log, build string) (bool, error) {
+	switch {
+	case main == nil || main.record.Build != build && !slices.Contains(main.record.Replaced, build):
+		return false, t.mayReplace(main)
+	case main.record.Build != build:
+		return false, stop("a rebuild has replaced the rows that this state belongs to: continue the job that rebuilt it, or %s", rebuild)
+	case main.record.Version != main.snap.Version():
+		return false, stop("another writer has committed version %d, and only this job may write the view: stop that writer, and %s", main.snap.Version(), rebuild)
+	}
+	return true, nil
+}
+
+// continues refuses a log, which may be nil, unless its last change of rows is the last one that the state knows.
+func continues(l *log, changed uint64) error {
+	switch {
+	case failpoint.Off(failpoint.TxnCheck), l == nil && changed == 0, l != nil && l.record.Changed == changed:
+		return nil
+	case l == nil:
+		return stop("the rows that the job has written are gone, as after DROP TABLE: put the table back, or %s", rebuild)
+	case l.record.Changed > changed:
+		return stop("it has changes up to checkpoint %d of the job %q, which the job's state lacks: restore that checkpoint or a later one, or %s", l.record.Epoch, l.record.Job, rebuild)
+	}
+	return stop("it lacks changes that the job has committed, as if its folder had been replaced by an older copy: put the table back, or %s", rebuild)
+}
+
+// A stagingStore is the folder of a view, with the staging log of a build in place of the Delta log.
+type stagingStore struct {
+	deltalake.Store
+	dir string
+}
+
+func (t *target) stagingStore(build string) stagingStore {
+	return stagingStore{t.store, stagingDir + build + "/"}
+}
+
+func (s stagingStore) moved(path string) string {
+	if name, ok := strings.CutPrefix(path, deltaLog); ok {
+		return s.dir + name
+	}
+	return path
+}
+
+func (s stagingStore) Get(ctx context.Context, path string) ([]byte, error) {
+	return s.Store.Get(ctx, s.moved(path))
+}
+
+func (s stagingStore) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
+	return s.Store.GetRange(ctx, s.moved(path), off, n)
+}
+
+func (s stagingStore) Stat(ctx context.Context, path string) (deltalake.ObjectInfo, error) {
+	info, err := s.Store.Stat(ctx, s.moved(path))
+	info.Path = path
+	return info, err
+}
+
+func (s stagingStore) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
+	return func(yield func(deltalake.ObjectInfo, error) bool) {
+		for info, err := range s.Store.List(ctx, s.moved(prefix), s.moved(after)) {
+			if name, ok := strings.CutPrefix(info.Path, s.dir); ok {
+				info.Path = deltaLog + name
+			}
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+func (s stagingStore) Put(ctx context.Context, path string, data []byte) error {
+	return s.Store.Put(ctx, s.moved(path), data)
+}
+
+func (s stagingStore) PutIfAbsent(ctx context.Context, path string, data []byte) error {
+	return s.Store.PutIfAbsent(ctx, s.moved(path), data)
+}
+
+func (s stagingStore) Create(ctx context.Context, path string) (deltalake.ObjectWriter, error) {
+	return s.Store.Create(ctx, s.moved(path))
+}
+
+func (s stagingStore) Delete(ctx context.Context, path string) error {
+	return s.Store.Delete(ctx, s.moved(path))
+}
+
+// deleteLog deletes the staging log, and no data file.
+func (s stagingStore) deleteLog(ctx context.Context) error {
+	for info, err := range s.Store.List(ctx, s.dir, "") {
+		if err == nil {
+			err = s.Store.Delete(ctx, info.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

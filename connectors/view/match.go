@@ -1,0 +1,216 @@
+package view
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+)
+
+// A change is a row that comes or goes, on its way to the subtask that has the ids of its key.
+type change struct {
+	Key  string
+	Hash int64         // of the values, if Key does not cover them all
+	Row  column.Packed // empty if the row goes
+}
+
+func (c *change) gone() bool { return c.Row == "" }
+
+// edits adds the operators that match each retraction with its row.
+func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[Edit] {
+	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
+	if d.Key == nil {
+		return stream.Actors(changes, name+" ids", func() *copies { return new(copies) }, furtherCopies).Keeps("all columns")
+	}
+	return stream.Actors(changes, name+" ids", func() *keyRows { return new(keyRows) }).Keeps("by " + strings.Join(d.Key, ", "))
+}
+
+// longestRowKey is the size of the longest row that is its own key in a multiset. Longer ones have a digest.
+const (
+	longestRowKey = 40
+	digestBytes   = 16
+)
+
+func packChanges(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[change] {
+	layout := column.NewLayout(d.Schema)
+	var keys []int
+	for _, name := range d.Key {
+		keys = append(keys, d.Schema.Index(name))
+	}
+	return stream.ProcessMany(rows, name, func(out stream.Emitter[change], rows []record.Row) error {
+		var keyBlocks, rowBlocks column.Packer // apart, because state keeps keys
+		var key, row []byte
+		for i, r := range rows {
+			var c change
+			row, key = layout.Append(row[:0], r.Batch.Columns, int(r.At)), key[:0]
+			switch {
+			case d.Key != nil:
+				for _, k := range keys {
+					key = r.Batch.Columns[k].AppendSortKey(key, int(r.At), column.Order{})
+				}
+				c.Hash = int64(xxhash.Sum64(row))
+			case len(row) <= longestRowKey:
+				key = append(append(key, 0), row...)
+			default:
+				digest := sha256.Sum256(row)
+				key = append(append(key, 1), digest[:digestBytes]...)
+			}
+			if c.Key = keyBlocks.Keep(key); !r.Gone() {
+				c.Row = column.Packed(rowBlocks.Keep(row))
+			}
+			out.For(i)
+			out.Emit(c)
+		}
+		return nil
+	})
+}
+
+// copies is the state of one distinct row of a multiset.
+type copies struct {
+	Count int64 // negative while retractions are ahead of their rows
+	First RowID
+}
+
+// furtherCopies has the ids of the second and later copies, by their number.
+var furtherCopies = stream.NewMap[int64, RowID]("copies")
+
+// Receive implements stream.Actor.
+func (a *copies) Receive(ctx editor, c change) {
+	s := stream.UntilBarrier[segment](ctx)
+	if c.gone() {
+		switch {
+		case a.Count == 1:
+			s.remove(ctx, c.Key, placed{ID: a.First})
+		case a.Count > 1:
+			id, _ := furtherCopies.Get(ctx, a.Count) // the sink refuses the zero id
+			furtherCopies.Delete(ctx, a.Count)
+			s.remove(ctx, c.Key, placed{ID: id})
+		}
+		a.Count--
+	} else {
+		switch a.Count++; {
+		case a.Count == 1:
+			a.First = s.add(ctx, &c).ID
+		case a.Count > 1:
+			furtherCopies.Put(ctx, a.Count, s.add(ctx, &c).ID)
+		}
+	}
+	if a.Count == 0 {
+		ctx.ClearActor()
+	}
+}
+
+// keyRows is the state of one key: its rows, oldest first. It has several while a new row is ahead of the retraction of
+// the old one.
+type keyRows struct {
+	First placed   // zero if there is no row
+	More  []placed // never changed in place, because a checkpoint may be reading it
+}
+
+// A retraction that equals no row of its key has one of two causes. Its row may be yet to come, or a column is not
+// deterministic. A guess assumes the second, and is taken back if the row comes before the barrier.
+type guess struct {
+	hash int64  // of the retraction
+	hid  placed // the row that it is taken to mean; zero while the key has none
+}
+
+// The limits of guesses. Beyond them, the oldest of a key or those of all keys become final.
+const (
+	guessesOfKey = 1 << 10
+	guessesOfAll = 1 << 17
+)
+
+// keyedEpoch is what the keys of a subtask share until the next barrier.
+type keyedEpoch struct {
+	segment
+	guesses map[string][]guess
+	guessed int
+}
+
+// Receive implements stream.Actor.
+func (a *keyRows) Receive(ctx editor, c change) {
+	e := stream.UntilBarrier[keyedEpoch](ctx)
+	guesses := e.guesses[c.Key]
+	had := len(guesses)
+	if c.gone() {
+		guesses = a.retract(ctx, e, &c, guesses)
+	} else if i := slices.IndexFunc(guesses, func(g guess) bool { return g.hash == c.Hash }); i < 0 {
+		a.push(e.add(ctx, &c))
+	} else {
+		if hid := guesses[i].hid; hid != (placed{}) {
+			ctx.Emit(Edit{ID: hid.ID, Op: Restore})
+			a.push(hid)
+		}
+		guesses = slices.Delete(guesses, i, i+1)
+	}
+	for i := 0; i < len(guesses) && a.First != (placed{}); i++ {
+		if g := &guesses[i]; g.hid == (placed{}) {
+			g.hid = a.take(0)
+			ctx.Emit(Edit{ID: g.hid.ID, Op: Delete})
+		}
+	}
+	if had > 0 || len(guesses) > 0 {
+		e.keep(c.Key, guesses, had)
+	}
+	if a.First == (placed{}) {
+		ctx.ClearActor()
+	}
+}
+
+// retract removes the row that equals a retraction, or else adds a guess.
+func (a *keyRows) retract(ctx editor, e *keyedEpoch, c *change, guesses []guess) []guess {
+	if a.First != (placed{}) && a.First.Hash == c.Hash {
+		e.remove(ctx, c.Key, a.take(0))
+		return guesses
+	}
+	if i := slices.IndexFunc(a.More, func(p placed) bool { return p.Hash == c.Hash }); i >= 0 {
+		e.remove(ctx, c.Key, a.take(i+1))
+		return guesses
+	}
+	if i := slices.IndexFunc(guesses, func(g guess) bool { return g.hid != (placed{}) && g.hid.Hash == c.Hash }); i >= 0 {
+		guesses[i].hid = placed{} // that row is gone for good, so the guess meant another
+		return guesses
+	}
+	return append(guesses, guess{hash: c.Hash})
+}
+
+// keep stores the guesses of a key, which had so many before.
+func (e *keyedEpoch) keep(key string, guesses []guess, had int) {
+	if len(guesses) > guessesOfKey {
+		guesses = guesses[1:]
+	}
+	if e.guessed += len(guesses) - had; e.guesses == nil || e.guessed > guessesOfAll {
+		e.guesses, e.guessed = map[string][]guess{}, len(guesses)
+	}
+	if len(guesses) == 0 {
+		delete(e.guesses, key)
+	} else {
+		e.guesses[key] = guesses
+	}
+}
+
+func (a *keyRows) push(p placed) {
+	if a.First == (placed{}) {
+		a.First = p
+	} else {
+		a.More = append(slices.Clip(a.More), p)
+	}
+}
+
+// take removes and returns the row at a position.
+func (a *keyRows) take(i int) (p placed) {
+	switch {
+	case i > 0:
+		p, a.More = a.More[i-1], slices.Concat(a.More[:i-1], a.More[i:])
+	case len(a.More) > 0:
+		p, a.First, a.More = a.First, a.More[0], a.More[1:]
+	default:
+		p, a.First = a.First, placed{}
+	}
+	return p
+}

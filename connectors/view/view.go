@@ -1,0 +1,67 @@
+// Package view adds the operators that keep a Delta table equal to the result of a query: a materialized view.
+//
+// A result that only grows goes straight to the sink. For one that changes, a keyed operator gives each row an id, keeps
+// it in state, and sends Edits to the sink. An id never changes, so the sink can compact files without touching state.
+//
+// Concurrency: a Declaration must not change after Write. Durability: docs/format/view.md describes the state.
+package view
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Kind is the kind of the sink's connector.
+const Kind = "materialized_view"
+
+// The stored options of the sink.
+const (
+	TableOption       = "path"
+	DeclarationOption = "view" // a Declaration as JSON
+)
+
+// A Declaration describes a view. rel.Materialize explains the fields that it has too.
+type Declaration struct {
+	Schema   *column.Schema `json:"schema"`
+	Key      []string       `json:"key"` // nil: the rows are a multiset; empty: there is at most one
+	Retracts bool           `json:"retracts,omitempty"`
+
+	PartitionBy []string          `json:"partition_by,omitempty"`
+	Comment     string            `json:"comment,omitempty"`
+	Properties  map[string]string `json:"properties,omitempty"`
+	Definition  string            `json:"definition,omitempty"`
+	Fingerprint string            `json:"fingerprint,omitempty"`
+	Staged      bool              `json:"staged,omitempty"`
+
+	Sources map[string]Source `json:"sources,omitempty"` // by the names of their operators
+}
+
+// A Source says what an input of the view reads.
+type Source struct {
+	Connector string   `json:"connector"`
+	Datasets  []string `json:"datasets,omitempty"`
+}
+
+// Write adds the sink name, and the operators before it, that keep a table equal to the rows.
+func Write(rows stream.Stream[record.Row], name, table string, d Declaration) {
+	text, err := json.Marshal(d)
+	to := stream.Sink{Kind: Kind, Options: map[string]string{TableOption: table, DeclarationOption: string(text), spi.ProgressOption: "true"}, Err: err}
+	if d.Retracts {
+		stream.Write(edits(rows, name, d), name, to)
+	} else {
+		stream.Write(rows, name, to)
+	}
+}
+
+// WithoutQuery returns a path or a URL without the URL's query, which may hold credentials.
+func WithoutQuery(path string) string {
+	if at, _, ok := strings.Cut(path, "?"); ok && strings.Contains(at, "://") {
+		return at
+	}
+	return path
+}
