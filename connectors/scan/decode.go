@@ -204,7 +204,9 @@ func columnForm(s *Scan) form[record.Row] {
 		scratch.Split, scratch.Offset = row.From.Split, row.From.Offset
 		return scratch
 	}
-	if s.Changes {
+	if s.Input.Options[spec.FollowOption] == spec.FollowChanges {
+		f.kind = func(row *record.Row) dataflow.ChangeKind { return row.Change }
+	} else if s.Changes {
 		f.kind = kindInFeed
 	}
 	if s.Provenance {

@@ -1,6 +1,9 @@
 package spec
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -8,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,6 +26,7 @@ type Source struct {
 	Keyed      bool // records have a key
 	Deletes    bool // records can say that a row was deleted
 	Columnar   bool // an Input can have the encoding ColumnBatches
+	Versioned  bool // it reads a table that has versions, and knows FollowOption and ColumnsOption
 	RecordTime bool // the driver gives each record an event time
 	Ticks      bool // Record.Time is the time of a poll or of arrival, and belongs to the record's provenance
 
@@ -42,6 +47,18 @@ type Source struct {
 const (
 	RetriesOption     = "retries"
 	RetryWithinOption = "retry_within"
+)
+
+// The stored options by which a query reads a Versioned source. See Input.Follow.
+const (
+	FollowOption  = "follow"
+	ColumnsOption = "columns" // a JSON array
+)
+
+// The values of FollowOption.
+const (
+	FollowAppends = "appends"
+	FollowChanges = "changes"
 )
 
 // MetadataOption is the option that maps columns to the names of a source's Metadata.
@@ -152,6 +169,34 @@ func (in *Input) ReadAsText() bool {
 
 // Datasets returns what the source reads.
 func (in *Input) Datasets() []Dataset { return in.Source.Datasets(in.Options) }
+
+// Follow returns a source that reads only some columns of a table, and each commit between two checkpoints. With
+// retract, its rows have the kinds Insert and Delete. Otherwise it fails at an update or a delete.
+func (in *Input) Follow(columns *column.Schema, retract bool) (*Input, error) {
+	switch {
+	case !in.Source.Versioned:
+		return nil, fmt.Errorf("the source %s reads no table that has versions", in.Source.Name)
+	case retract && len(in.Metadata) > 0:
+		return nil, errors.New("a row and its retraction have different metadata: remove the metadata columns, or read only appends with STREAM")
+	}
+	out := in.clone()
+	if out.Options[FollowOption] = FollowAppends; retract {
+		out.Options[FollowOption] = FollowChanges
+	}
+	names := []string{}
+	for _, f := range columns.Fields {
+		if f.Name == record.Rest {
+			return out, nil
+		}
+		isMetadata := slices.ContainsFunc(in.Metadata, func(m MetadataColumn) bool { return m.Column == f.Name })
+		if !isMetadata && !slices.Contains(in.ChangeFields, f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	text, err := json.Marshal(names)
+	out.Options[ColumnsOption] = string(text)
+	return out, err
+}
 
 // Polls reports whether the source asks a server that may not respond.
 func (s *Source) Polls() bool { return s.Reread != nil }

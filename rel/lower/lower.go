@@ -128,6 +128,8 @@ func (b *builder) add(p *rel.Plan, n *rel.Node) error {
 		return b.scan(n, op)
 	case rel.Write:
 		return b.write(n, op, in[0])
+	case rel.Materialize:
+		return b.materialize(n, op, in[0])
 	case rel.Mirror:
 		return b.mirror(n, op)
 	case rel.Route:

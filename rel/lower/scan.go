@@ -38,6 +38,11 @@ func (b *builder) scan(n *rel.Node, op rel.Scan) error {
 	if err != nil {
 		return err
 	}
+	if op.Follow != 0 {
+		if in, err = in.Follow(op.Columns, op.Follow == rel.FollowChanges); err != nil {
+			return err
+		}
+	}
 	s := source{Scan: op, node: n, input: in}
 	if s.rule, err = s.timeRule(); err != nil {
 		return err

@@ -36,7 +36,7 @@ func (r *reader) follow() {
 		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it without its state, or from a later version", err)
 	}
 	r.mu.Lock()
-	r.failure = fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, err)
+	r.failure = fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, explainFollowing(err))
 	r.mu.Unlock()
 	r.env.Wake()
 }
@@ -59,6 +59,8 @@ func (r *reader) read() error {
 		return r.put(piece{share: -1, over: r.cfg.once})
 	case at.Static:
 		return r.static(at)
+	case at.Retract:
+		return r.retractions(at)
 	case at.Feed:
 		return r.feed(at)
 	}
@@ -123,7 +125,10 @@ func (r *reader) appended(at place) error {
 	}
 	for at.Until == nil || at.Version <= *at.Until {
 		step, err := r.table.Follow(r.ctx, deltalake.Cursor{Version: at.Version, Table: at.Table}, opts)
-		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok {
+		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok && r.cfg.follow != "" {
+			return fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: read the table without STREAM and without a watermark to follow all changes, "+
+				"or start the job with weir run --fresh to read its current rows: %w", changed.Version, spi.ErrStop)
+		} else if ok {
 			return fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", changed.Version,
 				option.Advice(r.env.Elem, "set changes: skip to skip such commits, changes: added to read the rows that they add, or changes: feed to read the change data feed",
 					"use delta.SkipChanges(), delta.AddedOnly() or delta.Changes()"))
@@ -191,7 +196,7 @@ type run struct {
 	skip   int64 // rows that were handed out before
 	micros int64 // their time, unless the job takes one of the rows
 	of     *weight
-	gone   bool // they are rows of a static table that go
+	gone   bool // they are rows that go, of a static table or for a query
 }
 
 func (f *run) put(b *deltalake.Batch) error {
@@ -210,7 +215,7 @@ func (f *run) put(b *deltalake.Batch) error {
 		var rows spi.Batch
 		var err error
 		if f.json != nil {
-			rows, err = f.objects(b, from, n, f.at)
+			rows, err = f.objects(b, from, n, f.at, f.gone)
 		} else {
 			rows, err = f.rows(b, from, n)
 		}
@@ -239,7 +244,7 @@ func (r *reader) announce(any bool, rows int64) {
 	if any {
 		r.coming, r.left = r.coming+1, r.left+rows
 	}
-	r.unsure = false
+	r.unsure, r.newest = false, !any
 	r.mu.Unlock()
 	r.env.Wake()
 }
@@ -270,6 +275,9 @@ func (r *reader) wait() error { return clock.Sleep(r.ctx, r.clock, r.cfg.every) 
 
 // columns names those of the table that the rows have.
 func (r *reader) columns(s *deltalake.Snapshot) []string {
+	if r.cfg.columns != nil {
+		return r.cfg.columns
+	}
 	names := []string{}
 	if r.json != nil {
 		for _, f := range s.Schema().Fields {

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/located"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
@@ -32,7 +33,7 @@ func newObjector(elem reflect.Type) (x *objector, err error) {
 }
 
 // objects is rows for a reader with an objector: n rows of a batch, of which the first is at a place.
-func (r *reader) objects(b *deltalake.Batch, from, n int, at place) (spi.Batch, error) {
+func (r *reader) objects(b *deltalake.Batch, from, n int, at place, gone bool) (spi.Batch, error) {
 	x, out := r.json, r.gen.NewBatch(n)
 	base, size := out.Extend(n), out.Elem().Size()
 	split := fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File)
@@ -41,6 +42,9 @@ func (r *reader) objects(b *deltalake.Batch, from, n int, at place) (spi.Batch, 
 		for i := range rows {
 			origins[i] = record.Origin{Split: split, Offset: at.Row + int64(i) + 1}
 			rows[i] = record.Row{Batch: b, At: int32(from + i), From: &origins[i]}
+			if gone {
+				rows[i].Change = dataflow.Delete
+			}
 		}
 		return out, nil
 	}

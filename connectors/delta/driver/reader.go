@@ -47,6 +47,7 @@ type reader struct {
 	shares  map[int]place // of the files at the start that are read here; empty when they were read
 	log     *place        // of the commits after them; nil: another subtask reads these
 	unsure  bool          // nobody has looked yet whether there is something to read
+	newest  bool          // the last look found no commit
 	coming  int           // commits whose rows were not all handed out
 	between bool          // the last Poll came to the end of a commit
 	left    int64         // rows of the commits that are coming

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
@@ -49,6 +50,8 @@ type reading struct {
 	objects  bool          // rows are JSON
 	static   bool          // rows are those of delta.Static
 	refresh  time.Duration // of a static table; 0: it is read once
+	follow   string        // how a query reads the table, as spec.FollowOption; "" for flows and Go jobs
+	columns  []string      // that a query reads; nil: all
 	most     weight        // of what is read between two checkpoints; 0: no limit
 }
 
@@ -89,6 +92,9 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 	}
 	if starts > 1 {
 		return nil, fmt.Errorf("%s: more than one start is given: a version, a time or now", readWho)
+	}
+	if err := r.readFollowing(o, starts > 0); err != nil {
+		return nil, fmt.Errorf("%s: table %q: %w", readWho, r.path, err)
 	}
 	if r.location, err = Locate(string(r.path), settings["lake.root"]); err != nil {
 		return nil, fmt.Errorf("%s: %w", readWho, err)
@@ -191,6 +197,11 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 // fit refuses rows whose columns the table does not have.
 func (r *reader) fit(fields []deltalake.Field) error {
 	if r.json != nil {
+		for _, name := range r.cfg.columns {
+			if column.FieldIndex(fields, name) < 0 {
+				return explainFollowing(&deltalake.MissingColumnError{Column: name, Version: r.table.Latest().Version()})
+			}
+		}
 		return nil
 	}
 	own := r.cols
@@ -213,6 +224,7 @@ type place struct {
 	Version int64  `json:"version"`
 	Initial bool   `json:"initial,omitempty"` // all rows of Version, not those that its commit added
 	Feed    bool   `json:"feed,omitempty"`
+	Retract bool   `json:"retract,omitempty"` // rows are read as spec.FollowChanges says
 	File    int    `json:"file,omitempty"`
 	Row     int64  `json:"row,omitempty"`
 	Until   *int64 `json:"until,omitempty"` // the last version to read
@@ -233,7 +245,7 @@ func placeOf(c deltalake.Cursor) place {
 
 // then returns the beginning of a version behind p.
 func (p place) then(version int64) place {
-	return place{Table: p.Table, Version: version, Feed: p.Feed, Until: p.Until, Static: p.Static, From: p.From}
+	return place{Table: p.Table, Version: version, Feed: p.Feed, Retract: p.Retract, Until: p.Until, Static: p.Static, From: p.From}
 }
 
 // restore finds what this subtask reads, and from where.
@@ -257,6 +269,9 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		if p.Feed != (r.cfg.changes == feed) {
 			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: start the job without its state")
 		}
+		if p.Retract != r.cfg.retracts() {
+			return errors.New("the checkpoint's place is of the other way to read, with or without updates and deletes: start the job without its state")
+		}
 		if p.Static != r.cfg.static {
 			return errors.New("the checkpoint's place is of the other way to read, by Read or by Static: give the source another name")
 		}
@@ -274,7 +289,7 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 			return err
 		}
 		places[commits] = start
-		if start.Initial && !start.Feed && !start.Static {
+		if start.Initial && !start.Feed && !start.Retract && !start.Static {
 			places[commits] = start.then(start.Version + 1)
 			for k := range shares {
 				places[strconv.Itoa(k)] = start
@@ -310,12 +325,12 @@ func (r *reader) start(ctx context.Context) (place, error) {
 	if err != nil {
 		return p, err
 	}
-	p.Feed = r.cfg.changes == feed
+	p.Feed, p.Retract = r.cfg.changes == feed, r.cfg.retracts()
 	if r.cfg.once {
 		newest := r.table.Latest().Version()
 		p.Until = &newest
 	}
-	if r.env.Parallelism == 1 || p.Feed || p.Static || !p.Initial {
+	if r.env.Parallelism == 1 || p.Feed || p.Retract || p.Static || !p.Initial {
 		return p, nil
 	}
 	return r.agree(ctx, p)

@@ -21,7 +21,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the version of the table and the row",
 			},
 			Driver: Source{}, Declare: declareSource, Metadata: metadata,
-			Bounded: true, Replayable: true, Deletes: true, Columnar: true, RecordTime: true,
+			Bounded: true, Replayable: true, Deletes: true, Columnar: true, Versioned: true, RecordTime: true,
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
@@ -54,6 +54,8 @@ var sourceOptions = []spec.Option{
 	{Name: "max_bytes", Type: spec.Size, Min: 1, Doc: "The same limit by the size of the files."},
 	{Name: "rows", Type: spec.Choice, Choices: []string{"json", static}, Internal: true},
 	{Name: "refresh", Type: spec.Duration, Internal: true}, // of delta.Static
+	{Name: spec.FollowOption, Type: spec.Choice, Choices: []string{spec.FollowAppends, spec.FollowChanges}, Internal: true},
+	{Name: spec.ColumnsOption, Internal: true},
 }
 
 func declareSource(in *spec.Input) {

@@ -1,0 +1,123 @@
+package driver
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// netBytes is about how much memory is used to cancel the rows that a commit both removes and adds. Rows that are further
+// apart are retracted and inserted again, which is slower and has the same result.
+const netBytes = 64 << 20
+
+// readFollowing reads the options of a query. starts says that the declaration chooses where to start.
+func (r *reading) readFollowing(o option.Set, starts bool) error {
+	if r.follow = o.Text(spec.FollowOption); r.retracts() && (starts || r.changes != "fail" || r.most != weight{}) {
+		return errors.New("a query that follows updates and deletes reads all rows and whole commits: remove the options start, start_version, start_time, changes, max_files and max_bytes, or read only appends with STREAM")
+	}
+	if !o.Has(spec.ColumnsOption) {
+		return nil
+	}
+	return json.Unmarshal([]byte(o.Text(spec.ColumnsOption)), &r.columns)
+}
+
+func (r *reading) retracts() bool { return r.follow == spec.FollowChanges }
+
+// retractions reads the rows of the table, and then each commit as the rows that go and come. One subtask reads all, so
+// that no retraction is ahead of its row at a checkpoint.
+func (r *reader) retractions(at place) error {
+	r.note(at.Version)
+	version := at.Version - 1
+	if at.Initial {
+		version++
+	}
+	s, err := r.table.At(r.ctx, version)
+	if err != nil {
+		return err
+	}
+	if at.Initial {
+		if err := r.snapshotRows(at, s); err != nil {
+			return err
+		}
+	}
+	for at = at.then(version + 1); at.Until == nil || at.Version <= *at.Until; {
+		x, err := s.Next(r.ctx)
+		if err == nil && x == nil {
+			r.announce(false, 0)
+			err = r.wait()
+		} else if err == nil {
+			err = r.transition(at, x)
+			s, at = x.To, at.then(at.Version+1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.put(piece{share: -1, next: at, over: true})
+}
+
+// snapshotRows reads the files of a version from a place on.
+func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
+	rows, _ := s.NumRows()
+	r.announce(true, rows)
+	for files := s.Files(); at.File < len(files); at.File, at.Row = at.File+1, 0 {
+		if err := r.file(-1, at, files[at.File], s); err != nil {
+			return err
+		}
+	}
+	return r.put(piece{share: -1, next: at.then(at.Version + 1), end: true})
+}
+
+// transition reads the changes of one commit.
+func (r *reader) transition(at place, x *deltalake.Transition) error {
+	r.announce(true, 0)
+	out := r.from(-1, at, x.To.Timestamp().UnixMicro())
+	removed, added := x.Rows(r.ctx, r.columns(x.To))
+	err := netChanges(removed, added, netBytes, func(b *column.Batch, gone bool) error {
+		out.gone = gone
+		return out.put(b)
+	})
+	if err != nil {
+		return err
+	}
+	return r.put(piece{share: -1, next: at.then(at.Version + 1), end: true})
+}
+
+// explainFollowing turns an error that ends a query's reading for good into one that stops the job.
+func explainFollowing(err error) error {
+	if missing, ok := errors.AsType[*deltalake.MissingColumnError](err); ok {
+		return fmt.Errorf("version %d has no column %q, which the query reads: change the query with weir upgrade, or put the column back and start the job with weir run --fresh: %w",
+			missing.Version, missing.Column, spi.ErrStop)
+	}
+	return err
+}
+
+// Within implements spi.Transactor for a query. A limit on the files of a checkpoint needs checkpoints within commits.
+func (r *reader) Within() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.cfg.follow != "" && r.cfg.most == weight{} && r.log != nil && r.log.begun() && !r.log.Initial
+}
+
+// Partial implements spi.VersionedReader.
+func (r *reader) Partial() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.shares) > 0 || r.log != nil && (r.log.Initial || r.log.begun())
+}
+
+// CaughtUp implements spi.VersionedReader.
+func (r *reader) CaughtUp() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.shares) == 0 && (r.log == nil || r.coming == 0 && r.newest)
+}
+
+// begun reports whether some rows of the version were handed out.
+func (p place) begun() bool { return p.File > 0 || p.Row > 0 }

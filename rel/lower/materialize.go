@@ -1,0 +1,55 @@
+package lower
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+func (b *builder) materialize(n *rel.Node, op rel.Materialize, rows Rows) error {
+	if b.Replay != nil {
+		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
+	}
+	if b.Test {
+		stream.Write(rows, n.Name, stream.Sink{Kind: view.Kind})
+		return nil
+	}
+	d := view.Declaration{
+		Schema: new(column.Schema), Key: n.Key, Retracts: n.Mode == rel.Retract,
+		PartitionBy: n.Schema.Spelled(op.PartitionBy), Comment: op.Comment, Properties: op.Properties,
+		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]view.Source{},
+	}
+	for _, f := range n.Schema.Fields {
+		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
+	}
+	b.describeSources(n, map[*rel.Node]bool{}, d.Sources)
+	view.Write(rows, n.Name, op.Table, d)
+	return nil
+}
+
+// describeSources adds the scans upstream of a node.
+func (b *builder) describeSources(n *rel.Node, seen map[*rel.Node]bool, to map[string]view.Source) {
+	if seen[n] {
+		return
+	}
+	seen[n] = true
+	for _, in := range n.Inputs {
+		b.describeSources(in, seen, to)
+	}
+	i := slices.IndexFunc(b.sources, func(in spec.NamedInput) bool { return in.Name == n.Name })
+	if i < 0 {
+		return
+	}
+	s := view.Source{Connector: b.sources[i].Source.Name}
+	for _, d := range b.sources[i].Datasets() {
+		if d.Kind != spec.Address { // it may hold credentials, and so may the query of a URL
+			s.Datasets = append(s.Datasets, view.WithoutQuery(d.Name))
+		}
+	}
+	to[n.Name] = s
+}
