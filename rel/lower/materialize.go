@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/connectors/view"
+	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
@@ -16,24 +16,24 @@ func (b *builder) materialize(n *rel.Node, op rel.Materialize, rows Rows) error 
 		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
 	}
 	if b.Test {
-		stream.Write(rows, n.Name, stream.Sink{Kind: view.Kind})
+		stream.Write(rows, n.Name, stream.Sink{Kind: views.Kind})
 		return nil
 	}
-	d := view.Declaration{
+	d := views.Declaration{
 		Schema: new(column.Schema), Key: n.Key, Retracts: n.Mode == rel.Retract,
 		PartitionBy: n.Schema.Spelled(op.PartitionBy), Comment: op.Comment, Properties: op.Properties,
-		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]view.Source{},
+		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]views.Source{},
 	}
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
 	b.describeSources(n, map[*rel.Node]bool{}, d.Sources)
-	view.Write(rows, n.Name, op.Table, d)
+	views.Write(rows, n.Name, op.Table, d)
 	return nil
 }
 
 // describeSources adds the scans upstream of a node.
-func (b *builder) describeSources(n *rel.Node, seen map[*rel.Node]bool, to map[string]view.Source) {
+func (b *builder) describeSources(n *rel.Node, seen map[*rel.Node]bool, to map[string]views.Source) {
 	if seen[n] {
 		return
 	}
@@ -45,10 +45,10 @@ func (b *builder) describeSources(n *rel.Node, seen map[*rel.Node]bool, to map[s
 	if i < 0 {
 		return
 	}
-	s := view.Source{Connector: b.sources[i].Source.Name}
+	s := views.Source{Connector: b.sources[i].Source.Name}
 	for _, d := range b.sources[i].Datasets() {
 		if d.Kind != spec.Address { // it may hold credentials, and so may the query of a URL
-			s.Datasets = append(s.Datasets, view.WithoutQuery(d.Name))
+			s.Datasets = append(s.Datasets, views.WithoutQuery(d.Name))
 		}
 	}
 	to[n.Name] = s
