@@ -1,7 +1,6 @@
 package rel
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,23 +22,6 @@ type Aggregate struct {
 
 	// TextKeys makes the operators and the state those of a flow's window step, whose keys are texts.
 	TextKeys bool
-}
-
-// A Window cuts event time into windows of Size, one of which starts every Slide.
-type Window struct {
-	Size  time.Duration
-	Slide time.Duration // 0: Size, for tumbling windows
-
-	Start, End string // the names of an Aggregate's columns; by default "start" and "end"
-}
-
-func (w *Window) tumbles() bool { return w.Slide == 0 || w.Slide == w.Size }
-
-func (w *Window) String() string {
-	if w.tumbles() {
-		return fmt.Sprintf("in windows of %v", w.Size)
-	}
-	return fmt.Sprintf("in windows of %v every %v", w.Size, w.Slide)
 }
 
 // A Call is an aggregate function with its argument. Its state is kept under its name.
@@ -173,7 +155,7 @@ func (o Aggregate) derive(n *Node) error {
 			errs = append(errs, &CallError{i, c.Name, err})
 		}
 	}
-	if len(o.Keys)+len(o.Calls) == 0 {
+	if len(n.Schema.Fields)+len(o.Calls) == 0 {
 		return errors.New("an aggregation needs keys or aggregate functions")
 	}
 	return errors.Join(errs...)
@@ -187,14 +169,20 @@ func (o Aggregate) deriveWindow(n *Node) error {
 		n.Mode = Retract
 		return needMode(n.Inputs[0], "an aggregation", Append, Retract)
 	}
-	start, end := cmp.Or(o.Window.Start, "start"), cmp.Or(o.Window.End, "end")
-	for _, name := range []string{start, end} {
-		if err := addField(n.Schema, column.Col(name, column.Of(column.KindTimestamp))); err != nil {
-			return &KeyError{name, err}
+	bounds, err := o.Window.bounds(n.Inputs[0])
+	if err != nil {
+		return err
+	}
+	for i, f := range bounds {
+		if err := addField(n.Schema, f); err != nil {
+			return &KeyError{f.Name, err}
+		}
+		if i == 0 || o.Window.Step != 0 { // cumulative windows share their start
+			n.Key = append(n.Key, f.Name)
 		}
 	}
-	n.Key = append(n.Key, start)
-	return needMode(n.Inputs[0], "a window", Append)
+	n.Mode, err = o.Window.mode(n.Inputs[0])
+	return err
 }
 
 // Deduplicate emits the first row of each key, and drops those that follow it within a span of event time.

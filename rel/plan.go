@@ -38,6 +38,8 @@ type Node struct {
 	// Identity are columns that are the same in all changes of a row, and that its delete has too, such as the name of its
 	// table. A condition on them holds for all versions of the row or for none.
 	Identity []string
+
+	times timeAttributes
 }
 
 // An Op is a relational operator. The types of this package are all that there are.
@@ -91,6 +93,7 @@ func (n *Node) With(op Op, inputs ...*Node) (*Node, error) {
 	if err := op.derive(other); err != nil {
 		return nil, err
 	}
+	other.times = other.deriveTimes()
 	return other, nil
 }
 

@@ -70,21 +70,24 @@ func (o TopN) derive(n *Node) error {
 			return err
 		}
 	}
-	added, modes := []column.Field{column.Col(o.Number, column.Of(column.KindLong))}, []Mode{Append, Retract}
+	added := []column.Field{column.Col(o.Number, column.Of(column.KindLong))}
 	n.Schema, n.Key, n.Mode = &column.Schema{Fields: slices.Clone(in.Schema.Fields)}, o.key(in), Retract
 	if w := o.Window; w != nil {
 		if (w.Start == "") != (w.End == "") {
 			return errors.New("a top-n has both the start and the end of its window as columns, or neither")
 		}
 		added = slices.Insert(added, 0, column.Col(w.Start, column.Of(column.KindTimestamp)), column.Col(w.End, column.Of(column.KindTimestamp)))
-		n.Mode, modes = Append, modes[:1]
+		var err error
+		if n.Mode, err = w.mode(in); err != nil {
+			return err
+		}
 	}
 	for _, f := range slices.DeleteFunc(added, func(f column.Field) bool { return f.Name == "" }) {
 		if err := addField(n.Schema, f); err != nil {
 			return err
 		}
 	}
-	return needMode(in, "this top-n", modes...)
+	return needMode(in, "this top-n", Append, Retract)
 }
 
 func (o TopN) key(in *Node) []string {
@@ -92,13 +95,13 @@ func (o TopN) key(in *Node) []string {
 	if o.Window != nil && o.Window.Start != "" {
 		key = append(key, o.Window.Start)
 	}
-	numbered := !o.Rank && (o.Window == nil || o.Window.Start != "")
+	numbered := !o.Rank && (o.Window == nil || o.Window.Assigned || o.Window.Start != "")
 	switch {
 	case numbered && o.N == 1:
 		return key
 	case numbered && o.Number != "":
 		return append(key, o.Number)
-	case o.Window == nil || o.Window.tumbles():
+	case o.Window == nil || o.Window.Tumbles():
 		return in.Key
 	}
 	return nil

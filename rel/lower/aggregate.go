@@ -169,12 +169,7 @@ func (b *builder) aggregate(n *rel.Node, op rel.Aggregate, rows Rows) (Rows, err
 	if op.Window == nil {
 		return b.updating(a, b.values(a, rows, a.values), n.Inputs[0].Mode == rel.Retract)
 	}
-	late := lateRows{b, n.Name, a.in}
-	rows = b.trial.before(b, b.values(a, b.withTime(rows), late.schema(a.values)), true)
-	if op.TextKeys {
-		return a.flowWindows(rows, windowOf(op.Window), late), nil
-	}
-	return a.windows(rows, windowOf(op.Window), late), nil
+	return b.windowedAggregate(n, op, a, rows), nil
 }
 
 // A scratch holds one row while a keyed operator needs it as columns.

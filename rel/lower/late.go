@@ -12,6 +12,16 @@ import (
 
 const lateMessage = "late records were dropped: raise out_of_order, or name a sink under errors to keep them"
 
+// lateRowsMessage is lateMessage for SQL.
+const lateRowsMessage = "late rows were dropped: give their watermark a longer delay, or keep them as dead letters"
+
+// The counters of keyed operators.
+const (
+	lateDroppedMetric = "late_records_dropped_total"
+	lateJoinedMetric  = "late_records_joined_total"
+	unmatchedMetric   = "unmatched_retractions_total"
+)
+
 // lateRows deals with the rows that come after their windows have closed. They are counted, and go to the
 // dead-letter queue if the flow has one. Otherwise the log reports them. They never fail a flow.
 //
@@ -19,7 +29,7 @@ const lateMessage = "late records were dropped: raise out_of_order, or name a si
 type lateRows struct {
 	b    *builder
 	step string
-	in   *column.Schema // of the step's input
+	in   *column.Schema // of the step's input; nil: the rows have only its columns
 }
 
 func (l lateRows) kept() bool { return l.b.action == rel.DeadLetter }
@@ -36,21 +46,49 @@ func (l lateRows) schema(args *column.Schema) *column.Schema {
 	return &column.Schema{Fields: all}
 }
 
-// use returns what the window operator lists.
-func (l lateRows) use() stream.Use {
+// tags returns the tags that an operator with late rows lists.
+func (l lateRows) tags() []stream.Use {
 	if !l.kept() {
-		return stream.OnLate(func(late stream.Late, _ Row) { l.b.late.add(1, l.step, lateReason(late)) })
+		return nil
 	}
-	return stream.OnLate(func(late stream.Late, r Row) {
-		columns := r.Batch.Columns
-		r.Batch = &column.Batch{Schema: l.in, Len: r.Batch.Len, Columns: columns[len(columns)-len(l.in.Fields):]}
-		rejectedRows.Emit(late, deadLetter(l.step, lateReason(late), text(r), late.Time(), r.From))
-	}, rejectedRows)
+	return []stream.Use{rejectedRows}
 }
 
-func lateReason(late stream.Late) string {
-	return fmt.Sprintf("the record is late: its event time is %s, and the watermark %s had already closed its window",
+// use returns what a window operator over rows lists.
+func (l lateRows) use() stream.Use {
+	return stream.OnLate(func(late stream.Late, r Row) { l.report(late, func() Row { return r }) }, l.tags()...)
+}
+
+// A lateContext is a stream.Late, or the context of an actor.
+type lateContext interface {
+	stream.Sided
+	Time() time.Time
+	Watermark() time.Time
+}
+
+// drop counts and reports a row that an actor finds to be late.
+func (l lateRows) drop(ctx interface {
+	lateContext
+	Count(metric string, n int64)
+}, r Row) {
+	ctx.Count(lateDroppedMetric, 1)
+	l.report(ctx, func() Row { return r })
+}
+
+// report logs a late row or makes a dead letter of it.
+func (l lateRows) report(late lateContext, row func() Row) {
+	why := fmt.Sprintf("the record is late: its event time is %s, and the watermark %s had already closed its window",
 		late.Time().Format(time.RFC3339Nano), late.Watermark().Format(time.RFC3339Nano))
+	if !l.kept() {
+		l.b.late.add(1, l.step, why)
+		return
+	}
+	r := row()
+	if l.in != nil {
+		columns := r.Batch.Columns
+		r.Batch = &column.Batch{Schema: l.in, Len: r.Batch.Len, Columns: columns[len(columns)-len(l.in.Fields):]}
+	}
+	rejectedRows.Emit(late, deadLetter(l.step, why, text(r), late.Time(), r.From))
 }
 
 // collectLate sends the dead letters of a window operator to the dead-letter queue.

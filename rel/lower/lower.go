@@ -94,7 +94,7 @@ func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 		Options: o, g: g, rows: map[*rel.Node]Rows{}, outputs: map[*rel.Node]map[string]Rows{},
 		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
-		late:    &reporter{pipeline: o.Pipeline, message: lateMessage, clock: clock.Wall()},
+		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
 	}
 	b.ttl = p.TTL
 	if o.Test {
@@ -107,6 +107,10 @@ func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 		switch op := n.Op.(type) {
 		case rel.Provenance:
 			b.provenance = true
+		case rel.Aggregate:
+			if op.TextKeys { // the window step of a flow
+				b.late.message = lateMessage
+			}
 		case rel.Scan:
 			b.timeless = b.timeless || op.MayLackTime()
 			b.envelopes = b.envelopes || op.Envelopes
@@ -224,6 +228,20 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.join(n, op, in)
 	case rel.GroupJoin:
 		return b.groupJoin(n, op, in)
+	case rel.Windows:
+		return b.windowColumns(n, op, in[0])
+	case rel.WindowJoin:
+		return b.windowJoin(n, op, in)
+	case rel.IntervalJoin:
+		return b.intervalJoin(n, op, in)
+	case rel.TemporalJoin:
+		return b.temporalJoin(n, op, in)
+	case rel.LookupJoin:
+		return b.lookupJoin(n, op, in)
+	case rel.Versions:
+		return versions(n, in[0]), nil
+	case rel.FirstRow:
+		return b.firstRow(n, op, in[0])
 	case rel.TopN:
 		return b.topN(n, op, in[0])
 	default:

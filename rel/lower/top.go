@@ -142,8 +142,12 @@ func (b *builder) topN(n *rel.Node, op rel.TopN, rows Rows) (Rows, error) {
 		return b.changingTop(n, k, rows, partition), nil
 	}
 	late := lateRows{b, n.Name, in.Schema}
-	rows = b.trial.before(b, b.withTime(rows), true)
-	panes := stream.Windowed(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, windowOf(op.Window),
+	rows, w := b.inWindows(n, op.Window, rows)
+	partitions := stream.KeyBy(b.tried(w, rows), binaryKeyOf(partition))
+	if op.Window.Open {
+		return k.openWindows(n, partitions, late), nil
+	}
+	panes := stream.Windowed(partitions, n.Name, w.Window,
 		func(best *bestRows, r Row) { best.add(k, r) },
 		func(best *bestRows, other bestRows) { best.keep(k, other.Rows...) },
 		paneOf[string, bestRows], late.use()).Keeps(k.keeps)

@@ -3,6 +3,7 @@ package lower
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -10,7 +11,64 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func windowOf(w *rel.Window) stream.Window { return stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)) }
+// windows are a rel.Window for rows whose event times are the lag after their time column.
+type windows struct {
+	stream.Window
+	of  *rel.Window
+	lag int64
+}
+
+// inWindows gives rows the event times by which an operator of a node cuts them into windows.
+func (b *builder) inWindows(n *rel.Node, w *rel.Window, rows Rows) (Rows, windows) {
+	var lag time.Duration
+	switch {
+	case w.Assigned:
+		return b.byWindowEnd(rows, n.Name, n.Inputs[0], w.Time), windows{Window: assignedWindows, of: w}
+	case w.Time == "":
+		rows = b.withTime(rows)
+	default:
+		rows, lag = b.byTime(rows, n.Name, n.Inputs[0], w.Time)
+	}
+	cut := stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)).Offset(w.Offset + lag)
+	if w.Gap != 0 {
+		cut = stream.Session(w.Gap)
+	} else if w.Step != 0 {
+		cut = stream.Cumulative(w.Size, w.Step).Offset(w.Offset + lag)
+	}
+	return rows, windows{cut, w, lag.Microseconds()}
+}
+
+// tried returns the input of a window operator. In a flow, rejected rows do not advance its watermark.
+func (b *builder) tried(w windows, rows Rows) Rows {
+	if w.of.Time != "" {
+		return rows
+	}
+	return b.trial.before(b, rows, true)
+}
+
+// appendBounds adds a window to the first two of some columns, if the operator has such, and returns the others.
+func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.Vector {
+	if w.of.Assigned {
+		return to
+	}
+	to[0].AppendLong(start - w.lag)
+	to[1].AppendLong(end - w.lag)
+	return to[2:]
+}
+
+func (b *builder) windowedAggregate(n *rel.Node, op rel.Aggregate, a *aggregation, rows Rows) Rows {
+	late := lateRows{b, n.Name, a.in}
+	rows, w := b.inWindows(n, op.Window, rows)
+	rows = b.tried(w, b.values(a, rows, late.schema(a.values)))
+	switch {
+	case op.TextKeys:
+		return a.flowWindows(rows, w.Window, late)
+	case op.Window.Open:
+		return a.openWindows(n, rows, w, late)
+	default:
+		return a.windows(rows, w, late)
+	}
+}
 
 // A pane is the accumulator of a window that has closed.
 type pane[K comparable, A any] struct {
@@ -28,12 +86,12 @@ type windowing[K comparable] struct {
 	*aggregation
 	rows      stream.Keyed[K, Row] // of values
 	unpackKey func([]*column.Vector, K) error
-	window    stream.Window
+	window    windows
 	late      lateRows
 }
 
 // windows adds the operators of windows without text keys. It chooses the cheapest key and accumulator that fit.
-func (a *aggregation) windows(values Rows, w stream.Window, late lateRows) Rows {
+func (a *aggregation) windows(values Rows, w windows, late lateRows) Rows {
 	first := len(a.keys)
 	fixed := len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 	if fixed && isLongKey(a.in, a.keys) {
@@ -79,7 +137,15 @@ func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) R
 // paneRows adds a window operator with accumulators of type A, and the operator that turns them into rows.
 func paneRows[K comparable, A any](w windowing[K], keeps string, add func(*A, Row), merge func(*A, A), results func(*A, []*column.Vector) error) Rows {
 	keys := len(w.keys)
-	panes := stream.Windowed(w.rows, w.name, w.window, add, merge, paneOf[K, A], w.late.use()).Keeps(keeps)
+	result := paneOf[K, A]
+	if w.window.of.Step != 0 { // the accumulator grows on after its result is emitted
+		result = func(p stream.Pane[K], acc A) pane[K, A] {
+			var own A
+			merge(&own, acc)
+			return paneOf(p, own)
+		}
+	}
+	panes := stream.Windowed(w.rows, w.name, w.window.Window, add, merge, result, w.late.use()).Keeps(keeps)
 	collectLate(w.late, panes)
 	return unpack(panes, w.name, w.out, nil, func(to []*column.Vector, panes []pane[K, A]) error {
 		for _, v := range to {
@@ -89,9 +155,7 @@ func paneRows[K comparable, A any](w windowing[K], keeps string, add func(*A, Ro
 		}
 		for i := range panes {
 			p := &panes[i]
-			to[keys].AppendLong(p.Start)
-			to[keys+1].AppendLong(p.End)
-			if err := cmp.Or(w.unpackKey(to[:keys], p.Key), results(&p.Acc, to[keys+2:])); err != nil {
+			if err := cmp.Or(w.unpackKey(to[:keys], p.Key), results(&p.Acc, w.window.appendBounds(to[keys:], p.Start, p.End))); err != nil {
 				return err
 			}
 		}

@@ -38,6 +38,18 @@ func (s names) sorting(keys []rel.SortKey) names {
 	return s
 }
 
+func (s names) joining(op rel.Join) names {
+	return s.with(op.LeftKeys...).with(op.RightKeys...).reading(op)
+}
+
+// cutting returns a set that has the time column of some windows too, which may be nil.
+func (s names) cutting(w *rel.Window) names {
+	if w == nil {
+		return s
+	}
+	return s.with(w.Time)
+}
+
 // of returns the columns of a node that are in the set. A row needs a column, so if there is none it returns a small one.
 func (s names) of(n *rel.Node) []string {
 	if all, _ := split(n.Names(), s.has); all != nil {
@@ -105,9 +117,28 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 		return op, wanted.with(op.Column)
 	case rel.Aggregate:
 		op.Calls, _ = split(op.Calls, func(c rel.Call) bool { return wanted.has(c.Name) })
-		return op, names{}.with(op.Keys...).reading(op)
+		return op, names{}.with(op.Keys...).cutting(op.Window).reading(op)
+	case rel.Windows:
+		return op, wanted.with(op.Partition...).cutting(&op.Window)
+	case rel.FirstRow:
+		return op, wanted.with(op.Partition...).sorting(op.Order)
+	case rel.Versions:
+		return op, wanted.with(op.Key...)
+	case rel.WindowJoin:
+		return op, wanted.joining(op.Join)
+	case rel.LookupJoin:
+		return op, wanted.joining(op.Join)
+	case rel.TemporalJoin:
+		return op, wanted.joining(op.Join).with(op.LeftTime, op.RightTime)
+	case rel.IntervalJoin:
+		for _, e := range []*rel.Expiry{op.Left, op.Right} {
+			if e != nil {
+				wanted = wanted.with(e.Time, e.Column)
+			}
+		}
+		return op, wanted.joining(op.Join)
 	case rel.Join:
-		return op, wanted.with(op.LeftKeys...).with(op.RightKeys...).with(op.LeftTime, op.RightTime).reading(op)
+		return op, wanted.joining(op)
 	case rel.TopN:
 		if !wanted.has(op.Number) {
 			op.Number = ""

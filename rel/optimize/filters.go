@@ -46,6 +46,8 @@ func (p *pusher) into(n *rel.Node, conditions []*expr.Expr) *rel.Node {
 		if op.LeftKeys == nil && op.Interval == nil {
 			return pick(p.join(n, op, conditions), n.Names())
 		}
+	case rel.TemporalJoin, rel.LookupJoin:
+		return p.pushIntoProbe(n, conditions)
 	}
 	var below, above []*expr.Expr
 	for _, e := range conditions {
@@ -80,6 +82,8 @@ func source(n *rel.Node, name string) *expr.Expr {
 		passes = n.Inputs[0].Schema.Index(name) >= 0
 	case rel.Aggregate:
 		passes = column.ContainsFold(op.Keys, name)
+	case rel.Windows:
+		passes = column.ContainsFold(op.Partition, name) || op.Window.Gap == 0 && n.Inputs[0].Schema.Index(name) >= 0
 	case rel.Over:
 		passes = column.ContainsFold(op.Partition, name)
 	case rel.TopN:

@@ -16,7 +16,10 @@ import (
 )
 
 // Options change the choice of operators.
-type Options struct{}
+type Options struct {
+	// Update makes the results of windows visible while they are open. Otherwise they appear when they close.
+	Update bool
+}
 
 // Plan returns a plan that computes the roots. The node of the last root is its last node. An error is a
 // *syntax.Error at the position of a node that cannot run.
@@ -33,6 +36,7 @@ func Plan(roots []*rel.Node, o Options) (p *rel.Plan, err error) {
 	g := newGraph(roots)
 	g = g.pushFilters()
 	g = g.rewrite(chooseTopN)
+	g = g.rewrite(o.useTime)
 	g = g.pruneColumns()
 	g = g.rewrite(mergeProjects)
 	g = g.share()

@@ -40,6 +40,9 @@ func (b *binder) tableRef(t syntax.Table, outer *block) *relation {
 }
 
 func (b *binder) tableFunction(t *syntax.TableFunc, outer *block) *relation {
+	if windowLengths[functionName(t.Call)] != nil {
+		return b.windowTable(t, outer)
+	}
 	if !isGenerator(t.Call) {
 		b.refuse(t, "there is no table function %s", t.Call.Name)
 	}
@@ -48,7 +51,7 @@ func (b *binder) tableFunction(t *syntax.TableFunc, outer *block) *relation {
 
 func (b *binder) namedTable(t *syntax.TableName) *relation {
 	if t.AsOf != nil {
-		b.refuse(t.AsOf, "a streaming job follows the current version of a table: remove %s AS OF", t.AsOf.Kind)
+		b.refuse(t.AsOf, "a streaming job follows the current version of a table: remove %s AS OF, or make the table the right side of a join FOR SYSTEM_TIME AS OF", t.AsOf.Kind)
 	}
 	var r *relation
 	for _, c := range b.ctes {
@@ -100,6 +103,9 @@ func (b *binder) joinTo(left *relation, x *syntax.Join, outer *block) *relation 
 		b.refuse(x, "%s JOIN is not supported", strings.TrimSpace(x.Method+" "+x.Kind))
 	}
 	if r := b.lateralJoin(left, x, kind, outer); r != nil {
+		return r
+	}
+	if r := b.asOfJoin(left, x, kind, outer); r != nil {
 		return r
 	}
 	p := b.pair(x, left, b.tableRef(x.Right, outer), outer)

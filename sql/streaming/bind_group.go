@@ -176,7 +176,8 @@ func (s *block) limitSets(at syntax.Node, sets [][]int) [][]int {
 // group binds GROUP BY and the aggregate functions.
 func (s *block) group() {
 	g := &groups{keeps: map[string]bool{}}
-	g.sets = s.crossSets(g, s.GroupBy)
+	g.sets = s.crossSets(g, s.groupItems())
+	s.groupByWindow(g)
 	found := calls(s.later(), s.isAggregate)
 	bound := make([]dialect.Aggregation, len(found))
 	for i, x := range found {

@@ -26,6 +26,8 @@ type block struct {
 	groups   *groups                // nil before GROUP BY
 	computed map[syntax.Node]string // the columns with the results of aggregate and window functions
 
+	groupWindow *groupWindow // nil if the block has none
+
 	outer    *block
 	imported map[string]string // by a column of outer, the column that has its value here
 	// carried are the columns that tie a row to one of outer. Groups, partitions and limits are per value of them.
@@ -45,6 +47,7 @@ func (s *block) finish(where []syntax.Expr) *relation {
 	s.filter(where...)
 	s.generators()
 	s.computed, s.aliases = map[syntax.Node]string{}, len(s.items)
+	s.findGroupWindow()
 	if s.isGrouped() {
 		s.group()
 	}
@@ -173,6 +176,9 @@ func (s *block) resolve(x syntax.Expr) syntax.Expr { return syntax.Replace(x, s.
 func (s *block) replacement(n syntax.Node) syntax.Node {
 	if field, ok := s.computed[n]; ok {
 		return fieldRef(n, field)
+	}
+	if value := s.windowValue(n); value != nil {
+		return value
 	}
 	if key := s.groups.keyOf(s, n); key != nil {
 		return key

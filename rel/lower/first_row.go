@@ -1,0 +1,86 @@
+package lower
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream"
+)
+
+// deduplication is a rel.FirstRow that is compiled.
+type deduplication struct {
+	*ranking
+	byArrival bool
+	late      lateRows
+}
+
+func (b *builder) firstRow(n *rel.Node, op rel.FirstRow, rows Rows) (Rows, error) {
+	in, first := n.Inputs[0], op.Order[0].Column
+	k, err := newRanking(rel.TopN{Order: op.Order, N: 1}, in)
+	if err != nil {
+		return rows, err
+	}
+	partition, err := in.Indexes(op.Partition)
+	if err != nil {
+		return rows, err
+	}
+	d := &deduplication{k, in.TimeOf(first) == rel.ProcessingTime, lateRows{b, n.Name, in.Schema}}
+	if !d.byArrival {
+		rows, _ = b.byTime(rows, n.Name, in, first)
+	}
+	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *firstRow { return &firstRow{of: d} }, d.late.tags()...)
+	collectLate(d.late, results.Keeps(fmt.Sprint(op, ", ", layoutOf(in.Schema))))
+	return unpackChanges(results, n), nil
+}
+
+// unpackChanges adds the operator that turns packed rows of a node into columns.
+func unpackChanges(changes stream.Stream[packedChange], n *rel.Node) Rows {
+	layout := column.NewLayout(n.Schema)
+	return unpack(changes, n.Name, n.Schema, kindOf, func(to []*column.Vector, changes []packedChange) error {
+		return unpackEach(to, layout, changes, func(c *packedChange) column.Packed { return c.Row })
+	})
+}
+
+// firstRow is the actor of a partition.
+type firstRow struct {
+	Emitted bool
+	Best    rankedRow // the row that waits for the watermark, or that the next one replaces
+
+	of *deduplication `state:"-"`
+}
+
+// Receive implements stream.Actor.
+func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
+	switch d := f.of; {
+	case d.Order[0].Descending:
+		kind := stream.Insert
+		if f.Emitted {
+			ctx.Emit(packedChange{Kind: stream.UpdateBefore, Row: f.Best.Row})
+			kind = stream.UpdateAfter
+		}
+		f.Emitted, f.Best = true, d.ranked(nil, r)
+		ctx.Emit(packedChange{Kind: kind, Row: f.Best.Row})
+	case d.byArrival:
+		if !f.Emitted {
+			f.Emitted = true
+			ctx.Emit(stream.Inserted(d.ranked(nil, r).Row))
+		}
+	case !ctx.Time().After(ctx.Watermark()):
+		if d.late.drop(ctx, r); !f.Emitted && f.Best.Row == "" {
+			ctx.Clear()
+		}
+	case !f.Emitted:
+		if row := d.ranked(d.appendSortKey(make([]byte, 0, 64), r), r); f.Best.Row == "" || row.compare(f.Best) < 0 {
+			f.Best = row
+			ctx.SetTimer("first", ctx.Time())
+		}
+	}
+}
+
+// OnTimer implements stream.Timed.
+func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
+	ctx.Emit(stream.Inserted(f.Best.Row))
+	f.Emitted, f.Best = true, rankedRow{}
+}

@@ -1,0 +1,225 @@
+package optimize
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+)
+
+// timedJoin returns a window join or an interval join in place of a join, if its condition allows one.
+func (o Options) timedJoin(n *rel.Node, op rel.Join) *rel.Node {
+	for i := range op.LeftKeys {
+		l, left, _ := o.closing(n.Inputs[0], op.LeftKeys[i:i+1], n.Inputs[1].Names())
+		r, right, _ := o.closing(n.Inputs[1], op.RightKeys[i:i+1], left.Names())
+		if l == nil || r == nil {
+			continue
+		}
+		op.LeftKeys, op.RightKeys = slices.Clone(op.LeftKeys), slices.Clone(op.RightKeys)
+		if l.Time != op.LeftKeys[i] {
+			i, op.LeftKeys, op.RightKeys = len(op.LeftKeys), append(op.LeftKeys, l.Time), append(op.RightKeys, r.Time)
+			if op.NullsMatch != nil {
+				op.NullsMatch = append(slices.Clip(op.NullsMatch), false)
+			}
+		}
+		above := liftResidual(&op)
+		return pick(filter(with(n, rel.WindowJoin{Join: op, End: i, Open: o.Update}, left, right), above), n.Names())
+	}
+	return intervalJoin(n, op)
+}
+
+// liftResidual takes the residual condition out of an inner join. A filter above it tests whole batches of pairs, and
+// follows the error policy.
+func liftResidual(op *rel.Join) (conditions []*expr.Expr) {
+	if op.Kind == rel.InnerJoin {
+		conditions, op.Residual = rel.Operands("and", op.Residual), nil
+	}
+	return conditions
+}
+
+// A precedence says that one column is at most another plus an offset.
+type precedence struct {
+	early, late string
+	offset      time.Duration
+}
+
+// precedences returns what a comparison says about two columns, if it says nothing else.
+func precedences(e *expr.Expr) []precedence {
+	if !slices.Contains([]string{"=", "<", "<=", ">", ">="}, e.Op) {
+		return nil
+	}
+	a, b, op := e.Args[0], e.Args[1], e.Op
+	if op[0] == '>' {
+		a, b, op = b, a, "<"+op[1:]
+	}
+	var offset time.Duration
+	if d, ok := rel.Duration(b); ok && a.Op == "-" { // x - y <= d
+		a, b, offset = a.Args[0], a.Args[1], d
+	} else if d, ok := rel.Duration(a); ok && b.Op == "-" { // d <= x - y
+		a, b, offset = b.Args[1], b.Args[0], -d
+	}
+	early, before := rel.Shifted(a)
+	late, after := rel.Shifted(b)
+	if early == nil || late == nil || len(early.Name) > 1 || len(late.Name) > 1 {
+		return nil
+	}
+	p := precedence{early.Name[0], late.Name[0], offset + after - before}
+	switch {
+	case p.offset.Abs() > rel.MaxDuration:
+		return nil
+	case op == "<":
+		p.offset -= time.Microsecond
+	case op == "=":
+		return []precedence{p, {p.late, p.early, -p.offset}}
+	}
+	return []precedence{p}
+}
+
+func isTimestamp(n *rel.Node, name string) bool {
+	i := n.Schema.Index(name)
+	return i >= 0 && (n.Schema.Fields[i].Type.Kind == column.KindTimestamp || n.Schema.Fields[i].Type.Kind == column.KindTimestampNTZ)
+}
+
+// intervalJoin frees the rows of each input for which the condition has an upper bound on the other input's time.
+func intervalJoin(n *rel.Node, op rel.Join) *rel.Node {
+	if n.Inputs[0].Mode != rel.Append || n.Inputs[1].Mode != rel.Append {
+		return n
+	}
+	var expiries [2]*rel.Expiry
+	use := func(p precedence) bool {
+		for side, own := range n.Inputs {
+			kind := n.Inputs[1-side].TimeOf(p.early)
+			if kind == rel.NotTime || !isTimestamp(own, p.late) || (kind == rel.ProcessingTime) != (own.TimeOf(p.late) == rel.ProcessingTime) {
+				continue
+			}
+			if e := expiries[side]; e == nil || e.Time == p.early && e.Column == p.late && p.offset < e.Offset {
+				expiries[side] = &rel.Expiry{Time: p.early, Column: p.late, Offset: p.offset}
+			}
+			return expiries[side].Time == p.early && expiries[side].Column == p.late
+		}
+		return false
+	}
+	for i, key := range op.LeftKeys {
+		if op.NullsMatch == nil || !op.NullsMatch[i] {
+			use(precedence{early: key, late: op.RightKeys[i]})
+			use(precedence{early: op.RightKeys[i], late: key})
+		}
+	}
+	_, residual := split(rel.Operands("and", op.Residual), func(e *expr.Expr) bool {
+		all := precedences(e)
+		used, _ := split(all, use)
+		return all != nil && len(used) == len(all)
+	})
+	left, right := expiries[0], expiries[1]
+	padsLeft, padsRight := op.Kind.Pads()
+	byClock := left != nil && n.Inputs[1].TimeOf(left.Time) == rel.ProcessingTime || right != nil && n.Inputs[0].TimeOf(right.Time) == rel.ProcessingTime
+	switch {
+	case left == nil && (right == nil || padsLeft), right == nil && padsRight:
+		return n
+	case byClock && (left == nil || right == nil || left.Time != right.Column || right.Time != left.Column):
+		return n
+	}
+	op.Residual = rel.Chain("and", residual...)
+	above := liftResidual(&op)
+	return filter(with(n, rel.IntervalJoin{Join: op, Left: left, Right: right}, n.Inputs...), above)
+}
+
+// pushIntoProbe is push for a temporal or lookup join. Conditions on its left rows go below it. None goes into the
+// table, because an older version of a row would take the place of one that is filtered out.
+func (p *pusher) pushIntoProbe(n *rel.Node, conditions []*expr.Expr) *rel.Node {
+	toLeft, above := split(conditions, n.Inputs[0].Covers)
+	return filter(with(n, n.Op, p.push(n.Inputs[0], toLeft), p.push(n.Inputs[1], nil)), above)
+}
+
+// withKeys returns a join whose keys are the equalities of its condition that isKey accepts, with its inputs.
+func withKeys(n *rel.Node, op rel.Join, left, right *rel.Node, isKey func(right *expr.Expr) bool) (rel.Join, []*rel.Node) {
+	keys, residual := split(conjuncts(op.Residual), func(e *expr.Expr) bool {
+		_, r := keyOf(left, right, e)
+		return r != nil && isKey(r)
+	})
+	keyed := keyedJoin(n, op.Kind, &rel.Node{Schema: left.Schema}, &rel.Node{Schema: right.Schema}, keys)
+	inputs := []*rel.Node{left, right}
+	for side, in := range keyed.Inputs {
+		if in.Op != nil { // it computes keys
+			inputs[side] = add(n, in.Op, inputs[side])
+		}
+	}
+	op = keyed.Op.(rel.Join)
+	op.Residual = rel.Chain("and", residual...)
+	return op, inputs
+}
+
+func lookupJoin(n *rel.Node, op rel.LookupJoin) *rel.Node {
+	var inputs []*rel.Node
+	op.Join, inputs = withKeys(n, op.Join, n.Inputs[0], n.Inputs[1], func(*expr.Expr) bool { return true })
+	above := liftResidual(&op.Join)
+	return pick(filter(with(n, op, inputs...), above), n.Names())
+}
+
+// temporalJoin makes the right input of a temporal join the versions of its table, and finds the keys.
+func temporalJoin(n *rel.Node, op rel.TemporalJoin) *rel.Node {
+	left := n.Inputs[0]
+	if left.TimeOf(op.LeftTime) != rel.EventTimeKind || left.Mode != rel.Append {
+		refuse(n, "FOR SYSTEM_TIME AS OF needs a time attribute of rows that are only added: name a column that has a watermark, or a PROCTIME() column")
+	}
+	right := versionsOf(n.Inputs[1], slices.Concat(left.Names(), n.Inputs[1].Names()))
+	if right == nil || right.Key == nil || right.EventTime() == "" {
+		refuse(n, "the table of a temporal join needs a primary key and a watermark, or must be a view that keeps the last row of each key by ROW_NUMBER() over a time attribute and selects that key")
+	}
+	op.RightTime = right.EventTime()
+	missing := names{}.with(right.Key...)
+	var inputs []*rel.Node
+	op.Join, inputs = withKeys(n, op.Join, left, right, func(r *expr.Expr) bool {
+		if r.Op == "cast" && r.Pos == r.Args[0].Pos { // to the wider type of the left side
+			r = r.Args[0]
+		}
+		isKey := r.Op == "col" && len(r.Name) == 1 && missing.has(r.Name[0])
+		for name := range rel.Reads(r) {
+			if isKey {
+				delete(missing, name)
+			}
+		}
+		return isKey
+	})
+	for _, key := range right.Key {
+		if missing.has(key) {
+			refuse(n, "the condition of a temporal join must have an equality for each column of the table's key: add one for %s", key)
+		}
+	}
+	above := liftResidual(&op.Join)
+	return pick(filter(with(n, op, inputs...), above), n.Names())
+}
+
+// versionsOf returns all versions of the rows of a table, with a time attribute if the table has one, or nil. A column
+// that it adds has none of the names taken.
+func versionsOf(n *rel.Node, taken []string) *rel.Node {
+	switch op := n.Op.(type) {
+	case rel.Filter:
+		if in := versionsOf(n.Inputs[0], taken); in != nil {
+			return with(n, op, in)
+		}
+		return nil
+	case rel.Project:
+		in := versionsOf(n.Inputs[0], taken)
+		if in == nil {
+			return nil
+		}
+		if at := in.EventTime(); at != "" && !slices.ContainsFunc(op.Columns, func(c rel.Column) bool { return sameValue(c.Value, rel.Col(at)) }) {
+			op.Columns = slices.Insert(slices.Clone(op.Columns), 0, rel.Column{Name: rel.NewName(at, slices.Concat(taken, n.Names())), Value: rel.Col(at)})
+		}
+		return with(n, op, in)
+	case rel.TopN:
+		in := n.Inputs[0]
+		if op.N != 1 || op.Rank || op.Window != nil || len(op.Order) > 1 || !op.Order[0].Descending || in.Mode != rel.Append || in.EventTime() != op.Order[0].Column {
+			return nil
+		}
+		return numbered(add(n, rel.Versions{Key: op.Partition}, in), op.Number)
+		//NORMALIZE
+	}
+	if n.Key == nil {
+		return nil
+	}
+	return add(n, rel.Versions{Key: n.Key}, n)
+}

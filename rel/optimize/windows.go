@@ -1,0 +1,199 @@
+package optimize
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+)
+
+// useTime is the rewrite that chooses the operators which the watermark frees or makes final.
+func (o Options) useTime(_ *graph, n *rel.Node) *rel.Node {
+	switch op := n.Op.(type) {
+	case rel.Windows:
+		if o.Update && op.Window.Gap != 0 {
+			op.Window.Open = true
+			return with(n, op, n.Inputs...)
+		}
+	case rel.Aggregate:
+		return o.windowedAggregate(n, op)
+	case rel.TopN:
+		return o.timedTopN(n, op)
+	case rel.Join:
+		return o.timedJoin(n, op)
+	case rel.TemporalJoin:
+		return temporalJoin(n, op)
+	case rel.LookupJoin:
+		return lookupJoin(n, op)
+	}
+	return n
+}
+
+// closing returns the windows whose end is among some keys, or nil. If the end is a field of a key, as with Spark's
+// window(), it becomes a further column of the node and a further key. That column's name is none of taken.
+func (o Options) closing(in *rel.Node, keys, taken []string) (*rel.Window, *rel.Node, []string) {
+	for _, key := range keys {
+		end := rel.Col(key, "end")
+		if in.TimeAttributeOf(end).EndsWindow() {
+			key = rel.NewName(end.Format(), slices.Concat(in.Names(), taken))
+			in, keys = add(in, rel.Pick(in.Names(), rel.Column{Name: key, Value: end}), in), append(slices.Clip(keys), key)
+		}
+		if in.TimeAttribute(key).EndsWindow() {
+			return &rel.Window{Time: key, Assigned: true, Open: o.Update}, in, keys
+		}
+	}
+	return nil, in, keys
+}
+
+// windowedAggregate closes the groups of an aggregation that has the end of a window among its keys.
+func (o Options) windowedAggregate(n *rel.Node, op rel.Aggregate) *rel.Node {
+	if op.Window != nil {
+		return n
+	}
+	var in *rel.Node
+	if op.Window, in, op.Keys = o.closing(n.Inputs[0], op.Keys, n.Names()); op.Window == nil {
+		return n
+	}
+	if fused := fuseWindows(n, op, in); fused != nil {
+		return fused
+	}
+	return pick(with(n, op, in), n.Names())
+}
+
+// fuseWindows returns an aggregation that assigns the windows itself, or nil if it cannot. That adds a row once however
+// many windows have it, and keeps no rows of sessions.
+func fuseWindows(n *rel.Node, op rel.Aggregate, in *rel.Node) *rel.Node {
+	rows := withoutWindows(in, map[*rel.Node]*unwindowed{})
+	if rows == nil || !rows.node.Covers(rel.Chain("and", append(rel.Exprs(op), rel.Bool(true))...)) {
+		return nil
+	}
+	windows := rows.of.Op.(rel.Windows)
+	w := windows.Window
+	bounds, keys := split(op.Keys, func(key string) bool { return rows.bounds[strings.ToLower(key)] != nil })
+	switch {
+	case !slices.Contains(bounds, op.Window.Time), !windows.Closes(rows.of.Inputs[0]), w.Slide > w.Size:
+		return nil
+	case w.Gap != 0 && !maps.Equal(names{}.with(keys...), names{}.with(windows.Partition...)):
+		return nil
+	case column.ContainsFold(keys, w.Start), column.ContainsFold(keys, w.End):
+		return nil
+	}
+	w.Open, op.Window, op.Keys = op.Window.Open, &w, keys
+	var result rel.Project
+	for _, name := range n.Names() {
+		c := rel.Column{Name: name, Value: rel.Col(name)}
+		if slices.Contains(bounds, name) {
+			c.Value = rows.bounds[strings.ToLower(name)]
+		}
+		result.Columns = append(result.Columns, c)
+	}
+	return add(n, result, with(n, op, rows.node))
+}
+
+// unwindowed are the rows of a node as they are without a rel.Windows below it.
+type unwindowed struct {
+	of     *rel.Node             // the Windows
+	node   *rel.Node             // has the columns that do not depend on the window, and those that the windows read
+	bounds map[string]*expr.Expr // the other columns, by their names in lower case, from the start and the end
+}
+
+// withoutWindows looks through projections and unions. It returns nil if it finds anything else before the windows, or
+// a column that depends on both the row and its window. known has the results so far.
+func withoutWindows(n *rel.Node, known map[*rel.Node]*unwindowed) (rows *unwindowed) {
+	if rows, ok := known[n]; ok {
+		return rows
+	}
+	defer func() { known[n] = rows }()
+	switch op := n.Op.(type) {
+	case rel.Windows:
+		start, end := op.Window.Start, op.Window.End
+		return &unwindowed{n, n.Inputs[0], map[string]*expr.Expr{strings.ToLower(start): rel.Col(start), strings.ToLower(end): rel.Col(end)}}
+	case rel.Project:
+		if below := withoutWindows(n.Inputs[0], known); below != nil {
+			return below.project(n, op)
+		}
+	case rel.Union:
+		var inputs []*rel.Node
+		for _, in := range n.Inputs {
+			next := withoutWindows(in, known)
+			if next == nil || rows != nil && (next.of != rows.of || !maps.EqualFunc(next.bounds, rows.bounds, sameValue)) {
+				return nil
+			}
+			rows, inputs = next, append(inputs, next.node)
+		}
+		return &unwindowed{rows.of, with(n, op, inputs...), rows.bounds}
+	}
+	return nil
+}
+
+func sameValue(a, b *expr.Expr) bool { return a.Format() == b.Format() }
+
+// project returns the rows of a projection of u, or nil.
+func (u *unwindowed) project(n *rel.Node, op rel.Project) *unwindowed {
+	var rest rel.Project
+	bounds := map[string]*expr.Expr{}
+	for _, c := range op.Columns {
+		if u.node.Covers(c.Value) && !slices.ContainsFunc(slices.Collect(maps.Keys(rel.Reads(c.Value))), func(name string) bool { return u.bounds[name] != nil }) {
+			rest.Columns = append(rest.Columns, c)
+			continue
+		}
+		value := rel.Substitute(c.Value, func(name string) *expr.Expr { return u.bounds[strings.ToLower(name)] })
+		if value == nil && c.Value.Op == "col" { // a field of a struct of the bounds
+			value = fieldOf(u.bounds[strings.ToLower(c.Value.Name[0])], c.Value.Name[1:])
+		}
+		if value == nil || value.Volatile() || len(value.Text) > longestInlined {
+			return nil
+		}
+		bounds[strings.ToLower(c.Name)] = value
+	}
+	windows := u.of.Op.(rel.Windows)
+	for _, name := range append([]string{windows.Window.Time}, windows.Partition...) {
+		switch e := op.Value(name); {
+		case e == nil && rest.Value(name) == nil:
+			rest.Columns = append(rest.Columns, rel.Column{Name: name, Value: rel.Col(name)})
+		case e != nil && !sameValue(e, rel.Col(name)):
+			return nil
+		}
+	}
+	return &unwindowed{u.of, with(n, rest, u.node), bounds}
+}
+
+// longestInlined bounds the text of an expression into which others are substituted, which could grow exponentially.
+const longestInlined = 1000
+
+// fieldOf returns the expression of a field of a named_struct, or nil.
+func fieldOf(e *expr.Expr, path []string) *expr.Expr {
+	for i := 1; e != nil && e.Op == "fn:named_struct" && len(path) == 1 && i < len(e.Args); i += 2 {
+		if strings.EqualFold(e.Args[i-1].Val.Str, path[0]) {
+			return rel.Formatted(e.Args[i])
+		}
+	}
+	return nil
+}
+
+// timedTopN closes the partitions of a top-n that lie in windows, and makes a deduplication of the first row by time.
+func (o Options) timedTopN(n *rel.Node, op rel.TopN) *rel.Node {
+	if op.Window != nil {
+		return n
+	}
+	var in *rel.Node
+	if op.Window, in, op.Partition = o.closing(n.Inputs[0], op.Partition, n.Names()); op.Window != nil {
+		return pick(with(n, op, in), n.Names())
+	}
+	first := rel.FirstRow{Partition: op.Partition, Order: op.Order}
+	if op.N != 1 || op.Rank || !first.Fits(in) {
+		return n
+	}
+	return numbered(with(n, first, in), op.Number)
+}
+
+// numbered adds the number of a first row to a node, unless its name is empty.
+func numbered(n *rel.Node, name string) *rel.Node {
+	if name == "" {
+		return n
+	}
+	return add(n, rel.Pick(n.Names(), rel.Column{Name: name, Value: rel.Formatted(expr.CastTo(rel.Long(1), column.Of(column.KindLong)))}), n)
+}

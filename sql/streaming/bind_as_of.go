@@ -1,0 +1,31 @@
+package streaming
+
+import (
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// asOfJoin binds a join with a table FOR SYSTEM_TIME AS OF a column of the left side. It returns nil for any other.
+// An event time makes it a temporal join, and a processing time a lookup join.
+func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind rel.JoinKind, outer *block) *relation {
+	t, ok := x.Right.(*syntax.TableName)
+	if !ok || t.AsOf == nil || t.AsOf.Kind != "SYSTEM_TIME" {
+		return nil
+	}
+	if kind > rel.LeftJoin {
+		b.refuse(t.AsOf, "FOR SYSTEM_TIME AS OF needs an INNER or a LEFT JOIN")
+	}
+	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *left}
+	at := s.fieldsOf(t.AsOf.Value)[0]
+	table := *t
+	table.AsOf = nil
+	p := b.pair(x, &s.relation, b.namedTable(&table), outer)
+	join := rel.Join{Kind: kind, Residual: p.condition()}
+	if join.Residual != nil && join.Residual.Volatile() {
+		b.refuse(x.On, "the condition of a join must give the same result each time: compute the value in a view of one side")
+	}
+	if s.node.TimeOf(at) != rel.ProcessingTime {
+		return p.join(rel.TemporalJoin{Join: join, LeftTime: at})
+	}
+	return p.join(rel.LookupJoin{Join: join})
+}
