@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write, Expect:
+		Lookup, Script, Throttle, Write, Expect, Versions:
 		return State{}
 	case Scan, Mirror, Values:
 		return State{Keeps: "its position in the input", Freed: never}
@@ -49,6 +49,18 @@ func (n *Node) State() State {
 			return State{Keeps: "the rows of both inputs", Freed: "when the watermark has passed the last row that could join them"}
 		}
 		return n.untilRetracted("the rows of both inputs", "when a row is retracted", true)
+	case Windows:
+		return op.state(n)
+	case WindowJoin:
+		return State{Keeps: "the rows of both inputs in each open window", Freed: whenWindowCloses}
+	case IntervalJoin:
+		return op.state()
+	case TemporalJoin:
+		return State{Keeps: "the left rows ahead of the watermark, and the versions of each key", Freed: "when the watermark has passed the row, or the next version"}
+	case LookupJoin:
+		return State{Keeps: "the rows of the table", Freed: never}
+	case FirstRow:
+		return State{Keeps: "each partition, with its row until that is final", Freed: never, Unbounded: len(op.Partition) > 0}
 	case GroupJoin:
 		return State{Keeps: "each left row with the result of its right rows", Freed: "when the watermark has passed " + op.Until}
 	case TopN:
@@ -72,6 +84,29 @@ func (n *Node) untilRetracted(keeps, freed string, grows bool) State {
 }
 
 const whenWindowCloses = "when the watermark has passed the end of the window"
+
+func (o Windows) state(n *Node) State {
+	switch {
+	case o.Window.Gap == 0:
+		return State{}
+	case o.Closes(n.Inputs[0]):
+		return State{Keeps: "the rows of each open session", Freed: whenWindowCloses}
+	}
+	s := n.untilRetracted("the rows of each session", "when a row is retracted", true)
+	s.Expires = false
+	return s
+}
+
+func (o IntervalJoin) state() State {
+	s := State{Keeps: "the rows of both inputs", Freed: "when the watermark has passed the last row that could join them"}
+	switch {
+	case o.Left == nil:
+		s.Freed, s.Unbounded = "left rows never, right rows "+s.Freed, true
+	case o.Right == nil:
+		s.Freed, s.Unbounded = "right rows never, left rows "+s.Freed, true
+	}
+	return s
+}
 
 func (o Aggregate) state(n *Node) State {
 	keeps := "the accumulators of each group"

@@ -17,6 +17,10 @@ const (
 	NotTime        TimeKind = iota
 	EventTimeKind           // the watermark bounds the column
 	ProcessingTime          // the column holds the time at which the row arrived
+
+	// versionTime is the event time of a source whose rows change. A retraction has the old time of its row, so the
+	// watermark bounds the column only in the versions of that source.
+	versionTime
 )
 
 // A TimeAttribute says how a column advances.
@@ -25,6 +29,8 @@ type TimeAttribute struct {
 	// Lag is how far event time trails the watermark: unless a row is late, its value plus Lag is after the watermark
 	// that came before it. It grows where rows wait, as in an interval join.
 	Lag time.Duration
+	// Open says that the column follows the end of a window whose results are visible before it closes.
+	Open bool
 
 	windows []*Node       // if the column follows the end of a window, the nodes that made that window
 	before  time.Duration // the end of that window minus the column
@@ -64,7 +70,7 @@ func (n *Node) TimeAttributeOf(e *expr.Expr) TimeAttribute {
 		return TimeAttribute{}
 	}
 	t := n.times[strings.ToLower(col.Name[0])]
-	if !strings.EqualFold(strings.Join(col.Name[1:], "."), t.field) || t.Kind == ProcessingTime && by != 0 {
+	if !strings.EqualFold(strings.Join(col.Name[1:], "."), t.field) || t.Kind == versionTime || t.Kind == ProcessingTime && by != 0 {
 		return TimeAttribute{}
 	}
 	t.Lag, t.before, t.field = t.Lag-by, t.before-by, ""
@@ -125,6 +131,9 @@ func Duration(e *expr.Expr) (d time.Duration, ok bool) {
 // deriveTimes returns the time attributes of a node whose other properties are derived.
 func (n *Node) deriveTimes() timeAttributes {
 	all, event := timeAttributes{}, TimeAttribute{Kind: EventTimeKind}
+	if n.Mode != Append {
+		event.Kind = versionTime
+	}
 	switch op := n.Op.(type) {
 	case Input:
 		all.set(op.Time, event)
@@ -136,8 +145,15 @@ func (n *Node) deriveTimes() timeAttributes {
 		for _, c := range op.Columns {
 			all.set(c.Name, n.Inputs[0].timeOfValue(c.Value))
 		}
-	case Filter, Explode, Repeat, Versions, Lookup, LookupJoin:
+	case Filter, Expect, Explode, Repeat, Lookup, LookupJoin:
 		return n.Inputs[0].times
+	case Versions:
+		for name, t := range n.Inputs[0].times {
+			if t.Kind == versionTime {
+				t.Kind = EventTimeKind
+			}
+			all[name] = t
+		}
 	case Union:
 		return unionTimes(n.Inputs)
 	case Windows:
@@ -190,7 +206,7 @@ func unionTimes(inputs []*Node) timeAttributes {
 	for _, in := range inputs[1:] {
 		for name, t := range all {
 			other := in.times[name]
-			if t.Lag = max(t.Lag, other.Lag); t.windows == nil || other.windows == nil || t.before != other.before {
+			if t.Lag, t.Open = max(t.Lag, other.Lag), t.Open || other.Open; t.windows == nil || other.windows == nil || t.before != other.before {
 				t.windows = nil
 			} else if !slices.Equal(t.windows, other.windows) {
 				t.windows = slices.Concat(t.windows, other.windows)
@@ -204,8 +220,9 @@ func unionTimes(inputs []*Node) timeAttributes {
 }
 
 // windowEnd returns the attribute of the end of the windows that a node makes of a column of its input.
-func (n *Node) windowEnd(of string) TimeAttribute {
-	return TimeAttribute{Kind: EventTimeKind, Lag: n.Inputs[0].TimeAttribute(of).Lag, windows: []*Node{n}}
+func (n *Node) windowEnd(w *Window) TimeAttribute {
+	of := n.Inputs[0].TimeAttribute(w.Time)
+	return TimeAttribute{Kind: EventTimeKind, Lag: of.Lag, Open: w.Open, windows: []*Node{n}}
 }
 
 func (o Windows) times(n *Node) timeAttributes {
@@ -217,7 +234,7 @@ func (o Windows) times(n *Node) timeAttributes {
 		maps.DeleteFunc(all, func(_ string, t TimeAttribute) bool { return t.Kind == EventTimeKind })
 	}
 	if o.Closes(in) {
-		all.set(o.Window.End, n.windowEnd(o.Window.Time))
+		all.set(o.Window.End, n.windowEnd(&o.Window))
 	}
 	return all
 }
@@ -231,7 +248,7 @@ func (w *Window) times(n *Node, passed []string) timeAttributes {
 		all = n.Inputs[0].timesWith(w.Time, 0)
 		maps.DeleteFunc(all, func(name string, _ TimeAttribute) bool { return !column.ContainsFold(passed, name) })
 	default:
-		all.set(w.End, n.windowEnd(w.Time))
+		all.set(w.End, n.windowEnd(w))
 	}
 	return all
 }

@@ -71,7 +71,7 @@ func (o WindowJoin) times(n *Node) timeAttributes {
 	for side, end := range []string{o.Join.LeftKeys[o.End], o.Join.RightKeys[o.End]} {
 		in := n.Inputs[side]
 		for name, t := range in.timesWith(end, lag-in.TimeAttribute(end).Lag) {
-			if t.windows = []*Node{n}; side == 0 && left || side == 1 && right {
+			if t.windows, t.Open = []*Node{n}, o.Open; side == 0 && left || side == 1 && right {
 				all[name] = t
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
@@ -32,15 +31,7 @@ func (b *builder) firstRow(n *rel.Node, op rel.FirstRow, rows Rows) (Rows, error
 	}
 	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *firstRow { return &firstRow{of: d} }, d.late.tags()...)
 	collectLate(d.late, results.Keeps(fmt.Sprint(op, ", ", layoutOf(in.Schema))))
-	return unpackChanges(results, n), nil
-}
-
-// unpackChanges adds the operator that turns packed rows of a node into columns.
-func unpackChanges(changes stream.Stream[packedChange], n *rel.Node) Rows {
-	layout := column.NewLayout(n.Schema)
-	return unpack(changes, n.Name, n.Schema, kindOf, func(to []*column.Vector, changes []packedChange) error {
-		return unpackEach(to, layout, changes, func(c *packedChange) column.Packed { return c.Row })
-	})
+	return unpackChanges(results, n, k.layout), nil
 }
 
 // firstRow is the actor of a partition.
@@ -65,7 +56,7 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 	case d.byArrival:
 		if !f.Emitted {
 			f.Emitted = true
-			ctx.Emit(stream.Inserted(d.ranked(nil, r).Row))
+			ctx.Emit(packedChange{Row: d.ranked(nil, r).Row})
 		}
 	case !ctx.Time().After(ctx.Watermark()):
 		if d.late.drop(ctx, r); !f.Emitted && f.Best.Row == "" {
@@ -81,6 +72,6 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 
 // OnTimer implements stream.Timed.
 func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
-	ctx.Emit(stream.Inserted(f.Best.Row))
+	ctx.Emit(packedChange{Row: f.Best.Row})
 	f.Emitted, f.Best = true, rankedRow{}
 }

@@ -23,8 +23,8 @@ func versions(n *rel.Node, rows Rows) Rows {
 	})
 }
 
-// A version is a row of a table from a time on.
-type version struct {
+// A timedVersion is a row of a table from a time on.
+type timedVersion struct {
 	At   int64 // never: a delete without a time
 	Gone bool
 	Row  column.Packed
@@ -32,7 +32,7 @@ type version struct {
 
 type keyedVersion struct {
 	Key string
-	version
+	timedVersion
 }
 
 // temporalJoining is a rel.TemporalJoin that is compiled.
@@ -57,7 +57,7 @@ func (b *builder) temporalJoin(n *rel.Node, op rel.TemporalJoin, in []Rows) (Row
 			at = never
 		}
 		packed, ok := m.right.pack(p, r, false)
-		return keyedVersion{packed.Key, version{at, r.Gone(), packed.Row}}, ok
+		return keyedVersion{packed.Key, timedVersion{at, r.Gone(), packed.Row}}, ok
 	})
 	pairs := stream.Connect(left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }), n.Name,
 		func() *temporalJoiner { return &temporalJoiner{of: j} }, j.waiting.MapState)
@@ -67,7 +67,7 @@ func (b *builder) temporalJoin(n *rel.Node, op rel.TemporalJoin, in []Rows) (Row
 // temporalJoiner is the actor of a key of the table.
 type temporalJoiner struct {
 	Waiting  rowBuffer
-	Versions []version // by time
+	Versions []timedVersion // by time
 	Alarm    alarm
 
 	of *temporalJoining `state:"-"`
@@ -98,15 +98,15 @@ func (j *temporalJoiner) ReceiveRight(ctx stream.Context[pair], v keyedVersion) 
 		}
 	}
 	if i, found := j.find(v.At); found {
-		j.Versions[i] = v.version
+		j.Versions[i] = v.timedVersion
 	} else {
-		j.Versions = slices.Insert(j.Versions, i, v.version)
+		j.Versions = slices.Insert(j.Versions, i, v.timedVersion)
 	}
 	j.Alarm.by(ctx, j.outdatedAt())
 }
 
 func (j *temporalJoiner) find(at int64) (int, bool) {
-	return slices.BinarySearchFunc(j.Versions, at, func(v version, at int64) int { return cmp.Compare(v.At, at) })
+	return slices.BinarySearchFunc(j.Versions, at, func(v timedVersion, at int64) int { return cmp.Compare(v.At, at) })
 }
 
 // validAt returns the position of the newest version that is not after a time, or -1.

@@ -13,8 +13,6 @@ import (
 // This file has the operators of windows whose results are visible while they are open. Each emits changes, and
 // forgets a window without a retraction when it closes.
 
-type packedChange = stream.Change[column.Packed]
-
 // openAggregation is a rel.Aggregate in open windows that is compiled. Its rows have the times of inWindows.
 type openAggregation struct {
 	*aggregation
@@ -28,7 +26,7 @@ func (a *aggregation) openWindows(n *rel.Node, values Rows, w windows, late late
 	o := &openAggregation{a, w, column.NewLayout(a.out), newScratches(a.out), late}
 	changes := stream.Actors(stream.KeyBy(values, binaryKeyOf(firstColumns(len(a.keys)))), a.name, func() *openGroup { return &openGroup{of: o} }, late.tags()...)
 	collectLate(late, changes.Keeps(a.keepsCalls()+" "+w.of.String()))
-	return unpackChanges(changes, n)
+	return unpackChanges(changes, n, o.layout)
 }
 
 // openGroup is the actor of a group.
@@ -138,7 +136,7 @@ func (g *openGroup) emit(ctx stream.Context[packedChange]) {
 			ctx.Emit(packedChange{Kind: stream.Delete, Row: row})
 		}
 		for _, row := range now {
-			ctx.Emit(stream.Inserted(row))
+			ctx.Emit(packedChange{Row: row})
 		}
 		w.Emitted = now
 	}
@@ -172,6 +170,8 @@ func inWindow[Out any](ctx stream.Context[Out]) bool {
 	return true
 }
 
+type placeChange = stream.Change[place]
+
 // openRanking is a rel.TopN in open windows that is compiled.
 type openRanking struct {
 	*ranking
@@ -183,7 +183,13 @@ func (k *ranking) openWindows(n *rel.Node, rows stream.Keyed[string, Row], late 
 	o := &openRanking{k, n.Inputs[0].Mode == rel.Retract, late}
 	places := stream.Actors(rows, n.Name, func() *openLeaders { return &openLeaders{of: o} }, late.tags()...)
 	collectLate(late, places.Keeps(k.keeps))
-	return unpack(places, n.Name, n.Schema, place.kind, k.fill)
+	return unpack(places, n.Name, n.Schema, kindOf, func(to []*column.Vector, changes []placeChange) error {
+		places := make([]place, len(changes))
+		for i, c := range changes {
+			places[i] = c.Row
+		}
+		return k.fill(to, places)
+	})
 }
 
 // openLeaders is the actor of a partition, which lies in one window.
@@ -196,7 +202,7 @@ type openLeaders struct {
 }
 
 // Receive implements stream.Actor.
-func (l *openLeaders) Receive(ctx stream.Context[place], r Row) {
+func (l *openLeaders) Receive(ctx stream.Context[placeChange], r Row) {
 	if !inWindow(ctx) {
 		l.of.late.drop(ctx, r)
 		return
@@ -214,7 +220,7 @@ func (l *openLeaders) Receive(ctx stream.Context[place], r Row) {
 }
 
 // OnBundle implements stream.Bundled.
-func (l *openLeaders) OnBundle(ctx stream.Context[place]) {
+func (l *openLeaders) OnBundle(ctx stream.Context[placeChange]) {
 	if !l.changed {
 		return
 	}
@@ -242,21 +248,20 @@ func (l *openLeaders) OnBundle(ctx stream.Context[place]) {
 }
 
 // emitMissing emits the places that other lacks.
-func emitMissing(ctx stream.Context[place], kind stream.ChangeKind, places, other []place) {
+func emitMissing(ctx stream.Context[placeChange], kind stream.ChangeKind, places, other []place) {
 	counts := make(map[place]int, len(other))
 	for _, p := range other {
 		counts[p]++
 	}
 	for _, p := range places {
 		if counts[p]--; counts[p] < 0 {
-			p.Kind = kind
-			ctx.Emit(p)
+			ctx.Emit(placeChange{Kind: kind, Row: p})
 		}
 	}
 }
 
 // OnTimer implements stream.Timed.
-func (l *openLeaders) OnTimer(ctx stream.Context[place], _ string, _ time.Time) { ctx.Clear() }
+func (l *openLeaders) OnTimer(ctx stream.Context[placeChange], _ string, _ time.Time) { ctx.Clear() }
 
 type pairChange = stream.Change[pair]
 

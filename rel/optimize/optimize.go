@@ -17,26 +17,26 @@ import (
 
 // Options change the choice of operators.
 type Options struct {
-	// Update makes the results of windows visible while they are open. Otherwise they appear when they close.
+	// Update applies OpenWindows to all roots.
 	Update bool
 }
 
 // Plan returns a plan that computes the roots. The node of the last root is its last node. An error is a
 // *syntax.Error at the position of a node that cannot run.
 func Plan(roots []*rel.Node, o Options) (p *rel.Plan, err error) {
-	defer func() {
-		if recovered := recover(); recovered != nil {
-			r, ok := recovered.(refusal)
-			if !ok {
-				panic(recovered)
+	defer recoverRefusal(&err)
+	if o.Update {
+		roots = slices.Clone(roots)
+		for i := range roots {
+			if roots[i], err = OpenWindows(roots[i]); err != nil {
+				return nil, err
 			}
-			p, err = nil, r.Error
 		}
-	}()
+	}
 	g := newGraph(roots)
 	g = g.pushFilters()
 	g = g.rewrite(chooseTopN)
-	g = g.rewrite(o.useTime)
+	g = g.rewrite(useTime)
 	g = g.pruneColumns()
 	g = g.rewrite(mergeProjects)
 	g = g.share()
@@ -109,6 +109,17 @@ func (g *graph) replace(f func(was *rel.Node, inputs []*rel.Node) *rel.Node) *gr
 
 // A refusal is what a rewrite panics with. Plan recovers it.
 type refusal struct{ *syntax.Error }
+
+// recoverRefusal is deferred by the functions that run rewrites.
+func recoverRefusal(err *error) {
+	if recovered := recover(); recovered != nil {
+		r, ok := recovered.(refusal)
+		if !ok {
+			panic(recovered)
+		}
+		*err = r.Error
+	}
+}
 
 func refuse(n *rel.Node, format string, args ...any) {
 	panic(refusal{&syntax.Error{Code: expr.Unsupported, Pos: n.Pos, Message: fmt.Sprintf(format, args...)}})

@@ -10,10 +10,10 @@ import (
 )
 
 // timedJoin returns a window join or an interval join in place of a join, if its condition allows one.
-func (o Options) timedJoin(n *rel.Node, op rel.Join) *rel.Node {
+func timedJoin(n *rel.Node, op rel.Join) *rel.Node {
 	for i := range op.LeftKeys {
-		l, left, _ := o.closing(n.Inputs[0], op.LeftKeys[i:i+1], n.Inputs[1].Names())
-		r, right, _ := o.closing(n.Inputs[1], op.RightKeys[i:i+1], left.Names())
+		l, left, _ := closing(n.Inputs[0], op.LeftKeys[i:i+1], n.Inputs[1].Names())
+		r, right, _ := closing(n.Inputs[1], op.RightKeys[i:i+1], left.Names())
 		if l == nil || r == nil {
 			continue
 		}
@@ -25,7 +25,7 @@ func (o Options) timedJoin(n *rel.Node, op rel.Join) *rel.Node {
 			}
 		}
 		above := liftResidual(&op)
-		return pick(filter(with(n, rel.WindowJoin{Join: op, End: i, Open: o.Update}, left, right), above), n.Names())
+		return pick(filter(with(n, rel.WindowJoin{Join: op, End: i, Open: l.Open || r.Open}, left, right), above), n.Names())
 	}
 	return intervalJoin(n, op)
 }
@@ -196,7 +196,7 @@ func temporalJoin(n *rel.Node, op rel.TemporalJoin) *rel.Node {
 // that it adds has none of the names taken.
 func versionsOf(n *rel.Node, taken []string) *rel.Node {
 	switch op := n.Op.(type) {
-	case rel.Filter:
+	case rel.Filter, rel.Expect:
 		if in := versionsOf(n.Inputs[0], taken); in != nil {
 			return with(n, op, in)
 		}
@@ -216,7 +216,8 @@ func versionsOf(n *rel.Node, taken []string) *rel.Node {
 			return nil
 		}
 		return numbered(add(n, rel.Versions{Key: op.Partition}, in), op.Number)
-		//NORMALIZE
+	case rel.Normalize:
+		return add(n, rel.Versions{Key: op.Key}, n.Inputs[0])
 	}
 	if n.Key == nil {
 		return nil

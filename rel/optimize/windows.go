@@ -10,20 +10,29 @@ import (
 	"github.com/weirstream/weir/rel"
 )
 
-// useTime is the rewrite that chooses the operators which the watermark frees or makes final.
-func (o Options) useTime(_ *graph, n *rel.Node) *rel.Node {
-	switch op := n.Op.(type) {
-	case rel.Windows:
-		if o.Update && op.Window.Gap != 0 {
-			op.Window.Open = true
-			return with(n, op, n.Inputs...)
+// OpenWindows returns a logical node with the rows of another, in which the results of windows are visible while they
+// are open. Otherwise they appear when they close. The two share the nodes that no window is below.
+func OpenWindows(root *rel.Node) (open *rel.Node, err error) {
+	defer recoverRefusal(&err)
+	return newGraph([]*rel.Node{root}).rewrite(func(_ *graph, n *rel.Node) *rel.Node {
+		op, ok := n.Op.(rel.Windows)
+		if !ok {
+			return n
 		}
+		op.Window.Open = true
+		return with(n, op, n.Inputs...)
+	}).roots[0], nil
+}
+
+// useTime is the rewrite that chooses the operators which the watermark frees or makes final.
+func useTime(_ *graph, n *rel.Node) *rel.Node {
+	switch op := n.Op.(type) {
 	case rel.Aggregate:
-		return o.windowedAggregate(n, op)
+		return windowedAggregate(n, op)
 	case rel.TopN:
-		return o.timedTopN(n, op)
+		return timedTopN(n, op)
 	case rel.Join:
-		return o.timedJoin(n, op)
+		return timedJoin(n, op)
 	case rel.TemporalJoin:
 		return temporalJoin(n, op)
 	case rel.LookupJoin:
@@ -34,27 +43,27 @@ func (o Options) useTime(_ *graph, n *rel.Node) *rel.Node {
 
 // closing returns the windows whose end is among some keys, or nil. If the end is a field of a key, as with Spark's
 // window(), it becomes a further column of the node and a further key. That column's name is none of taken.
-func (o Options) closing(in *rel.Node, keys, taken []string) (*rel.Window, *rel.Node, []string) {
+func closing(in *rel.Node, keys, taken []string) (*rel.Window, *rel.Node, []string) {
 	for _, key := range keys {
 		end := rel.Col(key, "end")
 		if in.TimeAttributeOf(end).EndsWindow() {
 			key = rel.NewName(end.Format(), slices.Concat(in.Names(), taken))
 			in, keys = add(in, rel.Pick(in.Names(), rel.Column{Name: key, Value: end}), in), append(slices.Clip(keys), key)
 		}
-		if in.TimeAttribute(key).EndsWindow() {
-			return &rel.Window{Time: key, Assigned: true, Open: o.Update}, in, keys
+		if t := in.TimeAttribute(key); t.EndsWindow() {
+			return &rel.Window{Time: key, Assigned: true, Open: t.Open || in.Mode != rel.Append}, in, keys
 		}
 	}
 	return nil, in, keys
 }
 
 // windowedAggregate closes the groups of an aggregation that has the end of a window among its keys.
-func (o Options) windowedAggregate(n *rel.Node, op rel.Aggregate) *rel.Node {
+func windowedAggregate(n *rel.Node, op rel.Aggregate) *rel.Node {
 	if op.Window != nil {
 		return n
 	}
 	var in *rel.Node
-	if op.Window, in, op.Keys = o.closing(n.Inputs[0], op.Keys, n.Names()); op.Window == nil {
+	if op.Window, in, op.Keys = closing(n.Inputs[0], op.Keys, n.Names()); op.Window == nil {
 		return n
 	}
 	if fused := fuseWindows(n, op, in); fused != nil {
@@ -81,7 +90,8 @@ func fuseWindows(n *rel.Node, op rel.Aggregate, in *rel.Node) *rel.Node {
 	case column.ContainsFold(keys, w.Start), column.ContainsFold(keys, w.End):
 		return nil
 	}
-	w.Open, op.Window, op.Keys = op.Window.Open, &w, keys
+	w.Open = op.Window.Open
+	op.Window, op.Keys = &w, keys
 	var result rel.Project
 	for _, name := range n.Names() {
 		c := rel.Column{Name: name, Value: rel.Col(name)}
@@ -175,12 +185,12 @@ func fieldOf(e *expr.Expr, path []string) *expr.Expr {
 }
 
 // timedTopN closes the partitions of a top-n that lie in windows, and makes a deduplication of the first row by time.
-func (o Options) timedTopN(n *rel.Node, op rel.TopN) *rel.Node {
+func timedTopN(n *rel.Node, op rel.TopN) *rel.Node {
 	if op.Window != nil {
 		return n
 	}
 	var in *rel.Node
-	if op.Window, in, op.Partition = o.closing(n.Inputs[0], op.Partition, n.Names()); op.Window != nil {
+	if op.Window, in, op.Partition = closing(n.Inputs[0], op.Partition, n.Names()); op.Window != nil {
 		return pick(with(n, op, in), n.Names())
 	}
 	first := rel.FirstRow{Partition: op.Partition, Order: op.Order}
