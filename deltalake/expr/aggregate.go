@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// AggregateNames are the aggregate functions.
+// AggregateNames are the aggregate functions that take any single value. NewAggregate lists further ones.
 var AggregateNames = []string{"count", "sum", "avg", "min", "max"}
 
 var (
@@ -38,6 +38,8 @@ type Aggregate struct {
 	method  foldMethod
 	largest bool // of extremes: max
 	counted bool // Tail.Values has all values
+
+	custom folder // of a function that is none of AggregateNames
 }
 
 // A foldMethod is how values are folded into a slot.
@@ -74,7 +76,16 @@ type Tail struct {
 	order *valueHeap `state:"-"` // built when it is first needed
 }
 
-// NewAggregate checks a call and returns its function.
+// NewAggregate checks a call and returns its function. Beside AggregateNames it knows these:
+//
+//   - var_pop, var_samp, stddev_pop and stddev_samp take a double.
+//   - The others take a struct whose last field is the value. They ignore a null struct, but not a null value.
+//   - min_by and max_by return the value of the smallest or largest struct.
+//   - first and last return the value that arrived first or last, and cannot retract.
+//   - collect_list returns an array. listagg joins strings, each after the separator in the field before it. Both take
+//     the values in the order of arrival, and cannot retract.
+//   - sorted_list and sorted_listagg take them in the order of the structs instead.
+//   - collect returns a map from each value to its count.
 func NewAggregate(c AggregateCall) (*Aggregate, error) {
 	a, t := &Aggregate{AggregateCall: c, counted: c.Distinct}, c.Argument
 	floating := t.Kind == column.KindFloat || t.Kind == column.KindDouble
@@ -102,7 +113,7 @@ func NewAggregate(c AggregateCall) (*Aggregate, error) {
 			a.method = realExtreme
 		}
 	default:
-		return nil, fmt.Errorf("%q is no aggregate function: %w", c.Function, ErrNoAggregate)
+		return newCustomAggregate(c)
 	}
 	if (a.counted || a.method == textExtreme) && !t.Ordered() {
 		return nil, fmt.Errorf("%s must compare its values, and those of a %s have no order: cast them", c.Function, t)
@@ -115,7 +126,7 @@ func holdsBytes(t *column.Type) bool {
 }
 
 // Fixed reports whether the whole state is in the Slot. The Tail may then be nil.
-func (a *Aggregate) Fixed() bool { return !a.counted && a.method != textExtreme }
+func (a *Aggregate) Fixed() bool { return !a.counted && a.method != textExtreme && a.custom == nil }
 
 // Add adds row i of v.
 func (a *Aggregate) Add(s *Slot, t *Tail, v *column.Vector, i int) error {
@@ -133,6 +144,9 @@ func (a *Aggregate) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64
 	}
 	if a.Fixed() {
 		return a.fold(s, v, i, sign)
+	}
+	if a.custom != nil {
+		return a.custom.update(s, t, v, i, sign)
 	}
 	var buf [32]byte
 	var value []byte
@@ -260,6 +274,8 @@ func (a *Aggregate) keepReal(s *Slot, x float64) {
 // Merge adds what another slot and tail have seen, and leaves those as they are.
 func (a *Aggregate) Merge(s *Slot, t *Tail, other *Slot, otherTail *Tail) error {
 	switch {
+	case a.custom != nil:
+		return a.custom.merge(s, t, other, otherTail)
 	case other.Count == 0:
 		return nil
 	case a.counted:
@@ -319,6 +335,8 @@ func appendStored(to *column.Vector, value string) (err error) {
 // Result adds the function's value to a column of its Type, or of a wider decimal with the same scale.
 func (a *Aggregate) Result(to *column.Vector, s *Slot, t *Tail) error {
 	switch {
+	case a.custom != nil:
+		return a.custom.result(to, s, t)
 	case a.method == countOnly:
 		to.AppendLong(s.Count)
 	case s.Count <= 0:
@@ -387,7 +405,7 @@ func (a *Aggregate) Partial(s *Slot, t *Tail) column.Scalar {
 // Resume fills an empty state from count values of any type, whose sum, minimum or maximum is partial. It returns
 // false, and leaves the state empty, if partial cannot be cast or the function needs the single values.
 func (a *Aggregate) Resume(s *Slot, t *Tail, count int64, partial column.Scalar) bool {
-	if a.counted {
+	if a.counted || a.custom != nil {
 		return false
 	}
 	if a.method != countOnly {

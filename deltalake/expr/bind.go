@@ -126,6 +126,9 @@ func (b *binder) convert(x syntax.Expr) (*Expr, error) {
 	case *syntax.Binary:
 		return b.binary(x)
 	case *syntax.Is:
+		if strings.HasPrefix(x.What, "JSON") {
+			return nil, unsupported(x)
+		}
 		e, err := b.expr(x.X)
 		if err != nil {
 			return nil, err

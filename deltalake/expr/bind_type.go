@@ -32,7 +32,7 @@ func TypeOf(t *syntax.Type) (*column.Type, error) {
 			return nil, err
 		}
 		return column.MapOf(key, value), nil
-	case t.Elem != nil && t.Args == nil:
+	case t.Elem != nil && t.Args == nil && t.Name != "multiset":
 		elem, err := TypeOf(t.Elem)
 		if err != nil {
 			return nil, err

@@ -24,8 +24,9 @@ func holdsAs(from, to *column.Type) bool {
 }
 
 // cast compiles CAST.
-func (c *compiler) cast(a *node, t *column.Type) *node {
-	mode := c.mode
+func (c *compiler) cast(a *node, t *column.Type) *node { return c.castIn(c.mode, a, t) }
+
+func (c *compiler) castIn(mode Mode, a *node, t *column.Type) *node {
 	n := c.conversion(a, t, func(x column.Scalar) (column.Scalar, error) { return convert(x, t, mode) })
 	n.safe = n.safe || a.safe && mode == TableRules && n.kernel != nil
 	return n

@@ -55,6 +55,9 @@ func (c *compiler) fold(n *node) *node {
 func (c *compiler) compile(e *Expr) *node {
 	switch e.Op {
 	case "lit":
+		if e.typ != nil {
+			return c.constant(e.typ, e.Val)
+		}
 		return c.literal(e.Val)
 	case "col":
 		return c.column(e)
@@ -68,6 +71,9 @@ func (c *compiler) compile(e *Expr) *node {
 	n := c.operation(e, args)
 	if slices.ContainsFunc(args, func(a *node) bool { return !a.safe }) {
 		n.safe = false
+	}
+	if e.fn != nil && e.fn.Volatile {
+		return n
 	}
 	return c.fold(n)
 }
@@ -89,11 +95,16 @@ func (c *compiler) operation(e *Expr, args []*node) *node {
 		return c.branches(e.Type(), args)
 	case "cast":
 		return c.cast(args[0], e.typ)
+	case "try_cast":
+		return c.castIn(TableRules, args[0], e.typ)
 	case "index":
 		return c.subscript(e, args)
 	case "=", "!=", "<", "<=", ">", ">=", "<=>":
 		return c.comparison(e, args)
 	case "+", "-", "*", "/", "%", "neg":
+		if e.typ != nil && isNarrow(e.typ) {
+			return c.narrowArithmetic(e, args)
+		}
 		return c.arithmetic(e, args)
 	}
 	fn := e.function()
@@ -128,7 +139,7 @@ func (c *compiler) call(e *Expr, fn *Function, args []*node) *node {
 		k = fn.kernel(types, t)
 	}
 	if k == nil {
-		if fn.Type == nil && (fn.TypeOf == nil || !static) {
+		if fn.Type == nil && e.typ == nil && (fn.TypeOf == nil || !static) {
 			t = nil // Row may return any of its arguments' types
 		}
 		return c.rowwise(e, t, args)

@@ -19,7 +19,7 @@ type Expr struct {
 	Args []*Expr // operands
 	Name []string
 	Val  column.Scalar
-	typ  *column.Type // of a cast
+	typ  *column.Type // of a cast, or declared with As
 
 	Path  []int         // of a bound column: positions in the schema and in structs
 	Field *column.Type  // type of a bound column

@@ -21,12 +21,9 @@ func CommonType(a, b *column.Type) *column.Type {
 	return commonType(a, b)
 }
 
-// volatileCalls are the operations that may give another result for the same arguments.
-var volatileCalls = []string{"fn:proctime", "fn:now", "fn:current_timestamp", "fn:current_date", "fn:rand", "fn:uuid"}
-
 // Volatile reports whether the expression may give another result when it is computed again for the same row.
 func (e *Expr) Volatile() bool {
-	return slices.Contains(volatileCalls, e.Op) || slices.ContainsFunc(e.Args, (*Expr).Volatile)
+	return e.fn != nil && e.fn.Volatile || slices.ContainsFunc(e.Args, (*Expr).Volatile)
 }
 
 // Format writes the tree for people, whatever its Text is. Expressions that differ in meaning have different results.
@@ -99,7 +96,7 @@ func (e *Expr) format(b *strings.Builder) {
 			a.operand(b, separator, 0, "")
 			separator = ", "
 		}
-		if e.typ != nil {
+		if e.typ != nil && (strings.Contains(e.Op, "cast") || e.Op == "fn:truncate_decimal") { // other types follow from the arguments
 			b.WriteString(" AS " + e.typ.String())
 		}
 		b.WriteByte(')')

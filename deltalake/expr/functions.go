@@ -13,9 +13,10 @@ type Function struct {
 	TypeOf      func(args []*Expr) *column.Type // instead of Type, where they decide
 	Nulls       bool                            // it is called with null arguments too; others are null with one of them
 	Nested      bool                            // it takes arrays and objects too; others refuse them
+	Volatile    bool                            // its result may change from call to call, as the time does
 
-	// Row computes one row. It keeps nothing, and has the same answer for the same
-	// arguments, as it is called only once for arguments that are constant.
+	// Row computes one row. It keeps nothing. Unless the function is Volatile, it has the same
+	// answer for the same arguments, as it is called only once for arguments that are constant.
 	Row func(args []column.Scalar, mode Mode) (column.Scalar, error)
 
 	kernel func(args []*column.Type, returns *column.Type) *Kernel // see WithKernels

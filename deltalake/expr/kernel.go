@@ -250,6 +250,34 @@ func (c *Call) SetArgument(k int) error {
 	return nil
 }
 
+// Building returns the vector for results of type array, map or struct. Row appends the parts of its result to the
+// children of the vector and calls SetBuilt.
+func (c *Call) Building() *column.Vector { return c.step.out.nested }
+
+// SetBuilt sets the result to the parts that the row has appended.
+func (c *Call) SetBuilt() error {
+	out := &c.step.out
+	out.from[c.i] = int32(out.nested.Len)
+	out.nested.AppendElements()
+	return nil
+}
+
+// AppendArgument appends argument k, which may be null, to a vector of its type.
+func (c *Call) AppendArgument(k int, to *column.Vector) {
+	switch a := c.step.in[k]; {
+	case a.null(c.i):
+		to.AppendNull()
+	case a.kind == column.TextScalar:
+		to.AppendBytes(a.text(c.i))
+	case a.kind == column.OtherScalar:
+		to.AppendFrom(c.Nested(k))
+	case to.Type.Kind == column.KindLong || a.kind == column.TimeScalar:
+		to.AppendLong(a.ints[c.i])
+	default:
+		to.AppendScalar(a.primitive(c.i))
+	}
+}
+
 // SetFrom sets the result to a row of a vector of its type. That is a child of a Nested argument, the same in all rows.
 func (c *Call) SetFrom(v *column.Vector, row int) error {
 	out := &c.step.out

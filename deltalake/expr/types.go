@@ -43,11 +43,13 @@ func (e *Expr) inferred() inference {
 	case e.Op == "lit":
 		d, _ := e.Val.Exact()
 		in.whole = max(0, len(d.Abs().Text(0))-scale)
+	case e.typ != nil && kind == column.DecimalScalar:
+		in.whole, in.fixed = in.typ.Precision-scale, true
 	case e.Op == "fn:nullif": // its value is the first argument or null
 		in.whole, in.quotient = args[0].whole, args[0].quotient
 	case kind == column.IntScalar:
 		in.whole = [...]int{column.KindByte: 3, column.KindShort: 5, column.KindInteger: 10, column.KindLong: 20}[in.typ.Kind]
-	case e.Op == "col" || e.Op == "cast" || e.Op == "index" || e.fn != nil && (e.fn.Type != nil || e.fn.TypeOf != nil),
+	case e.Op == "col" || e.Op == "index" || e.fn != nil && (e.fn.Type != nil || e.fn.TypeOf != nil),
 		slices.ContainsFunc(args, func(a inference) bool { return a.typ == nil || a.typ.IsVariant() }) && e.Op != "case":
 		in.whole = in.typ.Precision - scale
 	default:
@@ -95,7 +97,7 @@ func (e *Expr) check() error {
 	e.known = &in
 	var err error
 	switch e.Op {
-	case "cast":
+	case "cast", "try_cast":
 		err = checkCast(e.Args[0].Type(), e.typ)
 	case "index":
 		_, err = subscriptType(e.Args[0].Type(), e.Args[1])
@@ -108,13 +110,14 @@ func (e *Expr) check() error {
 
 // plainType is the type before decimalResult refines it.
 func (e *Expr) plainType(args []inference) *column.Type {
+	if e.typ != nil {
+		return e.typ
+	}
 	switch e.Op {
 	case "lit":
 		return literalType(e.Val)
 	case "col":
 		return e.Field // of what lies within a variant, too
-	case "cast":
-		return e.typ
 	case "index":
 		t, _ := subscriptType(args[0].typ, e.Args[1]) //nolint:errcheck // check reports it
 		return t
