@@ -19,7 +19,10 @@ type sign struct {
 var signLengths = map[byte]int{'y': 4, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 3, 'D': 3, 'Q': 1}
 
 // datePattern reads a pattern such as yyyy-MM-dd'T'HH:mm.
-func datePattern(p string) (signs []sign, err error) {
+func datePattern(p string) ([]sign, error) { return patternOf(p, "") }
+
+// patternOf is datePattern with further letters, of any length.
+func patternOf(p, more string) (signs []sign, err error) {
 	literal := func(t string) {
 		if k := len(signs) - 1; k >= 0 && signs[k].letter == 0 {
 			signs[k].text += t
@@ -46,7 +49,7 @@ func datePattern(p string) (signs []sign, err error) {
 			for i+n < len(p) && p[i+n] == c {
 				n++
 			}
-			if n > signLengths[c] {
+			if n > signLengths[c] && strings.IndexByte(more, c) < 0 {
 				return nil, fmt.Errorf("date pattern %q: %s is not known; text stands in quotes, 'T'", p, p[i:i+n])
 			}
 			signs = append(signs, sign{letter: c, n: n})
@@ -82,6 +85,14 @@ func appendTime(b []byte, t time.Time, signs []sign) []byte {
 			b = appendPadded(b, day, s.n)
 		case 'D':
 			b = appendPadded(b, t.YearDay(), s.n)
+		case 'Y': // Weeks start on Sunday, and each belongs to the year of its Saturday.
+			weekYear := t.AddDate(0, 0, int(time.Saturday-t.Weekday())).Year()
+			if s.n == 2 {
+				weekYear %= 100
+			}
+			b = appendPadded(b, weekYear, s.n)
+		case 'w':
+			b = appendPadded(b, (t.AddDate(0, 0, int(time.Saturday-t.Weekday())).YearDay()+6)/7, s.n)
 		case 'Q':
 			b = appendPadded(b, (int(month)+2)/3, s.n)
 		case 'H':
@@ -130,6 +141,10 @@ func parseTime(text, pattern string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
+	return parseSigns(text, pattern, signs)
+}
+
+func parseSigns(text, pattern string, signs []sign) (time.Time, error) {
 	part := map[byte]int{'y': 1970, 'M': 1, 'd': 1}
 	rest, zone, afternoon := text, 0, -1
 	wrong := func(why error) (time.Time, error) {

@@ -1,6 +1,8 @@
 // Package functions has what expressions of flows can call. Names and meaning are those of
 // Spark 4 in ANSI mode, with whose answers testdata/spark.tsv holds them together.
 //
+// SQL adds those that the dialects of SQL jobs are translated to.
+//
 // A function keeps nothing and is safe for concurrent use.
 package functions
 

@@ -57,19 +57,9 @@ func (s set) patterns() {
 	})
 	match("regexp_replace", "sss", text, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
 		to, err := replacement(r, a[2].Str)
-		return column.TextOf(r.ReplaceAllString(a[0].Str, to)), err
+		return column.TextOf(replaceAll(r, a[0].Str, to)), err
 	})
-	match("regexp_extract", "ss?i", text, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
-		g, err := group(r, a)
-		if err != nil {
-			return a[0], err
-		}
-		found := r.FindStringSubmatch(a[0].Str)
-		if found == nil {
-			return column.TextOf(""), nil
-		}
-		return column.TextOf(found[g]), nil
-	})
+	s.kernel("regexp_extract", "ss?i", text, extract(func(c *expr.Call) error { return c.SetText(nil) }))
 	match("regexp_extract_all", "ss?i", variant, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
 		g, err := group(r, a)
 		var all []column.Scalar
@@ -86,8 +76,12 @@ func group(r *regexp.Regexp, a []column.Scalar) (int, error) {
 	if len(a) == 3 {
 		g = a[2].Int
 	}
+	return checkGroup(r, g)
+}
+
+func checkGroup(r *regexp.Regexp, g int64) (int, error) {
 	if g < 0 || g > int64(r.NumSubexp()) {
-		return 0, fmt.Errorf("%q has %d groups, and no group %d", a[1].Str, r.NumSubexp(), g)
+		return 0, fmt.Errorf("%q has %d groups, and no group %d", r, r.NumSubexp(), g)
 	}
 	return int(g), nil
 }

@@ -3,6 +3,7 @@ package functions
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -24,7 +25,7 @@ func asDate(t time.Time) column.Scalar { return ofDate(column.FloorDiv(t.Unix(),
 
 func (s set) times() {
 	s.dates()
-	s.kernel("date_format", "ts", text, func(c *expr.Call) error { return format(c, time.UnixMicro(c.Int(0))) })
+	s.kernel("date_format", "ts", text, func(c *expr.Call) error { return format(c, time.UnixMicro(c.Int(0)), "") })
 	s.add("to_date date", "x?s", date, func(a []column.Scalar) (column.Scalar, error) {
 		if len(a) == 1 {
 			return argument(a[0], 'd')
@@ -40,7 +41,7 @@ func (s set) times() {
 	s.alsoKernels("to_date date", withoutPattern("d", 1))
 	s.alsoKernels("to_timestamp", withoutPattern("t", 1))
 	s.alsoKernels("unix_timestamp", withoutPattern("t", second))
-	s.kernel("from_unixtime", "i?s", text, func(c *expr.Call) error { return format(c, time.Unix(c.Int(0), 0)) })
+	s.kernel("from_unixtime", "i?s", text, func(c *expr.Call) error { return format(c, time.Unix(c.Int(0), 0), "") })
 	for name, micros := range map[string]int64{"seconds": second, "millis": 1000, "micros": 1} {
 		least, most := math.MinInt64/micros, math.MaxInt64/micros
 		s.kernel("timestamp_"+name, "i", moment, func(c *expr.Call) error {
@@ -71,18 +72,31 @@ func withoutPattern(letter string, unit int64) func([]*column.Type, *column.Type
 	}
 }
 
-// format writes a time by the pattern in the second argument, if there is one.
-func format(c *expr.Call, t time.Time) error {
+// A formatter is a date pattern with its last result, which the next row of a stream usually has too.
+type formatter struct {
+	signs    []sign
+	fraction bool // the pattern shows parts of a second
+	second   int64
+	text     []byte
+}
+
+// format writes a time by the pattern in the second argument, if there is one. The pattern may have more letters.
+func format(c *expr.Call, t time.Time, more string) error {
 	if c.Len() == 1 {
 		c.Out = t.UTC().AppendFormat(c.Out, time.DateTime)
 		return c.SetText(nil)
 	}
-	signs, err := expr.Prepare(c, 1, datePattern)
+	f, err := expr.Prepare(c, 1, func(pattern string) (*formatter, error) {
+		signs, err := patternOf(pattern, more)
+		return &formatter{signs: signs, fraction: slices.ContainsFunc(signs, func(s sign) bool { return s.letter == 'S' })}, err
+	})
 	if err != nil {
 		return err
 	}
-	c.Out = appendTime(c.Out, t.UTC(), signs)
-	return c.SetText(nil)
+	if f.text == nil || f.fraction || f.second != t.Unix() {
+		f.second, f.text = t.Unix(), appendTime(f.text[:0], t.UTC(), f.signs)
+	}
+	return c.SetText(f.text)
 }
 
 // readTime reads a time, by a pattern if there is one.

@@ -77,10 +77,15 @@ func between(t column.Scalar, from, to string) (column.Scalar, error) {
 // it twice it is the first time; where they are set forward and never show it, what they
 // would without that.
 func shift(z *time.Location, shown int64) int64 {
-	at := func(unix int64) int64 { _, s := time.Unix(unix, 0).In(z).Zone(); return int64(s) }
-	before, after := at(shown-86_400), at(shown+86_400)
-	if at(shown-before) != before && at(shown-after) == after {
+	before, after := offsetAt(z, shown-86_400), offsetAt(z, shown+86_400)
+	if offsetAt(z, shown-before) != before && offsetAt(z, shown-after) == after {
 		return after
 	}
 	return before
+}
+
+// offsetAt returns the seconds by which a zone is ahead of UTC at a time.
+func offsetAt(z *time.Location, unix int64) int64 {
+	_, seconds := time.Unix(unix, 0).In(z).Zone()
+	return int64(seconds)
 }

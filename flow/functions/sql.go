@@ -1,0 +1,63 @@
+package functions
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// SQL has All and the further functions that package sql/dialect binds SQL to. That package checks the types of their
+// arguments, and declares the result type of those that have none.
+//
+// Stored plans refer to these functions by name, so a name keeps its meaning. Where Flink's meaning differs from
+// Spark's, it has a name that starts with "flink_".
+var SQL = func() expr.Functions {
+	s := set(maps.Clone(All))
+	s.sqlText()
+	s.sqlPatterns()
+	s.sqlNumbers()
+	s.sqlTimes()
+	s.sqlCasts()
+	s.sqlNested()
+	s.sqlJSON()
+	s.volatile()
+	return expr.Functions(s)
+}()
+
+// maxParts is the most arguments of a function that makes an array, a map or a struct of them.
+const maxParts = 1 << 16
+
+// declared adds functions whose kernels depend on the types of the arguments or on the declared type of the result.
+func (s set) declared(names string, least, most int, choose func(args []*column.Type, returns *column.Type) *expr.Kernel) {
+	for _, name := range strings.Fields(names) {
+		row := func([]column.Scalar, expr.Mode) (column.Scalar, error) {
+			return column.Scalar{}, fmt.Errorf("%s does not take a variant: cast it", name)
+		}
+		s[name] = expr.Function{Least: least, Most: most, Nested: true, Row: row}.WithKernels(choose)
+	}
+}
+
+// always is the choice of one kernel for all types.
+func always(k *expr.Kernel) func([]*column.Type, *column.Type) *expr.Kernel {
+	return func([]*column.Type, *column.Type) *expr.Kernel { return k }
+}
+
+func (s set) volatile() {
+	now := func() int64 { return clock.Wall().Now().UnixMilli() * 1000 }
+	s.kernel("current_timestamp proctime", "", moment, func(c *expr.Call) error { return c.SetInt(now()) })
+	s.kernel("current_date", "", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) })
+	s.kernel("rand", "", double, func(c *expr.Call) error { return c.SetFloat(rand.Float64()) })
+	s.kernel("uuid", "", text, func(c *expr.Call) error {
+		a, b := rand.Uint64(), rand.Uint64()
+		c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
+		return c.SetText(nil)
+	})
+	for _, name := range strings.Fields("current_timestamp proctime current_date rand uuid") {
+		s[name].Volatile = true
+	}
+}

@@ -1,0 +1,236 @@
+package functions
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+)
+
+func (s set) sqlJSON() {
+	// atPath adds a function of the value at a path. It gets nil for null, and where the text has no such value.
+	atPath := func(name string, returns *column.Type, row func(c *expr.Call, value []byte) error) {
+		s.kernel(name, "ss", returns, func(c *expr.Call) error {
+			path, err := expr.Prepare(c, 1, parseJSONPath)
+			if err != nil {
+				return err
+			}
+			value := path.find(c.Text(0))
+			// Spark returns the text of a null that is not a field.
+			if string(value) == "null" && (name != "get_json_object" || len(path) > 0 && path[len(path)-1].Name != "") {
+				value = nil
+			}
+			return row(c, value)
+		})
+	}
+	atPath("json_exists", boolean, func(c *expr.Call, value []byte) error { return c.SetBool(value != nil) })
+	atPath("json_value", text, func(c *expr.Call, value []byte) error {
+		if value == nil || isContainer(value) {
+			return c.SetNull()
+		}
+		return setJSON(c, value, appendBigDecimal)
+	})
+	atPath("json_query", text, func(c *expr.Call, value []byte) error {
+		if value == nil || !isContainer(value) {
+			return c.SetNull()
+		}
+		return setJSON(c, value, appendBigDecimal)
+	})
+	atPath("get_json_object", text, func(c *expr.Call, value []byte) error {
+		if value == nil {
+			return c.SetNull()
+		}
+		return setJSON(c, value, appendDouble)
+	})
+	// json_start is the first character of a JSON text, and empty for any other text.
+	s.kernel("json_start", "s", text, func(c *expr.Call) error {
+		if !json.Valid(c.Text(0)) {
+			return c.SetText(nil)
+		}
+		return c.SetText(bytes.TrimSpace(c.Text(0))[:1])
+	})
+	s.kernel("json_quote", "s", text, func(c *expr.Call) error {
+		c.Out = appendJSONString(c.Out, string(c.Text(0)))
+		return c.SetText(nil)
+	})
+}
+
+// A jsonPath leads to one value.
+type jsonPath []column.Step
+
+var jsonStep = regexp.MustCompile(`^(?:\.([^.\[\]*\s]+)|\['([^']+)'\]|\["([^"]+)"\]|\[(\d{1,9})\])`)
+
+func parseJSONPath(text string) (jsonPath, error) {
+	rest := strings.TrimSpace(text)
+	if mode, path, ok := strings.Cut(rest, " "); ok && (strings.EqualFold(mode, "lax") || strings.EqualFold(mode, "strict")) {
+		rest = strings.TrimSpace(path)
+	}
+	rest, ok := strings.CutPrefix(rest, "$")
+	var path jsonPath
+	for ok && rest != "" {
+		m := jsonStep.FindStringSubmatch(rest)
+		ok = m != nil
+		if ok {
+			index, _ := strconv.Atoi(m[4]) //nolint:errcheck // digits or nothing
+			path, rest = append(path, column.Step{Name: m[1] + m[2] + m[3], Index: index}), rest[len(m[0]):]
+		}
+	}
+	if !ok {
+		return nil, fmt.Errorf("the JSON path %q is not supported: write $ and steps such as .name, ['name'] and [0]", text)
+	}
+	return path, nil
+}
+
+func (p jsonPath) find(value []byte) []byte {
+	if !json.Valid(value) {
+		return nil
+	}
+	value = bytes.TrimSpace(value)
+	for _, step := range p {
+		if step.Name == "" && value[0] != '[' || step.Name != "" && value[0] != '{' {
+			return nil
+		}
+		var found []byte
+		i := 0
+		for key, member := range jsonMembers(value) {
+			if key == nil && i == step.Index || key != nil && string(unquote(key)) == step.Name {
+				found = member
+			}
+			i++
+		}
+		if found == nil {
+			return nil
+		}
+		value = found
+	}
+	return value
+}
+
+// The functions below take valid JSON without blanks around it.
+
+func isContainer(value []byte) bool { return value[0] == '{' || value[0] == '[' }
+
+// jsonMembers yields the quoted keys and the values of an object, or nil and the elements of an array.
+func jsonMembers(container []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		rest := container[1:]
+		next := func() (value []byte) {
+			rest = bytes.TrimLeft(rest, " \t\r\n,:")
+			n := jsonLength(rest)
+			value, rest = rest[:n], rest[n:]
+			return value
+		}
+		for {
+			var key []byte
+			if container[0] == '{' {
+				key = next()
+			}
+			if value := next(); len(value) == 0 || !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
+// jsonLength returns the length of the value at the start of a text, or 0 before a closing bracket.
+func jsonLength(text []byte) int {
+	if text[0] != '"' && !isContainer(text) {
+		return bytes.IndexAny(text, " \t\r\n,]}")
+	}
+	for i, depth := 0, 0; ; i++ {
+		switch text[i] {
+		case '{', '[':
+			depth++
+		case '}', ']':
+			depth--
+		case '"':
+			for i++; text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		}
+		if depth == 0 {
+			return i + 1
+		}
+	}
+}
+
+func unquote(quoted []byte) []byte {
+	var s string
+	if bytes.IndexByte(quoted, '\\') < 0 || json.Unmarshal(quoted, &s) != nil {
+		return quoted[1 : len(quoted)-1]
+	}
+	return []byte(s)
+}
+
+// setJSON sets the result to the content of a string, or to any other value without blanks. number writes the numbers
+// that have a fraction or an exponent.
+func setJSON(c *expr.Call, value []byte, number func([]byte, string) []byte) error {
+	if value[0] == '"' {
+		return c.SetText(unquote(value))
+	}
+	for len(value) > 0 {
+		n := 1
+		switch b := value[0]; {
+		case b == '"':
+			n = jsonLength(value)
+			c.Out = appendJSONString(c.Out, string(unquote(value[:n])))
+		case b == '-' || b >= '0' && b <= '9':
+			n = len(value) - len(bytes.TrimLeft(value, "+-.eE0123456789"))
+			if bytes.ContainsAny(value[:n], ".eE") {
+				c.Out = number(c.Out, string(value[:n]))
+			} else {
+				c.Out = append(c.Out, value[:n]...)
+			}
+		case b > ' ':
+			c.Out = append(c.Out, b)
+		}
+		value = value[n:]
+	}
+	return c.SetText(nil)
+}
+
+func appendJSONString(b []byte, s string) []byte {
+	b = append(b, '"')
+	for _, c := range []byte(s) {
+		switch short := strings.IndexByte("\"\\\b\f\n\r\t", c); {
+		case short >= 0:
+			b = append(b, '\\', `"\bfnrt`[short])
+		case c < ' ':
+			b = fmt.Appendf(b, `\u%04X`, c)
+		default:
+			b = append(b, c)
+		}
+	}
+	return append(b, '"')
+}
+
+func appendDouble(b []byte, number string) []byte {
+	x, _ := strconv.ParseFloat(number, 64) //nolint:errcheck // one that is too large is infinite
+	return appendJavaFloat(b, x, 64)
+}
+
+// appendBigDecimal writes a number as Java's BigDecimal does.
+func appendBigDecimal(b []byte, number string) []byte {
+	mantissa, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(mantissa, "-"), ".")
+	exponent, _ := strconv.ParseInt(exponentText, 10, 32) //nolint:errcheck // 0 if it is absent
+	digits, scale := strings.TrimLeft(whole+fraction, "0"), len(fraction)-int(exponent)
+	if digits == "" {
+		digits = "0"
+	} else if mantissa[0] == '-' {
+		b = append(b, '-')
+	}
+	if first := len(digits) - 1 - scale; scale < 0 || first < -6 {
+		return fmt.Appendf(b, "%sE%+d", strings.TrimSuffix(digits[:1]+"."+digits[1:], "."), first)
+	}
+	digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
+	return append(b, strings.TrimSuffix(digits[:len(digits)-scale]+"."+digits[len(digits)-scale:], ".")...)
+}
