@@ -1,16 +1,13 @@
 // Package dialect gives the expressions of SQL jobs their meaning: that of Spark 4 in ANSI mode, or that of Flink 2.
 //
-// It gets syntax trees whose names are resolved to the columns of a schema, and returns expressions of package expr.
-// Errors wrap a *syntax.Error. A Dialect is immutable and does no I/O.
+// It gets syntax trees whose names are resolved to the columns of a schema, checks their types, and returns expressions
+// of package expr that call functions.SQL. Casts and result types are explicit in those, so nothing after the binder
+// needs to know the dialect. Errors are a *syntax.Error. A Dialect is immutable and does no I/O.
 package dialect
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -18,51 +15,44 @@ import (
 // A Dialect decides what literals, operators and functions mean.
 type Dialect uint8
 
+// The dialects. Each also has the functions that only the other one has.
 const (
 	Spark Dialect = iota
 	Flink
-	// Either is for a file that uses Flink's syntax and names no dialect. It refuses what the two read differently.
+	// Either is for a file that uses Flink's syntax and names no dialect. It is Spark, but refuses an expression for
+	// which Spark and Flink can return different values.
 	Either
 )
 
+// The codes of errors, beside those of packages syntax and expr.
+const (
+	TypeMismatch    syntax.Code = "type_mismatch"
+	DialectsDiffer  syntax.Code = "dialects_differ"
+	InvalidConstant syntax.Code = "invalid_constant"
+)
+
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
-func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
-	e, err := functions.All.Bind(x)
-	if err != nil {
-		return nil, err
-	}
-	_, err = rel.Compile(e, in)
-	return rel.Formatted(e), err
+func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
+	defer catch(&err)
+	return rel.Formatted((&binder{d, in}).bind(x).e), nil
 }
 
-// Type returns the type that a definition or a cast names.
-func (d Dialect) Type(t *syntax.Type) (*column.Type, error) { return expr.TypeOf(t) }
-
-// IsAggregate reports whether a name is that of an aggregate function.
-func (d Dialect) IsAggregate(name syntax.Name) bool {
-	return slices.Contains(expr.AggregateNames, strings.ToLower(name.String()))
+// Convert returns CAST(e AS t) for an expression of the type from. Fields of structs match by position.
+func (d Dialect) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (converted *expr.Expr, err error) {
+	defer catch(&err)
+	if d == Either {
+		d = Spark
+	}
+	return rel.Formatted((&binder{dialect: d}).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
 }
 
-// An Aggregation is a call of an aggregate function, as calls that rel has.
-type Aggregation struct {
-	Calls []rel.Call // without names
-	// Result computes the value from the results of the calls. If it is nil, that of the only call is the value.
-	Result func(calls []*expr.Expr) *expr.Expr
-}
-
-// Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
-func (d Dialect) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
-	c := rel.Call{Function: strings.ToLower(x.Name.String()), Distinct: x.Distinct}
-	if len(x.Args) != 1 || x.OrderBy != nil || x.WithinGroup != nil {
-		return a, &syntax.Error{Code: expr.WrongArguments, Pos: x.From, Name: c.Function, Message: c.Function + " takes one argument and no order"}
+// catch ends the panic by which the binder stops at a mistake.
+func catch(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case *syntax.Error:
+		*err = p
+	default:
+		panic(p)
 	}
-	if _, star := x.Args[0].(*syntax.Star); !star {
-		if c.Argument, err = d.Expr(x.Args[0], in); err != nil {
-			return a, err
-		}
-	}
-	if x.Filter != nil {
-		c.Filter, err = d.Expr(x.Filter, in)
-	}
-	return Aggregation{Calls: []rel.Call{c}}, err
 }

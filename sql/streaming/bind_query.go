@@ -109,8 +109,8 @@ func (b *binder) values(x *syntax.Values, outer *block) *relation {
 
 // commonType returns the type of a column that holds values of two types.
 func (b *binder) commonType(at syntax.Node, x, y *column.Type) *column.Type {
-	t := expr.CommonType(x, y)
-	if t == nil || !x.IsVoid() && !y.IsVoid() && (x.Kind == column.KindString) != (y.Kind == column.KindString) {
+	t := b.dialect.CommonType(x, y)
+	if t == nil {
 		b.fail(at, Invalid, "one column has values of type %s and of type %s: cast one of them", x, y)
 	}
 	return t

@@ -91,7 +91,7 @@ func (b *binder) aligned(bodies []syntax.QueryBody, outer *block) (*relation, []
 	for k, r := range all {
 		var p rel.Project
 		for i, c := range r.columns {
-			p.Columns = append(p.Columns, rel.Column{Name: out.columns[i].field, Value: r.cast(c, types[i])})
+			p.Columns = append(p.Columns, rel.Column{Name: out.columns[i].field, Value: b.cast(bodies[k], r, c, types[i])})
 		}
 		nodes[k] = b.add(bodies[k], p, r.node)
 	}

@@ -197,7 +197,7 @@ func (s *block) mark(t *test) *expr.Expr {
 	if t.op == "=" {
 		x := s.scalar(values[0], s.node.Schema)
 		if as := rel.ComparedAs(s.typeOf(t.value, x, s.node.Schema), sub.typeOfField(own.field)); as != nil && !own.untyped {
-			own.field = s.extend(t.query, &sub.relation, sub.cast(own, as))[0] // so that a value has at most one match
+			own.field = s.extend(t.query, &sub.relation, s.cast(t.query, &sub.relation, own, as))[0] // so that a value has at most one match
 		}
 		equal := func(r *relation, pairs *column.Schema) *expr.Expr {
 			return s.comparison(t, values)(&relation{columns: r.columns[:1]}, pairs)

@@ -220,14 +220,13 @@ func (b *binder) result(at syntax.Node, r *relation) *rel.Node {
 }
 
 // cast returns the column of a relation as a value of type t.
-func (r *relation) cast(c namedColumn, t *column.Type) *expr.Expr {
-	switch {
-	case c.untyped:
+func (b *binder) cast(at syntax.Node, r *relation, c namedColumn, t *column.Type) *expr.Expr {
+	if c.untyped {
 		return rel.Null(t)
-	case r.typeOfField(c.field).Equal(t):
-		return rel.Col(c.field)
 	}
-	return rel.Formatted(expr.CastTo(rel.Col(c.field), t))
+	e, err := b.dialect.Convert(at, rel.Col(c.field), r.typeOfField(c.field), t)
+	b.check(at, err)
+	return e
 }
 
 // unique returns the names without repetitions, in their order.

@@ -123,7 +123,7 @@ func startPlan(t testing.TB, plan *rel.Plan, tables map[string]testTable, option
 	t.Helper()
 	stored, err := plan.Encode() // a job runs its stored plan
 	if err == nil {
-		plan, err = rel.Decode(stored, functions.All)
+		plan, err = rel.Decode(stored, functions.SQL)
 	}
 	if err != nil {
 		t.Fatal(err)

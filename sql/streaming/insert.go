@@ -193,7 +193,7 @@ func (c *compiler) assigned(at syntax.Node, rows *relation, from namedColumn, to
 	if t := rows.typeOfField(from.field); !from.untyped && !assignable(t, to.Type) {
 		c.fail(at, Invalid, "the column %s is a %s, and the query's column %s is a %s: change the order of the columns, or add a CAST", to.Name, to.Type, from.name, t)
 	}
-	return rows.cast(from, to.Type)
+	return c.cast(at, rows, from, to.Type)
 }
 
 // assignable reports whether values of one type are stored in a column of another without a CAST, as in standard SQL.
@@ -229,7 +229,7 @@ func (c *compiler) print(q *syntax.Query) {
 		names = append(names, rel.NewName(col.name, names))
 		value := rel.Col(col.field)
 		if rows.typeOfField(col.field).IsInterval() {
-			value = rows.cast(col, column.Of(column.KindString))
+			value = c.cast(q, rows, col, column.Of(column.KindString))
 		}
 		p.Columns = append(p.Columns, rel.Column{Name: names[len(names)-1], Value: value})
 	}

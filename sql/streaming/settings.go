@@ -62,7 +62,7 @@ func (c *compiler) parse(text string) []syntax.Statement {
 	}
 	if c.settings.dialect == "" && slices.ContainsFunc(statements, hasFlinkSyntax) {
 		c.dialect = dialect.Either
-		c.refuseEscapes(text)
+		c.report(c.dialect.CheckStrings(text)...)
 	}
 	c.job.Dialect = c.dialect
 	return statements
@@ -100,20 +100,6 @@ func hasFlinkSyntax(s syntax.Statement) (found bool) {
 		return !found
 	})
 	return found
-}
-
-// refuseEscapes reports the strings that Spark and Flink read differently.
-func (c *compiler) refuseEscapes(text string) {
-	for t := range syntax.Tokens(text, syntax.Spark) {
-		written := t.Of(text)
-		if t.Kind != syntax.StringToken || written[0] != '\'' {
-			continue
-		}
-		if flink := strings.ReplaceAll(written[1:len(written)-1], "''", "'"); flink != t.Text {
-			c.report(errorAt(t.From, Ambiguous, "this string is %.60q in Spark, where a backslash escapes, and %.60q in Flink: "+
-				"start the file with SET '%s' = 'spark' or 'flink'", t.Text, flink, dialectSetting))
-		}
-	}
 }
 
 // tuning are the settings of Flink and Spark that do not change a result, or the prefixes of such, with advice.

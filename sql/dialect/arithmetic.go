@@ -1,0 +1,156 @@
+package dialect
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+func (b *binder) unary(x *syntax.Unary) value {
+	if n, ok := x.X.(*syntax.Literal); ok && n.Kind == syntax.Number && x.Op == "-" {
+		return b.number(n, "-")
+	}
+	v := b.bind(x.X)
+	switch {
+	case x.Op == "NOT":
+		return condition("not", b.argument("NOT", v, 'B'))
+	case x.Op == "~":
+		v = b.argument("~", v, 'i')
+		return apply("bitwise_not", v.t, v)
+	case x.Op != "-" && x.Op != "+":
+		return b.unsupported(x)
+	case !v.t.IsInterval():
+		v = b.argument(x.Op, v, 'n')
+	}
+	switch {
+	case x.Op == "+":
+		return v
+	case v.t.IsInterval():
+		return operation("neg", v.t, v)
+	}
+	return operation("neg", nil, v).as(v.t)
+}
+
+var (
+	comparisons = map[string]string{"=": "=", "<>": "!=", "<": "<", "<=": "<=", ">": ">", ">=": ">=", "IS NOT DISTINCT FROM": "<=>", "IS DISTINCT FROM": "<=>"}
+	bitwise     = map[string]string{"&": "bitwise_and", "|": "bitwise_or", "^": "bitwise_xor"}
+)
+
+func (b *binder) binary(x *syntax.Binary) value {
+	left, right := b.bind(x.Left), b.bind(x.Right)
+	if op := comparisons[x.Op]; op != "" {
+		return negateIf(x.Op == "IS DISTINCT FROM", b.compare(x, op, left, right))
+	}
+	switch x.Op {
+	case "AND", "OR":
+		return condition(strings.ToLower(x.Op), b.argument(x.Op, left, 'B'), b.argument(x.Op, right, 'B'))
+	case "||":
+		return operation("||", text, b.argument(x.Op, left, 'c'), b.argument(x.Op, right, 'c'))
+	case "+", "-", "*", "/", "%":
+		return b.arithmetic(x, x.Op, left, right)
+	case "DIV":
+		return b.div(left, right)
+	case "&", "|", "^":
+		left, right = b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i')
+		return apply(bitwise[x.Op], b.dialect.CommonType(left.t, right.t), left, right)
+	case "<<":
+		return shift("shiftleft", b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i'))
+	case ">>":
+		return shift("shiftright", b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i'))
+	default:
+		return b.unsupported(x)
+	}
+}
+
+func shift(name string, v, by value) value { return apply(name, Spark.CommonType(v.t, integer), v, by) }
+
+func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value {
+	if isMoment(left.t) || isMoment(right.t) || left.t.IsInterval() || right.t.IsInterval() {
+		return b.timeArithmetic(at, op, left, right)
+	}
+	switch {
+	case left.t.IsVoid() && isNumber(right.t):
+		left = cast(left, right.t)
+	case right.t.IsVoid() && isNumber(left.t):
+		right = cast(right, left.t)
+	}
+	left, right = b.argument(op, left, 'n'), b.argument(op, right, 'n')
+	t := b.dialect.CommonType(left.t, right.t)
+	switch {
+	case op == "/" && left.integerInFlink() && right.integerInFlink() && b.asFlink(at, integerDivision):
+		return cast(apply("div", bigint, left, right), t)
+	case isDecimal(t):
+		t = decimalResult(op, b.decimalOperand(left), b.decimalOperand(right))
+	case op == "/" && b.dialect == Flink:
+		return cast(apply("flink_divide", double, cast(left, t), cast(right, t)), t)
+	case op == "/":
+		t = double
+	case t.Kind == column.KindFloat:
+		left, right = cast(left, t), cast(right, t)
+	case op == "%" && b.dialect == Flink && isInteger(t):
+		t = right.t
+	}
+	return operation(op, nil, left, right).as(t)
+}
+
+// integerInFlink reports whether the value is an integer by Flink's rules.
+func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
+
+// decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
+func (b *binder) decimalOperand(v value) *column.Type {
+	if v.e.Op == "lit" && isInteger(v.t) && b.dialect != Flink {
+		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)
+	}
+	return b.dialect.asDecimal(v.t)
+}
+
+// decimalResult has the rules that Spark and Flink share. Beyond 38 digits, the scale shrinks down to six.
+func decimalResult(op string, a, b *column.Type) *column.Type {
+	aWhole, bWhole := a.Precision-a.Scale, b.Precision-b.Scale
+	whole, scale := max(aWhole, bWhole)+1, max(a.Scale, b.Scale)
+	switch op {
+	case "*":
+		whole, scale = aWhole+bWhole+1, a.Scale+b.Scale
+	case "/":
+		whole, scale = aWhole+b.Scale, max(6, a.Scale+b.Precision+1)
+	case "%":
+		whole = min(aWhole, bWhole)
+	}
+	scale = min(scale, max(column.MaxPrecision-whole, 6))
+	return column.DecimalOf(min(whole+scale, column.MaxPrecision), scale)
+}
+
+func (b *binder) div(left, right value) value {
+	operands, t := b.unify("DIV", b.argument("DIV", left, 'n'), b.argument("DIV", right, 'n'))
+	if isFloating(t) {
+		b.fail(left.at, TypeMismatch, "DIV takes integers and decimals, not a %s: cast it", typeName(t))
+	}
+	return apply("div", bigint, operands...)
+}
+
+// timeArithmetic binds an operator with a date, a timestamp or an interval.
+func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) value {
+	if op == "+" && !isMoment(left.t) && !(left.t.IsInterval() && right.t.IsInterval()) && !isText(left.t) {
+		left, right = right, left
+	}
+	if isText(left.t) && !left.varies {
+		left = b.readAs(left, timestamp)
+	}
+	t := expr.Binary(op, stub(left), stub(right)).Type()
+	moves := (op == "+" || op == "-") && (isMoment(left.t) && right.t.IsInterval() || isDate(left.t) && isInteger(right.t))
+	spans := op == "-" && isMoment(left.t) && isMoment(right.t) || (op == "+" || op == "-") && left.t.IsInterval() && right.t.IsInterval()
+	scales := (op == "*" || op == "/") && left.t.IsInterval() && isNumber(right.t) || op == "*" && isNumber(left.t) && right.t.IsInterval()
+	if t == nil || !moves && !spans && !scales {
+		b.fail(at, TypeMismatch, "%s %s %s has no meaning: cast an operand, or use an interval such as INTERVAL '1' DAY", typeName(left.t), op, typeName(right.t))
+	}
+	if isDate(left.t) && isTimestamp(t) && b.asFlink(at, dateInterval) {
+		micros := apply("unix_micros", bigint, operation("+", timestamp, epoch, right))
+		return operation(op, date, left, apply("div", bigint, micros, integerLiteral(column.MicrosPerDay)))
+	}
+	v := operation(op, t, left, right)
+	v.precise, v.digits = left.precise && moves, left.digits
+	return v
+}

@@ -1,0 +1,233 @@
+package dialect
+
+import (
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// timeParts maps the parts of EXTRACT to the functions that compute them.
+var timeParts = map[string]string{
+	"year": "year", "quarter": "quarter", "month": "month", "week": "weekofyear", "day": "day", "dow": "dayofweek",
+	"dayofweek": "dayofweek", "doy": "dayofyear", "hour": "hour", "minute": "minute", "second": "second", "epoch": "unix_seconds",
+}
+
+func timeFunctions(f functionTable) {
+	for name, of := range map[string]string{"current_timestamp now localtimestamp current_row_timestamp": "current_timestamp", "proctime": "proctime"} {
+		f.add(name, "", func(*call) value { return changing(apply(of, timestamp)).withDigits(3) })
+	}
+	f.add("current_date", "", func(c *call) value { return changing(apply(c.name, date)) })
+	f.add("year quarter month weekofyear day dayofmonth dayofweek dayofyear weekday hour minute second", "t", func(c *call) value {
+		return c.timePart(c.name, c.args[0])
+	})
+	f.add("week", "t", func(c *call) value { return c.timePart("weekofyear", c.args[0]) })
+	f.add("date_part", "sx", func(c *call) value { return c.extract(c.x, c.word(0), c.args[1]) })
+	f.add("timestampadd", "sit", (*call).timestampAdd)
+	f.add("timestampdiff", "stt", (*call).timestampDiff)
+	f.add("date_trunc", "st", func(c *call) value {
+		c.tryConstant(c.args[0], apply(c.name, timestamp, c.args[0], epoch))
+		return apply(c.name, timestamp, c.args...)
+	})
+	f.plain("trunc", "ds", date)
+	f.plain("date_add date_sub add_months", "di", date)
+	f.plain("datediff date_diff", "dd", integer)
+	f.plain("last_day", "d", date)
+	f.plain("make_date", "iii", date)
+	f.plain("unix_date", "d", integer)
+	f.plain("unix_seconds unix_millis unix_micros", "t", bigint)
+	f.plain("timestamp_seconds timestamp_millis timestamp_micros", "i", timestamp)
+	f.plain("from_utc_timestamp to_utc_timestamp", "tz", timestamp)
+	f.plain("convert_timezone", "zzt", timestampNTZ)
+	f.plain("from_unixtime", "i?f", text)
+	f.add("date_format", "ts", func(c *call) value {
+		name := c.name
+		if c.dialect == Flink && !c.args[1].isConstant(lacks("Yw")) {
+			name = "flink_date_format"
+		}
+		c.tryConstant(c.args[1], apply(name, text, epoch, c.args[1]))
+		return apply(name, text, c.args...)
+	})
+	f.plain("convert_tz", "szz", text)
+	f["convert_tz"].rewrite = withoutFraction
+	f.add("to_date date", "x?f", func(c *call) value { return cast(c.readTime(), date) })
+	f.add("to_timestamp", "x?f", (*call).readTime)
+	f.add("to_timestamp_ltz", "x?x", (*call).toTimestampLTZ)
+	f.add("unix_timestamp", "?xf", func(c *call) value {
+		c.orElse(0, changing(apply("current_timestamp", timestamp)))
+		return apply(c.name, bigint, c.readTime())
+	})
+}
+
+func changing(v value) value {
+	v.varies = true
+	return v
+}
+
+// withoutFraction returns the arguments of convert_tz, which ignores the fraction of a second. The first of them may
+// therefore print a timestamp of any precision.
+func withoutFraction(args []syntax.Expr) []syntax.Expr {
+	printed, ok := args[0].(*syntax.Cast)
+	if !ok || printed.Type.Args != nil || printed.Type.Name != "string" && printed.Type.Name != "varchar" {
+		return args
+	}
+	whole := *printed
+	whole.X = &syntax.Cast{Span: printed.Span, X: printed.X, Type: &syntax.Type{Name: "timestamp", Args: []string{"0"}}}
+	return append([]syntax.Expr{&whole}, args[1:]...)
+}
+
+func (b *binder) timePart(function string, v value) value {
+	if b.dialect == Flink || function == "unix_seconds" {
+		return apply(function, bigint, v)
+	}
+	return apply(function, integer, v)
+}
+
+func (b *binder) extract(at syntax.Node, part string, v value) value {
+	function := timeParts[strings.TrimSuffix(strings.ToLower(part), "s")]
+	if function == "" {
+		b.fail(at, expr.Unsupported, "%s is not a part of a time: use YEAR, QUARTER, MONTH, WEEK, DAY, DOW, DOY, HOUR, MINUTE, SECOND or EPOCH", part)
+	}
+	v = b.argument("EXTRACT", v, 't')
+	if function == "second" && !b.asFlink(at, secondPart) {
+		micros := operation("-", bigint, apply("unix_micros", bigint, v), apply("unix_micros", bigint, apply("date_trunc", timestamp, textLiteral("minute"), v)))
+		return operation("/", nil, micros, integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(8, 6))
+	}
+	return b.timePart(function, v)
+}
+
+// A timeUnit is so many months or microseconds.
+type timeUnit struct{ months, micros int64 }
+
+var timeUnits = map[string]timeUnit{
+	"year": {months: 12}, "quarter": {months: 3}, "month": {months: 1}, "week": {micros: 7 * column.MicrosPerDay},
+	"day": {micros: column.MicrosPerDay}, "hour": {micros: column.MicrosPerHour}, "minute": {micros: column.MicrosPerMinute},
+	"second": {micros: column.MicrosPerSecond}, "millisecond": {micros: 1000}, "microsecond": {micros: 1},
+}
+
+func (c *call) unit(name string) timeUnit {
+	u, ok := timeUnits[strings.ToLower(name)]
+	if !ok {
+		c.fail(c.x, expr.Unsupported, "%s is not a unit of time: use YEAR, QUARTER, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND, MILLISECOND or MICROSECOND", name)
+	}
+	return u
+}
+
+func (u timeUnit) wholeDays() bool { return u.micros%column.MicrosPerDay == 0 }
+
+func (u timeUnit) interval() value {
+	if u.months > 0 {
+		return literal(column.IntervalOf(column.Years, column.Months).Interval(u.months))
+	}
+	return literal(column.IntervalOf(column.Days, column.Seconds).Interval(u.micros))
+}
+
+// asTimestamp returns a date as its midnight.
+func asTimestamp(v value) value {
+	if isDate(v.t) {
+		return cast(v, timestamp).withDigits(6)
+	}
+	return v
+}
+
+// like gives a timestamp that is computed from another value the type of that, or its digits.
+func (v value) like(other value) value {
+	v = cast(v, other.t)
+	v.precise, v.digits = other.precise, other.digits
+	return v
+}
+
+func (c *call) timestampAdd() value {
+	u, from := c.unit(c.word(0)), c.args[2]
+	by := operation("*", u.interval().t, u.interval(), c.args[1])
+	if x, ok := by.constant(); ok {
+		by = literal(x)
+	}
+	if c.dialect != Flink || !u.wholeDays() {
+		from = asTimestamp(from)
+	}
+	return operation("+", asTimestamp(from).t, asTimestamp(from), by).like(from)
+}
+
+func (c *call) timestampDiff() value {
+	u, from, to := c.unit(c.word(0)), c.args[1], c.args[2]
+	span := operation("-", bigint, apply("unix_micros", bigint, to), apply("unix_micros", bigint, from))
+	if u.months > 0 {
+		c.args = c.args[1:]
+		span = c.byDialect("months_until", bigint, monthCount, false)
+	}
+	v := apply("div", bigint, span, integerLiteral(u.months+u.micros))
+	if c.dialect == Flink {
+		return cast(v, integer)
+	}
+	return v
+}
+
+// roundTime binds FLOOR(t TO unit) and CEIL(t TO unit), which only Flink has. Its weeks start on Sunday, and for units
+// beyond a day it looks only at the date.
+func (c *call) roundTime(v value, unit string, up bool) value {
+	u, t := c.unit(unit), asTimestamp(v)
+	move := func(t value, by timeUnit) value { return operation("+", t.t, t, by.interval()) }
+	truncate := func(t value, micros int64) value { return apply("truncate_time", t.t, t, integerLiteral(micros)) }
+	if up && (u.months > 0 || u.micros > column.MicrosPerDay) {
+		t = truncate(t, column.MicrosPerDay)
+	}
+	if up {
+		t = move(t, timeUnit{micros: -1})
+	}
+	switch {
+	case u.months > 0:
+		t = apply("date_trunc", t.t, textLiteral(unit), t)
+	case u.micros > column.MicrosPerDay:
+		const sunday = 3 * column.MicrosPerDay // the first one of 1970
+		t = move(truncate(move(t, timeUnit{micros: -sunday}), u.micros), timeUnit{micros: sunday})
+	default:
+		t = truncate(t, u.micros)
+	}
+	if up {
+		t = move(t, u)
+	}
+	return t.like(v)
+}
+
+// readTime returns the first argument as a timestamp, by the pattern in the second if there is one. In Flink's
+// to_timestamp, a string of another form is null.
+func (c *call) readTime() value {
+	v, toTimestamp := c.args[0], strings.HasPrefix(c.name, "to_timestamp")
+	differs := len(c.args) == 1 && (v.e.Op != "fn:from_unixtime" || len(v.e.Args) > 1) && !v.isConstant(lacks("TZ+"))
+	switch {
+	case isText(v.t) && toTimestamp && (c.dialect == Flink || differs && c.asFlink(c.x, isoTime)):
+		return apply("truncate_time", timestamp, apply("flink_to_timestamp", timestamp, c.args...), integerLiteral(1000)).withDigits(3)
+	case isText(v.t) && len(c.args) == 2:
+		return apply("to_timestamp", timestamp, c.args...)
+	case isInteger(v.t) && toTimestamp:
+		return apply("timestamp_seconds", timestamp, v)
+	}
+	return cast(c.argument(c.name, v, 't'), timestamp)
+}
+
+func (c *call) toTimestampLTZ() value {
+	v := c.args[0]
+	if !isNumber(v.t) {
+		if len(c.args) == 2 {
+			c.args[1] = c.argument(c.name, c.args[1], 'f')
+		}
+		return c.readTime()
+	}
+	digits := "0"
+	switch {
+	case len(c.args) == 2:
+		digits = c.word(1)
+	case c.asFlink(c.x, epochUnit):
+		digits = "3"
+	}
+	millis := map[string]int64{"0": 1000, "3": 1}[digits]
+	if millis == 0 {
+		c.fail(c.args[1].at, InvalidConstant, "the precision of %s is 0 for seconds or 3 for milliseconds, not %s", c.name, digits)
+	}
+	if isInteger(v.t) {
+		v = cast(v, bigint)
+	}
+	return apply("timestamp_millis", timestamp, cast(c.arithmetic(c.x, "*", v, integerLiteral(millis)), bigint)).withDigits(3)
+}

@@ -1,0 +1,106 @@
+package dialect
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/flink"
+	"github.com/weirstream/weir/internal/flink/flinktest"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// sparkAnswers returns the answers to testdata/expressions.txt, without the expressions that Spark refuses.
+func sparkAnswers(t *testing.T) (answers []answer) {
+	data, err := os.ReadFile("testdata/spark.jsonl")
+	must(t, err)
+	for line := range bytes.Lines(data) {
+		var a answer
+		must(t, json.Unmarshal(line, &a))
+		if a.Type != "" {
+			answers = append(answers, a)
+		}
+	}
+	return answers
+}
+
+// recordedFlinkAnswers returns the answers to testdata/expressions.txt.
+func recordedFlinkAnswers(t *testing.T, in *table) (answers []answer) {
+	data, err := os.ReadFile("testdata/expressions.txt")
+	must(t, err)
+	kinds := map[bool][]string{}
+	for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n")[1:] {
+		if !strings.HasPrefix(line, "spark: ") {
+			kinds[isAggregate(line)] = append(kinds[isAggregate(line)], line)
+		}
+	}
+	groups := append(slices.Collect(slices.Chunk(kinds[false], 40)), kinds[true])
+	var scripts []flink.Script
+	for _, group := range groups {
+		scripts = append(scripts, in.script(group))
+	}
+	for i, r := range flinktest.Recorded(t, "testdata/flink.jsonl", scripts...) {
+		answers = append(answers, flinkAnswers(t, groups[i], r)...)
+	}
+	return answers
+}
+
+// checkAll compares all answers but the skipped ones. Weir must fail for exactly the stricter ones.
+func checkAll(t *testing.T, in *table, d Dialect, answers []answer, stricter, skipped []string) {
+	for _, want := range answers {
+		if slices.Contains(skipped, want.Expression) {
+			continue
+		}
+		if fails := in.check(t, d, want); fails != slices.Contains(stricter, want.Expression) {
+			_, got, err := in.compute(t, d, want.Expression)
+			t.Errorf("%s is %v (%v), want %v; an error is expected: %t", want.Expression, got, err, want.Values, !fails)
+		}
+	}
+}
+
+// The exceptions of these tests are in the manual, under the differences from Spark and from Flink.
+
+func TestSpark(t *testing.T) {
+	checkAll(t, loadTable(t), Spark, sparkAnswers(t), []string{"date_format(ts, 'YYYYww')"}, nil)
+}
+
+func TestFlink(t *testing.T) {
+	in := loadTable(t)
+	stricter := []string{"CAST(ts AS STRING)", "CAST(l AS INT)", "TRY_CAST(l AS INT)"}
+	checkAll(t, in, Flink, recordedFlinkAnswers(t, in), stricter, []string{"f * x", "map_keys(m)", "map_values(m)"})
+}
+
+// Without a dialect, an expression is refused exactly if Spark and Flink have different values for it.
+func TestEither(t *testing.T) {
+	in := loadTable(t)
+	differsInOtherRows := []string{
+		"(i, j) <> (7, 3)", "least(i, d)", "substring(s, -3, 2)", "ascii(s)", "s LIKE p", "s LIKE '%' || substring(s, 6)",
+		"s LIKE substring(s, 5)", "timestampdiff(YEAR, ts, tu)", "avg(l)", "first_value(e)",
+	}
+	// These differ only in their types or in an unspecified order, or are refused for values that their arguments cannot have.
+	skipped := []string{
+		"timestampadd(WEEK, 1, dt)", "timestampadd(QUARTER, j, dt)", "map_keys(m)", "map_values(m)",
+		"array_join(split('a,b', ','), '+')", "first_value(b) FILTER (WHERE j > 2)", "last_value(i) FILTER (WHERE j = 1)",
+	}
+	inSpark := sparkAnswers(t)
+	for _, a := range recordedFlinkAnswers(t, in) {
+		i := slices.IndexFunc(inSpark, func(s answer) bool { return s.Expression == a.Expression })
+		if i < 0 || slices.Contains(skipped, a.Expression) {
+			continue
+		}
+		tolerance := 1e-5 // for the digits of decimals and floats
+		if a.Type == "STRING" {
+			tolerance = 0
+		}
+		differs := !slices.EqualFunc(inSpark[i].Values, a.Values, func(s, f any) bool { return s == failed || same(s, f, tolerance) })
+		_, _, err := in.compute(t, Either, a.Expression)
+		located, ok := errors.AsType[*syntax.Error](err)
+		if refused := ok && located.Code == DialectsDiffer; refused != (differs || slices.Contains(differsInOtherRows, a.Expression)) {
+			t.Errorf("%s is %v in Spark and %v in Flink; refused: %t", a.Expression, inSpark[i].Values, a.Values, refused)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package dialect
+
+import (
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// comparedAs returns the common type of two values, and refuses those that cannot be compared.
+func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
+	t := b.dialect.CommonType(left.t, right.t)
+	switch {
+	case t == nil:
+		b.fail(at, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(left.t), typeName(right.t))
+	case !t.Ordered():
+		b.fail(at, TypeMismatch, "values of type %s cannot be compared: cast them, or compare their parts", typeName(t))
+	}
+	return t
+}
+
+// beside returns a constant string as a value of the type that it is compared with, and any other value as it is.
+func (b *binder) beside(v value, other *column.Type) value {
+	switch {
+	case !isText(v.t) || v.varies || isText(other) || other.IsVoid():
+		return v
+	case isInteger(other):
+		other = bigint
+	case isNumber(other):
+		other = double
+	}
+	return b.readAs(v, other)
+}
+
+// compare binds a comparison. Primitive operands get no casts, which would hide their columns from the optimizer.
+func (b *binder) compare(at syntax.Node, op string, left, right value) value {
+	left, right = b.beside(left, right.t), b.beside(right, left.t)
+	t := b.comparedAs(at, left, right)
+	if t.Primitive() {
+		return condition(op, left, right)
+	}
+	lefts, rights := left.fields, right.fields
+	if (op == "=" || op == "!=") && lefts != nil && rights != nil && b.asFlink(at, rowEquality) {
+		equal := b.compare(at, "=", lefts[0], rights[0])
+		for i := 1; i < len(lefts); i++ {
+			equal = condition("and", equal, b.compare(at, "=", lefts[i], rights[i]))
+		}
+		if op == "!=" {
+			return condition("not", condition("<=>", equal, literal(column.BoolOf(true))))
+		}
+		return equal
+	}
+	return condition(op, apply("sort_key", binary, b.cast(left, t, false)), apply("sort_key", binary, b.cast(right, t, false)))
+}
+
+func (b *binder) oneOf(x *syntax.In) value {
+	if len(x.List) == 0 {
+		return b.unsupported(x)
+	}
+	v := b.bind(x.X)
+	if len(x.List) > 1 {
+		b.repeatable(v)
+	}
+	found := b.compare(x.List[0], "=", v, b.bind(x.List[0]))
+	for _, item := range x.List[1:] {
+		found = condition("or", found, b.compare(item, "=", v, b.bind(item)))
+	}
+	return found
+}
+
+// jsonStarts has the first characters of the texts for which IS JSON holds.
+var jsonStarts = map[string]string{"JSON": `^.`, "JSON SCALAR": `^[^\[{]`, "JSON ARRAY": `^\[`, "JSON OBJECT": `^\{`}
+
+func (b *binder) is(x *syntax.Is) value {
+	v, truth := b.bind(x.X), literal(column.BoolOf(x.What != "FALSE"))
+	switch x.What {
+	case "NULL":
+		return isNull(v)
+	case "UNKNOWN":
+		return isNull(b.argument("IS UNKNOWN", v, 'B'))
+	case "TRUE", "FALSE":
+		return condition("<=>", b.argument("IS "+x.What, v, 'B'), truth)
+	}
+	if jsonStarts[x.What] == "" {
+		return b.unsupported(x)
+	}
+	start := apply("json_start", text, b.argument("IS JSON", v, 's'))
+	return condition("<=>", apply("regexp_like", boolean, start, textLiteral(jsonStarts[x.What])), truth)
+}
+
+func (b *binder) like(x *syntax.Like) value {
+	v, pattern := b.argument(x.Op, b.bind(x.X), 's'), b.argument(x.Op, b.bind(x.Pattern), 's')
+	escape := textLiteral("")
+	if x.Escape != nil {
+		escape = b.argument("ESCAPE", b.bind(x.Escape), 's')
+	}
+	switch {
+	case x.Op == "RLIKE" && x.Escape == nil:
+		return apply("regexp_like", boolean, v, b.argument(x.Op, pattern, 'r'))
+	case x.Op == "SIMILAR TO":
+		return apply("regexp_like", boolean, v, b.argument(x.Op, b.folded(apply("similar_pattern", text, pattern, escape)), 'r'))
+	case x.Op != "LIKE" && x.Op != "ILIKE":
+		return b.unsupported(x)
+	case x.Escape != nil || !pattern.isConstant(lacks(`\`)):
+		if x.Escape == nil && (x.Op == "ILIKE" || !b.asFlink(x, likeEscape)) {
+			escape = textLiteral(`\`)
+		}
+		pattern = b.folded(apply("like_pattern", text, pattern, escape))
+	}
+	if x.Op == "ILIKE" {
+		v, pattern = apply("lower", text, v), apply("lower", text, pattern)
+	}
+	return condition("like", v, pattern)
+}
+
+func lacks(characters string) func(column.Scalar) bool {
+	return func(x column.Scalar) bool { return !strings.ContainsAny(x.Str, characters) }
+}
+
+// folded replaces a constant string by its literal, and stops if that has an error.
+func (b *binder) folded(v value) value {
+	if v.varies {
+		return v
+	}
+	x, err := v.evaluate()
+	b.check(v.at, InvalidConstant, err)
+	v.e = cast(literal(x), text).e
+	return v
+}
+
+func (b *binder) caseWhen(x *syntax.Case) value {
+	var operand value
+	if x.Operand != nil {
+		operand = b.repeatable(b.bind(x.Operand))
+	}
+	var tests, results []value
+	for _, w := range x.Whens {
+		test := b.bind(w.If)
+		if x.Operand != nil {
+			test = b.compare(w.If, "=", operand, test)
+		}
+		tests, results = append(tests, b.argument("WHEN", test, 'B')), append(results, b.bind(w.Then))
+	}
+	otherwise := literal(column.Scalar{})
+	if x.Else != nil {
+		otherwise = b.bind(x.Else)
+	}
+	return b.choose("CASE", tests, append(results, otherwise))
+}
+
+// choose returns the result of the first test that holds, or else the last one.
+func (b *binder) choose(what string, tests, results []value) value {
+	results, t := b.unify(what, results...)
+	var args []value
+	for i, test := range tests {
+		args = append(args, test, results[i])
+	}
+	return operation("case", nil, append(args, results[len(tests)])...).as(t)
+}
+
+func conditionalFunctions(f functionTable) {
+	coalesce := func(c *call) value {
+		args, t := c.unify(c.name, c.args...)
+		return apply("coalesce", t, args...)
+	}
+	f.add("coalesce", "x+", coalesce)
+	f.add("ifnull nvl", "xx", coalesce)
+	f.add("if", "Bxx", func(c *call) value { return c.choose(c.name, c.args[:1], c.args[1:]) })
+	f.add("nvl2", "xxx", func(c *call) value {
+		return c.choose(c.name, []value{condition("not", isNull(c.args[0]))}, c.args[1:])
+	})
+	f.add("isnull isnotnull", "x", func(c *call) value { return negateIf(c.name == "isnotnull", isNull(c.args[0])) })
+	f.add("nullif", "xx", func(c *call) value {
+		return nullWhere(c.compare(c.x, "=", c.repeatable(c.args[0]), c.args[1]), c.args[0])
+	})
+	f.add("greatest least", "xx+", func(c *call) value {
+		args, t := c.unify(c.name, c.args...)
+		if !t.Primitive() {
+			c.fail(c.x, expr.Unsupported, "%s does not take values of type %s", c.name, typeName(t))
+		}
+		v := apply(c.name, t, args...)
+		for _, a := range args {
+			if a.mayBeNull() && c.asFlink(c.x, extremeNulls) {
+				v = nullWhere(isNull(a), v)
+			}
+		}
+		return v
+	})
+}

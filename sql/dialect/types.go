@@ -1,0 +1,189 @@
+package dialect
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+var (
+	boolean, integer, bigint      = column.Of(column.KindBoolean), column.Of(column.KindInteger), column.Of(column.KindLong)
+	float, double                 = column.Of(column.KindFloat), column.Of(column.KindDouble)
+	text, binary                  = column.Of(column.KindString), column.Of(column.KindBinary)
+	date, timestamp, timestampNTZ = column.Of(column.KindDate), column.Of(column.KindTimestamp), column.Of(column.KindTimestampNTZ)
+)
+
+// Type returns the type that a definition or a cast names. Lengths and the precision of timestamps are not part of it.
+// The time zone of a job is UTC, so Flink's TIMESTAMP and TIMESTAMP_LTZ have the same values and are one type.
+func (Dialect) Type(t *syntax.Type) (*column.Type, error) {
+	return expr.TypeOf(syntax.Rewrite(t, func(n syntax.Node) syntax.Node {
+		t, ok := n.(*syntax.Type)
+		if !ok {
+			return n
+		}
+		switch {
+		case t.Name == "multiset":
+			t.Name, t.Key, t.Elem = "map", t.Elem, &syntax.Type{Name: "int"}
+		case t.Name == "bytes" || t.Name == "binary" || t.Name == "varbinary":
+			t.Name, t.Args = "binary", nil
+		case strings.HasPrefix(t.Name, "timestamp") && len(t.Args) == 1 && len(t.Args[0]) == 1:
+			t.Args = nil
+		case t.Name == "decimal" || t.Name == "dec" || t.Name == "numeric":
+			t.Args = append(t.Args, []string{"10", "0"}[min(len(t.Args), 2):]...)
+		}
+		return t
+	}))
+}
+
+// typeName returns the name of a type in SQL.
+func typeName(t *column.Type) string {
+	if t.IsVoid() {
+		return "NULL"
+	}
+	names := map[string]string{"byte": "TINYINT", "short": "SMALLINT", "integer": "INT", "long": "BIGINT"}
+	return cmp.Or(names[t.String()], strings.ToUpper(t.String()))
+}
+
+func isInteger(t *column.Type) bool {
+	return t.Kind >= column.KindByte && t.Kind <= column.KindLong && !t.IsInterval()
+}
+
+func isFloating(t *column.Type) bool {
+	return t.Kind == column.KindFloat || t.Kind == column.KindDouble
+}
+func isDecimal(t *column.Type) bool { return t.Kind == column.KindDecimal }
+func isNumber(t *column.Type) bool  { return isInteger(t) || isFloating(t) || isDecimal(t) }
+func isText(t *column.Type) bool    { return t.Kind == column.KindString }
+func isBoolean(t *column.Type) bool { return t.Kind == column.KindBoolean && !t.IsVoid() }
+func isDate(t *column.Type) bool    { return t.Kind == column.KindDate }
+func isMoment(t *column.Type) bool  { return isDate(t) || isTimestamp(t) }
+
+func isTimestamp(t *column.Type) bool {
+	return t.Kind == column.KindTimestamp || t.Kind == column.KindTimestampNTZ
+}
+
+// asDecimal returns the decimal type of an integer or a decimal.
+func (d Dialect) asDecimal(t *column.Type) *column.Type {
+	switch {
+	case isDecimal(t):
+		return t
+	case t.Kind == column.KindLong && d == Flink:
+		return column.DecimalOf(19, 0)
+	}
+	return column.DecimalOf([...]int{column.KindByte: 3, column.KindShort: 5, column.KindInteger: 10, column.KindLong: 20}[t.Kind], 0)
+}
+
+// CommonType returns the type of a result that has values of both types, as in CASE and UNION. It returns nil if the
+// types are unrelated.
+func (d Dialect) CommonType(a, b *column.Type) *column.Type {
+	switch {
+	case a.IsVoid():
+		return b
+	case b.IsVoid() || a.Equal(b):
+		return a
+	case isNumber(a) && isNumber(b):
+		return d.commonNumber(a, b)
+	case isMoment(a) && isMoment(b):
+		if a.Kind == column.KindTimestamp || b.Kind == column.KindTimestamp {
+			return timestamp
+		}
+		return timestampNTZ
+	case a.IsInterval() && b.IsInterval():
+		return expr.CommonType(a, b)
+	case a.Primitive() || a.Kind != b.Kind || a.IsVariant() || b.IsVariant() || len(a.Fields) != len(b.Fields):
+		return nil
+	}
+	parts, others := partsOf(a), partsOf(b)
+	for i := range parts {
+		parts[i] = d.CommonType(parts[i], others[i])
+		if parts[i] == nil {
+			return nil
+		}
+	}
+	switch a.Kind {
+	case column.KindList:
+		return column.ListOf(parts[0])
+	case column.KindMap:
+		return column.MapOf(parts[0], parts[1])
+	}
+	t := column.StructOf()
+	for i, f := range a.Fields {
+		t.Fields = append(t.Fields, column.Col(f.Name, parts[i]))
+	}
+	return t
+}
+
+// partsOf returns the types within an array, a map or a struct.
+func partsOf(t *column.Type) (parts []*column.Type) {
+	for _, part := range []*column.Type{t.Key, t.Elem} {
+		if part != nil {
+			parts = append(parts, part)
+		}
+	}
+	for _, f := range t.Fields {
+		parts = append(parts, f.Type)
+	}
+	return parts
+}
+
+func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
+	if a.Kind > b.Kind {
+		a, b = b, a
+	}
+	switch {
+	case isInteger(b), a.Kind == column.KindFloat && b.Kind == column.KindFloat, d == Flink && isInteger(a) && b.Kind == column.KindFloat:
+		return b
+	case isFloating(a) || isFloating(b):
+		return double
+	}
+	a = d.asDecimal(a)
+	whole := max(a.Precision-a.Scale, b.Precision-b.Scale)
+	scale := min(max(a.Scale, b.Scale), column.MaxPrecision-whole)
+	return column.DecimalOf(whole+scale, scale)
+}
+
+// unify casts values to their common type. A constant string among values of another type is read as one of those.
+func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
+	t, literals := column.VoidType(), false
+	for _, v := range values {
+		if isText(v.t) && !v.varies {
+			literals = true
+			continue
+		}
+		common := b.dialect.CommonType(t, v.t)
+		if common == nil {
+			b.fail(v.at, TypeMismatch, "%s cannot combine %s and %s: cast one of them", what, typeName(t), typeName(v.t))
+		}
+		t = common
+	}
+	if literals && t.IsVoid() {
+		t = text
+	}
+	unified := make([]value, len(values))
+	for i, v := range values {
+		if isText(v.t) && !isText(t) {
+			v = b.readAs(v, t)
+		}
+		unified[i] = b.cast(v, t, false)
+	}
+	return unified, t
+}
+
+// readAs returns a constant string as a literal of another type.
+func (b *binder) readAs(v value, t *column.Type) value {
+	if !t.Primitive() || t.IsInterval() {
+		b.fail(v.at, TypeMismatch, "a STRING stands where a value of type %s is needed", typeName(t))
+	}
+	read := (&binder{Spark, b.in}).cast(v, t, false)
+	x, err := read.evaluate()
+	b.check(v.at, InvalidConstant, err)
+	if t.Kind == column.KindBinary || x.Kind == column.NullScalar {
+		return read
+	}
+	read = literal(x)
+	read.at = v.at
+	return read
+}

@@ -1,0 +1,45 @@
+package streaming
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Aggregate functions follow deletes, also those that overtake their rows.
+func TestAggregateFunctionsRetract(t *testing.T) {
+	tables := map[string]testTable{"t": {columns: "k INT, n INT, s STRING, x DOUBLE", mode: rel.Retract, rows: []string{
+		"1,2,b,1", "1,0,z,1e30", "-|1,9,y,7", "1,1,a,3", "1,1,a,5", "1,9,y,7", "-|1,0,z,1e30", "1,null,null,null",
+	}}}
+	for call, want := range map[string]string{
+		"var_samp(x), stddev_pop(x) < 2":                              "4.0,true",
+		"min_by(s, n), max_by(s, n), last(s ORDER BY n DESC)":         "a,b,null",
+		"listagg(s, '+') WITHIN GROUP (ORDER BY x DESC)":              "a+a+b",
+		"array_join(collect_set(s), '+'), collect(s)['a']":            "a+b,2",
+		"count(DISTINCT n, s), count_if(x > 1), bool_and(n > 0)":      "2,2,true",
+		"any_value(s), approx_count_distinct(s), every(s = 'a')":      "a,2,false",
+		"array_join(array_agg(DISTINCT s ORDER BY s DESC), '+'), 1.0": "b+a,1.0",
+	} {
+		if got := strings.Join(runQuery(t, "SELECT "+call+" FROM t GROUP BY k", tables), " "); got != want {
+			t.Errorf("%s is %s, want %s", call, got, want)
+		}
+	}
+	for _, call := range []string{"first(s)", "last_value(s)", "listagg(s, ',')", "collect_list(s)"} {
+		_, err := planQuery(t, "SELECT "+call+" FROM t", tables)
+		if located, ok := errors.AsType[*syntax.Error](err); !ok || located.Column != 8 || !strings.Contains(located.Message, expr.ErrArrivalOrder.Error()) {
+			t.Errorf("%s over deletes: %v", call, err)
+		}
+	}
+}
+
+// UNION matches the fields of structs by position, and gives its columns Spark's types.
+func TestUnionConverts(t *testing.T) {
+	const query = "SELECT r.a, d FROM (SELECT named_struct('a', 1, 'b', 2) AS r, 1 AS d UNION ALL SELECT named_struct('b', 3L, 'a', 4), 0.25)"
+	if got := strings.Join(runQuery(t, query, nil), " "); got != "1,1.00 3,0.25" {
+		t.Errorf("got %s", got)
+	}
+}
