@@ -86,7 +86,7 @@ func comparer(op string) func(*step) error {
 			not(out, out)
 		}
 		if nullSafe {
-			bothNull := combine(room(&s.masks[1], s.n), a.mask(s.n), b.mask(s.n), false, false, true)
+			bothNull := combine(room(&s.masks[1], s.n), s.raw[0].mask(s.n), s.raw[1].mask(s.n), false, false, true) // a cast may mask rows
 			or(out, and(out, out, s.out.mask(s.n)), bothNull)
 			s.out.valid = nil
 		}
