@@ -83,7 +83,8 @@ func floorTo(x, step int64) int64 {
 	return x - rest
 }
 
-func (w *Window) checkLengths() error {
+// CheckLengths refuses lengths that make no windows, or too many.
+func (w *Window) CheckLengths() error {
 	period := cmp.Or(w.Step, w.Slide, w.Size)
 	switch {
 	case w.Assigned || w.Gap > 0:
@@ -103,7 +104,7 @@ func (w *Window) bounds(in *Node) ([]column.Field, error) {
 	t := column.Of(column.KindTimestamp)
 	if w.Time != "" {
 		f, err := timeField(in, w.Time)
-		if err = cmp.Or(err, w.checkLengths()); err != nil || w.Assigned {
+		if err = cmp.Or(err, w.CheckLengths()); err != nil || w.Assigned {
 			return nil, err
 		}
 		t = f.Type

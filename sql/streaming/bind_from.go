@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -40,7 +41,7 @@ func (b *binder) tableRef(t syntax.Table, outer *block) *relation {
 }
 
 func (b *binder) tableFunction(t *syntax.TableFunc, outer *block) *relation {
-	if windowLengths[functionName(t.Call)] != nil {
+	if dialect.IsWindowTable(t.Call) {
 		return b.windowTable(t, outer)
 	}
 	if !isGenerator(t.Call) {

@@ -3,44 +3,25 @@ package streaming
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
 )
-
-// windowLengths has the parameters of Flink's window functions that follow the time column. OFFSET is optional.
-var windowLengths = map[string][]string{
-	"TUMBLE":   {"SIZE", "OFFSET"},
-	"HOP":      {"SLIDE", "SIZE", "OFFSET"},
-	"CUMULATE": {"STEP", "SIZE", "OFFSET"},
-	"SESSION":  {"GAP"},
-}
 
 func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String()) }
 
 // windowTable binds the table functions TUMBLE, HOP, CUMULATE and SESSION.
 func (b *binder) windowTable(t *syntax.TableFunc, outer *block) *relation {
 	x := t.Call
-	lengths := windowLengths[functionName(x)]
-	args := b.arguments(x, append([]string{"DATA", "TIMECOL"}, lengths...))
-	data, isTable := args[0].(*syntax.TableArg)
-	if !isTable {
-		b.fail(args[0], expr.WrongArguments, "the first argument of %s is a table: write TABLE before its name", x.Name)
-	}
-	descriptor, isCall := args[1].(*syntax.Call)
-	if !isCall || functionName(descriptor) != "DESCRIPTOR" || len(descriptor.Args) != 1 {
-		b.fail(args[1], expr.WrongArguments, "the second argument of %s names one time column: write DESCRIPTOR(column)", x.Name)
-	}
-	w := b.window(lengths, args[2:])
-	if data.OrderBy != nil || data.PartitionBy != nil && w.Gap == 0 || t.Ordinality {
-		b.fail(t, expr.WrongArguments, "window functions take no ORDER BY or WITH ORDINALITY, and only SESSION takes PARTITION BY")
-	}
+	c, err := b.dialect.WindowTable(t)
+	b.check(t, err)
+	data, w := c.Table, c.Window
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *b.tableRef(data.Table, outer)}
-	w.Time = s.fieldsOf(descriptor.Args[0])[0]
-	w = s.addWindows(descriptor.Args[0], w, s.fieldsOf(data.PartitionBy...))
+	w.Time = s.fieldsOf(c.Time)[0]
+	w = s.addWindows(c.Time, w, s.fieldsOf(data.PartitionBy...))
 	last := b.extend(x, &s.relation, b.scalar(before(fieldRef(x, w.End), "0.001"), s.node.Schema))[0]
 	added := []namedColumn{{name: "window_start", field: w.Start}, {name: "window_end", field: w.End}, {name: "window_time", field: last}}
 	return b.aliased(t, &relation{s.node, slices.Concat(s.columns, added)}, t.Alias)
@@ -50,69 +31,6 @@ func (b *binder) windowTable(t *syntax.TableFunc, outer *block) *relation {
 func before(x syntax.Expr, seconds string) syntax.Expr {
 	amount := &syntax.Literal{Span: x.Pos(), Kind: syntax.String, Value: seconds}
 	return &syntax.Binary{Span: x.Pos(), Op: "-", Left: x, Right: &syntax.Interval{Span: x.Pos(), Value: amount, Unit: "SECOND"}}
-}
-
-// arguments returns the arguments of a call in the order of its parameters, given by position or by name. Only OFFSET
-// may be nil.
-func (b *binder) arguments(x *syntax.Call, parameters []string) []syntax.Expr {
-	usage := functionName(x) + "(" + strings.Replace(strings.Join(parameters, ", "), ", OFFSET", "[, OFFSET]", 1) + ")"
-	args := make([]syntax.Expr, len(parameters))
-	for i, arg := range x.Args {
-		value := arg
-		if named, ok := arg.(*syntax.NamedArg); ok {
-			i, value = slices.Index(parameters, strings.ToUpper(named.Name.Name)), named.Value
-		}
-		if i < 0 || i >= len(args) || args[i] != nil {
-			b.fail(arg, expr.WrongArguments, "this argument is unknown or repeated: the call is %s", usage)
-		}
-		args[i] = value
-	}
-	for i, name := range parameters {
-		if args[i] == nil && name != "OFFSET" {
-			b.fail(x, expr.WrongArguments, "the argument %s is missing: the call is %s", name, usage)
-		}
-	}
-	return args
-}
-
-// window returns the windows with the given lengths. Arguments may be nil.
-func (b *binder) window(parameters []string, args []syntax.Expr) (w rel.Window) {
-	fields := map[string]*time.Duration{"SIZE": &w.Size, "SLIDE": &w.Slide, "STEP": &w.Step, "GAP": &w.Gap, "OFFSET": &w.Offset}
-	for i, x := range args {
-		if x == nil {
-			continue
-		}
-		if text, ok := x.(*syntax.Literal); ok && text.Kind == syntax.String { // Spark's '10 minutes'
-			amount := *text
-			amount.Value = strings.TrimPrefix(strings.ToLower(strings.TrimSpace(text.Value)), "interval ")
-			x = &syntax.Interval{Span: text.Span, Value: &amount}
-		}
-		var d time.Duration
-		ok := b.isPlain(x) && !hasColumn(x)
-		if ok {
-			d, ok = rel.Duration(b.scalar(x, new(column.Schema)))
-		}
-		switch name := strings.ToLower(parameters[i]); {
-		case !ok:
-			b.refuse(x, "the %s of a window must be a constant interval of days or smaller units, at most 100 years: for months, group by date_trunc('month', ..)", name)
-		case d <= 0 && name != "offset":
-			b.fail(x, expr.WrongArguments, "the %s of a window must be positive", name)
-		}
-		*fields[parameters[i]] = d
-	}
-	if w.Slide == w.Size {
-		w.Slide = 0
-	}
-	return w
-}
-
-func hasColumn(x syntax.Expr) (found bool) {
-	syntax.Walk(x, func(n syntax.Node) bool {
-		_, is := n.(*syntax.Column)
-		found = found || is
-		return !found
-	})
-	return found
 }
 
 // addWindows adds the start and the end of windows to the block's node, and returns the windows with their names.
@@ -137,44 +55,20 @@ type groupWindow struct {
 	values map[*syntax.Call]string
 }
 
-// windowCall returns the function of a call that makes or repeats a group window, and the property that it asks for.
-func windowCall(x *syntax.Call) (function, property string) {
-	name := functionName(x)
-	if name == "WINDOW" || name == "SESSION_WINDOW" {
-		return name, "STRUCT"
-	}
-	function, property, _ = strings.Cut(name, "_")
-	if !slices.Contains([]string{"TUMBLE", "HOP", "SESSION"}, function) || !slices.Contains([]string{"", "START", "END", "ROWTIME", "PROCTIME"}, property) {
-		return "", ""
-	}
-	return function, property
-}
-
 func isWindowCall(x *syntax.Call) bool {
-	function, _ := windowCall(x)
-	return function != "" && x.Over == nil
+	function, _ := dialect.GroupWindow(x)
+	return function != ""
 }
 
 // parseWindow returns the time and the lengths of a window call.
 func (s *block) parseWindow(x *syntax.Call) (*expr.Expr, rel.Window) {
-	function, _ := windowCall(x)
-	lengths := windowLengths[function]
-	switch function {
-	case "WINDOW":
-		lengths = []string{"SIZE", "SLIDE", "OFFSET"}[:min(max(len(x.Args)-1, 1), 3)]
-	case "SESSION_WINDOW":
-		lengths = windowLengths["SESSION"]
-	}
-	args := s.arguments(x, append([]string{"TIMECOL"}, lengths...))
-	w := s.window(lengths, args[1:])
-	if function == "WINDOW" && (w.Slide > w.Size || w.Offset.Abs() >= max(w.Slide, w.Size) || w.Slide != 0 && w.Offset.Abs() >= w.Slide) {
-		s.fail(x, expr.WrongArguments, "the slide of window() must be at most its size, and its start time less than the slide")
-	}
-	at := s.expr(args[0])
+	c, err := s.dialect.GroupWindowCall(x)
+	s.check(x, err)
+	at := s.expr(c.Time)
 	if s.typeOf(x, at, s.node.Schema).Kind == column.KindStruct { // a window of windows
-		at = s.expr(windowTime(args[0]))
+		at = s.expr(windowTime(c.Time))
 	}
-	return at, w
+	return at, c.Window
 }
 
 // windowTime returns the syntax of the last microsecond of one of Spark's windows.
@@ -198,7 +92,7 @@ func (s *block) windowIn(x syntax.Expr) *syntax.Call {
 		x = it.x
 	}
 	if call, ok := x.(*syntax.Call); ok && isWindowCall(call) {
-		if _, property := windowCall(call); property == "" || property == "STRUCT" {
+		if _, property := dialect.GroupWindow(call); property == "" || property == "STRUCT" {
 			return call
 		}
 	}
@@ -227,8 +121,8 @@ func (s *block) findGroupWindow() {
 	at, w := s.parseWindow(call)
 	g := &groupWindow{call: call, window: w, time: at.Format(), values: map[*syntax.Call]string{}}
 	for _, x := range uses {
-		function, property := windowCall(x)
-		own, _ := windowCall(call)
+		function, property := dialect.GroupWindow(x)
+		own, _ := dialect.GroupWindow(call)
 		if other, lengths := s.parseWindow(x); function != own || other.Format() != g.time || lengths != w || property == "" {
 			s.fail(x, Invalid, "%s must repeat the arguments of the one window of this SELECT, %s", x.Name, syntax.Print(call, syntax.Spark))
 		}
