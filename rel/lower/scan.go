@@ -13,7 +13,7 @@ import (
 )
 
 // SkippedMetric counts the records that a source skips because its format says so.
-const SkippedMetric = "records_skipped_total"
+const SkippedMetric = "unparsed_records_total"
 
 // A source is a rel.Scan whose connector is opened.
 type source struct {

@@ -30,9 +30,9 @@ type compiler struct {
 	settings settings
 	mistakes []*syntax.Error
 
-	objects    map[string]*object // by name in lower case
-	defined    []*object          // all, in their order
-	watermarks map[*syntax.TableName]*syntax.Watermarked
+	objects    map[string]*object          // by name in lower case
+	defined    []*object                   // all, in their order
+	watermarks map[int]*syntax.Watermarked // by the position of the name of their table
 	outputs    outputs
 	nodeNames  map[string]bool
 }
@@ -54,7 +54,7 @@ type object struct {
 func Compile(file, text string, o Options) (*Job, error) {
 	c := &compiler{
 		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}},
-		objects: map[string]*object{}, watermarks: map[*syntax.TableName]*syntax.Watermarked{}, nodeNames: map[string]bool{},
+		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table = c.relationNamed
 	statements := c.parse(text)
@@ -64,7 +64,7 @@ func Compile(file, text string, o Options) (*Job, error) {
 	}
 	c.checkUnused()
 	c.job.Plan = c.plan(&c.outputs)
-	if c.mistakes != nil {
+	if len(c.mistakes) > 0 {
 		return nil, &Mistakes{file, inOrder(text, c.mistakes)}
 	}
 	c.job.Warnings = inOrder(text, c.job.Warnings)
@@ -216,8 +216,8 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 		c.stop()
 	case name.Hints != nil:
 		c.refuse(name.Hints[0], "%s is a view, and a hint is for a declared table", o.name)
-	case c.watermarks[name] != nil:
-		c.refuse(c.watermarks[name], "%s is a view of this file: give the watermark to the table that it reads", o.name)
+	case c.watermarks[name.From] != nil:
+		c.refuse(c.watermarks[name.From], "%s is a view of this file: give the watermark to the table that it reads", o.name)
 	}
 	c.checkStream(name, o.rows.node)
 	return o.rows
@@ -228,7 +228,7 @@ func (c *compiler) checkStream(name *syntax.TableName, rows *rel.Node) {
 	if !name.Stream || rows.Mode == rel.Append {
 		return
 	}
-	plan, err := optimize.Plan([]*rel.Node{rows}, c.optimizerOptions(&c.outputs))
+	plan, err := optimize.Plan([]*rel.Node{rows}, optimize.Options{})
 	c.check(name, err)
 	if plan.Nodes[len(plan.Nodes)-1].Mode != rel.Append {
 		c.refuse(name, "STREAM reads rows that are only added, and those of %s are also updated or deleted: remove STREAM to follow all changes", name.Name)
@@ -244,7 +244,7 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 			n.Hints = nil
 		case *syntax.Watermarked:
 			if name, ok := n.Table.(*syntax.TableName); ok && !definesCTE(q, name.Name) {
-				c.watermarks[name] = n
+				c.watermarks[name.From] = n
 				return name
 			}
 		case *syntax.TableName:
@@ -317,8 +317,6 @@ type outputs struct {
 	explained bool // they are those of an EXPLAIN
 }
 
-func (c *compiler) optimizerOptions(*outputs) optimize.Options { return optimize.Options{} }
-
 // plan optimizes the outputs together, so that they share what they have in common.
 func (c *compiler) plan(o *outputs) *rel.Plan {
 	if o.explained {
@@ -335,7 +333,7 @@ func (c *compiler) plan(o *outputs) *rel.Plan {
 	for _, n := range roots {
 		n.Step = n.Name
 	}
-	plan := c.optimized(roots, o)
+	plan := c.optimized(roots)
 	plan.Errors, plan.TTL = c.settings.errors, c.settings.ttl
 	for _, n := range plan.Nodes {
 		for _, v := range o.views {
@@ -353,8 +351,8 @@ func (c *compiler) plan(o *outputs) *rel.Plan {
 }
 
 // optimized returns the plan of those roots that can run, and reports the others.
-func (c *compiler) optimized(roots []*rel.Node, o *outputs) *rel.Plan {
-	plan, err := optimize.Plan(roots, c.optimizerOptions(o))
+func (c *compiler) optimized(roots []*rel.Node) *rel.Plan {
+	plan, err := optimize.Plan(roots, optimize.Options{})
 	if err == nil {
 		return plan
 	}
@@ -365,7 +363,7 @@ func (c *compiler) optimized(roots []*rel.Node, o *outputs) *rel.Plan {
 	c.report(located)
 	plan = new(rel.Plan)
 	for i := 0; i < len(roots) && len(roots) > 1; i++ {
-		plan.Nodes = append(plan.Nodes, c.optimized(roots[i:i+1], o).Nodes...)
+		plan.Nodes = append(plan.Nodes, c.optimized(roots[i:i+1]).Nodes...)
 	}
 	return plan
 }

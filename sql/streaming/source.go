@@ -63,7 +63,7 @@ func (e *endpoint) readClock(idle time.Duration) {
 // read returns the rows of a table for its name in a query.
 func (c *compiler) read(t *table, name *syntax.TableName) *relation {
 	how := reading{hints: c.hintOptions(t, name.Hints)}
-	if w := c.watermarks[name]; w != nil {
+	if w := c.watermarks[name.From]; w != nil {
 		how.time = c.delay(t, w)
 	}
 	how.appends = name.Stream && t.connector == "delta" && !t.appendsOnly()
@@ -258,20 +258,12 @@ func (c *compiler) delay(t *table, w *syntax.Watermarked) *watermark {
 
 // lag returns the value of an interval by which a watermark trails.
 func (c *compiler) lag(x syntax.Expr) time.Duration {
-	none := &column.Batch{Schema: new(column.Schema), Len: 1}
-	program, err := rel.Compile(c.scalar(x, none.Schema), none.Schema)
-	c.check(x, err)
-	if t := program.Type(); t != nil && t.IsInterval() && t.Kind == column.KindLong {
-		v, err := program.Column(none, t, "interval")
-		if c.check(x, err); !v.Null(0) && v.Longs[0] >= 0 && v.Longs[0] <= maxLag.Microseconds() {
-			return time.Duration(v.Longs[0]) * time.Microsecond
-		}
+	d, ok := rel.Duration(c.scalar(x, new(column.Schema)))
+	if !ok || d < 0 {
+		c.fail(x, Invalid, "a watermark trails by an interval of days, hours, minutes or seconds, from 0 to 100 years, such as INTERVAL '5' SECOND")
 	}
-	c.fail(x, Invalid, "a watermark trails by an interval of days, hours, minutes or seconds, from 0 to 100 years, such as INTERVAL '5' SECOND")
-	return 0
+	return d
 }
-
-const maxLag = 100 * 366 * 24 * time.Hour
 
 // eventTime gives a scan the rule of a watermark. stored projects its columns to those that the table declares.
 func (c *compiler) eventTime(t *table, w *watermark, stored rel.Project, op *rel.Scan) {

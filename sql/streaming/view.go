@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -57,13 +58,17 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		return
 	}
 	n := c.viewColumns(s, rows)
+	if v.Update {
+		open, err := optimize.OpenWindows(n)
+		c.check(s, err)
+		n = open
+	}
 	seen := map[string]bool{}
 	for _, e := range s.Expectations {
-		if name := strings.ToLower(e.Name.Name); seen[name] {
+		if seen[strings.ToLower(e.Name.Name)] {
 			c.fail(e, syntax.Duplicate, "two constraints are named %s", e.Name.Name)
-		} else {
-			seen[name] = true
 		}
+		seen[strings.ToLower(e.Name.Name)] = true
 		n = c.add(e, rel.Expect{Name: e.Name.Name, Condition: c.scalar(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
 		n.Name = c.nodeName(v.Name+" expects "+e.Name.Name, "again") // its metric has this name
 		n.Step = n.Name
