@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -81,8 +82,7 @@ func (d *dml) assignable(parts []string) (path []string, of *deltalake.Type, err
 		}
 		path, of = append(path, of.Fields[i].Name), of.Fields[i].Type
 	}
-	_, err = duckType(f.Type)
-	return path, of, err
+	return path, of, nil
 }
 
 // newValue returns SQL for a column or field after the assignments. As in Spark, assigning a field of a null struct
@@ -147,13 +147,9 @@ func lostField(from, to *deltalake.Type, name string) string {
 	return ""
 }
 
-// castSQL converts a value to a column's type. If DuckDB lacks the type, the value stays as it is.
+// castSQL converts a value to a column's type.
 func castSQL(value string, to *deltalake.Type) string {
-	as, err := duckType(to)
-	if err != nil {
-		return value
-	}
-	return "CAST(" + value + " AS " + plainType(as) + ")"
+	return "CAST(" + value + " AS " + plainType(ducksql.TypeName(to)) + ")"
 }
 
 // plainType spells a type so that prepare leaves a cast to it alone. Before a cast to TIMESTAMP it would apply the

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -243,10 +244,7 @@ func (b *filterBuilder) compareList(x syntax.Expr, op string, not bool, list val
 	if path == nil || !of.Primitive() || len(b.items) >= maxValues {
 		return anyRow
 	}
-	as, err := duckType(of)
-	if err != nil {
-		return anyRow
-	}
+	as := ducksql.TypeName(of)
 	at := len(b.items)
 	own, cast := list(as)
 	b.items = append(b.items, own, cast)

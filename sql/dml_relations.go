@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -108,8 +109,8 @@ func (d *dml) noteReads(n syntax.Node) {
 	})
 	items := []string{"0 AS " + ident(fileColumn), "0 AS " + ident(rowColumn)}
 	for _, f := range d.schema.Fields {
-		if as, err := duckType(f.Type); err == nil && d.mayRead(f.Name) {
-			items = append(items, fmt.Sprintf("NULL::%s AS %s", plainType(as), ident(f.Name)))
+		if d.mayRead(f.Name) {
+			items = append(items, fmt.Sprintf("NULL::%s AS %s", plainType(ducksql.TypeName(f.Type)), ident(f.Name)))
 		}
 	}
 	d.target.sql = fmt.Sprintf("SELECT %s WHERE false", strings.Join(items, ", "))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,7 +22,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the answers in testdata/golde
 //	= EXPRESSION   is assigned to a string column of the table f by an UPDATE
 //	    ANSWER     belongs to the line above; -rewrite writes it
 //
-// The wording of a refusal is not recorded.
+// The wording of a refusal is not recorded. A file with the name of a dialect runs in that dialect.
 func TestGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/golden/*.txt")
 	if err != nil || len(files) == 0 {
@@ -36,7 +37,11 @@ func TestGolden(t *testing.T) {
 			}
 			lake := t.TempDir()
 			params := map[string]string{"n": "2", "day": "2026-01-02", "name": "x' OR 1=1 --", "ids": "[1, 3]", "names": "[a, c]"}
-			g := &goldenRun{t: t, s: begin(t, Options{Lake: lake, Params: params, Threads: 1}), lake: lake}
+			o := Options{Lake: lake, Params: params, Threads: 1}
+			if name := strings.TrimSuffix(filepath.Base(file), ".txt"); slices.Contains(Dialects, name) {
+				o.Dialect = name
+			}
+			g := &goldenRun{t: t, s: begin(t, o), lake: lake}
 			g.file(string(want))
 			got := strings.Join(g.out, "\n")
 			if *rewrite {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/ducksql"
 )
 
 // A Table is what the catalog says of one, or of a view.
@@ -44,11 +45,7 @@ func (s *Session) Tables(ctx context.Context) (out []Table, err error) {
 			t.Schema = strings.Join(path[:len(path)-1], ".")
 		}
 		for _, f := range schema.Fields {
-			of, err := duckType(f.Type)
-			if err != nil {
-				of = "VARCHAR"
-			}
-			t.Columns = append(t.Columns, TableColumn{f.Name, of, f.Nullable})
+			t.Columns = append(t.Columns, TableColumn{f.Name, ducksql.TypeName(f.Type), f.Nullable})
 		}
 		out = append(out, t)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -93,9 +94,7 @@ func (s *Session) inserting(ctx context.Context, f *fragment, n *syntax.Insert) 
 			if err != nil {
 				return nil, err
 			}
-			if types[param.Name], err = duckType(field.Type); err != nil {
-				return nil, err
-			}
+			types[param.Name] = ducksql.TypeName(field.Type)
 		}
 	}
 	return types, nil
@@ -111,8 +110,8 @@ func (s *Session) comparing(ctx context.Context, f *fragment, table syntax.Name,
 	schema, types := t.Latest().Schema(), map[string]string{}
 	note := func(column syntax.Name, value syntax.Expr) {
 		param, ok := value.(*syntax.Param)
-		if i := schema.Index(column[len(column)-1].Name); ok && i >= 0 && err == nil {
-			types[param.Name], err = duckType(schema.Fields[i].Type)
+		if i := schema.Index(column[len(column)-1].Name); ok && i >= 0 {
+			types[param.Name] = ducksql.TypeName(schema.Fields[i].Type)
 		}
 	}
 	syntax.Walk(statement, func(n syntax.Node) bool {
@@ -126,7 +125,7 @@ func (s *Session) comparing(ctx context.Context, f *fragment, table syntax.Name,
 		}
 		return true
 	})
-	return types, err
+	return types, nil
 }
 
 // A target says which columns the rows of an INSERT are for, and which rows they replace.
@@ -255,9 +254,8 @@ func (s *Session) shaped(ctx context.Context, q query, to *target) (query, error
 		if err != nil {
 			return err
 		}
-		t, err := duckType(f.Type)
-		cols = append(cols, fmt.Sprintf("CAST(%s AS %s) AS %s", from, t, ident(f.Name)))
-		return err
+		cols = append(cols, fmt.Sprintf("CAST(%s AS %s) AS %s", from, ducksql.TypeName(f.Type), ident(f.Name)))
+		return nil
 	}
 	for _, name := range names {
 		as = append(as, ident(name)) // errors say it

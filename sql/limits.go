@@ -34,7 +34,7 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 		}
 		r.write(path)
 	}
-	for _, span := range syntax.Split(src, syntax.DuckDB) {
+	for _, span := range syntax.Split(src, s.grammar()) {
 		f := s.fragment(src, span)
 		f.within = r.within
 		r.statement(ctx, f, true)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -155,11 +156,7 @@ func (s *Session) lists(ctx context.Context, f *fragment, types map[string]strin
 				continue // no table of the lake
 			}
 			if f, err := (&target{fields: snap.Schema().Fields}).field(name); err == nil {
-				of, err := duckType(f.Type)
-				if err != nil {
-					return fmt.Errorf("column %s: %w", name, err)
-				}
-				types[t.Text] = of + "[]"
+				types[t.Text] = ducksql.TypeName(f.Type) + "[]"
 			}
 		}
 	}

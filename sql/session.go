@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/sql/spark"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -30,6 +31,8 @@ type Options struct {
 	Threads int               // all that the machine has
 	Temp    string            // folder for what does not fit into memory; the system's
 	Params  map[string]string // values of :name
+	// Dialect is one of Dialects.
+	Dialect string
 	// Confined keeps statements to the lake: they reach no other folder or file.
 	Confined bool
 	// Once names this run of the statements: one that writes and was done before under the same
@@ -98,6 +101,8 @@ type Session struct {
 	wide   bool               // no file is left out: values compare otherwise than DuckDB's do at first
 
 	registered map[string]bool // the functions of flows that DuckDB knows
+	callbacks  *callback.Registry
+	translator *translator // nil for DuckDB's dialect
 
 	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
 	folders []string // that statements may name; absolute
@@ -120,6 +125,9 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
 	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
+	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
+		return nil, err
+	}
 	if s.lake, err = openLake(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
@@ -148,7 +156,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	}
 	s.db = sql.OpenDB(connector)
 	if s.conn, err = s.db.Conn(ctx); err == nil {
-		err = s.settle(ctx)
+		s.callbacks, err = callback.NewRegistry(s.conn), s.settle(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("sql: %w", err), s.Close())
@@ -230,11 +238,7 @@ func (s *Session) given() map[string]any {
 // RunWith is Run with values for the parameters, which may also be called $1 and so on.
 func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, out Output) error {
 	s.args = args
-	dialect := syntax.DuckDB
-	if s.spark != nil {
-		dialect = syntax.Spark
-	}
-	all, times := syntax.Split(src, dialect), map[string]int{}
+	all, times := syntax.Split(src, s.grammar()), map[string]int{}
 	for i, span := range all {
 		ctx, text := ctx, span.Of(src)
 		if s.opts.Once != "" { // the text may have moved in the file since
@@ -246,6 +250,9 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 			if s.spark != nil {
 				return s.remote(ctx, text, out)
 			}
+			if s.translator != nil {
+				return s.translator.run(ctx, s.fragment(src, span), out)
+			}
 			return s.run(ctx, s.fragment(src, span), out)
 		}); err != nil {
 			if len(all) > 1 {
@@ -255,6 +262,17 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 		}
 	}
 	return nil
+}
+
+// grammar returns how the session's statements are written.
+func (s *Session) grammar() syntax.Dialect {
+	switch {
+	case s.spark != nil:
+		return syntax.Spark
+	case s.translator != nil:
+		return s.translator.grammar
+	}
+	return syntax.DuckDB
 }
 
 var errTwoFiles = errors.New("a Parquet file has the rows of one query: run the others by themselves")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/ducksql"
 )
 
 // viewOf returns the query that gives the rows of a version. DuckDB reads data files
@@ -23,10 +24,7 @@ func (s *Session) viewOf(ctx context.Context, store deltalake.Store, snap *delta
 	var cols, none []string
 	types := map[string]string{}
 	for _, f := range fields {
-		t, err := duckType(f.Type)
-		if err != nil {
-			return "", fmt.Errorf("column %s: %w", f.Name, err)
-		}
+		t := ducksql.TypeName(f.Type)
 		types[f.Name] = t
 		cols = append(cols, ident(f.Name))
 		none = append(none, fmt.Sprintf("CAST(NULL AS %s) AS %s", t, ident(f.Name)))
@@ -77,59 +75,6 @@ func (s *Session) viewOf(ctx context.Context, store deltalake.Store, snap *delta
 
 // spelled is a type as results name it.
 func spelled(of string) string { return strings.ReplaceAll(of, ", ", ",") }
-
-// duckType returns DuckDB's name for a type.
-func duckType(t *deltalake.Type) (string, error) {
-	switch t.Kind {
-	case column.KindBoolean:
-		return "BOOLEAN", nil
-	case column.KindByte:
-		return "TINYINT", nil
-	case column.KindShort:
-		return "SMALLINT", nil
-	case column.KindInteger:
-		return "INTEGER", nil
-	case column.KindLong:
-		return "BIGINT", nil
-	case column.KindFloat:
-		return "FLOAT", nil
-	case column.KindDouble:
-		return "DOUBLE", nil
-	case column.KindDecimal:
-		return fmt.Sprintf("DECIMAL(%d, %d)", t.Precision, t.Scale), nil
-	case column.KindString:
-		return "VARCHAR", nil
-	case column.KindBinary:
-		return "BLOB", nil
-	case column.KindDate:
-		return "DATE", nil
-	case column.KindTimestamp:
-		return "TIMESTAMPTZ", nil
-	case column.KindTimestampNTZ:
-		return "TIMESTAMP", nil
-	case column.KindList:
-		e, err := duckType(t.Elem)
-		return e + "[]", err
-	case column.KindMap:
-		k, err := duckType(t.Key)
-		if err != nil {
-			return "", err
-		}
-		v, err := duckType(t.Elem)
-		return fmt.Sprintf("MAP(%s, %s)", k, v), err
-	case column.KindStruct:
-		of := make([]string, len(t.Fields))
-		for i, f := range t.Fields {
-			e, err := duckType(f.Type)
-			if err != nil {
-				return "", err
-			}
-			of[i] = ident(f.Name) + " " + e
-		}
-		return "STRUCT(" + strings.Join(of, ", ") + ")", nil
-	}
-	return "", fmt.Errorf("SQL does not know the type %s yet", t)
-}
 
 // files returns the data files of a version as local paths, and the partition columns,
 // whose values the paths tell. ok is false where the files do not tell all.

@@ -60,8 +60,8 @@ func command() *cobra.Command {
 		Use: "weir sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", Args: cobra.MaximumNArgs(1),
 		SilenceUsage: true, SilenceErrors: true,
 		Long: `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
-silver/orders. Queries use DuckDB's dialect. Statements that write use Delta Lake's syntax, and each
-one is a single commit.
+silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Statements that write use
+Delta Lake's syntax, and each one is a single commit.
 
 Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
 command serves PostgreSQL clients instead.`,
@@ -78,6 +78,9 @@ command serves PostgreSQL clients instead.`,
 			}
 			if listen != "" && len(allow) > 0 {
 				return errors.New("--allow is for the statements of one call: a server keeps to the lake")
+			}
+			if o.Dialect != sql.Dialects[0] && (listen != "" || o.Spark != "") {
+				return errors.New("--dialect is for statements that run in this process: leave it out with --listen and --engine spark")
 			}
 			if escapeFormulas && (format != "csv" || listen != "") {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
@@ -125,6 +128,7 @@ command serves PostgreSQL clients instead.`,
 	f.StringVar(&o.Lake, "lake", "", "folder or URL of the tables (default ./weir-data/lake)")
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
 	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
+	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect of the queries: duckdb, or spark or flink, in which a query gives the rows of a streaming job")
 	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
 	f.StringVar(&o.Memory, "memory", "", "memory that queries may use before they spill to disk (default 1GiB)")

@@ -1,0 +1,85 @@
+package ducksql
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+func generatorName(x *syntax.Call) string { return strings.TrimSuffix(nameOf(x), "_outer") }
+
+func keepsEmpty(x *syntax.Call) bool { return generatorName(x) != nameOf(x) }
+
+// isGenerator reports whether a function makes a row of each element of an array or a map.
+func isGenerator(x *syntax.Call) bool {
+	name := generatorName(x)
+	return name == "unnest" || name == "explode" || name == "posexplode" || name == "inline"
+}
+
+// generate prints a generator whose alias names so many columns.
+func (s *scope) generate(x *syntax.Call, aliases int, ordinality bool) relation {
+	if !isGenerator(x) || len(x.Args) != 1 {
+		s.unsupported(x, "%s with %d arguments is not supported: UNNEST, explode, posexplode and inline take one array or map", x.Name, len(x.Args))
+	}
+	name, list, alias := generatorName(x), s.value(x.Args[0]), s.alias()
+	t, element := list.typ, alias+".element"
+	var r relation
+	add := func(name, text string, t *column.Type) {
+		r.columns = append(r.columns, named{name: name, value: value{text: text, typ: t}})
+	}
+	addField := func(name string, t *column.Type) {
+		add(name, "struct_extract("+element+", "+syntax.QuoteString(name, syntax.DuckDB)+")", t)
+	}
+	if name == "posexplode" {
+		add("pos", castText(alias+".number - 1", integer), integer)
+	}
+	if ordinality {
+		aliases--
+	}
+	isRow := t.Kind == column.KindList && t.Elem.Kind == column.KindStruct && !t.Elem.IsVariant()
+	switch {
+	case isRow && (name == "inline" || name == "unnest" && (aliases != 1 || len(t.Elem.Fields) == 1)):
+		for _, f := range t.Elem.Fields {
+			addField(f.Name, f.Type)
+		}
+	case t.Kind == column.KindMap && name != "inline":
+		list.text = "map_entries(" + list.text + ")"
+		addField("key", t.Key)
+		addField("value", t.Elem)
+	case t.Kind == column.KindList && name != "inline":
+		add("col", element, t.Elem)
+	default:
+		s.invalid(x, "%s cannot take a %s: cast it to an array type", x.Name, t)
+	}
+	if ordinality {
+		add("ordinality", castText(alias+".number", integer), integer)
+	}
+	r.from = fmt.Sprintf("unnest(%s) WITH ORDINALITY %s(element, number)", list.text, alias)
+	return r
+}
+
+// generators moves calls such as explode(items) from the SELECT list into FROM.
+func (s *scope) generators() {
+	b := s.block
+	for i, it := range slices.Backward(b.items) {
+		call, ok := it.x.(*syntax.Call)
+		if !ok || !isGenerator(call) || s.isGrouped() {
+			continue
+		}
+		made := s.generate(call, 0, false)
+		if it.aliased && len(made.columns) > 1 {
+			s.invalid(call, "%s makes %d columns, which one alias cannot name: use LATERAL VIEW", call.Name, len(made.columns))
+		}
+		s.from = s.attach(s.relation, made, keepsEmpty(call)).from
+		items := make([]*item, len(made.columns))
+		for k := range items {
+			if items[k] = b.itemFor(call, &made.columns[k]); it.aliased {
+				items[k].name, items[k].aliased = it.name, true
+			}
+		}
+		b.items = slices.Concat(b.items[:i], items, b.items[i+1:])
+	}
+}

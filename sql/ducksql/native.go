@@ -1,0 +1,235 @@
+package ducksql
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+)
+
+// A native prints one operation as DuckDB's own. Its methods return false where DuckDB might answer differently.
+type native struct {
+	in    *inputs
+	e     *expr.Expr
+	depth int
+}
+
+// maxRepeated is the longest text that an operation may write twice, so that nesting does not grow it exponentially.
+const maxRepeated = 2000
+
+func (n native) print() (value, bool) {
+	operands := n.e.Args
+	if n.e.Op == "and" || n.e.Op == "or" {
+		operands = rel.Operands(n.e.Op, n.e)
+	}
+	dynamic := func(e *expr.Expr) bool { return e.Type() == nil || e.Type().IsVariant() }
+	if len(operands) == 0 || dynamic(n.e) || slices.ContainsFunc(operands, dynamic) {
+		return value{}, false
+	}
+	args := make([]value, len(operands))
+	for i, a := range operands {
+		args[i] = n.in.print(a, n.depth)
+	}
+	switch op := n.e.Op; op {
+	case "and", "or":
+		return logic(strings.ToUpper(op), args)
+	case "not":
+		return derived("(NOT "+args[0].text+")", boolean, args...), args[0].typ.Kind == column.KindBoolean
+	case "isnull":
+		return derived("("+args[0].text+" IS NULL)", boolean, args...), true
+	case "=", "!=", "<", "<=", ">", ">=", "<=>":
+		return comparison(op, args[0], args[1])
+	case "+", "-", "*", "/", "%":
+		return n.arithmetic(args[0], args[1])
+	case "neg":
+		v, ok := convert(args[0], n.e.Type())
+		return overflowing("(-"+v.text+")", v.typ, v), ok && isNumber(args[0].typ)
+	case "cast":
+		return convert(args[0], n.e.Type())
+	case "case":
+		return n.branches(args)
+	default:
+		return n.function(args)
+	}
+}
+
+func overflowing(text string, t *column.Type, from ...value) value {
+	v := derived(text, t, from...)
+	v.traits |= when(!isFloat(t), overflows)
+	return v
+}
+
+// logic prints a chain of AND or of OR. DuckDB computes all operands, so those that can fail go into a CASE.
+func logic(op string, args []value) (value, bool) {
+	v := derived("("+joinValues(args, " "+op+" ")+")", boolean, args...)
+	if slices.ContainsFunc(args, func(a value) bool { return a.typ.Kind != column.KindBoolean }) {
+		return v, false
+	}
+	if !derived("", nil, args[1:]...).has(fails | overflows) {
+		return v, true
+	}
+	if len(v.text) > maxRepeated || v.has(isRandom) {
+		return v, false
+	}
+	var b strings.Builder
+	for _, a := range args[:len(args)-1] {
+		fmt.Fprintf(&b, " WHEN %s = %t THEN %[2]t", a.text, op == "OR")
+	}
+	v.text = "CASE" + b.String() + " ELSE " + v.text + " END"
+	return v, true
+}
+
+// comparedAs returns the type in which DuckDB compares two values as the evaluator does, or nil.
+func comparedAs(a, b value) *column.Type {
+	x, y := a.typ, b.typ
+	holds := func(t *column.Type, v value) bool {
+		if v.constant == nil || !isExact(t) || !isExact(v.typ) {
+			return false
+		}
+		cast, ok := v.constant.Cast(t)
+		order, comparable := cast.Compare(*v.constant)
+		return ok && comparable && order == 0
+	}
+	switch {
+	case !x.Primitive() || !y.Primitive():
+		return nil
+	case x.Equal(y) || y.IsVoid() || holds(x, b):
+		return x
+	case x.IsVoid() || holds(y, a):
+		return y
+	case isInteger(x) && isInteger(y):
+		return long
+	case isExact(x) && isExact(y):
+		if scale := max(x.Scale, y.Scale); max(wholeDigits(x), wholeDigits(y))+scale <= column.MaxPrecision {
+			return column.DecimalOf(column.MaxPrecision, scale)
+		}
+	case isNumber(x) && isNumber(y):
+		return double
+	case isTimestamp(x) && isMoment(y):
+		return x
+	case isMoment(x) && isTimestamp(y):
+		return y
+	}
+	return nil
+}
+
+func comparison(op string, a, b value) (value, bool) {
+	if op == "<=>" {
+		op = "IS NOT DISTINCT FROM"
+	}
+	if isDuration(a.typ) && isDuration(b.typ) {
+		b.typ = a.typ
+	}
+	t := comparedAs(a, b)
+	if t == nil {
+		return value{}, false
+	}
+	args, ok := convertAll(t, a, b)
+	return derived("("+joinValues(args, " "+op+" ")+")", boolean, args...), ok
+}
+
+func convertAll(t *column.Type, values ...value) (converted []value, ok bool) {
+	for _, v := range values {
+		if v, ok = convert(v, t); !ok {
+			return nil, false
+		}
+		converted = append(converted, v)
+	}
+	return converted, true
+}
+
+func (n native) arithmetic(a, b value) (value, bool) {
+	op, t := n.e.Op, n.e.Type()
+	additive := op == "+" || op == "-"
+	switch {
+	case additive && isTimestamp(a.typ) && isDuration(b.typ):
+		return overflowing(fromMicros(micros(a.text)+" "+op+" "+b.text, t), t, a, b), true
+	case op == "-" && isTimestamp(a.typ) && isTimestamp(b.typ):
+		return overflowing("("+micros(a.text)+" - "+micros(b.text)+")", t, a, b), true
+	case !isNumber(a.typ) || !isNumber(b.typ) || !isNumber(t) || t.Kind == column.KindFloat:
+		return value{}, false
+	case t.Kind == column.KindDecimal && op == "*" && t.Scale == a.typ.Scale+b.typ.Scale:
+		x, xOK := convert(a, column.DecimalOf(column.MaxPrecision, a.typ.Scale))
+		y, yOK := convert(b, column.DecimalOf(column.MaxPrecision, b.typ.Scale))
+		return overflowing(castText(x.text+" * "+y.text, t), t, a, b), xOK && yOK
+	case t.Kind == column.KindDecimal && (!additive || t.Scale != max(a.typ.Scale, b.typ.Scale)):
+		return value{}, false
+	}
+	wide := t
+	if isInteger(t) {
+		wide = long
+	}
+	args, ok := convertAll(wide, a, b)
+	if !ok {
+		return value{}, false
+	}
+	v := overflowing("("+joinValues(args, " "+op+" ")+")", t, a, b)
+	if t.Kind == column.KindDecimal || wide != t {
+		v.text = castText(v.text, t)
+	}
+	if divisor := args[1].constant; additive || op == "*" || divisor != nil && divisor.Float() > 0 {
+		return v, true
+	}
+	// The evaluator decides about a division by zero, and about the remainder of the smallest integer and -1.
+	exception := n.in.evaluated(n.e)
+	v.traits |= fails
+	v.text = fmt.Sprintf("CASE WHEN %s IN (0, -1) THEN %s ELSE %s END", args[1].text, exception.text, v.text)
+	return v, len(v.text) <= 2*maxRepeated && !v.has(isRandom)
+}
+
+// branches prints CASE, which DuckDB computes only for the rows that reach a branch.
+func (n native) branches(args []value) (value, bool) {
+	var b strings.Builder
+	for i := range args {
+		keyword, ok := " WHEN ", args[i].typ.Kind == column.KindBoolean
+		if i%2 == 1 || i == len(args)-1 {
+			keyword = [...]string{" ELSE ", " THEN "}[i%2]
+			args[i], ok = convert(args[i], n.e.Type())
+		}
+		if !ok {
+			return value{}, false
+		}
+		b.WriteString(keyword + args[i].text)
+	}
+	return derived("CASE"+b.String()+" END", n.e.Type(), args...), true
+}
+
+// Functions that DuckDB has with the same meaning, for strings and for dates or timestamps.
+var (
+	ofStrings = map[string]string{"fn:length": "length", "fn:char_length": "length", "fn:startswith": "starts_with", "fn:endswith": "ends_with", "fn:contains": "contains"}
+	ofMoments = map[string]string{"fn:year": "year", "fn:month": "month", "fn:day": "day", "fn:hour": "hour", "fn:minute": "minute", "fn:second": "second"}
+)
+
+func (n native) function(args []value) (value, bool) {
+	op, t := n.e.Op, n.e.Type()
+	notString := func(v value) bool { return v.typ.Kind != column.KindString }
+	notPositive := func(v value) bool {
+		return v.constant == nil || v.constant.Kind != column.IntScalar || v.constant.Int < 1 || v.constant.Int > 1<<30
+	}
+	call := func(name, arguments string) (value, bool) {
+		return derived(castText(name+"("+arguments+")", t), t, args...), true
+	}
+	switch strs := !slices.ContainsFunc(args, notString); {
+	case op == "fn:coalesce" || op == "fn:nvl" || op == "fn:ifnull":
+		all, ok := convertAll(t, args...)
+		return derived("COALESCE("+joinValues(all, ", ")+")", t, all...), ok
+	case strs && (op == "||" || op == "fn:concat"):
+		return derived("("+joinValues(args, " || ")+")", t, args...), len(args) < maxDepth
+	case strs && op == "like":
+		pattern := args[1].constant
+		return derived("("+joinValues(args, " LIKE ")+")", t, args...), pattern != nil && !strings.Contains(pattern.Str, `\`)
+	case strs && ofStrings[op] != "":
+		return call(ofStrings[op], joinValues(args, ", "))
+	case ofMoments[op] != "" && isMoment(args[0].typ):
+		return call(ofMoments[op], "make_timestamp("+micros(args[0].text)+")")
+	case (op == "fn:substring" || op == "fn:substr") && !notString(args[0]) && !slices.ContainsFunc(args[1:], notPositive):
+		return call("substring", joinValues(args, ", "))
+	case op == "fn:abs" && isNumber(t) && t.Equal(args[0].typ):
+		return overflowing("abs("+args[0].text+")", t, args...), true
+	default:
+		return value{}, false
+	}
+}

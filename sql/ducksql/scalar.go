@@ -1,0 +1,191 @@
+package ducksql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// inputs are the values that one expression reads: columns, aggregates and subqueries. The dialect sees them as the
+// columns of a schema.
+type inputs struct {
+	*printer
+	schema column.Schema
+	values []value
+	names  []string
+	byText map[string]string
+}
+
+func (p *printer) inputs() *inputs { return &inputs{printer: p, byText: map[string]string{}} }
+
+// name returns the name of the column that stands for a value. hint is for messages.
+func (in *inputs) name(hint string, v value) string {
+	key := v.text + v.typ.String()
+	if in.byText[key] == "" || v.has(isRandom) {
+		name := rel.NewName(hint, in.names)
+		in.byText[key], in.names, in.values = name, append(in.names, name), append(in.values, v)
+		in.schema.Fields = append(in.schema.Fields, column.Col(name, v.typ))
+	}
+	return in.byText[key]
+}
+
+// ref returns the syntax that reads a value, and fields within it.
+func (in *inputs) ref(at syntax.Node, hint string, v value, within ...syntax.Ident) syntax.Expr {
+	if v.typ.IsVoid() {
+		return &syntax.Literal{Span: at.Pos()}
+	}
+	return &syntax.Column{Span: at.Pos(), Name: append(syntax.NewName(in.name(hint, v)), within...)}
+}
+
+// col is ref for an expression that is not parsed.
+func (in *inputs) col(v value) *expr.Expr { return rel.Col(in.name("value", v)) }
+
+// parse gives syntax over the inputs the dialect's meaning.
+func (in *inputs) parse(x syntax.Expr) *expr.Expr {
+	e, err := in.Dialect.Expr(x, &in.schema)
+	in.must(x, err)
+	return e
+}
+
+// bind resolves the columns of an expression and infers its types.
+func (in *inputs) bind(at syntax.Node, e *expr.Expr) *expr.Expr {
+	bound, err := in.pinned(at, e).Strict().Bind(&in.schema)
+	in.must(at, err)
+	if bound.Type() == nil {
+		in.invalid(at, "the values of %.80s have no common type: cast them", e.Format())
+	}
+	return bound
+}
+
+// pinned leaves the clock and random numbers to DuckDB, for which the time stands still during a query.
+func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
+	if !e.Volatile() {
+		return e
+	}
+	if slices.ContainsFunc(e.Args, (*expr.Expr).Volatile) {
+		c := *e
+		c.Args = make([]*expr.Expr, len(e.Args))
+		for i, a := range e.Args {
+			c.Args[i] = in.pinned(at, a)
+		}
+		return &c
+	}
+	in.volatile = strings.TrimPrefix(e.Op, "fn:")
+	t, err := rel.TypeOf(e, &in.schema)
+	in.must(at, err)
+	v := value{typ: t, traits: isRandom}
+	switch {
+	case len(e.Args) == 0 && isMoment(t):
+		v.text, v.traits = fromMicros(micros("now()"), t), readsClock
+	case len(e.Args) == 0 && t.Kind == column.KindDouble:
+		v.text = "random()"
+	case len(e.Args) == 0 && e.Op == "fn:uuid":
+		v.text = "CAST(uuid() AS VARCHAR)"
+	default:
+		in.unsupported(at, "%s is not supported in batch queries", e.Format())
+	}
+	return in.col(v)
+}
+
+// maxDepth is the depth below which an expression is left to the evaluator. DuckDB refuses deep ones.
+const maxDepth = 100
+
+// print returns a bound expression that has a type.
+func (in *inputs) print(e *expr.Expr, depth int) value {
+	if e.Op == "col" && e.Into == nil {
+		v := in.values[e.Path[0]]
+		for _, i := range e.Path[1:] {
+			v = field(v, i)
+		}
+		return v
+	}
+	if v, ok := folded(e); ok {
+		return v
+	}
+	if depth < maxDepth && !e.Maybe {
+		if v, ok := (native{in, e, depth + 1}).print(); ok {
+			return v
+		}
+	}
+	return in.evaluated(e)
+}
+
+func readsColumn(e *expr.Expr) bool {
+	for _, a := range slices.Backward(e.Args) { // long chains grow to the left
+		if readsColumn(a) {
+			return true
+		}
+	}
+	return e.Op == "col"
+}
+
+// folded returns the value of an expression without columns. One that fails is not folded, because only a row that
+// needs it may raise the error.
+func folded(e *expr.Expr) (value, bool) {
+	t := e.Type()
+	if t == nil || readsColumn(e) {
+		return value{}, false
+	}
+	program, err := e.Compile(new(column.Schema), expr.ANSI)
+	if err != nil {
+		return value{}, false
+	}
+	if t.IsVoid() {
+		return literal(column.Scalar{}, t)
+	}
+	v, err := program.Column(&column.Batch{Len: 1}, t, "constant")
+	if err != nil {
+		return value{}, false
+	}
+	return literal(column.ScalarAt(v, 0), t)
+}
+
+// apply prints an operation on values.
+func (p *printer) apply(at syntax.Node, operation func(operands []*expr.Expr) *expr.Expr, operands ...value) value {
+	in := p.inputs()
+	cols := make([]*expr.Expr, len(operands))
+	for i, v := range operands {
+		cols[i] = in.col(v)
+	}
+	return in.print(in.bind(at, operation(cols)), 0)
+}
+
+// cast returns a value as one of another type.
+func (p *printer) cast(at syntax.Node, v value, t *column.Type) value {
+	if converted, ok := convert(v, t); ok {
+		return converted
+	}
+	return p.apply(at, func(x []*expr.Expr) *expr.Expr {
+		e, err := p.Dialect.Convert(at, x[0], v.typ, t)
+		p.must(at, err)
+		return e
+	}, v)
+}
+
+// compare prints a comparison with an operator of the syntax.
+func (p *printer) compare(at syntax.Node, a value, op string, b value) value {
+	in := p.inputs()
+	x := &syntax.Binary{Span: at.Pos(), Op: op, Left: in.ref(at, "left", a), Right: in.ref(at, "right", b)}
+	return in.print(in.bind(at, in.parse(x)), 0)
+}
+
+// commonType returns the type of a column that holds values of two types.
+func (p *printer) commonType(at syntax.Node, a, b *column.Type) *column.Type {
+	t := p.Dialect.CommonType(a, b)
+	if t == nil {
+		p.invalid(at, "a column cannot hold both %s and %s: cast one of them", a, b)
+	}
+	return t
+}
+
+// comparable stops at a value that cannot be sorted or grouped by.
+func (p *printer) comparable(at syntax.Node, v value) value {
+	if !v.typ.Ordered() {
+		p.invalid(at, "values of type %s cannot be compared: cast them", v.typ)
+	}
+	return v
+}
