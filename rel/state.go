@@ -66,7 +66,9 @@ func (n *Node) State() State {
 	case TopN:
 		return op.state(n)
 	case Over:
-		return n.untilRetracted("the rows of each partition", "when a row is retracted", true)
+		return op.state(n)
+	case Match:
+		return op.state(n)
 	default:
 		return State{Keeps: fmt.Sprintf("that of %T", op), Freed: undescribed}
 	}

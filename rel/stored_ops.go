@@ -19,6 +19,7 @@ var storedOps = typesByName(
 	Join{},
 	Lookup{},
 	LookupJoin{},
+	Match{},
 	Materialize{},
 	Mirror{},
 	Normalize{},

@@ -162,6 +162,10 @@ func (n *Node) deriveTimes() timeAttributes {
 		return op.Window.times(n, op.Keys)
 	case TopN:
 		return op.Window.times(n, n.Inputs[0].Names())
+	case Over:
+		return op.times(n.Inputs[0])
+	case Match:
+		return op.times(n.Inputs[0])
 	case FirstRow:
 		return op.times(n.Inputs[0])
 	case WindowJoin:

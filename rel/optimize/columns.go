@@ -144,6 +144,8 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 			op.Number = ""
 		}
 		return op, wanted.with(op.Partition...).sorting(op.Order)
+	case rel.Match:
+		return op, names{}.with(op.Partition...).sorting(op.Order).reading(op)
 	case rel.Over:
 		if op.Calls, _ = split(op.Calls, func(c rel.OverCall) bool { return wanted.has(c.Name) }); op.Calls == nil {
 			return nil, wanted

@@ -37,6 +37,8 @@ func useTime(_ *graph, n *rel.Node) *rel.Node {
 		return temporalJoin(n, op)
 	case rel.LookupJoin:
 		return lookupJoin(n, op)
+	case rel.Match:
+		return check(n, n, op.CheckInput(n.Inputs[0]))
 	}
 	return n
 }

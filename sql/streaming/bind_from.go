@@ -32,6 +32,8 @@ func (b *binder) tableRef(t syntax.Table, outer *block) *relation {
 		return b.joinTo(b.tableRef(t.Left, outer), t, outer)
 	case *syntax.LateralView:
 		return b.generate(b.tableRef(t.Left, outer), generator{call: t.Call, alias: t.Alias, outer: t.Outer}, outer)
+	case *syntax.MatchRecognize:
+		return b.matchRecognize(t, outer)
 	case *syntax.TableFunc:
 		return b.tableFunction(t, outer)
 	default:

@@ -1,6 +1,9 @@
 package streaming
 
 import (
+	"cmp"
+	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -11,38 +14,199 @@ import (
 	"github.com/weirstream/weir/sql/syntax"
 )
 
-// overWindows binds the window functions of a block, each as a node of its own.
+// An overGroup is the window functions of a block that have the same partition and order.
+type overGroup struct {
+	op rel.Over
+	at []*syntax.Call // for each call
+}
+
+// overWindows binds the window functions of a block, with a node for each partition and order.
 func (s *block) overWindows() {
-	for _, x := range calls(s.later(), func(c *syntax.Call) bool { return c.Over != nil }) {
+	found := calls(s.later(), func(c *syntax.Call) bool { return c.Over != nil })
+	if found == nil {
+		return
+	}
+	windows, keys := make([]rel.Over, len(found)), map[string]string{}
+	results := make([]func([]*expr.Expr) *expr.Expr, len(found))
+	for i, x := range found {
 		w := s.namedWindow(x.Over, 0)
-		op := rel.Over{Partition: unique(slices.Concat(s.carried, s.fieldsOf(w.PartitionBy...)))}
+		windows[i].Partition = unique(slices.Concat(s.carried, s.sharedFields(keys, w.PartitionBy...)))
 		for _, o := range w.OrderBy {
-			op.Order = append(op.Order, sortKey(s.fieldsOf(o.X)[0], o))
+			windows[i].Order = append(windows[i].Order, sortKey(s.sharedFields(keys, o.X)[0], o))
 		}
-		a := s.windowFunction(x)
-		var values []*expr.Expr
-		taken := s.node.Names()
-		for _, c := range a.Calls {
-			c.Name = rel.NewName(strings.TrimSuffix(c.String(), " AS "), taken)
-			op.Calls = append(op.Calls, rel.OverCall{Call: c, Frame: s.frame(w)})
-			taken, values = append(taken, c.Name), append(values, rel.Col(c.Name))
+		windows[i].Calls, results[i] = s.windowFunction(x, w)
+	}
+	var groups []*overGroup
+	values, taken := make([]*expr.Expr, len(found)), s.node.Names()
+	for i, w := range windows {
+		k := slices.IndexFunc(groups, func(g *overGroup) bool {
+			return slices.Equal(g.op.Partition, w.Partition) && slices.Equal(g.op.Order, w.Order)
+		})
+		if k < 0 {
+			k, groups = len(groups), append(groups, &overGroup{op: rel.Over{Partition: w.Partition, Order: w.Order}})
 		}
-		if s.node = s.add(x, op, s.node); a.Result != nil {
-			values[0] = a.Result(values)
+		var parts []*expr.Expr
+		for _, c := range w.Calls {
+			parts = append(parts, rel.Col(groups[k].include(c, found[i], &taken)))
 		}
-		s.computed[x] = s.extend(x, &s.relation, values[0])[0]
+		if values[i] = parts[0]; results[i] != nil {
+			values[i] = results[i](parts)
+		}
+	}
+	in := s.node
+	slices.SortStableFunc(groups, func(a, b *overGroup) int { return cmp.Compare(a.turn(in), b.turn(in)) })
+	for _, g := range groups {
+		_, err := rel.New(0, g.op, s.node)
+		if wrong, ok := errors.AsType[*rel.CallError](err); ok {
+			s.check(g.at[wrong.Index], err)
+		}
+		s.node = s.add(g.at[0], g.op, s.node)
+	}
+	for i, field := range s.extend(found[0], &s.relation, values...) {
+		s.computed[found[i]] = field
 	}
 }
 
-func (s *block) windowFunction(x *syntax.Call) dialect.Aggregation {
-	c := rel.OverCall{Call: rel.Call{Function: strings.ToLower(x.Name.String())}}
-	switch {
-	case c.Ranks() && len(x.Args) == 0:
-		return dialect.Aggregation{Calls: []rel.Call{c.Call}}
-	case !s.dialect.IsAggregate(x.Name):
-		s.refuse(x, "there is no window function %s with %d arguments", x.Name, len(x.Args))
+// sharedFields is fieldsOf, but expressions that are known by their text get the column that they have.
+func (s *block) sharedFields(known map[string]string, xs ...syntax.Expr) (fields []string) {
+	for _, x := range xs {
+		text := s.expr(x).Format()
+		if known[text] == "" {
+			known[text] = s.fieldsOf(x)[0]
+		}
+		fields = append(fields, known[text])
 	}
-	return s.aggregation(x)
+	return fields
+}
+
+// include adds a call unless the group has it, and returns the name of its column.
+func (g *overGroup) include(c rel.OverCall, at *syntax.Call, taken *[]string) string {
+	text := c.String()
+	if i := slices.IndexFunc(g.op.Calls, func(other rel.OverCall) bool { return other.String() == text }); i >= 0 {
+		return g.op.Calls[i].Name
+	}
+	c.Name = rel.NewName(text, *taken)
+	g.op.Calls, g.at, *taken = append(g.op.Calls, c), append(g.at, at), append(*taken, c.Name)
+	return c.Name
+}
+
+// turn orders the nodes of a block. Those that keep a time attribute come first, so that the next can use it too. One
+// that may become a top-n comes last, directly below the filter.
+func (g *overGroup) turn(in *rel.Node) int {
+	switch timed := g.op.Time(in) != rel.NotTime; {
+	case len(g.op.Calls) == 1 && g.op.Calls[0].Numbers():
+		return 3
+	case timed && !g.op.Waits():
+		return 0
+	case timed:
+		return 1
+	}
+	return 2
+}
+
+// windowArguments has the least and the most arguments of the window functions that are not aggregates.
+var windowArguments = map[string][2]int{
+	"row_number": {0, 0}, "rank": {0, 0}, "dense_rank": {0, 0}, "percent_rank": {0, 0}, "cume_dist": {0, 0}, "ntile": {1, 1},
+	"lag": {1, 3}, "lead": {1, 3}, "nth_value": {2, 2}, "first_value": {1, 2}, "last_value": {1, 2},
+}
+
+// windowFunction returns the calls that a window function needs, and what computes its value from theirs, or nil.
+func (s *block) windowFunction(x *syntax.Call, w syntax.Window) ([]rel.OverCall, func([]*expr.Expr) *expr.Expr) {
+	name, frame := strings.ToLower(x.Name.String()), s.frame(w)
+	if name == "first" || name == "last" {
+		name += "_value"
+	}
+	if _, own := windowArguments[name]; own {
+		return []rel.OverCall{s.positional(x, name, frame)}, nil
+	}
+	if !s.dialect.IsAggregate(x.Name) {
+		s.refuse(x, "there is no window function %s", x.Name)
+	}
+	a := s.aggregation(listedIn(w.OrderBy, x))
+	all := make([]rel.OverCall, len(a.Calls))
+	for i, c := range a.Calls {
+		all[i] = rel.OverCall{Call: c, Frame: frame}
+	}
+	return all, a.Result
+}
+
+// listedIn returns a call of an aggregate function that lists its values in the order of the rows, unless it has its own.
+func listedIn(order []*syntax.Order, x *syntax.Call) *syntax.Call {
+	lists := column.ContainsFold([]string{"listagg", "string_agg", "collect_list", "array_agg"}, x.Name.String())
+	if !lists || x.Distinct || x.OrderBy != nil || x.WithinGroup != nil {
+		return x
+	}
+	ordered := *x
+	ordered.OrderBy = order
+	return &ordered
+}
+
+// positional binds a window function that is not an aggregate.
+func (s *block) positional(x *syntax.Call, name string, frame rel.Frame) rel.OverCall {
+	c := rel.OverCall{Call: rel.Call{Function: name}, IgnoreNulls: x.IgnoreNulls}
+	switch want := windowArguments[name]; {
+	case len(x.Args) < want[0] || len(x.Args) > want[1]:
+		s.fail(x, expr.WrongArguments, "%s takes at least %d and at most %d arguments, and has %d", x.Name, want[0], want[1], len(x.Args))
+	case x.Distinct || x.Filter != nil || x.OrderBy != nil || x.WithinGroup != nil:
+		s.refuse(x, "%s takes no DISTINCT, FILTER or order of its own", x.Name)
+	case c.Numbers() && x.IgnoreNulls:
+		s.fail(x, Invalid, "%s has no values of which it could ignore nulls", x.Name)
+	case name == "ntile":
+		c.N = s.wholeNumber(x.Args[0], 1)
+	}
+	if c.Numbers() {
+		return c
+	}
+	c.Argument = s.expr(x.Args[0])
+	t := s.typeOf(x.Args[0], c.Argument, s.node.Schema)
+	if t.IsVoid() {
+		t = column.Of(column.KindString)
+		c.Argument = rel.Null(t)
+	}
+	switch name {
+	case "lag", "lead":
+		if c.N = 1; len(x.Args) > 1 {
+			c.N = s.wholeNumber(x.Args[1], -math.MaxInt32)
+		}
+		if len(x.Args) > 2 {
+			c.Default = rel.Formatted(expr.CastTo(s.expr(x.Args[2]), t))
+			s.typeOf(x.Args[2], c.Default, s.node.Schema)
+		}
+		c.IgnoreNulls = c.IgnoreNulls && c.N != 0
+	case "nth_value":
+		c.Frame, c.N = frame, s.wholeNumber(x.Args[1], 1)
+	default:
+		c.Frame, c.IgnoreNulls = frame, s.ignoresNulls(x)
+	}
+	return c
+}
+
+// ignoresNulls reports whether a call of first_value or last_value passes over nulls.
+func (s *block) ignoresNulls(x *syntax.Call) bool {
+	switch {
+	case len(x.Args) == 2:
+		flag, err := rel.Constant(s.scalar(x.Args[1], new(column.Schema)))
+		if err != nil || flag.Kind != column.BoolScalar {
+			s.fail(x.Args[1], expr.WrongArguments, "the second argument of %s says whether it ignores nulls, and must be TRUE or FALSE", x.Name)
+		}
+		return x.IgnoreNulls || flag.Int != 0
+	case !x.IgnoreNulls && s.dialect == dialect.Either && strings.Contains(x.Name.String(), "_"):
+		s.fail(x, Ambiguous, "%s ignores nulls in Flink and returns them in Spark: write IGNORE NULLS, or SET 'sql.dialect' to 'spark' or 'flink'", x.Name)
+	}
+	return x.IgnoreNulls || s.dialect == dialect.Flink
+}
+
+// wholeNumber returns the value of a constant integer.
+func (b *binder) wholeNumber(x syntax.Expr, least int64) int {
+	var n column.Scalar
+	e, err := b.dialect.Expr(x, new(column.Schema))
+	if err == nil {
+		n, err = rel.Constant(e)
+	}
+	if err != nil || n.Kind != column.IntScalar || n.Int < least || n.Int > math.MaxInt32 {
+		b.fail(x, Invalid, "a constant integer from %d to %d is needed here", least, math.MaxInt32)
+	}
+	return int(n.Int)
 }
 
 // namedWindow returns a window with what it takes from the WINDOW clause.

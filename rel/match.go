@@ -1,0 +1,248 @@
+package rel
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+)
+
+// Match is MATCH_RECOGNIZE: it finds a pattern in the rows of each partition, which are ordered first by a time
+// attribute. Its columns are those of the partition, and the measures.
+//
+// A row is the start of at most one match. docs/reference/streaming-sql/patterns.md says which one that is.
+type Match struct {
+	Partition []string
+	Order     []SortKey
+	Pattern   Pattern
+	Within    time.Duration // the last row of a match is less than this after its first; 0: no limit
+	Define    []Definition  // a variable without one takes any row
+	Measures  []MatchValue
+	AllRows   bool // one result for each row of a match, in place of one for the match
+
+	Skip   Skip
+	SkipTo []string // the variables of SkipToFirst and SkipToLast
+}
+
+// A Skip says where the next match may start.
+type Skip uint8
+
+const (
+	SkipToNextRow Skip = iota // after the first row of the match
+	SkipPastLastRow
+	SkipToFirst
+	SkipToLast
+)
+
+func (s Skip) String() string {
+	return [...]string{"TO NEXT ROW", "PAST LAST ROW", "TO FIRST", "TO LAST"}[s]
+}
+
+// A Definition says which rows a variable takes: those for which both conditions hold. Either may be nil.
+type Definition struct {
+	Variable  string
+	Current   *expr.Expr // over the columns of the row
+	Condition *expr.Expr // over Values
+	Values    []MatchValue
+}
+
+// The functions of a MatchValue that are not aggregates.
+const (
+	MatchFirst      = "*first"
+	MatchLast       = "*last"
+	MatchClassifier = "*classifier" // the variable of the last row
+	MatchTime       = "*time"       // the time at which the match became certain
+)
+
+// A MatchValue is computed from the rows that a match has so far. The Argument and Filter of its call read the input.
+type MatchValue struct {
+	Call
+	Variables []string // whose rows count; nil: all
+	Offset    int      // of MatchFirst and MatchLast: how many of those rows they pass over
+	Back      int      // and how many rows of the partition they then go back
+	Final     bool     // with AllRows: it sees the whole match
+}
+
+// String describes the value without its name.
+func (v MatchValue) String() string {
+	text := strings.TrimPrefix(v.describe(), "*")
+	if v.Variables != nil {
+		text += " of " + strings.Join(v.Variables, "|")
+	}
+	if v.Offset+v.Back > 0 {
+		text += fmt.Sprintf(" offset %d back %d", v.Offset, v.Back)
+	}
+	if v.Final {
+		text += " final"
+	}
+	return text
+}
+
+func (d Definition) String() string {
+	var conditions []*expr.Expr
+	for _, e := range []*expr.Expr{d.Current, d.Condition} {
+		if e != nil {
+			conditions = append(conditions, e)
+		}
+	}
+	return fmt.Sprint(d.Variable, " AS ", Chain("and", conditions...))
+}
+
+func (o Match) String() string {
+	text := fmt.Sprintf("Match (%s)", o.Pattern)
+	if o.Within > 0 {
+		text += fmt.Sprint(" within ", o.Within)
+	}
+	text += fmt.Sprintf(", partition by (%s), order by (%s), define (%s), measures (%s), skip %s", list(o.Partition), list(o.Order),
+		list(o.Define), list(o.Measures), strings.TrimSpace(o.Skip.String()+" "+strings.Join(o.SkipTo, "|")))
+	if o.AllRows {
+		text += ", all rows"
+	}
+	return text
+}
+
+// Navigates reports whether the value is that of one row.
+func (v MatchValue) Navigates() bool { return v.Function == MatchFirst || v.Function == MatchLast }
+
+// Type returns the type of a value over the input.
+func (o Match) Type(v MatchValue, in *Node) (*column.Type, error) {
+	switch {
+	case v.Navigates():
+		return TypeOf(v.Argument, in.Schema)
+	case v.Function == MatchClassifier:
+		return column.Of(column.KindString), nil
+	case v.Function == MatchTime:
+		f, err := keyField(in, o.Order[0].Column)
+		return f.Type, err
+	}
+	f, err := v.Bind(in)
+	if err != nil {
+		return nil, err
+	}
+	return f.Type, nil
+}
+
+// Schema returns the columns of some values.
+func (o Match) Schema(values []MatchValue, in *Node) (*column.Schema, error) {
+	s := new(column.Schema)
+	for _, v := range values {
+		t, err := o.Type(v, in)
+		if err == nil {
+			err = addField(s, column.Col(v.Name, t))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Lookback returns how many rows before the start of a match its values may read.
+func (o Match) Lookback() (n int) {
+	values := slices.Clone(o.Measures)
+	for _, d := range o.Define {
+		values = append(values, d.Values...)
+	}
+	for _, v := range values {
+		if v.Variables == nil {
+			n = max(n, v.Back)
+		}
+		for _, variable := range v.Variables {
+			n = max(n, v.Back-o.Pattern.before(variable))
+		}
+	}
+	return n
+}
+
+// CheckInput refuses an input on which the operator cannot run. A rewrite may still turn a logical plan into one that fits.
+func (o Match) CheckInput(in *Node) error {
+	switch {
+	case in.Mode != Append:
+		return errors.New("MATCH_RECOGNIZE cannot take rows that are updated or deleted: use it before any aggregation or outer join without windows")
+	case timeOfOrder(in, o.Order) == NotTime:
+		return errors.New("MATCH_RECOGNIZE must be ordered first by a time attribute, ascending: use a column with a WATERMARK, or one that is PROCTIME()")
+	}
+	return nil
+}
+
+func (Match) arity() int { return 1 }
+
+func (o Match) derive(n *Node) error {
+	in := n.Inputs[0]
+	if len(o.Order) == 0 {
+		return errors.New("MATCH_RECOGNIZE needs an order")
+	}
+	if err := errors.Join(checkOrdered(in, o.Partition, o.Order), o.Pattern.Check(o.Within > 0)); err != nil {
+		return err
+	}
+	if err := o.CheckSkip(); err != nil {
+		return err
+	}
+	for _, d := range o.Define {
+		if err := o.checkDefinition(d, in); err != nil {
+			return fmt.Errorf("the definition of %s: %w", d.Variable, err)
+		}
+	}
+	measures, err := o.Schema(o.Measures, in)
+	if err != nil {
+		return err
+	}
+	n.Schema = new(column.Schema)
+	for _, name := range o.Partition {
+		f := in.Schema.Fields[in.Schema.Index(name)]
+		err = errors.Join(err, addField(n.Schema, column.Col(f.Name, f.Type)))
+	}
+	for _, f := range measures.Fields {
+		err = errors.Join(err, addField(n.Schema, f))
+	}
+	return err
+}
+
+func (o Match) checkDefinition(d Definition, in *Node) error {
+	values, err := o.Schema(d.Values, in)
+	if err == nil && d.Current != nil {
+		err = checkCondition(d.Current, in.Schema)
+	}
+	if err == nil && d.Condition != nil {
+		err = checkCondition(d.Condition, values)
+	}
+	return err
+}
+
+// CheckSkip refuses a target that is the first row of every match.
+func (o Match) CheckSkip() error {
+	first := o.Pattern.Elements()[0]
+	if first.Kind == PatternRepeat && first.Min > 0 && o.Skip == SkipToFirst {
+		first = first.Parts[0]
+	}
+	again := Pattern{Kind: PatternSequence, Parts: o.Pattern.Elements()[1:]}.Contains(func(p Pattern) bool { return slices.Contains(o.SkipTo, p.Variable) })
+	if first.Kind == PatternRow && slices.Contains(o.SkipTo, first.Variable) && (o.Skip == SkipToFirst || !again) {
+		return fmt.Errorf("AFTER MATCH SKIP %s %s leads to the first row of the match, which would be found again and again: use SKIP TO NEXT ROW", o.Skip, first.Variable)
+	}
+	return nil
+}
+
+func (o Match) times(in *Node) timeAttributes {
+	all := timeAttributes{}
+	for _, v := range o.Measures {
+		if v.Function == MatchTime {
+			all.set(v.Name, in.TimeAttribute(o.Order[0].Column).delayed(0))
+		}
+	}
+	return all
+}
+
+func (o Match) state(n *Node) State {
+	const keeps = "the rows from the start of each partial match on"
+	switch {
+	case o.Lookback() > 0:
+		return n.untilRetracted(keeps+", and the last rows of each partition for PREV", never, o.Within == 0 || len(o.Partition) > 0)
+	case o.Within > 0:
+		return State{Keeps: keeps, Freed: fmt.Sprint("at the latest ", o.Within, " after that start")}
+	}
+	return State{Keeps: keeps, Freed: "when the partial match completes or fails", Expires: true, Unbounded: true}
+}
