@@ -277,7 +277,8 @@ func (s *rowSet) encode() []byte {
 	}
 	keys := slices.Sorted(maps.Keys(byKey))
 	le := binary.LittleEndian
-	b := le.AppendUint64(le.AppendUint32(nil, vectorMagic), uint64(len(keys)))
+	b := make([]byte, 0, 32+8*len(s.chunks)+min(2*int(s.count), 8*chunkWords*len(s.chunks)))
+	b = le.AppendUint64(le.AppendUint32(b, vectorMagic), uint64(len(keys)))
 	for _, key := range keys {
 		chunks := byKey[key]
 		slices.Sort(chunks)
@@ -312,7 +313,11 @@ func (s *rowSet) encode() []byte {
 // encodeVectorFile frames serialized sets as a deletion vector file; offsets are
 // where each begins.
 func encodeVectorFile(sets [][]byte) (file []byte, offsets []int32) {
-	file = []byte{1}
+	size := 1
+	for _, s := range sets {
+		size += len(s) + 8
+	}
+	file = append(make([]byte, 0, size), 1)
 	for _, s := range sets {
 		offsets = append(offsets, int32(len(file)))
 		file = binary.BigEndian.AppendUint32(file, uint32(len(s)))

@@ -403,6 +403,8 @@ func explain(cfg *config, err error) error {
 	}
 	cure := ""
 	switch {
+	case errors.As(err, new(*deltalake.ViewError)):
+		return fmt.Errorf("%s: table %q: %w: %w", who, cfg.path, err, spi.ErrStop)
 	case errors.Is(err, syscall.ENOSPC):
 		cure = ": the disk is full: make room, the job then goes on from its last checkpoint"
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission):

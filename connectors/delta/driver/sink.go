@@ -115,12 +115,23 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	if o.snap, err = t.Refresh(ctx); err != nil {
 		return nil, explain(cfg, err)
 	}
+	if err := refuseView(cfg, o.snap); err != nil {
+		return nil, err
+	}
 	cfg.settle(o.snap)
 	keepDoubles(cols, o.snap.Schema())
 	if err := o.fit(ctx, env, schemaOf(cols)); err != nil {
 		return o, err
 	}
 	return o, o.findKey()
+}
+
+// refuseView refuses a materialized view before any file is written for it.
+func refuseView(cfg *config, s *deltalake.Snapshot) error {
+	if !s.Protocol().IsView() {
+		return nil
+	}
+	return explain(cfg, &deltalake.ViewError{Owner: s.Metadata().Configuration[deltalake.ViewOwnerProperty]})
 }
 
 // Probe implements spi.Prober.
@@ -135,6 +146,9 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 	}
 	if err != nil {
 		return explain(cfg, err)
+	}
+	if err := refuseView(cfg, t.Latest()); err != nil {
+		return err
 	}
 	keepDoubles(cols, t.Latest().Schema())
 	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, schemaOf(cols)

@@ -96,3 +96,16 @@ func TestLookEvery(t *testing.T) {
 		t.Errorf("without event time it looks every %v, ends %v", got, ends)
 	}
 }
+
+// A view that is rebuilt waits until no partition has records, also in a job without watermarks.
+func TestAWatchedSourceKnowsEmptyPartitions(t *testing.T) {
+	c := cluster(t, map[string]int32{"in": 2})
+	env := newWorld().env("src", 0, 1, source(), c.ListenAddrs())
+	env.Watched = true
+	r, err := Source{}.Open(t.Context(), env, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	supplyBecomes(t, r, spi.Dry, spi.Dry)
+}
