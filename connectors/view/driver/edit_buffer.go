@@ -99,7 +99,7 @@ func (s *openSegment) put(i int32, row column.Packed) {
 // so it is written and listed as deleted.
 func (e *editBuffer) closeSegment(atBarrier bool) task {
 	s := e.open
-	e.open = openSegment{}
+	e.open = openSegment{data: make([]byte, 0, len(s.data)), slots: make([]slot, 0, len(s.slots))} // the next tends to be as large
 	kept := make([]int32, 0, len(s.slots))
 	for i, at := range s.slots {
 		if at.deleted && !atBarrier {

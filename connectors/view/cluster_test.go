@@ -1,0 +1,251 @@
+package view_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/stream"
+)
+
+// A cluster runs jobs that copy the table bronze to views, and those to further ones.
+type cluster struct {
+	*local.Cluster
+	t      *testing.T
+	lake   string
+	bronze *deltalake.Table
+	crash  atomic.Int64 // the operator before a view panics when this reaches 0
+	nextK  int64
+}
+
+// copyJob reads a table and writes it to a view. With a key, the changes are scattered on their way.
+func (c *cluster) copyJob(from, to string, follow rel.Follow, key []string) local.Build {
+	return func(g *stream.Graph) error {
+		var p rel.Plan
+		source := rel.Connector{Name: "delta", Options: map[string][]string{"table": {from}, "look_interval": {"5ms"}}}
+		scan, err := p.Add("in", rel.Scan{Source: source, Columns: factSchema, Follow: follow})
+		if err == nil && key == nil {
+			_, err = p.Add("out", rel.Materialize{Table: to, PartitionBy: []string{"p"}}, scan)
+		}
+		if err != nil {
+			return err
+		}
+		rows, err := lower.Build(g, &p, lower.Options{Connectors: builtin.Connectors()})
+		if err == nil && key != nil {
+			view.Write(stream.Map(stream.Rebalance(rows[scan]), "crash", func(r record.Row) record.Row {
+				if c.crash.Add(-1) == 0 {
+					panic("a crash for the test")
+				}
+				return r
+			}), "out", to, view.Declaration{Schema: factSchema, Key: key, Retracts: true})
+		}
+		return err
+	}
+}
+
+func newCluster(t *testing.T, properties map[string]string) *cluster {
+	dir := t.TempDir()
+	c := &cluster{t: t, lake: filepath.Join(dir, "lake")}
+	var err error
+	c.bronze, err = deltalake.Create(t.Context(), c.store("bronze"), deltalake.CreateOptions{Schema: factSchema, Properties: properties})
+	check(t, err)
+	c.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Log: slog.New(slog.DiscardHandler), Jobs: map[string]local.Build{
+		"silver":  c.copyJob("bronze", "silver", rel.FollowChanges, []string{"k"}),
+		"gold":    c.copyJob("silver", "gold", rel.FollowChanges, nil),
+		"appends": c.copyJob("bronze", "appends", rel.FollowAppends, nil),
+	}})
+	check(t, err)
+	t.Cleanup(func() { check(t, c.Close()) })
+	return c
+}
+
+func (c *cluster) store(name string) deltalake.Store {
+	return deltalake.NewFolderStore(filepath.Join(c.lake, name))
+}
+
+func (c *cluster) run(name string, fresh bool) dataflow.JobID {
+	restart := fsm.Restart{Delay: time.Millisecond, MaxDelay: time.Millisecond}
+	id, err := c.Run(c.t.Context(), local.RunRequest{Pack: name, Parallelism: 2, KeyGroups: 8, Fresh: fresh, Options: fsm.Options{Restart: restart}})
+	check(c.t, err)
+	return id
+}
+
+func (c *cluster) until(what string, done func() bool) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	for !done() {
+		if clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond) != nil {
+			for _, j := range c.Jobs.Jobs() {
+				c.t.Logf("%s is %s: %s %s", j.Pipeline, j.Phase, j.Reason, j.Trouble)
+			}
+			c.t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}
+
+// awaitCopy waits until a view has the rows of bronze.
+func (c *cluster) awaitCopy(name string) {
+	c.t.Helper()
+	want := tableLines(c.t, c.bronze.Latest())
+	c.until(name, func() bool {
+		table, err := deltalake.Open(c.t.Context(), c.store(name), deltalake.TableOptions{})
+		return err == nil && slices.Equal(tableLines(c.t, table.Latest()), want)
+	})
+}
+
+func (c *cluster) newRows(rng *rand.Rand, n int) *deltalake.Batch {
+	facts := make([]fact, n)
+	for i := range facts {
+		c.nextK++
+		facts[i] = fact{K: c.nextK, P: rng.Int64N(3), V: fmt.Sprint(rng.IntN(5))}
+	}
+	return batchOf(facts...)
+}
+
+func (c *cluster) append(rng *rand.Rand, n int) {
+	_, err := c.bronze.Append(c.t.Context(), deltalake.Batches(c.newRows(rng, n)), deltalake.WriteOptions{})
+	check(c.t, err)
+}
+
+// change makes a random commit to bronze.
+func (c *cluster) change(rng *rand.Rand) {
+	ctx := c.t.Context()
+	some, err := deltalake.ParseExpr(fmt.Sprintf("k %% %d = %d", 2+rng.IntN(30), rng.IntN(2)))
+	check(c.t, err)
+	switch rng.IntN(12) {
+	case 0:
+		_, err = c.bronze.Overwrite(ctx, deltalake.Batches(c.newRows(rng, 500)), deltalake.OverwriteOptions{})
+	case 1:
+		_, err = c.bronze.Restore(ctx, rng.Int64N(c.bronze.Latest().Version()+1))
+	case 2:
+		_, err = c.bronze.Optimize(ctx, deltalake.OptimizeOptions{})
+	case 3, 4, 5:
+		_, err = c.bronze.Delete(ctx, some)
+	case 6, 7, 8:
+		value, parseErr := deltalake.ParseExpr(fmt.Sprint(rng.IntN(3) + 1))
+		check(c.t, parseErr)
+		_, err = c.bronze.Update(ctx, map[string]*deltalake.Expr{"p": value}, some)
+	default:
+		c.append(rng, 1<<rng.IntN(12))
+	}
+	check(c.t, err)
+}
+
+// wrongVersions compares each version of a view with the version of its input that it names, plus shift.
+func (c *cluster) wrongVersions(name, input string, shift int64) (wrong, all int) {
+	ctx := c.t.Context()
+	table, err := deltalake.Open(ctx, c.store(name), deltalake.TableOptions{})
+	check(c.t, err)
+	for v := int64(1); v <= table.Latest().Version(); v++ {
+		s, err := table.At(ctx, v)
+		check(c.t, err)
+		r, err := stored.RecordOf(s)
+		check(c.t, err)
+		inputs, err := r.ReadInputs(ctx, table.Store())
+		check(c.t, err)
+		var at struct{ Version int64 }
+		check(c.t, json.Unmarshal(inputs[0].Splits[0].Position, &at))
+		from, err := deltalake.ReadVersion(ctx, c.store(input), max(0, at.Version-1+shift), deltalake.TableOptions{})
+		check(c.t, err)
+		if all++; !slices.Equal(tableLines(c.t, s), tableLines(c.t, from)) {
+			wrong++
+		}
+	}
+	return wrong, all
+}
+
+// churn changes bronze while silver and gold follow it through crashes, rescaling and a rebuild.
+func churn(t *testing.T, seed uint64) *cluster {
+	rng := rand.New(rand.NewPCG(seed, 2))
+	c := newCluster(t, map[string]string{"delta.enableDeletionVectors": fmt.Sprint(seed%2 == 0), "delta.enableChangeDataFeed": fmt.Sprint(seed%3 == 1)})
+	c.append(rng, 3000)
+	jobs := map[string]dataflow.JobID{"silver": c.run("silver", false)}
+	c.awaitCopy("silver")
+	jobs["gold"] = c.run("gold", false)
+	for step := range 24 {
+		switch name := []string{"silver", "gold"}[rng.IntN(2)]; {
+		case step == 12:
+			c.cancel("silver")
+			jobs["silver"] = c.run("silver", true)
+		case rng.IntN(4) == 0:
+			c.crash.Store(1 + rng.Int64N(300))
+		case rng.IntN(3) == 0:
+			if _, err := c.Jobs.Rescale(t.Context(), jobs[name], 1+rng.IntN(3)); err != nil {
+				t.Logf("%s was not rescaled: %v", name, err) // it is restarting
+			}
+		}
+		if c.change(rng); rng.IntN(2) == 0 {
+			c.awaitCopy("silver")
+		}
+	}
+	c.append(rng, 10)
+	c.awaitCopy("silver")
+	c.awaitCopy("gold")
+	c.cancel("silver", "gold")
+	return c
+}
+
+func (c *cluster) cancel(jobs ...dataflow.Pipeline) {
+	for _, name := range jobs {
+		check(c.t, c.Jobs.Cancel(c.t.Context(), c.Jobs.Live(name).ID))
+		c.until("the cancellation", func() bool { return c.Jobs.Live(name) == nil })
+	}
+}
+
+func TestEachVersionEqualsTheInputThatItNames(t *testing.T) {
+	testenv.Part(t, "readers")
+	for seed := range uint64(3) {
+		c := churn(t, seed)
+		for name, input := range map[string]string{"silver": "bronze", "gold": "silver"} {
+			wrong, all := c.wrongVersions(name, input, 0)
+			control, _ := c.wrongVersions(name, input, -1)
+			if t.Logf("seed %d: %s has %d versions", seed, name, all); wrong > 0 || control == 0 {
+				t.Errorf("seed %d: %d of %d versions of %s are wrong, and %d against the wrong input", seed, wrong, all, name, control)
+			}
+		}
+		c.readBy([]string{testenv.Python(t)}, "delta-rs", "silver", "gold")
+	}
+}
+
+func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
+	testenv.Part(t, "readers")
+	c, rng := newCluster(t, nil), rand.New(rand.NewPCG(1, 3))
+	c.append(rng, 2000)
+	id := c.run("appends", false)
+	for range 12 {
+		c.append(rng, 1500)
+		c.awaitCopy("appends")
+	}
+	if wrong, all := c.wrongVersions("appends", "bronze", 0); wrong > 0 {
+		t.Errorf("%d of %d versions are wrong", wrong, all)
+	}
+	c.readBy([]string{testenv.Python(t)}, "pyarrow", "appends")
+	_, err := c.bronze.Delete(t.Context(), nil)
+	c.until("the failure", func() bool { return c.Jobs.Live("appends") == nil })
+	job, jobErr := c.Jobs.Job(string(id))
+	if check(t, errors.Join(err, jobErr)); !strings.Contains(job.Reason, "version 14 updates or deletes rows") {
+		t.Errorf("the job is %s: %s", job.Phase, job.Reason)
+	}
+}

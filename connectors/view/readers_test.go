@@ -1,0 +1,76 @@
+package view_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+// readBy lets another engine read views, which must have the rows of bronze, and try to write them.
+func (c *cluster) readBy(python []string, reader string, views ...string) {
+	c.t.Helper()
+	args := slices.Concat(python[1:], []string{"testdata/read.py", reader})
+	for _, name := range views {
+		args = append(args, filepath.Join(c.lake, name))
+	}
+	var stderr strings.Builder
+	cmd := exec.CommandContext(c.t.Context(), python[0], args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		c.t.Fatalf("%s: %v\n%.4000s", reader, err, stderr.String())
+	}
+	var results []struct {
+		Rows    []fact
+		Refusal string
+	}
+	check(c.t, json.Unmarshal(out[strings.LastIndex(string(out), "\n[")+1:], &results))
+	if len(results) != len(views) {
+		c.t.Fatalf("%s printed %.500s", reader, out)
+	}
+	for i, r := range results {
+		if want := tableLines(c.t, c.bronze.Latest()); !slices.Equal(linesOf(r.Rows), want) {
+			c.t.Errorf("%s reads %d rows of %s that are not the %d of bronze", reader, len(r.Rows), views[i], len(want))
+		}
+		if !strings.Contains(r.Refusal, deltalake.ViewFeature) {
+			c.t.Errorf("%s answered an append to %s with %q", reader, views[i], r.Refusal)
+		}
+	}
+}
+
+func TestSparkReadsViews(t *testing.T) {
+	testenv.Part(t, "spark")
+	c := churn(t, 0)
+	c.run("silver", false)
+	c.run("gold", false)
+	odd, err := deltalake.ParseExpr("k % 7 = 1")
+	check(t, err)
+	c.append(rand.New(rand.NewPCG(1, 4)), 100)
+	c.awaitCopy("gold")
+	_, err = c.bronze.Delete(t.Context(), odd) // the newest versions get deletion vectors
+	check(t, err)
+	c.awaitCopy("gold")
+	c.cancel("silver", "gold")
+
+	l, unnamed := newLake(t), deltalake.NewSchema(slices.Clone(factSchema.Fields)...)
+	l.store, unnamed.Fields[2].Name = c.store("unnamed"), "concat(a, b)" // Spark would not create such a column
+	var facts []fact
+	for f, err := range deltalake.Read[struct {
+		K, P *int64
+		V    string
+	}](t.Context(), c.bronze.Latest(), deltalake.ScanOptions{}) {
+		check(t, err)
+		facts = append(facts, fact{K: *f.K, P: *cmp.Or(f.P, new(int64)), V: f.V})
+	}
+	l.run(view.Declaration{Schema: unnamed}).step(facts...)
+	c.readBy([]string{filepath.Join(testenv.Root(t), "deploy/real/spark.sh"), "run"}, "spark", "silver", "gold", "unnamed")
+}
