@@ -24,6 +24,9 @@ type Connector struct {
 type Scan struct {
 	Source   Connector
 	Declared []column.Field // the fields whose types the user gave
+	// Datasets are the topics, files or tables that the Source of an SQL job names. They identify its rows, and its other
+	// options do not.
+	Datasets []string
 
 	Columns  *column.Schema // that are read, which may include Rest
 	Optional []bool         // by column: a record may lack the field

@@ -141,6 +141,9 @@ func (b *builder) add(p *rel.Plan, n *rel.Node) error {
 	case rel.Spread:
 		return b.spread(n, op, in[0])
 	}
+	if _, constant := n.Op.(rel.Values); constant && b.Replay != nil {
+		return nil
+	}
 	rows, err := b.node(n, in)
 	if err == nil && endsStep(p, n) {
 		rows = b.sampled(rows)
@@ -165,8 +168,8 @@ func (b *builder) inputs(n *rel.Node) (in []Rows, err error) {
 	if _, merges := n.Op.(rel.Union); b.Replay == nil || merges || len(n.Inputs) == 0 {
 		return in, nil
 	}
-	if len(n.Inputs) > 1 {
-		return nil, errors.New("dead letters cannot be replayed in a job with a join")
+	if _, rejected := b.replayed[n.Step]; len(n.Inputs) > 1 && (rejected || in != nil) {
+		return nil, errors.New("dead letters cannot be replayed through a join")
 	}
 	if letters, ok := b.replayed[n.Step]; ok && n.Inputs[0].Step != n.Step {
 		in = []Rows{union(append(in, b.replayRows(letters, n.Inputs[0])))}

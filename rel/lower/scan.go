@@ -106,19 +106,24 @@ func (b *builder) mirror(n *rel.Node, op rel.Mirror) error {
 	if b.Buffer > 0 { // it could not hold them back
 		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
 	}
-	in, err := b.openSource(n.Name, op.Source, nil)
-	if err != nil {
-		return err
-	}
-	sink := b.Connectors.Sink(op.Sink.Name)
-	if sink == nil || sink.Mirror == nil {
-		return fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
-	}
-	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: b.sources})
+	in, out, err := b.openMirror(n, op)
 	if err != nil {
 		return err
 	}
 	rows := stream.Read(b.g, n.Name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
 	stream.Write(rows.Parallelism(1), op.SinkName, out.Stream()).Parallelism(1)
 	return nil
+}
+
+func (b *builder) openMirror(n *rel.Node, op rel.Mirror) (*spec.Input, *spec.Output, error) {
+	in, err := b.openSource(n.Name, op.Source, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	sink := b.Connectors.Sink(op.Sink.Name)
+	if sink == nil || sink.Mirror == nil {
+		return nil, nil, fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
+	}
+	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: b.sources})
+	return in, out, err
 }

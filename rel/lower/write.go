@@ -30,15 +30,23 @@ func CanFailOver(out *spec.Output) bool {
 	return out.Sink.BadRecords && !out.WholeFiles && out.HeldBy == ""
 }
 
-func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
-	var chain []*spec.Output
+// openChain opens a sink and then its failovers.
+func (b *builder) openChain(n *rel.Node, op rel.Write) (chain []*spec.Output, err error) {
 	_, ordered := n.Inputs[0].Op.(rel.Upserts)
 	for _, c := range append([]rel.Connector{op.Sink}, op.Failover...) {
 		out, err := b.openSink(c, spec.Rows{Schema: op.Encoded(n.Schema), Changes: op.Changes, Ordered: ordered})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		chain = append(chain, out)
+	}
+	return chain, nil
+}
+
+func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
+	chain, err := b.openChain(n, op)
+	if err != nil {
+		return err
 	}
 	sink, to := chain[0].Sink, b.declare(n.Name, chain)
 	drops := b.action == rel.Drop && len(chain) == 1
@@ -51,11 +59,10 @@ func (b *builder) write(n *rel.Node, op rel.Write, rows Rows) error {
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
 	}
-	var err error
 	if op.Format != nil && !b.Test { // a test gets the rows themselves
 		rows, err = b.encode(n, op, rows)
 	}
-	if err == nil && !ordered {
+	if err == nil && !chain[0].Ordered {
 		rows, err = b.adaptChanges(n, op, sink, rows, &to)
 	}
 	if err != nil {

@@ -33,12 +33,22 @@ func Meanings(nodes []*rel.Node) map[*rel.Node]Meaning {
 	return all
 }
 
+// SameInput reports whether two scans read the same data.
+func SameInput(a, b rel.Scan) bool {
+	return a.Source.Name == b.Source.Name && slices.Equal(a.Datasets, b.Datasets)
+}
+
 type meanings map[*rel.Node]Meaning
 
 func (known meanings) of(n *rel.Node) (m Meaning) {
 	switch op := n.Op.(type) {
 	case rel.Scan:
 		m = scanMeaning(n, op)
+	case rel.Input:
+		m.unfiltered = Hash(n.Name, op.Mode.String(), op.Time)
+		for _, f := range n.Schema.Fields {
+			m.columns = append(m.columns, Hash(f.Name, f.Type.String()))
+		}
 	case rel.Filter:
 		m = known[n.Inputs[0]]
 		m.filters = slices.Clone(m.filters)
@@ -66,10 +76,7 @@ func (known meanings) of(n *rel.Node) (m Meaning) {
 		rel.Windows, rel.WindowJoin, rel.IntervalJoin, rel.TemporalJoin, rel.LookupJoin, rel.Versions, rel.FirstRow:
 		m = known.passing(n, op)
 	default: // it may depend on all its columns, and change any of them
-		m.unfiltered = Hash(n.Name, rel.Fingerprint(op))
-		if len(n.Inputs) > 0 {
-			m.unfiltered = Hash(rel.Fingerprint(op), known.inputs(n, nil))
-		}
+		m.unfiltered = Hash(rel.Fingerprint(op), known.inputs(n, nil))
 		for _, name := range n.Names() {
 			m.columns = append(m.columns, Hash(m.unfiltered, name))
 		}
@@ -206,7 +213,8 @@ func (known meanings) layoutOf(n *rel.Node, rows string) string {
 }
 
 func (known meanings) tableOf(n *rel.Node) string {
-	if len(n.Inputs) == 0 {
+	switch n.Op.(type) {
+	case rel.Scan, rel.Input:
 		return BaseName(n.Name)
 	}
 	for _, in := range n.Inputs {

@@ -28,9 +28,10 @@ func BaseName(name string) string {
 	return base
 }
 
-// GenerationOf returns the generation of the node with a name.
+// GenerationOf returns the generation of the node with a name, or of one of its operators.
 func GenerationOf(name string) int {
 	_, number, _ := strings.Cut(name, generationMark)
+	number, _, _ = strings.Cut(number, " ")
 	generation, err := strconv.Atoi(number)
 	if err != nil {
 		return 0

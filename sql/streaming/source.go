@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
@@ -103,6 +104,12 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	}
 	for _, f := range op.Columns.Fields {
 		op.Optional = append(op.Optional, f.Nullable && !e.needsFields)
+	}
+	for _, d := range input.Datasets() {
+		if d.Kind != spec.Address { // the query of another URL has only options and credentials
+			d.Name = view.WithoutQuery(d.Name)
+		}
+		op.Datasets = append(op.Datasets, d.Name)
 	}
 	c.chooseChanges(t, how, input, &op)
 	if how.time != nil {

@@ -65,7 +65,10 @@ func placeOf(o option.Set) (d disk, path string, err error) {
 }
 
 // Bound implements spi.Bounder.
-func (s Source) Bound(dataflow.Connector) (map[string]string, error) {
+func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
+	if c.Options["watch_interval"] == "" {
+		return nil, nil
+	}
 	return map[string]string{"watch_interval": "0s"}, nil
 }
 

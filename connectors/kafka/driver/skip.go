@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// ListSplits implements spi.Skipper.
-func (Source) ListSplits(ctx context.Context, env spi.Env) (ids []string, err error) {
+// probe returns a reader that only asks the brokers questions. The caller closes its client.
+func probe(env spi.Env) (*reader, error) {
 	cfg, err := readSource(env.Connector, env.Settings, env.Pipeline, env.Operator)
 	if err != nil {
 		return nil, err
@@ -23,6 +23,15 @@ func (Source) ListSplits(ctx context.Context, env spi.Env) (ids []string, err er
 	r := &reader{env: env, cfg: cfg}
 	if r.client, err = kgo.NewClient(opts...); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
+	}
+	return r, nil
+}
+
+// ListSplits implements spi.Skipper.
+func (Source) ListSplits(ctx context.Context, env spi.Env) (ids []string, err error) {
+	r, err := probe(env)
+	if err != nil {
+		return nil, err
 	}
 	defer r.client.Close()
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
