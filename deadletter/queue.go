@@ -19,12 +19,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -32,7 +34,7 @@ import (
 type Cluster interface {
 	// Job returns a job by its id or name.
 	Job(ctx context.Context, name string) (api.JobInfo, error)
-	// Flow returns the text of the flow that a job runs, or nil for a Go job.
+	// Flow returns the text of the flow or the SQL job that a job runs, or nil for a Go job.
 	Flow(ctx context.Context, job dataflow.JobID) ([]byte, error)
 	// Kafka connects to the brokers of a named connection.
 	Kafka(ctx context.Context, connection string) (*kgo.Client, error)
@@ -50,7 +52,7 @@ type Cluster interface {
 	Warn(format string, args ...any)
 }
 
-// A Queue is the dead-letter queue of a flow or a Go job.
+// A Queue is the dead-letter queue of a flow, an SQL job or a Go job.
 type Queue struct {
 	// MaxBytes limits the size of the pending letters and of the marks that Read keeps; 0 means no limit.
 	MaxBytes int
@@ -58,14 +60,14 @@ type Queue struct {
 	Pending []flow.Refusal
 
 	cluster Cluster
-	flow    *flow.Flow   // nil for a Go job
-	job     *api.JobInfo // of a Go job, as it was before its queue was read
+	flow    jobfile.Definition // nil for a Go job
+	job     *api.JobInfo       // of a Go job, as it was before its queue was read
 	params  map[string]string
 	marks   string // a checksum that tells whether others were replayed since
 }
 
-// OfFlow returns the queue of a flow with some parameters. It reads nothing.
-func OfFlow(c Cluster, f *flow.Flow, params map[string]string) *Queue {
+// OfFlow returns the queue of a flow or an SQL job with some parameters. It reads nothing.
+func OfFlow(c Cluster, f jobfile.Definition, params map[string]string) *Queue {
 	return &Queue{cluster: c, flow: f, params: params}
 }
 
@@ -88,7 +90,7 @@ func OfJob(ctx context.Context, c Cluster, name string, params map[string]string
 	if text == nil {
 		return nil, fmt.Errorf("job %s has no dead-letter queue: set the option DeadLetters on its operators and call stream.WriteDeadLetters, or skip a record with weir errors skip", j.Pipeline)
 	}
-	f, err := flow.Parse("the flow of job "+string(j.Pipeline), text)
+	f, err := jobfile.Open(builtin.Connectors(), "the flow of job "+string(j.Pipeline), text)
 	if err != nil {
 		return nil, err
 	}

@@ -128,7 +128,7 @@ func (p *compiled) plannedSteps() (steps []*rel.Node) {
 }
 
 // isStateful reports whether what a node makes of a row depends on other rows.
-func isStateful(n *rel.Node) bool { return is[rel.Aggregate](n) || is[rel.Deduplicate](n) }
+func isStateful(n *rel.Node) bool { return n.State().Keeps != "" }
 
 // entries returns the number of steps before each source, step and sink.
 func (p *compiled) entries() map[string]int {

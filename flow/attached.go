@@ -40,8 +40,12 @@ func (f *Flow) attached(name string) ([]byte, error) {
 	}
 	content, err := os.ReadFile(path)
 	if err == nil {
-		f.files[name] = content
-		f.text = slices.Concat(f.text, []byte(fileMark+name+"\n"+base64.StdEncoding.EncodeToString(content)))
+		f.attach(name, content)
 	}
 	return content, err
+}
+
+func (f *Flow) attach(name string, content []byte) {
+	f.files[name] = content
+	f.text = slices.Concat(f.text, []byte(fileMark+name+"\n"+base64.StdEncoding.EncodeToString(content)))
 }

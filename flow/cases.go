@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -24,6 +25,7 @@ type Case struct {
 	Given   map[string][][]byte   // records by source
 	Expect  map[string]*yaml.Node // rows by sink
 	Refused []string              // what the reasons say, one for each refused record
+	Final   bool                  // Expect has the rows that remain after all changes, and not the changes
 }
 
 // caseSettings are those of a test.
@@ -40,6 +42,30 @@ func (f *Flow) Cases() ([]Case, error) {
 	if f.tests == nil {
 		return nil, nil
 	}
+	return f.readCases(Ends{"source", keysOf(f.sources), f.oneSource}, Ends{"sink", keysOf(f.sinks), f.oneSink})
+}
+
+// ReadCases reads a list of tests in a file that is not a flow, for a job with these inputs and outputs.
+func ReadCases(file string, tests *yaml.Node, inputs, outputs Ends) ([]Case, error) {
+	return (&Flow{file: file, tests: tests}).readCases(inputs, outputs)
+}
+
+// Ends are the sources or the sinks of a job, as its tests name them.
+type Ends struct {
+	Kind  string // what one of them is called
+	Names []string
+	// Unnamed says that there is one, whose name is Kind. Names then has its connector, which a test may name.
+	Unnamed bool
+}
+
+func keysOf(n *yaml.Node) (keys []string) {
+	for key := range yamlfile.Pairs(n) {
+		keys = append(keys, key.Value)
+	}
+	return keys
+}
+
+func (f *Flow) readCases(inputs, outputs Ends) ([]Case, error) {
 	c := &compiler{faults: faultsOf(f.file), flow: f}
 	var out []Case
 	for i, n := range f.tests.Content {
@@ -51,8 +77,8 @@ func (f *Flow) Cases() ([]Case, error) {
 		for key, value := range yamlfile.Pairs(s.nodes["parameters"]) {
 			x.Params[key.Value] = value.Value
 		}
-		c.sides(s.nodes["given"], f.oneSource, "source", f.sources, func(name string, n *yaml.Node) { x.Given[name] = c.records(n) })
-		c.sides(s.nodes["expect"], f.oneSink, "sink", f.sinks, func(name string, n *yaml.Node) {
+		c.sides(s.nodes["given"], inputs, func(name string, n *yaml.Node) { x.Given[name] = c.records(n) })
+		c.sides(s.nodes["expect"], outputs, func(name string, n *yaml.Node) {
 			if x.Expect[name] = n; n.Kind != yaml.SequenceNode {
 				c.at(n, "rows are a list, such as [{sku: a1}]")
 			}
@@ -63,29 +89,23 @@ func (f *Flow) Cases() ([]Case, error) {
 }
 
 // sides yields what a test says of each source or sink.
-func (c *compiler) sides(n *yaml.Node, one bool, what string, of *yaml.Node, yield func(name string, n *yaml.Node)) {
-	if one || n == nil {
-		if n == nil {
-			return
-		}
-		if n.Kind == yaml.MappingNode && len(n.Content) == 2 {
-			if _, ok := find(of, n.Content[0].Value); ok { // {http: prices.json}
-				n = n.Content[1]
-			}
-		}
-		yield(what, n)
+func (c *compiler) sides(n *yaml.Node, ends Ends, yield func(name string, n *yaml.Node)) {
+	if n == nil {
 		return
 	}
-	var known []string
-	for key := range yamlfile.Pairs(of) {
-		known = append(known, key.Value)
+	if ends.Unnamed {
+		if n.Kind == yaml.MappingNode && len(n.Content) == 2 && slices.Contains(ends.Names, n.Content[0].Value) { // {http: prices.json}
+			n = n.Content[1]
+		}
+		yield(ends.Kind, n)
+		return
 	}
 	if n.Kind != yaml.MappingNode {
-		c.at(n, "the flow has several: say which, %s: [...]", known[0])
+		c.at(n, "say which %s the rows belong to: {NAME: [...]}, where NAME is one of %s", ends.Kind, strings.Join(ends.Names, ", "))
 	}
 	for key, value := range yamlfile.Pairs(n) {
-		if _, ok := find(of, key.Value); !ok {
-			c.Unknown(key, what, known)
+		if !slices.Contains(ends.Names, key.Value) {
+			c.Unknown(key, ends.Kind, ends.Names)
 			continue
 		}
 		yield(key.Value, value)

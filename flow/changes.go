@@ -10,6 +10,10 @@ import (
 
 // chooseChanges decides which sinks apply deletes, and whether rows carry the key and the headers of their records.
 func (c *compiler) chooseChanges(d *demand) {
+	if d.queried { // the changes of its result are not those of the sources
+		c.queryKeyed = d.queryKeyed
+		return
+	}
 	keyed := !d.windowed && c.anySource(func(in *spec.Input) bool { return in.Source.Keyed })
 	deletes := c.anySource(func(in *spec.Input) bool { return in.Deletes })
 	logged := c.changeFields() != nil

@@ -19,6 +19,8 @@ type compiled struct {
 	sinks   []*sink
 	queue   *sink // of dead letters, or nil
 	mirror  bool  // the sink reproduces the tables of the source
+
+	warnings Faults
 }
 
 // A compiler makes the plan of a flow for one set of parameters.
@@ -30,7 +32,8 @@ type compiler struct {
 	values map[string]column.Scalar // of parameters, for expressions
 	names  map[string]bool          // of sources, steps and sinks
 
-	envelopes bool // rows carry the key and the headers of their records
+	queryKeyed bool // as in demand
+	envelopes  bool // rows carry the key and the headers of their records
 }
 
 // compile makes a plan with these parameters; others have their defaults.
@@ -126,7 +129,7 @@ var elsewhere = map[string]string{
 	"log": "tail", "logs": "tail", "topic": "kafka", "lake": "delta", "table": "delta", "print": "console", "stdout": "console",
 	"filter": "where", "map": "select", "project": "select", "explode": "each", "flatten": "each", "split": "route", "switch": "route", "join": "enrich", "lookup": "enrich",
 	"aggregate": "window", "group": "window", "group_by": "window", "distinct": "dedupe", "deduplicate": "dedupe", "unique": "dedupe", "throttle": "limit",
-	"add": "set", "remove": "drop", "exclude": "drop",
+	"query": "sql", "add": "set", "remove": "drop", "exclude": "drop",
 }
 
 // unknown names the word that is meant here.

@@ -17,6 +17,9 @@ type demand struct {
 
 	readsKind bool // a step or a sink's option reads the change type of the records
 	windowed  bool // a step is a window
+	queried   bool // a step is a query
+	// queryKeyed says that the first query applies the updates and deletes of the sources.
+	queryKeyed bool
 
 	// These describe the rows at the step that is being visited.
 	closed   bool     // they no longer have the fields of the records

@@ -69,16 +69,23 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 		}
 		out = append(out, x)
 	}
-	switch policy.Action {
-	case rel.Fail:
-		out = append(out, Part{Name: "errors", Kind: "fail", Does: "a record that cannot be used stops the flow", Once: true})
-	case rel.Drop:
-		out = append(out, Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"})
-	default:
-		w := p.queue
-		out = append(out, Part{Name: "errors", Kind: w.spec.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: w.out.ExactlyOnce, Why: w.out.Guarantee})
+	var queue *spec.Output
+	if p.queue != nil {
+		queue = p.queue.out
 	}
-	return out, nil
+	return append(out, PolicyPart(policy.Action, queue)), nil
+}
+
+// PolicyPart describes an error policy. queue is its dead-letter queue, if it has one.
+func PolicyPart(action rel.Action, queue *spec.Output) Part {
+	switch action {
+	case rel.Fail:
+		return Part{Name: "errors", Kind: "fail", Does: "a record that cannot be used stops the job", Once: true}
+	case rel.Drop:
+		return Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"}
+	default:
+		return Part{Name: "errors", Kind: queue.Sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: queue.ExactlyOnce, Why: queue.Guarantee}
+	}
 }
 
 // Given returns those of some parameters that the flow has.

@@ -30,6 +30,9 @@ type Flow struct {
 	files  map[string][]byte // that go with it
 	params *yaml.Node        // names and defaults
 
+	parsed   bool // the text is complete: no further file is attached
+	warnings Faults
+
 	sources, steps, sinks, errors, tests *yaml.Node
 	again                                []Refusal // it reads these and no source
 	oneSource, oneSink                   bool      // they have no names
@@ -38,6 +41,15 @@ type Flow struct {
 
 // Text returns the file as it is.
 func (f *Flow) Text() []byte { return f.text }
+
+// Source returns Text, all of which the flow's author wrote.
+func (f *Flow) Source() []byte { return f.text }
+
+// Warnings returns what is valid, but may not be meant.
+func (f *Flow) Warnings() Faults { return f.warnings }
+
+// Pipeline returns the flow's name.
+func (f *Flow) Pipeline() string { return f.Name }
 
 // parts are the keys of a file.
 var parts = []string{"flow", "description", "origin", "parameters", "source", "sources", "steps", "sink", "sinks", "errors", "tests"}
@@ -69,9 +81,11 @@ func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, erro
 	if err := c.Result(); err != nil {
 		return nil, err
 	}
-	if _, err := f.compile(nil); err != nil {
+	first, err := f.compile(nil)
+	if err != nil {
 		return nil, err
 	}
+	f.parsed, f.warnings = true, first.warnings
 	return f, nil
 }
 

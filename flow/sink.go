@@ -138,6 +138,11 @@ func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
 			return
 		}
 	}
+	if in.node.Mode == rel.Retract {
+		if in = c.applyResult(first, in); in == nil {
+			return
+		}
+	}
 	op := rel.Write{Sink: first.connector(), Changes: first.changes}
 	for i, s := range chain {
 		s.changes = first.changes
@@ -186,7 +191,7 @@ func (c *compiler) openSink(s *sink, by *spec.Sink, in *shape) {
 			s.settings.hasColumn(ref.Option, ref.Column, in)
 		}
 	})
-	rows := spec.Rows{Schema: in.node.Schema, Changes: s.changes, Envelopes: c.envelopes}
+	rows := spec.Rows{Schema: in.node.Schema, Changes: s.changes, Ordered: is[rel.Upserts](in.node), Envelopes: c.envelopes}
 	for _, from := range c.sources {
 		rows.Sources = append(rows.Sources, spec.NamedInput{Name: from.name, Input: from.input})
 	}

@@ -175,7 +175,7 @@ func (c *compiler) scanColumns(lead *source, d *demand) (all []scanColumn) {
 // scan returns the operator that reads these columns from a source, which reads its own columns first.
 func (c *compiler) scan(s *source, all []scanColumn, whole bool) rel.Scan {
 	scan := rel.Scan{Source: s.connector(), Declared: s.input.Fields, Columns: new(column.Schema), Time: s.time}
-	scan.Changes, scan.Identity = s.input.Deletes && c.appliesChanges(), s.input.Identity
+	scan.Changes, scan.Identity = s.input.Deletes && (c.appliesChanges() || c.queryKeyed), s.input.Identity
 	scan.Envelopes = s.input.Source.Keyed && c.envelopes
 	if whole {
 		c.checkWhole(s)

@@ -39,6 +39,7 @@ func Steps() []Step {
 		{Name: "sample", Type: Text, read: readSample, Doc: "keeps a share of the rows, such as 10%"},
 		{Name: "dedupe", Type: Block, Settings: dedupeSettings, State: true, read: readDedupe, Doc: "keeps the first row for each value of the key columns", Why: "a duplicate that arrives after the period set by within counts as new"},
 		{Name: "window", Type: Block, Settings: windowSettings, State: true, read: readWindow, Doc: "counts and sums rows by time and by the values of columns", Why: "rows that arrive later than out_of_order allows are late: they are in no result, and go to the dead-letter queue if there is one"},
+		{Name: "sql", Type: Block, Settings: sqlSettings, State: true, read: readSQL, Doc: "emits the result of a query over the rows, which it reads from the table input", Why: "a query's state starts empty when the query changes: only the materialized views of SQL jobs are rebuilt"},
 		{Name: "route", Type: Fields, read: readRoute, Doc: "sends each row to the first sink whose condition is true: {cheap: price < 10, dear: otherwise}; or to each such sink: {all: {cheap: price < 10, small: weight < 1}}"},
 		{Name: "spread", Type: List, read: readSpread, Doc: "sends each row to one of the sinks: evenly, or by the value of columns, so that rows that are alike there go to the same one"},
 	}

@@ -28,6 +28,8 @@ type Submission struct {
 	Together    bool           // it runs in a process of an older weir, on one node
 	Replaces    dataflow.JobID // live job of the pipeline that goes on with this pack
 	Mark        string         // of the submission: the same twice makes one job; "": one is made up
+	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
+	Readers     []Reader       // likewise
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
 }
 

@@ -15,20 +15,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/alert"
@@ -120,6 +119,7 @@ type Cluster struct {
 	sharing sync.RWMutex                 // read-locked from where a pack is shared until the log names it
 	tidying func()                       // ends what tidies; nil: nothing does
 
+	rebuilds    rebuilds
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
 }
@@ -215,7 +215,7 @@ func (o Options) connectors() *spec.Registry {
 
 func newCluster(opts Options) *Cluster {
 	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Flow: flow.JobWith(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Text: jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
@@ -277,6 +277,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if err := os.RemoveAll(opts.sortDir()); err != nil {
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
+	c.rebuilds.start(c)
 	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
 	c.tidying = func() { tidying(); doors() }
 	return nil
@@ -297,6 +298,9 @@ func (c *Cluster) Close() error {
 	}
 	if c.Jobs != nil {
 		c.Jobs.Close()
+	}
+	if c.rebuilds.stop != nil { // after the job manager, for whose handover it may be waiting
+		c.rebuilds.stop()
 	}
 	if c.members != nil {
 		c.members.Close()
@@ -343,6 +347,11 @@ func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error)
 
 // run submits a job, in place of old where that is given.
 func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
+	if m, err := pack.Open(r.Pack); err == nil && m.Kind == pack.KindSQL {
+		planning := c.rebuilds.planning(dataflow.Pipeline(cmp.Or(r.Name, m.Name)))
+		planning.Lock()
+		defer planning.Unlock()
+	}
 	var s jobmanager.Submission
 	if old == nil {
 		s, err = c.firstSubmission(ctx, r)
@@ -375,6 +384,9 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	}
 	r.Name = string(old.Pipeline)
 	s, err := c.submission(ctx, r, nil)
+	if err != nil && s.Nodes != nil {
+		return &jobmanager.Preview{Job: old.ID, Refused: err.Error(), Nodes: s.Nodes, Readers: s.Readers}, nil
+	}
 	c.sharing.RLock()
 	defer c.sharing.RUnlock()
 	if err == nil && s.PackHash != "" {
@@ -384,68 +396,6 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return nil, err
 	}
 	return c.Jobs.Preview(ctx, s, old.ID)
-}
-
-// submission opens the pack of a request, which takes the place of old where that is given.
-func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
-	flow := false
-	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
-	s.Restore, _ = c.restoreKey(r.Restore)
-	if c.opts.Jobs[r.Pack] == nil {
-		m, err := pack.Open(r.Pack)
-		if err != nil {
-			return s, err
-		}
-		if err := pack.CheckSigned(r.Pack, m.Name, c.opts.Signers); err != nil {
-			return s, err
-		}
-		if s.Pack, err = c.keepPack(r.Pack, m.Sum); err != nil {
-			return s, err
-		}
-		flow = m.Kind == pack.KindFlow
-		s.PackHash, s.Pipeline = m.Sum, dataflow.Pipeline(cmp.Or(r.Name, m.Name))
-		if old == nil {
-			old = c.older(&s)
-		}
-	}
-	given := r.Params
-	if old != nil {
-		if err := succeed(&s, old); err != nil {
-			return s, err
-		}
-		r = RunRequest(s.Request)
-	}
-	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
-	if flow && s.Options.Checkpoint.CommitTimeout == 0 {
-		s.Options.Checkpoint.CommitTimeout = -1 // nobody watches over it: it waits until its sinks are back
-	}
-	apart, err := c.loader.command(s.Pack)
-	if err != nil {
-		return s, err
-	}
-	if apart != nil {
-		a, err := pack.DescribeApart(ctx, apart, r.Params)
-		if err != nil {
-			return s, inherited(err, old, given)
-		}
-		s.Graph, s.Together = a.Graph, !a.Spreads
-		s.CheckStates = func(old []dataflow.StateInfo) error {
-			return pack.CheckApart(context.Background(), apart, r.Params, old)
-		}
-	} else {
-		job, err := c.loader.Load(s.Pack, r.Params)
-		if err != nil {
-			return s, inherited(err, old, given)
-		}
-		if s.Graph, err = pack.Describe(job); err != nil {
-			return s, err
-		}
-		s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckStates(job, old) }
-	}
-	if err := c.check(&s.Graph, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
-		return s, err
-	}
-	return s, c.mayTouch(ctx, &s)
 }
 
 // check asks the drivers whether they take the connectors of a graph, in a job with a

@@ -85,7 +85,7 @@ func (h *hosted) Load(name string, params map[string]string) (spi.Job, error) {
 	return h.loader.Load(name, params)
 }
 
-// isFlow reports whether a name is that of the pack of a flow, or of a pack that cannot be opened.
+// isFlow reports whether a name is that of the pack of a flow or an SQL job, or of a pack that cannot be opened.
 func (l *loader) isFlow(name string) bool {
 	if l.jobs[name] != nil {
 		return false
@@ -95,5 +95,5 @@ func (l *loader) isFlow(name string) bool {
 		return true
 	}
 	m, err := pack.Open(path)
-	return err != nil || m.Kind == pack.KindFlow
+	return err != nil || m.IsText()
 }

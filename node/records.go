@@ -35,10 +35,10 @@ func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 		return nil, err
 	}
 	m, err := pack.Open(path)
-	if err != nil || m.Kind != pack.KindFlow {
+	if err != nil || !m.IsText() {
 		return nil, err
 	}
-	_, text, err := pack.ReadFlow(path, m)
+	_, text, err := pack.ReadText(path, m)
 	return text, err
 }
 

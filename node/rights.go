@@ -14,41 +14,33 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/rel/lower"
 )
 
-// flowTables returns the tables that a flow looks into and those that it writes. Its graph does not name the first,
-// nor a sink that has a failover or retries.
+// flowTables returns the tables that a flow or an SQL job looks into and those that it writes. Its graph does not name
+// the first, nor a sink that has a failover or retries.
 func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, writes []string, err error) {
 	if s.PackHash == "" { // linked into this program
 		return nil, nil, nil
 	}
-	m, err := pack.Open(s.Pack)
-	if err != nil || m.Kind != pack.KindFlow {
+	d, err := jobfile.OpenPack(connectors, s.Pack)
+	if err != nil || d == nil {
 		return nil, nil, err
 	}
-	file, text, err := pack.ReadFlow(s.Pack, m)
+	plan, err := d.Plan(s.Params)
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := flow.ParseWith(connectors, file, text)
-	if err != nil {
-		return nil, nil, err
-	}
-	outputs, err := f.Outputs(s.Params)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, d := range outputs {
-		if d.Kind == spec.LakeTable {
-			writes = append(writes, d.Name)
+	ends, err := lower.EndpointsOf(plan, connectors)
+	for _, set := range ends.Writes() {
+		if set.Kind == spec.LakeTable {
+			writes = append(writes, set.Name)
 		}
 	}
-	looks, err = f.Tables(s.Params)
-	return looks, writes, err
+	return ends.Lookups, writes, err
 }
 
 // mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts

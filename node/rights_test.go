@@ -1,7 +1,6 @@
 package node
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -76,17 +75,17 @@ func TestRightsOfJobs(t *testing.T) {
 			t.Errorf("who starts the cluster: %v", err)
 		}
 	}
-	file, packed := filepath.Join(lake, "f.yaml"), filepath.Join(lake, "f.weir")
-	err = os.WriteFile(file, []byte("flow: f\nsource: {files: {path: in, format: json}}\nsteps: [{name: people, enrich: {by: id, table: silver.people, add: {name: string}}}, {select: [name]}]\nsink: {kafka: out, failover: {delta: silver.spare}}\n"), 0o600)
-	if err == nil {
-		err = pack.WriteFlow(packed, "f", file, "", dataflow.Graph{})
-	}
-	if err != nil {
+	packed := filepath.Join(lake, "f.weir")
+	text := []byte("flow: f\nsource: {files: {path: in, format: json}}\nsteps: [{name: people, enrich: {by: id, table: silver.people, add: {name: string}}}, {select: [name]}]\nsink: {kafka: out, failover: {delta: silver.spare}}\n")
+	if err := pack.WriteText(packed, pack.Text{Kind: pack.KindFlow, Name: "f", Content: text}, ""); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: packed}, PackHash: "f"}); err == nil || !strings.Contains(err.Error(), "the flow looks into silver.people: anna has no right to select") {
 		t.Errorf("a flow that looks into a table: %v", err)
 	} else if !strings.Contains(err.Error(), "the flow writes silver.spare: anna has no right to modify") {
 		t.Errorf("a flow whose failover is a table: %v", err)
+	}
+	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: sqlPack(t, generatedView)}, PackHash: "v"}); err == nil || !strings.Contains(err.Error(), "writes silver.v: anna has no right to modify") {
+		t.Errorf("an SQL job with a view: %v", err)
 	}
 }

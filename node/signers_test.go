@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -56,15 +57,7 @@ func TestSignedFlow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, err := f.Build(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := pack.Describe(job)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := pack.WriteFlow(at("words.wj"), "words", at("words.yaml"), at("key"), g); err != nil {
+	if err := jobfile.Pack(f, at("words.wj"), at("key")); err != nil {
 		t.Fatal(err)
 	}
 	c, err := Start(t.Context(), Options{Dir: at("weir"), Log: testLog(t), Signers: []string{key}})

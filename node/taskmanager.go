@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -27,6 +28,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/taskmanager/exchange"
 	"github.com/weirstream/weir/taskmanager/process"
 	"github.com/weirstream/weir/web/peer"
@@ -166,7 +168,7 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	own := flowSettings(o.Secrets, s.Settings)
 	own[flow.UserSetting] = o.TaskUser
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
-	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Flow: flow.Job(own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
+	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
 	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
 	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
 )
 
@@ -189,7 +190,7 @@ func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, e
 }
 
 func (c ownCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequest) (j api.JobInfo, err error) {
-	f, err := flow.Parse("replay.yaml", text)
+	f, err := jobfile.Open(builtin.Connectors(), "replay.yaml", text)
 	if err != nil {
 		return j, err
 	}
@@ -200,7 +201,7 @@ func (c ownCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequest
 	defer os.RemoveAll(dir)
 	req.Pack = filepath.Join(dir, "replay"+pack.Suffix)
 	req.Options.MaxRestarts = -1 // nobody watches a replay that keeps failing, and it would block the next one
-	if err := node.PackFlow(f, req.Pack, ""); err != nil {
+	if err := jobfile.Pack(f, req.Pack, ""); err != nil {
 		return j, err
 	}
 	id, err := c.s.cluster.Run(ctx, node.RunRequest(req))

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
 )
 
@@ -31,7 +32,7 @@ sink: {files: {path: %[1]s/out}}
 errors: {delta: {table: quarantine.prices}}
 `, dir))
 	noError(t, err)
-	noError(t, node.PackFlow(f, filepath.Join(dir, "f.wj"), ""))
+	noError(t, jobfile.Pack(f, filepath.Join(dir, "f.wj"), ""))
 	noError(t, errorOf(c.Run(ctx, node.RunRequest{Pack: filepath.Join(dir, "f.wj"), Parallelism: 1})))
 	noError(t, c.Wait(ctx, 5*time.Millisecond, nil))
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
@@ -81,9 +80,8 @@ func TestFaultsOfTheServer(t *testing.T) {
 func TestMistakeInAFlowHasItsPosition(t *testing.T) {
 	_, keeper, h := guarded(t, node.Options{})
 	c, file := Client(h).WithToken(keeper.Secret), filepath.Join(t.TempDir(), "f.wj")
-	text := filepath.Join(t.TempDir(), "f.yaml")
-	noError(t, os.WriteFile(text, []byte("flow: f\nsource: {files: {path: /in, fields: {n: long}}}\nsink: {files: {path: /out}}\nstepps: []\n"), 0o600))
-	noError(t, pack.WriteFlow(file, "f", text, "", dataflow.Graph{}))
+	text := []byte("flow: f\nsource: {files: {path: /in, fields: {n: long}}}\nsink: {files: {path: /out}}\nstepps: []\n")
+	noError(t, pack.WriteText(file, pack.Text{Kind: pack.KindFlow, Name: "f", Content: text}, ""))
 	packed, err := os.ReadFile(file)
 	noError(t, err)
 	up, err := c.UploadPack(t.Context(), bytes.NewReader(packed))

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/flow/from"
 	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -181,12 +182,12 @@ func findFlows(files []string, flume string) (*finding, error) {
 	x := &finding{names: map[dataflow.Pipeline]bool{}}
 	for _, file := range files {
 		switch {
-		case isFlow(file):
-			f, err := readFlow(file)
+		case jobfile.IsFlow(file):
+			f, err := compiler{}.read(context.Background(), file)
 			if err != nil {
 				return nil, err
 			}
-			x.files, x.names[dataflow.Pipeline(f.Name)] = append(x.files, file), true
+			x.files, x.names[dataflow.Pipeline(f.Pipeline())] = append(x.files, file), true
 		case isFlume(file):
 			made, err := importFlows(file, flume)
 			if err != nil {

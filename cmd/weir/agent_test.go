@@ -48,7 +48,7 @@ func TestAgentStartsAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, path := range map[string]string{"changed": changed, "bad": bad} {
-		if err := packFlow(path, at(name+".wj"), ""); err != nil {
+		if err := (compiler{}).pack(t.Context(), path, at(name+".wj"), ""); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Run(t.Context(), node.RunRequest{Pack: at(name + ".wj")}); err != nil {

@@ -1,9 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -13,98 +13,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/sqljob"
 )
-
-func explainCommand() *cobra.Command {
-	var format cli.Format
-	var logical bool
-	cmd := &cobra.Command{
-		Use: "explain FLOW.yaml | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow and its delivery guarantees", Args: cobra.MinimumNArgs(1),
-		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
-reasons. It needs no cluster.`,
-		Example: `  weir explain orders.yaml
-  weir explain orders.yaml --plan`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			params := map[string]string{}
-			if err := parsePairs("parameter", args[1:], params); err != nil {
-				return err
-			}
-			files, _, err := flowFiles(args[0])
-			if err != nil {
-				return err
-			}
-			if logical {
-				return explainPlans(cmd.OutOrStdout(), format, files, params)
-			}
-			all := map[string][]flow.Part{}
-			for _, path := range files {
-				f, err := readFlow(path)
-				if err != nil {
-					return err
-				}
-				if all[path], err = f.Explain(params); err != nil {
-					return err
-				}
-			}
-			if len(files) == 1 && files[0] == args[0] {
-				return format.Print(cmd.OutOrStdout(), all[args[0]], func(w io.Writer) { explain(w, all[args[0]]) })
-			}
-			return format.Print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				for i, path := range files {
-					fmt.Fprintf(w, "%s%s\n\n", strings.Repeat("\n", min(i, 1)), path)
-					explain(w, all[path])
-				}
-			})
-		},
-	}
-	cli.AddFormat(cmd, &format)
-	cmd.Flags().BoolVar(&logical, "plan", false, "show the logical plan, with the columns and their types after each step")
-	return cmd
-}
-
-// explainPlans prints the logical plans of flows. Its JSON has the text of each plan by file.
-func explainPlans(out io.Writer, format cli.Format, files []string, params map[string]string) error {
-	all := map[string]string{}
-	for _, path := range files {
-		f, err := readFlow(path)
-		if err != nil {
-			return err
-		}
-		plan, err := f.Plan(params)
-		if err != nil {
-			return err
-		}
-		all[path] = plan.Explain()
-	}
-	return format.Print(out, all, func(w io.Writer) {
-		for i, path := range files {
-			fmt.Fprintf(w, "%s%s\n\n%s", strings.Repeat("\n", min(i, 1)), path, all[path])
-		}
-	})
-}
-
-func explain(w io.Writer, parts []flow.Part) {
-	fmt.Fprintln(w, "PART\tKIND\tGOES TO\tEXACTLY ONCE\tWHAT IT DOES")
-	for _, p := range parts {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", p.Name, p.Kind, cmp.Or(strings.Join(p.To, ", "), "-"), map[bool]string{true: "yes", false: "no"}[p.Once], p.Does)
-	}
-	fmt.Fprintln(w)
-	for _, p := range parts {
-		if p.Why != "" {
-			fmt.Fprintf(w, "%s: %s\n", p.Name, p.Why)
-		}
-	}
-	fmt.Fprintf(w, "\n%s\n", flow.Verdict(parts))
-}
 
 // upgrades is how the JSON output names an upgrade. Scripts depend on the value.
 const upgrades = "go on"
 
-// A change is what weir apply does with one flow.
+// A change is what weir apply does with one flow or SQL job.
 type change struct {
 	File    string              `json:"file"`
 	Flow    string              `json:"flow"`
@@ -112,7 +32,7 @@ type change struct {
 	Why     string              `json:"why,omitempty"`
 	Preview *jobmanager.Preview `json:"state,omitempty"`
 
-	flow   *flow.Flow
+	flow   jobfile.Definition
 	params map[string]string // that the command gives it
 	forget []string          // parameters whose earlier values it discards
 	job    string            // the id of the one that was started; "": none
@@ -122,10 +42,10 @@ func (c *client) applyCommand() *cobra.Command {
 	var dry bool
 	req := jobmanager.Request{}
 	cmd := &cobra.Command{
-		Use: "apply DIR [-- KEY=VALUE ...]", Short: "Deploy all flows in a folder", Args: cobra.MinimumNArgs(1),
-		Long: `Reads the flows in a folder and its subfolders. It starts those that are not running, and upgrades
-those that have changed, keeping their state. A flow that is invalid, would lose state or fails to
-start does not affect the others.
+		Use: "apply DIR [-- KEY=VALUE ...]", Short: "Deploy all flows and SQL jobs in a folder", Args: cobra.MinimumNArgs(1),
+		Long: `Reads the flows and SQL jobs in a folder and its subfolders. It starts those that are not running,
+and upgrades those that have changed, keeping their state. One that is invalid, would lose state or
+fails to start does not affect the others. Batch SQL scripts are skipped.
 
 Running flows that have no file in the folder keep running; stop them with weir stop. Each parameter
 goes to the flows that declare it. An omitted parameter keeps the value that it was last given,
@@ -137,7 +57,7 @@ unless --forget names it. One that was never given takes the value in the file.`
 			if err := parsePairs("parameter", args[1:], params); err != nil {
 				return err
 			}
-			all, err := flowsIn(args[0], params)
+			all, err := jobsIn(cmd.Context(), c.compiler(cmd.ErrOrStderr()).with(params), args[0])
 			if err != nil {
 				return err
 			}
@@ -201,22 +121,23 @@ unless --forget names it. One that was never given takes the value in the file.`
 	return cmd
 }
 
-// flowsIn reads the flows below a folder. Those with a mistake are refused already.
-func flowsIn(dir string, params map[string]string) (all []change, err error) {
-	files, _, err := flowFiles(dir)
-	by := map[string]int{}
+// jobsIn reads the flows and SQL jobs below a folder. Those with a mistake are refused already.
+func jobsIn(ctx context.Context, reader compiler, dir string) (all []change, err error) {
+	found, err := jobFiles(dir)
+	found.nameScripts(reader.stderr)
+	files, by := found.files, map[string]int{}
 	for i, path := range files {
-		f, err := readFlow(path)
+		f, err := reader.read(ctx, path)
 		if err != nil {
 			all = append(all, change{File: path, Does: "refused", Why: err.Error()})
 			continue
 		}
-		x := change{File: path, Flow: f.Name, flow: f, params: f.Given(params)}
-		if first, ok := by[f.Name]; ok {
-			x.Does, x.Why = "refused", fmt.Sprintf("%s and %s are both named %s", files[first], path, f.Name)
+		x := change{File: path, Flow: f.Pipeline(), flow: f, params: f.Given(reader.params)}
+		if first, ok := by[f.Pipeline()]; ok {
+			x.Does, x.Why = "refused", fmt.Sprintf("%s and %s are both named %s", files[first], path, f.Pipeline())
 			all[first].Does, all[first].Why = x.Does, x.Why
 		} else {
-			by[f.Name] = i
+			by[f.Pipeline()] = i
 		}
 		all = append(all, x)
 	}
@@ -250,22 +171,24 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 			x.Why += "; it " + kept
 		}
 	}()
-	sum := sha256.Sum256(x.flow.Text())
 	switch {
 	case j.Phase.Terminal():
 		x.Does, x.Why = "start", "it is not running"
 		return
-	case j.Pack == hex.EncodeToString(sum[:]) && maps.Equal(j.Params, params):
+	case maps.Equal(j.Params, params) && c.runs(cmd.Context(), j, x.flow):
 		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
-	p, err := c.preview(cmd.Context(), cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.flow.Given(params), Forget: x.forget})
+	p, err := c.preview(cmd.Context(), io.Discard, x.Flow, x.File, api.JobRequest{Params: x.flow.Given(params), Forget: x.forget})
 	if err != nil {
 		p.Refused = err.Error()
 	}
 	x.Preview = &p
 	loses := slices.ContainsFunc(p.States, func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 })
+	rebuilds := slices.ContainsFunc(p.Nodes, func(f jobmanager.NodeFate) bool { return f.Fate == sqljob.Rebuilt })
 	switch {
+	case p.Refused == "" && rebuilds:
+		x.Does, x.Why = upgrades, "another version is running, beside which the changed views are rebuilt"
 	case p.Refused == "":
 		x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"
 	case loses:
@@ -273,6 +196,19 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	default:
 		x.Does, x.Why = "refused", p.Refused
 	}
+}
+
+// runs reports whether a job runs what the user has written. The pack of an SQL job also depends on its past.
+func (c *client) runs(ctx context.Context, j *jobmanager.Info, d jobfile.Definition) bool {
+	if j.Pack == pack.Sum(d.Text()) {
+		return true
+	}
+	stored, err := c.api.Flow(ctx, string(j.ID))
+	if err != nil || !sqljob.IsStored(stored.Text) {
+		return false // the preview reports what is wrong
+	}
+	running, err := sqljob.Open(builtin.Connectors(), stored.Text)
+	return err == nil && bytes.Equal(running.Source(), d.Source())
 }
 
 // keptParameters names the parameters that a job has with other values than a command implies, or returns "".

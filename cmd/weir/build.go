@@ -19,8 +19,9 @@ func buildCommand() *cobra.Command {
 	var opts pack.BuildOptions
 	var params []string
 	var asJSON bool
+	var lake string
 	cmd := &cobra.Command{
-		Use: "build FOLDER | FLOW.yaml", Short: "Build a Go job or a flow into a pack (.wj)",
+		Use: "build FOLDER | FLOW.yaml | JOB.sql", Short: "Build a Go job, a flow or an SQL job into a pack (.wj)",
 		Args: cobra.ExactArgs(1),
 		Long: `Compiles the Go package in FOLDER into a plugin for this weir executable, loads it once in a
 separate process as a check, and writes a pack. The package must export Build(*stream.Graph) error.
@@ -33,21 +34,21 @@ job's go.mod. If the job does not build with them, --fix makes a static pack and
 A static pack holds the job and a worker as one executable. It runs as a separate process and does
 not depend on a particular build of weir.
 
-A flow is packed unchanged. That is useful for programs that upload packs, and for clusters that run
-only signed packs.`,
+A flow is packed unchanged, and an SQL job with its plan. That is useful for programs that upload
+packs, and for clusters that run only signed packs.`,
 		Example: `  weir build ./shop -o shop.wj
   weir build ./shop --fix
   weir build orders.yaml --sign release.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if isFlow(args[0]) {
-				return buildFlow(cmd, args[0], opts.Out, opts.Sign)
-			}
-			if kind := kindOfFile(args[0]); kind != unknownFile {
-				return wrongKindError{args[0], kind, "the folder of a Go job or a .yaml flow"}
-			}
 			opts.Dir, opts.Params = args[0], map[string]string{}
 			if err := parsePairs("--param", params, opts.Params); err != nil {
 				return err
+			}
+			if isJobFile(args[0]) {
+				return compiler{lakeAt(lake), cmd.ErrOrStderr(), opts.Params}.build(cmd, args[0], opts.Out, opts.Sign)
+			}
+			if kind := kindOfFile(args[0]); kind != unknownFile {
+				return wrongKindError{args[0], kind, "the folder of a Go job, a .yaml flow or an SQL job"}
 			}
 			built, err := buildPack(cmd.Context(), cmd.ErrOrStderr(), opts)
 			var clash *pack.ClashError
@@ -71,8 +72,9 @@ only signed packs.`,
 	f.BoolVar(&opts.Static, "static", false, "build a static pack, which holds the job and a worker as one executable")
 	f.StringVar(&opts.Sign, "sign", "", "sign the pack with the private key in this file, created by weir key new")
 	f.StringVar(&opts.WeirSource, "weir-source", "", "path of Weir's source tree (default: the one that the job's go.mod refers to, or the one that contains this executable)")
-	f.StringArrayVar(&params, "param", nil, "parameter for the trial call of Build, as KEY=VALUE, if the job requires one; may be repeated")
+	f.StringArrayVar(&params, "param", nil, "parameter for the trial call of Build or the plan of an SQL job, as KEY=VALUE, if the job requires one; may be repeated")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	addLake(f, &lake)
 	return cmd
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/book"
@@ -134,12 +133,12 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 
 // upload builds a pack where a folder or a flow is named, and uploads it.
 func (c *client) upload(ctx context.Context, said io.Writer, job, keyFile string) (string, error) {
-	path, remove, err := signedPackOf(ctx, said, job, keyFile)
+	path, remove, err := c.compiler(said).packOf(ctx, job, keyFile)
 	if errors.As(err, new(wrongKindError)) {
 		return "", err
 	}
 	if err != nil {
-		return "", fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (%s) or the folder of a job", job, err, pack.Suffix)
+		return "", fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
 	}
 	defer remove()
 	return c.uploadPack(ctx, path)

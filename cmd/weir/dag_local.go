@@ -128,9 +128,10 @@ No alerts are sent.`,
 
 // testDAG runs a DAG once and shows what its tasks print.
 func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DAG, dir string, q api.RunRequest) error {
+	reader := compiler{lake: func(context.Context) (string, error) { return c.Lake() }, stderr: out}
 	for i := range d.Tasks {
 		if j := d.Tasks[i].Job; j != nil {
-			path, remove, err := packOf(ctx, out, filepath.Join(dir, j.Pack))
+			path, remove, err := reader.with(j.Parameters).packOf(ctx, filepath.Join(dir, j.Pack), "")
 			if err != nil {
 				return fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
 			}

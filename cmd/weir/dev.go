@@ -31,6 +31,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/web"
 )
 
@@ -51,16 +52,17 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev [FLOW.yaml | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
+		Use: "dev [FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
 		Long: `Runs a job manager and a task manager in this process, and the embedded Kafka broker in a child
-process. All data is kept in one folder. The flows, packs and Go job folders on the command line are
-started as jobs.
+process. All data is kept in one folder. The flows, SQL jobs, packs and Go job folders on the command
+line are started as jobs.
 
 The first Ctrl-C stops every job with a checkpoint, and a second one exits immediately. The next
 start resumes the jobs from their checkpoints. Jobs on the command line resume with their current
 code.`,
 		Example: `  weir dev
   weir dev orders.yaml --broker-listen 127.0.0.1:9092
+  weir dev revenue.sql --until-done
   weir dev ./shop --kafka kafka:9092 --lake s3://bucket/lake`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runDev(cmd.Context(), o, args, cmd.OutOrStdout())
@@ -184,7 +186,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	}
 	defer stopREST()
 	if o.untilDone && len(jobs) == 0 && len(d.cluster.Jobs.Jobs()) == 0 {
-		return fmt.Errorf("--until-done waits for jobs, and none is given or in %s: name a flow (.yaml), a pack (.wj) or the folder of a job", o.dir)
+		return fmt.Errorf("--until-done waits for jobs, and none is given or in %s: %s", o.dir, nameAJob)
 	}
 	if o.retail {
 		if err := d.startFeed(ctx); err != nil {
@@ -385,6 +387,9 @@ func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[s
 			return err
 		case live != nil:
 			d.out.Linef("%s continues with the new code as %s", job.Name, id)
+			if now := d.cluster.Jobs.Live(live.Pipeline); now != nil && sqljob.Rebuilding(&now.Graph) != nil {
+				d.out.Linef("%s is rebuilding %s beside the old version", job.Name, strings.Join(sqljob.Rebuilding(&now.Graph), ", "))
+			}
 			return nil
 		default:
 			d.out.Linef("%s runs as %s", job.Name, id)
@@ -414,13 +419,19 @@ func checkpointOptions(o devOptions) checkpoint.Options {
 	return checkpoint.Options{Interval: o.interval, Timeout: o.timeout, CommitTimeout: o.commitTimeout}
 }
 
-// pack returns the path of a pack, building it in dir from a folder or a flow.
+// compiler returns what reads the files on the command line, with its parameters.
+func (d *dev) compiler() (compiler, error) {
+	c := compiler{lakeAt(d.location("")), d.out.out, map[string]string{}}
+	return c, parsePairs("--param", d.opts.params, c.params)
+}
+
+// pack returns the path of a pack, building it in dir from a folder, a flow or an SQL job.
 func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	st, err := os.Stat(job)
 	if err != nil {
-		return "", fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (.wj) or the folder of a job", job, err)
+		return "", fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
 	}
-	if !st.IsDir() && !isFlow(job) {
+	if !st.IsDir() && !isJobFile(job) {
 		return job, checkPack(job)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -430,9 +441,13 @@ func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if isFlow(job) {
+	if isJobFile(job) {
 		to := filepath.Join(dir, filepath.Base(abs)+pack.Suffix)
-		return to, packFlow(job, to, "")
+		reader, err := d.compiler()
+		if err != nil {
+			return "", err
+		}
+		return to, reader.pack(ctx, job, to, "")
 	}
 	built, err := buildPack(ctx, d.out.out, pack.BuildOptions{Dir: job, Out: filepath.Join(dir, filepath.Base(abs)+pack.Suffix)})
 	if err != nil {

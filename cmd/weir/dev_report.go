@@ -13,11 +13,15 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/cmd/weir/table"
+	"github.com/weirstream/weir/connectors/builtin"
 	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/examples/retail"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/sqljob"
 )
 
 // devReport is DEMO_DIR/report.json.
@@ -50,7 +54,7 @@ func allRead(infos []jobmanager.Info, held map[string]int64) bool {
 		if i.Phase.Terminal() {
 			continue
 		}
-		if i.Phase != "running" {
+		if i.Phase != "running" || sqljob.Rebuilding(&i.Plan.Graph) != nil {
 			return false
 		}
 		for _, op := range i.Plan.Graph.Operators {
@@ -62,6 +66,9 @@ func allRead(infos []jobmanager.Info, held map[string]int64) bool {
 				return false // a report may lack a subtask that is busy
 			}
 			o := &i.Operators[at]
+			if o.Watermark == dataflow.MaxTime && !o.LagKnown && spec.Ends(builtin.Connectors().SourceDrivers()[op.Connector.Kind], *op.Connector) {
+				continue // it has ended
+			}
 			want := int64(0) // what waits is known as of the last answer only
 			for _, topic := range strings.Split(op.Connector.Options["topics"], ",") {
 				want += held[topic]
@@ -113,7 +120,7 @@ func (d *dev) report(ctx context.Context) error {
 				continue
 			}
 			switch op.Connector.Kind {
-			case "delta":
+			case "delta", view.Kind:
 				t, err := d.table(ctx, op.Connector.Options["path"])
 				if err != nil {
 					return err

@@ -15,14 +15,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/rel/lower"
 )
 
 func servers(connection string) string {
 	return "connections.kafka." + connection + ".bootstrap.servers"
 }
 
-// lendBroker lets flows that are tried find what they name: the embedded broker stands for all their
+// datasets returns what the flow or the SQL job in a file reads and writes.
+func (c compiler) datasets(ctx context.Context, path string) ([]spec.Dataset, error) {
+	job, err := c.read(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := job.Plan(job.Given(c.params))
+	if err != nil {
+		return nil, err
+	}
+	ends, err := lower.EndpointsOf(plan, builtin.Connectors())
+	return append(ends.Reads(), ends.Writes()...), err
+}
+
+// lendBroker lets flows and SQL jobs that are tried find what they name: the embedded broker stands for all their
 // connections, and gets their topics.
 func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	lent := filepath.Join(d.opts.dir, "connections") // jobs that go on need them without their flow
@@ -31,20 +47,17 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 		return err
 	}
 	names := strings.Fields(string(before))
-	params, said := map[string]string{}, map[string]string{}
-	if err := errors.Join(parsePairs("--param", d.opts.params, params), parsePairs("--set", d.opts.settings, said)); err != nil {
+	said := map[string]string{}
+	reader, err := d.compiler()
+	if err := errors.Join(err, parsePairs("--set", d.opts.settings, said)); err != nil {
 		return err
 	}
 	var topics []string
 	for _, job := range jobs {
-		if !isFlow(job) {
+		if !isJobFile(job) {
 			continue
 		}
-		f, err := readFlow(job)
-		if err != nil {
-			return err
-		}
-		all, err := f.Datasets(f.Given(params))
+		all, err := reader.datasets(ctx, job)
 		if err != nil {
 			return err
 		}

@@ -13,17 +13,20 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/sqljob"
 )
 
 func (c *client) errorsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "errors", Short: "Inspect and replay dead letters, or skip a bad record",
 		Long: `Works on the dead-letter queue of a job. In a flow, that is the sink that its file names under
-errors. In a Go job, it is the sink of stream.WriteDeadLetters. A dead letter is a record that a
-source, step, operator or sink rejected. It is pending until it is replayed or marked as done.
+errors, and in an SQL job the one of SET 'errors'. In a Go job, it is the sink of
+stream.WriteDeadLetters. A dead letter is a record that a source, step, operator or sink rejected.
+It is pending until it is replayed or marked as done.
 
-JOB is the name or id of a job on the cluster, or the file of a flow. A job that has no queue can
-skip a record with weir errors skip.`,
+JOB is the name or id of a job on the cluster, or the file of a flow or an SQL job. A job that has
+no queue can skip a record with weir errors skip.`,
 		Example: `  weir errors list prices
   weir errors show prices k3v5xq2m7pda
   weir errors replay prices.yaml`,
@@ -41,21 +44,26 @@ func afterFirst(cmd *cobra.Command, args []string) (rest []string, params map[st
 	return rest, params, err
 }
 
-// flowOf reads the flow that a command names first. Parameters are those behind --, then those of the flow that
-// runs; rest is what stands between.
-func (c *client) flowOf(cmd *cobra.Command, args []string) (f *flow.Flow, params map[string]string, rest []string, err error) {
+// flowOf reads the flow or the SQL job that a command names first. Parameters are those behind --, then those of the
+// flow that runs; rest is what stands between.
+func (c *client) flowOf(cmd *cobra.Command, args []string) (f jobfile.Definition, params map[string]string, rest []string, err error) {
 	rest, said, err := afterFirst(cmd, args)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if f, err = readFlow(args[0]); err != nil {
+	if f, err = c.compiler(cmd.ErrOrStderr()).with(said).read(cmd.Context(), args[0]); err != nil {
 		return nil, nil, nil, err
 	}
 	params = map[string]string{}
-	if running, err := c.jobNamed(cmd.Context(), f.Name); err == nil {
+	if running, err := c.jobNamed(cmd.Context(), f.Pipeline()); err == nil {
 		params = f.Given(running.Params)
 	}
 	maps.Copy(params, said)
+	if job, ok := f.(*sqljob.Job); ok {
+		if f, err = job.With(cmd.Context(), params, c.compiler(nil).lake); err != nil {
+			return nil, nil, nil, err
+		}
+	}
 	return f, params, rest, nil
 }
 
@@ -63,8 +71,8 @@ func (c *client) flowOf(cmd *cobra.Command, args []string) (f *flow.Flow, params
 func (c *client) deadLetters(cmd *cobra.Command, args []string) (q *deadletter.Queue, ids []string, err error) {
 	ctx, cluster := cmd.Context(), remoteCluster{c, cmd.ErrOrStderr()}
 	var params map[string]string
-	if namesFlowFile(args[0]) {
-		var f *flow.Flow
+	if namesJobFile(args[0]) {
+		var f jobfile.Definition
 		f, params, ids, err = c.flowOf(cmd, args)
 		q = deadletter.OfFlow(cluster, f, params)
 	} else if ids, params, err = afterFirst(cmd, args); err == nil {

@@ -14,19 +14,22 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/table"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 )
 
-// namesFlowFile reports whether an argument of weir errors is a file, and not a job. A job may have the name of
+// namesJobFile reports whether an argument of weir errors is a file, and not a job. A job may have the name of
 // another file, such as its own executable.
-func namesFlowFile(arg string) bool {
-	if isFlow(arg) {
+func namesJobFile(arg string) bool {
+	if jobfile.IsFlow(arg) || jobfile.IsSQL(arg) {
 		return true
 	}
-	_, err := readFlow(arg)
+	_, err := compiler{}.read(context.Background(), arg)
 	return err == nil
 }
 
@@ -40,7 +43,7 @@ func (c *client) jobNamed(ctx context.Context, name string) (*jobmanager.Info, e
 
 // cancelReplay withdraws the replay of a Go job that no checkpoint contains yet.
 func (c *client) cancelReplay(ctx context.Context, args []string) error {
-	if len(args) > 1 || namesFlowFile(args[0]) {
+	if len(args) > 1 || namesJobFile(args[0]) {
 		return errors.New("--cancel takes only the name of a Go job, and withdraws its whole replay: the replay of a flow is a job that weir cancel ends")
 	}
 	j, err := c.jobNamed(ctx, args[0])
@@ -111,8 +114,12 @@ func (r remoteCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequ
 		return j, err
 	}
 	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "replay.yaml")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
+	replay, err := jobfile.Open(builtin.Connectors(), "replay.yaml", text)
+	if err != nil {
+		return j, err
+	}
+	file := filepath.Join(dir, "replay"+pack.Suffix)
+	if err := jobfile.Pack(replay, file, ""); err != nil {
 		return j, err
 	}
 	id, err := r.c.submit(ctx, r.stderr, file, req)

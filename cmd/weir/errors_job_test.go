@@ -330,7 +330,7 @@ steps: [{select: {price: "cast(price as int)"}}]
 sink: {files: {path: %s}}
 `, r.path("in.csv"), r.path("out")), 0o644))
 	r.start()
-	r.must(packFlow(file, r.path("shop.wj"), ""))
+	r.must(compiler{}.pack(t.Context(), file, r.path("shop.wj"), ""))
 	r.submit(r.path("shop.wj"), restartAtOnce)
 	r.says("restarts", r.hint(4)...)
 	r.says("restarts", "errors", "skip", "shop", "--source", r.hint(6)[4], "--split", "in.csv", "--offset", "6")

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/sqljob"
 )
 
 // A fileKind is a kind of file that users pass to weir. A command that is given the wrong kind says what the file
@@ -24,8 +26,9 @@ var (
 	dagFile     = fileKind{"a DAG", "check it with weir dag explain FILE, or schedule it with weir dag submit FILE"}
 	pythonFile  = fileKind{"a Python file", "if it defines Airflow DAGs, schedule them with weir dag submit FILE"}
 	sqlFile     = fileKind{"a SQL script", "run it with weir sql -f FILE"}
+	sqlJobFile  = fileKind{"an SQL job", "check it with weir check FILE, or run it with weir run FILE"}
 	goFile      = fileKind{"a Go source file", "pass the folder that contains FILE to weir run or weir build"}
-	jarFile     = fileKind{"a Java archive", "Weir cannot run FILE, because its jobs are flows or Go packages"}
+	jarFile     = fileKind{"a Java archive", "Weir cannot run FILE, because its jobs are flows, SQL files or Go packages"}
 	flumeFile   = fileKind{"a Flume configuration", "run it with weir agent FILE, or convert it with weir flow import FILE"}
 	nifiFile    = fileKind{"a NiFi flow definition", "convert it with weir flow import FILE"}
 	packFile    = fileKind{"a pack", "run it with weir run FILE"}
@@ -44,6 +47,11 @@ var (
 func kindOfFile(path string) fileKind {
 	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
 		return unknownFile
+	}
+	if jobfile.IsSQL(path) {
+		if text, err := os.ReadFile(path); err != nil || sqljob.KindOf(text) != sqljob.Script { // its reader reports an error
+			return sqlJobFile
+		}
 	}
 	if kind, ok := kindByExtension[strings.ToLower(filepath.Ext(path))]; ok {
 		return kind
@@ -104,7 +112,7 @@ func notAFlow(path string) error {
 	return orWrongKind(fmt.Errorf("%s is not a flow: it has no key flow: NAME", path), path, flowFile)
 }
 
-// checkPack refuses a file that is given as a job and is not a pack. The caller has ruled out flows and folders.
+// checkPack refuses a file that is given as a job and is not a pack. The caller has ruled out flows, SQL jobs and folders.
 func checkPack(path string) error {
 	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
 		return nil // opening it tells more
@@ -115,7 +123,7 @@ func checkPack(path string) error {
 	case flowFile:
 		return fmt.Errorf("%s looks like a flow: give its name the extension .yaml or .yml", path)
 	case unknownFile:
-		return fmt.Errorf("%s is not a job: name a flow (.yaml), a pack (%s) or the folder of a job", path, pack.Suffix)
+		return fmt.Errorf("%s is not a job: %s", path, nameAJob)
 	default:
 		return wrongKindError{path, kind, "a job"}
 	}

@@ -68,7 +68,7 @@ func TestWrongKindOfFile(t *testing.T) {
 	if _, err := new(dev).pack(t.Context(), "x.sql", t.TempDir()); err == nil || !strings.Contains(err.Error(), "is a SQL script") {
 		t.Errorf("weir dev x.sql: error %v", err)
 	}
-	if _, said, err := weir(t, "check", "."); err != nil || said != "skipped: "+isDAG+"\n" {
+	if _, said, err := weir(t, "check", "."); err != nil || said != "skipped: "+isDAG+"\nskipped: x.sql is a SQL script, not a job: run it with weir sql -f x.sql\n" {
 		t.Errorf("weir check of a folder with a flow and a DAG: error %v, said %q", err, said)
 	}
 	if out, _, err := weir(t, "check", "--json", "dag.yaml"); err == nil || !strings.Contains(out, isDAG) {

@@ -47,9 +47,9 @@ func root() *cobra.Command {
 		Long: `Weir runs streaming jobs with exactly-once checkpoints, schedules DAGs of batch tasks, and reads and
 writes Delta Lake tables.
 
-A job is a flow (a YAML file), a folder with a Go package, or a pack (a .wj file that weir build
-makes of either). A pipeline is the name under which a job keeps its checkpoints across restarts and
-upgrades. Commands that act on a job accept a job's id or its pipeline name.`,
+A job is an SQL file, a flow (a YAML file), a folder with a Go package, or a pack (a .wj file that
+weir build makes of these). A pipeline is the name under which a job keeps its checkpoints across
+restarts and upgrades. Commands that act on a job accept a job's id or its pipeline name.`,
 		Example: `  weir dev orders.yaml    # start a local cluster and run a flow
   weir list               # in a second terminal: list its jobs
   weir sql "select count(*) from bronze.orders"`,

@@ -40,9 +40,13 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 		Example: `  weir origin prices.yaml sku=A1
   weir origin prices.yaml 'prices orders/3:1207'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f, params, rest, err := c.flowOf(cmd, args)
+			job, params, rest, err := c.flowOf(cmd, args)
 			if err != nil {
 				return err
+			}
+			f, ok := job.(*flow.Flow)
+			if !ok {
+				return wrongKindError{args[0], sqlJobFile, flowFile.name}
 			}
 			parts, err := f.Explain(params)
 			if err != nil {

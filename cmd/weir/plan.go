@@ -16,12 +16,14 @@ func (c *client) planCommand() *cobra.Command {
 	var against string
 	req := jobmanager.Request{Params: map[string]string{}}
 	cmd := &cobra.Command{
-		Use: "plan FLOW.yaml | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Check whether a new version of a job can restore its state", Args: cobra.MinimumNArgs(1),
+		Use: "plan FLOW.yaml | JOB.sql | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Check whether a new version of a job can restore its state", Args: cobra.MinimumNArgs(1),
 		Long: `Compares a new version of a job with the newest checkpoint of the version that is running or ran
-last. It lists the state that would be kept, evolved, dropped and added, and starts nothing.
+last. It lists the state that would be kept, evolved, dropped and added, and starts nothing. For an SQL
+job it says of each node whether its state is reused or rebuilt, and why.
 
 The command fails if the new version would lose state or could not resume.`,
-		Example: `  weir plan orders.yaml --against orders`,
+		Example: `  weir plan orders.yaml --against orders
+  weir plan revenue.sql --against revenue`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if against == "" {
 				return errors.New("weir plan: name the job or pipeline to compare with in --against: weir list shows them")
@@ -46,6 +48,10 @@ The command fails if the new version would lose state or could not resume.`,
 }
 
 func printPlan(w io.Writer, p *jobmanager.Preview) {
+	if p.Nodes != nil {
+		printNodes(w, p)
+		return
+	}
 	fmt.Fprintln(w, "OPERATOR\tSTATE\tFATE\tFIELDS")
 	for _, f := range p.States {
 		var fields []string
@@ -56,5 +62,16 @@ func printPlan(w io.Writer, p *jobmanager.Preview) {
 			fields = append(fields, "dropped "+strings.Join(f.Dropped, ", "))
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", f.Operator, cmp.Or(f.State, "-"), f.Fate, cmp.Or(strings.Join(fields, "; "), "-"))
+	}
+}
+
+// printNodes prints the preview of an SQL job.
+func printNodes(w io.Writer, p *jobmanager.Preview) {
+	fmt.Fprintln(w, "NODE\tSTATE\tWHY")
+	for _, n := range p.Nodes {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", n.Node, n.Fate, n.Why)
+	}
+	for _, r := range p.Readers {
+		fmt.Fprintf(w, "\nThe source %q of the job %s takes only the appends of %s, so it cannot follow the replacement: run that job with --fresh afterwards.\n", r.Source, r.Pipeline, r.Table)
 	}
 }

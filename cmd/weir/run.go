@@ -31,15 +31,16 @@ func (c *client) runCommand() *cobra.Command {
 	var params, tables []string
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "run FLOW.yaml | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Submit a job to a cluster", Args: cobra.MinimumNArgs(1),
-		Long: `Submits a flow, a pack or the Go job in a folder, waits until it is running, and prints its id. A
-folder is built first. Arguments after -- are parameters of the job.
+		Use: "run FLOW.yaml | JOB.sql | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Submit a job to a cluster", Args: cobra.MinimumNArgs(1),
+		Long: `Submits a flow, an SQL job, a pack or the Go job in a folder, waits until it is running, and prints
+its id. A folder is built first. Arguments after -- are parameters of the job.
 
 If the pipeline has checkpoints, the job resumes from the newest one. If another version of the job
 is running, it is upgraded and keeps its state. A parameter keeps the value that the pipeline was
 last given, unless --forget names it or --fresh is given. A job that fails while starting is
 cancelled, unless --detached is given.`,
 		Example: `  weir run orders.yaml
+  weir run revenue.sql
   weir run ./shop -p 4 -- region=north
   weir run orders.yaml --bounded                # process the existing input, then finish
   weir run shop.wj --restore "$SAVEPOINT"       # the location that weir stop printed
@@ -89,6 +90,7 @@ cancelled, unless --detached is given.`,
 				for _, n := range j.Notes {
 					c.said.Linef("%s %s", j.ID, n)
 				}
+				c.sayRebuilding(&j)
 				if when := firstOutput(&j); when != "" {
 					c.said.Linef("%s", when)
 				}
@@ -98,7 +100,7 @@ cancelled, unless --detached is given.`,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the job is running")
-	f.StringVar(&req.Name, "name", "", "pipeline name (default: the name of the flow or pack)")
+	f.StringVar(&req.Name, "name", "", "pipeline name (default: the name of the flow, SQL job or pack)")
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of operators")
 	f.IntVar(&req.KeyGroups, "max-parallelism", 0, "number of key groups, which limits the parallelism and is fixed for the pipeline (default 128)")
 	f.StringVarP(&req.Restore, "restore", "s", "", "savepoint to restore: the location that weir savepoint printed, or the path or URL of a savepoint folder or manifest")
@@ -148,7 +150,7 @@ func (c *client) submit(ctx context.Context, said io.Writer, job string, req job
 // reachFor is reach for a command that names a job's code, which it checks first.
 func (c *client) reachFor(ctx context.Context, job string) error {
 	if _, err := os.Stat(job); err != nil {
-		return fmt.Errorf("job %s: %w: name a flow (.yaml), a pack (.wj) or the folder of a job", job, err)
+		return fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
 	}
 	return c.reach(ctx)
 }
@@ -158,7 +160,7 @@ func (c *client) offer(ctx context.Context, said io.Writer, job string, req api.
 	if err := c.reachFor(ctx, job); err != nil { // before a folder is built
 		return err
 	}
-	path, remove, err := packOf(ctx, said, job)
+	path, remove, err := c.compiler(said).with(req.Params).packOf(ctx, job, "")
 	if err != nil {
 		return err
 	}
@@ -279,18 +281,14 @@ func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info
 	}
 }
 
-// packOf returns the path of a pack, building it where a folder or a flow is named.
-func packOf(ctx context.Context, said io.Writer, arg string) (path string, remove func(), err error) {
-	return signedPackOf(ctx, said, arg, "")
-}
-
-// signedPackOf is packOf that signs what it builds with the key in a file, if one is named.
-func signedPackOf(ctx context.Context, said io.Writer, arg, keyFile string) (path string, remove func(), err error) {
+// packOf returns the path of a pack, which it builds of a folder, a flow or an SQL job. It signs what it builds with
+// the key in a file, if one is named.
+func (c compiler) packOf(ctx context.Context, arg, keyFile string) (path string, remove func(), err error) {
 	st, err := os.Stat(arg)
 	if err != nil {
 		return "", nil, err
 	}
-	if !st.IsDir() && !isFlow(arg) {
+	if !st.IsDir() && !isJobFile(arg) {
 		return arg, func() {}, checkPack(arg)
 	}
 	tmp, err := os.CreateTemp("", "*"+pack.Suffix)
@@ -301,14 +299,14 @@ func signedPackOf(ctx context.Context, said io.Writer, arg, keyFile string) (pat
 	if err := tmp.Close(); err != nil {
 		return "", nil, err
 	}
-	if isFlow(arg) {
-		if err := packFlow(arg, tmp.Name(), keyFile); err != nil {
+	if isJobFile(arg) {
+		if err := c.pack(ctx, arg, tmp.Name(), keyFile); err != nil {
 			remove()
 			return "", nil, err
 		}
 		return tmp.Name(), remove, nil
 	}
-	built, err := buildPack(ctx, said, pack.BuildOptions{Dir: arg, Out: tmp.Name(), Sign: keyFile})
+	built, err := buildPack(ctx, c.stderr, pack.BuildOptions{Dir: arg, Out: tmp.Name(), Sign: keyFile})
 	if err != nil {
 		remove()
 		return "", nil, err

@@ -15,9 +15,22 @@ func sqlCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", DisableFlagParsing: true,
 		Long: `Runs SQL on the Delta tables of a lake. The statements run in the separate program weir-sql, which
-must be next to weir or on the PATH. weir sql --help lists its flags.`,
-		Example: `  weir sql "select count(*) from silver.orders"`,
-		RunE:    func(cmd *cobra.Command, args []string) error { return runSQL(cmd, args) },
+must be next to weir or on the PATH. weir sql --help lists its flags.
+
+With --follow, weir itself prints the changes of a streaming query until it is interrupted. weir sql
+--follow --help lists the flags of that.`,
+		Example: `  weir sql "select count(*) from silver.orders"
+  weir sql --follow "select status, count(*) from silver.orders group by status"`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !asksToFollow(args) {
+				return runSQL(cmd, args)
+			}
+			follow := followCommand()
+			follow.SetArgs(args)
+			follow.SetOut(cmd.OutOrStdout())
+			follow.SetErr(cmd.ErrOrStderr())
+			return follow.ExecuteContext(cmd.Context())
+		},
 	}
 }
 

@@ -47,7 +47,7 @@ func TestUsage(t *testing.T) {
 		{"list x y", "2 arguments for weir list: want weir list"},
 		{"list -o xml", `--output "xml": want table or json`},
 		{"version -o xml", `--output "xml": want table or json`},
-		{"run /nowhere/x", "job /nowhere/x: stat /nowhere/x: no such file or directory: name a flow (.yaml), a pack (.wj) or the folder of a job"},
+		{"run /nowhere/x", "job /nowhere/x: stat /nowhere/x: no such file or directory: name a flow (.yaml), an SQL job (.sql), a pack (.wj) or the folder of a job"},
 		{"list --job-manager 127.0.0.1:1", "127.0.0.1:1: connect: connection refused: start one with weir dev, or name it with --job-manager"},
 		{"plan x", "weir plan: name the job or pipeline to compare with in --against"},
 		{"list --job-manager a b:1", "1 arguments for weir list"},

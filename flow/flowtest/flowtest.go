@@ -1,4 +1,4 @@
-// Package flowtest runs the tests that flows bring, without any server: weir test does.
+// Package flowtest runs the tests of flows and SQL jobs, without any server: weir test does.
 //
 // Concurrency: calls share nothing. Durability: none.
 package flowtest
@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
@@ -31,8 +32,15 @@ type Result struct {
 	Says string `json:"says"` // what is wrong, a line each; "" if the test passed
 }
 
-// Run runs all tests of a flow.
-func Run(f *flow.Flow) ([]Result, error) {
+// A Job is a flow or an SQL job.
+type Job interface {
+	Cases() ([]flow.Case, error)
+	TestJob(params map[string]string) (spi.Job, error)
+	Marks() []string
+}
+
+// Run runs all tests of a job.
+func Run(f Job) ([]Result, error) {
 	cases, err := f.Cases()
 	if err != nil {
 		return nil, err
@@ -78,7 +86,7 @@ func Files(t testing.TB, pattern string) {
 }
 
 // run returns what is not as the test wants it.
-func run(f *flow.Flow, c flow.Case) (says []string, err error) {
+func run(f Job, c flow.Case) (says []string, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v", p)
@@ -94,7 +102,13 @@ func run(f *flow.Flow, c flow.Case) (says []string, err error) {
 	}
 	h.Drain()
 	for _, sink := range slices.Sorted(maps.Keys(c.Expect)) {
-		for _, s := range compare(c.Expect[sink], f.Marks(), streamtest.Rows[flow.Row](h, sink)) {
+		rows := streamtest.Rows[flow.Row](h, sink)
+		if c.Final {
+			if rows, err = remaining(rows); err != nil {
+				return says, err
+			}
+		}
+		for _, s := range compare(c.Expect[sink], f.Marks(), rows) {
 			if len(c.Expect) > 1 {
 				s = sink + ": " + s
 			}
@@ -102,6 +116,32 @@ func run(f *flow.Flow, c flow.Case) (says []string, err error) {
 		}
 	}
 	return append(says, refused(c.Refused, streamtest.Rows[flow.Row](h, flow.Refused))...), nil
+}
+
+// remaining returns the rows that are left when each retraction has taken back an equal row.
+func remaining(changes []flow.Row) (rows []flow.Row, err error) {
+	gone := map[string]int{}
+	for _, r := range changes {
+		if r.Gone() {
+			gone[r.String()]++
+		}
+	}
+	for _, r := range changes {
+		if r.Gone() {
+			continue
+		}
+		if r.Change = dataflow.Insert; gone[r.String()] == 0 {
+			rows = append(rows, r)
+		} else {
+			gone[r.String()]--
+		}
+	}
+	for _, row := range slices.Sorted(maps.Keys(gone)) {
+		if gone[row] > 0 {
+			return nil, fmt.Errorf("a row is deleted that was not there: %s", row)
+		}
+	}
+	return rows, nil
 }
 
 // compare finds each row that is wanted, in any order: keys have none. What is left on both

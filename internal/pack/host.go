@@ -33,7 +33,7 @@ func (l *Loader) self() (string, error) {
 // Host returns the checksum of the weir that runs the pack at path, "" if any can.
 func (l *Loader) Host(path string) (string, error) {
 	m, err := Open(path)
-	if err != nil || m.Kind == KindStatic || m.Kind == KindFlow {
+	if err != nil || m.Kind == KindStatic || m.IsText() {
 		return "", err
 	}
 	host, err := l.hostOf(path, m)
@@ -138,7 +138,7 @@ func (l *Loader) bring(host string) (bool, error) {
 
 // Loads reports whether this process can open the plugin of m.
 func (l *Loader) Loads(path string, m *Manifest) bool {
-	if m.Kind == KindFlow {
+	if m.IsText() {
 		return true
 	}
 	host, err := l.hostOf(path, m)
@@ -150,7 +150,7 @@ func (l *Loader) Loads(path string, m *Manifest) bool {
 // is its host.
 func (l *Loader) KeepHost(path string) error {
 	m, err := Open(path)
-	if err != nil || m.Kind == KindStatic || m.Kind == KindFlow || len(l.Apart) == 0 || !l.Loads(path, m) {
+	if err != nil || m.Kind == KindStatic || m.IsText() || len(l.Apart) == 0 || !l.Loads(path, m) {
 		return err
 	}
 	return errors.Join(KeepWeir(l.Dir, ownExecutable), WriteWhole(filepath.Join(l.Dir, m.Sum+hostSuffix), strings.NewReader(l.sum), 0o644))

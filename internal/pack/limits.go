@@ -15,7 +15,7 @@ const maxTextBytes = 64 << 20
 func checkSizes(z *zip.Reader) error {
 	for _, f := range z.File {
 		name := path.Base(strings.ReplaceAll(f.Name, `\`, "/"))
-		if f.UncompressedSize64 > maxTextBytes && slices.Contains([]string{manifestName, signatureName, flowName}, name) {
+		if f.UncompressedSize64 > maxTextBytes && slices.Contains([]string{manifestName, signatureName, flowName, sqlName}, name) {
 			return fmt.Errorf("its %s unpacks to more than %d MiB, which is the limit", name, maxTextBytes>>20)
 		}
 	}

@@ -28,7 +28,7 @@ import (
 // A Manifest says what is in a pack.
 type Manifest struct {
 	Version int            `json:"version"`
-	Kind    string         `json:"kind,omitempty"` // KindPlugin, KindStatic or KindFlow; "" is a plugin
+	Kind    string         `json:"kind,omitempty"` // KindPlugin, KindStatic, KindFlow or KindSQL; "" is a plugin
 	Name    string         `json:"name"`           // default pipeline
 	Package string         `json:"package"`        // import path of the job
 	Go      string         `json:"go"`             // toolchain
@@ -47,6 +47,7 @@ const Suffix = ".wj"
 const (
 	KindPlugin = "plugin" // a Go plugin, which the weir that it was built for loads
 	KindFlow   = "flow"   // the text of a flow, which any weir runs
+	KindSQL    = "sql"    // the text of an SQL job and its plan
 	KindStatic = "static" // an executable of job and worker, which depends on no weir's build
 )
 
@@ -76,8 +77,8 @@ func Open(path string) (*Manifest, error) {
 	if err := json.NewDecoder(f).Decode(m); err != nil {
 		return nil, fmt.Errorf("pack %s: its manifest is damaged: %w", path, err)
 	}
-	if m.Version != 1 {
-		return nil, fmt.Errorf("pack %s has version %d, this weir reads 1: build it again with this weir", path, m.Version)
+	if want := versionOf(m.Kind); m.Version != want {
+		return nil, fmt.Errorf("pack %s has version %d, this weir reads %d: build it again with this weir", path, m.Version, want)
 	}
 	if !checksum.MatchString(m.Sum + m.Host) {
 		return nil, fmt.Errorf("pack %s: its manifest is damaged: a checksum is none: build it again", path)
@@ -92,12 +93,19 @@ func (m *Manifest) content() string {
 		return executableName
 	case KindFlow:
 		return flowName
+	case KindSQL:
+		return sqlName
 	}
 	return pluginName
 }
 
 // write makes the pack at path from a plugin or an executable, signed if there is a key.
-func write(path string, m *Manifest, file string, key ed25519.PrivateKey) (err error) {
+func write(path string, m *Manifest, file string, key ed25519.PrivateKey) error {
+	return writeWith(path, m, key, func(w io.Writer) error { return copyFile(w, file) })
+}
+
+// writeWith is write for a pack whose code a function writes.
+func writeWith(path string, m *Manifest, key ed25519.PrivateKey, code func(io.Writer) error) (err error) {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".pack-*")
 	if err != nil {
 		return fmt.Errorf("pack: %w", err)
@@ -128,7 +136,7 @@ func write(path string, m *Manifest, file string, key ed25519.PrivateKey) (err e
 	if w, err = z.CreateHeader(&zip.FileHeader{Name: m.content(), Method: zip.Store}); err != nil {
 		return err
 	}
-	if err := copyFile(w, file); err != nil {
+	if err := code(w); err != nil {
 		return err
 	}
 	if err := errors.Join(z.Close(), tmp.Chmod(0o644)); err != nil {
@@ -170,7 +178,7 @@ func sumOf(path string) (string, error) {
 // a process can never unload one, and opens each only once.
 type Loader struct {
 	Dir   string                                  // for unpacked plugins
-	Flow  FlowFunc                                // opens flows; nil: none
+	Text  TextFunc                                // opens flows and SQL jobs; nil: none
 	Apart []string                                // command that runs a plugin's job in a process of its own, given the file (node.RunPlugin); may be nil
 	Alone bool                                    // every plugin is run by Apart, also where this process could open it
 	Fetch func(sum string) (io.ReadCloser, error) // returns the executable of another weir, nil if nobody has it; may be nil
@@ -200,8 +208,8 @@ func (l *Loader) Load(path string, params map[string]string) (spi.Job, error) {
 }
 
 func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Job, error), error) {
-	if m.Kind == KindFlow {
-		return l.flow(path, m)
+	if m.IsText() {
+		return l.text(path, m)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

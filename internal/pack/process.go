@@ -33,7 +33,7 @@ func (l *Loader) Command(path string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.Kind == KindFlow {
+	if m.IsText() {
 		return nil, nil
 	}
 	if m.Kind != KindStatic {

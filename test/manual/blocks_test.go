@@ -98,6 +98,9 @@ func blockFaults(t *testing.T, p *page, language string) (faults []string) {
 		case b.language != language, language == "python" && b.marker == "fragment":
 		case language == "yaml":
 			err = f.checkYAML(b)
+		case language == "sql" && b.marker == "job":
+			writeFile(t, f.dir, "block.sql", b.text)
+			err = f.weir("check", "--lake", "lake", "block.sql")
 		case b.marker != "":
 			err = fmt.Errorf("unknown marker %q", b.marker)
 		case language == "python":
@@ -156,6 +159,8 @@ func (f folder) checkYAML(b block) error {
 	}
 	writeFile(f.t, f.dir, "block.yaml", text)
 	switch {
+	case strings.HasSuffix(b.file, ".test.yaml"):
+		return f.weir("test", b.file)
 	case hasKey(text, "flow") && hasKey(text, "tests"):
 		return f.weir("test", "block.yaml")
 	case hasKey(text, "flow"):

@@ -12,6 +12,7 @@
 //	yaml fragment=tasks    tasks, which the test puts into a DAG
 //	python                 an Airflow DAG file; "python fragment" is not checked
 //	sql                    statements, run in page order against one empty lake per page
+//	sql job                an SQL job, which is checked; a yaml block named JOB.test.yaml has its tests
 //	sh                     commands; every weir command and flag in them must exist
 //
 // The tests of a flow are run. A block whose first line is a comment with a file name, such as "# orders.yaml", is

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// asksToFollow reports whether the arguments of weir sql have the flag --follow.
+func asksToFollow(args []string) bool {
+	at, end := slices.Index(args, "--follow"), slices.Index(args, "--")
+	return at >= 0 && (end < 0 || at < end)
+}
+
+// A follower runs a streaming query in this process, as a job whose state is deleted when it ends.
+type follower struct {
+	files, params, settings                []string
+	lake, kafka, manager, dialect, secrets string
+}
+
+// followCommand is weir sql --follow, whose flags are not those of weir-sql.
+func followCommand() *cobra.Command {
+	var f follower
+	cmd := &cobra.Command{
+		Use: "weir sql --follow [STATEMENTS]", SilenceUsage: true, SilenceErrors: true, Args: cobra.MaximumNArgs(1),
+		Long: `Prints the changes of a streaming query until it is interrupted or its inputs end. The query follows
+the definitions that it needs, and may read the tables and views of the lake. It runs in this
+process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with +I for an insert,
+-U and +U for the rows before and after an update, and -D for a delete.`,
+		Example: `  weir sql --follow "SELECT category, count(*) FROM bronze.orders GROUP BY category"
+  weir sql --follow -f tables.sql "SELECT * FROM checkouts WHERE price > 100"`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, stop := untilEnd(cmd.Context())
+			defer stop()
+			job, err := f.compile(ctx, args)
+			if err != nil {
+				return err
+			}
+			if len(job.Compiled.Inserts) == 0 {
+				_, err = io.WriteString(cmd.OutOrStdout(), job.ExplainPlans())
+				return err
+			}
+			compiler{stderr: cmd.ErrOrStderr()}.warn(job)
+			if err := f.run(ctx, job); ctx.Err() == nil {
+				return err
+			}
+			return nil
+		},
+	}
+	flags := cmd.Flags()
+	flags.Bool("follow", true, "print the changes of a streaming query")
+	flags.StringArrayVarP(&f.files, "file", "f", nil, "file of statements, which come before those on the command line; may be repeated")
+	flags.StringArrayVar(&f.params, "param", nil, "value of ${NAME} in options, as NAME=VALUE; may be repeated")
+	flags.StringVar(&f.dialect, "dialect", "", "dialect of the statements, unless they set one: spark or flink")
+	flags.StringVar(&f.kafka, "kafka", "", "bootstrap servers of Kafka (default: those of the cluster at --job-manager)")
+	flags.StringVar(&f.manager, "job-manager", "127.0.0.1:8081", "REST address of a job manager, which is asked where Kafka is")
+	flags.StringArrayVar(&f.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
+	addLake(flags, &f.lake)
+	addSecrets(flags, &f.secrets)
+	cli.ByVariable(cmd, "lake", "job-manager", "secrets")
+	return cmd
+}
+
+// compile returns the job of the statements, which have one query or only EXPLAIN statements.
+func (f *follower) compile(ctx context.Context, args []string) (*sqljob.Job, error) {
+	var texts []string
+	for _, path := range f.files {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		texts = append(texts, string(text))
+	}
+	name := "query"
+	if len(f.files) == 1 && len(args) == 0 {
+		name = f.files[0]
+	}
+	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: lakeAt(f.lake), Dialect: f.dialect, Params: map[string]string{}}
+	if err := parsePairs("--param", f.params, o.Params); err != nil {
+		return nil, err
+	}
+	job, err := sqljob.Compile(ctx, name, []byte(strings.Join(append(texts, args...), "\n;")), o)
+	if err != nil {
+		return nil, err
+	}
+	switch c := job.Compiled; {
+	case len(c.Views) > 0 || slices.ContainsFunc(c.Inserts, func(i *streaming.Insert) bool { return i.Table != "" }):
+		return nil, errors.New("--follow prints a query and writes nothing: run materialized views and INSERT statements with weir run or weir dev")
+	case len(c.Inserts) > 1 || len(c.Inserts)+len(c.Explained) == 0:
+		return nil, fmt.Errorf("--follow needs one query after the definitions, and there are %d", len(c.Inserts))
+	}
+	return job, nil
+}
+
+// connections returns the settings of the process. It asks the cluster for a Kafka that the job needs and no flag names.
+func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string]string, error) {
+	settings, key := map[string]string{}, servers("default")
+	if f.kafka != "" {
+		settings[key] = f.kafka
+	}
+	if err := parsePairs("--set", f.settings, settings); err != nil {
+		return nil, err
+	}
+	ends, err := lower.EndpointsOf(job.Compiled.Plan, builtin.Connectors())
+	needsKafka := slices.ContainsFunc(ends.Inputs, func(in spec.NamedInput) bool {
+		return in.Options["bootstrap.servers"] == "" && slices.ContainsFunc(in.Datasets(), func(d spec.Dataset) bool {
+			return (d.Kind == spec.Topic || d.Kind == spec.TopicPattern) && d.Connection == "default"
+		})
+	})
+	if err != nil || settings[key] != "" || !needsKafka {
+		return settings, err
+	}
+	if settings[key], err = kafkaOf(ctx, f.manager); err != nil {
+		return nil, fmt.Errorf("the query reads a topic: name its brokers with --kafka, or a cluster that knows them: %w", err)
+	}
+	return settings, nil
+}
+
+func (f *follower) run(ctx context.Context, job *sqljob.Job) (err error) {
+	settings, err := f.connections(ctx, job)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "weir-follow-*")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	// The name is new each time, because a source may keep its position under it, such as in a consumer group.
+	req := node.RunRequest{Pack: filepath.Join(dir, "query"+pack.Suffix), Name: filepath.Base(dir), Parallelism: 1}
+	req.Options.MaxRestarts = -1 // a restart would print rows again
+	if err := jobfile.Pack(job, req.Pack, ""); err != nil {
+		return err
+	}
+	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: cmp.Or(f.lake, defaultLake), Settings: settings, Secrets: secret.New(f.secrets), CheckpointInterval: time.Second})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	if _, err := c.Run(ctx, req); err != nil {
+		return err
+	}
+	if err := c.Wait(ctx, 100*time.Millisecond, nil); err != nil {
+		return err
+	}
+	if j := c.Jobs.Jobs()[0]; j.Phase != fsm.Finished {
+		return fmt.Errorf("the query failed: %s", j.Reason)
+	}
+	return nil
+}

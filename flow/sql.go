@@ -1,0 +1,192 @@
+package flow
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// inputTable is the name by which a query reads the rows of its step.
+const inputTable = "input"
+
+var sqlSettings = []Setting{
+	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT in Spark's dialect, which reads the rows from the table input"},
+	{Name: "key", Type: List, Doc: "columns that identify a row of the input, which is then replaced or deleted by later ones with its key"},
+	{Name: "ttl", Type: Span, Doc: "how long the state of a key is kept after its last change; by default forever"},
+}
+
+// A query is a sql step.
+type query struct {
+	*Settings
+	text *yaml.Node
+}
+
+func readSQL(s *step) action {
+	q := &query{Settings: s.block()}
+	if q.text = q.nodes["query"]; q.text == nil || q.text.Kind != yaml.ScalarNode || q.text.Value == "" {
+		q.Fault("query", "sql takes a query, such as SELECT sku, count(*) AS n FROM %s GROUP BY sku", inputTable)
+	}
+	if ttl := q.Span("ttl", 0); ttl > 0 {
+		if other := s.compiled.plan.TTL; other > 0 && other != ttl {
+			q.Fault("ttl", "an earlier step has the ttl %v, which holds for all sql steps of the flow", other)
+		}
+		s.compiled.plan.TTL = ttl
+	}
+	return q
+}
+
+func (q *query) demand(d *demand) {
+	if !d.queried && !d.windowed {
+		d.queryKeyed = q.Has("key")
+	}
+	d.queried, d.closed = true, true
+}
+
+func (q *query) plan(s *step, in *shape) *shape {
+	rows := q.input(s, in)
+	if rows == nil {
+		return nil
+	}
+	plan, err := q.planOver(s, rows)
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		hint := ""
+		if e.Code == expr.UnknownColumn && (in.open || s.first) {
+			hint = "; a query reads only the fields that the source declares or a step computes"
+		}
+		s.at(placeIn(q.text, e), "%s%s", e.Message, hint)
+		return nil
+	}
+	if err != nil {
+		s.at(q.text, "%v", err)
+		return nil
+	}
+	added := map[*rel.Node]*rel.Node{}
+	for _, n := range plan.Nodes {
+		inputs := make([]*rel.Node, len(n.Inputs))
+		for i, from := range n.Inputs {
+			inputs[i] = added[from]
+		}
+		if added[n] = rows; !is[rel.Input](n) {
+			added[n] = q.add(s, n.Name, n.Op, inputs...)
+		}
+		if added[n] == nil {
+			return nil
+		}
+	}
+	if !slices.ContainsFunc(plan.Nodes, is[rel.Input]) {
+		s.at(q.text, "the query does not read the rows of its step: select FROM %s", inputTable)
+		return nil
+	}
+	return &shape{node: added[plan.Nodes[len(plan.Nodes)-1]]}
+}
+
+// add adds a node of the step. Dead letters name the node, because its rows are not those of the step's input.
+func (q *query) add(s *step, name string, op rel.Op, inputs ...*rel.Node) *rel.Node {
+	name = s.name + " " + name
+	n := s.add(q.text, name, name, op, inputs...)
+	if n != nil && s.compiled.plan.StateOf(n).Unbounded {
+		s.warnings = append(s.warnings, Fault{File: s.File, Line: q.text.Line, Column: q.text.Column, Text: fmt.Sprintf(
+			"the state of %q grows without bound, because it keeps %s: bound it with a window, or let it expire with the step's setting ttl", name, n.State().Keeps)})
+	}
+	return n
+}
+
+// input returns the rows that the query reads: the typed columns, with retractions if they have a key.
+func (q *query) input(s *step, in *shape) *rel.Node {
+	names := slices.DeleteFunc(in.node.Names(), func(name string) bool { return name == rel.Rest })
+	if len(names) == 0 {
+		s.at(q.text, "a query needs columns with types: declare them at the source, such as fields: {sku: string}, or add a select step")
+		return nil
+	}
+	rows := in.node
+	if len(names) < len(rows.Schema.Fields) {
+		rows = q.add(s, "columns", rel.Pick(names), rows)
+	}
+	switch key := q.List("key"); {
+	case rows == nil || !q.hasColumns("key", in):
+		return nil
+	case key != nil && rows.Mode != rel.Retract:
+		return q.add(s, "key", rel.Normalize{Key: key}, rows)
+	case key != nil:
+		q.Fault("key", "the rows come from another query, which takes back those that change: leave key out")
+		return nil
+	case s.changeFields() != nil && !slices.ContainsFunc(s.compiled.plan.Nodes, func(n *rel.Node) bool { return is[rel.Aggregate](n) || is[rel.Normalize](n) }):
+		s.at(q.text, "the source yields updates and deletes, which a query can follow only by their key: write sql: {key: [COLUMN], query: ...}")
+		return nil
+	}
+	return rows
+}
+
+// planOver returns the plan of the query over the columns of some rows. The first plan goes with the flow's text from
+// then on, so that a later version of Weir runs the same nodes, and finds their state.
+func (q *query) planOver(s *step, rows *rel.Node) (*rel.Plan, error) {
+	op := rel.Input{Schema: column.NewSchema(rows.Schema.Fields...), Key: rows.Key, Mode: rows.Mode}
+	for _, name := range rows.Names() {
+		if rows.TimeOf(name) == rel.EventTimeKind {
+			op.Time = name
+		}
+	}
+	f, name := s.flow, "plan-"+optimize.Hash(q.text.Value, op.Schema.Struct().String(), op.Mode.String())+".json"
+	if stored, ok := f.files[name]; ok {
+		return rel.Decode(stored, functions.SQL)
+	}
+	input, err := new(rel.Plan).Add(inputTable, op)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := streaming.Query(q.text.Value, map[string]*rel.Node{inputTable: input}, dialect.Spark, optimize.Options{})
+	if err != nil || f.parsed {
+		return plan, err
+	}
+	stored, err := plan.Encode()
+	if err == nil {
+		f.attach(name, stored)
+	}
+	return plan, err
+}
+
+// placeIn returns where in the file an error in the text of a scalar is, as exactly as YAML tells.
+func placeIn(text *yaml.Node, e *syntax.Error) *yaml.Node {
+	at := &yaml.Node{Line: text.Line, Column: text.Column}
+	switch {
+	case text.Style&yaml.LiteralStyle != 0: // the column is not known, because the indentation is not
+		at.Line, at.Column = text.Line+e.Line, e.Column
+	case text.Style == 0:
+		at.Column += e.Column - 1
+	case text.Style&yaml.FoldedStyle == 0:
+		at.Column += e.Column // after the quote
+	}
+	return at
+}
+
+// applyResult lets a sink apply the changes of a query's result, or reports that it cannot.
+func (c *compiler) applyResult(first *sink, in *shape) *shape {
+	key := first.spec.KeyColumns(first.settings.values)
+	for _, s := range first.chain() {
+		switch {
+		case !s.spec.Deletes:
+			c.at(s.key, "the query updates and deletes its rows, and %s can only add rows: use a sink with a key, such as delta, postgres or kafka, or put the query into a window", s.spec.Name)
+			return nil
+		case key == nil || !slices.Equal(s.spec.KeyColumns(s.settings.values), key):
+			c.at(s.key, "the query updates and deletes its rows, which a sink and its failover apply by one key: give it %s", s.spec.KeyOption)
+			return nil
+		case s.settings.Text(spec.ChangesOption.Name) == spec.ChangesAsEvents:
+			s.settings.Fault(spec.ChangesOption.Name, "the changes of a query are applied by key: leave changes out")
+			return nil
+		}
+	}
+	first.changes = true
+	return in.with(c.add(first.key, first.name+" upserts", first.name+" upserts", rel.Upserts{Key: key}, in.node))
+}

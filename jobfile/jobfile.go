@@ -1,0 +1,135 @@
+// Package jobfile gives one interface to the jobs that are files: flows and SQL jobs. Commands, nodes and the REST API
+// use it, so that they treat both alike.
+//
+// Concurrency: a Definition does not change after Configure. Durability: Pack writes its file atomically.
+package jobfile
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A Definition is a *flow.Flow or a *sqljob.Job. params are the parameters of a command line. An SQL job has
+// their values in its plan, and looks only at their names.
+type Definition interface {
+	// Pipeline returns the job's name, and Code tells its versions from other jobs and from its replays.
+	Pipeline() string
+	Code() string
+	// Source returns what the user wrote, and Text what the pack keeps.
+	Source() []byte
+	Text() []byte
+
+	// Given returns those of some parameters that the job has. Parameters adds the defaults of the others.
+	Given(params map[string]string) map[string]string
+	Parameters(params map[string]string) map[string]string
+
+	Plan(params map[string]string) (*rel.Plan, error)
+	Explain(params map[string]string) ([]flow.Part, error)
+	// Warnings returns what is valid but may not be meant.
+	Warnings() flow.Faults
+
+	// Configure takes the settings of the process that runs the job, before Build.
+	Configure(settings map[string]string) error
+	Build(params map[string]string) (spi.Job, error)
+
+	// Cases returns the job's tests, which run TestJob. They need not expect the columns that Marks names.
+	Cases() ([]flow.Case, error)
+	TestJob(params map[string]string) (spi.Job, error)
+	Marks() []string
+
+	// Errors returns the sink of the dead letters. Redirect and Back return those that can be replayed, and a sentence
+	// for each kind that cannot. Again returns the text of the job that replays them.
+	Errors(params map[string]string) (stream.Sink, error)
+	Redirect(params map[string]string, all []flow.Refusal, at string) (can []flow.Refusal, stay []string, err error)
+	Back(params map[string]string, all []flow.Refusal, apart bool) (can []flow.Refusal, stay []string, err error)
+	Again(all []flow.Refusal) ([]byte, error)
+}
+
+// IsFlow reports whether a path has the extension of a flow.
+func IsFlow(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".yaml" || ext == ".yml"
+}
+
+// IsSQL reports whether a path has the extension of an SQL file.
+func IsSQL(path string) bool { return strings.EqualFold(filepath.Ext(path), ".sql") }
+
+// Read compiles the file at a path: as an SQL job if it has that extension, and otherwise as a flow. Mistakes in the
+// file are flow.Faults. An SQL job is planned with params and the tables of the lake.
+func Read(ctx context.Context, path string, params map[string]string, lake sqljob.Lake) (Definition, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if IsSQL(path) {
+		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Lake: lake, Params: params}))
+	}
+	return definition(flow.Parse(path, text))
+}
+
+// Open reads what Definition.Text returned. file names a flow in its faults.
+func Open(connectors *spec.Registry, file string, text []byte) (Definition, error) {
+	if sqljob.IsStored(text) {
+		return definition(sqljob.Open(connectors, text))
+	}
+	return definition(flow.ParseWith(connectors, file, text))
+}
+
+// definition keeps a nil pointer out of the interface.
+func definition[D Definition](d D, err error) (Definition, error) {
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// OpenPack returns the job in a pack, or nil if that is a Go job.
+func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
+	m, err := pack.Open(path)
+	if err != nil || !m.IsText() {
+		return nil, err
+	}
+	file, text, err := pack.ReadText(path, m)
+	if err != nil {
+		return nil, err
+	}
+	return Open(connectors, file, text)
+}
+
+// Loader returns what opens the packs of a process with these settings.
+func Loader(connectors *spec.Registry, settings map[string]string) pack.TextFunc {
+	return func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
+		d, err := Open(connectors, file, text)
+		if err != nil {
+			return nil, err
+		}
+		return d.Build, d.Configure(settings)
+	}
+}
+
+// Pack writes the pack of a job to a path. It signs the pack if keyFile is not empty.
+func Pack(d Definition, to, keyFile string) error {
+	job, err := d.Build(nil)
+	if err != nil {
+		return err
+	}
+	t := pack.Text{Kind: pack.KindFlow, Name: d.Code(), Content: d.Text(), Source: d.Source()}
+	if sqljob.IsStored(t.Content) {
+		t.Kind = pack.KindSQL
+	}
+	if t.Graph, err = pack.Describe(job); err != nil {
+		return err
+	}
+	return pack.WriteText(to, t, keyFile)
+}

@@ -1,0 +1,237 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// sqlJobs decides which plan a submitted SQL job runs. That depends on the plan whose state it takes over, so the pack
+// that runs may be one that is made here of both.
+type sqlJobs struct{ c *Cluster }
+
+// checkVersions refuses an SQL job in a cluster with a node that could not run it.
+func (j sqlJobs) checkVersions(ctx context.Context) error {
+	if j.c.awaitLevel(ctx, control.SQLJobs); j.c.level() < control.SQLJobs {
+		return errors.New("not all job managers can run SQL jobs yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
+	}
+	_, members := j.c.Members()
+	for _, m := range members {
+		if m.Speaks.Most < control.SQLJobs {
+			return fmt.Errorf("task manager %s runs an older weir, which cannot run SQL jobs: upgrade it first", m.Name)
+		}
+	}
+	return nil
+}
+
+// open returns the SQL job in a pack that is kept here or in the store, or nil if the pack holds another kind of job.
+func (j sqlJobs) open(ctx context.Context, sum string) (*sqljob.Job, error) {
+	if sum == "" {
+		return nil, nil
+	}
+	path, err := j.c.loader.fetch(ctx, j.c.store, sum+pack.Suffix)
+	if err != nil {
+		return nil, err
+	}
+	d, err := jobfile.OpenPack(j.c.opts.connectors(), path)
+	job, _ := d.(*sqljob.Job)
+	return job, err
+}
+
+// keep makes a job the pack of a submission.
+func (j sqlJobs) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	if s.PackHash == pack.Sum(job.Text()) {
+		return nil
+	}
+	dir, err := os.MkdirTemp("", "weir-*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "job"+pack.Suffix)
+	if err := jobfile.Pack(job, path, ""); err != nil {
+		return err
+	}
+	s.PackHash = pack.Sum(job.Text())
+	if s.Pack, err = j.c.keepPack(path, s.PackHash); err != nil {
+		return err
+	}
+	return j.c.share(ctx, s.Pack)
+}
+
+// startOf returns the checkpoint that a submission would restore, or nil.
+func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore string) (m *checkpoint.Manifest, err error) {
+	if _, external := j.c.restoreKey(restore); external {
+		err = j.c.withSavepoint(ctx, restore, func(from *checkpoint.Source) error {
+			m = from.Manifest
+			return nil
+		})
+		return m, err
+	}
+	if from, err := j.c.Jobs.StartOf(ctx, *s); err == nil && from != nil {
+		return from.Manifest, nil
+	}
+	return nil, nil // the job manager reports an error, with its cure, when it looks for the same checkpoint
+}
+
+// succeed gives a submission the plan that takes over the state of its pipeline. It returns the scans that must read
+// their inputs again. restore is the savepoint of the request.
+func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore string) (*rereads, error) {
+	if err := j.checkVersions(ctx); err != nil {
+		return nil, err
+	}
+	next, err := j.open(ctx, s.PackHash)
+	if err == nil {
+		next, err = next.With(ctx, s.Params, func(context.Context) (string, error) { return j.c.Lake() })
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.Fresh {
+		return nil, j.keep(ctx, s, next)
+	}
+	from, err := j.startOf(ctx, s, restore)
+	if err != nil {
+		return nil, err
+	}
+	var sum string
+	var graph dataflow.Graph
+	switch live := j.c.Jobs.Live(s.Pipeline); {
+	case live != nil && restore == "":
+		sum, graph = live.PackHash, live.Graph
+	case from != nil:
+		sum, graph = from.Pack, from.Plan.Graph
+	default:
+		return nil, j.keep(ctx, s, next)
+	}
+	previous, err := j.open(ctx, sum)
+	if err != nil && restore == "" && !s.TakeOver && !s.SkipState {
+		return nil, fmt.Errorf("the plan of the previous version of %s: %w", s.Pipeline, err)
+	}
+	if previous == nil { // a flow, a Go job, or a job of another cluster
+		if next, err = next.Restoring(&graph, s.SkipState); err != nil {
+			return nil, err
+		}
+		return nil, j.keep(ctx, s, next)
+	}
+	u, err := next.After(previous, s.SkipState)
+	for _, f := range u.Fates {
+		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
+	}
+	s.Readers = j.appendReaders(u.Replaced)
+	if err != nil {
+		return nil, err
+	}
+	s.SkipState = s.SkipState || u.Drops
+	return &rereads{j.c, u.Rereads, from}, j.keep(ctx, s, u.Job)
+}
+
+// appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
+func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
+	placeOf := func(table string) string {
+		at, _ := driver.Locate(table, j.c.opts.Lake) // its connector reports a path that is wrong
+		if folders := j.c.inLake(table); len(folders) > 0 {
+			at = filepath.Join(folders...)
+		}
+		return at
+	}
+	for _, job := range j.c.Jobs.Jobs() {
+		for _, op := range job.Plan.Graph.Operators {
+			if job.Phase.Terminal() || op.Kind != dataflow.KindSource {
+				continue
+			}
+			for _, d := range j.c.opts.connectors().Datasets(op) {
+				i := slices.IndexFunc(tables, func(table string) bool { return placeOf(table) == placeOf(d.Name) })
+				if d.Kind == spec.LakeTable && i >= 0 && !takesChanges(op.Connector.Options) {
+					all = append(all, jobmanager.Reader{Pipeline: job.Pipeline, Source: op.Name, Table: tables[i]})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// takesChanges reports whether a Delta source with some stored options reads updates and deletes.
+func takesChanges(options map[string]string) bool {
+	return options[spec.FollowOption] == spec.FollowChanges || options["changes"] == "feed" || options["rows"] == "static"
+}
+
+// A historyChecker is a source driver that can tell whether its input still has all that was read.
+type historyChecker interface {
+	// CheckHistory returns why a new reader would miss records that an earlier one, with the positions read, has had.
+	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
+}
+
+// rereads are the scans of an upgraded job that start at the beginning.
+type rereads struct {
+	c     *Cluster
+	scans []sqljob.Reread
+	from  *checkpoint.Manifest // nil if the job has no checkpoint
+}
+
+// check refuses a submission, whose graph is known by now, if one of the scans would miss rows.
+func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
+	if r == nil {
+		return nil
+	}
+	var errs []error
+	for _, scan := range r.scans {
+		if err := r.checkScan(ctx, s, scan); err != nil {
+			errs = append(errs, fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err))
+		}
+	}
+	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.ends(&s.Graph) {
+		errs = append(errs, fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh, which rebuilds all its views", views[0]))
+	}
+	return r.c.opts.Secrets.HideError(errors.Join(errs...))
+}
+
+func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (err error) {
+	if scan.Twin == "" {
+		return nil
+	}
+	env := spi.Env{Pipeline: s.Pipeline, Operator: dataflow.OperatorID(scan.Scan), Parallelism: 1, Log: r.c.opts.Log}
+	env.Connector = *s.Graph.Operator(env.Operator).Connector
+	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	if again, ok := source.(spi.Rereadable); !ok || !again.Rereadable(env.Connector) {
+		return fmt.Errorf("its %s source does not keep its records for a second reader: store them in a table first, and read that", env.Connector.Kind)
+	}
+	history, ok := source.(historyChecker)
+	if !ok {
+		return nil
+	}
+	if env.Settings, err = (jobRuntime{r.c}).Settings(); err != nil {
+		return err
+	}
+	if env.Connector.Options, err = r.c.opts.Secrets.RevealAll(env.Connector.Options); err != nil {
+		return err
+	}
+	var read []dataflow.SplitState
+	if r.from != nil {
+		for _, part := range r.from.Parts {
+			read = append(read, part.Operators[dataflow.OperatorID(scan.Twin)].Splits...)
+		}
+	}
+	return history.CheckHistory(ctx, env, read)
+}
+
+// ends reports whether all sources of a graph end by themselves.
+func (r *rereads) ends(g *dataflow.Graph) bool {
+	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSource && !spec.Ends(jobRuntime{r.c}.Source(op.Connector.Kind), *op.Connector)
+	})
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/sqljob"
+)
+
+func sqlPack(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "shop.wj")
+	job, err := sqljob.Compile(t.Context(), "shop.sql", []byte(text), sqljob.Options{Connectors: builtin.Connectors(), Lake: func(context.Context) (string, error) { return t.TempDir(), nil }})
+	if err == nil {
+		err = jobfile.Pack(job, path, "")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+const generatedView = "CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen'); CREATE MATERIALIZED VIEW silver.v AS SELECT n FROM t"
+
+func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), TaskManagers: "127.0.0.1:0", Log: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	taskManagerWith(t, c, TaskManagerOptions{Name: "old", Slots: 1, speaks: control.Versions{Least: 1, Most: control.Recovery}})
+	waitFor(t, "the task manager", func() bool {
+		_, members := c.Members()
+		return len(members) == 1
+	})
+	if _, err := c.Run(t.Context(), RunRequest{Pack: sqlPack(t, generatedView)}); err == nil || !strings.Contains(err.Error(), "task manager old runs an older weir, which cannot run SQL jobs") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,142 @@
+package sqljob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A Lake returns the folder or URL of the lake. It is called only for a file that names a table that it does not declare.
+type Lake func(ctx context.Context) (root string, err error)
+
+// Options are what compiling a file needs.
+type Options struct {
+	Connectors *spec.Registry
+	Lake       Lake
+	Params     map[string]string // may have more than the file has
+	Dialect    string            // for a file that sets none; may be empty
+}
+
+var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
+
+// Compile makes a job of the text of the file at a path. Mistakes in the text are flow.Faults.
+func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
+	sql := strings.TrimPrefix(string(text), "\ufeff")
+	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: lake{ctx, o.Lake}, Params: o.Params})
+	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
+		return nil, faults(path, mistakes.All)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h := header{Name: compiled.Name, File: filepath.Base(path), SQL: sql, Params: compiled.Parameters}
+	if h.Name == "" {
+		h.Name = strings.TrimPrefix(notInName.ReplaceAllString(strings.TrimSuffix(h.File, filepath.Ext(path)), "_"), "_")
+	}
+	if h.Name == "" {
+		return nil, fmt.Errorf("the name of %s has no letter or digit for the name of a job: add SET 'pipeline.name' = '..'", path)
+	}
+	j, err := store(o.Connectors, h, compiled.Plan, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	j.path, j.Compiled = path, compiled
+	return j, nil
+}
+
+func faults(path string, all []*syntax.Error) (faults flow.Faults) {
+	for _, e := range all {
+		faults = append(faults, flow.Fault{File: path, Line: e.Line, Column: e.Column, Text: e.Message})
+	}
+	return faults
+}
+
+// With returns the job with other values of its parameters. It plans the text again if one differs from that of the plan.
+func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*Job, error) {
+	all := j.Parameters(params)
+	if maps.Equal(all, j.Params) {
+		return j, nil
+	}
+	return Compile(ctx, j.File, j.Source(), Options{Connectors: j.connectors, Lake: lake, Params: all})
+}
+
+// lake implements streaming.Lake.
+type lake struct {
+	ctx  context.Context
+	root Lake
+}
+
+func (l lake) Table(name string) (*streaming.LakeTable, error) {
+	root, err := l.root(l.ctx)
+	if err != nil {
+		return nil, err
+	}
+	at, err := driver.Find(l.ctx, name, root, nil)
+	if err != nil {
+		return nil, err
+	}
+	store, err := cloud.Open(l.ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	t, err := deltalake.Open(l.ctx, store, deltalake.TableOptions{})
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := t.Latest()
+	info, isView := view.Describe(s.Protocol(), s.Metadata())
+	return &streaming.LakeTable{Schema: s.Schema(), View: isView, AppendOnly: info.AppendOnly}, nil
+}
+
+// A Kind says what an SQL file is for.
+type Kind uint8
+
+const (
+	Script Kind = iota // for weir sql
+	Query              // it declares tables or explains a statement, and writes none: it can be a job or a script
+	Writer             // a job that writes views or tables
+)
+
+// KindOf tells jobs from batch scripts by their words, so that it also works for a text with mistakes.
+func KindOf(text []byte) Kind {
+	var streams, inserts, explains bool
+	before, first := syntax.Token{}, syntax.Token{}
+	for t := range syntax.Tokens(strings.TrimPrefix(string(text), "\ufeff"), syntax.Flink) {
+		if before.Is(";") || before == (syntax.Token{}) {
+			first = t
+		}
+		switch {
+		case first.Is("CREATE") && (before.Is("MATERIALIZED") && t.Is("VIEW") || before.Is("STREAMING") && t.Is("TABLE")):
+			return Writer
+		case t.Is("=") && before.Kind == syntax.StringToken:
+			streams = streams || first.Is("CREATE") && before.Text == "connector" || first.Is("SET") && before.Text == "pipeline.name"
+		case before.Is("INSERT") && !first.Is("EXPLAIN"):
+			inserts = true
+		}
+		explains, before = explains || first.Is("EXPLAIN"), t
+	}
+	switch {
+	case streams && inserts:
+		return Writer
+	case streams || explains && !inserts:
+		return Query
+	default:
+		return Script
+	}
+}

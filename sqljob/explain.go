@@ -1,0 +1,82 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Explain returns the job's sources and outputs with their delivery guarantees, and its error policy.
+func (j *Job) Explain(map[string]string) (parts []flow.Part, err error) {
+	ends, err := lower.EndpointsOf(j.plan, j.connectors)
+	if err != nil {
+		return nil, err
+	}
+	outputs := outputsOf(j.plan)
+	for _, in := range ends.Inputs {
+		part := flow.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
+		reached := fedBy(j.plan, j.entry(in.Name))
+		for _, o := range outputs {
+			if slices.Contains(reached, o.Node) {
+				part.To = append(part.To, o.table)
+			}
+		}
+		parts = append(parts, part)
+	}
+	for _, o := range outputs {
+		if o.view {
+			parts = append(parts, flow.Part{Name: o.table, Kind: "view", Does: "is a Delta table with the rows of its query", Once: true, Why: "each checkpoint commits one version of the table"})
+		}
+	}
+	for _, out := range ends.Outputs {
+		parts = append(parts, flow.Part{Name: out.Name, Kind: out.Sink.Name, Does: "writes " + out.Sink.Doc, Once: out.ExactlyOnce, Why: out.Guarantee})
+	}
+	return append(parts, flow.PolicyPart(j.plan.Errors.Action, ends.Queue)), nil
+}
+
+// ExplainPlans describes the job's plan, and then that of each EXPLAIN statement.
+func (j *Job) ExplainPlans() string {
+	var texts []string
+	if len(j.plan.Nodes) > 0 {
+		texts = append(texts, j.plan.Explain())
+	}
+	for i, p := range j.Compiled.Explained {
+		texts = append(texts, fmt.Sprintf("EXPLAIN statement %d:\n\n%s", i+1, p.Explain()))
+	}
+	return strings.Join(texts, "\n")
+}
+
+// Warnings returns those of the compiler, and one for each node whose state grows without bound.
+func (j *Job) Warnings() flow.Faults {
+	if j.Compiled == nil {
+		return nil
+	}
+	all := slices.Clone(j.Compiled.Warnings)
+	for _, n := range j.plan.Nodes {
+		if s := j.plan.StateOf(n); s.Unbounded && slices.ContainsFunc(only(j.plan, n).Nodes, j.isEndless) {
+			e := syntax.Error{Pos: n.Pos, Message: fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
+				"bound it with a window or a time interval, or let it expire with SET 'table.exec.state.ttl' = '7 d'", n.Name, s.Keeps)}
+			all = append(all, e.In(j.SQL))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *syntax.Error) int { return a.Pos - b.Pos })
+	return faults(j.path, all)
+}
+
+// isEndless reports whether a node is a scan whose source does not end.
+func (j *Job) isEndless(n *rel.Node) bool {
+	op, ok := n.Op.(rel.Scan)
+	if !ok {
+		return false
+	}
+	source := j.connectors.Source(op.Source.Name)
+	in, err := source.Open(op.Source.Options, op.Declared)
+	return err != nil || !spec.Ends(source.Driver, dataflow.Connector{Kind: source.Kind, Options: in.Options})
+}

@@ -1,0 +1,76 @@
+package sqljob
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
+)
+
+// What an upgrade does with the state of a node.
+const (
+	Reused  = "reused"
+	Rebuilt = "rebuilt" // from the beginning of its inputs
+	Retired = "retired" // it is dropped when the rebuilt view replaces the old one
+	Empty   = "empty"   // it starts where its inputs are
+	Dropped = "dropped"
+)
+
+// A Fate says what an upgrade does with the state of a node, and why.
+type Fate struct{ Node, Fate, Why string }
+
+func reusedFates(p *rel.Plan) (all []Fate) {
+	for _, n := range p.Nodes {
+		if n.State().Keeps != "" {
+			all = append(all, Fate{n.Name, Reused, "the file has not changed"})
+		}
+	}
+	return all
+}
+
+// fates returns those of the stateful nodes of the plan that was laid out, and of those that it lacks.
+func (p *planner) fates(plan *rel.Plan) (all []Fate) {
+	users := map[*rel.Node]output{} // an output that needs the node, if possible one that stays
+	for _, o := range outputsOf(plan) {
+		for _, n := range only(plan, o.Node).Nodes {
+			if _, taken := users[n]; !taken || !p.retired[p.stored[o.Name]] {
+				users[n] = o
+			}
+		}
+	}
+	has := map[string]bool{}
+	for _, n := range plan.Nodes {
+		if has[n.Name] = true; n.State().Keeps != "" {
+			fate, why := p.fate(n, users[n])
+			all = append(all, Fate{n.Name, fate, why})
+		}
+	}
+	for _, n := range p.previous.plan.Nodes {
+		if _, writes := n.Op.(rel.Write); !has[n.Name] && (writes || n.State().Keeps != "") {
+			all = append(all, Fate{n.Name, Dropped, "no output needs it any more"})
+		}
+	}
+	return all
+}
+
+func (p *planner) fate(n *rel.Node, user output) (fate, why string) {
+	started := p.started[user.Name]
+	switch {
+	case p.retired[p.stored[user.Name]]:
+		return Retired, "it updates the old " + user.table + " until the new one has caught up"
+	case p.stored[n.Name] != nil && isScan(n):
+		return Reused, "it continues at its position"
+	case p.stored[n.Name] != nil:
+		return Reused, "its operator and its input have not changed"
+	case started == "" && isScan(n):
+		return Empty, "INSERT INTO " + user.table + " did not read it before"
+	case started == "":
+		return Empty, "the query of INSERT INTO " + user.table + " has changed"
+	case isScan(n):
+		return Rebuilt, "it reads from the start, because " + started
+	case slices.ContainsFunc(p.previous.plan.Nodes, func(was *rel.Node) bool { return optimize.BaseName(was.Name) == optimize.BaseName(n.Name) }):
+		return Rebuilt, "it has not changed, but must emit all its rows again, because " + started
+	default:
+		return Rebuilt, started
+	}
+}

@@ -1,0 +1,219 @@
+package sqljob
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A Job is an SQL file with its plan.
+type Job struct {
+	header
+	plan *rel.Plan
+	// target is the plan of the text while views are rebuilt, and otherwise nil. plan then also runs the old views.
+	target *rel.Plan
+	stored []byte
+
+	connectors *spec.Registry
+	lake       string
+
+	// Compiled is what the compiler made of the file at path. It is nil for a job that was opened.
+	Compiled *streaming.Job
+	path     string
+}
+
+// A header is what is stored beside the plan.
+type header struct {
+	Version int    `json:"sql_job"`
+	Name    string `json:"name"`
+	File    string `json:"file"`
+	SQL     string `json:"text"`
+	// Params has the values of the parameters in the plan.
+	Params map[string]string `json:"parameters,omitempty"`
+	// Generation counts the upgrades that read inputs again. The nodes that one adds have its number in their names.
+	Generation int `json:"generation,omitempty"`
+	// Replay has the dead letters that the job reads in place of its sources.
+	Replay []flow.Refusal `json:"replay,omitempty"`
+}
+
+const (
+	storedVersion = 1
+	storedPrefix  = "{\n\"sql_job\": "
+)
+
+// IsStored reports whether a text is what Job.Text returns, and not a flow.
+func IsStored(text []byte) bool { return bytes.HasPrefix(text, []byte(storedPrefix)) }
+
+// Open reads what Job.Text returned, in this version of Weir or an older one. It does not look at the SQL.
+func Open(connectors *spec.Registry, text []byte) (*Job, error) {
+	var s struct {
+		header
+		Plan   json.RawMessage `json:"plan"`
+		Target json.RawMessage `json:"target"`
+	}
+	r := json.NewDecoder(bytes.NewReader(text))
+	r.DisallowUnknownFields()
+	err := r.Decode(&s)
+	if err == nil && s.Version != storedVersion {
+		err = fmt.Errorf("it has version %d, and this weir reads version %d", s.Version, storedVersion)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the stored SQL job cannot be opened: %w; if a newer weir built it, upgrade this one", err)
+	}
+	j := &Job{header: s.header, stored: text, connectors: connectors}
+	if j.plan, err = rel.Decode(s.Plan, functions.SQL); err == nil && s.Target != nil {
+		j.target, err = rel.Decode(s.Target, functions.SQL)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("job %s: %w", j.Name, err)
+	}
+	return j, nil
+}
+
+// store returns the job of a header and its plans. It opens their stored form, so that a job never runs a plan other
+// than the one that it would have after a restart.
+func store(connectors *spec.Registry, h header, plan, target *rel.Plan) (*Job, error) {
+	h.Version = storedVersion
+	text, err := json.MarshalIndent(h, "", "")
+	if err != nil {
+		return nil, err
+	}
+	text = bytes.TrimSuffix(text, []byte("\n}"))
+	for i, p := range []*rel.Plan{plan, target} {
+		if p == nil {
+			continue
+		}
+		encoded, err := p.Encode()
+		if err != nil {
+			return nil, err
+		}
+		text = fmt.Appendf(text, ",\n%q: %s", [...]string{"plan", "target"}[i], encoded)
+	}
+	return Open(connectors, append(text, "\n}\n"...))
+}
+
+// Text returns the job as its pack keeps it.
+func (j *Job) Text() []byte { return j.stored }
+
+// Source returns the SQL as its author wrote it.
+func (j *Job) Source() []byte { return []byte(j.SQL) }
+
+// Pipeline returns the job's name.
+func (j *Job) Pipeline() string { return j.Name }
+
+// Code tells versions of the job, which may take over from one another, from all others.
+func (j *Job) Code() string {
+	if j.Replay == nil {
+		return j.Name
+	}
+	return j.Name + ".replay." + pack.Sum(j.stored)[:16]
+}
+
+// Given returns those of some parameters that the job has.
+func (j *Job) Given(params map[string]string) map[string]string {
+	own := map[string]string{}
+	for name := range j.Params {
+		if value, ok := params[name]; ok {
+			own[name] = value
+		}
+	}
+	return own
+}
+
+// Parameters returns the values of all the job's parameters: those given, and otherwise those of its plan.
+func (j *Job) Parameters(given map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, j.Params)
+	maps.Copy(all, j.Given(given))
+	return all
+}
+
+// Plan returns the stored plan.
+func (j *Job) Plan(map[string]string) (*rel.Plan, error) { return j.plan, nil }
+
+// Configure gives the job the settings of the process that runs it.
+func (j *Job) Configure(settings map[string]string) error {
+	j.lake = settings["lake.root"]
+	return nil
+}
+
+// Build lowers the stored plan. That has the values of the parameters already (see With), so only their names count.
+func (j *Job) Build(params map[string]string) (spi.Job, error) {
+	if len(j.plan.Nodes) == 0 && j.Replay == nil {
+		return nil, fmt.Errorf("%s has nothing to run: add CREATE MATERIALIZED VIEW or INSERT INTO", j.File)
+	}
+	return stream.Build(params, func(g *stream.Graph) error {
+		for _, name := range slices.Sorted(maps.Keys(j.Params)) {
+			stream.Param(g, name, j.Params[name])
+		}
+		_, err := lower.Build(g, j.plan, j.lowering())
+		return err
+	})
+}
+
+func (j *Job) lowering() lower.Options {
+	return lower.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay}
+}
+
+// An output is a node that writes a table.
+type output struct {
+	*rel.Node
+	table        string // as the SQL names it
+	view, staged bool
+}
+
+func outputsOf(p *rel.Plan) (all []output) {
+	for _, n := range p.Nodes {
+		switch op := n.Op.(type) {
+		case rel.Materialize:
+			all = append(all, output{n, op.Table, true, op.Staged})
+		case rel.Write:
+			all = append(all, output{Node: n, table: n.Name})
+		}
+	}
+	return all
+}
+
+// only returns a plan with the nodes that some of its nodes need, and no others.
+func only(p *rel.Plan, wanted ...*rel.Node) *rel.Plan {
+	needed := map[*rel.Node]bool{}
+	for _, n := range wanted {
+		needed[n] = true
+	}
+	for _, n := range slices.Backward(p.Nodes) {
+		for _, in := range n.Inputs {
+			needed[in] = needed[in] || needed[n]
+		}
+	}
+	part := *p
+	part.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n *rel.Node) bool { return !needed[n] })
+	return &part
+}
+
+// fedBy returns the nodes of a plan that get rows from one, which is the first of them.
+func fedBy(p *rel.Plan, from *rel.Node) (all []*rel.Node) {
+	reached := map[*rel.Node]bool{}
+	for _, n := range p.Nodes {
+		if n == from || slices.ContainsFunc(n.Inputs, func(in *rel.Node) bool { return reached[in] }) {
+			all, reached[n] = append(all, n), true
+		}
+	}
+	return all
+}
+
+func isScan(n *rel.Node) bool {
+	_, ok := n.Op.(rel.Scan)
+	return ok
+}

@@ -1,0 +1,125 @@
+package sqljob
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/stream"
+)
+
+// A replay is a job of its own, which has none of the state of the job whose dead letters it reads, and cannot write
+// that job's views. It is therefore right only for records that reach nothing but sinks that append.
+
+// Errors returns the sink that gets the dead letters.
+func (j *Job) Errors(map[string]string) (stream.Sink, error) {
+	if j.plan.Errors.Action != rel.DeadLetter {
+		return stream.Sink{}, fmt.Errorf("%s has no dead-letter queue: add SET 'errors' = 'files' and SET 'errors.path' = 'refused'", j.File)
+	}
+	ends, err := lower.EndpointsOf(j.plan, j.connectors)
+	if err != nil {
+		return stream.Sink{}, err
+	}
+	return ends.Queue.Stream(), nil
+}
+
+// Redirect refuses to let dead letters enter at another node than the one that rejected them.
+func (j *Job) Redirect(map[string]string, []flow.Refusal, string) ([]flow.Refusal, []string, error) {
+	return nil, nil, errors.New("--at is for flows: the records of an SQL job go back to the node that rejected them")
+}
+
+// Back returns those of some dead letters that can be replayed, and a sentence for each kind that cannot.
+func (j *Job) Back(_ map[string]string, all []flow.Refusal, apart bool) (can []flow.Refusal, stay []string, err error) {
+	if apart {
+		return nil, nil, errors.New("--apart is for flows: without the state of the running job, an SQL job would write wrong rows")
+	}
+	by := map[string][]flow.Refusal{}
+	for _, r := range all {
+		by[r.Step] = append(by[r.Step], r)
+	}
+	for _, step := range slices.Sorted(maps.Keys(by)) {
+		if why := j.obstacle(step); why != "" {
+			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because %s, then use weir errors done", step, len(by[step]), why))
+			continue
+		}
+		can = append(can, by[step]...)
+	}
+	return can, stay, nil
+}
+
+// entry returns the node at which the dead letters of a step are replayed, or nil. The node may be of another
+// generation, because the job that is replayed into may have been compiled from its file.
+func (j *Job) entry(step string) *rel.Node {
+	for _, name := range []string{step, optimize.BaseName(step)} {
+		if i := slices.IndexFunc(j.plan.Nodes, func(n *rel.Node) bool { return n.Name == name }); i >= 0 {
+			return j.plan.Nodes[i]
+		}
+	}
+	return nil
+}
+
+// obstacle says why the dead letters of a step cannot be replayed and what to do instead, or returns "".
+func (j *Job) obstacle(step string) string {
+	const resend = "send the corrected records to the source"
+	at := j.entry(step)
+	switch {
+	case strings.HasSuffix(step, lower.LinesSuffix) || strings.HasSuffix(step, lower.PollSuffix):
+		return "they are lines of a file or addresses, and not rows: " + resend
+	case at == nil:
+		return "the job no longer has that node: " + resend
+	case at.Name != step && isScan(at):
+		return "they were read a second time for a part of the job: name the job, and not its file, or " + resend
+	}
+	reached := fedBy(j.plan, at)
+	for _, o := range outputsOf(j.plan) {
+		if o.view && slices.Contains(reached, o.Node) {
+			return fmt.Sprintf("they would reach the view %s, which only the running job may write: %s, or change the query so that it accepts them and let weir upgrade rebuild the view", o.table, resend)
+		}
+	}
+	for _, n := range reached {
+		switch {
+		case !isScan(n) && n.State().Keeps != "":
+			return fmt.Sprintf("they would pass %q without the state of the running job: %s", n.Name, resend)
+		case n.Mode != rel.Append:
+			return "an old change would undo later updates and deletes of its row: update the rows at the source"
+		}
+	}
+	for _, n := range only(j.plan, reached...).Nodes {
+		if !isScan(n) && n.State().Keeps != "" {
+			return fmt.Sprintf("a replay would also run %q a second time: %s", n.Name, resend)
+		}
+	}
+	return ""
+}
+
+// Again returns the text of a job that reads nothing but dead letters. Those whose reason is flow.Done only leave the
+// list of pending ones.
+func (j *Job) Again(all []flow.Refusal) ([]byte, error) {
+	h, reached := j.header, map[*rel.Node]bool{}
+	h.Replay = slices.Clone(all)
+	for i, r := range h.Replay {
+		if r.Reason == flow.Done {
+			continue
+		}
+		at := j.entry(r.Step)
+		if at == nil {
+			return nil, fmt.Errorf("%s has no node %q", j.File, r.Step)
+		}
+		if h.Replay[i].Step = at.Name; !reached[at] {
+			for _, n := range fedBy(j.plan, at) {
+				reached[n] = true
+			}
+		}
+	}
+	replay, err := store(j.connectors, h, only(j.plan, slices.Collect(maps.Keys(reached))...), nil)
+	if err != nil {
+		return nil, err
+	}
+	return replay.Text(), nil
+}

@@ -1,0 +1,317 @@
+package sqljob
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
+)
+
+// An Upgrade is how a new version of a job takes over from the previous one.
+//
+// An output whose query has not changed keeps its nodes. A changed or added view gets nodes of a new generation, whose
+// scans start at the beginning. Its sink is staged, and the old view runs on until Published removes it.
+type Upgrade struct {
+	Job   *Job // that runs; nil if the upgrade is refused
+	Fates []Fate
+	// Rereads are the scans that must read again what the previous version has read.
+	Rereads []Reread
+	// Replaced are the views whose rows will be replaced.
+	Replaced []string
+	// Drops says that the job no longer has some state, and that this is intended.
+	Drops bool
+}
+
+// A Reread is a scan that starts at the beginning of a table for an output.
+type Reread struct {
+	Scan, Table, Output string
+	// Twin is a scan of the previous plan that reads the same data, or "" if that is new to the job.
+	Twin string
+}
+
+// After returns how the job takes over from a previous version. If the text is the same, the previous plan stays.
+// force accepts that state is lost, and that the state of a changed INSERT starts empty. With an error, the Upgrade
+// still has the fates of the nodes.
+func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
+	if j.SQL == previous.SQL && maps.Equal(j.Params, previous.Params) {
+		return Upgrade{Job: previous, Fates: reusedFates(previous.plan)}, nil
+	}
+	return newPlanner(j.header, j.ownPlan(), previous, force).upgrade()
+}
+
+// ownPlan returns the plan of the job's text.
+func (j *Job) ownPlan() *rel.Plan {
+	if j.target != nil {
+		return j.target
+	}
+	return j.plan
+}
+
+// Published returns the job in which the rebuilt views have replaced the old ones.
+func (j *Job) Published() (*Job, error) {
+	p := newPlanner(j.header, j.ownPlan(), j, false)
+	p.publish = true
+	u, err := p.upgrade()
+	return u.Job, err
+}
+
+// Restoring returns the job with its outputs in the generations that the graph of a checkpoint has them in. It is
+// for a checkpoint whose stored plan is not at hand, so nothing can be rebuilt.
+func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
+	h := j.header
+	for _, op := range g.Operators {
+		h.Generation = max(h.Generation, optimize.GenerationOf(string(op.Name)))
+	}
+	var outputs []placement
+	for _, o := range outputsOf(j.plan) {
+		at := placed(o, h.Generation, false)
+		lacks := func(n *rel.Node) bool {
+			return n.State().Keeps != "" && g.Operator(dataflow.OperatorID(at.nameOf(n))) == nil
+		}
+		for at.generation > 0 && slices.ContainsFunc(only(j.plan, o.Node).Nodes, lacks) {
+			at = placed(o, at.generation-1, false)
+		}
+		if !force && slices.ContainsFunc(only(j.plan, o.Node).Nodes, lacks) {
+			return nil, fmt.Errorf("the checkpoint has no state for this query of %s, and its own plan is not on this cluster: restore it with the file that made it, and upgrade the job afterwards", o.table)
+		}
+		outputs = append(outputs, at)
+	}
+	plan, err := layOut(j.plan, nil, outputs, nil)
+	if err != nil {
+		return nil, err
+	}
+	return store(j.connectors, h, plan, nil)
+}
+
+// placed returns the placement of an output of a new plan in a generation. The sink of an INSERT keeps its name, by
+// which it knows what it has committed.
+func placed(o output, generation int, staged bool) placement {
+	p := placement{name: o.Name, op: o.Op, pos: o.Pos, input: o.Inputs[0], generation: generation}
+	if view, ok := o.Op.(rel.Materialize); ok {
+		view.Staged = staged
+		p.name, p.op = optimize.InGeneration(o.Name, generation), view
+	}
+	return p
+}
+
+// A planner decides an Upgrade. It does no I/O.
+type planner struct {
+	header
+	next     *rel.Plan
+	previous *Job
+	force    bool
+	publish  bool // the staged views have caught up
+
+	meanings map[*rel.Node]optimize.Meaning // of the nodes of both plans
+	stored   map[string]*rel.Node           // of the previous plan, by name
+
+	outputs  []placement
+	started  map[string]string // the outputs that start from the beginning, with the reason
+	retired  map[*rel.Node]bool
+	refusals []error
+}
+
+func newPlanner(h header, next *rel.Plan, previous *Job, force bool) *planner {
+	p := &planner{
+		header: h, next: next, previous: previous, force: force,
+		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
+		stored:   map[string]*rel.Node{}, started: map[string]string{}, retired: map[*rel.Node]bool{},
+	}
+	p.Generation = previous.Generation
+	for _, n := range previous.plan.Nodes {
+		p.stored[n.Name] = n
+	}
+	return p
+}
+
+func (p *planner) upgrade() (u Upgrade, err error) {
+	old := outputsOf(p.previous.plan)
+	for _, o := range outputsOf(p.next) {
+		isSame := func(was output) bool { return was.table == o.table && was.view == o.view }
+		p.place(o, slices.DeleteFunc(slices.Clone(old), func(was output) bool { return !isSame(was) }))
+		old = slices.DeleteFunc(old, isSame)
+	}
+	for _, removed := range old {
+		if !removed.staged {
+			p.refuseUnlessForced("the job no longer writes %s, so its state would be dropped", removed.table)
+		}
+	}
+	plan, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
+	if err != nil {
+		return u, errors.Join(append(p.refusals, err)...)
+	}
+	u.Fates = p.fates(plan)
+	u.Drops = slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
+	var target *rel.Plan
+	for _, o := range outputsOf(plan) {
+		if p.started[o.Name] != "" {
+			u.Rereads = append(u.Rereads, p.rereads(plan, o)...)
+		}
+		if o.staged {
+			target, u.Replaced = p.next, append(u.Replaced, o.table)
+		}
+	}
+	if err := errors.Join(p.refusals...); err != nil {
+		return u, err
+	}
+	u.Job, err = store(p.previous.connectors, p.header, plan, target)
+	return u, err
+}
+
+func (p *planner) refuseUnlessForced(format string, args ...any) {
+	if !p.force {
+		p.refusals = append(p.refusals, fmt.Errorf(format+": --allow-non-restored-state accepts that", args...))
+	}
+}
+
+// place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
+// one that is visible, and one that is staged.
+func (p *planner) place(o output, was []output) {
+	var visible, same *output
+	for i := range was {
+		if !was[i].staged {
+			visible = &was[i]
+		}
+		if p.meanings[was[i].Node].All == p.meanings[o.Node].All {
+			same = &was[i]
+		}
+	}
+	staged := same != nil && same.staged && !p.publish || same == nil && o.view
+	switch {
+	case same != nil:
+		p.keep(o, *same, staged)
+	case visible == nil:
+		p.start(o, o.table+" is new")
+	case o.view:
+		p.start(o, "the query of "+o.table+" has changed")
+	default:
+		p.changeInsert(o, *visible)
+	}
+	if staged && visible != nil {
+		p.outputs = append(p.outputs, placement{name: visible.Name, op: visible.Op, input: visible.Inputs[0], stored: true})
+		p.retired[visible.Node] = true
+	}
+}
+
+// generationOf returns the generation of the nodes below an output.
+func generationOf(o output) int { return optimize.GenerationOf(o.Inputs[0].Name) }
+
+// missing returns a node below an output of the new plan for which a generation has no state, or nil.
+func (p *planner) missing(o output, generation int) *rel.Node {
+	for _, n := range only(p.next, o.Inputs[0]).Nodes {
+		was := p.stored[optimize.InGeneration(n.Name, generation)]
+		if n.State().Keeps != "" && (was == nil || p.meanings[was].Rows != p.meanings[n].Rows) {
+			return n
+		}
+	}
+	return nil
+}
+
+// keep places an output whose rows have not changed. Its nodes may have, if it shares them with one that has: then it
+// runs on with those of the previous plan.
+func (p *planner) keep(o, was output, staged bool) {
+	at := placed(o, generationOf(was), staged)
+	if at.name = was.Name; p.missing(o, at.generation) != nil {
+		at.input, at.stored = was.Inputs[0], true
+	}
+	if view, ok := at.op.(rel.Materialize); ok {
+		view.Fingerprint = was.Op.(rel.Materialize).Fingerprint // a later version may compute another one
+		at.op = view
+	}
+	p.outputs = append(p.outputs, at)
+}
+
+// start places an output that reads its inputs from the beginning.
+func (p *planner) start(o output, why string) {
+	p.Generation = p.previous.Generation + 1
+	at := placed(o, p.Generation, true)
+	p.outputs, p.started[at.name] = append(p.outputs, at), why
+}
+
+// changeInsert places an INSERT with another query. The rows that it has written cannot be taken back, so it continues
+// where the old query is, and may have no state that this lacks.
+func (p *planner) changeInsert(o, was output) {
+	now, before := only(p.next, o.Node).Nodes, only(p.previous.plan, was.Node).Nodes
+	readsOnAnyInput := slices.ContainsFunc(now, func(n *rel.Node) bool { return isScan(n) && p.twinAmong(before, n) != nil })
+	if !readsOnAnyInput {
+		p.refuseUnlessForced("INSERT INTO %s reads other inputs now, so its positions in the old ones would be dropped", o.table)
+		p.start(o, "INSERT INTO "+o.table+" reads other inputs")
+		return
+	}
+	at := placed(o, generationOf(was), false)
+	p.outputs = append(p.outputs, at)
+	for _, n := range now {
+		stored := p.stored[at.nameOf(n)]
+		switch {
+		case isScan(n) && stored != nil && (p.meanings[stored].Rows != p.meanings[n].Rows || !sameTypes(stored, n) && p.hasViews()):
+			p.refusals = append(p.refusals, fmt.Errorf("INSERT INTO %s cannot continue, because the table %s has another source, time column or column type: give that table another name", o.table, n.Name))
+		case !isScan(n) && stored == nil && n.State().Keeps != "":
+			p.refuseUnlessForced("the changed INSERT INTO %s has the new state %q, which would start empty in the middle of its input; a materialized view would be rebuilt instead", o.table, n.Name)
+		}
+	}
+	for _, n := range before {
+		if n.State().Keeps != "" && !slices.ContainsFunc(now, func(kept *rel.Node) bool { return at.nameOf(kept) == n.Name }) {
+			p.refuseUnlessForced("the changed INSERT INTO %s no longer has the state %q", o.table, n.Name)
+		}
+	}
+	if o.Mode != rel.Append || was.Mode != rel.Append {
+		p.refuseUnlessForced("the changed INSERT INTO %s updates rows, and those of the old query would stay in the table", o.table)
+	}
+}
+
+// hasViews reports whether the previous plan has a view, which may go on reading a table with its old types.
+func (p *planner) hasViews() bool {
+	return slices.ContainsFunc(outputsOf(p.previous.plan), func(o output) bool { return o.view })
+}
+
+// sameTypes reports whether the columns that two nodes have in common have the same types.
+func sameTypes(a, b *rel.Node) bool {
+	for _, f := range a.Schema.Fields {
+		if i := b.Schema.Index(f.Name); i >= 0 && !b.Schema.Fields[i].Type.Equal(f.Type) {
+			return false
+		}
+	}
+	return true
+}
+
+// twinAmong returns the scan among some nodes that has the rows of another scan, or nil.
+func (p *planner) twinAmong(nodes []*rel.Node, scan *rel.Node) *rel.Node {
+	for _, n := range nodes {
+		if isScan(n) && p.meanings[n].Rows == p.meanings[scan].Rows {
+			return n
+		}
+	}
+	return nil
+}
+
+// newOptions returns for each scan of the previous plan that of the new one which has its rows.
+func (p *planner) newOptions() map[*rel.Node]rel.Scan {
+	options := map[*rel.Node]rel.Scan{}
+	for _, n := range p.previous.plan.Nodes {
+		if now := p.twinAmong(p.next.Nodes, n); isScan(n) && now != nil {
+			options[n] = now.Op.(rel.Scan)
+		}
+	}
+	return options
+}
+
+// rereads returns the scans of an output of a plan.
+func (p *planner) rereads(plan *rel.Plan, o output) (all []Reread) {
+	for _, n := range only(plan, o.Node).Nodes {
+		if !isScan(n) {
+			continue
+		}
+		r := Reread{Scan: n.Name, Table: optimize.BaseName(n.Name), Output: o.table}
+		for _, was := range slices.Backward(p.previous.plan.Nodes) {
+			if op, ok := was.Op.(rel.Scan); ok && optimize.SameInput(op, n.Op.(rel.Scan)) {
+				r.Twin = was.Name
+			}
+		}
+		all = append(all, r)
+	}
+	return all
+}
