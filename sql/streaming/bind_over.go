@@ -169,8 +169,10 @@ func (s *block) positional(x *syntax.Call, name string, frame rel.Frame) rel.Ove
 			c.N = s.wholeNumber(x.Args[1], -math.MaxInt32)
 		}
 		if len(x.Args) > 2 {
-			c.Default = rel.Formatted(expr.CastTo(s.expr(x.Args[2]), t))
-			s.typeOf(x.Args[2], c.Default, s.node.Schema)
+			given := s.expr(x.Args[2])
+			var err error
+			c.Default, err = s.dialect.Convert(x.Args[2], given, s.typeOf(x.Args[2], given, s.node.Schema), t)
+			s.check(x.Args[2], err)
 		}
 		c.IgnoreNulls = c.IgnoreNulls && c.N != 0
 	case "nth_value":
@@ -191,7 +193,7 @@ func (s *block) ignoresNulls(x *syntax.Call) bool {
 		}
 		return x.IgnoreNulls || flag.Int != 0
 	case !x.IgnoreNulls && s.dialect == dialect.Either && strings.Contains(x.Name.String(), "_"):
-		s.fail(x, Ambiguous, "%s ignores nulls in Flink and returns them in Spark: write IGNORE NULLS, or SET 'sql.dialect' to 'spark' or 'flink'", x.Name)
+		s.fail(x, dialect.DialectsDiffer, "%s ignores nulls in Flink and returns them in Spark: write IGNORE NULLS, or SET 'sql.dialect' to 'spark' or 'flink'", x.Name)
 	}
 	return x.IgnoreNulls || s.dialect == dialect.Flink
 }
