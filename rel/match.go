@@ -108,6 +108,13 @@ func (o Match) String() string {
 // Navigates reports whether the value is that of one row.
 func (v MatchValue) Navigates() bool { return v.Function == MatchFirst || v.Function == MatchLast }
 
+// Aggregate returns the function of a value that is an aggregate. No row leaves a match.
+func (v MatchValue) Aggregate(in *Node) (*expr.Aggregate, error) {
+	rows := *in
+	rows.Mode = Append
+	return v.Bind(&rows)
+}
+
 // Type returns the type of a value over the input.
 func (o Match) Type(v MatchValue, in *Node) (*column.Type, error) {
 	switch {
@@ -119,7 +126,7 @@ func (o Match) Type(v MatchValue, in *Node) (*column.Type, error) {
 		f, err := keyField(in, o.Order[0].Column)
 		return f.Type, err
 	}
-	f, err := v.Bind(in)
+	f, err := v.Aggregate(in)
 	if err != nil {
 		return nil, err
 	}

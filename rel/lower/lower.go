@@ -247,6 +247,10 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.firstRow(n, op, in[0])
 	case rel.TopN:
 		return b.topN(n, op, in[0])
+	case rel.Over:
+		return b.over(n, op, in[0])
+	case rel.Match:
+		return b.match(n, op, in[0])
 	default:
 		return Rows{}, fmt.Errorf("the operator %T cannot run", op)
 	}

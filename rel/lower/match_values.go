@@ -99,7 +99,7 @@ func (r *recognition) compileValues(values []rel.MatchValue, totals *matchTotals
 		}
 		var err error
 		if !v.Navigates() {
-			if v.aggregate, err = v.Bind(r.in); err != nil {
+			if v.aggregate, err = v.Aggregate(r.in); err != nil {
 				return nil, err
 			}
 			v.total, *totals = len(*totals), append(*totals, v)
