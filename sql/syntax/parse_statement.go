@@ -52,7 +52,7 @@ func (p *parser) command() Statement {
 	start := p.i
 	switch verb := p.oneOf("CREATE", "ALTER", "DROP", "SHOW", "DESCRIBE", "DESC", "GRANT", "REVOKE", "USE", "OPTIMIZE", "VACUUM",
 		"RESTORE", "TRUNCATE TABLE", "REFRESH TABLE", "ANALYZE TABLE", "CANCEL", "EXPLAIN", "COPY", "SET", "RESET", "PRAGMA",
-		"BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT"); verb {
+		"REFRESH MATERIALIZED VIEW", "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT"); verb {
 	case "CREATE":
 		return p.create(start)
 	case "ALTER":
@@ -86,6 +86,14 @@ func (p *parser) command() Statement {
 		s := &Refresh{Analyze: verb == "ANALYZE TABLE", Table: p.tableName()}
 		if p.accept("COMPUTE STATISTICS") {
 			p.rest()
+		}
+		return s
+	case "REFRESH MATERIALIZED VIEW":
+		s := &RefreshView{View: p.tableName()}
+		if p.accept("FOR JOB") {
+			s.Job = p.stringLiteral("the name of a job in quotes")
+			p.expect("AS")
+			s.Definition = p.stringLiteral("the script of the view in quotes")
 		}
 		return s
 	case "CANCEL":
@@ -142,7 +150,7 @@ func (p *parser) drop(start int) Statement {
 	if p.database() {
 		return &Drop{Kind: "DATABASE", IfExists: p.accept("IF EXISTS"), Name: Name{p.databaseName()}, Cascade: p.oneOf("CASCADE", "RESTRICT") == "CASCADE"}
 	}
-	if kind := p.oneOf("TABLE", "VIEW"); kind != "" {
+	if kind := p.oneOf("TABLE", "VIEW", "MATERIALIZED VIEW"); kind != "" {
 		return &Drop{Kind: kind, IfExists: p.accept("IF EXISTS"), Name: p.tableName()}
 	}
 	if p.accept("MACRO") {
@@ -153,7 +161,7 @@ func (p *parser) drop(start int) Statement {
 
 func (p *parser) show() Statement {
 	s := &Show{What: p.oneOf("TABLES", "VIEWS", "DATABASES", "SCHEMAS", "NAMESPACES", "STATEMENTS", "GRANTS", "COLUMNS",
-		"PARTITIONS", "TBLPROPERTIES", "CREATE TABLE", "CREATE VIEW")}
+		"PARTITIONS", "TBLPROPERTIES", "CREATE TABLE", "CREATE VIEW", "CREATE MATERIALIZED VIEW")}
 	switch s.What {
 	case "":
 		return p.describeTable()
@@ -183,7 +191,7 @@ func (p *parser) show() Statement {
 			s.Property = p.propertyKey()
 			p.expect(")")
 		}
-	case "CREATE TABLE", "CREATE VIEW":
+	case "CREATE TABLE", "CREATE VIEW", "CREATE MATERIALIZED VIEW":
 		s.What, s.Name = "CREATE TABLE", p.tableName()
 	}
 	return s

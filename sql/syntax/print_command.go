@@ -42,6 +42,9 @@ func (p *printer) command(statement Statement) {
 	case *Refresh:
 		p.when(s.Analyze, "ANALYZE TABLE ", s.Table, " COMPUTE STATISTICS")
 		p.when(!s.Analyze, "REFRESH TABLE ", s.Table)
+	case *RefreshView:
+		p.write("REFRESH MATERIALIZED VIEW ", s.View)
+		p.when(s.Job != nil, " FOR JOB ", s.Job, " AS ", s.Definition)
 	case *Cancel:
 		p.write("CANCEL ", s.ID)
 	case *Explain:

@@ -57,7 +57,7 @@ type (
 		Database, Owner Ident
 	}
 
-	// Drop is DROP TABLE, VIEW or DATABASE.
+	// Drop is DROP TABLE, VIEW, MATERIALIZED VIEW or DATABASE.
 	Drop struct {
 		Span
 		Kind     string
@@ -73,7 +73,7 @@ type (
 	}
 
 	// Show lists DATABASES or STATEMENTS; the TABLES, VIEWS or GRANTS of an optional database; or the COLUMNS,
-	// PARTITIONS, TBLPROPERTIES or the CREATE TABLE statement of a table. SHOW CREATE VIEW is read as the last.
+	// PARTITIONS, TBLPROPERTIES or the CREATE TABLE statement of a table. SHOW CREATE [MATERIALIZED] VIEW is read as the last.
 	Show struct {
 		Span
 		What     string
@@ -133,6 +133,13 @@ type (
 		Span
 		Analyze bool
 		Table   Name
+	}
+
+	// RefreshView is REFRESH MATERIALIZED VIEW name [FOR JOB 'job' AS 'definition'].
+	RefreshView struct {
+		Span
+		View            Name
+		Job, Definition *Literal
 	}
 
 	// Cancel is CANCEL 'id'.
@@ -273,6 +280,7 @@ func (*Vacuum) isStatement()         {}
 func (*Restore) isStatement()        {}
 func (*Truncate) isStatement()       {}
 func (*Refresh) isStatement()        {}
+func (*RefreshView) isStatement()    {}
 func (*Cancel) isStatement()         {}
 func (*Explain) isStatement()        {}
 func (*Transaction) isStatement()    {}
