@@ -184,6 +184,8 @@ func TestOrderedQueries(t *testing.T) {
 		{"SELECT id, lag(array(v, w))  OVER (ORDER BY ts)[0] AS a, lag(v, -1) OVER (ORDER BY ts) AS b, lead(v, 0) OVER (ORDER BY ts) AS c FROM ticks WHERE id < 2", "0,null,4,0 1,0,null,4"},
 		{"SELECT DISTINCT w, count(*) OVER (PARTITION BY w) AS n, sum(8 DIV v) FILTER (WHERE v > 0) OVER () AS s FROM ticks", "0,3,7 1,2,7"},
 		{"SELECT w, rank() OVER (ORDER BY sum(v)) AS r FROM ticks GROUP BY w", "0,2 1,1"},
+		{`SELECT id, avg(v) OVER (ORDER BY ts ROWS 1 PRECEDING) AS a
+			FROM (SELECT * FROM ticks QUALIFY row_number() OVER (PARTITION BY w ORDER BY v DESC) = 1)`, "1,4.0 4,6.0"},
 		{`SELECT * FROM ticks MATCH_RECOGNIZE (ORDER BY ts MEASURES sum(8 DIV A.v) AS s, count(U.*) AS n, PREV(FIRST(A.id)) AS p AFTER MATCH SKIP PAST LAST ROW
 			PATTERN (A+ Z) SUBSET U = (A, Z) DEFINE A AS v > 0, Z AS v = 0)`, "6,3,0"},
 		{`SELECT id, c, v FROM ticks MATCH_RECOGNIZE (PARTITION BY k ORDER BY ts MEASURES CLASSIFIER() AS c ALL ROWS PER MATCH
