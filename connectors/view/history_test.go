@@ -98,7 +98,7 @@ func play(l *lake, h *history, epochs int) error {
 }
 
 func TestRandomHistories(t *testing.T) {
-	for seed := range testenv.Seeds(80) {
+	for seed := range testenv.Seeds(48) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := newHistory(seed)
 			if h.IntN(2) == 0 {

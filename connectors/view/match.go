@@ -25,10 +25,21 @@ func (c *change) gone() bool { return c.Row == "" }
 func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[Edit] {
 	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
 	if d.Key == nil {
-		return stream.Actors(changes, name+" ids", func() *copies { return new(copies) }, furtherCopies).Keeps("all columns")
+		spec := stream.KeyedSpec[copies, change, Edit]{
+			New: func() stream.KeyedProcessor[copies, change, Edit] { return new(byValues) }, Uses: []stream.Use{furtherCopies},
+		}
+		return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("all columns")
 	}
-	return stream.Actors(changes, name+" ids", func() *keyRows { return new(keyRows) }).Keeps("by " + strings.Join(d.Key, ", "))
+	spec := stream.KeyedSpec[keyRows, change, Edit]{New: func() stream.KeyedProcessor[keyRows, change, Edit] { return new(byKey) }}
+	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("by " + strings.Join(d.Key, ", "))
 }
+
+// immediate is the rest of a stream.KeyedProcessor that holds no key back, and whose keys do not expire.
+type immediate[S any] struct{}
+
+func (immediate[S]) Full() bool                         { return false }
+func (immediate[S]) Release(stream.Keys[S, Edit]) error { return nil }
+func (immediate[S]) Expire(stream.Keys[S, Edit])        {}
 
 // longestRowKey is the size of the longest row that is its own key in a multiset. Longer ones have a digest.
 const (
@@ -79,30 +90,43 @@ type copies struct {
 // furtherCopies has the ids of the second and later copies, by their number.
 var furtherCopies = stream.NewMap[int64, RowID]("copies")
 
-// Receive implements stream.Actor.
-func (a *copies) Receive(ctx editor, c change) {
-	s := stream.UntilBarrier[segment](ctx)
-	if c.gone() {
-		switch {
-		case a.Count == 1:
-			s.remove(ctx, c.Key, placed{ID: a.First})
-		case a.Count > 1:
-			id, _ := furtherCopies.Get(ctx, a.Count) // the sink refuses the zero id
-			furtherCopies.Delete(ctx, a.Count)
-			s.remove(ctx, c.Key, placed{ID: id})
+// byValues matches the changes of a multiset.
+type byValues struct {
+	immediate[copies]
+	segment
+}
+
+// Barrier is called by stream.ProcessKeyed.
+func (m *byValues) Barrier() { m.id = 0 }
+
+// Process implements stream.KeyedProcessor.
+func (m *byValues) Process(keys stream.Keys[copies, Edit], _ int, changes []change) error {
+	var out editor = keys
+	for i := range changes {
+		c, a := &changes[i], keys.Change(i)
+		if c.gone() {
+			switch {
+			case a.Count == 1:
+				m.remove(out, c.Key, placed{ID: a.First})
+			case a.Count > 1:
+				id, _ := furtherCopies.Get(keys.Scope(), a.Count) // the sink refuses the zero id
+				furtherCopies.Delete(keys.Scope(), a.Count)
+				m.remove(out, c.Key, placed{ID: id})
+			}
+			a.Count--
+		} else {
+			switch a.Count++; {
+			case a.Count == 1:
+				a.First = m.add(out, c).ID
+			case a.Count > 1:
+				furtherCopies.Put(keys.Scope(), a.Count, m.add(out, c).ID)
+			}
 		}
-		a.Count--
-	} else {
-		switch a.Count++; {
-		case a.Count == 1:
-			a.First = s.add(ctx, &c).ID
-		case a.Count > 1:
-			furtherCopies.Put(ctx, a.Count, s.add(ctx, &c).ID)
+		if a.Count == 0 {
+			keys.Drop()
 		}
 	}
-	if a.Count == 0 {
-		ctx.ClearActor()
-	}
+	return nil
 }
 
 // keyRows is the state of one key: its rows, oldest first. It has several while a new row is ahead of the retraction of
@@ -125,25 +149,39 @@ const (
 	guessesOfAll = 1 << 17
 )
 
-// keyedEpoch is what the keys of a subtask share until the next barrier.
-type keyedEpoch struct {
+// byKey matches the changes of a result that has a key.
+type byKey struct {
+	immediate[keyRows]
 	segment
-	guesses map[string][]guess
+	guesses map[string][]guess // since the last barrier
 	guessed int
 }
 
-// Receive implements stream.Actor.
-func (a *keyRows) Receive(ctx editor, c change) {
-	e := stream.UntilBarrier[keyedEpoch](ctx)
-	guesses := e.guesses[c.Key]
+// Barrier is called by stream.ProcessKeyed.
+func (m *byKey) Barrier() { m.id, m.guesses, m.guessed = 0, nil, 0 }
+
+// Process implements stream.KeyedProcessor.
+func (m *byKey) Process(keys stream.Keys[keyRows, Edit], _ int, changes []change) error {
+	var out editor = keys
+	for i := range changes {
+		a := keys.Change(i)
+		if m.apply(out, a, &changes[i]); a.First == (placed{}) {
+			keys.Drop()
+		}
+	}
+	return nil
+}
+
+func (m *byKey) apply(out editor, a *keyRows, c *change) {
+	guesses := m.guesses[c.Key]
 	had := len(guesses)
 	if c.gone() {
-		guesses = a.retract(ctx, e, &c, guesses)
+		guesses = m.retract(out, a, c, guesses)
 	} else if i := slices.IndexFunc(guesses, func(g guess) bool { return g.hash == c.Hash }); i < 0 {
-		a.push(e.add(ctx, &c))
+		a.push(m.add(out, c))
 	} else {
 		if hid := guesses[i].hid; hid != (placed{}) {
-			ctx.Emit(Edit{ID: hid.ID, Op: Restore})
+			out.Emit(Edit{ID: hid.ID, Op: Restore})
 			a.push(hid)
 		}
 		guesses = slices.Delete(guesses, i, i+1)
@@ -151,25 +189,22 @@ func (a *keyRows) Receive(ctx editor, c change) {
 	for i := 0; i < len(guesses) && a.First != (placed{}); i++ {
 		if g := &guesses[i]; g.hid == (placed{}) {
 			g.hid = a.take(0)
-			ctx.Emit(Edit{ID: g.hid.ID, Op: Delete})
+			out.Emit(Edit{ID: g.hid.ID, Op: Delete})
 		}
 	}
 	if had > 0 || len(guesses) > 0 {
-		e.keep(c.Key, guesses, had)
-	}
-	if a.First == (placed{}) {
-		ctx.ClearActor()
+		m.keep(c.Key, guesses, had)
 	}
 }
 
 // retract removes the row that equals a retraction, or else adds a guess.
-func (a *keyRows) retract(ctx editor, e *keyedEpoch, c *change, guesses []guess) []guess {
+func (m *byKey) retract(out editor, a *keyRows, c *change, guesses []guess) []guess {
 	if a.First != (placed{}) && a.First.Hash == c.Hash {
-		e.remove(ctx, c.Key, a.take(0))
+		m.remove(out, c.Key, a.take(0))
 		return guesses
 	}
 	if i := slices.IndexFunc(a.More, func(p placed) bool { return p.Hash == c.Hash }); i >= 0 {
-		e.remove(ctx, c.Key, a.take(i+1))
+		m.remove(out, c.Key, a.take(i+1))
 		return guesses
 	}
 	if i := slices.IndexFunc(guesses, func(g guess) bool { return g.hid != (placed{}) && g.hid.Hash == c.Hash }); i >= 0 {
@@ -180,17 +215,17 @@ func (a *keyRows) retract(ctx editor, e *keyedEpoch, c *change, guesses []guess)
 }
 
 // keep stores the guesses of a key, which had so many before.
-func (e *keyedEpoch) keep(key string, guesses []guess, had int) {
+func (m *byKey) keep(key string, guesses []guess, had int) {
 	if len(guesses) > guessesOfKey {
 		guesses = guesses[1:]
 	}
-	if e.guessed += len(guesses) - had; e.guesses == nil || e.guessed > guessesOfAll {
-		e.guesses, e.guessed = map[string][]guess{}, len(guesses)
+	if m.guessed += len(guesses) - had; m.guesses == nil || m.guessed > guessesOfAll {
+		m.guesses, m.guessed = map[string][]guess{}, len(guesses)
 	}
 	if len(guesses) == 0 {
-		delete(e.guesses, key)
+		delete(m.guesses, key)
 	} else {
-		e.guesses[key] = guesses
+		m.guesses[key] = guesses
 	}
 }
 

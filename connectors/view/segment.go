@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/stream"
 )
 
 // A RowID identifies a row of a view. A segment is the new rows that one subtask has between two barriers, or a part of
@@ -38,7 +37,8 @@ var (
 	segmentBytes = 16 << 20
 )
 
-type editor = stream.Context[Edit]
+// An editor takes the edits of a subtask.
+type editor interface{ Emit(Edit) }
 
 // A placed row is one that the sink has.
 type placed struct {
@@ -46,7 +46,7 @@ type placed struct {
 	Hash int64 // of its values
 }
 
-// A segment hands out ids. Its zero value begins a new segment with the first row.
+// A segment hands out ids. While its id is 0, the next change begins a new segment.
 type segment struct {
 	id    int64
 	sizes []int32 // by slot: its largest row so far

@@ -19,8 +19,6 @@ type Core struct {
 	Sides *Sides
 	Now   int64 // event time of the row or timer being handled
 
-	UntilBarrier any // see stream.UntilBarrier
-
 	host    spi.Host
 	tab     *table
 	queue   *timerQueue // nil: the operator has no timers
@@ -122,9 +120,6 @@ func (c *Core) Clear() {
 		b.impl.clear()
 	}
 }
-
-// ClearActor is Clear for a key without timers, and with nothing in its state handles.
-func (c *Core) ClearActor() { c.cleared = true }
 
 type keyer[K any] interface{ currentKey() K }
 
@@ -435,7 +430,6 @@ func (x *actors[K, A, Out]) thaw(err error) {
 
 // Extra implements spi.Runner.
 func (x *actors[K, A, Out]) Extra() []byte {
-	x.UntilBarrier = nil
 	for _, b := range x.handles {
 		if r, ok := b.impl.(interface{ extra() []byte }); ok { // at most one: see stream.WithBroadcast
 			return r.extra()

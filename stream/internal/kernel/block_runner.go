@@ -17,6 +17,7 @@ type BlockSpec[K comparable, In, Out any] struct {
 	Full    func() bool                       // the keys that are held must be released now
 	Release func(r *Run[Out], b *Block) error // b has the held keys, in the order in which they were held
 	Expire  func(r *Run[Out], b *Block)       // b has one key; nil: keys do not expire
+	Barrier func()                            // nil: nothing happens at a barrier
 	States  []Handle
 }
 
@@ -163,6 +164,14 @@ func (x *blocks[K, S, In, Out]) Tick(budget int) (done bool, err error) {
 		}
 	}
 	return x.actors.Advance(x.host.Now(), budget)
+}
+
+// Extra implements spi.Runner.
+func (x *blocks[K, S, In, Out]) Extra() []byte {
+	if x.of.Barrier != nil {
+		x.of.Barrier()
+	}
+	return x.actors.Extra()
 }
 
 // End implements spi.Runner.

@@ -1,0 +1,69 @@
+package view_test
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/stream"
+)
+
+// runSQL runs a job to its end, from empty state, on a cluster in a folder.
+func runSQL(t testing.TB, dir, text string, parallelism int) {
+	job, err := streaming.Compile("job.sql", text, streaming.Options{Connectors: builtin.Connectors()})
+	check(t, err)
+	build := func(g *stream.Graph) error {
+		_, err := lower.Build(g, job.Plan, lower.Options{Connectors: builtin.Connectors()})
+		return err
+	}
+	c, err := local.Start(t.Context(), local.Options{Dir: dir, Jobs: map[string]local.Build{"job": build}, Log: slog.New(slog.DiscardHandler)})
+	check(t, err)
+	defer func() { check(t, c.Close()) }()
+	id, err := c.Run(t.Context(), local.RunRequest{Pack: "job", Parallelism: parallelism, Fresh: true, Options: fsm.Options{MaxRestarts: -1}})
+	check(t, err)
+	check(t, c.Wait(t.Context(), 10*time.Millisecond, nil))
+	if info, err := c.Jobs.Job(string(id)); err != nil || info.Phase != fsm.Finished {
+		t.Fatalf("the job is %s: %s %v", info.Phase, info.Reason, err)
+	}
+}
+
+// Each run has another query, and replaces the view.
+func TestViewsOfAJobThatEnds(t *testing.T) {
+	testenv.Part(t, "readers")
+	dir := t.TempDir()
+	file := filepath.Join(dir, "sales.jsonl")
+	check(t, os.WriteFile(file, []byte(`{"shop":"a","n":1,"tags":["x"]}`+"\n"+`{"n":2}`+"\n"+`{"shop":"a","n":4}`+"\n"), 0o644))
+	for query, want := range map[string]string{
+		"SELECT shop, sum(n) AS n FROM sales GROUP BY shop":   `[{"shop": "a", "n": 5} {"shop": null, "n": 2}]`,
+		"SELECT count(*) AS n FROM sales WHERE n > 9":         `[{"n": 0}]`,
+		"SELECT n, tags FROM sales WHERE n > 9":               `[]`,
+		"SELECT count(*) > 0 AS any FROM sales GROUP BY shop": `[{"any": true} {"any": true}]`,
+	} {
+		runSQL(t, dir, fmt.Sprintf(`CREATE TABLE sales (shop STRING, n BIGINT, tags ARRAY<STRING>) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');
+			CREATE MATERIALIZED VIEW gold.v AS %s`, file, query), 2)
+		table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(filepath.Join(dir, "lake/gold/v")), deltalake.TableOptions{})
+		check(t, err)
+		if got := fmt.Sprint(tableLines(t, table.Latest())); got != want {
+			t.Errorf("%s gives %s", query, got)
+		}
+		r, err := stored.RecordOf(table.Latest())
+		check(t, err)
+		inputs, err := r.ReadInputs(t.Context(), table.Store())
+		check(t, err)
+		if r.Watermark == nil || *r.Watermark != math.MaxInt64 || !inputs[0].Ended || inputs[0].Splits[0].Name != file {
+			t.Errorf("%s records the watermark %v and %s", query, r.Watermark, r.Inputs)
+		}
+	}
+}
