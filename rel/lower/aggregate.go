@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -47,7 +48,22 @@ func newAggregation(n *rel.Node, op rel.Aggregate) (*aggregation, error) {
 	for _, c := range a.calls {
 		a.values.Fields = append(a.values.Fields, column.Col(c.Name, c.Argument))
 	}
+	if !op.TextKeys {
+		shareFilters(a.calls)
+	}
 	return a, err
+}
+
+// shareFilters gives calls with equal filters the same term, which is then computed once.
+func shareFilters(calls []call) {
+	terms := map[string]*term{}
+	for i, c := range calls {
+		if filter := c.source.Filter; filter != nil && !filter.Volatile() {
+			text := filter.Format()
+			terms[text] = cmp.Or(terms[text], c.filter)
+			calls[i].filter = terms[text]
+		}
+	}
 }
 
 func compileCalls(calls []rel.Call, in *rel.Node) ([]call, error) {
@@ -75,14 +91,19 @@ func compileCall(c rel.Call, in *rel.Node) (compiled call, err error) {
 	return compiled, err
 }
 
-// column computes the argument. It is null, and is not evaluated, where the filter does not hold.
-func (c *call) column(in *column.Batch) (*column.Vector, error) {
+// column computes the argument. It is null, and is not evaluated, where the filter does not hold. filtered has
+// the rows of the filters that were computed for this batch.
+func (c *call) column(in *column.Batch, filtered map[*term][]int32) (*column.Vector, error) {
 	if c.filter == nil {
 		return c.unfiltered(in)
 	}
-	kept, err := c.filter.program.Rows(in)
-	if err != nil {
-		return nil, err
+	kept, known := filtered[c.filter]
+	if !known {
+		var err error
+		if kept, err = c.filter.program.Rows(in); err != nil {
+			return nil, err
+		}
+		filtered[c.filter] = kept
 	}
 	if len(kept) == in.Len {
 		return c.unfiltered(in)
@@ -147,8 +168,9 @@ func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows 
 		for _, i := range a.keys {
 			made.Columns = append(made.Columns, in.Columns[i])
 		}
+		filtered := map[*term][]int32{}
 		for i := range a.calls {
-			v, err := a.calls[i].column(in)
+			v, err := a.calls[i].column(in, filtered)
 			if err != nil {
 				return nil, err
 			}

@@ -15,7 +15,10 @@ import (
 type page []byte
 
 // pageBytes is the size beyond which a page is split. A checkpoint writes each page that has changed.
-const pageBytes = 4 << 10
+const (
+	pageBits  = 12
+	pageBytes = 1 << pageBits
+)
 
 func (p page) number(at int) int { return int(binary.LittleEndian.Uint32(p[at:])) }
 

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"iter"
 	"slices"
-
-	"github.com/weirstream/weir/stream"
 )
 
 // A tree is a B+ tree of entries in the state of a key. A small one is a single page within that state. The other
@@ -21,53 +19,13 @@ type tree struct {
 
 func (t *tree) empty() bool { return len(t.Root) == 0 }
 
-type storedPage struct{ Entries page }
-
-// HeapBytes is for the state budget.
-func (p *storedPage) HeapBytes() int { return cap(p.Entries) }
-
-// treePages has the pages of all trees of a key, but for their roots.
-var treePages = stream.NewMap[int64, storedPage]("pages")
-
-// rootPage stands for the root among the numbers of pages.
-const rootPage = 0
-
 // A forest works on one of the trees of each key of a subtask. Its methods are for the current key, and those that
 // change a tree need a state that was opened for writing. An entry that they return is valid until the tree changes.
 type forest struct {
 	index, of int64 // of this tree among those of a key
 	width     int   // of a payload
 	unordered bool  // entries stay in the order in which they were added, and cannot be found by key
-
-	scope stream.Scope
-	reads int // of pages, in this call
-}
-
-// cachedReads is how many pages one call may bring into memory, where nothing is evicted until the call returns.
-const cachedReads = 4096
-
-// begin must be called at the start of each call of the processor.
-func (f *forest) begin(scope stream.Scope) { f.scope, f.reads = scope, 0 }
-
-func (f *forest) read(t *tree, id int64) page {
-	if id == rootPage {
-		return t.Root
-	}
-	var p storedPage
-	if f.reads++; f.reads <= cachedReads {
-		p, _ = treePages.Get(f.scope, id)
-	} else {
-		p, _ = treePages.Peek(f.scope, id)
-	}
-	return p.Entries
-}
-
-// edit returns a page for writing.
-func (f *forest) edit(t *tree, id int64) *page {
-	if id == rootPage {
-		return &t.Root
-	}
-	return &treePages.Edit(f.scope, id).Entries
+	pager
 }
 
 // adopt stores a new page, and makes it child i of a parent.
@@ -76,7 +34,7 @@ func (f *forest) adopt(t *tree, parent *page, i int, key []byte, child page) {
 	id := t.Pages*f.of + f.index
 	*parent = parent.insert(i, counterBytes, key)
 	setCounter(parent.entry(i), 0, id)
-	*f.edit(t, id) = child
+	f.add(id, child)
 }
 
 func childAt(p page, i int) int64 { return counter(p.entry(i), 0) }
@@ -131,7 +89,7 @@ func (f *forest) put(t *tree, key []byte) []byte {
 		i, found = leaf.search(0, f.width, key)
 	}
 	if !found {
-		*leaf = leaf.insert(i, f.width, key)
+		*leaf = f.roomy(*leaf, f.width+len(key)+4).insert(i, f.width, key)
 	}
 	return leaf.entry(i)
 }
@@ -220,7 +178,7 @@ func (f *forest) removeFrom(t *tree, id int64, height int32, key []byte) bool {
 		if !f.removeFrom(t, childAt(p, i), height-1, key) {
 			return false
 		}
-		treePages.Delete(f.scope, childAt(p, i))
+		f.delete(t, childAt(p, i))
 	}
 	p := f.edit(t, id)
 	*p = p.remove(i, i+1)
@@ -233,7 +191,7 @@ func (f *forest) lower(t *tree) {
 		id := childAt(t.Root, 0)
 		t.Root = *f.edit(t, id)
 		t.Height--
-		treePages.Delete(f.scope, id)
+		f.delete(t, id)
 	}
 	if t.empty() {
 		t.Height = 0
@@ -259,7 +217,7 @@ func (f *forest) removeBelow(t *tree, id int64, height int32, gone func(entry []
 		case height > 0 && !f.removeBelow(t, childAt(p, i), height-1, gone):
 			continue
 		case height > 0:
-			treePages.Delete(f.scope, childAt(p, i))
+			f.delete(t, childAt(p, i))
 		}
 		edited := f.edit(t, id)
 		p = edited.remove(i, i+1)

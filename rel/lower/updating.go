@@ -261,7 +261,8 @@ func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 			return err
 		}
 		s.Rows += sign
-		g.batch.add(r, sign, s.Slots, s.Tails)
+		g.batch.add(r, sign, len(g.batch.accumulators))
+		g.batch.accumulators = append(g.batch.accumulators, accumulator{s.Slots, s.Tails})
 		for k := range g.sets {
 			if err := g.updateSet(k, s, r, sign); err != nil {
 				return err

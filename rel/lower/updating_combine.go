@@ -27,7 +27,6 @@ type combiner struct {
 	groups   map[string]int // by key, the position in partials
 	partials []partial
 	first    []int // the first row of each
-	of       []int // the partial of each row
 	batch    foldBatch
 	key      []byte
 }
@@ -54,7 +53,8 @@ func (u *updating) combine(values Rows) stream.Keyed[string, partial] {
 // group makes a partial with empty slots for each key, and the batch that folds the rows into them.
 func (c *combiner) group(rows []Row, keys []int, calls int) {
 	clear(c.groups)
-	c.partials, c.first, c.of = c.partials[:0], c.first[:0], c.of[:0]
+	c.partials, c.first = c.partials[:0], c.first[:0]
+	c.batch.reset()
 	var texts column.Packer
 	for i, r := range rows {
 		c.key = appendKey(c.key[:0], r.Batch.Columns, keys, int(r.At))
@@ -65,15 +65,12 @@ func (c *combiner) group(rows []Row, keys []int, calls int) {
 			c.groups[c.partials[at].Key] = at
 		}
 		c.partials[at].Rows += signOf(r)
-		c.of = append(c.of, at)
+		c.batch.add(r, signOf(r), at)
 	}
 	slots := make([]expr.Slot, calls*len(c.partials))
 	for i := range c.partials {
 		c.partials[i].Slots = slots[i*calls : (i+1)*calls]
-	}
-	c.batch.reset()
-	for i, r := range rows {
-		c.batch.add(r, signOf(r), c.partials[c.of[i]].Slots, nil)
+		c.batch.accumulators = append(c.batch.accumulators, accumulator{slots: c.partials[i].Slots})
 	}
 }
 

@@ -53,10 +53,11 @@ func (f *fold) merge(s, other *expr.Slot) error {
 	return f.Merge(s, nil, other, nil)
 }
 
-// A foldBatch is rows of arguments, each with the accumulators that it goes to.
+// A foldBatch is rows of arguments, each with the accumulator that it goes to.
 type foldBatch struct {
-	runs []foldRun
-	rows []foldRow
+	runs         []foldRun
+	rows         []foldRow
+	accumulators []accumulator
 }
 
 // A foldRun is the rows up to end, which are in one batch.
@@ -65,20 +66,23 @@ type foldRun struct {
 	end   int
 }
 
-type foldRow struct {
+type foldRow struct{ accumulator, at, sign int32 }
+
+// An accumulator has the slot of each call, and its tail if any call needs one.
+type accumulator struct {
 	slots []expr.Slot
 	tails []expr.Tail
-	at    int32
-	sign  int32
 }
 
-func (b *foldBatch) reset() { b.runs, b.rows = b.runs[:0], b.rows[:0] }
+func (b *foldBatch) reset() {
+	b.runs, b.rows, b.accumulators = b.runs[:0], b.rows[:0], b.accumulators[:0]
+}
 
-func (b *foldBatch) add(r Row, sign int64, slots []expr.Slot, tails []expr.Tail) {
+func (b *foldBatch) add(r Row, sign int64, accumulator int) {
 	if len(b.runs) == 0 || b.runs[len(b.runs)-1].batch != r.Batch {
 		b.runs = append(b.runs, foldRun{batch: r.Batch})
 	}
-	b.rows = append(b.rows, foldRow{slots, tails, r.At, int32(sign)})
+	b.rows = append(b.rows, foldRow{int32(accumulator), r.At, int32(sign)})
 	b.runs[len(b.runs)-1].end = len(b.rows)
 }
 
@@ -89,7 +93,7 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 	for _, run := range b.runs {
 		for k := range u.folds {
 			if f := &u.folds[k]; f.set == noSet {
-				if err := f.column(b.rows[from:run.end], k, run.batch.Columns[first+k], u.dropsUnmatched()); err != nil {
+				if err := f.column(b.accumulators, b.rows[from:run.end], k, run.batch.Columns[first+k], u.dropsUnmatched()); err != nil {
 					return u.calls[k].failed(err)
 				}
 			}
@@ -100,26 +104,32 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 }
 
 // column folds the arguments of call k. If clamp is set, it ignores a retraction from a slot without values.
-func (f *fold) column(rows []foldRow, k int, v *column.Vector, clamp bool) error {
-	if f.Function == "count" && !clamp {
-		for i := range rows {
-			if r := &rows[i]; !v.Null(int(r.at)) {
-				r.slots[k].Count += int64(r.sign)
-			}
-		}
-		return nil
-	}
-	for i := range rows {
-		r := &rows[i]
-		var tail *expr.Tail
-		if len(r.tails) > 0 {
-			tail = &r.tails[k]
-		}
-		if clamp && r.sign < 0 && r.slots[k].Count <= 0 {
+func (f *fold) column(to []accumulator, rows []foldRow, k int, v *column.Vector, clamp bool) error {
+	counts, longs := f.Function == "count", v.Type.Kind == column.KindLong || v.Type.Kind == column.KindTimestamp
+	sums, least, most := longs && f.Function == "sum", longs && f.Function == "min", longs && f.Function == "max"
+	for _, r := range rows {
+		if v.Null(int(r.at)) {
 			continue
 		}
-		if err := f.update(&r.slots[k], tail, v, int(r.at), int64(r.sign)); err != nil {
-			return err
+		s := &to[r.accumulator].slots[k]
+		switch {
+		case clamp && r.sign < 0 && s.Count <= 0:
+		case counts:
+			s.Count += int64(r.sign)
+		case sums && r.sign > 0 && s.Int+v.Longs[r.at] > s.Int == (v.Longs[r.at] > 0): // without a carry
+			s.Count, s.Int = s.Count+1, s.Int+v.Longs[r.at]
+		case least && s.Count > 0:
+			s.Count, s.Int = s.Count+1, min(s.Int, v.Longs[r.at])
+		case most && s.Count > 0:
+			s.Count, s.Int = s.Count+1, max(s.Int, v.Longs[r.at])
+		default:
+			var tail *expr.Tail
+			if tails := to[r.accumulator].tails; len(tails) > 0 {
+				tail = &tails[k]
+			}
+			if err := f.update(s, tail, v, int(r.at), int64(r.sign)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
