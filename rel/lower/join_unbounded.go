@@ -118,7 +118,7 @@ type joiner struct {
 func (u *unboundedJoin) newJoiner() stream.KeyedProcessor[joinState, Row, Row] {
 	j := &joiner{unboundedJoin: u, output: newJoinOutput(u)}
 	for i, s := range u.sides {
-		j.forests[i] = forest{index: int64(i), of: 2, width: s.width, unordered: !s.retracts}
+		j.forests[i] = forest{index: int64(i), of: 2, width: s.width, leafBytes: leafBytes(s.retracts), unordered: !s.retracts}
 	}
 	return j
 }

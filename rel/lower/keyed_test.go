@@ -40,6 +40,12 @@ func (f fact) row(s *column.Schema) Row {
 			b.Columns[i].AppendLong(x)
 		}
 	}
+	if len(b.Columns) > 3 { // a struct of v and k
+		pair := b.Columns[3]
+		pair.Children[0].AppendLong(f.V)
+		pair.Children[1].AppendLong(f.K)
+		pair.AppendElements()
+	}
 	return Row{Batch: b, Change: f.Change}
 }
 

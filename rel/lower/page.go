@@ -14,7 +14,7 @@ import (
 // The methods that return a page change it in place if they can, as append does.
 type page []byte
 
-// pageBytes is the size beyond which a page is split. A checkpoint writes each page that has changed.
+// pageBytes is the size of the largest pages, unless their entries are larger.
 const (
 	pageBits  = 12
 	pageBytes = 1 << pageBits

@@ -17,7 +17,7 @@ func (b *builder) changingTop(n *rel.Node, k *ranking, rows Rows, partition []in
 	retracts := in.Mode == rel.Retract
 	spec := stream.KeyedSpec[partitionState, Row, Row]{Expires: ttl > 0, Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[partitionState, Row, Row] {
-		return &ranker{ranking: k, out: n.Schema, retracts: retracts, ttl: ttl, forest: forest{of: 1, width: contenderBytes}}
+		return &ranker{ranking: k, out: n.Schema, retracts: retracts, ttl: ttl, forest: forest{of: 1, width: contenderBytes, leafBytes: leafBytes(retracts)}}
 	}
 	keyed := keying{in: in.Schema, columns: partition}.apply(rows, n.Name+" keys")
 	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.keeps, ", retractions: ", retracts))

@@ -24,8 +24,18 @@ func (t *tree) empty() bool { return len(t.Root) == 0 }
 type forest struct {
 	index, of int64 // of this tree among those of a key
 	width     int   // of a payload
+	leafBytes int   // the size beyond which a leaf is split
 	unordered bool  // entries stay in the order in which they were added, and cannot be found by key
 	pager
+}
+
+// leafBytes returns the size of leaves for an input. Retractions hit the leaves of a large tree at random, and a
+// checkpoint writes a whole leaf for each, so those are small.
+func leafBytes(retracts bool) int {
+	if retracts {
+		return pageBytes / 4
+	}
+	return pageBytes
 }
 
 // adopt stores a new page, and makes it child i of a parent.
@@ -99,7 +109,7 @@ func (f *forest) full(p page, height int32, key []byte) bool {
 	if height > 0 {
 		return len(p) > pageBytes-256 && p.len() >= 4
 	}
-	return len(p)+f.width+len(key)+4 > pageBytes && p.len() >= 2
+	return len(p)+f.width+len(key)+4 > f.leafBytes && p.len() >= 2
 }
 
 // descend returns the leaf for a key, for writing. It splits the full pages on its way.
@@ -137,7 +147,7 @@ func (f *forest) split(p *page, height int32, key []byte, rightmost bool) (separ
 	n := p.len()
 	if height == 0 && rightmost {
 		if f.unordered {
-			return nil, make(page, 0, pageBytes)
+			return nil, make(page, 0, f.leafBytes)
 		}
 		if last := p.entry(n - 1)[f.width:]; bytes.Compare(key, last) > 0 {
 			return between(last, key), nil

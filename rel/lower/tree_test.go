@@ -55,7 +55,7 @@ func TestTreeAgainstASortedList(t *testing.T) {
 	for seed := range testenv.Seeds(12) {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		run, h := treeHarness(t)
-		f := &forest{index: 1, of: 2, width: counterBytes, unordered: seed%4 == 3}
+		f := &forest{index: 1, of: 2, width: counterBytes, leafBytes: leafBytes(seed%2 == 0), unordered: seed%4 == 3}
 		prefix, rising := strings.Repeat("k", []int{0, 700, 5000}[seed%3]), seed%4 == 2
 		var want []string
 		var highest int32

@@ -98,7 +98,7 @@ func (u *updating) newGrouper() *grouper {
 	calls := &column.Schema{Fields: u.out.Fields[len(u.keys):]}
 	g := &grouper{updating: u, results: column.NewBatch(calls), layout: column.NewLayout(calls)}
 	for i := range u.sets {
-		g.forests = append(g.forests, forest{index: int64(i), of: int64(len(u.sets)), width: u.sets[i].width()})
+		g.forests = append(g.forests, forest{index: int64(i), of: int64(len(u.sets)), width: u.sets[i].width(), leafBytes: leafBytes(u.retracts)})
 	}
 	return g
 }

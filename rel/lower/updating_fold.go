@@ -1,6 +1,8 @@
 package lower
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 )
@@ -20,7 +22,7 @@ const noSet = -1
 
 func (u *updating) addFold(k int) (err error) {
 	plain := u.calls[k].AggregateCall
-	extreme := plain.Function == "min" || plain.Function == "max"
+	extreme := slices.Contains([]string{"min", "max", "min_by", "max_by"}, plain.Function)
 	f := fold{set: noSet, distinct: plain.Distinct && !extreme, extreme: extreme && u.retracts}
 	plain.Distinct = false
 	if f.Aggregate, err = expr.NewAggregate(plain); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
@@ -106,6 +107,23 @@ func TestFloatsCompareAsInSQL(t *testing.T) {
 	f := p.feeder()
 	f.step("a", []fact{{K: 0}, {K: 1}, {K: 1}, {K: 2}, {K: 3}}, "+3 2 0")
 	f.step("a", []fact{gone(fact{K: 2}), gone(fact{K: 3})}, "-3 2 0", "+3 1 1")
+}
+
+// These functions cannot take a retraction before its value, so they get it only when the value has come.
+func TestOtherFunctionsTakeRetractionsInAnyOrder(t *testing.T) {
+	p := &testPlan{t: t}
+	in := p.input("a", true)
+	in.Schema.Fields = append(in.Schema.Fields, column.Col("pair", column.NewSchema(column.Col("v", longType), column.Col("k", longType)).Struct()))
+	totals := p.add("totals", rel.Aggregate{Calls: []rel.Call{
+		{Name: "best", Function: "max_by", Argument: rel.Col("pair")},
+		{Name: "variance", Function: "var_pop", Argument: p.expr("cast(av as double)")},
+	}}, in)
+	p.add("select", rel.Project{Columns: []rel.Column{{Name: "best", Value: rel.Col("best")}, {Name: "variance", Value: p.expr("cast(variance as long)")}}}, totals)
+	f, top := p.feeder(streamtest.EvictAlways()), fact{K: 9, V: 50}
+	f.step("a", []fact{{K: 1, V: 2}, {K: 1, V: 2}, {K: 3, V: 8}, gone(top)}, "+3 8")
+	f.step("a", []fact{top})
+	f.step("a", []fact{gone(fact{K: 1, V: 2})}, "-3 8", "+3 9")
+	f.step("a", []fact{gone(fact{K: 3, V: 8})}, "-3 9", "+1 0")
 }
 
 func TestDecimalKeysOfDifferentScalesJoin(t *testing.T) {

@@ -3,6 +3,7 @@ package lower
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -99,18 +100,31 @@ func (g *rowGrouper) count(entry []byte, f *fold, sign int64) bool {
 
 // extreme adds the minimum or maximum of the current group to a column.
 func (s *valueSet) extreme(forest *forest, values *tree, f *fold, to *column.Vector) error {
-	largest := f.Function == "max"
+	largest := strings.HasPrefix(f.Function, "max")
 	for _, leaf := range forest.leaves(values, largest) {
 		for i := range leaf.len() {
 			if largest {
 				i = leaf.len() - 1 - i
 			}
 			if entry := leaf.entry(i); counter(entry, f.counter) > 0 {
-				_, err := to.AppendFromKey(view(entry[s.width():]))
-				return err
+				return f.appendExtreme(to, view(entry[s.width():]))
 			}
 		}
 	}
 	to.AppendNull()
 	return nil
+}
+
+// appendExtreme adds the value of a key to a column. Of min_by and max_by that is the last field of the argument.
+func (f *fold) appendExtreme(to *column.Vector, key string) error {
+	if !strings.HasSuffix(f.Function, "_by") {
+		_, err := to.AppendFromKey(key)
+		return err
+	}
+	whole := column.NewVector(f.Argument)
+	_, err := whole.AppendFromKey(key)
+	if err == nil {
+		to.AppendFrom(whole.Children[len(whole.Children)-1], 0)
+	}
+	return err
 }
