@@ -113,7 +113,7 @@ func (o IntervalJoin) state() State {
 func (o Aggregate) state(n *Node) State {
 	keeps := "the accumulators of each group"
 	keepsValues := slices.ContainsFunc(o.Calls, func(c Call) bool {
-		return c.Distinct || n.Inputs[0].Mode != Append && (c.Function == "min" || c.Function == "max")
+		return c.Distinct || n.Inputs[0].Mode != Append && !slices.Contains([]string{"count", "sum", "avg"}, c.Function)
 	})
 	if keepsValues {
 		keeps += ", with its distinct values"
