@@ -16,6 +16,7 @@ type searcher struct {
 	*regexp.Regexp
 	literal []byte
 	lead    int // the most characters of a match that precede the literal
+	simple  simplePattern
 }
 
 func newSearcher(text string) (*searcher, error) {
@@ -27,7 +28,7 @@ func newSearcher(text string) (*searcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, lead := &searcher{Regexp: r}, 0
+	s, lead := &searcher{Regexp: r, simple: simplify(tree)}, 0
 	for _, part := range sequence(tree) {
 		if part.Op == resyntax.OpLiteral && part.Flags&resyntax.FoldCase == 0 && len(part.Rune) > len(s.literal) && !slices.Contains(part.Rune, utf8.RuneError) {
 			s.literal, s.lead = []byte(string(part.Rune)), lead
@@ -84,11 +85,16 @@ func (s *searcher) group(text []byte, g int) (found []byte, ok bool) {
 		_, size := utf8.DecodeLastRune(text[:from])
 		from -= size
 	}
-	at := s.FindSubmatchIndex(text[from:])
-	if at == nil || at[2*g] < 0 {
+	start, end := -1, -1
+	if s.simple != nil && len(text)-from <= maxSimpleText {
+		start, end = s.simple.group(text, from, g)
+	} else if at := s.FindSubmatchIndex(text[from:]); at != nil && at[2*g] >= 0 {
+		start, end = from+at[2*g], from+at[2*g+1]
+	}
+	if start < 0 {
 		return nil, false
 	}
-	return text[from+at[2*g] : from+at[2*g+1]], true
+	return text[start:end], true
 }
 
 // extract returns the kernel of regexp_extract, which calls missing where the group has no match.

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-// The search that starts at a literal finds what the regular expression alone does.
+// The search that starts at a literal, or has no backtracking, finds what the regular expression alone does.
 func TestSearcherSkipsNoMatch(t *testing.T) {
 	for seed := range testenv.Seeds(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -19,7 +19,7 @@ func TestSearcherSkipsNoMatch(t *testing.T) {
 			}
 			return b.String()
 		}
-		s, err := newSearcher(join(4, "a", "ab", "é", "(&|^)", "(b?)", ".", `\b`, `\B`, "(a|éb)", "[^&]*", "(?i:A)", "$", "(a(b))", "b{2}"))
+		s, err := newSearcher(join(4, "a", "&", "ab", "é", "(&|^)", "(b?)", ".", `\b`, `\B`, "(a|éb)", "[^&]*", "(?i:A)", "$", "(a(b))", "b{2}", "([ab]+)", "(.*)", "[aé]*?", "((a)|&b|$)"))
 		if err != nil {
 			t.Fatal(err)
 		}
