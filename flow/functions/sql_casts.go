@@ -44,12 +44,12 @@ func (s set) sqlCasts() {
 		return c.SetText(nil)
 	})
 	s.kernel("flink_integer_input", "s", text, func(c *expr.Call) error {
-		whole, fraction, _ := bytes.Cut(bytes.TrimSpace(c.Text(0)), []byte("."))
+		whole, fraction, hasPoint := bytes.Cut(bytes.TrimSpace(c.Text(0)), []byte("."))
 		if len(bytes.Trim(fraction, "0123456789")) > 0 {
 			return c.SetText(c.Text(0))
 		}
 		c.Out = append(c.Out, whole...)
-		if len(fraction) > 0 && len(bytes.Trim(whole, "+-")) == 0 {
+		if hasPoint && len(bytes.Trim(whole, "+-")) == 0 {
 			c.Out = append(c.Out, '0')
 		}
 		return c.SetText(nil)

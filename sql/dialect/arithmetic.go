@@ -82,6 +82,11 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 	switch {
 	case op == "/" && left.integerInFlink() && right.integerInFlink() && b.asFlink(at, integerDivision):
 		return cast(apply("div", bigint, left, right), t)
+	case op == "%" && b.dialect == Flink && !isFloating(t) && left.t.Scale == 0 && right.t.Scale == 0:
+		if isDecimal(t) {
+			return cast(operation(op, nil, left, right).as(t), right.t)
+		}
+		t = right.t
 	case isDecimal(t):
 		t = decimalResult(op, b.decimalOperand(left), b.decimalOperand(right))
 	case op == "/" && b.dialect == Flink:
@@ -90,8 +95,6 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 		t = double
 	case t.Kind == column.KindFloat:
 		left, right = cast(left, t), cast(right, t)
-	case op == "%" && b.dialect == Flink && isInteger(t):
-		t = right.t
 	}
 	return operation(op, nil, left, right).as(t)
 }
@@ -101,7 +104,8 @@ func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
 
 // decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
 func (b *binder) decimalOperand(v value) *column.Type {
-	if v.e.Op == "lit" && isInteger(v.t) && b.dialect != Flink {
+	_, wasCast := v.at.(*syntax.Cast)
+	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && b.dialect != Flink {
 		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)
 	}
 	return b.dialect.asDecimal(v.t)
@@ -133,6 +137,9 @@ func (b *binder) div(left, right value) value {
 
 // timeArithmetic binds an operator with a date, a timestamp or an interval.
 func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) value {
+	if right.t.IsVoid() && left.t.IsInterval() && (op == "+" || op == "-") {
+		return null(left.t)
+	}
 	if op == "+" && !isMoment(left.t) && !(left.t.IsInterval() && right.t.IsInterval()) && !isText(left.t) {
 		left, right = right, left
 	}

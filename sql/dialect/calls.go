@@ -36,8 +36,13 @@ type functionTable map[string]*function
 // scalarFunctions is filled by init, because its functions bind expressions, which call functions.
 var scalarFunctions = functionTable{}
 
+// functionGroups are in the order of the manual.
+func functionGroups() []func(functionTable) {
+	return []func(functionTable){conditionalFunctions, textFunctions, numberFunctions, timeFunctions, nestedFunctions, jsonFunctions}
+}
+
 func init() {
-	for _, add := range []func(functionTable){conditionalFunctions, textFunctions, numberFunctions, timeFunctions, nestedFunctions, jsonFunctions} {
+	for _, add := range functionGroups() {
 		add(scalarFunctions)
 	}
 }
@@ -123,8 +128,8 @@ func (b *binder) argument(of string, v value, letter byte) value {
 	switch {
 	case v.t.IsVoid():
 		return cast(v, p.null)
-	case isText(v.t) && letter == 'n' && !v.varies:
-		return b.readAs(v, double)
+	case isText(v.t) && (letter == 'n' || letter == 'i') && !v.varies:
+		return b.readAs(v, p.null)
 	case isText(v.t) && (letter == 'd' || letter == 't') && !v.varies:
 		return b.readAs(v, p.null)
 	case isText(v.t) && (letter == 'd' || letter == 't'), letter == 'c' && p.accepts(v.t):

@@ -39,7 +39,7 @@ func textFunctions(f functionTable) {
 	f.add("replace", "ss?s", func(c *call) value {
 		return c.byDialect(c.name, text, emptySearch, len(c.args) == 2 || c.args[1].isConstant(notEmpty))
 	})
-	f.add("lpad rpad", "si?s", func(c *call) value {
+	f.add("lpad rpad", "ci?s", func(c *call) value {
 		return c.byDialect(c.name, text, padding, len(c.args) == 2 || c.args[1].isConstant(notNegative) && c.args[2].isConstant(notEmpty))
 	})
 	f.add("substring substr", "si?i", func(c *call) value {

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -39,7 +40,12 @@ func timeFunctions(f functionTable) {
 	f.plain("unix_seconds unix_millis unix_micros", "t", bigint)
 	f.plain("timestamp_seconds timestamp_millis timestamp_micros", "i", timestamp)
 	f.plain("from_utc_timestamp to_utc_timestamp", "tz", timestamp)
-	f.plain("convert_timezone", "zzt", timestampNTZ)
+	f.add("convert_timezone", "zx?x", func(c *call) value {
+		if len(c.args) == 2 {
+			c.args = slices.Insert(c.args, 0, textLiteral("UTC"))
+		}
+		return apply(c.name, timestampNTZ, c.args[0], c.argument(c.name, c.args[1], 'z'), c.argument(c.name, c.args[2], 't'))
+	})
 	f.plain("from_unixtime", "i?f", text)
 	f.add("date_format", "ts", func(c *call) value {
 		name := c.name

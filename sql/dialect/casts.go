@@ -67,7 +67,8 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 		return b.toText(v)
 	case isText(from) && !t.IsInterval():
 		return plain(b.fromText(v, t, try))
-	case isNumber(from) && isNumber(t), isMoment(from) && isMoment(t), isTimestamp(from) && isInteger(t):
+	case isNumber(from) && isNumber(t), isMoment(from) && isMoment(t), isTimestamp(from) && isInteger(t),
+		from.IsInterval() && t.IsInterval() && from.CountsMonths() == t.CountsMonths():
 		return plain(v)
 	case isBoolean(from) && isNumber(t):
 		return plain(cast(v, integer))

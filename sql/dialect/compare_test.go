@@ -9,8 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -72,6 +74,36 @@ func TestFlink(t *testing.T) {
 	in := loadTable(t)
 	stricter := []string{"CAST(ts AS STRING)", "CAST(l AS INT)", "TRY_CAST(l AS INT)"}
 	checkAll(t, in, Flink, recordedFlinkAnswers(t, in), stricter, []string{"f * x", "map_keys(m)", "map_values(m)"})
+}
+
+// The answers that were recorded for flows hold too, where SQL has the expression.
+func TestSparkAnswersOfFlows(t *testing.T) {
+	data, err := os.ReadFile("../../flow/functions/testdata/spark.tsv")
+	must(t, err)
+	all, refused := 0, 0
+	for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n")[1:] {
+		text, want, _ := strings.Cut(line, "\t")
+		x, err := parse(Spark, text)
+		must(t, err)
+		all++
+		e, err := Spark.Expr(x, new(column.Schema))
+		if err != nil {
+			if !strings.HasPrefix(want, "!") {
+				t.Logf("%s: %v", text, err)
+				refused++
+			}
+			continue
+		}
+		p, err := rel.Compile(e, new(column.Schema))
+		must(t, err)
+		value, err := p.Value()
+		if got := strings.NewReplacer("\r", "", "\n", `\n`).Replace(value.Text()); err == nil && got != want {
+			t.Errorf("%s is %s, want %s", text, got, want)
+		}
+	}
+	if refused > all/20 {
+		t.Errorf("%d of %d expressions are refused", refused, all)
+	}
 }
 
 // Without a dialect, an expression is refused exactly if Spark and Flink have different values for it.

@@ -87,7 +87,8 @@ const failed = "!"
 
 func flinkAnswers(t testing.TB, expressions []string, r flink.Result) []answer {
 	if r.Error != "" {
-		t.Fatalf("Flink fails for %q: %s", expressions, r.Error)
+		t.Errorf("Flink fails with %s for %q", r.Error, expressions)
+		return nil
 	}
 	rows, err := r.Final()
 	must(t, err)
