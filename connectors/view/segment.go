@@ -1,7 +1,8 @@
 package view
 
 import (
-	"math/rand/v2"
+	"crypto/rand"
+	"encoding/binary"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -62,7 +63,14 @@ func (s *segment) begin() {
 	if s.id != 0 && len(s.sizes) < segmentRows && len(s.deleted) < segmentRows && s.bytes < segmentBytes {
 		return
 	}
-	*s = segment{id: rand.Int64() | 1, sizes: s.sizes[:0], free: s.free[:0], deleted: map[string]placed{}}
+	*s = segment{id: newSegmentID(), sizes: s.sizes[:0], free: s.free[:0], deleted: map[string]placed{}}
+}
+
+// newSegmentID returns an id that no subtask of any attempt has used, without their having to agree.
+func newSegmentID() int64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return int64(binary.BigEndian.Uint64(b[:])>>1) | 1
 }
 
 // add puts the row of a change into the view.
