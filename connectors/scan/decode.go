@@ -107,7 +107,11 @@ func jsonForm[T any](s *Scan, object objectOf[T], parse parser, kind kindOf[T]) 
 		}
 		return d, nil
 	}
-	return form[T]{decode: decode, kind: kind, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, object, parse) }}
+	text := func(rec *T) string {
+		text, _ := object(rec) // with an error it is the record itself
+		return string(text)
+	}
+	return form[T]{decode: decode, kind: kind, text: text, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, object, parse) }}
 }
 
 func timeSchema(field string) *column.Schema {
@@ -185,7 +189,7 @@ func decodeLines[T any](schema *column.Schema, optional []bool, records []T, val
 func columnForm(s *Scan) form[record.Row] {
 	schema, optional := s.decodedSchema()
 	readers := sync.Pool{New: func() any { return codec.NewColumnReader(schema, optional) }}
-	f := form[record.Row]{time: columnTime, origins: noOrigins[record.Row]}
+	f := form[record.Row]{time: columnTime, text: (*record.Row).String, origins: noOrigins[record.Row]}
 	f.decode = func(rows []record.Row) (d decoded, err error) {
 		x, _ := readers.Get().(*codec.ColumnReader)
 		defer readers.Put(x)

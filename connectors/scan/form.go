@@ -18,6 +18,8 @@ type form[T any] struct {
 	decode func(records []T) (decoded, error)
 	// time returns the function that reads a timestamp field of one record.
 	time func(field string) func(T) time.Time
+	// text returns a record as a dead letter holds it.
+	text func(rec *T) string
 	// origins returns the provenance of each record, or nil if none is wanted.
 	origins func(records []T) []record.Origin
 	// describe returns a record for Metadata.Append, and may use scratch for it. If it is nil, the values of metadata

@@ -66,6 +66,8 @@ type EventTime struct {
 	// Compute, unless it is nil, gives the value of Field. It returns the time of a batch of one row with the columns Reads.
 	Compute func(row *column.Batch) time.Time
 	Reads   *column.Schema
+	// Missing, unless it is nil, is the reason for which a record without a time is rejected.
+	Missing error
 
 	// Accept reports whether a row may advance the watermark. If it is set, records that do not fit the schema may not.
 	Accept func(record.Row) bool
@@ -177,6 +179,12 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			}
 			for row, i := range d.accepted() {
 				out.For(first + i)
+				if s.Time != nil && s.Time.Missing != nil && out.Time().Equal(NoTime) {
+					if err := s.Reject(out, f.text(&records[first+i]), at(origins, first+i), s.Time.Missing); err != nil {
+						return err
+					}
+					continue
+				}
 				kind := f.kind.of(&records[first+i])
 				out.Emit(record.Row{
 					Batch: d.batch, At: int32(row), Change: kind, Excluded: tombstones && kind == dataflow.Delete,

@@ -213,31 +213,30 @@ func cutCSVField(f *record.Format, line *string) (text string, quoted bool, err 
 	return all.String(), true, nil
 }
 
-// AppendFormat appends a row in a format. columns has the position in the row of each of the format's fields.
-func AppendFormat(dst []byte, f *record.Format, r record.Row, columns []int) ([]byte, error) {
+// AppendFormat appends a row in a format. Its columns are the format's fields.
+func AppendFormat(dst []byte, f *record.Format, r record.Row) ([]byte, error) {
 	switch f.Name {
 	case record.JSON:
-		return appendObject(dst, f, r, columns)
+		return appendObject(dst, f, r)
 	case record.Debezium:
 		before, after := `{"before":null,"after":`, `,"op":"c"}`
 		if r.Gone() {
 			before, after = `{"before":`, `,"after":null,"op":"d"}`
 		}
-		dst, err := appendObject(append(dst, before...), f, r, columns)
+		dst, err := appendObject(append(dst, before...), f, r)
 		return append(dst, after...), err
 	case record.CSV:
-		return appendCSVLine(dst, f, r, columns), nil
+		return appendCSVLine(dst, f, r), nil
 	case record.Raw:
-		return appendRaw(dst, r.Batch.Columns[columns[0]], int(r.At)), nil
+		return appendRaw(dst, r.Batch.Columns[0], int(r.At)), nil
 	default:
 		return dst, fmt.Errorf("this weir cannot write the format %q", f.Name)
 	}
 }
 
-func appendObject(dst []byte, f *record.Format, r record.Row, columns []int) ([]byte, error) {
+func appendObject(dst []byte, f *record.Format, r record.Row) ([]byte, error) {
 	w := jsonWriter{b: append(dst, '{'), sqlTimes: !f.ISOTimes}
-	for i, c := range columns {
-		v := r.Batch.Columns[c]
+	for i, v := range r.Batch.Columns {
 		if f.OmitNulls && v.Null(int(r.At)) {
 			continue
 		}
@@ -262,13 +261,13 @@ func appendSQLTime(dst []byte, v *column.Vector, i int) []byte {
 	return dst
 }
 
-func appendCSVLine(dst []byte, f *record.Format, r record.Row, columns []int) []byte {
-	for n, c := range columns {
+func appendCSVLine(dst []byte, f *record.Format, r record.Row) []byte {
+	for n, v := range r.Batch.Columns {
 		if n > 0 {
 			dst = append(dst, f.Delimiter...)
 		}
 		var text string
-		switch v, at := r.Batch.Columns[c], int(r.At); {
+		switch at := int(r.At); {
 		case v.Null(at):
 			if f.Null != nil {
 				dst = append(dst, *f.Null...)

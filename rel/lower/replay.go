@@ -60,7 +60,7 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
 		reader := b.sourceReader(s, s.input)
-		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
+		if reader.Time = s.rule; s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
 			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
 		rows = append(rows, b.ordered(s, b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), nil))

@@ -49,6 +49,9 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	if changes != nil {
 		rule.Reads = changes.record
 	}
+	if !s.Changes && !s.Retracts { // a delete needs no time
+		rule.Missing = missingTime(value)
+	}
 	rule.Compute = func(row *column.Batch) time.Time {
 		if changes != nil {
 			if row = changes.newest(row); row == nil {
@@ -62,6 +65,10 @@ func (s source) timeRule() (*scan.EventTime, error) {
 		return time.UnixMicro(v.Longs[0])
 	}
 	return rule, nil
+}
+
+func missingTime(value *expr.Expr) error {
+	return fmt.Errorf("the record has no event time, because %s is null or cannot be computed", value)
 }
 
 func (s source) isMetadata(name string) bool {
@@ -125,7 +132,7 @@ func (b *builder) finishRows(s source, rows Rows, name string) Rows {
 		for i := range run.At {
 			out.For(from + i)
 			if out.Time().Equal(noTime) && !rows[from+i].Gone() {
-				return fmt.Errorf("the record has no event time, because %s is null or cannot be computed", s.Time.Value)
+				return missingTime(s.Time.Value)
 			}
 			times.AppendLong(out.Time().UnixMicro())
 		}
@@ -238,8 +245,10 @@ func (d *debezium) expand(out stream.Emitter[Row], rows []Row, from int, run rec
 		case name != "u":
 			add(after, stream.Insert)
 		default:
-			if !lacksBefore {
+			if !d.byKey {
 				add(before, stream.UpdateBefore)
+			} else if !lacksBefore { // the key may have changed
+				add(before, stream.Delete)
 			}
 			add(after, stream.UpdateAfter)
 		}

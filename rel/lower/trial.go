@@ -30,7 +30,8 @@ type trial struct {
 // A trialStep does to one row what an operator does, and has no other effect.
 type trialStep func(r Row) ([]Row, error)
 
-// newTrial returns nil for a plan that has no use for the watermark, or fails at a rejected record.
+// newTrial returns nil for a plan that has no use for the watermark, or fails at a rejected record. The plan of
+// an SQL job is no chain of steps, so there only the records that cannot be decoded are kept from the watermark.
 func newTrial(p *rel.Plan, action rel.Action) *trial {
 	t, timed := &trial{untried: -1}, false
 	for _, n := range p.Nodes {
@@ -42,6 +43,9 @@ func newTrial(p *rel.Plan, action rel.Action) *trial {
 		case rel.Aggregate, rel.Deduplicate:
 			timed = true
 		}
+	}
+	if p.Errors.SQL && action != rel.Fail {
+		return &trial{untried: -1, over: true}
 	}
 	if action == rel.Fail || !timed {
 		return nil

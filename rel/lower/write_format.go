@@ -10,6 +10,26 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// retyped returns the values of a vector under a type that differs only in whether timestamps have a zone.
+func retyped(v *column.Vector, t *column.Type) *column.Vector {
+	if t.IsVariant() {
+		return v
+	}
+	out := *v
+	out.Type, out.Children = t, slices.Clone(v.Children)
+	for i, child := range v.Children {
+		switch {
+		case t.Kind == column.KindStruct:
+			out.Children[i] = retyped(child, t.Fields[i].Type)
+		case t.Kind == column.KindMap && i == 0:
+			out.Children[i] = retyped(child, t.Key)
+		default:
+			out.Children[i] = retyped(child, t.Elem)
+		}
+	}
+	return &out
+}
+
 // encode adds the operator that gives rows the columns of rel.Write.Encoded.
 func (b *builder) encode(n *rel.Node, op rel.Write, rows Rows) (Rows, error) {
 	schema, formats := op.Encoded(n.Schema), []*rel.Format{op.Format, op.KeyFormat}
@@ -29,9 +49,13 @@ func (b *builder) encode(n *rel.Node, op rel.Write, rows Rows) (Rows, error) {
 		own, batch := rows[from:from+len(run.At)], &column.Batch{Schema: schema, Len: len(run.At)}
 		var text []byte
 		for k, f := range formats {
-			v := column.NewVector(column.Of(column.KindString))
+			v, fields := column.NewVector(column.Of(column.KindString)), &column.Batch{Len: run.Batch.Len}
+			for i, c := range columns[k] {
+				fields.Columns = append(fields.Columns, retyped(run.Batch.Columns[c], f.Fields[i].Type))
+			}
 			for _, r := range own {
-				if text, err = codec.AppendFormat(text[:0], f, r, columns[k]); err != nil {
+				r.Batch = fields
+				if text, err = codec.AppendFormat(text[:0], f, r); err != nil {
 					return err
 				}
 				v.AppendBytes(text)
