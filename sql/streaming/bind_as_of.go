@@ -16,16 +16,30 @@ func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind rel.JoinKind, out
 		b.refuse(t.AsOf, "FOR SYSTEM_TIME AS OF needs an INNER or a LEFT JOIN")
 	}
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *left}
-	at := s.fieldsOf(t.AsOf.Value)[0]
 	table := *t
 	table.AsOf = nil
-	p := b.pair(x, &s.relation, b.namedTable(&table), outer)
+	right, at := b.namedTable(&table), ""
+	if !namesOwnProctime(t.AsOf.Value, left, right) {
+		at = s.fieldsOf(t.AsOf.Value)[0]
+	}
+	p := b.pair(x, &s.relation, right, outer)
 	join := rel.Join{Kind: kind, Residual: p.condition()}
 	if join.Residual != nil && join.Residual.Volatile() {
 		b.refuse(x.On, "the condition of a join must give the same result each time: compute the value in a view of one side")
 	}
-	if s.node.TimeOf(at) != rel.ProcessingTime {
+	if at != "" && s.node.TimeOf(at) != rel.ProcessingTime {
 		return p.join(rel.TemporalJoin{Join: join, LeftTime: at})
 	}
 	return p.join(rel.LookupJoin{Join: join})
+}
+
+// namesOwnProctime reports whether the time of a join is a processing time of the right side, which is that of the left
+// side too.
+func namesOwnProctime(at syntax.Expr, left, right *relation) bool {
+	name, ok := at.(*syntax.Column)
+	if !ok || len(name.Name) != 1 || left.find(nil, name.Name[0].Name) != nil {
+		return false
+	}
+	found := right.find(nil, name.Name[0].Name)
+	return len(found) == 1 && right.node.TimeOf(right.columns[found[0]].field) == rel.ProcessingTime
 }

@@ -45,10 +45,19 @@ type object struct {
 
 	table *table    // nil for a view
 	rows  *relation // of a view; nil if it has a mistake or a schedule
-	// mistake is that of a temporary view. It counts only if the view is not one that merely serves full refreshes.
-	mistake *syntax.Error
-	used    bool
+	// mistakes are those of a temporary view. They do not count if the view only serves full refreshes.
+	mistakes []*syntax.Error
+	used     bool
 }
+
+// scheduled reports whether the object is a view that is refreshed in full.
+func (o *object) scheduled() bool {
+	view, ok := o.statement.(*syntax.CreateMaterialized)
+	return ok && view.Schedule != nil
+}
+
+// broken reports whether the statement of the object has a mistake, so that using it is no further one.
+func (o *object) broken() bool { return o.table == nil && o.rows == nil && !o.scheduled() }
 
 // Compile makes a job of the text of a file. Its error is a *Mistakes, with at least the first mistake of each statement.
 func Compile(file, text string, o Options) (*Job, error) {
@@ -202,7 +211,7 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 	if o.table != nil {
 		return c.read(o.table, name)
 	}
-	if view, ok := o.statement.(*syntax.CreateMaterialized); ok && view.Schedule != nil {
+	if o.scheduled() {
 		if t := c.lakeTable(name.Name); t != nil {
 			o.table = t
 			return c.read(t, name)
@@ -210,10 +219,8 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 		c.fail(name, UnknownTable, "%s is refreshed on a schedule, and can be read once it has been refreshed: move this statement to another file", o.name)
 	}
 	switch {
-	case o.mistake != nil:
-		c.stop(o.mistake)
-	case o.rows == nil:
-		c.stop()
+	case o.broken():
+		c.stop(o.mistakes...)
 	case name.Hints != nil:
 		c.refuse(name.Hints[0], "%s is a view, and a hint is for a declared table", o.name)
 	case c.watermarks[name.From] != nil:
@@ -288,14 +295,14 @@ func (c *compiler) queryHints(hints []*syntax.Hint) {
 func (c *compiler) checkUnused() {
 	for _, o := range slices.Backward(c.defined) {
 		for _, read := range o.reads {
-			read.used = true
+			read.used = read.used || read.table == nil
 		}
 		switch t := o.table; {
 		case o.used:
-		case o.mistake != nil:
-			c.report(o.mistake)
-		case t != nil && t.Syntax != nil:
+		case t != nil:
 			c.report(t.unusable()...)
+		default:
+			c.report(o.mistakes...)
 		}
 	}
 }

@@ -21,7 +21,7 @@ type formats struct {
 
 // readFormats takes the options that say how rows are written in records.
 func (e *endpoint) readFormats(t *table, sink bool) {
-	fields := t.physical
+	fields := t.recorded
 	if t.flavor.connector == "kafka" {
 		fields = e.readKeyFormat(t)
 	}
@@ -40,8 +40,14 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 		return
 	}
 	e.value = e.format(prefix, cmp.Or(named, &syntax.Option{Span: t.at.Pos(), Value: record.JSON}), fields)
-	if e.value.Name == record.Debezium && (t.flavor.upserts || sink && e.value.Wrapped) {
-		e.fail(named, "debezium-json is for the connectors kafka and filesystem, and is written without its schema")
+	switch {
+	case e.value.Name != record.Debezium:
+	case t.flavor.upserts:
+		e.fail(named, "debezium-json has its own updates and deletes: use 'connector' = 'kafka'")
+	case len(fields) < len(t.recorded):
+		e.fail(named, "a change in debezium-json has all columns: remove 'value.fields-include'")
+	case sink && e.value.Wrapped:
+		e.fail(named, "debezium-json is written without its schema: remove 'debezium-json.schema-include'")
 	}
 }
 
@@ -55,28 +61,28 @@ func (e *endpoint) readKeyFormat(t *table) []column.Field {
 		e.fail(listed, "the key of upsert-kafka is the PRIMARY KEY: remove 'key.fields'")
 	case t.flavor.upserts && (names == nil || named == nil):
 		e.fail(nil, "upsert-kafka needs a PRIMARY KEY and 'key.format', such as 'json' or 'raw'")
-		return t.physical
+		return t.recorded
 	case t.flavor.upserts:
 	case named == nil && listed == nil && !exceptKey && prefix == "":
-		return t.physical
+		return t.recorded
 	case named == nil || listed == nil || splitList(listed.Value) == nil:
 		e.fail(cmp.Or(named, listed), "the options of Kafka's key need both 'key.format' and 'key.fields'")
-		return t.physical
+		return t.recorded
 	default:
 		names = splitList(listed.Value)
 	}
 	var key []column.Field
 	for _, name := range names {
-		i := column.FieldIndex(t.physical, name)
-		if i < 0 || !strings.HasPrefix(t.physical[i].Name, prefix) {
+		i := column.FieldIndex(t.recorded, name)
+		if i < 0 || !strings.HasPrefix(t.recorded[i].Name, prefix) {
 			e.fail(listed, "the key field %s is no physical column of %s, or lacks the 'key.fields-prefix'", name, t.Name)
-			return t.physical
+			return t.recorded
 		}
-		key = append(key, t.physical[i])
+		key = append(key, t.recorded[i])
 	}
 	if named == nil || key == nil {
 		e.fail(listed, "Kafka's key needs 'key.format' and at least one field")
-		return t.physical
+		return t.recorded
 	}
 	if e.key = e.format("key.", named, key); e.key.Name == record.Debezium {
 		e.fail(named, "the format of a key is json, csv or raw")
@@ -84,7 +90,7 @@ func (e *endpoint) readKeyFormat(t *table) []column.Field {
 	if e.key.Prefix = prefix; prefix != "" && !exceptKey {
 		e.fail(named, "'key.fields-prefix' needs 'value.fields-include' = 'EXCEPT_KEY'")
 	}
-	return slices.DeleteFunc(slices.Clone(t.physical), func(f column.Field) bool { return exceptKey && column.FieldIndex(key, f.Name) >= 0 })
+	return slices.DeleteFunc(slices.Clone(t.recorded), func(f column.Field) bool { return exceptKey && column.FieldIndex(key, f.Name) >= 0 })
 }
 
 // format takes the options of the format that an option names. Their keys start with prefix and the format's name.

@@ -128,9 +128,9 @@ func (c *compiler) insert(s *syntax.Insert) {
 	switch {
 	case o == nil:
 		c.fail(&s.Table[0], UnknownTable, "there is no table %s: declare it with CREATE TABLE before this statement", s.Table)
-	case o.table == nil && o.rows == nil && o.mistake == nil:
-		c.stop()
-	case o.table == nil, o.table.lake != nil && o.table.lake.View:
+	case o.broken():
+		c.stop(o.mistakes...)
+	case o.table == nil, o.scheduled(), o.table.lake != nil && o.table.lake.View:
 		c.fail(&s.Table[0], Invalid, "%s is a view, which only its own query writes: insert into a table", s.Table)
 	}
 	o.used = true

@@ -46,7 +46,7 @@ type Job struct {
 	Parameters map[string]string // with the values that the plan has
 	Warnings   []*syntax.Error
 
-	Tables         []*Table // those that are declared, and then those of the lake that are read
+	Tables         []*Table // those that are declared, and those of the lake that it uses
 	TemporaryViews []*syntax.CreateView
 	Views          []*View
 	Inserts        []*Insert

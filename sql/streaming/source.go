@@ -192,8 +192,9 @@ func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) r
 			}
 			e.set(e.values, spec.MetadataOption+"."+f.Name, nil, names[i])
 			if own := t.source.Metadata[i].Type; !own.Equal(f.Type) && !(isTimestamp(own) && isTimestamp(f.Type)) {
-				value, f.Type = rel.Formatted(expr.CastTo(value, f.Type)), own
-				c.typeOf(def, value, read)
+				converted, err := c.dialect.Convert(def, value, own, f.Type)
+				c.check(def, err)
+				value, f.Type = converted, own
 			}
 			f.Nullable = true
 		}
@@ -254,7 +255,7 @@ func (c *compiler) delay(t *table, w *syntax.Watermarked) *watermark {
 	case out.column != "" && t.Schema.Index(out.column) >= 0:
 		c.fail(&w.As, syntax.Duplicate, "%s has a column %s already: choose another name", t.Name, out.column)
 	case out.column != "":
-		out.added = c.scalar(w.X, t.stored)
+		out.added = c.rowValue(w.X, t.stored)
 	case isColumn && (len(name.Name) == 1 || t.Schema.Index(name.Name[0].Name) < 0):
 		out.column = name.Name[len(name.Name)-1].Name
 	default:

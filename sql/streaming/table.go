@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -22,7 +24,10 @@ type table struct {
 	source    *spec.Source // nil if the connector has none
 	sink      *spec.Sink   // likewise
 
+	inherited bool // by the LIKE of another table, which may add the options that it lacks
+
 	physical []column.Field // the columns that records have
+	recorded []column.Field // the same, with the types by which a format writes them
 	stored   *column.Schema // these and the metadata columns, in their order
 	computed map[string]*expr.Expr
 
@@ -33,7 +38,7 @@ type table struct {
 // unusable returns the mistakes of a table that is neither a source nor a sink.
 func (t *table) unusable() []*syntax.Error {
 	switch {
-	case t.notRead == nil || t.notWritten == nil:
+	case t.notRead == nil || t.notWritten == nil, t.inherited:
 		return nil
 	case t.source == nil || t.sink != nil && len(t.notWritten) < len(t.notRead):
 		return t.notWritten
@@ -128,8 +133,6 @@ func typeSyntax(at syntax.Span, t *column.Type) *syntax.Type {
 		for _, f := range t.Fields {
 			out.Fields = append(out.Fields, &syntax.ColumnDef{Span: at, Name: syntax.Ident{Span: at, Name: f.Name}, Type: typeSyntax(at, f.Type), NotNull: !f.Nullable})
 		}
-	case t.Kind == column.KindTimestamp:
-		out.Name = "timestamp_ltz"
 	case t.Kind == column.KindBinary:
 		out.Name = "bytes"
 	default:
@@ -146,12 +149,12 @@ func (c *compiler) inherit(s *syntax.DeclareTable, like *object) {
 	switch {
 	case like == nil:
 		c.fail(&s.Like[0], UnknownTable, "there is no table %s: declare it before this statement", s.Like)
-	case like.table == nil && like.rows == nil && like.mistake == nil:
-		c.stop()
+	case like.broken():
+		c.stop(like.mistakes...)
 	case like.table == nil:
 		c.fail(&s.Like[0], Invalid, "LIKE takes a table, and %s is a view", s.Like)
 	}
-	like.used = true
+	like.table.inherited = true
 	base, actions := like.table.Syntax, map[string]string{"OPTIONS": "OVERWRITING"}
 	for _, o := range s.LikeOptions {
 		if actions[o.Feature] = o.Action; o.Feature == "ALL" {
@@ -205,6 +208,27 @@ func (c *compiler) columnType(def *syntax.ColumnDef) *column.Type {
 	return t
 }
 
+// recordType returns the type by which a format writes a column. Flink's TIMESTAMP has no zone there.
+func (c *compiler) recordType(declared *syntax.Type) *column.Type {
+	t, err := c.dialect.Type(syntax.Rewrite(declared, func(n syntax.Node) syntax.Node {
+		if t, ok := n.(*syntax.Type); ok && t.Name == "timestamp" && c.dialect != dialect.Spark {
+			t.Name = "timestamp_ntz"
+		}
+		return n
+	}))
+	c.check(declared, err)
+	return t
+}
+
+// rowValue binds an expression of a definition, which reads one row with the columns of a schema.
+func (c *compiler) rowValue(x syntax.Expr, in *column.Schema) *expr.Expr {
+	if hasSubquery(x) {
+		c.refuse(x, "this expression reads one row, and cannot have a subquery: move it into a view")
+	}
+	row := block{binder: &c.binder, Select: &syntax.Select{Span: x.Pos()}, relation: *relationOf(c.add(x, rel.Input{Schema: in}))}
+	return row.expr(x)
+}
+
 // readColumns binds the columns and the primary key of a table.
 func (c *compiler) readColumns(t *table) {
 	s, key := t.Syntax, syntax.Names(t.Syntax.PrimaryKey)
@@ -221,6 +245,8 @@ func (c *compiler) readColumns(t *table) {
 				f := column.Field{Name: def.Name.Name, Type: c.columnType(def), Nullable: !def.NotNull && !column.ContainsFold(key, def.Name.Name)}
 				if t.stored.Fields = append(t.stored.Fields, f); def.Metadata == nil {
 					t.physical = append(t.physical, f)
+					f.Type = c.recordType(def.Type)
+					t.recorded = append(t.recorded, f)
 				}
 			})
 		}
@@ -236,7 +262,7 @@ func (c *compiler) readColumns(t *table) {
 			t.Schema.Fields = append(t.Schema.Fields, column.Col(def.Name.Name, t.stored.Fields[t.stored.Index(def.Name.Name)].Type))
 			continue
 		}
-		e := c.scalar(def.Computed, t.stored)
+		e := c.rowValue(def.Computed, t.stored)
 		t.computed[def.Name.Name] = e
 		t.Schema.Fields = append(t.Schema.Fields, column.Col(def.Name.Name, c.typeOf(def.Computed, e, t.stored)))
 	}

@@ -27,11 +27,11 @@ func (c *compiler) named(q *syntax.Query) (all []*object) {
 func (c *compiler) temporaryView(s *syntax.CreateView) {
 	reads := c.named(s.Query)
 	var rows *relation
-	err := c.try(func() {
+	mistakes := c.capture(func() {
 		rows = c.aliased(s, c.bind(s.Query), syntax.Alias{Name: s.View[len(s.View)-1], Columns: s.Columns})
 	})
 	if o := c.define(s, s.View, s.Replace, s.IfNotExists); o != nil {
-		o.reads, o.rows, o.mistake = reads, rows, err
+		o.reads, o.rows, o.mistakes = reads, rows, mistakes
 		c.job.TemporaryViews = append(c.job.TemporaryViews, s)
 	}
 }
@@ -69,7 +69,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 			c.fail(e, syntax.Duplicate, "two constraints are named %s", e.Name.Name)
 		}
 		seen[strings.ToLower(e.Name.Name)] = true
-		n = c.add(e, rel.Expect{Name: e.Name.Name, Condition: c.scalar(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
+		n = c.add(e, rel.Expect{Name: e.Name.Name, Condition: c.rowValue(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
 		n.Name = c.nodeName(v.Name+" expects "+e.Name.Name, "again") // its metric has this name
 		n.Step = n.Name
 	}
