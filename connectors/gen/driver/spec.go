@@ -26,7 +26,7 @@ func DatagenSpec() spec.Spec {
 			Doc: "generated rows with the declared columns, the same in every run", Options: datagenOptions,
 			ExactlyOnce: true, Guarantee: "checkpoints hold the number of the next row",
 		},
-		Driver: Datagen{}, Declare: declareDatagen, Bounded: true, Replayable: true, Columnar: true,
+		Driver: Datagen{}, Declare: declareDatagen, Replayable: true, Columnar: true,
 	}}
 }
 
