@@ -1,9 +1,9 @@
 package functions
 
 import (
+	"crypto/rand"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -51,13 +51,22 @@ func (s set) volatile() {
 	now := func() int64 { return clock.Wall().Now().UnixMilli() * 1000 }
 	s.kernel("current_timestamp proctime", "", moment, func(c *expr.Call) error { return c.SetInt(now()) })
 	s.kernel("current_date", "", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) })
-	s.kernel("rand", "", double, func(c *expr.Call) error { return c.SetFloat(rand.Float64()) })
+	s.kernel("rand", "", double, func(c *expr.Call) error { return c.SetFloat(float64(randomBits()>>11) / (1 << 53)) })
 	s.kernel("uuid", "", text, func(c *expr.Call) error {
-		a, b := rand.Uint64(), rand.Uint64()
+		a, b := randomBits(), randomBits()
 		c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
 		return c.SetText(nil)
 	})
 	for _, name := range strings.Fields("current_timestamp proctime current_date rand uuid") {
 		s[name].Volatile = true
 	}
+}
+
+func randomBits() (x uint64) {
+	var b [8]byte
+	rand.Read(b[:]) //nolint:errcheck // it never fails
+	for _, part := range b {
+		x = x<<8 | uint64(part)
+	}
+	return x
 }

@@ -31,13 +31,11 @@ type aggregateFunction struct {
 	bind    func(c *aggregateCall)
 }
 
-// aggregateFunctions is filled by init, as scalarFunctions is.
-var aggregateFunctions = map[string]aggregateFunction{}
-
-func init() {
+var aggregateFunctions = func() map[string]aggregateFunction {
+	all := map[string]aggregateFunction{}
 	add := func(names, takes string, ordered bool, bind func(*aggregateCall)) {
 		for _, name := range strings.Fields(names) {
-			aggregateFunctions[name] = aggregateFunction{takes, ordered, bind}
+			all[name] = aggregateFunction{takes, ordered, bind}
 		}
 	}
 	as := func(function string) func(*aggregateCall) {
@@ -62,7 +60,8 @@ func init() {
 	add("listagg string_agg", "c?s", true, (*aggregateCall).listagg)
 	add("collect_list collect_set array_agg", "x", true, (*aggregateCall).collectArray)
 	add("collect", "x", false, func(c *aggregateCall) { c.add(c.name, c.entry(true, c.args[0])) })
-}
+	return all
+}()
 
 // IsAggregate reports whether a name is that of an aggregate function.
 func (Dialect) IsAggregate(name syntax.Name) bool {
@@ -72,7 +71,7 @@ func (Dialect) IsAggregate(name syntax.Name) bool {
 // Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
 func (d Dialect) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
 	defer catch(&err)
-	c := &aggregateCall{call: call{binder: &binder{d, in}, x: x, name: strings.ToLower(x.Name.String())}}
+	c := &aggregateCall{call: call{binder: &binder{d, in, scalarFunctions}, x: x, name: strings.ToLower(x.Name.String())}}
 	f, orders, args := aggregateFunctions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
 	switch {
 	case f.bind == nil:

@@ -16,9 +16,13 @@ import (
 
 // A binder turns syntax into values. It stops at a mistake by a panic with a *syntax.Error.
 type binder struct {
-	dialect Dialect
-	in      *column.Schema
+	dialect   Dialect
+	in        *column.Schema
+	functions functionTable
 }
+
+// spark returns the binder for a part of an expression that has Spark's meaning in every dialect.
+func (b *binder) spark() *binder { return &binder{Spark, b.in, b.functions} }
 
 // A value is an expression with what is known of it. The type of the literal NULL is void.
 type value struct {

@@ -33,19 +33,19 @@ type call struct {
 
 type functionTable map[string]*function
 
-// scalarFunctions is filled by init, because its functions bind expressions, which call functions.
-var scalarFunctions = functionTable{}
-
 // functionGroups are in the order of the manual.
 func functionGroups() []func(functionTable) {
 	return []func(functionTable){conditionalFunctions, textFunctions, numberFunctions, timeFunctions, nestedFunctions, jsonFunctions}
 }
 
-func init() {
+// scalarFunctions reaches a binder through its field, because its functions use the binder in turn.
+var scalarFunctions = func() functionTable {
+	all := functionTable{}
 	for _, add := range functionGroups() {
-		add(scalarFunctions)
+		add(all)
 	}
-}
+	return all
+}()
 
 // add defines a function, which may have several names.
 func (f functionTable) add(names, takes string, bind func(*call) value) *function {
@@ -155,11 +155,11 @@ func (b *binder) tryConstant(argument, call value) {
 
 func (b *binder) call(x *syntax.Call) value {
 	c := &call{binder: b, x: x, name: strings.ToLower(x.Name.String())}
-	f := scalarFunctions[c.name]
+	f := b.functions[c.name]
 	switch {
 	case f == nil:
 		advice := "docs/reference/streaming-sql/functions.md lists the functions"
-		if meant := dataflow.Misspelled(c.name, slices.Concat(slices.Sorted(maps.Keys(scalarFunctions)), slices.Sorted(maps.Keys(aggregateFunctions)))); meant != "" && meant != c.name {
+		if meant := dataflow.Misspelled(c.name, slices.Sorted(maps.Keys(b.functions))); meant != "" && meant != c.name {
 			advice = "did you mean " + meant + "?"
 		}
 		panic(&syntax.Error{Code: expr.UnknownFunction, Pos: x.From, Name: c.name, Message: "there is no scalar function " + c.name + ": " + advice})

@@ -39,7 +39,7 @@ func (c *call) jsonValue() value {
 	if returning := c.keywords["RETURNING"]; returning != nil {
 		t, err := c.dialect.Type(returning.Type)
 		c.check(returning, expr.UnknownType, err)
-		v = (&binder{Spark, c.in}).cast(v, t, false)
+		v = c.spark().cast(v, t, false)
 	}
 	clause := "DEFAULT ON ERROR"
 	if (c.keywords[clause] != nil || c.keywords["DEFAULT ON EMPTY"] != nil) && strings.HasPrefix(strings.ToLower(strings.TrimSpace(c.word(1))), "lax") {
@@ -65,7 +65,7 @@ func (c *call) asJSON(v value) value {
 	case !isNumber(v.t) && v.t.Kind != column.KindBoolean:
 		c.fail(v.at, expr.Unsupported, "%s takes strings, numbers, booleans and dates, not a value of type %s: cast it", c.name, typeName(v.t))
 	}
-	return (&binder{Spark, c.in}).cast(v, text, false)
+	return c.spark().cast(v, text, false)
 }
 
 // jsonMember is asJSON, but with keepNull the text of a null is "null".

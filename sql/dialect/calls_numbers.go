@@ -41,7 +41,7 @@ func numberFunctions(f functionTable) {
 	})
 	f.add("mod", "nn", func(c *call) value { return c.arithmetic(c.x, "%", c.args[0], c.args[1]) })
 	f.add("pmod", "nn", func(c *call) value {
-		spark, divisor := &binder{Spark, c.in}, c.repeatable(c.args[1])
+		spark, divisor := c.spark(), c.repeatable(c.args[1])
 		rest := spark.arithmetic(c.x, "%", c.repeatable(c.args[0]), divisor)
 		moved := cast(spark.arithmetic(c.x, "%", spark.arithmetic(c.x, "+", rest, divisor), divisor), rest.t)
 		return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})

@@ -34,7 +34,7 @@ const (
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
 func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
 	defer catch(&err)
-	return rel.Formatted((&binder{d, in}).bind(x).e), nil
+	return rel.Formatted((&binder{d, in, scalarFunctions}).bind(x).e), nil
 }
 
 // Convert returns CAST(e AS t) for an expression of the type from. Fields of structs match by position.

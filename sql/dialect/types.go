@@ -177,7 +177,7 @@ func (b *binder) readAs(v value, t *column.Type) value {
 	if !t.Primitive() || t.IsInterval() {
 		b.fail(v.at, TypeMismatch, "a STRING stands where a value of type %s is needed", typeName(t))
 	}
-	read := (&binder{Spark, b.in}).cast(v, t, false)
+	read := b.spark().cast(v, t, false)
 	x, err := read.evaluate()
 	b.check(v.at, InvalidConstant, err)
 	if t.Kind == column.KindBinary || x.Kind == column.NullScalar {
