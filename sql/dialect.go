@@ -71,6 +71,8 @@ func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 		}
 		q.text = f.src[:n.Query.From] + q.text
 		return evaluatorsError(t.s.answer(ctx, q, &explained{out, t.s}))
+	case *syntax.DeclareTable:
+		return t.s.declared.declare(ctx, f, n, t.name, out)
 	case *syntax.CreateView:
 		if n.Temporary {
 			return t.createView(ctx, f, n, out)
@@ -81,10 +83,10 @@ func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 			return out.Done(n.Name.String()+" is dropped", 0)
 		}
 		return t.s.dispatch(ctx, f, n, out)
-	case *syntax.Show, *syntax.Describe, *syntax.Use, *syntax.Refresh, *syntax.Cancel, *syntax.CreateDatabase, *syntax.AlterDatabase, *syntax.Grant:
+	case *syntax.Show, *syntax.Describe, *syntax.Use, *syntax.Refresh, *syntax.RefreshView, *syntax.Cancel, *syntax.CreateDatabase, *syntax.AlterDatabase, *syntax.Grant:
 		return t.s.dispatch(ctx, f, n, out)
 	}
-	return f.errorAt(statement.Pos(), "the dialect %s is for queries and temporary views: run this %s statement without --dialect", t.name, f.verb)
+	return f.errorAt(statement.Pos(), "the dialect %s is for queries, temporary views and tables with a connector: run this %s statement without --dialect", t.name, f.verb)
 }
 
 func (t *translator) createView(ctx context.Context, f *fragment, n *syntax.CreateView, out Output) error {
@@ -112,10 +114,23 @@ func (t *translator) print(ctx context.Context, f *fragment, q *syntax.Query) (*
 		}
 		return t.s.printable(ctx, f, x)
 	}})
+	return printed, f.locatedOnce(err)
+}
+
+// locatedOnce is located for an error that may have its line already.
+func (f *fragment) locatedOnce(err error) error {
 	if mistake, ok := errors.AsType[*syntax.Error](err); ok && mistake.Line == 0 {
-		err = f.located(err)
+		return f.located(err)
 	}
-	return printed, err
+	return err
+}
+
+// plainly refuses the name of a table that has a hint or a version.
+func plainly(f *fragment, x syntax.Table) error {
+	if t := x.(*syntax.TableName); t.Hints != nil || t.AsOf != nil {
+		return f.errorAt(t.Span, "a batch query reads %s as it is declared: remove the hint or the version", t.Name)
+	}
+	return nil
 }
 
 func (t *translator) prepare(ctx context.Context, f *fragment, q *syntax.Query) (query, error) {
@@ -154,6 +169,12 @@ func evaluatorsError(err error) error {
 func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*ducksql.Table, error) {
 	switch x := x.(type) {
 	case *syntax.TableName:
+		if x.Hints != nil || s.declared.has(x.Name.String()) {
+			if err := plainly(f, x); err != nil {
+				return nil, err
+			}
+			return s.declared.read(ctx, x.Name.String())
+		}
 		version, err := f.version(x.AsOf)
 		if err != nil {
 			return nil, err
@@ -169,6 +190,13 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 		return s.described(ctx, f, literal(x.Path))
 	case *syntax.TableFunc:
 		name := nameKey(x.Call.Name)
+		if name == topicFunction {
+			name, err := s.declared.call(f, x.Call)
+			if err != nil {
+				return nil, err
+			}
+			return s.declared.read(ctx, name)
+		}
 		if !slices.Contains([]string{"range", "read_csv", "read_json", "read_parquet"}, name) {
 			return nil, f.errorAt(x.Span, "there is no table function %s in this dialect", x.Call.Name)
 		}

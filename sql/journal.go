@@ -231,7 +231,8 @@ func (s *Session) noted(ctx context.Context, text string, out Output, run func(c
 	s.read, s.scans = 0, nil
 	s.lake.begin()
 	err := Unbroken(func() error {
-		if err := s.renewed(ctx); err != nil {
+		s.declared.begin()
+		if err := errors.Join(s.renewed(ctx), s.loader.forget(ctx)); err != nil {
 			return err
 		}
 		return run(ctx, &counted{out, st})

@@ -279,7 +279,7 @@ func keepsValue(text, as string) bool {
 // narrowed makes a table whose WHERE leaves out files a view of the others, under a name of its
 // own, for elsewhere in the statement the same table may need all.
 func (s *Session) narrowed(ctx context.Context, t *ref, f *fragment) (name string, err error) {
-	if t.filter == nil || s.wide || t.to == t.from || f.within != "" || f.deep() {
+	if t.filter == nil || s.wide || t.to == t.from || f.within != "" || f.deep() || s.declared.has(t.String()) {
 		return "", nil
 	}
 	if len(t.path) == 1 {

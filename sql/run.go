@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,9 @@ var (
 func (s *Session) run(ctx context.Context, f *fragment, out Output) error {
 	statement, err := f.parse()
 	if err != nil {
+		if n := f.declaration(); n != nil {
+			return s.declared.declare(ctx, f, n, "spark", out)
+		}
 		return err
 	}
 	if n, ok := statement.(*syntax.Local); ok && n.Kind == "" {
@@ -60,6 +64,8 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 		return s.restore(ctx, f, n, out)
 	case *syntax.Refresh:
 		return s.fresh(ctx, f, n, out)
+	case *syntax.RefreshView:
+		return s.retry(statementTries, func() error { return s.refreshView(ctx, f, n, out) })
 	case *syntax.CreateTable:
 		return s.retry(statementTries, func() error { return s.create(ctx, f, n, out) })
 	case *syntax.AlterTable:
@@ -102,7 +108,14 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 func (s *Session) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
 	switch n.Kind {
 	case "TABLE":
+		if declared, err := s.declared.drop(ctx, n.Name); err != nil {
+			return err
+		} else if declared {
+			return out.Done(n.Name.String()+" is no longer declared", 0)
+		}
 		return s.dropTable(ctx, f, n, out)
+	case "MATERIALIZED VIEW":
+		return s.dropMaterialized(ctx, f, n, out)
 	case "VIEW":
 		return s.dropView(ctx, f, n, out)
 	case "DATABASE":
@@ -273,6 +286,9 @@ func (s *Session) target(ctx context.Context, f *fragment, table syntax.Name, ne
 		if err := s.notTemporary(ctx, f, table); err != nil {
 			return "", nil, err
 		}
+	}
+	if s.declared.has(table.String()) {
+		return "", nil, fmt.Errorf("%s is declared with a connector, and weir sql only queries it: a job writes it", table)
 	}
 	path := f.table(table)
 	if err := s.lake.may(ctx, path, need...); err != nil {

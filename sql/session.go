@@ -33,6 +33,8 @@ type Options struct {
 	Params  map[string]string // values of :name
 	// Dialect is one of Dialects.
 	Dialect string
+	// External is for the tables with a connector, for topics, and for materialized views.
+	External External
 	// Confined keeps statements to the lake: they reach no other folder or file.
 	Confined bool
 	// Once names this run of the statements: one that writes and was done before under the same
@@ -102,6 +104,8 @@ type Session struct {
 
 	registered map[string]bool // the functions of flows that DuckDB knows
 	callbacks  *callback.Registry
+	loader     *loader
+	declared   *declarations
 	translator *translator // nil for DuckDB's dialect
 
 	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
@@ -125,6 +129,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
 	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
+	s.loader, s.declared = &loader{s: s}, &declarations{s, map[string]*declaration{}}
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
 	}
@@ -351,7 +356,9 @@ func (s *Session) Describe(ctx context.Context, src string) (cols []Column, para
 		s.args[name] = nil
 	}
 	statement, err := f.parse()
-	if err != nil {
+	if err != nil && f.declaration() != nil {
+		return nil, nil, nil
+	} else if err != nil {
 		return nil, nil, err
 	}
 	switch n := statement.(type) {
@@ -476,6 +483,9 @@ type query struct {
 // backticks and parameters become what DuckDB knows, and every table of the lake that it
 // names a view.
 func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error) {
+	if f, err = s.declared.named(f); err != nil {
+		return q, err
+	}
 	text, asked, err := f.translate()
 	if err != nil {
 		return q, err

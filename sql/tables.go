@@ -215,6 +215,9 @@ func behind(text string, from, parts int) int {
 // show makes a table of the lake a view. What is no table there is left to DuckDB: it may
 // be a view of the session, a file or a part of the query.
 func (s *Session) show(ctx context.Context, t ref) error {
+	if t.version == "" && s.declared.has(t.String()) {
+		return s.declared.show(ctx, t)
+	}
 	if len(t.path) == 1 && t.version == "" && strings.ContainsAny(t.path[0], "/.") {
 		if !strings.HasSuffix(strings.ToLower(t.path[0]), ".avro") {
 			return nil // a file

@@ -36,7 +36,7 @@ func (e *viewError) fields() ([]deltalake.Field, error) {
 // found shows a table or view that a query names. Without a database its name is first one of
 // the database within.
 func (s *Session) found(ctx context.Context, t ref, within string) (ref, error) {
-	if within != "" && within != catalog.Default && len(t.path) == 1 && !t.top && !strings.Contains(t.path[0], "/") {
+	if within != "" && within != catalog.Default && len(t.path) == 1 && !t.top && !strings.Contains(t.path[0], "/") && !s.declared.has(t.path[0]) {
 		if len(s.open) == 0 { // a view of the session hides those of the lake, but not from their views
 			if hidden, err := s.hides(ctx, t.path[0]); hidden || err != nil {
 				return t, err
@@ -294,6 +294,9 @@ func (s *Session) showCreate(ctx context.Context, path []string, out Output) err
 			return err
 		}
 		text = createText(nameOf(path), t.Latest(), at)
+		if info, err := materialized("", t.Latest()); err == nil {
+			text = strings.TrimSpace(info.Definition)
+		}
 	}
 	return give(out, []Column{{"statement", "VARCHAR"}}, func(row func(...any)) { row(text) })
 }

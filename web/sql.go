@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -69,6 +70,11 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 	}
 	if req.Lake, err = s.cluster.Lake(); err != nil {
 		return req, api.Wrap(api.Internal, err)
+	}
+	if !req.Person.Viewer {
+		settings := maps.Clone(s.cluster.Settings())
+		maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, "connections.kafka.") })
+		req.Kafka, _ = s.cluster.Secrets().RevealAll(settings) // without its secret, only a query of a topic fails
 	}
 	written, err := s.sinks(r)
 	for _, sink := range written.Sinks {

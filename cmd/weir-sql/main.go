@@ -32,6 +32,11 @@ func main() {
 		cmd = tpchCommand()
 		cmd.SetArgs(os.Args[2:])
 	}
+	name := "weir sql"
+	if len(os.Args) > 1 && os.Args[1] == verifyArg {
+		cmd, name = verifyCommand(), "weir verify"
+		cmd.SetArgs(os.Args[2:])
+	}
 	var err error
 	if len(os.Args) == 2 && os.Args[1] == sqlproc.Flag {
 		err = serveRequest(ctx, os.Stdin, os.Stdout)
@@ -39,8 +44,11 @@ func main() {
 		err = cmd.ExecuteContext(ctx)
 	}
 	stop()
+	if status, ok := errors.AsType[exitStatus](err); ok {
+		os.Exit(int(status))
+	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "weir sql:", err)
+		fmt.Fprintln(os.Stderr, name+":", err)
 		os.Exit(1)
 	}
 }
@@ -52,7 +60,8 @@ func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
 	var listen, remote string
-	var connections int
+	var clients int
+	var kafka connections
 	var escapeFormulas bool
 	door := new(people.Door)
 	format, on := format("table"), engine("duckdb")
@@ -64,7 +73,8 @@ silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Sta
 Delta Lake's syntax, and each one is a single commit.
 
 Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
-command serves PostgreSQL clients instead.`,
+command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
+weir sql --follow --help lists the flags of that.`,
 		Example: `  weir sql "select region, sum(price) from silver.orders version as of 100 group by region"
   weir sql -f nightly.sql --param day=2026-01-31
   weir sql "select * from 'new/*.csv' limit 5" -o json
@@ -86,7 +96,13 @@ command serves PostgreSQL clients instead.`,
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
 			}
 			if listen != "" {
-				return serve(cmd, door, listen, connections, o)
+				if o.External, err = kafka.external(cmd, nil); err != nil {
+					return err
+				}
+				return serve(cmd, door, listen, clients, o)
+			}
+			if o.External, err = kafka.external(cmd, &door.Cluster); err != nil {
+				return err
 			}
 			o.Person, o.Writer, o.Knows = door.Me, door.Writer, door.Knows
 			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
@@ -137,7 +153,8 @@ command serves PostgreSQL clients instead.`,
 	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
-	f.IntVar(&connections, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
+	f.IntVar(&clients, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
+	kafka.addFlags(cmd)
 	cli.LakeSecrets(cmd, &o.Lake)
 	cli.ByVariable(cmd, "lake", "secrets")
 	door.AddFlags(cmd)

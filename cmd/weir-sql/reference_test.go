@@ -13,7 +13,8 @@ var rewrite = flag.Bool("rewrite", false, "rewrite testdata/commands.json")
 // testdata/commands.json holds the help of this program. The tests of cmd/weir, which does not link DuckDB, check it
 // with the help of all other commands and put it into the command reference.
 func TestReference(t *testing.T) {
-	text, err := json.MarshalIndent([]*clitest.Command{clitest.Describe("weir sql", command()), clitest.Describe("weir bench tpch", tpchCommand())}, "", "  ")
+	text, err := json.MarshalIndent([]*clitest.Command{clitest.Describe("weir sql", command()), clitest.Describe("weir bench tpch", tpchCommand()),
+		clitest.Describe("weir verify", verifyCommand())}, "", "  ")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/syntax"
@@ -42,8 +43,9 @@ func serveRequest(ctx context.Context, in io.Reader, out io.Writer) error {
 // runRequest runs a statement in a session like that of a PostgreSQL client.
 func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error {
 	s, err := sql.New(ctx, sql.Options{Lake: req.Lake, Confined: true, Params: req.Params, Who: req.Who, Timeout: time.Duration(req.Timeout) * time.Second,
-		Person: func(context.Context) (catalog.Person, error) { return req.Person, nil },
-		Sinks:  func(context.Context) []catalog.Sink { return req.Sinks },
+		External: sql.External{Connectors: builtin.Connectors(), Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
+		Person:   func(context.Context) (catalog.Person, error) { return req.Person, nil },
+		Sinks:    func(context.Context) []catalog.Sink { return req.Sinks },
 		Knows: func(_ context.Context, name string) (bool, error) {
 			return req.People == nil || slices.Contains(req.People, name), nil
 		},

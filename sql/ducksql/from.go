@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -128,26 +129,41 @@ func (p *printer) lookup(x syntax.Table) relation {
 		return p.view(x, t.View, t.Names, nil)
 	}
 	from, fields := t.From, t.Columns
-	var changes []*syntax.SelectItem
 	versioned := p.versions != nil && t.Versions != "" && t.Time != ""
 	if versioned {
 		from, fields = t.Versions, append(slices.Clip(fields), column.Col(SequenceColumn, long), column.Col(DeletedColumn, boolean))
-		for _, f := range fields[len(t.Columns):] {
-			changes = append(changes, &syntax.SelectItem{X: &syntax.Column{Name: syntax.NewName(f.Name)}})
-		}
 	}
 	alias := p.alias()
 	r := relation{from: from + " " + alias}
 	for _, f := range fields {
 		r.columns = append(r.columns, named{name: f.Name, value: value{text: alias + "." + quote(f.Name), typ: f.Type, origin: &origin{f.Name}}})
 	}
-	if t.Select != nil {
-		r = p.subselect(x, p.selectBlock(&syntax.Select{Span: x.Pos(), Items: slices.Concat(t.Select, changes)}, new(syntax.Query), r, nil))
+	for _, op := range t.Projections {
+		r = p.project(x, r, op, len(fields)-len(t.Columns))
 	}
 	if versioned {
 		p.versions.declare(r, t)
 	}
 	return r
+}
+
+// project computes the columns of a table, and passes on the last few as they are.
+func (p *printer) project(at syntax.Node, r relation, op rel.Project, passed int) relation {
+	defer func(before string) { p.volatile = before }(p.volatile) // the query may not use the column
+	var guards []string
+	s := &scope{printer: p, guards: &guards}
+	out := r.all()
+	out.columns = nil
+	for _, c := range op.Columns {
+		in := p.inputs()
+		for _, from := range r.columns {
+			in.add(from.name, from.value)
+		}
+		out.columns = append(out.columns, named{name: c.Name, value: s.finish(at, in, c.Value)})
+	}
+	out.columns = append(out.columns, r.columns[len(r.columns)-passed:]...)
+	out.tail += clause(" WHERE ", guards, " AND ")
+	return p.subselect(at, out)
 }
 
 // blame moves the position of a mistake in a table's definition, which is another text, to the table's name.

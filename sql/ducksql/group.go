@@ -255,10 +255,12 @@ func (s *scope) aggregation(x *syntax.Call) (*inputs, dialect.Aggregation) {
 
 // combine computes an aggregate function from the results of its basic ones.
 func (s *scope) combine(x *syntax.Call, a dialect.Aggregation, results []value) value {
-	if a.Result == nil {
-		return results[0]
+	v := results[0]
+	if a.Result != nil {
+		v = s.apply(x, a.Result, results...)
 	}
-	return s.apply(x, a.Result, results...)
+	v.traits |= readsRows
+	return v
 }
 
 // aggregateCall prints a basic aggregate function. over follows each call.

@@ -37,7 +37,7 @@ func (s *scope) over(x *syntax.Call) value {
 		if name == "row_number" {
 			return s.rank(partition, order)
 		}
-		return value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t}
+		return value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t, traits: readsRows}
 	}
 	frame := s.frame(w, order)
 	if w.Unit == "ROWS" || w.Unit == "" && positional[name] != [2]int{} {
@@ -97,7 +97,7 @@ func (s *scope) positionalCall(x *syntax.Call, over string) value {
 	if ignoreNulls {
 		nulls = " IGNORE NULLS"
 	}
-	return value{text: castText(name+"("+joinValues(args, ", ")+nulls+")"+over, args[0].typ), typ: args[0].typ}
+	return value{text: castText(name+"("+joinValues(args, ", ")+nulls+")"+over, args[0].typ), typ: args[0].typ, traits: readsRows}
 }
 
 func windowText(partition []value, order []sortKey) string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -37,8 +38,8 @@ type Table struct {
 
 	From    string         // an item of FROM, without an alias
 	Columns []column.Field // that it has
-	// Select computes the table's columns from those of From. If it is nil, they are the same.
-	Select []*syntax.SelectItem
+	// Projections compute the table's columns from those of From, one after the other.
+	Projections []rel.Project
 
 	// A table with a Key and a Time can be the right side of a temporal join.
 	Key  []string
@@ -61,6 +62,8 @@ type Query struct {
 
 	Volatile string // a function of the query whose result differs from run to run, if there is one
 	Ranking  Ranking
+	// Aggregated says for each column whether it is computed from several rows.
+	Aggregated []bool
 }
 
 // Print returns a query as DuckDB's SQL. A mistake in the query is a *syntax.Error without line and column.
@@ -82,7 +85,7 @@ func Print(q *syntax.Query, o Options) (out *Query, err error) {
 		if o.Readable && (c.typ.IsVariant() || c.typ.IsInterval()) {
 			s.columns[i].value = p.readable(c.value)
 		}
-		names[i] = c.name
+		names[i], out.Aggregated = c.name, append(out.Aggregated, c.has(readsRows|readsRank))
 		out.Columns = append(out.Columns, column.Col(c.name, s.columns[i].typ))
 	}
 	out.Text, out.Callbacks, out.Volatile = s.text(names), p.callbacks, p.volatile

@@ -26,11 +26,14 @@ func (p *printer) inputs() *inputs { return &inputs{printer: p, byText: map[stri
 func (in *inputs) name(hint string, v value) string {
 	key := v.text + v.typ.String()
 	if in.byText[key] == "" || v.has(isRandom) {
-		name := rel.NewName(hint, in.names)
-		in.byText[key], in.names, in.values = name, append(in.names, name), append(in.values, v)
-		in.schema.Fields = append(in.schema.Fields, column.Col(name, v.typ))
+		in.byText[key] = rel.NewName(hint, in.names)
+		in.add(in.byText[key], v)
 	}
 	return in.byText[key]
+}
+
+func (in *inputs) add(name string, v value) {
+	in.names, in.values, in.schema.Fields = append(in.names, name), append(in.values, v), append(in.schema.Fields, column.Col(name, v.typ))
 }
 
 // ref returns the syntax that reads a value, and fields within it.

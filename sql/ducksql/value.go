@@ -28,11 +28,12 @@ const (
 	hasSubquery                    // which must not be repeated without need
 	isRandom                       // which must not be repeated at all
 	readsClock                     // the time of processing
+	readsRows                      // the result of an aggregate or a window function
 	readsTied                      // a column that depends on which of several tied rows a ranking keeps
 	readsRank                      // the number that a ranking gives a row
 
 	// ofColumn are the traits that a column inherits from its expression.
-	ofColumn = readsClock | readsTied | readsRank
+	ofColumn = readsClock | readsRows | readsTied | readsRank
 )
 
 func when(condition bool, t traits) traits {

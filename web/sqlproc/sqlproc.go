@@ -34,6 +34,8 @@ type Request struct {
 	Who    string         // NAME@ADDRESS, for the lake's history of statements
 	People []string       // who can be given grants; nil: anyone
 	Sinks  []catalog.Sink // tables that jobs write, which cannot be dropped or renamed
+
+	Kafka map[string]string // the settings of the Kafka connections, with secrets resolved; nil for a viewer
 }
 
 // A Response has a result or an error.

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/sql"
+)
+
+// connections are the flags that say where Kafka is.
+type connections struct {
+	brokers  string
+	settings []string
+}
+
+func (c *connections) addFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&c.brokers, "kafka", "", "bootstrap servers of the default Kafka connection (default: those of the cluster, but none with --listen)")
+	f.StringArrayVar(&c.settings, "set", nil, "property of a named connection, as connections.kafka.NAME.PROPERTY=VALUE; may be repeated")
+}
+
+// external returns how a session reaches topics and files. The cluster, which may be nil, is asked only for a topic
+// and only if the flags name no brokers.
+func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql.External, error) {
+	given, hasBrokers := map[string]string{}, c.brokers != ""
+	for _, pair := range c.settings {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok || !strings.HasPrefix(key, "connections.kafka.") {
+			return sql.External{}, fmt.Errorf("--set %q: want connections.kafka.NAME.PROPERTY=VALUE", key)
+		}
+		given[key], hasBrokers = value, hasBrokers || strings.HasSuffix(key, ".bootstrap.servers")
+	}
+	if c.brokers != "" {
+		given["connections.kafka.default.bootstrap.servers"] = c.brokers
+	}
+	secrets := secret.New(cmd.Flags().Lookup("secrets").Value.String())
+	return sql.External{Connectors: builtin.Connectors(), Reveal: secrets.RevealAll, Settings: func(ctx context.Context) (map[string]string, error) {
+		settings, err := secrets.RevealAll(given)
+		if err != nil || hasBrokers || cluster == nil {
+			return settings, err
+		}
+		all, err := cluster.Kafka(ctx)
+		if err == nil {
+			maps.Copy(all, settings)
+		}
+		return all, err
+	}}, nil
+}

@@ -1,0 +1,166 @@
+package replay
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/rel"
+)
+
+// A Behavior says how the rows of a job depend on more than its inputs.
+type Behavior struct {
+	Scans []*rel.Node
+
+	// Obstacle says why no batch query gives the job's rows. Doubt says why a difference may be no fault, and LateDoubt
+	// why it may be none if rows came late. Each is empty if there is no such reason.
+	Obstacle, Doubt, LateDoubt string
+
+	Timed bool // the watermark decides which rows count
+
+	// Closes says that windows appear only when the watermark is Lag after their end.
+	Closes bool
+	Lag    time.Duration
+	// Waits says that other rows appear only when the watermark has passed them, by at most Delay.
+	Waits bool
+	Delay time.Duration
+
+	// If the only operators in time are fixed windows, these end at multiples of Step and are at most Span long.
+	Step, Span time.Duration
+
+	open, irregular bool
+}
+
+// Examine returns the behavior of the plan that ends with a node.
+func Examine(result *rel.Node) Behavior {
+	var b Behavior
+	seen := map[*rel.Node]bool{}
+	var visit func(n *rel.Node)
+	visit = func(n *rel.Node) {
+		if seen[n] {
+			return
+		}
+		seen[n] = true
+		for _, in := range n.Inputs {
+			visit(in)
+		}
+		b.node(n)
+	}
+	visit(result)
+	if b.irregular {
+		b.Step, b.Span = 0, 0
+	}
+	if b.Closes && b.open {
+		b.Doubt = "it shows some of its windows while they are open, and others only when they close"
+	}
+	for _, n := range b.Scans {
+		op := n.Op.(rel.Scan)
+		switch t := op.Time; {
+		case t == nil || !b.Timed:
+		case t.Idle > 0 || t.FollowClock > 0:
+			b.Doubt = fmt.Sprintf("the watermark of %s moves on while it is idle, so any of its rows may have been late", n.Name)
+		case !Readable(op.Source.Name):
+			b.Doubt = fmt.Sprintf("the order in which the rows of %s were read is not known, so any of them may have been late", n.Name)
+		}
+	}
+	return b
+}
+
+func (b *Behavior) node(n *rel.Node) {
+	for _, e := range rel.Exprs(n.Op) {
+		if e.Volatile() {
+			b.Obstacle = fmt.Sprintf("%s is not deterministic", e.Format())
+		}
+	}
+	switch op := n.Op.(type) {
+	case rel.Scan:
+		b.Scans = append(b.Scans, n)
+	case rel.Match:
+		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
+	case rel.Lookup, rel.LookupJoin:
+		b.Obstacle = "a lookup join reads a table as it is when each row arrives"
+	case rel.Windows:
+		b.lengths(n, &op.Window)
+		if op.Window.Gap != 0 && op.Closes(n.Inputs[0]) {
+			b.closing(op.Window.Open, n.Inputs[0].TimeAttribute(op.Window.Time).Lag)
+		}
+	case rel.Aggregate:
+		b.window(n, op.Window)
+	case rel.TopN:
+		b.window(n, op.Window)
+	case rel.WindowJoin:
+		b.closing(op.Open, op.Lag(n.Inputs[0], n.Inputs[1]))
+	case rel.IntervalJoin:
+		b.intervalJoin(n, op)
+	case rel.TemporalJoin:
+		b.waiting(op.Lag(n.Inputs[0], n.Inputs[1]))
+		b.LateDoubt = "a late row of a temporal join may have missed its version"
+	case rel.FirstRow:
+		b.waiting(n.Inputs[0].TimeAttribute(op.Order[0].Column).Lag)
+	case rel.Over:
+		if op.Time(n.Inputs[0]) == rel.NotTime {
+			break
+		}
+		b.waiting(n.Inputs[0].TimeAttribute(op.Order[0].Column).Lag)
+		if op.Waits() {
+			b.Doubt = "rows wait for the rows that follow them in their OVER window"
+		}
+	default: // its result follows from its inputs
+	}
+}
+
+func (b *Behavior) window(n *rel.Node, w *rel.Window) {
+	if w == nil {
+		return
+	}
+	if !w.Assigned {
+		b.lengths(n, w)
+	}
+	b.closing(w.Open, n.Inputs[0].TimeAttribute(w.Time).Lag)
+}
+
+func (b *Behavior) closing(open bool, lag time.Duration) {
+	b.Timed, b.open, b.Closes, b.Lag = true, b.open || open, b.Closes || !open, max(b.Lag, lag)
+}
+
+func (b *Behavior) waiting(delay time.Duration) {
+	b.Timed, b.irregular, b.Waits, b.Delay = true, true, true, b.Delay+delay
+}
+
+func (b *Behavior) lengths(n *rel.Node, w *rel.Window) {
+	if w.Gap != 0 {
+		b.irregular, b.LateDoubt = true, "a late row may have begun a session of its own"
+		return
+	}
+	ofSource := func(scan *rel.Node) bool {
+		t := scan.Op.(rel.Scan).Time
+		return t != nil && (strings.EqualFold(t.Field, w.Time) || t.Value != nil && slices.Contains(n.Inputs[0].Inputs, scan))
+	}
+	b.irregular = b.irregular || !slices.ContainsFunc(b.Scans, ofSource) // the time may be shifted
+	for _, length := range []time.Duration{w.Size, w.Slide, w.Step, w.Offset.Abs()} {
+		for length != 0 {
+			b.Step, length = length, b.Step%length
+		}
+	}
+	b.Span = max(b.Span, w.Size)
+}
+
+func (b *Behavior) intervalJoin(n *rel.Node, op rel.IntervalJoin) {
+	b.Timed, b.irregular, b.LateDoubt = true, true, "a late row of an interval join may have missed some of its matches"
+	if op.Join.Kind == rel.InnerJoin {
+		return
+	}
+	var delay time.Duration
+	for i, e := range []*rel.Expiry{op.Left, op.Right} {
+		if e == nil {
+			continue
+		}
+		delay = max(delay, e.Offset.Abs()+n.Inputs[1-i].TimeAttribute(e.Time).Lag)
+		if n.Inputs[i].TimeOf(e.Column) == rel.NotTime {
+			b.Doubt = cmp.Or(b.Doubt, "rows without a match wait until their "+e.Column)
+		}
+	}
+	b.waiting(delay)
+}

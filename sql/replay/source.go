@@ -1,0 +1,216 @@
+package replay
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A Source is a scan of a topic or of files.
+type Source struct {
+	Scan       *rel.Node
+	Connectors *spec.Registry
+	Settings   map[string]string
+	// Reveal resolves the references to secrets in options.
+	Reveal func(map[string]string) (map[string]string, error)
+
+	// Until has the positions of a job, before which reading ends. If it is nil, all that is there now is read.
+	Until []dataflow.SplitState
+}
+
+// A Row is a row of a source.
+type Row struct {
+	record.Row
+	// Watermark is the highest that the job can have had when it got the row, unless the source was idle.
+	Time, Watermark int64
+}
+
+// Readable reports whether a Source can read a connector. Reading the others has effects, or cannot be repeated.
+func Readable(connector string) bool { return connector == "kafka" || connector == "files" }
+
+// Read calls each for the rows, in the order of each split, and bad for the records that the job would reject.
+func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason string) error) error {
+	job, err := stream.Build(nil, func(g *stream.Graph) error {
+		named := *s.Scan
+		named.Name, named.Step = "source", "source"
+		rows, rejected, err := lower.Read(g, &named, lower.Options{Connectors: s.Connectors})
+		if err != nil {
+			return err
+		}
+		for i, out := range append([]lower.Rows{rows}, rejected...) {
+			stream.Write(out, fmt.Sprint("output ", i), stream.Sink{Kind: "replay"})
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	ends, err := endsOf(s.Until)
+	if err != nil {
+		return err
+	}
+	read := func(split string, offset int64) bool { return s.Until == nil || offset < ends[split] }
+	op := s.Scan.Op.(rel.Scan)
+	clocks := watermarks{shared: len(op.Source.Options["watch"]) > 0, latest: map[string]int64{}}
+	if op.Time != nil {
+		clocks.lag = op.Time.Lag.Microseconds()
+	}
+	c, err := newChain(job, func(sink dataflow.OperatorID, r record.Row, time int64) error {
+		switch {
+		case sink != "output 0":
+			value := func(name string) int { return rel.DeadLetterSchema.Index(name) }
+			split, offset := r.Value(value("split")).Str, r.Value(value("offset")).Int
+			if read(split, offset) {
+				return bad(fmt.Sprintf("%s at %d: %s", split, offset, r.Value(value("reason")).Str))
+			}
+		case read(r.From.Split, r.From.Offset):
+			return each(Row{r, time, clocks.before(r.From.Split, time)})
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.poll(ctx, c, ends)
+}
+
+// watermarks follows the watermark of each split. A job's is the lowest of them, and so never higher.
+type watermarks struct {
+	lag    int64
+	shared bool // splits appear while the job runs, and then meet the watermark of the earlier ones
+	latest map[string]int64
+}
+
+// before returns the watermark that comes before a row.
+func (w *watermarks) before(split string, time int64) int64 {
+	if w.shared {
+		split = ""
+	}
+	latest, ok := w.latest[split]
+	if !ok {
+		w.latest[split] = time
+		return math.MinInt64
+	}
+	w.latest[split] = max(latest, time)
+	return latest - w.lag
+}
+
+// endsOf returns the first offset or line of each split that is not read.
+func endsOf(positions []dataflow.SplitState) (map[string]int64, error) {
+	ends := map[string]int64{}
+	for _, st := range positions {
+		var p struct {
+			Next int64
+			Line *int64 // of a file
+		}
+		if err := json.Unmarshal(st.Position, &p); err != nil || p.Line != nil && *p.Line == 0 && p.Next != 0 {
+			return nil, fmt.Errorf("the position %s in %s names no offset or line", st.Position, st.Split)
+		}
+		if ends[st.Split] = p.Next; p.Line != nil {
+			ends[st.Split] = *p.Line
+		}
+	}
+	return ends, nil
+}
+
+// A historian is a driver that knows whether what was read is still there.
+type historian interface {
+	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
+}
+
+// open returns a reader that ends.
+func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Reader, err error) {
+	op := *c.source
+	connector := *op.Connector
+	driver := s.Connectors.SourceDrivers()[connector.Kind]
+	bounder, ok := driver.(spi.Bounder)
+	if !ok || !Readable(connector.Kind) {
+		return nil, fmt.Errorf("the connector %s cannot be read in batch", connector.Kind)
+	}
+	if connector.Options, err = s.Reveal(connector.Options); err != nil {
+		return nil, err
+	}
+	bound, err := bounder.Bound(connector)
+	if err != nil {
+		return nil, err
+	}
+	connector.Options = maps.Clone(connector.Options)
+	maps.Copy(connector.Options, bound)
+	for _, effect := range []string{"after", "move_to", "suffix"} {
+		delete(connector.Options, effect)
+	}
+	op.Connector = &connector
+	env := spi.Env{
+		Pipeline: "weir-sql", Operator: op.Name, Parallelism: 1, Connector: connector, Settings: s.Settings, Elem: c.job.Elem(op.Name, 0),
+		Schema: op.Schema, Hooks: c.job.Hooks(op.Name), Log: slog.New(slog.DiscardHandler),
+		Now: func() int64 { return clock.Wall().Now().UnixMicro() }, Wake: wake, Count: func(string, int64) {},
+	}
+	if connector.Format != "" {
+		if env.Value, err = s.Connectors.ValueCodec(op, env.Elem); err != nil {
+			return nil, err
+		}
+	}
+	if h, ok := driver.(historian); ok && s.Until != nil {
+		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
+			return nil, err
+		}
+	}
+	return driver.Open(ctx, env, nil, c.stamper)
+}
+
+func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error {
+	woken := make(chan struct{}, 1)
+	reader, err := s.open(ctx, c, func() {
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	})
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	for ctx.Err() == nil {
+		moved, err := c.pull(reader)
+		switch {
+		case err != nil:
+			return err
+		case moved:
+		case reader.Ended():
+			return reached(reader, ends)
+		default:
+			select {
+			case <-woken:
+			case <-ctx.Done():
+			}
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// reached fails if a split has become shorter than a job has read it.
+func reached(reader spi.Reader, ends map[string]int64) error {
+	now, err := endsOf(reader.Snapshot())
+	if err != nil && len(ends) > 0 {
+		return err
+	}
+	for _, split := range slices.Sorted(maps.Keys(ends)) {
+		if now[split] < ends[split] {
+			return fmt.Errorf("%s now ends at %d, and was read up to %d", split, now[split], ends[split])
+		}
+	}
+	return nil
+}

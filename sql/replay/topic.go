@@ -1,0 +1,44 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/browse"
+	"github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+var (
+	binary, text = column.Of(column.KindBinary), column.Of(column.KindString)
+
+	// TopicSchema has the columns of a topic that is read without a declaration.
+	TopicSchema = column.NewSchema(
+		column.Col("key", binary), column.Col("value", binary), column.Col("partition", column.Of(column.KindInteger)),
+		column.Col("offset", column.Of(column.KindLong)), column.Col("timestamp", column.Of(column.KindTimestamp)),
+		column.Col("headers", column.ListOf(column.StructOf(column.Col("key", text), column.Col("value", binary)))))
+)
+
+// ReadTopic calls each for the records that a topic has committed now.
+func ReadTopic(ctx context.Context, settings map[string]string, connection, name string, each func(*kgo.Record) error) error {
+	opts, err := driver.ConnectionOptions(connection, settings)
+	if err != nil {
+		return err
+	}
+	client, err := browse.ConnectKafka(ctx, opts...)
+	if err != nil {
+		return fmt.Errorf("no broker of the Kafka connection %q answers: %w", connection, err)
+	}
+	defer client.Close()
+	topic, err := browse.OpenTopic(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	spans, err := topic.Spans(ctx)
+	if err != nil {
+		return err
+	}
+	return topic.Read(ctx, browse.ReadOptions{Spans: spans}, each)
+}
