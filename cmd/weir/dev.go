@@ -110,10 +110,11 @@ type dev struct {
 	log     *kept
 	brokers string
 
-	settings map[string]string
-	aside    map[dataflow.JobID]bool // jobs that are not this run's: they rest, or were over before
-	feed     *load.Feed              // nil without --retail
-	loaded   <-chan error            // its result; nil when there is none to wait for
+	settings  map[string]string
+	refreshes []sqljob.Refresh        // of the views with a schedule
+	aside     map[dataflow.JobID]bool // jobs that are not this run's: they rest, or were over before
+	feed      *load.Feed              // nil without --retail
+	loaded    <-chan error            // its result; nil when there is none to wait for
 }
 
 var errKeepNone = errors.New("--keep-jobs 0: at least one ended job is kept; -1 keeps all")
@@ -157,6 +158,9 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, stopBroker()) }()
+	if jobs, err = d.takeRefreshes(ctx, jobs); err != nil {
+		return err
+	}
 	packs, err := d.packs(ctx, jobs)
 	if err != nil {
 		return err
@@ -186,6 +190,9 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	}
 	defer stopREST()
 	if o.untilDone && len(jobs) == 0 && len(d.cluster.Jobs.Jobs()) == 0 {
+		if d.refreshes != nil {
+			return d.refresh(ctx)
+		}
 		return fmt.Errorf("--until-done waits for jobs, and none is given or in %s: %s", o.dir, nameAJob)
 	}
 	if o.retail {
@@ -195,6 +202,11 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	}
 	if err := d.submit(ctx, packs); err != nil {
 		return err
+	}
+	if !o.untilDone {
+		if err := d.schedule(ctx); err != nil {
+			return err
+		}
 	}
 	return d.watch(ctx, interrupted)
 }
@@ -483,6 +495,9 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal) error {
 		if d.opts.untilDone && d.loaded == nil && !draining && allRead(infos, d.feed.Topics()) {
 			draining = true
 			if err := d.drain(ctx, infos); err != nil {
+				return err
+			}
+			if err := d.refresh(ctx); err != nil {
 				return err
 			}
 			return d.report(ctx)

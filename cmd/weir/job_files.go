@@ -65,6 +65,9 @@ func (c compiler) read(ctx context.Context, path string) (jobfile.Definition, er
 		return nil, wrongKindError{path, kind, "a flow or an SQL job"}
 	}
 	d, err := jobfile.Read(ctx, path, c.params, c.lake)
+	if j, ok := d.(*sqljob.Job); ok && err == nil {
+		_, err = j.Refreshes(j.Name) // for the mistakes in schedules
+	}
 	if jobfile.IsSQL(path) {
 		return d, err
 	}

@@ -64,7 +64,20 @@ cancelled, unless --detached is given.`,
 					zero()
 				}
 			}
+			refreshes, hasJob, err := c.compiler(cmd.ErrOrStderr()).with(req.Params).refreshes(cmd.Context(), args[0], req.Name)
+			if err != nil {
+				return err
+			}
+			if !hasJob {
+				if err := c.reach(cmd.Context()); err != nil {
+					return err
+				}
+				return c.schedule(cmd.Context(), refreshes)
+			}
 			id, err := c.submit(cmd.Context(), cmd.ErrOrStderr(), args[0], req)
+			if err == nil {
+				err = c.schedule(cmd.Context(), refreshes)
+			}
 			if err != nil {
 				return err
 			}

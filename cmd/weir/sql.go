@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 
@@ -46,13 +48,29 @@ func benchTPCHCommand() *cobra.Command {
 	}
 }
 
+// verifyCommand is a command of weir-sql's.
+func verifyCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "verify VIEW", Short: "Check a materialized view against a batch computation of its query", DisableFlagParsing: true,
+		Long:    `Recomputes a materialized view in the separate program weir-sql. weir verify --help lists its flags.`,
+		Example: `  weir verify gold.revenue`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runSQL(cmd, append([]string{"verify-view"}, args...))
+		},
+	}
+}
+
 func runSQL(cmd *cobra.Command, args []string) error {
+	return execSQL(cmd.Context(), args, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+}
+
+func execSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	exe, err := sqlproc.Executable(version())
 	if err != nil {
 		return err
 	}
-	run := exec.CommandContext(cmd.Context(), exe, args...)
-	run.Stdin, run.Stdout, run.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
+	run := exec.CommandContext(ctx, exe, args...)
+	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
 	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
 	err = run.Run()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
