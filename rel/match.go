@@ -32,10 +32,10 @@ type Match struct {
 type Skip uint8
 
 const (
-	SkipToNextRow Skip = iota // after the first row of the match
-	SkipPastLastRow
-	SkipToFirst
-	SkipToLast
+	SkipToNextRow   Skip = iota // after the first row of the match
+	SkipPastLastRow             // after its last row
+	SkipToFirst                 // at its first row of SkipTo
+	SkipToLast                  // at its last row of SkipTo
 )
 
 func (s Skip) String() string {

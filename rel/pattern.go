@@ -22,11 +22,11 @@ type Pattern struct {
 type PatternKind uint8
 
 const (
-	PatternRow PatternKind = iota // one row of the variable
-	PatternSequence
-	PatternChoice // one of the parts, the first preferred
-	PatternRepeat
-	PatternAbsent // any number of rows that are not of the variable, and do not become part of the match
+	PatternRow      PatternKind = iota // one row of the variable
+	PatternSequence                    // the parts, one after the other
+	PatternChoice                      // one of the parts, the first preferred
+	PatternRepeat                      // the part, from Min to Max times
+	PatternAbsent                      // any number of rows that are not of the variable, and do not become part of the match
 )
 
 // MaxPatternSize is how many elements a pattern may have when its quantifiers are written out.
