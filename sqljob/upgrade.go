@@ -180,6 +180,10 @@ func (p *planner) place(o output, was []output) {
 			same = &was[i]
 		}
 	}
+	if slices.ContainsFunc(was, p.cannotRestore) {
+		p.restart(o)
+		return
+	}
 	staged := same != nil && same.staged && !p.publish || same == nil && o.view
 	switch {
 	case same != nil:
@@ -195,6 +199,23 @@ func (p *planner) place(o output, was []output) {
 		p.outputs = append(p.outputs, placement{name: visible.Name, op: visible.Op, input: visible.Inputs[0], stored: true})
 		p.retired[visible.Node] = true
 	}
+}
+
+// cannotRestore reports whether an output of the previous plan has a join, and the upgrade adds or removes the TTL. The
+// rows of a join have a time only if there is a TTL, which holds for the whole plan.
+func (p *planner) cannotRestore(was output) bool {
+	return (p.next.TTL > 0) != (p.previous.plan.TTL > 0) && slices.ContainsFunc(only(p.previous.plan, was.Node).Nodes, func(n *rel.Node) bool {
+		_, joins := n.Op.(rel.Join)
+		return joins
+	})
+}
+
+// restart places an output whose old nodes cannot run on. Its old view is not updated until it is replaced.
+func (p *planner) restart(o output) {
+	if !o.view {
+		p.refuseUnlessForced("adding or removing the TTL changes the state of the joins of INSERT INTO %s, which would read and write all rows again", o.table)
+	}
+	p.start(o, "adding or removing the TTL changes the state of the joins of "+o.table)
 }
 
 // generationOf returns the generation of the nodes below an output.

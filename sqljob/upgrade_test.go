@@ -100,6 +100,8 @@ func TestUpgrades(t *testing.T) {
 			want: "rebuilt aggregate@1 counts@1 orders@1; retired aggregate counts orders"},
 		{name: "shared join gets a column", before: shared, after: shared + "CREATE MATERIALIZED VIEW b AS SELECT city FROM pairs",
 			want: "rebuilt b@1 join@1 orders@1 users@1"},
+		{name: "TTL", before: totals + counts, after: totals + counts + "SET 'table.exec.state.ttl' = '1 d'",
+			want: "rebuilt aggregate@1 join@1 orders@1 totals@1 users@1; dropped aggregate join totals users"},
 		{name: "removed view", before: totals + counts, after: totals, want: "dropped aggregate counts", refusal: "no longer writes counts"},
 		{name: "added insert", before: counts, after: counts + copies, want: "rebuilt orders@1"},
 		{name: "stateless change of an insert", before: copies + counts, after: counts + "INSERT INTO copies SELECT id FROM orders WHERE note > ''"},

@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/cmd/weir/table"
-	"github.com/weirstream/weir/connectors/builtin"
 	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/examples/retail"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -66,9 +65,6 @@ func allRead(infos []jobmanager.Info, held map[string]int64) bool {
 				return false // a report may lack a subtask that is busy
 			}
 			o := &i.Operators[at]
-			if o.Watermark == dataflow.MaxTime && !o.LagKnown && spec.Ends(builtin.Connectors().SourceDrivers()[op.Connector.Kind], *op.Connector) {
-				continue // it has ended
-			}
 			want := int64(0) // what waits is known as of the last answer only
 			for _, topic := range strings.Split(op.Connector.Options["topics"], ",") {
 				want += held[topic]
@@ -175,12 +171,16 @@ func (d *dev) shown(location string) string {
 	return location
 }
 
-func (d *dev) table(ctx context.Context, path string) (*tableReport, error) {
-	at, err := deltadriver.Find(ctx, path, d.location(""), nil)
-	if err != nil {
-		return nil, err
+// open returns a table of the lake, which a sink names by a path or as SQL does, and where it is.
+func (d *dev) open(ctx context.Context, path string) (t *deltalake.Table, at string, err error) {
+	if at, err = deltadriver.Find(ctx, path, d.location(""), nil); err == nil {
+		t, err = table.Open(ctx, at)
 	}
-	t, err := table.Open(ctx, at)
+	return t, at, err
+}
+
+func (d *dev) table(ctx context.Context, path string) (*tableReport, error) {
+	t, at, err := d.open(ctx, path)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/deltalake"
 )
 
@@ -78,7 +77,11 @@ func (d *dev) sayTables(ctx context.Context, r devReport, path string) error {
 	d.out.Linef("")
 	d.out.Linef("%.1f s from start to the last committed row; figures in %s", r.Seconds, path)
 	if names := slices.Sorted(maps.Keys(r.Tables)); len(names) > 0 {
-		at, options, _ := strings.Cut(d.location(names[0]), "?")
+		_, at, err := d.open(ctx, names[0])
+		if err != nil {
+			return err
+		}
+		at, options, _ := strings.Cut(at, "?")
 		if options != "" {
 			options = "?..."
 		}
@@ -89,7 +92,7 @@ func (d *dev) sayTables(ctx context.Context, r devReport, path string) error {
 
 // sample returns one row of a table as JSON.
 func (d *dev) sample(ctx context.Context, name string) (string, error) {
-	t, err := table.Open(ctx, d.location(name))
+	t, _, err := d.open(ctx, name)
 	if err != nil {
 		return "", err
 	}

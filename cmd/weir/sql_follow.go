@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
@@ -53,7 +54,7 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := untilEnd(cmd.Context())
 			defer stop()
-			job, err := f.compile(ctx, args)
+			job, err := f.compile(ctx, args, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -61,7 +62,6 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 				_, err = io.WriteString(cmd.OutOrStdout(), job.ExplainPlans())
 				return err
 			}
-			compiler{stderr: cmd.ErrOrStderr()}.warn(job)
 			if err := f.run(ctx, job); ctx.Err() == nil {
 				return err
 			}
@@ -82,27 +82,53 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 	return cmd
 }
 
+// A joinedScript is several texts, one after the other.
+type joinedScript struct {
+	text   []byte
+	names  []string
+	before []int // how many lines come before each text
+}
+
+func (s *joinedScript) add(name, text string) {
+	s.names, s.before = append(s.names, name), append(s.before, bytes.Count(s.text, []byte("\n")))
+	s.text = append(s.text, text+"\n;\n"...)
+}
+
+// locate gives faults the name of their text, and their line there.
+func (s *joinedScript) locate(all flow.Faults) flow.Faults {
+	for i, f := range all {
+		after, _ := slices.BinarySearch(s.before, f.Line)
+		all[i].File, all[i].Line = s.names[after-1], f.Line-s.before[after-1]
+	}
+	return all
+}
+
 // compile returns the job of the statements, which have one query or only EXPLAIN statements.
-func (f *follower) compile(ctx context.Context, args []string) (*sqljob.Job, error) {
-	var texts []string
+func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer) (*sqljob.Job, error) {
+	var script joinedScript
 	for _, path := range f.files {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		texts = append(texts, string(text))
+		script.add(path, string(text))
 	}
-	name := "query"
-	if len(f.files) == 1 && len(args) == 0 {
-		name = f.files[0]
+	for _, text := range args {
+		script.add("query", text)
 	}
 	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: lakeAt(f.lake), Dialect: f.dialect, Params: map[string]string{}}
 	if err := parsePairs("--param", f.params, o.Params); err != nil {
 		return nil, err
 	}
-	job, err := sqljob.Compile(ctx, name, []byte(strings.Join(append(texts, args...), "\n;")), o)
+	job, err := sqljob.Compile(ctx, "query", script.text, o)
+	if faults, ok := errors.AsType[flow.Faults](err); ok {
+		return nil, script.locate(faults)
+	}
 	if err != nil {
 		return nil, err
+	}
+	for _, w := range script.locate(job.Warnings()) {
+		fmt.Fprintf(stderr, "warning: %v\n", w)
 	}
 	switch c := job.Compiled; {
 	case len(c.Views) > 0 || slices.ContainsFunc(c.Inserts, func(i *streaming.Insert) bool { return i.Table != "" }):

@@ -117,7 +117,7 @@ func (r *sqlRig) view(name string) (v viewState) {
 func TestSQLJobIsKilledAndResumed(t *testing.T) {
 	testenv.Part(t, "readers")
 	r := newSQLRig(t)
-	file := r.write("revenue.sql", checkoutsTable+revenueView)
+	file := r.write("revenue.sql", checkoutsTable+revenueView+totalView)
 	for _, closed := range []int{3, 6} { // each kill leaves a window open
 		kill := r.dev(file, "--checkpoint-interval", "100ms")
 		r.checkouts(80)
@@ -130,6 +130,9 @@ func TestSQLJobIsKilledAndResumed(t *testing.T) {
 	out, err := exec.Command(testenv.Weir(t), "dev", file, "--until-done", "--dir", r.path("data"), "--kafka", r.brokers, "--listen", "").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "revenue resumes from checkpoint") {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	if total := r.view("gold/total"); total.n != 240 {
+		t.Errorf("%d of 240 records count", total.n)
 	}
 	const script = `import sys, deltalake
 t = deltalake.DeltaTable(sys.argv[1])
@@ -190,7 +193,7 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	r.says("is upgraded", "upgrade", "shop", file, "-p", "3")
 	catchUp(3)
 	r.checkouts(30)
-	r.says("", "rescale", "shop", "1")
+	r.says("", "rescale", "shop", "-p", "1")
 	catchUp(3)
 	stopReading()
 	reading.Wait()
@@ -230,7 +233,7 @@ func TestSQLJobCommands(t *testing.T) {
 	holds("gold/counts", 30)
 	r.says("the running version matches the file", "apply", r.dir)
 
-	r.produce(`{"user_id": "x", "ts": "2026-01-01 00:00:00"}`, `{"ts": "never"}`)
+	r.produce(`{"ts": "never"}`)
 	r.eventually("a dead letter", func() bool {
 		out, _ := r.try("errors", "list", file) // the topic may be empty yet
 		return strings.Contains(out, "checkouts")
@@ -357,6 +360,7 @@ CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS n FROM users GROUP B
 		{"test .hidden/cdc.test.yaml", false, []string{"ok    test 1"}},
 		{"explain shop.sql", false, []string{"retract, key: category", "freed: never, so it grows without bound", "EXPLAIN statement 1", "max(price)"}},
 		{"build shop.sql", false, []string{"shop.wj"}},
+		{"sql --follow -f shop.sql -f .hidden/bad.sql", true, []string{".hidden/bad.sql:2:17: "}},
 		{"sql --follow -f shop.sql", true, []string{"writes nothing"}},
 	} {
 		out, said, err := weir(t, strings.Fields(c.args)...)
