@@ -85,7 +85,7 @@ func groupJoinOf(n *Node) (GroupJoin, bool) {
 		return GroupJoin{}, false
 	}
 	join, ok := n.Inputs[0].Op.(Join)
-	if !ok || join.Kind != InnerJoin || join.Interval != nil {
+	if !ok || join.Kind != InnerJoin {
 		return GroupJoin{}, false
 	}
 	left, right := n.Inputs[0].Inputs[0], n.Inputs[0].Inputs[1]

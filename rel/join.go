@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -18,7 +17,6 @@ type Join struct {
 	LeftKeys, RightKeys []string
 	NullsMatch          []bool     // by key: a null equals a null, as with <=>; nil: for none
 	Residual            *expr.Expr // over the columns of both inputs; nil: the keys decide alone
-	Interval            *Interval  // nil: rows are kept until they are retracted
 
 	// LeftTime and RightTime name the columns that hold the event times of the inputs, if any do. See FuseJoins.
 	LeftTime, RightTime string
@@ -43,10 +41,6 @@ func (k JoinKind) String() string {
 	return [...]string{"inner", "left", "right", "full", "semi", "anti"}[k]
 }
 
-// An Interval bounds a join in event time: that of the right row minus that of the left row is between From and To,
-// both included. Rows are freed when no other can join them.
-type Interval struct{ From, To time.Duration }
-
 func (o Join) String() string {
 	text := fmt.Sprintf("Join %s on (%s) = (%s)", o.Kind, list(o.LeftKeys), list(o.RightKeys))
 	for i, match := range o.NullsMatch {
@@ -56,9 +50,6 @@ func (o Join) String() string {
 	}
 	if o.Residual != nil {
 		text += fmt.Sprint(" and ", o.Residual)
-	}
-	if o.Interval != nil {
-		text += fmt.Sprintf(", right between %v and %v of left", o.Interval.From, o.Interval.To)
 	}
 	return text
 }
@@ -89,14 +80,10 @@ func (o Join) derive(n *Node) error {
 	if o.Kind >= SemiJoin {
 		n.Schema = left.Schema
 	}
-	modes := []Mode{Append}
-	if o.Interval == nil {
-		modes = append(modes, Retract)
-		if n.Mode = max(left.Mode, right.Mode); o.Kind != InnerJoin && o.Kind != SemiJoin {
-			n.Mode = Retract
-		}
+	if n.Mode = max(left.Mode, right.Mode); o.Kind != InnerJoin && o.Kind != SemiJoin {
+		n.Mode = Retract
 	}
-	return errors.Join(needMode(left, "this join", modes...), needMode(right, "this join", modes...))
+	return errors.Join(needMode(left, "this join", Append, Retract), needMode(right, "this join", Append, Retract))
 }
 
 func (o Join) check(left, right *Node, pairs *column.Schema) error {
@@ -105,8 +92,6 @@ func (o Join) check(left, right *Node, pairs *column.Schema) error {
 		return fmt.Errorf("a join of %s is unknown", o.Kind)
 	case len(o.LeftKeys) != len(o.RightKeys):
 		return fmt.Errorf("the join has %d keys on the left and %d on the right", len(o.LeftKeys), len(o.RightKeys))
-	case o.Interval != nil && o.Interval.From > o.Interval.To:
-		return fmt.Errorf("the join's interval from %v to %v is empty", o.Interval.From, o.Interval.To)
 	}
 	for i, name := range o.LeftKeys {
 		l, leftErr := keyField(left, name)

@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write, Expect, Versions:
+		Lookup, Script, Throttle, Write, Expect, Versions, Contenders:
 		return State{}
 	case Scan, Mirror, Values:
 		return State{Keeps: "its position in the input", Freed: never}
@@ -45,9 +45,6 @@ func (n *Node) State() State {
 	case Deduplicate:
 		return State{Keeps: "each key", Freed: fmt.Sprint("when the watermark is ", op.Within, " past its first row")}
 	case Join:
-		if op.Interval != nil {
-			return State{Keeps: "the rows of both inputs", Freed: "when the watermark has passed the last row that could join them"}
-		}
 		return n.untilRetracted("the rows of both inputs", "when a row is retracted", true)
 	case Windows:
 		return op.state(n)

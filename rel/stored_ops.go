@@ -8,6 +8,7 @@ import "reflect"
 var storedOps = typesByName(
 	Aggregate{},
 	Branch{},
+	Contenders{},
 	Deduplicate{},
 	Expect{},
 	Explode{},

@@ -145,7 +145,7 @@ func (n *Node) deriveTimes() timeAttributes {
 		for _, c := range op.Columns {
 			all.set(c.Name, n.Inputs[0].timeOfValue(c.Value))
 		}
-	case Filter, Expect, Explode, Repeat, Lookup, LookupJoin:
+	case Filter, Contenders, Expect, Explode, Repeat, Lookup, LookupJoin:
 		return n.Inputs[0].times
 	case Versions:
 		for name, t := range n.Inputs[0].times {
@@ -225,8 +225,7 @@ func unionTimes(inputs []*Node) timeAttributes {
 
 // windowEnd returns the attribute of the end of the windows that a node makes of a column of its input.
 func (n *Node) windowEnd(w *Window) TimeAttribute {
-	of := n.Inputs[0].TimeAttribute(w.Time)
-	return TimeAttribute{Kind: EventTimeKind, Lag: of.Lag, Open: w.Open, windows: []*Node{n}}
+	return TimeAttribute{Kind: EventTimeKind, Lag: w.Lag(n.Inputs[0]), Open: w.Open, windows: []*Node{n}}
 }
 
 func (o Windows) times(n *Node) timeAttributes {

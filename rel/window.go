@@ -112,6 +112,16 @@ func (w *Window) bounds(in *Node) ([]column.Field, error) {
 	return []column.Field{column.Col(cmp.Or(w.Start, "start"), t), column.Col(cmp.Or(w.End, "end"), t)}, nil
 }
 
+// Lag returns how long after its end the watermark closes a window over the rows of a node. A fixed window is complete
+// with its last microsecond, while a session still takes a row at its very end.
+func (w *Window) Lag(in *Node) time.Duration {
+	t := in.TimeAttribute(w.Time)
+	if t.Kind == EventTimeKind && w.Gap == 0 {
+		return t.Lag - time.Microsecond
+	}
+	return t.Lag
+}
+
 // mode returns the change mode of an operator that closes the windows, or an error if it cannot.
 func (w *Window) mode(in *Node) (Mode, error) {
 	if w.Time != "" && in.TimeOf(w.Time) == NotTime {

@@ -31,8 +31,15 @@ func byClock(rows Rows, name string) Rows {
 	return stream.AssignTime(rows, name+" clock", stream.ProcessingTime[Row]())
 }
 
+// A timeShift says which column the event times of an operator's rows come from, and what was added to it.
+type timeShift struct {
+	column string
+	shift  time.Duration
+}
+
 // stamp sets the event time of each row to a column plus shift. It rejects the rows in which the column is null.
 func (b *builder) stamp(rows Rows, name string, in *rel.Node, column string, shift time.Duration) Rows {
+	b.shifts[name] = timeShift{column, shift}
 	step, at, by := b.step, in.Schema.Index(column), shift.Microseconds()
 	return b.rejecting(stream.ProcessMany(rows, name+" time", func(out stream.Emitter[Row], rows []Row) error {
 		for i, r := range rows {

@@ -181,7 +181,7 @@ func (g *group[A, Out]) ReceiveRight(ctx stream.Context[Out], r Row) {
 			of.add(&g.Acc, r)
 		}
 	case at < ctx.Watermark().UnixMicro(): // its left row is gone, or would be late too
-		ctx.Count("late_records_dropped_total", 1)
+		ctx.Count(lateDroppedMetric, 1)
 		g.forgetIfEmpty(ctx)
 	default:
 		if len(g.Early) == 0 {

@@ -53,7 +53,7 @@ func (s *joinSide) timedRows(rows Rows, join string, at, until timeColumn, unmat
 type matcher struct {
 	left, right *joinSide
 	kind        rel.JoinKind
-	on          func(l, r *keyedRow) bool // nil without a residual condition
+	on          func(l, r column.Packed) bool // nil without a residual condition
 }
 
 func newMatcher(n *rel.Node, op rel.Join) (*matcher, error) {
@@ -77,7 +77,7 @@ func (m *matcher) keeps(op rel.Op) string {
 }
 
 func (m *matcher) holds(l, r column.Packed) bool {
-	return m.on == nil || m.on(&keyedRow{Row: l}, &keyedRow{Row: r})
+	return m.on == nil || m.on(l, r)
 }
 
 // rows adds the operator that turns pairs into rows.

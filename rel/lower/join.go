@@ -72,33 +72,8 @@ func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
 	return keyedRow{both[size:], column.Packed(both[:size])}, true
 }
 
-func (s *joinSide) rows(rows Rows, join string, unmatched bool) stream.Keyed[string, keyedRow] {
-	packed := pack(rows, join+" "+s.name, func(p *rowPacker, r Row) (keyedRow, bool) { return s.pack(p, r, unmatched) })
-	return stream.KeyBy(packed, func(r keyedRow) string { return r.Key })
-}
-
-func (s *joinSide) orNulls(r *keyedRow) column.Packed {
-	if r == nil {
-		return s.nulls
-	}
-	return r.Row
-}
-
 // A pair is a result of a join.
 type pair struct{ Left, Right column.Packed }
-
-// joinKinds has the kinds of interval joins, in the order of rel's.
-var joinKinds = [...]struct {
-	near        func(stream.Near) stream.Near
-	left, right bool // rows without a match are results
-}{
-	rel.InnerJoin: {func(n stream.Near) stream.Near { return n }, false, false},
-	rel.LeftJoin:  {stream.Near.Left, true, false},
-	rel.RightJoin: {stream.Near.Right, false, true},
-	rel.FullJoin:  {stream.Near.Full, true, true},
-	rel.SemiJoin:  {stream.Near.Semi, false, false},
-	rel.AntiJoin:  {stream.Near.Anti, true, false},
-}
 
 func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
 	left, right, err := joinSides(n, op)
@@ -109,15 +84,7 @@ func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
-	join := func(on *term) Rows {
-		switch {
-		case op.Interval == nil:
-			return b.unboundedJoin(n, op, [2]*joinSide{left, right}, in, on, pairs)
-		case on == nil:
-			return joinRows(n, op, left, right, in, nil)
-		}
-		return joinRows(n, op, left, right, in, pairCondition(on, pairs, left, right))
-	}
+	join := func(on *term) Rows { return b.unboundedJoin(n, op, [2]*joinSide{left, right}, in, on, pairs) }
 	if op.Residual == nil {
 		return join(nil), nil
 	}
@@ -135,29 +102,17 @@ func (b *builder) join(n *rel.Node, op rel.Join, in []Rows) (Rows, error) {
 }
 
 // pairCondition returns a residual condition as a function of two rows. An error in it fails the job.
-func pairCondition(residual *term, pairs *column.Schema, left, right *joinSide) func(l, r *keyedRow) bool {
+func pairCondition(residual *term, pairs *column.Schema, left, right *joinSide) func(l, r column.Packed) bool {
 	rows, split := newScratches(pairs), len(left.schema.Fields)
-	return func(l, r *keyedRow) bool {
+	return func(l, r column.Packed) bool {
 		row := rows.get()
 		defer rows.Put(row)
 		row.Len = 1
-		must(cmp.Or(left.layout.Unpack(row.Columns[:split], l.Row), right.layout.Unpack(row.Columns[split:], r.Row)))
+		must(cmp.Or(left.layout.Unpack(row.Columns[:split], l), right.layout.Unpack(row.Columns[split:], r)))
 		holds, err := residual.program.Rows(row.Batch)
 		must(err)
 		return len(holds) > 0
 	}
-}
-
-// joinRows adds the operators of an interval join with the condition on, which may be nil.
-func joinRows(n *rel.Node, op rel.Join, left, right *joinSide, in []Rows, on func(l, r *keyedRow) bool) Rows {
-	kind, keeps := joinKinds[op.Kind], fmt.Sprint(op.Kind, ", ", left.keeps(), ", ", right.keeps())
-	if on != nil {
-		keeps += fmt.Sprint(", ", op.Residual)
-	}
-	paired := func(l, r *keyedRow) pair { return pair{left.orNulls(l), right.orNulls(r)} }
-	near := kind.near(stream.Between(op.Interval.From, op.Interval.To))
-	joined := stream.JoinOn(left.rows(in[0], n.Name, kind.left), right.rows(in[1], n.Name, kind.right), n.Name, near, on, paired)
-	return unpackPairs(joined.Keeps(fmt.Sprint(keeps, ", ", *op.Interval)), n, left, right, nil, func(p *pair) *pair { return p })
 }
 
 func unpackPairs[T any](results stream.Stream[T], n *rel.Node, left, right *joinSide, kind func(T) stream.ChangeKind, pairOf func(*T) *pair) Rows {

@@ -45,10 +45,8 @@ func TestJoinsAgainstNestedLoops(t *testing.T) {
 			if rng.IntN(3) > 0 {
 				op.Residual = p.expr("av + 2 < bv")
 			}
-			form := rng.IntN(5) // its two bits say which sides have retractions
-			if form == 4 {
-				op.Interval = &rel.Interval{From: -time.Second, To: 2 * time.Second}
-			} else if rng.IntN(4) == 0 {
+			form := rng.IntN(4) // its two bits say which sides have retractions
+			if rng.IntN(4) == 0 {
 				p.TTL = time.Hour
 			}
 			p.add("joined", op, p.input("a", form&1 != 0), p.input("b", form&2 != 0))
@@ -60,7 +58,7 @@ func TestJoinsAgainstNestedLoops(t *testing.T) {
 				overtake(rng, b)
 			}
 			p.check(seed, map[string][]fact{"a": a, "b": b}, nestedLoops(kind, left, right, func(l, r fact) bool {
-				return (op.Residual == nil || l.V >= 0 && l.V+2 < r.V) && (op.Interval == nil || r.At-l.At >= -1 && r.At-l.At <= 2)
+				return op.Residual == nil || l.V >= 0 && l.V+2 < r.V
 			}))
 		}
 	}
@@ -88,7 +86,7 @@ func TestJoinDerivesKeyAndMode(t *testing.T) {
 	if _, ok := errors.AsType[*rel.KeyError](err); !ok {
 		t.Errorf("a long is joined with a timestamp: %v", err)
 	}
-	if _, err := p.Add("j", rel.Join{Interval: &rel.Interval{}}, a, p.input("c", true)); !errors.Is(err, rel.ErrChanging) {
+	if _, err := p.Add("j", rel.IntervalJoin{Right: &rel.Expiry{Time: "aat", Column: "cat"}}, p.add("a", rel.Input{Schema: factSchema("a"), Time: "aat"}), p.input("c", true)); !errors.Is(err, rel.ErrChanging) {
 		t.Errorf("an interval join of changes: %v", err)
 	}
 }

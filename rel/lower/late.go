@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -77,8 +78,10 @@ func (l lateRows) drop(ctx interface {
 
 // report logs a late row or makes a dead letter of it.
 func (l lateRows) report(late lateContext, row func() Row) {
-	why := fmt.Sprintf("the record is late: its event time is %s, and the watermark %s had already closed its window",
-		late.Time().Format(time.RFC3339Nano), late.Watermark().Format(time.RFC3339Nano))
+	by := l.b.shifts[l.step]
+	at, watermark := late.Time().Add(-by.shift), late.Watermark().Add(-by.shift)
+	why := fmt.Sprintf("the record is late: its %s is %s, and the watermark %s had already closed its window",
+		cmp.Or(by.column, "event time"), at.Format(time.RFC3339Nano), watermark.Format(time.RFC3339Nano))
 	if !l.kept() {
 		l.b.late.add(1, l.step, why)
 		return
@@ -88,7 +91,7 @@ func (l lateRows) report(late lateContext, row func() Row) {
 		columns := r.Batch.Columns
 		r.Batch = &column.Batch{Schema: l.in, Len: r.Batch.Len, Columns: columns[len(columns)-len(l.in.Fields):]}
 	}
-	rejectedRows.Emit(late, deadLetter(l.step, why, text(r), late.Time(), r.From))
+	rejectedRows.Emit(late, deadLetter(l.step, why, text(r), at, r.From))
 }
 
 // collectLate sends the dead letters of a window operator to the dead-letter queue.

@@ -78,6 +78,8 @@ type builder struct {
 	dropped  *reporter    // of rejected rows, if the action is Drop
 	late     *reporter    // of late rows, unless the action is DeadLetter
 
+	shifts map[string]timeShift // by the name of a node
+
 	replayed map[string]stream.Stream[DeadLetter] // by the step that they enter
 
 	envelopes  bool     // rows have the key and the headers of their records
@@ -92,6 +94,7 @@ type builder struct {
 func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 	b := &builder{
 		Options: o, g: g, rows: map[*rel.Node]Rows{}, outputs: map[*rel.Node]map[string]Rows{},
+		shifts: map[string]timeShift{},
 		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
@@ -241,6 +244,8 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.temporalJoin(n, op, in)
 	case rel.LookupJoin:
 		return b.lookupJoin(n, op, in)
+	case rel.Contenders:
+		return b.contenders(n, op, in[0])
 	case rel.Versions:
 		return versions(n, in[0]), nil
 	case rel.FirstRow:

@@ -36,7 +36,8 @@ func (b *builder) windowJoin(n *rel.Node, op rel.WindowJoin, in []Rows) (Rows, e
 	if err != nil {
 		return Rows{}, err
 	}
-	shift := (op.Lag(n.Inputs[0], n.Inputs[1]) - time.Microsecond).Microseconds()
+	b.shifts[n.Name] = timeShift{op.Join.LeftKeys[op.End], op.Lag(n.Inputs[0], n.Inputs[1]) - time.Microsecond}
+	shift := b.shifts[n.Name].shift.Microseconds()
 	padsLeft, padsRight := m.kind.Pads()
 	left := m.left.sidedRows(in[0], n.Name, timeColumn{m.left.keys[op.End], shift}, false, padsLeft)
 	right := m.right.sidedRows(in[1], n.Name, timeColumn{m.right.keys[op.End], shift}, true, padsRight)

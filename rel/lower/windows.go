@@ -26,8 +26,11 @@ func (b *builder) inWindows(n *rel.Node, w *rel.Window, rows Rows) (Rows, window
 		return b.byWindowEnd(rows, n.Name, n.Inputs[0], w.Time), windows{Window: assignedWindows, of: w}
 	case w.Time == "":
 		rows = b.withTime(rows)
+	case n.Inputs[0].TimeOf(w.Time) == rel.ProcessingTime:
+		rows = byClock(rows, n.Name)
 	default:
-		rows, lag = b.byTime(rows, n.Name, n.Inputs[0], w.Time)
+		lag = w.Lag(n.Inputs[0])
+		rows = b.stamp(rows, n.Name, n.Inputs[0], w.Time, lag)
 	}
 	cut := stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)).Offset(w.Offset + lag)
 	if w.Gap != 0 {

@@ -43,7 +43,7 @@ func (p *pusher) into(n *rel.Node, conditions []*expr.Expr) *rel.Node {
 		}
 		return p.push(n.Inputs[0], append(stable, conditions...))
 	case rel.Join:
-		if op.LeftKeys == nil && op.Interval == nil {
+		if op.LeftKeys == nil {
 			return pick(p.join(n, op, conditions), n.Names())
 		}
 	case rel.TemporalJoin, rel.LookupJoin:

@@ -45,7 +45,7 @@ func (p *pusher) innerJoins(n *rel.Node, conditions []*expr.Expr) *rel.Node {
 	var collect func(join *rel.Node)
 	collect = func(join *rel.Node) {
 		for _, in := range join.Inputs {
-			if op, ok := in.Op.(rel.Join); ok && op.Kind == rel.InnerJoin && op.LeftKeys == nil && op.Interval == nil && !p.shared(in) && (op.Residual == nil || !op.Residual.Volatile()) {
+			if op, ok := in.Op.(rel.Join); ok && op.Kind == rel.InnerJoin && op.LeftKeys == nil && !p.shared(in) && (op.Residual == nil || !op.Residual.Volatile()) {
 				conditions = append(conjuncts(op.Residual), conditions...)
 				collect(in)
 			} else {

@@ -40,6 +40,7 @@ func Plan(roots []*rel.Node, o Options) (p *rel.Plan, err error) {
 	g = g.pruneColumns()
 	g = g.rewrite(mergeProjects)
 	g = g.share()
+	g = g.rewrite(keepContenders)
 	g.checkVolatile()
 	return &rel.Plan{Nodes: g.named().nodes}, nil
 }
