@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write, Expect, Versions, Contenders:
+		Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable:
 		return State{}
 	case Scan, Mirror, Values:
 		return State{Keeps: "its position in the input", Freed: never}
@@ -54,7 +54,12 @@ func (n *Node) State() State {
 		return op.state()
 	case TemporalJoin:
 		return State{Keeps: "the left rows ahead of the watermark, and the versions of each key", Freed: "when the watermark has passed the row, or the next version"}
+	case Sort:
+		return State{Keeps: "the rows ahead of the watermark", Freed: "when the watermark has passed the row"}
 	case LookupJoin:
+		if _, asks := AskedTable(n.Inputs[1]); asks {
+			return State{}
+		}
 		return State{Keeps: "the rows of the table", Freed: never}
 	case FirstRow:
 		return State{Keeps: "each partition, with its row until that is final", Freed: never, Unbounded: len(op.Partition) > 0}

@@ -205,7 +205,7 @@ func (o Versions) derive(n *Node) error {
 }
 
 // LookupJoin joins each left row, when it arrives, with the rows of a table. Later changes of the table do not change
-// the result. The table is the right input, which must end, and left rows wait until it has.
+// the result. The right input is a LookupTable, or else a stream that must end, and left rows wait until it has.
 type LookupJoin struct{ Join Join }
 
 func (o LookupJoin) String() string { return fmt.Sprint("Lookup", o.Join) }

@@ -17,8 +17,12 @@ type badRowError struct{ error }
 func isBadRow(err error) bool { return errors.As(err, new(badRowError)) }
 
 func (b *builder) lookup(n *rel.Node, op rel.Lookup, rows Rows) Rows {
+	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, rows)
+}
+
+// lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
+func (b *builder) lookupWith(n *rel.Node, by int, find finder, skipNulls bool, rows Rows) Rows {
 	b.trial.stop(b.rejected)
-	by, find := n.Schema.Index(op.By), b.finder(n.Name, op)
 	tries := []stream.CallOption{stream.Tries(5)}
 	if b.retry.Times > 0 {
 		find = b.withRetries(find)
@@ -28,7 +32,7 @@ func (b *builder) lookup(n *rel.Node, op rel.Lookup, rows Rows) Rows {
 		var found *Row
 		var err error
 		deleted := n.Mode == rel.Upsert && r.Gone()
-		if value := r.Value(by); !deleted || value.Kind != column.NullScalar {
+		if value := r.Value(by); !deleted && !skipNulls || value.Kind != column.NullScalar {
 			found, err = find(ctx, value.Text())
 		}
 		if err != nil && !isBadRow(err) {

@@ -21,6 +21,12 @@ type lookingUp struct {
 }
 
 func (b *builder) lookupJoin(n *rel.Node, op rel.LookupJoin, in []Rows) (Rows, error) {
+	switch table, asks := rel.AskedTable(n.Inputs[1]); {
+	case asks && table.URL != "":
+		return b.serviceLookup(n, op.Join, table, in[0])
+	case asks:
+		return b.tableLookup(n, op.Join, table, in[0])
+	}
 	m, err := newMatcher(n, op.Join)
 	if err != nil {
 		return Rows{}, err

@@ -133,6 +133,8 @@ func (b *builder) add(p *rel.Plan, n *rel.Node) error {
 	switch op := n.Op.(type) {
 	case rel.Scan:
 		return b.scan(n, op)
+	case rel.LookupTable: // its join reads it
+		return nil
 	case rel.Write:
 		return b.write(n, op, in[0])
 	case rel.Materialize:
@@ -246,6 +248,8 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.lookupJoin(n, op, in)
 	case rel.Contenders:
 		return b.contenders(n, op, in[0])
+	case rel.Sort:
+		return b.sort(n, op, in[0])
 	case rel.Versions:
 		return versions(n, in[0]), nil
 	case rel.FirstRow:

@@ -122,6 +122,12 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 		return op, wanted.with(op.Partition...).cutting(&op.Window)
 	case rel.FirstRow:
 		return op, wanted.with(op.Partition...).sorting(op.Order)
+	case rel.Sort:
+		return op, wanted.sorting(op.Order)
+	case rel.LookupTable:
+		fields, _ := split(op.Columns.Fields, func(f column.Field) bool { return wanted.has(f.Name) })
+		op.Columns = column.NewSchema(fields...)
+		return op, nil
 	case rel.Versions:
 		return op, wanted.with(op.Key...)
 	case rel.WindowJoin:

@@ -73,7 +73,7 @@ func (known meanings) of(n *rel.Node) (m Meaning) {
 		op.Discard = false
 		m = known.passing(n, op)
 	case rel.TopN, rel.Join, rel.Union, rel.Repeat, rel.Over, rel.Expect, rel.Normalize,
-		rel.Windows, rel.WindowJoin, rel.IntervalJoin, rel.TemporalJoin, rel.LookupJoin, rel.Versions, rel.FirstRow, rel.Contenders:
+		rel.Windows, rel.WindowJoin, rel.IntervalJoin, rel.TemporalJoin, rel.LookupJoin, rel.Versions, rel.FirstRow, rel.Contenders, rel.Sort:
 		m = known.passing(n, op)
 	default: // it may depend on all its columns, and change any of them
 		m.unfiltered = Hash(rel.Fingerprint(op), known.inputs(n, nil))

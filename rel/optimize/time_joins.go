@@ -155,6 +155,15 @@ func lookupJoin(n *rel.Node, op rel.LookupJoin) *rel.Node {
 	var inputs []*rel.Node
 	op.Join, inputs = withKeys(n, op.Join, n.Inputs[0], n.Inputs[1], func(*expr.Expr) bool { return true })
 	above := liftResidual(&op.Join)
+	if table, _ := rel.AskedTable(inputs[1]); table.URL != "" {
+		keys := op.Join.RightKeys
+		if len(keys) != 1 || op.Join.NullsMatch != nil || op.Join.Residual != nil || inputs[1].Origin(keys[0]) == "" {
+			refuse(n, "a lookup in an HTTP service needs one equality with a column of that table, of the same type: put other conditions into WHERE")
+		}
+		if op.Join.Kind == rel.InnerJoin { // the operator emits every row
+			op.Join.Kind, above = rel.LeftJoin, append(above, rel.Apply("not", rel.Apply("isnull", rel.Col(keys[0]))))
+		}
+	}
 	return pick(filter(with(n, op, inputs...), above), n.Names())
 }
 

@@ -33,6 +33,10 @@ func useTime(_ *graph, n *rel.Node) *rel.Node {
 		return timedTopN(n, op)
 	case rel.Join:
 		return timedJoin(n, op)
+	case rel.Sort:
+		if !op.Fits(n.Inputs[0]) {
+			return n.Inputs[0]
+		}
 	case rel.TemporalJoin:
 		return temporalJoin(n, op)
 	case rel.LookupJoin:

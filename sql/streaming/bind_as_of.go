@@ -22,12 +22,16 @@ func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind rel.JoinKind, out
 	if !namesOwnProctime(t.AsOf.Value, left, right) {
 		at = s.fieldsOf(t.AsOf.Value)[0]
 	}
+	lookup := at == "" || s.node.TimeOf(at) == rel.ProcessingTime
+	if b.asOf != nil {
+		right.node = b.asOf(t, right.node, lookup)
+	}
 	p := b.pair(x, &s.relation, right, outer)
 	join := rel.Join{Kind: kind, Residual: p.condition()}
 	if join.Residual != nil && join.Residual.Volatile() {
 		b.refuse(x.On, "the condition of a join must give the same result each time: compute the value in a view of one side")
 	}
-	if at != "" && s.node.TimeOf(at) != rel.ProcessingTime {
+	if !lookup {
 		return p.join(rel.TemporalJoin{Join: join, LeftTime: at})
 	}
 	return p.join(rel.LookupJoin{Join: join})

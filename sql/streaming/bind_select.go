@@ -326,12 +326,15 @@ func (s *block) orderField(x syntax.Expr) (field string) {
 	return s.fieldsOf(x)[0]
 }
 
-// limit binds LIMIT and OFFSET. Without them an order has no effect, because a table has none.
+// limit binds LIMIT and OFFSET. Without them an order has an effect only on an output, because a table has none.
 func (s *block) limit(order []rel.SortKey, selected []string) {
 	q := s.query
 	if all, ok := q.Limit.(*syntax.Keyword); q.Limit == nil || ok && all.Word == "ALL" {
 		if q.Offset != nil {
 			s.refuse(q.Offset, "OFFSET needs a LIMIT in a streaming job")
+		}
+		if order != nil && q.Span == s.output {
+			s.node = s.add(q.OrderBy[0], rel.Sort{Order: order}, s.node)
 		}
 		return
 	}

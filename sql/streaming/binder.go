@@ -28,6 +28,10 @@ type binder struct {
 	dialect dialect.Dialect
 	// table returns the table or view of a name that is no common table expression, or nil.
 	table func(t *syntax.TableName) *relation
+	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.
+	asOf func(at syntax.Node, rows *rel.Node, lookup bool) *rel.Node
+	// output is the query whose rows leave the job one by one, so that their order can be seen.
+	output syntax.Span
 
 	ctes  []cte // innermost last
 	nodes int

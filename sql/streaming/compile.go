@@ -65,7 +65,7 @@ func Compile(file, text string, o Options) (*Job, error) {
 		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}},
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
-	c.table = c.relationNamed
+	c.table, c.asOf = c.relationNamed, c.tableAsOf
 	statements := c.parse(text)
 	c.readSettings(statements)
 	for _, s := range statements {

@@ -95,7 +95,8 @@ var flavors = map[string]flavor{
 }
 
 // commonTuning are the prefixes of options that any table of Flink's may have, and that do not change a result.
-var commonTuning = []string{"scan.parallelism", "sink.parallelism", "scan.watermark.emit.strategy", "scan.watermark.alignment."}
+var commonTuning = []string{"scan.parallelism", "sink.parallelism", "scan.watermark.emit.strategy", "scan.watermark.alignment.",
+	"lookup.cache.max-rows", "lookup.max-retries", "lookup.async"}
 
 // elsewhere has what takes the place of Flink's other connectors.
 var elsewhere = map[string]string{
@@ -137,7 +138,8 @@ type endpoint struct {
 	*optionSet
 	values
 	formats
-	clock clockOptions
+	clock  clockOptions
+	lookup lookupOptions
 }
 
 // endpoint reads the options of a table for one direction. Those of hints replace those of the declaration.
@@ -151,6 +153,7 @@ func (c *compiler) endpoint(t *table, hints []*syntax.Option, sink bool) *endpoi
 		c.warn(o, "the option '%s' is ignored", o.Key)
 	}
 	e.readClock(c.settings.idle)
+	e.readLookup(t)
 	if t.flavor.formatted {
 		e.readFormats(t, sink)
 	}

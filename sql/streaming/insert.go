@@ -123,6 +123,7 @@ func (c *compiler) insert(s *syntax.Insert) {
 		query = &syntax.Query{Span: query.Span, With: s.With, Body: query}
 	}
 	var rows *relation
+	c.output = query.Span
 	c.attempt(func() { rows = c.bind(query) })
 	o := c.lookup(s.Table)
 	switch {
@@ -222,6 +223,7 @@ func assignable(from, to *column.Type) bool {
 
 // print adds a query whose changes go to the console.
 func (c *compiler) print(q *syntax.Query) {
+	c.output = q.Span
 	rows := c.bind(q)
 	var p rel.Project
 	var names []string

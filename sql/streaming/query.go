@@ -17,7 +17,7 @@ func Query(text string, tables map[string]*rel.Node, d dialect.Dialect, o optimi
 	if err != nil {
 		return nil, err
 	}
-	b := &binder{dialect: d, table: func(t *syntax.TableName) *relation {
+	b := &binder{dialect: d, output: q.Span, table: func(t *syntax.TableName) *relation {
 		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
 			return relationOf(n)
 		}

@@ -48,6 +48,7 @@ type watermark struct {
 type scanned struct {
 	input      *spec.Input
 	scan, rows *rel.Node
+	lookup     lookupOptions
 }
 
 // clockOptions say how the watermark goes on while a source is silent.
@@ -116,7 +117,7 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		c.eventTime(t, how.time, stored, &op)
 		op.Time.Idle, op.Time.FollowClock, op.Time.MaxAhead = e.clock.idle, e.clock.follow, e.clock.maxAhead
 	}
-	s := &scanned{input: input, scan: c.add(t.at, op)}
+	s := &scanned{input: input, scan: c.add(t.at, op), lookup: e.lookup}
 	if s.rows = s.scan; op.Changes {
 		s.rows = c.add(t.at, rel.Normalize{Key: t.Key}, s.rows)
 	}

@@ -1,0 +1,96 @@
+package streaming
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// lookupOptions are those of a table that only a lookup join reads.
+type lookupOptions struct {
+	keep      time.Duration
+	parameter string // makes a table of the connector http a service that is asked for each key
+}
+
+func (e *endpoint) readLookup(t *table) {
+	e.lookup.keep = e.duration("lookup.cache.ttl", time.Minute)
+	if t.connector == "http" {
+		e.lookup.parameter = e.text("lookup.parameter", "")
+	}
+}
+
+// scannedBy returns the table whose scan a node is, and how it is read.
+func (c *compiler) scannedBy(n *rel.Node) (*table, *scanned) {
+	for _, o := range c.objects {
+		if o.table == nil {
+			continue
+		}
+		for _, s := range o.table.scans {
+			if s.scan == n {
+				return o.table, s
+			}
+		}
+	}
+	return nil, nil
+}
+
+// tableAsOf is binder.asOf. It replaces the scan below the filters and projections of a table where a join needs that.
+func (c *compiler) tableAsOf(at syntax.Node, n *rel.Node, lookup bool) *rel.Node {
+	switch op := n.Op.(type) {
+	case rel.Project, rel.Filter:
+		return c.add(at, op, c.tableAsOf(at, n.Inputs[0], lookup))
+	case rel.Scan:
+		t, s := c.scannedBy(n)
+		if !lookup && t != nil && t.Key != nil && n.Mode == rel.Append { // each row is a version of its key
+			return c.add(at, rel.Normalize{Key: t.Key}, n)
+		}
+		if !lookup {
+			return n
+		}
+		if asked, ok := c.lookupTable(at, op, s); ok {
+			return c.add(at, asked)
+		}
+	}
+	if lookup {
+		c.checkEnds(at, n, map[*rel.Node]bool{})
+	}
+	return n
+}
+
+// lookupTable returns the table that takes the place of a scan in a lookup join, or false if that reads it as a stream.
+func (c *compiler) lookupTable(at syntax.Node, op rel.Scan, s *scanned) (rel.LookupTable, bool) {
+	if s == nil || op.Time != nil && op.Time.Value != nil {
+		return rel.LookupTable{}, false
+	}
+	values := spec.Values(op.Source.Options)
+	asked := rel.LookupTable{Columns: s.scan.Schema, Keep: s.lookup.keep}
+	if op.Follow != 0 {
+		asked.Table = values.Text("table")
+		return asked, true
+	}
+	for name := range values {
+		if s.lookup.parameter != "" && !slices.Contains([]string{"url", "bearer"}, name) {
+			c.refuse(at, "a lookup in an HTTP service takes only the options 'url' and 'bearer': remove '%s'", name)
+		}
+	}
+	asked.URL, asked.Bearer, asked.Parameter = values.Text("url"), values.Text("bearer"), s.lookup.parameter
+	return asked, s.lookup.parameter != ""
+}
+
+// checkEnds refuses a lookup in rows whose source does not end, because no join could tell when it has them all.
+func (c *compiler) checkEnds(at syntax.Node, n *rel.Node, seen map[*rel.Node]bool) {
+	if seen[n] {
+		return
+	}
+	seen[n] = true
+	if t, s := c.scannedBy(n); s != nil && !spec.Ends(t.source.Driver, dataflow.Connector{Kind: t.source.Kind, Options: s.input.Options}) {
+		c.refuse(at, "a lookup join waits until its table is loaded, and %s has no end: make it end, give it a key and a watermark and join AS OF an event time, or let another job write it to a materialized view and look that up", t.Name)
+	}
+	for _, in := range n.Inputs {
+		c.checkEnds(at, in, seen)
+	}
+}
