@@ -62,7 +62,7 @@ func (n *Node) State() State {
 		}
 		return State{Keeps: "the rows of the table", Freed: never}
 	case FirstRow:
-		return State{Keeps: "each partition, with its row until that is final", Freed: never, Unbounded: len(op.Partition) > 0}
+		return State{Keeps: "each partition, with its row until that is final", Freed: never, Expires: true, Unbounded: len(op.Partition) > 0}
 	case GroupJoin:
 		return State{Keeps: "each left row with the result of its right rows", Freed: "when the watermark has passed " + op.Until}
 	case TopN:
@@ -96,9 +96,7 @@ func (o Windows) state(n *Node) State {
 	case o.Closes(n.Inputs[0]):
 		return State{Keeps: "the rows of each open session", Freed: whenWindowCloses}
 	}
-	s := n.untilRetracted("the rows of each session", "when a row is retracted", true)
-	s.Expires = false
-	return s
+	return n.untilRetracted("the rows of each session", "when a row is retracted", true)
 }
 
 func (o IntervalJoin) state() State {
@@ -109,6 +107,7 @@ func (o IntervalJoin) state() State {
 	case o.Right == nil:
 		s.Freed, s.Unbounded = "right rows never, left rows "+s.Freed, true
 	}
+	s.Expires = s.Unbounded
 	return s
 }
 

@@ -13,6 +13,7 @@ type deduplication struct {
 	*ranking
 	byArrival bool
 	late      lateRows
+	ttl       time.Duration
 }
 
 func (b *builder) firstRow(n *rel.Node, op rel.FirstRow, rows Rows) (Rows, error) {
@@ -25,7 +26,7 @@ func (b *builder) firstRow(n *rel.Node, op rel.FirstRow, rows Rows) (Rows, error
 	if err != nil {
 		return rows, err
 	}
-	d := &deduplication{k, in.TimeOf(first) == rel.ProcessingTime, lateRows{b, n.Name, in.Schema}}
+	d := &deduplication{k, in.TimeOf(first) == rel.ProcessingTime, lateRows{b, n.Name, in.Schema}, b.ttl}
 	if !d.byArrival {
 		rows, _ = b.byTime(rows, n.Name, in, first)
 	}
@@ -52,10 +53,12 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 			kind = stream.UpdateAfter
 		}
 		f.Emitted, f.Best = true, d.ranked(nil, r)
+		renew(ctx, d.ttl)
 		ctx.Emit(packedChange{Kind: kind, Row: f.Best.Row})
 	case d.byArrival:
 		if !f.Emitted {
 			f.Emitted = true
+			renew(ctx, d.ttl)
 			ctx.Emit(packedChange{Row: d.ranked(nil, r).Row})
 		}
 	case !ctx.Time().After(ctx.Watermark()):
@@ -73,5 +76,12 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 // OnTimer implements stream.Timed.
 func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
 	ctx.Emit(packedChange{Row: f.Best.Row})
-	f.Emitted, f.Best = true, rankedRow{}
+	if f.Emitted, f.Best = true, (rankedRow{}); !ctx.Ended() {
+		renew(ctx, f.of.ttl)
+	}
+}
+
+// OnProcessingTimer implements stream.ProcessingTimed.
+func (f *firstRow) OnProcessingTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
+	ctx.Clear()
 }

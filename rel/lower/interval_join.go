@@ -91,6 +91,9 @@ type intervalJoining struct {
 	*matcher
 	stores [2]chunkStore
 	late   func()
+
+	endless [2]bool // the rows of that input have no bound
+	ttl     time.Duration
 }
 
 func (b *builder) intervalJoin(n *rel.Node, op rel.IntervalJoin, in []Rows) (Rows, error) {
@@ -99,7 +102,7 @@ func (b *builder) intervalJoin(n *rel.Node, op rel.IntervalJoin, in []Rows) (Row
 		return Rows{}, err
 	}
 	padsLeft, padsRight := op.Join.Kind.Pads()
-	j := &intervalJoining{m, [2]chunkStore{newChunkStore("left", padsLeft), newChunkStore("right", padsRight)}, b.lateJoined(n)}
+	j := &intervalJoining{m, [2]chunkStore{newChunkStore("left", padsLeft), newChunkStore("right", padsRight)}, b.lateJoined(n), [2]bool{op.Left == nil, op.Right == nil}, b.ttl}
 	expiries := [2]*rel.Expiry{op.Left, op.Right}
 	var sides [2]stream.Keyed[string, timedInput]
 	for i, s := range []*joinSide{m.left, m.right} {
@@ -192,6 +195,9 @@ func (j *intervalJoiner) keep(ctx stream.Context[pair], side int, to *rowBuffer,
 	}
 	switch {
 	case side == 0 && j.of.kind >= rel.SemiJoin && r.Matched:
+	case r.Until == never:
+		to.add(ctx, j.of.stores[side], r)
+		renew(ctx, j.of.ttl)
 	case r.Until > watermark:
 		j.Alarm.by(ctx, to.add(ctx, j.of.stores[side], r))
 	case j.of.stores[side].punctual:
@@ -220,6 +226,18 @@ func (j *intervalJoiner) OnTimer(ctx stream.Context[pair], _ string, _ time.Time
 		return
 	}
 	j.expire(ctx)
+}
+
+// OnProcessingTimer implements stream.ProcessingTimed. It frees the rows that no watermark does.
+func (j *intervalJoiner) OnProcessingTimer(ctx stream.Context[pair], _ string, _ time.Time) {
+	for side, rows := range []*rowBuffer{&j.Left, &j.Right} {
+		if j.of.endless[side] {
+			rows.expire(ctx, j.of.stores[side], never, nil)
+		}
+	}
+	if j.Left.empty() && j.Right.empty() {
+		ctx.Clear()
+	}
 }
 
 func (j *intervalJoiner) expire(ctx stream.Context[pair]) {

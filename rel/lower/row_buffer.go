@@ -20,6 +20,13 @@ func reached[Out any](ctx stream.Context[Out]) int64 {
 	return ctx.Watermark().UnixMicro()
 }
 
+// renew sets the processing-time timer at which a key's state has been unchanged for a plan's TTL, if that is not 0.
+func renew[Out any](ctx stream.Context[Out], ttl time.Duration) {
+	if ttl > 0 {
+		ctx.SetProcessingTimer("ttl", ctx.ProcessingTime().Add(ttl))
+	}
+}
+
 // inPortionsIf runs f as the rest of an actor's call.
 func inPortionsIf[Out any](ctx stream.Context[Out], many bool, f func()) {
 	if many {

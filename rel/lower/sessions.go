@@ -19,6 +19,7 @@ type sessioning struct {
 	closes   bool // the watermark closes and frees sessions
 	changes  bool // the rows of a session are emitted before it closes
 	late     lateRows
+	ttl      time.Duration
 }
 
 // A sessionRow is a result of a sessioning.
@@ -36,7 +37,7 @@ func (b *builder) sessionRows(n *rel.Node, op rel.Windows, rows Rows) (Rows, err
 	}
 	s := &sessioning{
 		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time), gap: w.Gap.Microseconds(), lag: in.TimeAttribute(w.Time).Lag.Microseconds(),
-		closes: op.Closes(in), changes: n.Mode == rel.Retract, late: lateRows{b, n.Name, in.Schema},
+		closes: op.Closes(in), changes: n.Mode == rel.Retract, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl,
 	}
 	if s.closes {
 		rows = b.withTimeColumn(rows, n.Name, in, w.Time)
@@ -164,7 +165,14 @@ func (s *sessions) wait(ctx stream.Context[sessionRow]) {
 		ctx.Clear()
 	} else if s.of.closes {
 		s.Alarm.by(ctx, s.closesAt(1))
+	} else {
+		renew(ctx, s.of.ttl)
 	}
+}
+
+// OnProcessingTimer implements stream.ProcessingTimed.
+func (s *sessions) OnProcessingTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
+	ctx.Clear()
 }
 
 // OnTimer implements stream.Timed.

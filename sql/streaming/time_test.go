@@ -227,3 +227,31 @@ func TestJoinsInTimeWithAHotKey(t *testing.T) {
 		}
 	}
 }
+
+// The TTL frees what no watermark does.
+func TestTimeToLiveOfOperatorsInTime(t *testing.T) {
+	for text, want := range map[string]string{
+		"SELECT n FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts) = 1":                           "1 4",
+		"SELECT b.n FROM clicks a JOIN clicks b ON a.k = b.k AND b.ts < a.ts":                                       "1",
+		"SELECT window_end FROM TABLE(SESSION((SELECT CAST(ts AS DATE) + 0s AS d FROM clicks), DESCRIPTOR(d), 1s))": "1 1 1",
+	} {
+		plan, err := planQuery(t, withIntervals(text), clicks)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plan.TTL = time.Hour
+		q := startPlan(t, plan, clicks)
+		q.push("clicks", timed("a,1,1", "a,2,10")...)
+		q.Watermark("clicks", time.Unix(20, 0))
+		q.Wait(2 * time.Hour)
+		for _, n := range plan.Nodes {
+			if n.State().Keeps != "" && q.State(n.Name) > 0 {
+				t.Errorf("%s: %s keeps state", text, n.Name)
+			}
+		}
+		q.push("clicks", timed("a,4,30")...)
+		if q.Drain(); inSeconds(q.rows()) != want {
+			t.Errorf("%s: got %s, want %s", text, inSeconds(q.rows()), want)
+		}
+	}
+}
