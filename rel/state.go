@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable:
+		Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark:
 		return State{}
 	case Scan, Mirror, Values:
 		return State{Keeps: "its position in the input", Freed: never}

@@ -9,6 +9,7 @@ var storedOps = typesByName(
 	Aggregate{},
 	Branch{},
 	Contenders{},
+	CurrentWatermark{},
 	Deduplicate{},
 	Expect{},
 	Explode{},

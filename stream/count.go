@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Count adds n to a counter of the operator, as Context.Count does.
@@ -10,6 +11,9 @@ func (e Emitter[Out]) Count(metric string, n int64) {
 	checkCounter(metric)
 	e.e.Host.Count(metric, n)
 }
+
+// Watermark returns the event time that the operator's input has reached, in UTC.
+func (e Emitter[Out]) Watermark() time.Time { return time.UnixMicro(e.e.Host.Watermark()).UTC() }
 
 func checkCounter(metric string) {
 	if !strings.HasSuffix(metric, "_total") || strings.Trim(metric, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {

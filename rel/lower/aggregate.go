@@ -154,6 +154,11 @@ func (c *call) failed(err error) error {
 
 // values adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
 func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
+	return b.compute(rows, a.name+" values", a.valuesOf(schema))
+}
+
+// valuesOf returns the function of that operator.
+func (a *aggregation) valuesOf(schema *column.Schema) func(record.Run) (*column.Batch, error) {
 	var terms []*term
 	for _, c := range a.calls {
 		terms = append(terms, c.argument, c.filter)
@@ -162,7 +167,7 @@ func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows 
 	for i := range need {
 		need[i] = need[i] || whole || slices.Contains(a.keys, i)
 	}
-	return b.compute(rows, a.name+" values", func(run record.Run) (*column.Batch, error) {
+	return func(run record.Run) (*column.Batch, error) {
 		in := run.Pick(need)
 		made := &column.Batch{Schema: schema, Len: in.Len, Columns: make([]*column.Vector, 0, len(schema.Fields))}
 		for _, i := range a.keys {
@@ -180,7 +185,7 @@ func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows 
 			made.Columns = append(made.Columns, in.Columns...)
 		}
 		return made, nil
-	})
+	}
 }
 
 func (b *builder) aggregate(n *rel.Node, op rel.Aggregate, rows Rows) (Rows, error) {

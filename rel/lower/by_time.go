@@ -2,8 +2,12 @@ package lower
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
@@ -18,14 +22,6 @@ func (b *builder) byTime(rows Rows, name string, in *rel.Node, column string) (R
 	}
 	return b.stamp(rows, name, in, column, t.Lag), t.Lag
 }
-
-// byWindowEnd gives each row the last microsecond of its window, plus the column's lag, as its event time.
-func (b *builder) byWindowEnd(rows Rows, name string, in *rel.Node, end string) Rows {
-	return b.stamp(rows, name, in, end, in.TimeAttribute(end).Lag-time.Microsecond)
-}
-
-// assignedWindows are the windows of the rows that byWindowEnd returns.
-var assignedWindows = stream.Tumbling(time.Microsecond)
 
 func byClock(rows Rows, name string) Rows {
 	return stream.AssignTime(rows, name+" clock", stream.ProcessingTime[Row]())
@@ -57,4 +53,22 @@ func (b *builder) stamp(rows Rows, name string, in *rel.Node, column string, shi
 
 func nullTimeError(column string) error {
 	return fmt.Errorf("the time column %s is null: filter such rows out with IS NOT NULL, or give them a time", column)
+}
+
+// currentWatermark adds the operator of a rel.CurrentWatermark. SQL's watermark is the earliest time that may still
+// come, which is a microsecond after the engine's.
+func currentWatermark(n *rel.Node, op rel.CurrentWatermark, rows Rows) Rows {
+	lag := n.TimeAttribute(op.Of).Lag - time.Microsecond
+	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
+		marks, now := column.NewVector(n.Schema.Fields[len(n.Schema.Fields)-1].Type), out.Watermark()
+		for range rows {
+			if now.UnixMicro() == dataflow.MinTime {
+				marks.AppendNull()
+			} else {
+				marks.AppendLong(now.Add(-lag).UnixMicro())
+			}
+		}
+		emitAll(out, rows, 0, &column.Batch{Schema: n.Schema, Len: len(rows), Columns: append(slices.Clip(record.Gather(rows).Columns), marks)})
+		return nil
+	})
 }

@@ -111,7 +111,7 @@ func (b *builder) intervalJoin(n *rel.Node, op rel.IntervalJoin, in []Rows) (Row
 		if e := expiries[1-i]; e != nil {
 			at = timeColumn{own.Schema.Index(e.Time), own.TimeAttribute(e.Time).Lag.Microseconds()}
 			if own.TimeOf(e.Time) == rel.ProcessingTime {
-				rows = b.withTimeColumn(rows, n.Name+" "+s.name, own, e.Time)
+				rows = clockColumn(rows, n.Name+" "+s.name, own, e.Time)
 			}
 		}
 		if e := expiries[i]; e != nil {

@@ -76,7 +76,7 @@ func (l lateRows) drop(ctx interface {
 	l.report(ctx, func() Row { return r })
 }
 
-// report logs a late row or makes a dead letter of it.
+// report logs a late row or makes a dead letter of it. row is called only for that.
 func (l lateRows) report(late lateContext, row func() Row) {
 	by := l.b.shifts[l.step]
 	at, watermark := late.Time().Add(-by.shift), late.Watermark().Add(-by.shift)

@@ -248,6 +248,8 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.lookupJoin(n, op, in)
 	case rel.Contenders:
 		return b.contenders(n, op, in[0])
+	case rel.CurrentWatermark:
+		return currentWatermark(n, op, in[0]), nil
 	case rel.Sort:
 		return b.sort(n, op, in[0])
 	case rel.Versions:

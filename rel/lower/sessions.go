@@ -39,8 +39,10 @@ func (b *builder) sessionRows(n *rel.Node, op rel.Windows, rows Rows) (Rows, err
 		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time), gap: w.Gap.Microseconds(), lag: in.TimeAttribute(w.Time).Lag.Microseconds(),
 		closes: op.Closes(in), changes: n.Mode == rel.Retract, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl,
 	}
-	if s.closes {
-		rows = b.withTimeColumn(rows, n.Name, in, w.Time)
+	if in.TimeOf(w.Time) == rel.ProcessingTime {
+		rows = clockColumn(rows, n.Name, in, w.Time)
+	} else if s.closes {
+		rows, _ = b.byTime(rows, n.Name, in, w.Time)
 	}
 	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *sessions { return &sessions{of: s} }, s.late.tags()...)
 	collectLate(s.late, results.Keeps(fmt.Sprint(op, ", ", layoutOf(in.Schema))))

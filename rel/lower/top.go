@@ -142,8 +142,8 @@ func (b *builder) topN(n *rel.Node, op rel.TopN, rows Rows) (Rows, error) {
 		return b.changingTop(n, k, rows, partition), nil
 	}
 	late := lateRows{b, n.Name, in.Schema}
-	rows, w := b.inWindows(n, op.Window, rows)
-	partitions := stream.KeyBy(b.tried(w, rows), binaryKeyOf(partition))
+	w := windowsOf(in, op.Window)
+	partitions := stream.KeyBy(b.tried(w, b.inWindows(n, w, rows)), binaryKeyOf(partition))
 	if op.Window.Open {
 		return k.openWindows(n, partitions, late), nil
 	}

@@ -23,8 +23,8 @@ func (b *builder) windowColumns(n *rel.Node, op rel.Windows, rows Rows) (Rows, e
 		return b.sessionRows(n, op, rows)
 	}
 	at := in.Schema.Index(w.Time)
-	if in.TimeOf(w.Time) != rel.NotTime {
-		rows = b.withTimeColumn(rows, n.Name, in, w.Time)
+	if in.TimeOf(w.Time) == rel.ProcessingTime {
+		rows = clockColumn(rows, n.Name, in, w.Time)
 	}
 	if w.Tumbles() {
 		return tumble(n, w, at, rows), nil
@@ -52,13 +52,8 @@ func (b *builder) windowColumns(n *rel.Node, op rel.Windows, rows Rows) (Rows, e
 	}), nil
 }
 
-// withTimeColumn prepares rows for an operator that reads a time attribute from its column. It rejects null times. For
-// processing time, the column gets the time that the watermark follows.
-func (b *builder) withTimeColumn(rows Rows, name string, in *rel.Node, timeColumn string) Rows {
-	t := in.TimeAttribute(timeColumn)
-	if t.Kind != rel.ProcessingTime {
-		return b.stamp(rows, name, in, timeColumn, t.Lag)
-	}
+// clockColumn makes the watermark follow the clock, and sets a column of processing time to the time that it follows.
+func clockColumn(rows Rows, name string, in *rel.Node, timeColumn string) Rows {
 	at := in.Schema.Index(timeColumn)
 	return stream.ProcessMany(byClock(rows, name), name+" time", func(out stream.Emitter[Row], rows []Row) error {
 		times := &column.Vector{Type: in.Schema.Fields[at].Type, Len: len(rows), Longs: make([]int64, len(rows))}

@@ -65,9 +65,9 @@ func (g *openGroup) Receive(ctx stream.Context[packedChange], r Row) {
 			add(g.window(at, at+1))
 		}
 	default:
-		for start, end := range w.of.Covering(at - w.lag) {
-			if end+w.lag > watermark {
-				add(g.window(start+w.lag, end+w.lag))
+		for start, end := range w.of.Covering(at - w.shift) {
+			if end+w.shift > watermark {
+				add(g.window(start+w.shift, end+w.shift))
 			}
 		}
 	}
@@ -160,7 +160,7 @@ func (g *openGroup) OnTimer(ctx stream.Context[packedChange], _ string, _ time.T
 	g.Alarm.reset(ctx, next, len(g.Windows) > 0)
 }
 
-// inWindow reports whether the window of a row with the time of byWindowEnd is open, and sets the timer that ends it.
+// inWindow reports whether the window of a row with a time for assignedWindows is open, and sets the timer that ends it.
 func inWindow[Out any](ctx stream.Context[Out]) bool {
 	if ctx.Time().Before(ctx.Watermark()) {
 		ctx.Clear()

@@ -2,6 +2,7 @@ package lower
 
 import (
 	"cmp"
+	"hash/maphash"
 	"slices"
 	"time"
 
@@ -11,34 +12,41 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// windows are a rel.Window for rows whose event times are the lag after their time column.
+// windows are a rel.Window for rows whose event times are its time column plus a shift.
 type windows struct {
 	stream.Window
-	of  *rel.Window
-	lag int64
+	of      *rel.Window
+	shift   int64
+	byClock bool
 }
 
-// inWindows gives rows the event times by which an operator of a node cuts them into windows.
-func (b *builder) inWindows(n *rel.Node, w *rel.Window, rows Rows) (Rows, windows) {
-	var lag time.Duration
+// assignedWindows are for rows whose event time is the last microsecond before their window closes.
+var assignedWindows = stream.Tumbling(time.Microsecond)
+
+func windowsOf(in *rel.Node, w *rel.Window) windows {
+	shift := w.Lag(in)
+	cut := stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)).Offset(w.Offset + shift)
 	switch {
 	case w.Assigned:
-		return b.byWindowEnd(rows, n.Name, n.Inputs[0], w.Time), windows{Window: assignedWindows, of: w}
-	case w.Time == "":
-		rows = b.withTime(rows)
-	case n.Inputs[0].TimeOf(w.Time) == rel.ProcessingTime:
-		rows = byClock(rows, n.Name)
-	default:
-		lag = w.Lag(n.Inputs[0])
-		rows = b.stamp(rows, n.Name, n.Inputs[0], w.Time, lag)
-	}
-	cut := stream.Sliding(w.Size, cmp.Or(w.Slide, w.Size)).Offset(w.Offset + lag)
-	if w.Gap != 0 {
+		cut = assignedWindows
+	case w.Gap != 0:
 		cut = stream.Session(w.Gap)
-	} else if w.Step != 0 {
-		cut = stream.Cumulative(w.Size, w.Step).Offset(w.Offset + lag)
+	case w.Step != 0:
+		cut = stream.Cumulative(w.Size, w.Step).Offset(w.Offset + shift)
 	}
-	return rows, windows{cut, w, lag.Microseconds()}
+	return windows{cut, w, shift.Microseconds(), in.TimeOf(w.Time) == rel.ProcessingTime}
+}
+
+// inWindows gives rows the event times by which the operator of a node cuts them into windows.
+func (b *builder) inWindows(n *rel.Node, w windows, rows Rows) Rows {
+	switch {
+	case w.of.Time == "":
+		return b.withTime(rows)
+	case w.byClock:
+		return byClock(rows, n.Name)
+	default:
+		return b.stamp(rows, n.Name, n.Inputs[0], w.of.Time, time.Duration(w.shift)*time.Microsecond)
+	}
 }
 
 // tried returns the input of a window operator. In a flow, rejected rows do not advance its watermark.
@@ -54,22 +62,27 @@ func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.V
 	if w.of.Assigned {
 		return to
 	}
-	to[0].AppendLong(start - w.lag)
-	to[1].AppendLong(end - w.lag)
+	to[0].AppendLong(start - w.shift)
+	to[1].AppendLong(end - w.shift)
 	return to[2:]
 }
 
 func (b *builder) windowedAggregate(n *rel.Node, op rel.Aggregate, a *aggregation, rows Rows) Rows {
-	late := lateRows{b, n.Name, a.in}
-	rows, w := b.inWindows(n, op.Window, rows)
-	rows = b.tried(w, b.values(a, rows, late.schema(a.values)))
+	late, w := lateRows{b, n.Name, a.in}, windowsOf(n.Inputs[0], op.Window)
+	if a.fixed() && w.of.Time != "" && w.of.Gap == 0 && !w.of.Open && !late.kept() {
+		if b.shifts[n.Name] = (timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}); w.byClock {
+			rows = byClock(rows, n.Name)
+		}
+		return a.windows(b.timedValues(a, w, rows), w, late, true)
+	}
+	rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
 	switch {
 	case op.TextKeys:
 		return a.flowWindows(rows, w.Window, late)
 	case op.Window.Open:
 		return a.openWindows(n, rows, w, late)
 	default:
-		return a.windows(rows, w, late)
+		return a.windows(rows, w, late, false)
 	}
 }
 
@@ -87,25 +100,35 @@ func paneOf[K comparable, A any](p stream.Pane[K], acc A) pane[K, A] {
 // A windowing is an aggregation in windows whose keys are of type K.
 type windowing[K comparable] struct {
 	*aggregation
-	rows      stream.Keyed[K, Row] // of values
-	unpackKey func([]*column.Vector, K) error
+	values    Rows
 	window    windows
 	late      lateRows
+	twoPhases bool // values are timedValues
+
+	key       func(Row) K
+	hash      func(K) uint64
+	unpackKey func([]*column.Vector, K) error
+}
+
+// fixed reports whether the accumulator is a few slots without tails.
+func (a *aggregation) fixed() bool {
+	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 }
 
 // windows adds the operators of windows without text keys. It chooses the cheapest key and accumulator that fit.
-func (a *aggregation) windows(values Rows, w windows, late lateRows) Rows {
-	first := len(a.keys)
-	fixed := len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
-	if fixed && isLongKey(a.in, a.keys) {
-		byLong := windowing[longKey]{a, stream.KeyBy(values, longKeyOf(0)), unpackLongKey, w, late}
-		if len(a.calls) == 1 {
-			return fixedWindows[[1]expr.Slot](byLong)
-		}
+func (a *aggregation) windows(values Rows, w windows, late lateRows, twoPhases bool) Rows {
+	first, seed := len(a.keys), maphash.MakeSeed()
+	byLong := windowing[longKey]{a, values, w, late, twoPhases, longKeyOf(0), func(k longKey) uint64 { return uint64(k.Value) }, unpackLongKey}
+	byBytes := windowing[string]{a, values, w, late, twoPhases, binaryKeyOf(firstColumns(first)), func(k string) uint64 { return maphash.String(seed, k) }, unpackKey}
+	switch long, one := isLongKey(a.in, a.keys), len(a.calls) <= 1; {
+	case !a.fixed():
+	case long && one:
+		return fixedWindows[[1]expr.Slot](byLong)
+	case long:
 		return fixedWindows[[4]expr.Slot](byLong)
-	}
-	byBytes := windowing[string]{a, stream.KeyBy(values, binaryKeyOf(firstColumns(first))), unpackKey, w, late}
-	if fixed {
+	case one:
+		return fixedWindows[[1]expr.Slot](byBytes)
+	default:
 		return fixedWindows[[4]expr.Slot](byBytes)
 	}
 	return paneRows(byBytes, a.keeps,
@@ -148,8 +171,15 @@ func paneRows[K comparable, A any](w windowing[K], keeps string, add func(*A, Ro
 			return paneOf(p, own)
 		}
 	}
-	panes := stream.Windowed(w.rows, w.name, w.window.Window, add, merge, result, w.late.use()).Keeps(keeps)
-	collectLate(w.late, panes)
+	var panes stream.Stream[pane[K, A]]
+	if w.twoPhases {
+		panes = stream.Windowed(stream.KeyBy(partials(w, add), func(p partial[K, A]) K { return p.Key }), w.name, w.window.Window,
+			func(acc *A, p partial[K, A]) { merge(acc, p.Acc) }, merge, result,
+			stream.OnLate(func(late stream.Late, _ partial[K, A]) { w.late.report(late, nil) }))
+	} else {
+		panes = stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window, add, merge, result, w.late.use())
+	}
+	collectLate(w.late, panes.Keeps(keeps))
 	return unpack(panes, w.name, w.out, nil, func(to []*column.Vector, panes []pane[K, A]) error {
 		for _, v := range to {
 			if v.Type.Primitive() {

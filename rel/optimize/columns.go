@@ -122,6 +122,8 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 		return op, wanted.with(op.Partition...).cutting(&op.Window)
 	case rel.FirstRow:
 		return op, wanted.with(op.Partition...).sorting(op.Order)
+	case rel.CurrentWatermark:
+		return op, wanted.with(op.Of)
 	case rel.Sort:
 		return op, wanted.sorting(op.Order)
 	case rel.LookupTable:

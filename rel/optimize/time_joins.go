@@ -12,8 +12,8 @@ import (
 // timedJoin returns a window join or an interval join in place of a join, if its condition allows one.
 func timedJoin(n *rel.Node, op rel.Join) *rel.Node {
 	for i := range op.LeftKeys {
-		l, left, _ := closing(n.Inputs[0], op.LeftKeys[i:i+1], n.Inputs[1].Names())
-		r, right, _ := closing(n.Inputs[1], op.RightKeys[i:i+1], left.Names())
+		l, left, _ := closing(n.Inputs[0], []string{compared(n.Inputs[0], op.LeftKeys[i])}, n.Inputs[1].Names())
+		r, right, _ := closing(n.Inputs[1], []string{compared(n.Inputs[1], op.RightKeys[i])}, left.Names())
 		if l == nil || r == nil {
 			continue
 		}
@@ -28,6 +28,16 @@ func timedJoin(n *rel.Node, op rel.Join) *rel.Node {
 		return pick(filter(with(n, rel.WindowJoin{Join: op, End: i, Open: l.Open || r.Open}, left, right), above), n.Names())
 	}
 	return intervalJoin(n, op)
+}
+
+// compared returns the column that a key of a join stands for. Structs are compared by their sort keys.
+func compared(in *rel.Node, key string) string {
+	if op, ok := in.Op.(rel.Project); ok && op.Value(key).Op == "fn:sort_key" {
+		if of := op.Value(key).Args[0]; of.Op == "col" && len(of.Name) == 1 && op.Value(of.Name[0]) != nil && sameValue(op.Value(of.Name[0]), of) {
+			return of.Name[0]
+		}
+	}
+	return key
 }
 
 // liftResidual takes the residual condition out of an inner join. A filter above it tests whole batches of pairs, and

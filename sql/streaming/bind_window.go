@@ -171,7 +171,7 @@ func (s *block) groupByWindow(g *groups) {
 	}
 }
 
-// windowValue returns what stands for a part of an expression that is about a window, or nil.
+// windowValue returns what stands for a part of an expression that is about a window or the watermark, or nil.
 func (s *block) windowValue(n syntax.Node) syntax.Expr {
 	g := s.groupWindow
 	switch x := n.(type) {
@@ -182,6 +182,13 @@ func (s *block) windowValue(n syntax.Node) syntax.Expr {
 				return before(s.windowProperty(x, "END"), "0.000001")
 			}
 			return s.resolve(windowTime(x.Args[0]))
+		case functionName(x) == "CURRENT_WATERMARK" && len(x.Args) == 1:
+			op := rel.CurrentWatermark{Of: s.fieldsOf(x.Args[0])[0]}
+			op.Name = rel.NewName("watermark of "+op.Of, nil)
+			if s.node.Schema.Index(op.Name) < 0 { // all calls for a row agree
+				s.node = s.add(x, op, s.node)
+			}
+			return fieldRef(x, op.Name)
 		case g != nil && g.values[x] != "":
 			return s.windowProperty(x, g.values[x])
 		case isWindowCall(x):

@@ -88,7 +88,7 @@ var timeQueries = []timeQuery{
 		"SELECT window_start, count(*), sum(v) FROM TABLE(TUMBLE(TABLE j, DESCRIPTOR(ts), 2s))" + byWindow, "by ts", 0},
 	{"SELECT a.id, p.id AS other FROM a {|LEFT} JOIN p FOR SYSTEM_TIME AS OF a.ts ON a.k = p.k", "TemporalJoin", keepsKeys},
 	{"SELECT a.id, p.id AS other FROM a LEFT JOIN p FOR SYSTEM_TIME AS OF a.ts ON a.k = p.k AND a.v < p.v", "TemporalJoin", keepsKeys},
-	{"SELECT a.id, latest.id AS other FROM a {|LEFT} JOIN latest FOR SYSTEM_TIME AS OF a.ts ON a.k = latest.k WHERE latest.v IS DISTINCT FROM 1", "TemporalJoin", keepsKeys | noTies},
+	{"SELECT a.id, latest.id AS other FROM a {|LEFT} JOIN latest FOR SYSTEM_TIME AS OF a.ts ON a.k = latest.k WHERE a.k > 0 AND latest.v IS DISTINCT FROM 1", "TemporalJoin", keepsKeys | noTies},
 	{"WITH j AS (SELECT a.ts, p.v FROM a JOIN p FOR SYSTEM_TIME AS OF a.ts ON a.k = p.k) SELECT window_end, sum(v) FROM TABLE(TUMBLE(TABLE j, DESCRIPTOR(ts), 3s))" + byWindow, "by ts", keepsKeys},
 	{"SELECT id FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k, v ORDER BY ts) AS n FROM a) WHERE n = 1", "FirstRow", withLate | noTies | keepsKeys},
 }

@@ -100,6 +100,7 @@ func TestTimeQueries(t *testing.T) {
 		{"SELECT a.n, b.n AS other FROM clicks a JOIN clicks b ON a.k = b.k AND b.ts - a.ts > 0s AND b.ts <= timestampadd(SECOND, 7, a.ts)", "ts#2 <= ts + 7s and ts <= ts#2 - 1µs", "1,4 4,8"},
 		{"SELECT n, price FROM clicks c LEFT JOIN prices FOR SYSTEM_TIME AS OF c.ts AS p ON c.k = p.k", "TemporalJoin", "1,5 16,null 2,null 32,7 4,6 8,null"},
 		{"WITH p AS (SELECT k, price FROM prices WHERE price <> 6) SELECT n, price FROM clicks c JOIN p FOR SYSTEM_TIME AS OF c.ts USING (k)", "TemporalJoin", "1,5 32,7"},
+		{"SELECT n, CURRENT_WATERMARK(ts) FROM clicks WHERE CURRENT_WATERMARK(ts) IS NULL OR n > 8", "CurrentWatermark", "1,null 16,5 32,7"},
 		{now + "SELECT n, name FROM c LEFT JOIN names FOR SYSTEM_TIME AS OF p ON c.k = names.k AND (n > 8 OR name = 'abe') WHERE n <> 4", "LookupJoin", "1,abe 16,null 2,null 32,abe 32,ann 8,abe"},
 		{now + "SELECT window_end, count(*) FROM TABLE(TUMBLE((SELECT c.ts FROM c JOIN names FOR SYSTEM_TIME AS OF p USING (k)), DESCRIPTOR(ts), 20s)) GROUP BY window_end", "by ts", "20,6 40,2"},
 		{now + "SELECT n FROM c QUALIFY row_number() OVER (PARTITION BY k ORDER BY p) = 1", "FirstRow", "1 16 2"},

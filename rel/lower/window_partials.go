@@ -1,0 +1,98 @@
+package lower
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream"
+)
+
+// Fixed windows with fixed accumulators aggregate in two phases. The rows of a batch that have one key and lie in one
+// slice of time, in which no window begins or ends, are added up before the exchange. stream.CombineFirst does the
+// same for Go jobs, but cannot send rows of a plan to another process, or report late ones.
+
+// A partial is the accumulator of some rows.
+type partial[K comparable, A any] struct {
+	Key K
+	Acc A
+}
+
+// timedValues is values with the time column of some windows as a further one.
+func (b *builder) timedValues(a *aggregation, w windows, rows Rows) Rows {
+	at, values := a.in.Index(w.of.Time), a.valuesOf(a.values)
+	schema, need := column.NewSchema(append(slices.Clone(a.values.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
+	need[at] = true
+	return b.compute(rows, a.name+" values", func(run record.Run) (*column.Batch, error) {
+		times := run.Pick(need).Columns[at]
+		if slices.Contains(times.Valid, false) {
+			return nil, nullTimeError(w.of.Time)
+		}
+		made, err := values(run)
+		if err == nil {
+			made.Schema, made.Columns = schema, append(made.Columns, times)
+		}
+		return made, err
+	})
+}
+
+// sliceOf returns the slice of an event time.
+func (w windows) sliceOf(at int64) (from, to int64) {
+	if w.of.Assigned {
+		return at, at + 1
+	}
+	length := w.of.Size.Microseconds()
+	for rest := cmp.Or(w.of.Step, w.of.Slide).Microseconds(); rest != 0; {
+		length, rest = rest, length%rest
+	}
+	into := (at - w.of.Offset.Microseconds() - w.shift) % length
+	if into < 0 {
+		into += length
+	}
+	return at - into, at - into + length
+}
+
+// hintSlots is the size of the table that finds the partial of a row. Keys that collide in it get further partials.
+const hintSlots = 1024
+
+// partials adds the operator of the first phase. It reads timedValues. Rows behind the watermark stay alone, so that
+// each counts if it is late.
+func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[partial[K, A]] {
+	type place struct{ row, at int64 } // the first row of a partial, and its event time
+	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[partial[K, A]], rows []Row) error {
+		var hints [hintSlots]int32 // positions in made, plus 1
+		var from, to int64
+		made, places := make([]partial[K, A], 0, len(rows)/4+1), make([]place, 0, len(rows)/4+1)
+		watermark := out.Watermark().UnixMicro()
+		for i, r := range rows {
+			at := r.Batch.Columns[len(r.Batch.Columns)-1].Longs[r.At] + w.window.shift
+			if w.window.byClock {
+				out.For(i)
+				at = out.Time().UnixMicro()
+			}
+			if at < from || at >= to {
+				from, to = w.window.sliceOf(at)
+			}
+			key := w.key(r)
+			hint := &hints[(w.hash(key)+uint64(from))*0x9e3779b97f4a7c15>>32%hintSlots]
+			if at < watermark {
+				made, places = append(made, partial[K, A]{Key: key}), append(places, place{int64(i), at})
+				add(&made[len(made)-1].Acc, r)
+				continue
+			}
+			if *hint == 0 || places[*hint-1].at != to-1 || made[*hint-1].Key != key {
+				made, places = append(made, partial[K, A]{Key: key}), append(places, place{int64(i), to - 1})
+				*hint = int32(len(made))
+			}
+			add(&made[*hint-1].Acc, r)
+		}
+		for i, p := range places {
+			out.For(int(p.row))
+			out.SetTime(time.UnixMicro(p.at))
+			out.Emit(made[i])
+		}
+		return nil
+	})
+}
