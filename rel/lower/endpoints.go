@@ -53,6 +53,10 @@ func (e *Endpoints) add(b *builder, n *rel.Node) (err error) {
 		e.Outputs = append(e.Outputs, NamedOutput{op.SinkName, out})
 	case rel.Materialize:
 		e.Views = append(e.Views, op.Table)
+	case rel.LookupTable:
+		if op.Table != "" {
+			e.Lookups = append(e.Lookups, op.Table)
+		}
 	case rel.Lookup:
 		if op.Table != "" {
 			e.Lookups = append(e.Lookups, op.Table)

@@ -14,8 +14,8 @@ import (
 // slice of time, in which no window begins or ends, are added up before the exchange. stream.CombineFirst does the
 // same for Go jobs, but cannot send rows of a plan to another process, or report late ones.
 
-// A partial is the accumulator of some rows.
-type partial[K comparable, A any] struct {
+// A slicePartial is the accumulator of some rows.
+type slicePartial[K comparable, A any] struct {
 	Key K
 	Acc A
 }
@@ -59,12 +59,12 @@ const hintSlots = 1024
 
 // partials adds the operator of the first phase. It reads timedValues. Rows behind the watermark stay alone, so that
 // each counts if it is late.
-func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[partial[K, A]] {
+func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[slicePartial[K, A]] {
 	type place struct{ row, at int64 } // the first row of a partial, and its event time
-	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[partial[K, A]], rows []Row) error {
+	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[slicePartial[K, A]], rows []Row) error {
 		var hints [hintSlots]int32 // positions in made, plus 1
 		var from, to int64
-		made, places := make([]partial[K, A], 0, len(rows)/4+1), make([]place, 0, len(rows)/4+1)
+		made, places := make([]slicePartial[K, A], 0, len(rows)/4+1), make([]place, 0, len(rows)/4+1)
 		watermark := out.Watermark().UnixMicro()
 		for i, r := range rows {
 			at := r.Batch.Columns[len(r.Batch.Columns)-1].Longs[r.At] + w.window.shift
@@ -78,12 +78,12 @@ func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Str
 			key := w.key(r)
 			hint := &hints[(w.hash(key)+uint64(from))*0x9e3779b97f4a7c15>>32%hintSlots]
 			if at < watermark {
-				made, places = append(made, partial[K, A]{Key: key}), append(places, place{int64(i), at})
+				made, places = append(made, slicePartial[K, A]{Key: key}), append(places, place{int64(i), at})
 				add(&made[len(made)-1].Acc, r)
 				continue
 			}
 			if *hint == 0 || places[*hint-1].at != to-1 || made[*hint-1].Key != key {
-				made, places = append(made, partial[K, A]{Key: key}), append(places, place{int64(i), to - 1})
+				made, places = append(made, slicePartial[K, A]{Key: key}), append(places, place{int64(i), to - 1})
 				*hint = int32(len(made))
 			}
 			add(&made[*hint-1].Acc, r)

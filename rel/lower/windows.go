@@ -173,9 +173,9 @@ func paneRows[K comparable, A any](w windowing[K], keeps string, add func(*A, Ro
 	}
 	var panes stream.Stream[pane[K, A]]
 	if w.twoPhases {
-		panes = stream.Windowed(stream.KeyBy(partials(w, add), func(p partial[K, A]) K { return p.Key }), w.name, w.window.Window,
-			func(acc *A, p partial[K, A]) { merge(acc, p.Acc) }, merge, result,
-			stream.OnLate(func(late stream.Late, _ partial[K, A]) { w.late.report(late, nil) }))
+		panes = stream.Windowed(stream.KeyBy(partials(w, add), func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
+			func(acc *A, p slicePartial[K, A]) { merge(acc, p.Acc) }, merge, result,
+			stream.OnLate(func(late stream.Late, _ slicePartial[K, A]) { w.late.report(late, nil) }))
 	} else {
 		panes = stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window, add, merge, result, w.late.use())
 	}
