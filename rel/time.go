@@ -49,7 +49,7 @@ func (t TimeAttribute) delayed(d time.Duration) TimeAttribute {
 type timeAttributes map[string]TimeAttribute
 
 func (all timeAttributes) set(name string, t TimeAttribute) {
-	if t.Kind != NotTime {
+	if t.Kind != NotTime && name != "" {
 		all[strings.ToLower(name)] = t
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Fixed windows with fixed accumulators aggregate in two phases. The rows of a batch that have one key and lie in one
+// Windows with fixed accumulators aggregate in two phases. The rows of a batch that have one key and lie in one
 // slice of time, in which no window begins or ends, are added up before the exchange. stream.CombineFirst does the
 // same for Go jobs, but cannot send rows of a plan to another process, or report late ones.
 
@@ -40,7 +40,7 @@ func (b *builder) timedValues(a *aggregation, w windows, rows Rows) Rows {
 
 // sliceOf returns the slice of an event time.
 func (w windows) sliceOf(at int64) (from, to int64) {
-	if w.of.Assigned {
+	if w.of.Assigned || w.of.Gap != 0 {
 		return at, at + 1
 	}
 	length := w.of.Size.Microseconds()
@@ -57,18 +57,20 @@ func (w windows) sliceOf(at int64) (from, to int64) {
 // hintSlots is the size of the table that finds the partial of a row. Keys that collide in it get further partials.
 const hintSlots = 1024
 
-// partials adds the operator of the first phase. It reads timedValues. Rows behind the watermark stay alone, so that
-// each counts if it is late.
+// partials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
+// the watermark stay alone, so that each counts if it is late.
 func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[slicePartial[K, A]] {
 	type place struct{ row, at int64 } // the first row of a partial, and its event time
 	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[slicePartial[K, A]], rows []Row) error {
 		var hints [hintSlots]int32 // positions in made, plus 1
 		var from, to int64
 		made, places := make([]slicePartial[K, A], 0, len(rows)/4+1), make([]place, 0, len(rows)/4+1)
-		watermark := out.Watermark().UnixMicro()
+		watermark, readsColumn := out.Watermark().UnixMicro(), w.window.readsColumn()
 		for i, r := range rows {
-			at := r.Batch.Columns[len(r.Batch.Columns)-1].Longs[r.At] + w.window.shift
-			if w.window.byClock {
+			var at int64
+			if readsColumn {
+				at = r.Batch.Columns[len(r.Batch.Columns)-1].Longs[r.At] + w.window.shift
+			} else {
 				out.For(i)
 				at = out.Time().UnixMicro()
 			}

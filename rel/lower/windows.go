@@ -37,6 +37,9 @@ func windowsOf(in *rel.Node, w *rel.Window) windows {
 	return windows{cut, w, shift.Microseconds(), in.TimeOf(w.Time) == rel.ProcessingTime}
 }
 
+// readsColumn reports whether the windows are cut by the values of a column, and not by the event times that rows have.
+func (w windows) readsColumn() bool { return w.of.Time != "" && !w.byClock }
+
 // inWindows gives rows the event times by which the operator of a node cuts them into windows.
 func (b *builder) inWindows(n *rel.Node, w windows, rows Rows) Rows {
 	switch {
@@ -67,22 +70,30 @@ func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.V
 	return to[2:]
 }
 
+// windowedAggregate adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
+// costs seconds of compile time and a megabyte of code, so there are only three.
 func (b *builder) windowedAggregate(n *rel.Node, op rel.Aggregate, a *aggregation, rows Rows) Rows {
 	late, w := lateRows{b, n.Name, a.in}, windowsOf(n.Inputs[0], op.Window)
-	if a.fixed() && w.of.Time != "" && w.of.Gap == 0 && !w.of.Open && !late.kept() {
-		if b.shifts[n.Name] = (timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}); w.byClock {
-			rows = byClock(rows, n.Name)
-		}
-		return a.windows(b.timedValues(a, w, rows), w, late, true)
+	twoPhases := a.fixed() && !op.TextKeys && !w.of.Open && !late.kept() // a dead letter needs its row
+	if twoPhases && w.readsColumn() {
+		b.shifts[n.Name] = timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}
+		rows = b.timedValues(a, w, rows)
+	} else {
+		rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
 	}
-	rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
+	first, seed := len(a.keys), maphash.MakeSeed()
+	byBytes := windowing[string]{a, rows, w, late, binaryKeyOf(firstColumns(first)), func(k string) uint64 { return maphash.String(seed, k) }, unpackKey}
 	switch {
 	case op.TextKeys:
 		return a.flowWindows(rows, w.Window, late)
-	case op.Window.Open:
+	case w.of.Open:
 		return a.openWindows(n, rows, w, late)
+	case !twoPhases:
+		return slotWindows(byBytes)
+	case isLongKey(a.in, a.keys) && len(a.calls) <= 1:
+		return fixedWindows[[1]expr.Slot](windowing[longKey]{a, rows, w, late, longKeyOf(0), func(k longKey) uint64 { return uint64(k.Value) }, unpackLongKey})
 	default:
-		return a.windows(rows, w, late, false)
+		return fixedWindows[[4]expr.Slot](byBytes)
 	}
 }
 
@@ -100,10 +111,9 @@ func paneOf[K comparable, A any](p stream.Pane[K], acc A) pane[K, A] {
 // A windowing is an aggregation in windows whose keys are of type K.
 type windowing[K comparable] struct {
 	*aggregation
-	values    Rows
-	window    windows
-	late      lateRows
-	twoPhases bool // values are timedValues
+	values Rows
+	window windows
+	late   lateRows
 
 	key       func(Row) K
 	hash      func(K) uint64
@@ -115,71 +125,52 @@ func (a *aggregation) fixed() bool {
 	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 }
 
-// windows adds the operators of windows without text keys. It chooses the cheapest key and accumulator that fit.
-func (a *aggregation) windows(values Rows, w windows, late lateRows, twoPhases bool) Rows {
-	first, seed := len(a.keys), maphash.MakeSeed()
-	byLong := windowing[longKey]{a, values, w, late, twoPhases, longKeyOf(0), func(k longKey) uint64 { return uint64(k.Value) }, unpackLongKey}
-	byBytes := windowing[string]{a, values, w, late, twoPhases, binaryKeyOf(firstColumns(first)), func(k string) uint64 { return maphash.String(seed, k) }, unpackKey}
-	switch long, one := isLongKey(a.in, a.keys), len(a.calls) <= 1; {
-	case !a.fixed():
-	case long && one:
-		return fixedWindows[[1]expr.Slot](byLong)
-	case long:
-		return fixedWindows[[4]expr.Slot](byLong)
-	case one:
-		return fixedWindows[[1]expr.Slot](byBytes)
-	default:
-		return fixedWindows[[4]expr.Slot](byBytes)
-	}
-	return paneRows(byBytes, a.keeps,
-		func(s *slots, r Row) { must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) },
-		func(s *slots, other slots) { must(s.merge(a, &other)) },
-		func(s *slots, to []*column.Vector) error { return s.results(a, to) })
+// slotWindows is for any calls.
+func slotWindows(w windowing[string]) Rows {
+	a, first := w.aggregation, len(w.keys)
+	merge := func(s *slots, other slots) { must(s.merge(a, &other)) }
+	panes := stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window,
+		func(s *slots, r Row) { must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) }, merge,
+		func(p stream.Pane[string], acc slots) pane[string, slots] {
+			if w.window.of.Step == 0 {
+				return paneOf(p, acc)
+			}
+			var own slots // a cumulative accumulator grows on after its result is emitted
+			merge(&own, acc)
+			return paneOf(p, own)
+		}, w.late.use())
+	collectLate(w.late, panes.Keeps(a.keeps))
+	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.results(a, to) })
 }
 
 // fixedWindows is for a few calls that need no tail. Their accumulator has no pointers, so it lies in the operator's
 // table, and sliding windows add a row to one slice of time instead of to each window.
 func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) Rows {
 	first, calls := len(w.keys), w.calls
-	return paneRows(w, w.keepsCalls(),
-		func(s *A, r Row) {
-			for i := range calls {
-				must(calls[i].failed(calls[i].Add(&(*s)[i], nil, r.Batch.Columns[first+i], int(r.At))))
-			}
-		},
-		func(s *A, other A) {
-			for i := range calls {
-				must(calls[i].failed(calls[i].Merge(&(*s)[i], nil, &other[i], nil)))
-			}
-		},
-		func(s *A, to []*column.Vector) (err error) {
-			for i := 0; err == nil && i < len(calls); i++ {
-				err = calls[i].failed(calls[i].Result(to[i], &(*s)[i], nil))
-			}
-			return err
-		})
-}
-
-// paneRows adds a window operator with accumulators of type A, and the operator that turns them into rows.
-func paneRows[K comparable, A any](w windowing[K], keeps string, add func(*A, Row), merge func(*A, A), results func(*A, []*column.Vector) error) Rows {
-	keys := len(w.keys)
-	result := paneOf[K, A]
-	if w.window.of.Step != 0 { // the accumulator grows on after its result is emitted
-		result = func(p stream.Pane[K], acc A) pane[K, A] {
-			var own A
-			merge(&own, acc)
-			return paneOf(p, own)
+	merge := func(s *A, other A) {
+		for i := range calls {
+			must(calls[i].failed(calls[i].Merge(&(*s)[i], nil, &other[i], nil)))
 		}
 	}
-	var panes stream.Stream[pane[K, A]]
-	if w.twoPhases {
-		panes = stream.Windowed(stream.KeyBy(partials(w, add), func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
-			func(acc *A, p slicePartial[K, A]) { merge(acc, p.Acc) }, merge, result,
-			stream.OnLate(func(late stream.Late, _ slicePartial[K, A]) { w.late.report(late, nil) }))
-	} else {
-		panes = stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window, add, merge, result, w.late.use())
-	}
-	collectLate(w.late, panes.Keeps(keeps))
+	sums := partials(w, func(s *A, r Row) {
+		for i := range calls {
+			must(calls[i].failed(calls[i].Add(&(*s)[i], nil, r.Batch.Columns[first+i], int(r.At))))
+		}
+	})
+	panes := stream.Windowed(stream.KeyBy(sums, func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
+		func(s *A, p slicePartial[K, A]) { merge(s, p.Acc) }, merge, paneOf[K, A],
+		stream.OnLate(func(late stream.Late, _ slicePartial[K, A]) { w.late.report(late, nil) }))
+	return paneRows(w, panes.Keeps(w.keepsCalls()), func(s *A, to []*column.Vector) (err error) {
+		for i := 0; err == nil && i < len(calls); i++ {
+			err = calls[i].failed(calls[i].Result(to[i], &(*s)[i], nil))
+		}
+		return err
+	})
+}
+
+// paneRows adds the operator that turns the accumulators of closed windows into rows.
+func paneRows[K comparable, A any](w windowing[K], panes stream.Stream[pane[K, A]], results func(*A, []*column.Vector) error) Rows {
+	keys := len(w.keys)
 	return unpack(panes, w.name, w.out, nil, func(to []*column.Vector, panes []pane[K, A]) error {
 		for _, v := range to {
 			if v.Type.Primitive() {
