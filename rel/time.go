@@ -14,9 +14,9 @@ import (
 type TimeKind uint8
 
 const (
-	NotTime        TimeKind = iota
-	EventTimeKind           // the watermark bounds the column
-	ProcessingTime          // the column holds the time at which the row arrived
+	NotTime        TimeKind = iota // any other column
+	EventTimeKind                  // the watermark bounds the column
+	ProcessingTime                 // the column holds the time at which the row arrived
 
 	// versionTime is the event time of a source whose rows change. A retraction has the old time of its row, so the
 	// watermark bounds the column only in the versions of that source.
