@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/sql/dialect"
@@ -159,11 +161,13 @@ func evaluatorsError(err error) error {
 		return nil
 	}
 	err = withoutLine(err)
-	if _, said, ok := strings.Cut(err.Error(), "database/sql/driver: API error: "); ok {
-		return errors.New(strings.TrimPrefix(said, "deltalake: "))
+	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		return &duckdb.Error{Type: e.Type, Msg: callbackPrefixes.Replace(e.Msg)}
 	}
 	return err
 }
+
+var callbackPrefixes = strings.NewReplacer("database/sql/driver: API error: ", "", "deltalake: ", "")
 
 // printable describes a table of the lake, or anything else that DuckDB can read, to the printer.
 func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*ducksql.Table, error) {
