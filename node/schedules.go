@@ -213,6 +213,9 @@ func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
 			continue
 		}
 		at := slices.IndexFunc(j.Operators, func(o jobmanager.OperatorInfo) bool { return o.Operator == op.Name })
+		if at >= 0 && sqljob.EmittedConstants(&op, j.Operators[at].Watermark) {
+			continue
+		}
 		if at < 0 || !j.Operators[at].LagKnown || j.Operators[at].Lag > 0 {
 			idle = false
 			break

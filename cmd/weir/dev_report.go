@@ -65,6 +65,9 @@ func allRead(infos []jobmanager.Info, held map[string]int64) bool {
 				return false // a report may lack a subtask that is busy
 			}
 			o := &i.Operators[at]
+			if sqljob.EmittedConstants(&op, o.Watermark) {
+				continue
+			}
 			want := int64(0) // what waits is known as of the last answer only
 			for _, topic := range strings.Split(op.Connector.Options["topics"], ",") {
 				want += held[topic]

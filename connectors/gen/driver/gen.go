@@ -220,9 +220,6 @@ func (r *reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 // Lag returns the rows that are due and not made, -1 where nothing says when rows are
 // due: without a rate, or without splits yet.
 func (r *reader) Lag() int64 {
-	if r.total == 1 && len(r.splits) == 1 && r.Ended() { // such as the constant rows of a query
-		return 0
-	}
 	if r.perSplit <= 0 || len(r.splits) == 0 {
 		return -1
 	}
