@@ -9,7 +9,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed api
+	operations disasters tables real-kills relays edge metastore speed api cookbook
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -177,6 +177,9 @@ test-metastore: build ## the catalog with a real Hive Metastore and Trino
 
 test-api: build ## schemathesis sends 100 generated requests to each operation of the REST API
 	deploy/real/api.sh bin/weir
+
+test-cookbook: ## the recipes of the Flink SQL Cookbook in the folder WEIR_FLINK_COOKBOOK, if that is set
+	$(PART) -v
 
 test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their size
 	WEIR_DELTA_SPEED=1000000 WEIR_DELTA_LOG_SPEED=100000 WEIR_EXPR_SPEED=1000000 WEIR_DELTA_TINY=1000 $(PART) -p 1 -v

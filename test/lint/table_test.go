@@ -136,6 +136,7 @@ var houses = []house{
 	{row: 7, path: "examples", also: []string{"stream/streamtest"}, never: engine},
 	{row: 8, path: "bench"},
 	{row: 8, path: "test/faults", never: engine},
+	{row: 8, path: "test/sqljobs", only: []string{}},
 	{row: 9, path: "cmd", never: []string{"github.com/danielgtaylor/huma/v2"}},
 	{row: 9, path: "deploy"},
 }
