@@ -8,7 +8,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
-	$(INTEROP) spark airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
+	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
 	operations disasters tables real-kills relays edge metastore speed api cookbook
 
 FUZZTIME ?= 10s
@@ -177,6 +177,10 @@ test-metastore: build ## the catalog with a real Hive Metastore and Trino
 
 test-api: build ## schemathesis sends 100 generated requests to each operation of the REST API
 	deploy/real/api.sh bin/weir
+
+test-flink: ## streaming SQL beside Apache Flink
+	deploy/real/flink.sh install
+	$(PART) -p 1
 
 test-cookbook: ## the recipes of the Flink SQL Cookbook in the folder WEIR_FLINK_COOKBOOK, if that is set
 	$(PART) -v

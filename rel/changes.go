@@ -51,6 +51,7 @@ type Expect struct {
 // A Violation is what happens to a row that does not meet an expectation.
 type Violation uint8
 
+// What can happen to such a row.
 const (
 	KeepRow   Violation = iota
 	DropRow             // it is no dead letter
