@@ -47,7 +47,7 @@ func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string,
 	}}
 	o.Ended = func(ctx context.Context, m remote.Member) bool { return cluster.Vacant(ctx, m.Rows) } // its workers die with it
 	if c.opts.Slots > 0 {
-		o.Here, o.HereSelf = c.agent, remote.Member{Name: "job manager", Slots: c.opts.Slots, Rows: c.rows.Address()}
+		o.Here, o.HereSelf = c.agent, remote.Member{Name: "job manager", Slots: c.opts.Slots, Rows: c.rows.Address(), Speaks: o.Speaks}
 	}
 	c.members = remote.NewMembers(o)
 	c.Jobs.SetNodes(c.nodesOf(c.members.List()))

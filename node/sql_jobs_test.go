@@ -38,7 +38,7 @@ func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
 	taskManagerWith(t, c, TaskManagerOptions{Name: "old", Slots: 1, speaks: control.Versions{Least: 1, Most: control.Recovery}})
 	waitFor(t, "the task manager", func() bool {
 		_, members := c.Members()
-		return len(members) == 1
+		return len(members) == 2 // the job manager has slots too, and is not old
 	})
 	if _, err := c.Run(t.Context(), RunRequest{Pack: sqlPack(t, generatedView)}); err == nil || !strings.Contains(err.Error(), "task manager old runs an older weir, which cannot run SQL jobs") {
 		t.Errorf("got %v", err)
