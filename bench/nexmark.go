@@ -17,7 +17,8 @@ import (
 // default.
 type NexmarkOptions struct {
 	Query       string        // required
-	Rel         bool          // run the query as a logical plan in place of the Go job
+	SQL         bool          // run the query from its SQL text in place of the Go job
+	JSON        string        // with SQL, a folder of nexmark.WriteJSON that is read in place of the generator
 	Events      int64         // 10,000,000
 	Density     int64         // events per second of event time; 100,000
 	Parallelism int           // 2
@@ -60,8 +61,8 @@ func (o NexmarkOptions) validate() error {
 	if o.Parallelism < 0 {
 		errs = append(errs, fmt.Errorf("bench: Parallelism is %d: want at least 1", o.Parallelism))
 	}
-	if o.Rel && o.Dump != "" {
-		errs = append(errs, errors.New("bench: only the Go jobs write a Dump"))
+	if o.SQL && o.Dump != "" || !o.SQL && o.JSON != "" {
+		errs = append(errs, errors.New("bench: only the Go jobs write a Dump, and only SQL reads JSON"))
 	}
 	if o.Beside != nil && o.Dump == "" {
 		errs = append(errs, errors.New("bench: DuckDB reads the events from a Dump, and there is none"))
@@ -104,17 +105,18 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 			"checkpoint_interval": o.Interval.String(), "guarantee": "exactly_once", "sink": "discard",
 		},
 	}
-	if o.Rel {
-		if q.Build, err = nexmark.RelQuery(q.Name); err != nil {
-			return r, err
-		}
-		r.Settings["job"] = "rel"
+	if o.SQL {
+		q.Build, r.Settings["job"] = q.BuildSQL, "sql"
 	}
 	generator := nexmark.NewGenerator(nexmark.Config{Density: o.Density, Start: o.Start})
-	r.Generator = generatorCPU(generator, o.Events)
 	params := map[string]string{"events": strconv.FormatInt(o.Events, 10), "density": strconv.FormatInt(o.Density, 10)}
 	if !o.Start.IsZero() {
 		params["start"] = strconv.FormatInt(o.Start.UnixMicro(), 10)
+	}
+	if o.JSON != "" {
+		q.Build, params, r.Settings["source"] = q.BuildOver(o.JSON), nil, "json"
+	} else {
+		r.Generator = generatorCPU(generator, o.Events)
 	}
 	job := Job{Name: q.Name, Build: q.Build, Params: params, Parallelism: o.Parallelism, StateBudget: o.StateBudget, Interval: o.Interval, Log: o.Log}
 	if o.Beside != nil {

@@ -16,6 +16,9 @@ type Input struct {
 	Key    []string
 	Mode   Mode
 	Time   string // the column that holds the event time of the rows, if one does
+
+	// Narrow says that the caller supplies only the columns that the node has in the optimized plan.
+	Narrow bool
 }
 
 func (Input) String() string { return "Input" }

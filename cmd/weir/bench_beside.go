@@ -22,7 +22,7 @@ func nexmarkBeside(cmd *cobra.Command, engine, python string, o *bench.NexmarkOp
 	case engine == "":
 		return done, nil
 	case engine != "duckdb":
-		return nil, fmt.Errorf("--beside %s: want duckdb", engine)
+		return nil, fmt.Errorf("--beside %s: want duckdb, or flink with --sql", engine)
 	}
 	db, err := bench.OpenDuckDB(cmd.Context(), python, cmd.ErrOrStderr())
 	if err != nil {

@@ -101,6 +101,12 @@ func narrow(n *rel.Node, wanted names) (rel.Op, names) {
 	switch op := n.Op.(type) {
 	case rel.Scan:
 		return narrowScan(op, wanted), nil
+	case rel.Input:
+		if op.Narrow {
+			unused, _ := split(n.Names(), func(name string) bool { return !wanted.with(op.Time).with(op.Key...).has(name) })
+			op.Schema = op.Schema.Without(unused)
+		}
+		return op, nil
 	case rel.Filter, rel.Expect:
 		return op, wanted.reading(op)
 	case rel.Normalize:

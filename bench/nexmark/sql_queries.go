@@ -1,0 +1,80 @@
+package nexmark
+
+import (
+	"embed"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/stream"
+)
+
+//go:embed streaming
+var streamingSQL embed.FS
+
+// Text returns the query as streaming SQL in Flink's dialect, which Weir and Flink both run.
+func (q Query) Text() (string, error) {
+	text, err := streamingSQL.ReadFile("streaming/" + q.Name + ".sql")
+	return strings.TrimSpace(string(text)), err
+}
+
+const sideTable = "side_input"
+
+var sideSchema = column.NewSchema(column.Col("key", column.Of(column.KindLong)), column.Col("value", column.Of(column.KindString)))
+
+// plan returns the plan of the query's text over inputs that the generator fills.
+func (q Query) plan() (*rel.Plan, error) {
+	inputs := map[string]rel.Input{sideTable: {Schema: sideSchema, Key: []string{"key"}}}
+	for _, t := range eventTables {
+		inputs[t.name] = rel.Input{Schema: t.schema(), Key: t.key, Time: timeColumn, Narrow: true}
+	}
+	text, err := q.Text()
+	if err != nil {
+		return nil, err
+	}
+	tables := map[string]*rel.Node{}
+	for name, op := range inputs {
+		if tables[name], err = new(rel.Plan).Add(name, op); err != nil {
+			return nil, err
+		}
+	}
+	return streaming.Query(text, tables, dialect.Flink, optimize.Options{})
+}
+
+// BuildSQL is Build from the query's text. It reads the same generator, and discards the result.
+func (q Query) BuildSQL(g *stream.Graph) error {
+	plan, err := q.plan()
+	if err != nil {
+		return err
+	}
+	events, inputs := Events(g), map[string]lower.Rows{}
+	for _, n := range plan.Nodes {
+		if i := slices.IndexFunc(eventTables, func(t eventTable) bool { return t.name == n.Name }); i >= 0 {
+			inputs[n.Name] = eventTables[i].rows(events, n.Schema)
+		} else if n.Name == sideTable {
+			inputs[n.Name] = sideRows(g)
+		}
+	}
+	rows, err := lower.Build(g, plan, lower.Options{Inputs: inputs})
+	if err == nil {
+		stream.Discard(rows[plan.Nodes[len(plan.Nodes)-1]], "answer")
+	}
+	return err
+}
+
+func sideRows(g *stream.Graph) lower.Rows {
+	batch := column.NewBatch(sideSchema)
+	for key, value := range SideInput() {
+		batch.Columns[0].AppendLong(int64(key))
+		batch.Columns[1].AppendString(value)
+		batch.Len++
+	}
+	return stream.Read(g, sideTable, gen.Sequence(int64(batch.Len), func(i int64) lower.Row { return record.Row{Batch: batch, At: int32(i)} }, gen.Splits(1)))
+}

@@ -1,0 +1,5 @@
+SELECT auction, bidder, price, channel, channel_id
+FROM (SELECT *, CASE LOWER(channel) WHEN 'apple' THEN '0' WHEN 'google' THEN '1' WHEN 'facebook' THEN '2' WHEN 'baidu' THEN '3'
+                ELSE REGEXP_EXTRACT(url, '(&|^)channel_id=([^&]*)', 2) END AS channel_id
+      FROM bid) AS extracted
+WHERE channel_id IS NOT NULL
