@@ -2,7 +2,7 @@
 # A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
 
 # Every commit runs these, after make lint and make test.
-CI_PARTS := plugins faults-quick race compat postgres readers
+CI_PARTS := plugins faults-quick race compat postgres readers views
 
 INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
@@ -59,6 +59,9 @@ test-postgres: ## the PostgreSQL source and sink on a real server, and a few ran
 	$(WITH) postgres -- $(PART) -p 1
 
 test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and computes
+	$(PART)
+
+test-views: ## random queries, Nexmark and TPC-H as materialized views, against DuckDB
 	$(PART)
 
 # Parts of make test-all

@@ -236,7 +236,7 @@ func versionsOf(n *rel.Node, taken []string) *rel.Node {
 		}
 		return numbered(add(n, rel.Versions{Key: op.Partition}, in), op.Number)
 	case rel.Normalize:
-		return add(n, rel.Versions{Key: op.Key}, n.Inputs[0])
+		return add(n, rel.Versions(op), n.Inputs[0])
 	}
 	if n.Key == nil {
 		return nil

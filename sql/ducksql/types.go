@@ -16,7 +16,6 @@ import (
 var (
 	boolean, integer, long = column.Of(column.KindBoolean), column.Of(column.KindInteger), column.Of(column.KindLong)
 	double, varchar        = column.Of(column.KindDouble), column.Of(column.KindString)
-	timestamp              = column.Of(column.KindTimestamp)
 )
 
 var primitiveNames = map[column.Kind]string{

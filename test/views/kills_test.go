@@ -83,10 +83,16 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 	}
 	queries, views := queriesOf(seed, 50)
 	l.build(views)
-	kills := 0
+	kills, stale := 0, 0
 	for s := 1; s < len(steps); s++ {
 		for i, t := range tables {
 			stepOf[i][l.overwrite(inputs[i], t, steps[s].rows[i])] = s
+		}
+		o.use(s)
+		for i, q := range queries {
+			if s > 1 && o.compare(q, l.rows(l.open(viewName(i)).Latest())) != "" {
+				stale++
+			}
 		}
 		parallelism := 1 + r.IntN(3)
 		for range 2 {
@@ -96,12 +102,14 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 			kills++
 		}
 		l.run(run{Parallelism: parallelism})
-		o.use(s)
 		for i, q := range queries {
 			if difference := o.compare(q, l.rows(l.open(viewName(i)).Latest())); difference != "" {
 				t.Errorf("%s after step %d: %s", viewName(i), s, difference)
 			}
 		}
+	}
+	if stale == 0 {
+		t.Error("the comparison does not notice views that are out of date")
 	}
 	commits := 0
 	for i, q := range queries {

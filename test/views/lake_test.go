@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobfile"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // A lake is the folder of a cluster, with its tables and the pack of one job.
@@ -73,38 +75,84 @@ func (l *lake) build(text string) {
 	l.must(jobfile.Pack(job, packIn(l.dir), ""))
 }
 
-// A run is the job from its last checkpoint to the end of its inputs.
+// A run is the job from its last checkpoint until it has committed all that its inputs have.
 type run struct {
 	Dir         string
 	Parallelism int
+	Bounded     bool          // the inputs end, so that all windows close; such a job runs only once
 	KillAfter   time.Duration // since the job is running; 0: never
 }
 
-func (r run) run(ctx context.Context) (err error) {
+func (r run) run(ctx context.Context) error {
 	c, err := node.Start(ctx, node.Options{Dir: r.Dir, CheckpointInterval: 200 * time.Millisecond})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if c.Jobs.Live("views") == nil {
-		request := node.RunRequest{Pack: packIn(r.Dir), Parallelism: r.Parallelism, KeyGroups: 8, Bounded: true, Options: fsm.Options{MaxRestarts: -1}}
+		request := node.RunRequest{Pack: packIn(r.Dir), Parallelism: r.Parallelism, KeyGroups: 8, Bounded: r.Bounded, Options: fsm.Options{MaxRestarts: -1}}
 		if _, err := c.Run(ctx, request); err != nil {
 			return err
 		}
 	}
 	id := c.Jobs.Live("views").ID
 	var last jobmanager.Info
-	err = c.Wait(ctx, 5*time.Millisecond, func(all []jobmanager.Info) {
+	watching, running := context.WithCancel(ctx)
+	defer running()
+	err = c.Wait(watching, 5*time.Millisecond, func(all []jobmanager.Info) {
 		last = all[slices.IndexFunc(all, func(i jobmanager.Info) bool { return i.ID == id })]
 		if last.Phase == fsm.Running && r.KillAfter > 0 {
 			clock.Wall().AfterFunc(r.KillAfter, func() { syscall.Kill(os.Getpid(), syscall.SIGKILL) })
 			r.KillAfter = 0
 		}
+		if last.Phase == fsm.Running && !r.Bounded {
+			running()
+		}
 	})
-	if err == nil && last.Phase != fsm.Finished {
-		err = fmt.Errorf("the job is %s: %s", last.Phase, last.Reason)
+	switch {
+	case watching.Err() != nil:
+		return stopWhenCaughtUp(ctx, c, id)
+	case err == nil && last.Phase != fsm.Finished:
+		return fmt.Errorf("the job is %s: %s", last.Phase, last.Reason)
 	}
 	return err
+}
+
+// stopWhenCaughtUp takes checkpoints until the sources have nothing left to read.
+func stopWhenCaughtUp(ctx context.Context, c *node.Cluster, id dataflow.JobID) error {
+	for behind := true; behind; {
+		ref, err := c.Jobs.Checkpoint(ctx, id, false)
+		if err != nil {
+			return err
+		}
+		at, err := c.Jobs.Source(ctx, "views", ref.Epoch)
+		if err != nil {
+			return err
+		}
+		if behind, err = isBehind(at.Manifest.Parts); err != nil {
+			return err
+		}
+	}
+	ref, err := c.Jobs.Stop(ctx, id, false)
+	if err != nil {
+		return err
+	}
+	return c.Jobs.AwaitCommit(ctx, "views", ref.Epoch)
+}
+
+func isBehind(parts []dataflow.Part) (bool, error) {
+	for _, part := range parts {
+		for _, h := range part.Commits {
+			var p spi.Progress
+			if h.Seq != spi.ProgressSeq {
+				continue
+			}
+			if err := json.Unmarshal(h.Data, &p); err != nil || p.Operator != h.Sink && (!p.CaughtUp || p.Partial) {
+				return true, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // The test binary is also the process of a cluster, so that it can be killed.

@@ -38,8 +38,9 @@ func TestNexmarkViews(t *testing.T) {
 		}
 	}
 	l.build(nexmark.Script(statements...))
-	l.run(run{Parallelism: 2, KillAfter: 700 * time.Millisecond})
-	l.run(run{Parallelism: 2})
+	if l.run(run{Parallelism: 2, Bounded: true, KillAfter: 700 * time.Millisecond}) {
+		l.run(run{Parallelism: 2, Bounded: true})
+	}
 	for _, q := range nexmark.Queries() {
 		text, err := fs.ReadFile(nexmark.SQL, "sql/"+q.Name+".sql")
 		l.must(err)
