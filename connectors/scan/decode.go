@@ -81,12 +81,8 @@ func jsonForm[T any](s *Scan, object objectOf[T], parse parser, kind kindOf[T]) 
 	decode := func(records []T) (decoded, error) {
 		x, _ := readers.Get().(*codec.RowReader)
 		defer readers.Put(x)
-		d := decoded{batch: column.NewBatch(schema)}
-		for _, c := range d.batch.Columns {
-			if c.Type.Primitive() {
-				c.Reserve(len(records))
-			}
-		}
+		d := decoded{batch: x.NewBatch(len(records))}
+		defer x.Filled(d.batch)
 		for i := range records {
 			text, err := object(&records[i])
 			switch change := kind.of(&records[i]); {

@@ -43,15 +43,20 @@ type jsonField struct {
 
 func newJSONField(f field, i int, n *jsonNode) jsonField {
 	j := jsonField{name: f.name, key: string(appendJSONString(nil, f.name)) + ":", off: f.off, node: n, omit: f.omit, i: i}
-	var b [8]byte
-	copy(b[:], j.key)
-	j.head, j.mask = binary.LittleEndian.Uint64(b[:]), ^uint64(0)
-	if len(j.key) < 8 {
-		j.mask = 1<<(8*len(j.key)) - 1
-	} else {
-		j.tail = binary.LittleEndian.Uint64([]byte(j.key[len(j.key)-8:]))
-	}
+	j.setWords()
 	return j
+}
+
+// setWords derives head, mask and tail from key.
+func (f *jsonField) setWords() {
+	var b [8]byte
+	copy(b[:], f.key)
+	f.head, f.mask = binary.LittleEndian.Uint64(b[:]), ^uint64(0)
+	if len(f.key) < 8 {
+		f.mask = 1<<(8*len(f.key)) - 1
+	} else {
+		f.tail = binary.LittleEndian.Uint64([]byte(f.key[len(f.key)-8:]))
+	}
 }
 
 // is reports whether key stands at src[i:], of which word are the first 8 bytes.

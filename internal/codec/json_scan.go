@@ -16,10 +16,10 @@ const (
 	highs = 0x8080808080808080
 )
 
-// special returns the index from i on of the first byte that a string cannot just
+// specialByWords returns the index from i on of the first byte that a string cannot just
 // be copied over: a quote, a backslash, a control character, or what is not ASCII.
-// It is len(src) if there is none.
-func special(src []byte, i int) int {
+// It is len(src) if there is none. It is the portable form of special.
+func specialByWords(src []byte, i int) int {
 	for len(src)-i >= 16 {
 		w, x := binary.LittleEndian.Uint64(src[i:]), binary.LittleEndian.Uint64(src[i+8:])
 		m, k := flags(w), flags(x)

@@ -190,7 +190,7 @@ func (x *ColumnReader) cast(from *column.Vector, i int, f column.Field, to *colu
 	x.text = w.b
 	r := &x.rows.json
 	r.src, r.depth, r.path = x.text, 0, ""
-	if x.rows.value(0, f, to) >= 0 {
+	if x.rows.value(0, &f, to) >= 0 {
 		return nil
 	}
 	r.in(f.Name)

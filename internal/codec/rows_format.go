@@ -98,7 +98,7 @@ func WithoutUnreadable(object []byte, schema *column.Schema) ([]byte, error) {
 	err := eachMember(object, func(name string, value []byte) {
 		if i := schema.Index(name); i >= 0 {
 			x.json.src, x.json.depth = value, 0
-			if f := schema.Fields[i]; x.value(0, f, column.NewVector(f.Type)) < 0 {
+			if f := &schema.Fields[i]; x.value(0, f, column.NewVector(f.Type)) < 0 {
 				value = []byte("null")
 			}
 		}

@@ -18,7 +18,7 @@ func (x *RowReader) nested(i int, v *column.Vector) int {
 	switch v.Type.Kind {
 	case column.KindList:
 		element := column.Field{Type: v.Type.Elem, Nullable: true}
-		return x.json.elements(i, func(i int) int { return x.value(i, element, v.Children[0]) })
+		return x.json.elements(i, func(i int) int { return x.value(i, &element, v.Children[0]) })
 	case column.KindMap:
 		return x.entries(i, v)
 	}
@@ -34,7 +34,7 @@ func (x *RowReader) structure(i int, v *column.Vector) int {
 			return x.json.skip(i)
 		}
 		v.Children[k].Truncate(v.Len) // the last of a name counts
-		if i = x.value(i, fields[k], v.Children[k]); i < 0 {
+		if i = x.value(i, &fields[k], v.Children[k]); i < 0 {
 			return x.json.in("." + fields[k].Name)
 		}
 		return i
@@ -64,7 +64,7 @@ func (x *RowReader) entries(i int, v *column.Vector) int {
 		if err := appendText(keys, v.Type.Key, text, true); err != nil {
 			return x.json.fault(at, err.Error())
 		}
-		if i = x.value(i, column.Field{Type: v.Type.Elem, Nullable: true}, values); i < 0 {
+		if i = x.value(i, &column.Field{Type: v.Type.Elem, Nullable: true}, values); i < 0 {
 			return x.json.in("[" + strconv.Quote(name) + "]")
 		}
 		return i

@@ -33,6 +33,9 @@ type RowReader struct {
 	odd    []member    // of no column's own name
 	names  *cell.Names // nil until an object lacks a column
 	json   jsonReader
+
+	template template
+	perRow   []int // by column: the bytes of text in a row of the last batch
 }
 
 // A member is one of an object: its name begins at name, and its value is [value, end).
@@ -52,17 +55,52 @@ func NewRowReader(schema *column.Schema, spare []bool) *RowReader {
 	return x
 }
 
+// NewBatch returns an empty batch with room for n rows as large as those that Filled has last seen.
+func (x *RowReader) NewBatch(n int) *column.Batch {
+	b := column.NewBatch(x.schema)
+	for i, v := range b.Columns {
+		if x.perRow != nil && x.perRow[i] > 0 {
+			v.Offsets, v.Data = append(make([]int32, 0, n+1), 0), make([]byte, 0, min(n*x.perRow[i], mostReserved))
+		} else if v.Type.Primitive() {
+			v.Reserve(n)
+		}
+	}
+	return b
+}
+
+// mostReserved bounds what NewBatch wastes on a column after a batch of huge values.
+const mostReserved = 1 << 20
+
+// Filled notes the sizes of a batch for NewBatch.
+func (x *RowReader) Filled(b *column.Batch) {
+	x.perRow = x.perRow[:0]
+	for _, v := range b.Columns {
+		size := len(v.Data) / max(b.Len, 1)
+		x.perRow = append(x.perRow, size+size/8+min(size, 1))
+	}
+}
+
 // Read appends the object to b, or nothing where it returns an error.
 func (x *RowReader) Read(src []byte, b *column.Batch) error {
 	r := &x.json
 	r.src, r.depth, r.path = src, 0, ""
+	if x.template.members != nil {
+		if x.readByTemplate(src, b) {
+			b.Len++
+			return nil
+		}
+		x.template.miss()
+		x.undo(b)
+		r.depth, r.path = 0, ""
+	}
 	i := 0
 	if len(src) > 2 && string(src[:3]) == "\ufeff" {
 		i = 3 // a byte-order mark
 	}
 	i = skipSpace(src, i)
+	start := i
 	if x.whole {
-		i = x.value(i, x.schema.Fields[x.rest], b.Columns[x.rest])
+		i = x.value(i, &x.schema.Fields[x.rest], b.Columns[x.rest])
 	} else {
 		if i = x.object(i, b); i >= 0 && len(x.odd) > 0 && !x.all() {
 			i = x.spelt(i, b)
@@ -74,7 +112,9 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 				x.undo(b)
 				return err
 			}
-			b.Len++
+			if b.Len++; x.rest < 0 {
+				x.learn(start)
+			}
 			return nil
 		}
 		r.fault(i, "unexpected "+r.found(i)+" after the value")
@@ -121,7 +161,7 @@ func (x *RowReader) spelt(end int, b *column.Batch) int {
 			taken = map[int]string{}
 		}
 		taken[f], x.seen[f] = clip(key), true
-		if x.value(m.value, x.schema.Fields[f], b.Columns[f]) < 0 {
+		if x.value(m.value, &x.schema.Fields[f], b.Columns[f]) < 0 {
 			return r.in(x.fields[f].name)
 		}
 	}
@@ -246,7 +286,7 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 				b.Columns[f].Truncate(b.Len) // the last of a name counts
 			}
 			x.seen[f] = true
-			if i = x.value(i, x.schema.Fields[f], b.Columns[f]); i < 0 {
+			if i = x.value(i, &x.schema.Fields[f], b.Columns[f]); i < 0 {
 				return r.in(x.fields[f].name)
 			}
 		}
@@ -264,7 +304,7 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 }
 
 // value appends the value at i to a column.
-func (x *RowReader) value(i int, f column.Field, v *column.Vector) int {
+func (x *RowReader) value(i int, f *column.Field, v *column.Vector) int {
 	r, src := &x.json, x.json.src
 	if i >= len(src) {
 		return r.want(i, "a value")
@@ -285,7 +325,13 @@ func (x *RowReader) value(i int, f column.Field, v *column.Vector) int {
 			v.AppendBytes(s)
 		}
 		return next
-	case src[i] != '"' && (k == column.KindLong || k == column.KindDouble || k == column.KindDecimal):
+	case src[i] == '"' && isTimestamp(f.Type):
+		s, next := r.stringBytes(i, "a string")
+		if at, ok := cell.ParseTime(s); ok {
+			v.AppendLong(at.UnixMicro())
+			return next
+		}
+	case src[i] != '"' && (k == column.KindLong || k == column.KindDouble || k == column.KindDecimal), k == column.KindInteger && src[i]-'0' <= 9:
 		if n := r.parts(i); n.end < 0 {
 			return -1
 		} else if n.simple && appendParts(v, n) {
@@ -308,6 +354,8 @@ func appendParts(v *column.Vector, n numberParts) bool {
 	switch t := v.Type; {
 	case t.Kind == column.KindLong && n.scale == 0:
 		v.AppendLong(sign * int64(n.mantissa))
+	case t.Kind == column.KindInteger && n.scale == 0 && n.mantissa <= math.MaxInt32:
+		v.AppendInt(int32(sign) * int32(n.mantissa))
 	case t.Kind == column.KindDouble && n.mantissa < 1<<53:
 		f := float64(n.mantissa) / exactPow10[n.scale]
 		v.AppendDouble(math.Copysign(f, float64(sign)))
