@@ -3,6 +3,7 @@ package rel
 import (
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Contenders drops rows that cannot have the greatest, or the least, value of their group, because it has seen a
@@ -12,8 +13,10 @@ type Contenders struct {
 	Column string
 	Least  bool
 
-	// Window, unless it is nil, has tumbling windows that divide the groups further. Rows at the start of one all pass.
+	// Window, unless it is nil, has tumbling windows that divide the groups further. Rows that are within Margin of the
+	// start or the end of one all pass.
 	Window *Window
+	Margin time.Duration
 }
 
 func (o Contenders) String() string {

@@ -52,3 +52,11 @@ func columnOf(e *expr.Expr, in *column.Schema) int {
 	}
 	return in.Index(e.Name[0])
 }
+
+// nameOf returns the name of the column that an expression is, or "".
+func nameOf(e *expr.Expr) string {
+	if e.Op != "col" || len(e.Name) != 1 {
+		return ""
+	}
+	return e.Name[0]
+}

@@ -17,9 +17,6 @@ type Join struct {
 	LeftKeys, RightKeys []string
 	NullsMatch          []bool     // by key: a null equals a null, as with <=>; nil: for none
 	Residual            *expr.Expr // over the columns of both inputs; nil: the keys decide alone
-
-	// LeftTime and RightTime name the columns that hold the event times of the inputs, if any do. See FuseJoins.
-	LeftTime, RightTime string
 }
 
 // A JoinKind says which rows a join emits.

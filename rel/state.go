@@ -63,8 +63,6 @@ func (n *Node) State() State {
 		return State{Keeps: "the rows of the table", Freed: never}
 	case FirstRow:
 		return State{Keeps: "each partition, with its row until that is final", Freed: never, Expires: true, Unbounded: len(op.Partition) > 0}
-	case GroupJoin:
-		return State{Keeps: "each left row with the result of its right rows", Freed: "when the watermark has passed " + op.Until}
 	case TopN:
 		return op.state(n)
 	case Over:

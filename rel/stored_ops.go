@@ -15,7 +15,6 @@ var storedOps = typesByName(
 	Explode{},
 	Filter{},
 	FirstRow{},
-	GroupJoin{},
 	Input{},
 	IntervalJoin{},
 	Join{},

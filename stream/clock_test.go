@@ -269,3 +269,41 @@ func TestFaultsOfTimeRules(t *testing.T) {
 		}
 	}
 }
+
+var tallies = stream.NewMap[int, int]("tallies")
+
+// A forgetter emits how many orders its struct and its map know of.
+type forgetter struct{ Orders int }
+
+func (f *forgetter) Receive(ctx stream.Context[string], o alarmOrder) {
+	n, _ := tallies.Get(ctx, 0)
+	ctx.Emit(fmt.Sprint(f.Orders, " ", n))
+	f.Orders++
+	tallies.Put(ctx, 0, n+1)
+	ctx.SetProcessingTimer("t", ctx.ProcessingTime().Add(time.Second))
+	switch o.Do {
+	case "clear":
+		ctx.Clear()
+	case "keep maps":
+		ctx.ClearExceptMaps()
+	}
+}
+
+func (*forgetter) OnProcessingTimer(ctx stream.Context[string], _ string, _ time.Time) {
+	ctx.Emit("timer")
+}
+
+func TestClearExceptMaps(t *testing.T) {
+	h := streamtest.New(t, func(g *stream.Graph) error {
+		orders := stream.KeyBy(stream.Read(g, "in", kafka.Topic("t", stream.JSON[alarmOrder]())), func(o alarmOrder) string { return o.Key })
+		stream.Write(stream.Actors(orders, "forget", func() *forgetter { return new(forgetter) }, tallies), "out", kafka.To("o"))
+		return nil
+	}, nil)
+	for _, do := range []string{"", "keep maps", "clear", "keep maps"} {
+		h.Push("in", alarmOrder{Do: do})
+	}
+	h.Wait(time.Minute)
+	if got, want := streamtest.Rows[string](h, "out"), []string{"0 0", "1 1", "0 2", "0 0"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -75,6 +75,10 @@ func (c Context[Out]) ClearTimer(name string) { c.r.ClearTimer(name) }
 // after Clear keeps the key, with a struct as new.
 func (c Context[Out]) Clear() { c.r.Clear() }
 
+// ClearExceptMaps is Clear for an actor that has deleted the entries of its map states itself. Where state is on disk,
+// it saves the search for further entries. Those that are left stay.
+func (c Context[Out]) ClearExceptMaps() { c.r.ClearExceptMaps() }
+
 // Time returns the event time of the row or timer being handled, in UTC.
 func (c Context[Out]) Time() time.Time { return time.UnixMicro(c.r.Now).UTC() }
 

@@ -29,7 +29,7 @@ func (b *builder) contenders(n *rel.Node, op rel.Contenders, rows Rows) (Rows, e
 					for start, end = range op.Window.Covering(t) {
 					}
 				}
-				if t == start || columns[times].Null(int(at)) {
+				if min(t-start, end-t) <= op.Margin.Microseconds() || columns[times].Null(int(at)) {
 					kept = append(kept, int32(i))
 					continue
 				}

@@ -204,7 +204,7 @@ func (j *intervalJoiner) keep(ctx stream.Context[pair], side int, to *rowBuffer,
 		j.of.pad(ctx, side, r)
 	}
 	if j.Left.empty() && j.Right.empty() {
-		ctx.Clear()
+		ctx.ClearExceptMaps()
 	}
 }
 
@@ -236,7 +236,7 @@ func (j *intervalJoiner) OnProcessingTimer(ctx stream.Context[pair], _ string, _
 		}
 	}
 	if j.Left.empty() && j.Right.empty() {
-		ctx.Clear()
+		ctx.ClearExceptMaps()
 	}
 }
 

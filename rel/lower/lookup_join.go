@@ -66,7 +66,7 @@ func (j *lookupJoiner) ReceiveLeft(ctx stream.Context[pair], l timedInput) {
 		ctx.InPortions(func() { j.join(ctx, row) })
 	default:
 		if j.join(ctx, l.Row); len(j.Table) == 0 && j.Waiting.empty() {
-			ctx.Clear()
+			ctx.ClearExceptMaps()
 		}
 	}
 }

@@ -234,8 +234,6 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 		return b.deduplicate(n, op, in[0])
 	case rel.Join:
 		return b.join(n, op, in)
-	case rel.GroupJoin:
-		return b.groupJoin(n, op, in)
 	case rel.Windows:
 		return b.windowColumns(n, op, in[0])
 	case rel.WindowJoin:

@@ -192,12 +192,12 @@ func (a *alarm) reset(ctx timers, at int64, keeps bool) {
 	if *a = (alarm{}); keeps {
 		a.by(ctx, at)
 	} else {
-		ctx.Clear()
+		ctx.ClearExceptMaps()
 	}
 }
 
 // timers is a stream.Context of any output type.
 type timers interface {
 	SetTimer(name string, at time.Time)
-	Clear()
+	ClearExceptMaps()
 }

@@ -47,7 +47,7 @@ func (s *sorter) Receive(ctx stream.Context[packedChange], r Row) {
 	if at := ctx.Time(); at.After(ctx.Watermark()) {
 		s.Alarm.by(ctx, s.Waiting.add(ctx, s.of.waiting, timedRow{Row: s.of.ranked(nil, r).Row, Until: at.UnixMicro()}))
 	} else if s.of.late.drop(ctx, r); s.Waiting.empty() {
-		ctx.Clear()
+		ctx.ClearExceptMaps()
 	}
 }
 

@@ -84,7 +84,7 @@ func (j *temporalJoiner) ReceiveLeft(ctx stream.Context[pair], l timedInput) {
 		j.of.late()
 	}
 	if j.join(ctx, l.timedRow); j.Waiting.empty() && len(j.Versions) == 0 {
-		ctx.Clear()
+		ctx.ClearExceptMaps()
 	}
 }
 

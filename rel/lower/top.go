@@ -105,7 +105,6 @@ func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 
 // A place is a result of a top-n.
 type place struct {
-	Left       column.Packed // of a rel.GroupJoin
 	Row        column.Packed
 	Number     int64
 	Start, End int64

@@ -3,6 +3,7 @@ package lower
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -61,10 +62,16 @@ const hintSlots = 1024
 // the watermark stay alone, so that each counts if it is late.
 func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[slicePartial[K, A]] {
 	type place struct{ row, at int64 } // the first row of a partial, and its event time
+	type scratch struct {
+		made   []slicePartial[K, A]
+		places []place
+	}
+	scratches := sync.Pool{New: func() any { return new(scratch) }}
 	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[slicePartial[K, A]], rows []Row) error {
 		var hints [hintSlots]int32 // positions in made, plus 1
 		var from, to int64
-		made, places := make([]slicePartial[K, A], 0, len(rows)/4+1), make([]place, 0, len(rows)/4+1)
+		s, _ := scratches.Get().(*scratch)
+		made, places := s.made[:0], s.places[:0]
 		watermark, readsColumn := out.Watermark().UnixMicro(), w.window.readsColumn()
 		for i, r := range rows {
 			var at int64
@@ -95,6 +102,9 @@ func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Str
 			out.SetTime(time.UnixMicro(p.at))
 			out.Emit(made[i])
 		}
+		clear(made)
+		*s = scratch{made, places}
+		scratches.Put(s)
 		return nil
 	})
 }

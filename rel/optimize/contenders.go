@@ -2,6 +2,7 @@ package optimize
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/rel"
@@ -105,23 +106,28 @@ func contendersOf(join *rel.Node, side int, conditions []*expr.Expr) (op rel.Con
 		return op, false
 	}
 	if w := groups.Window; !w.Assigned {
-		op.Window = ownWindow(join, side, below, w)
+		op.Window, op.Margin = ownWindow(join, side, below, w)
 		return op, op.Window != nil
 	}
 	return op, true
 }
 
 // ownWindow returns the windows of an aggregation over the time of the rows of one input of a join, if the join pairs
-// each row only with its own window, or with the one that ends at its time. Otherwise it returns nil.
-func ownWindow(join *rel.Node, side int, aggregation *rel.Node, w *rel.Window) *rel.Window {
+// each row only with its own window, except for rows within a margin of a bound. Otherwise it returns nil.
+func ownWindow(join *rel.Node, side int, aggregation *rel.Node, w *rel.Window) (_ *rel.Window, margin time.Duration) {
 	op, ok := join.Op.(rel.IntervalJoin)
 	row, window := op.Left, op.Right
 	if side == 1 {
 		row, window = window, row
 	}
-	if !ok || !w.Tumbles() || row == nil || window == nil || row.Time != window.Column || row.Column != window.Time || row.Offset > w.Size || window.Offset > 0 ||
-		!isColumn(aggregation, w.End, join.Inputs[1-side], rel.Col(row.Time)) || !isColumn(join.Inputs[side], row.Column, aggregation.Inputs[0], rel.Col(w.Time)) {
-		return nil
+	if !ok || !w.Tumbles() || row == nil || window == nil || row.Time != window.Column || row.Column != window.Time ||
+		!isColumn(join.Inputs[side], row.Column, aggregation.Inputs[0], rel.Col(w.Time)) {
+		return nil, 0
 	}
-	return &rel.Window{Time: row.Column, Size: w.Size, Offset: w.Offset}
+	// The only time attribute of the aggregation is its window's end, so row.Time is that minus a constant.
+	early := join.Inputs[1-side].TimeAttribute(row.Time).Lag - aggregation.TimeAttribute(w.End).Lag
+	if margin = max(0, row.Offset+early-w.Size, window.Offset-early); margin >= w.Size/2 {
+		return nil, 0
+	}
+	return &rel.Window{Time: row.Column, Size: w.Size, Offset: w.Offset}, margin
 }

@@ -37,50 +37,6 @@ func (p *pusher) join(n *rel.Node, op rel.Join, above []*expr.Expr) *rel.Node {
 	return filter(keyedJoin(n, op.Kind, p.push(left, append(more, toLeft...)), p.push(right, toRight), on), above)
 }
 
-// innerJoins orders a tree of inner joins. It keeps the order in which the tables are written, but puts off a table
-// until a condition connects it to those before.
-func (p *pusher) innerJoins(n *rel.Node, conditions []*expr.Expr) *rel.Node {
-	type table struct{ node, join *rel.Node }
-	var tables []table
-	var collect func(join *rel.Node)
-	collect = func(join *rel.Node) {
-		for _, in := range join.Inputs {
-			if op, ok := in.Op.(rel.Join); ok && op.Kind == rel.InnerJoin && op.LeftKeys == nil && !p.shared(in) && (op.Residual == nil || !op.Residual.Volatile()) {
-				conditions = append(conjuncts(op.Residual), conditions...)
-				collect(in)
-			} else {
-				tables = append(tables, table{in, join})
-			}
-		}
-	}
-	collect(n)
-	for i, t := range tables {
-		var own []*expr.Expr
-		own, conditions = split(conditions, t.node.Covers)
-		for _, e := range conditions {
-			if part := implied(t.node, e); e.Op == "or" && part != nil {
-				own = append(own, part)
-			}
-		}
-		tables[i].node = p.push(t.node, own)
-	}
-	joined, tables := tables[0].node, tables[1:]
-	for len(tables) > 0 {
-		next, best := 0, 0
-		for i, t := range tables {
-			if score := connection(joined, t.node, conditions); score > best {
-				next, best = i, score
-			}
-		}
-		t := tables[next]
-		var on []*expr.Expr
-		on, conditions = split(conditions, both(joined, t.node).Covers)
-		joined = pick(keyedJoin(t.join, rel.InnerJoin, joined, t.node, on), slices.Concat(joined.Names(), t.node.Names()))
-		tables = slices.Delete(tables, next, next+1)
-	}
-	return joined
-}
-
 // both returns a node that has only the schema of the pairs of two others.
 func both(left, right *rel.Node) *rel.Node {
 	return &rel.Node{Schema: &column.Schema{Fields: slices.Concat(left.Schema.Fields, right.Schema.Fields)}}

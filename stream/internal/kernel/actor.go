@@ -111,13 +111,20 @@ func (c *Core) ClearTimer(name string) {
 
 // Clear drops all state of the current key and its timers, when the user call
 // returns.
-func (c *Core) Clear() {
+func (c *Core) Clear() { c.clear(true) }
+
+// ClearExceptMaps is Clear without the entries of map states.
+func (c *Core) ClearExceptMaps() { c.clear(false) }
+
+func (c *Core) clear(maps bool) {
 	c.cleared = true
 	if c.queue != nil {
 		c.tab.dropTimers(c.entry)
 	}
 	for _, b := range c.handles {
-		b.impl.clear()
+		if _, isMap := b.impl.(*mapImpl); maps || !isMap {
+			b.impl.clear()
+		}
 	}
 }
 
