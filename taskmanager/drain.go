@@ -57,18 +57,6 @@ func (s drainDriver) Open(ctx context.Context, env spi.Env, restored []dataflow.
 	s.d.mu.Lock()
 	s.d.wake = append(slices.Clip(s.d.wake), env.Wake)
 	s.d.mu.Unlock()
-	switch more := r.(type) {
-	case spi.Holder:
-		return struct {
-			drainReader
-			spi.Holder
-		}{drainReader{r, s.d}, more}, nil
-	case spi.Supplier:
-		return struct {
-			drainReader
-			spi.Supplier
-		}{drainReader{r, s.d}, more}, nil
-	}
 	return drainReader{r, s.d}, nil
 }
 
@@ -84,28 +72,15 @@ func (r drainReader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, 
 	return r.Reader.Poll(b, max, bad)
 }
 
-// Place implements spi.Placer.
-func (r drainReader) Place(split int) string {
-	if p, ok := r.Reader.(spi.Placer); ok {
-		return p.Place(split)
-	}
-	return ""
-}
+// Unwrap lets the subtask find the optional interfaces of the reader.
+func (r drainReader) Unwrap() spi.Reader { return r.Reader }
 
-// Awaits implements spi.Awaiting.
-func (r drainReader) Awaits() string {
-	if a, ok := r.Reader.(spi.Awaiting); ok {
-		return a.Awaits()
+func (r drainReader) over() bool {
+	if !r.d.started() {
+		return false
 	}
-	return ""
-}
-
-// Within implements spi.Transactor.
-func (r drainReader) Within() bool {
 	t, ok := r.Reader.(spi.Transactor)
-	return ok && t.Within()
+	return !ok || !t.Within()
 }
-
-func (r drainReader) over() bool { return r.d.started() && !r.Within() }
 
 func (r drainReader) Ended() bool { return r.over() || r.Reader.Ended() }

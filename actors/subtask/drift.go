@@ -52,7 +52,7 @@ func (s *source) waits() bool {
 	} else {
 		most += s.drift
 	}
-	r, ok := s.reader.(spi.Holder)
+	r, ok := readerAs[spi.Holder](s.reader)
 	if !ok {
 		if s.low <= most {
 			s.early = false

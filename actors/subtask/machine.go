@@ -129,9 +129,9 @@ func New(cfg Config) (*Machine, error) {
 	m.sources = NewIdleness(cfg.Sources, ears)
 	if s := cfg.Ops[0].Source; s != nil {
 		m.src = &source{m: m, gen: s, reader: cfg.Ops[0].Reader, gave: true}
-		m.src.supplier, _ = m.src.reader.(spi.Supplier)
+		m.src.supplier, _ = readerAs[spi.Supplier](m.src.reader)
 		m.src.within = func() bool { return false }
-		if t, ok := m.src.reader.(spi.Transactor); ok {
+		if t, ok := readerAs[spi.Transactor](m.src.reader); ok {
 			m.src.within = t.Within
 		}
 		_, m.src.timed = s.Lag()

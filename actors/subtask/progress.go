@@ -34,7 +34,7 @@ func (s *source) noteCaughtUp() {
 	if s.caughtUp || s.m.ops[0].cfg.Watchers == nil {
 		return
 	}
-	switch table, versioned := s.reader.(spi.VersionedReader); {
+	switch table, versioned := readerAs[spi.VersionedReader](s.reader); {
 	case s.reader == nil || s.reader.Ended():
 		s.caughtUp = true
 	case versioned:
@@ -49,7 +49,7 @@ func (s *source) noteCaughtUp() {
 // progress returns what only the source knows of its spi.Progress.
 func (s *source) progress() spi.Progress {
 	s.noteCaughtUp()
-	r, ok := s.reader.(spi.VersionedReader)
+	r, ok := readerAs[spi.VersionedReader](s.reader)
 	return spi.Progress{CaughtUp: s.caughtUp, Partial: ok && r.Partial()}
 }
 

@@ -161,7 +161,7 @@ func (s *source) fill(rows int) (n int, err error) {
 
 // placeOf says where the last row of a split comes from.
 func (s *source) placeOf(split int) (place string) {
-	if p, ok := s.reader.(spi.Placer); ok {
+	if p, ok := readerAs[spi.Placer](s.reader); ok {
 		place = p.Place(split)
 	}
 	if place == "" {
@@ -206,7 +206,7 @@ func (m *Machine) originate(t spi.EventTime) {
 func (s *source) unsure() bool {
 	stale := s.m.now-s.asked > staleMicros
 	s.asked = s.m.now
-	a, ok := s.reader.(spi.Awaiting)
+	a, ok := readerAs[spi.Awaiting](s.reader)
 	return stale || s.held || ok && a.Awaits() != ""
 }
 
@@ -303,4 +303,16 @@ func ParseMarks(extra []byte) (map[string]int64, error) {
 		return nil, fmt.Errorf("subtask: watermarks of a source's splits: %w", err)
 	}
 	return marks, nil
+}
+
+// readerAs returns a reader as one of its optional interfaces. It looks through wrappers that have an Unwrap method.
+func readerAs[T any](r spi.Reader) (T, bool) {
+	for {
+		t, ok := r.(T)
+		wrapper, wraps := r.(interface{ Unwrap() spi.Reader })
+		if ok || !wraps {
+			return t, ok
+		}
+		r = wrapper.Unwrap()
+	}
 }

@@ -61,7 +61,7 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.src != nil && m.src.reader != nil {
 		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
-		if a, ok := m.src.reader.(spi.Awaiting); ok {
+		if a, ok := readerAs[spi.Awaiting](m.src.reader); ok {
 			s.Outside = a.Awaits()
 		}
 	}

@@ -44,6 +44,9 @@ func (c *cluster) copyJob(from, to string, follow rel.Follow, key []string) loca
 	return func(g *stream.Graph) error {
 		var p rel.Plan
 		source := rel.Connector{Name: "delta", Options: map[string][]string{"table": {from}, "look_interval": {"5ms"}}}
+		if to == "slow" {
+			source.Options["max_files"] = []string{"1"}
+		}
 		scan, err := p.Add("in", rel.Scan{Source: source, Columns: factSchema, Follow: follow})
 		if err == nil && key == nil {
 			_, err = p.Add("out", rel.Materialize{Table: to, PartitionBy: []string{"p"}}, scan)
@@ -73,6 +76,7 @@ func newCluster(t *testing.T, properties map[string]string) *cluster {
 	c.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Log: slog.New(slog.DiscardHandler), Jobs: map[string]local.Build{
 		"silver":  c.copyJob("bronze", "silver", rel.FollowChanges, []string{"k"}),
 		"gold":    c.copyJob("silver", "gold", rel.FollowChanges, nil),
+		"slow":    c.copyJob("bronze", "slow", rel.FollowChanges, nil),
 		"appends": c.copyJob("bronze", "appends", rel.FollowAppends, nil),
 	}})
 	check(t, err)
@@ -247,5 +251,25 @@ func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
 	job, jobErr := c.Jobs.Job(string(id))
 	if check(t, errors.Join(err, jobErr)); !strings.Contains(job.Reason, "version 14 updates or deletes rows") {
 		t.Errorf("the job is %s: %s", job.Phase, job.Reason)
+	}
+}
+
+// The snapshot of the input takes a checkpoint for each file. No version of the view has only some of its rows.
+func TestViewIsNeverHalfBuilt(t *testing.T) {
+	t.Parallel()
+	c, rng := newCluster(t, nil), rand.New(rand.NewPCG(1, 1))
+	for range 6 {
+		c.append(rng, 10)
+	}
+	c.run("slow", false)
+	c.awaitCopy("slow")
+	table, err := deltalake.Open(t.Context(), c.store("slow"), deltalake.TableOptions{})
+	check(t, err)
+	for version := range table.Latest().Version() {
+		s, err := table.At(t.Context(), version)
+		check(t, err)
+		if n := len(tableLines(t, s)); n != 0 && n != 60 {
+			t.Errorf("version %d has %d of 60 rows", version, n)
+		}
 	}
 }
