@@ -139,6 +139,9 @@ func (p *Plan) StateOf(n *Node) State {
 	s := n.State()
 	if s.Expires && p.TTL > 0 {
 		expiry := fmt.Sprint(p.TTL, " after the last change of its key")
+		if _, isJoin := n.Op.(Join); isJoin {
+			expiry = fmt.Sprint(p.TTL, " to ", p.TTL+p.TTL/2, " after the row arrived")
+		}
 		if s.Freed != never {
 			expiry = s.Freed + ", or " + expiry
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -193,5 +194,26 @@ func TestParametersArePlanned(t *testing.T) {
 	}
 	if _, err := j.Build(map[string]string{"topik": "x"}); err == nil {
 		t.Error("an unknown parameter is accepted")
+	}
+}
+
+// An upgrade can add or remove a dead-letter queue, because no operator's state depends on it.
+func TestStateDoesNotDependOnTheErrorPolicy(t *testing.T) {
+	states := func(text string) map[string]string {
+		all := map[string]string{}
+		for _, op := range regexp.MustCompile(`(?m)^(.+?): .*\n(  state .*\n)+`).FindAllStringSubmatch(graphOf(t, compile(t, text)), -1) {
+			all[op[1]] = op[0]
+		}
+		return all
+	}
+	text := string(read(t, "testdata/time.sql"))
+	without, with := states(text), states("SET 'errors' = 'files'; SET 'errors.path' = 'refused';"+text)
+	for name, want := range without {
+		if with[name] != want {
+			t.Errorf("with a queue:\n%swithout:\n%s", with[name], want)
+		}
+	}
+	if len(without) < 10 {
+		t.Errorf("only %d operators have state", len(without))
 	}
 }

@@ -232,12 +232,24 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 	switch x.Does {
 	case "start":
 		req.Params, req.Forget = x.params, x.forget
-		var err error
-		x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req)
-		return err
+		refreshes, hasJob, err := c.compiler(io.Discard).with(x.params).refreshes(ctx, x.File, x.Flow)
+		if err != nil {
+			return err
+		}
+		if !hasJob {
+			x.Why = "it has only scheduled views, whose DAGs are submitted"
+			return c.schedule(ctx, refreshes)
+		}
+		if x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
+			return err
+		}
+		return c.reschedule(ctx, x.File, x.job)
 	case upgrades:
-		_, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.params, Forget: x.forget})
-		return err
+		made, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.params, Forget: x.forget})
+		if err != nil {
+			return err
+		}
+		return c.reschedule(ctx, x.File, string(made.Job))
 	}
 	return nil
 }

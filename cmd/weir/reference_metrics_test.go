@@ -12,6 +12,9 @@ import (
 // operatorCounters are what operators and connectors count under names of their own.
 var operatorCounters = []entry{
 	{"bad_records_total", "records and rows that a source, operator or sink could not use, and dropped or sent to the dead-letter queue."},
+	{"unparsed_records_total", "records that a table with `ignore-parse-errors` skipped."},
+	{"expectation_violations_total", "rows that do not meet an `EXPECT` constraint of a view."},
+	{"reloads_failed_total", "times that a lookup table could not be loaded again, so that its old rows stayed in use."},
 	{"skipped_records_total", "records that a source skipped because of `weir errors skip`."},
 	{"late_records_dropped_total", "late rows that a window or a pattern dropped."},
 	{"late_records_joined_total", "late rows that a join accepted, although some of their matches may have expired."},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -40,6 +41,23 @@ func (c *client) schedule(ctx context.Context, all []sqljob.Refresh) error {
 		c.said.Linef("%s is refreshed now and then %s, by the DAG %s", r.View, r.DAG.Schedule.When, r.DAG.Name)
 	}
 	return nil
+}
+
+// reschedule submits the scheduled views of the file that a job was started with or upgraded to. They get the job's
+// parameters.
+func (c *client) reschedule(ctx context.Context, path, job string) error {
+	if !jobfile.IsSQL(path) {
+		return nil
+	}
+	j, err := c.api.Job(ctx, job)
+	if err != nil {
+		return err
+	}
+	all, _, err := c.compiler(io.Discard).with(j.Params).refreshes(ctx, path, string(j.Pipeline))
+	if err != nil {
+		return err
+	}
+	return c.schedule(ctx, all)
 }
 
 // takeRefreshes notes the scheduled views of some files, and returns the files that have a job.

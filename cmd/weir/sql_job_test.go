@@ -283,6 +283,30 @@ func TestSQLJobCommands(t *testing.T) {
 	holds("gold/counts", 30)
 }
 
+// An upgrade gives a windowed view a dead-letter queue and keeps its open windows. It also changes scheduled views.
+func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
+	testenv.Part(t, "readers")
+	r := newSQLRig(t)
+	r.start()
+	r.checkouts(100)
+	const views = `CREATE MATERIALIZED VIEW minutes AS SELECT window_start, count(*) AS n
+		FROM TABLE(TUMBLE(TABLE checkouts, DESCRIPTOR(ts), INTERVAL '1' MINUTE)) GROUP BY window_start, window_end;
+		CREATE MATERIALIZED VIEW daily SCHEDULE EVERY 1 DAY AS SELECT 1 AS n;`
+	r.says("job-", "run", r.write("shop.sql", checkoutsTable+views))
+	r.eventually("the first minute", func() bool { return r.view("minutes").n == 60 })
+
+	const queue = "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';\n"
+	r.says("is upgraded", "upgrade", "shop", r.write("shop.sql", queue+checkoutsTable+strings.Replace(views, "EVERY 1 DAY", "CRON '7 3 * * *'", 1)))
+	r.says("7 3 * * *", "dag", "list")
+	r.produce(`{"user_id": 1, "category": "c0", "price": 1.25, "ts": "2026-01-01 00:00:07"}`)
+	r.checkouts(60)
+	r.eventually("the second minute", func() bool { return r.view("minutes").n == 120 })
+	r.eventually("the late row", func() bool {
+		out, _ := r.try("errors", "list", "shop", "-o", "json") // the topic may be empty yet
+		return strings.Contains(out, "the record is late") && strings.Contains(out, `\"ts\":\"2026-01-01T00:00:07`)
+	})
+}
+
 func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 	testenv.Part(t, "readers")
 	r := newSQLRig(t)

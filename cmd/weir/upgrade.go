@@ -39,6 +39,9 @@ in one commit. The command waits for that, but the rebuild also continues withou
 				return err
 			}
 			made, err := c.upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
+			if err == nil {
+				err = c.reschedule(cmd.Context(), args[1], string(made.Job))
+			}
 			if err == nil && !detach {
 				err = c.awaitViews(cmd.Context(), string(made.Job))
 			}

@@ -76,7 +76,7 @@ func newCluster(t *testing.T, properties map[string]string) *cluster {
 	c.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Log: slog.New(slog.DiscardHandler), Jobs: map[string]local.Build{
 		"silver":  c.copyJob("bronze", "silver", rel.FollowChanges, []string{"k"}),
 		"gold":    c.copyJob("silver", "gold", rel.FollowChanges, nil),
-		"slow":    c.copyJob("bronze", "slow", rel.FollowChanges, nil),
+		"slow":    c.copyJob("bronze", "slow", rel.FollowAppends, nil),
 		"appends": c.copyJob("bronze", "appends", rel.FollowAppends, nil),
 	}})
 	check(t, err)

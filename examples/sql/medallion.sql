@@ -1,6 +1,8 @@
 -- Bronze has each line as it came, such as "o-1; Berlin; 12.50; 2026-03-01T12:00:00Z". Silver has the orders: cleaned,
 -- typed, and each once. Lines that are no order go to quarantine. Gold has the totals of each shop.
 
+SET 'sql.dialect' = 'spark';
+
 CREATE TABLE lines (line STRING) WITH ('connector' = 'kafka', 'topic' = 'till_lines', 'format' = 'raw');
 
 CREATE STREAMING TABLE bronze.orders AS SELECT line FROM STREAM lines;

@@ -17,14 +17,38 @@ import (
 
 // A slicePartial is the accumulator of some rows.
 type slicePartial[K comparable, A any] struct {
-	Key K
-	Acc A
+	Key    K
+	Acc    A
+	Record *packedRecord // its only row, if the job keeps late rows as dead letters
+}
+
+// A packedRecord is an input row of a window, with its origin.
+type packedRecord struct {
+	Row           column.Packed
+	Source, Split string
+	Offset        int64
+}
+
+// packRecord packs those columns of a row that lateRows.schema has added behind the first ones.
+func packRecord(r Row, first int, in *column.Schema, layout *column.Layout) *packedRecord {
+	p := &packedRecord{Row: column.Packed(layout.Append(nil, r.Batch.Columns[first:first+len(in.Fields)], int(r.At)))}
+	if r.From != nil {
+		p.Source, p.Split, p.Offset = r.From.Source, r.From.Split, r.From.Offset
+	}
+	return p
+}
+
+func (p *packedRecord) row(in *column.Schema) Row {
+	batch := column.NewBatch(in)
+	batch.Len = 1
+	must(column.NewLayout(in).Unpack(batch.Columns, p.Row))
+	return Row{Batch: batch, From: &record.Origin{Source: p.Source, Split: p.Split, Offset: p.Offset}}
 }
 
 // timedValues is values with the time column of some windows as a further one.
-func (b *builder) timedValues(a *aggregation, w windows, rows Rows) Rows {
-	at, values := a.in.Index(w.of.Time), a.valuesOf(a.values)
-	schema, need := column.NewSchema(append(slices.Clone(a.values.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
+func (b *builder) timedValues(a *aggregation, w windows, rows Rows, columns *column.Schema) Rows {
+	at, values := a.in.Index(w.of.Time), a.valuesOf(columns)
+	schema, need := column.NewSchema(append(slices.Clone(columns.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
 	need[at] = true
 	return b.compute(rows, a.name+" values", func(run record.Run) (*column.Batch, error) {
 		times := run.Pick(need).Columns[at]
@@ -59,7 +83,8 @@ func (w windows) sliceOf(at int64) (from, to int64) {
 const hintSlots = 1024
 
 // partials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
-// the watermark stay alone, so that each counts if it is late.
+// the watermark stay alone, so that each counts if it is late. With a dead-letter queue all rows do, because a late one
+// must become a dead letter, and the watermark of an idle subtask is behind that of the windows.
 func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[slicePartial[K, A]] {
 	type place struct{ row, at int64 } // the first row of a partial, and its event time
 	type scratch struct {
@@ -67,6 +92,7 @@ func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Str
 		places []place
 	}
 	scratches := sync.Pool{New: func() any { return new(scratch) }}
+	alone, layout := w.late.kept(), column.NewLayout(w.late.in)
 	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[slicePartial[K, A]], rows []Row) error {
 		var hints [hintSlots]int32 // positions in made, plus 1
 		var from, to int64
@@ -86,9 +112,11 @@ func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Str
 			}
 			key := w.key(r)
 			hint := &hints[(w.hash(key)+uint64(from))*0x9e3779b97f4a7c15>>32%hintSlots]
-			if at < watermark {
+			if at < watermark || alone {
 				made, places = append(made, slicePartial[K, A]{Key: key}), append(places, place{int64(i), at})
-				add(&made[len(made)-1].Acc, r)
+				if add(&made[len(made)-1].Acc, r); alone {
+					made[len(made)-1].Record = packRecord(r, len(w.aggregation.values.Fields), w.late.in, layout)
+				}
 				continue
 			}
 			if *hint == 0 || places[*hint-1].at != to-1 || made[*hint-1].Key != key {

@@ -74,10 +74,11 @@ func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.V
 // costs seconds of compile time and a megabyte of code, so there are only three.
 func (b *builder) windowedAggregate(n *rel.Node, op rel.Aggregate, a *aggregation, rows Rows) Rows {
 	late, w := lateRows{b, n.Name, a.in}, windowsOf(n.Inputs[0], op.Window)
-	twoPhases := a.fixed() && !op.TextKeys && !w.of.Open && !late.kept() // a dead letter needs its row
+	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
+	twoPhases := a.fixed() && !op.TextKeys && !w.of.Open && (!late.kept() || w.of.Time != "")
 	if twoPhases && w.readsColumn() {
 		b.shifts[n.Name] = timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}
-		rows = b.timedValues(a, w, rows)
+		rows = b.timedValues(a, w, rows, late.schema(a.values))
 	} else {
 		rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
 	}
@@ -159,7 +160,10 @@ func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) R
 	})
 	panes := stream.Windowed(stream.KeyBy(sums, func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
 		func(s *A, p slicePartial[K, A]) { merge(s, p.Acc) }, merge, paneOf[K, A],
-		stream.OnLate(func(late stream.Late, _ slicePartial[K, A]) { w.late.report(late, nil) }))
+		stream.OnLate(func(late stream.Late, p slicePartial[K, A]) {
+			w.late.report(late, func() Row { return p.Record.row(w.late.in) })
+		}, w.late.tags()...))
+	collectLate(w.late, panes)
 	return paneRows(w, panes.Keeps(w.keepsCalls()), func(s *A, to []*column.Vector) (err error) {
 		for i := 0; err == nil && i < len(calls); i++ {
 			err = calls[i].failed(calls[i].Result(to[i], &(*s)[i], nil))

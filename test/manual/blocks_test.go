@@ -74,7 +74,11 @@ func (p *page) withHereDocuments() (blocks []block) {
 		}
 		for _, c := range splitScript(b.text) {
 			if language := languageOf[path.Ext(c.writes())]; language != "" {
-				blocks = append(blocks, block{line: b.line + c.line, language: language, file: c.writes(), text: c.input})
+				file := block{line: b.line + c.line, language: language, file: c.writes(), text: c.input}
+				if language == "sql" && strings.Contains(c.input, "CREATE MATERIALIZED VIEW") {
+					file.marker = "job"
+				}
+				blocks = append(blocks, file)
 			}
 		}
 	}

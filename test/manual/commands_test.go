@@ -99,6 +99,9 @@ func commandFaults(t *testing.T, p *page) (faults []string) {
 func argumentFault(t *testing.T, args []string) string {
 	var words []string
 	name := func() string { return strings.Join(append([]string{"weir"}, words...), " ") }
+	if len(args) > 0 && args[0] == "sql" && slices.Contains(args, "--follow") { // it has flags of its own
+		words, args = []string{"sql", "--follow"}, args[1:]
+	}
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
 		u := usageOf(t, words)
 		flag := flagWord.FindStringSubmatch(args[i])

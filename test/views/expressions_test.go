@@ -151,7 +151,9 @@ func (g *generator) aggregate(fields []field, k kind, over string) string {
 		return call("count", g.kindIn(fields))
 	case k == integer && n == 3:
 		return "CAST(floor(" + call("avg", k) + ") AS BIGINT)"
-	case n < 6 && (k == integer || k == decimal || k == double):
+	case n < 6 && k == decimal: // DuckDB's sum has 38 digits, to which it rounds the other inputs of a set operation
+		return "CAST(" + call("sum", k) + " AS DECIMAL(20,2))"
+	case n < 6 && (k == integer || k == double):
 		return call("sum", k)
 	default:
 		return call(pick(g.r, "min", "max"), k)

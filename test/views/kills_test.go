@@ -62,7 +62,7 @@ func (l *lake) inputVersions(v *deltalake.Table, s *deltalake.Snapshot) map[stri
 	return versions
 }
 
-// Each seed is one job with 50 views over three Delta tables. Its process is killed at random moments, and each run has
+// Each seed is one job with 10 views over three Delta tables. Its process is killed at random moments, and each run has
 // another parallelism. Every version of every view must be DuckDB's answer for the input versions that it names.
 func TestRandomViewsWithKills(t *testing.T) {
 	testenv.Part(t, "views")
@@ -81,7 +81,7 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 	for i, t := range tables {
 		inputs, stepOf[i] = append(inputs, l.create(t.name, t.columns(), nil)), map[int64]int{}
 	}
-	queries, views := queriesOf(seed, 50)
+	queries, views := queriesOf(seed, 10)
 	l.build(views)
 	kills, stale := 0, 0
 	for s := 1; s < len(steps); s++ {

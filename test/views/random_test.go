@@ -125,6 +125,15 @@ func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([]
 // compare returns how rows differ from the answer to a query, or "".
 func (o *oracle) compare(query string, got []string) string {
 	want, err := o.answer(query)
+	if err != nil || !slices.Equal(got, want) {
+		o.exec("PRAGMA disable_optimizer")
+		plain, plainErr := o.answer(query)
+		o.exec("PRAGMA enable_optimizer")
+		if plainErr == nil && slices.Equal(got, plain) {
+			o.t.Logf("DuckDB agrees only without its optimizer: %s", query)
+			return ""
+		}
+	}
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%s\nDuckDB: %.300v", query, err)

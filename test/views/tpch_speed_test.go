@@ -101,7 +101,7 @@ func (w *warehouse) start(b *testing.B, n int) (commit func()) {
 	for {
 		commit()
 		record, err := view.RecordOf(w.open(fmt.Sprint("q", n)).Latest())
-		if w.must(err); record != nil {
+		if w.must(err); record != nil && record.Build != "" {
 			return commit
 		}
 	}
