@@ -102,7 +102,7 @@ compare the rows that its views have at the end. It needs no cluster, broker or 
 				var results []flowtest.Result
 				f, err := compiler{lake: lakeAt(lake)}.read(cmd.Context(), path)
 				if err == nil {
-					results, err = flowtest.Run(f)
+					results, err = flowtest.RunJob(f)
 				}
 				if err != nil && len(files) == 1 {
 					return err

@@ -27,7 +27,7 @@ func TestExamples(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			results, err := flowtest.Run(job)
+			results, err := flowtest.RunJob(job)
 			if err != nil || len(results) == 0 {
 				t.Errorf("%d tests: %v", len(results), err)
 			}

@@ -39,8 +39,11 @@ type Job interface {
 	Marks() []string
 }
 
-// Run runs all tests of a job.
-func Run(f Job) ([]Result, error) {
+// Run runs all tests of a flow.
+func Run(f *flow.Flow) ([]Result, error) { return RunJob(f) }
+
+// RunJob runs all tests of a job.
+func RunJob(f Job) ([]Result, error) {
 	cases, err := f.Cases()
 	if err != nil {
 		return nil, err
