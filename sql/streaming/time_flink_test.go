@@ -177,7 +177,15 @@ func (c timeCase) start(t *testing.T, timeColumn string, o optimize.Options) *te
 		options = append(options, streamtest.EvictAlways())
 	}
 	q := startPlan(t, plan, tables, options...)
+	newest := map[any]string{} // the time of each key of b
 	for i, row := range c.events {
+		// Flink's deduplication drops a version that arrives after a newer one, and Weir's temporal join keeps it.
+		if key, at := row.Values[1], fmt.Sprint(row.Values[3]); row.Table == "b" && text != c.text {
+			if at < newest[key] {
+				continue
+			}
+			newest[key] = at
+		}
 		line := joinValues(row.Values)
 		if row.Kind == flink.Delete {
 			line = "-|" + line
