@@ -319,9 +319,9 @@ func (c *Coordinator) Wait(now time.Time, atMost time.Duration) time.Duration {
 	return max(0, min(atMost, c.due(now).Sub(now)))
 }
 
-// interval returns the gap between two checkpoints. When an input has just ended,
-// sinks wait for an epoch to commit their tail: those few come sooner, and until one does
-// that was opened since, however slow they are.
+// interval returns the gap between two checkpoints. When an input has ended, they come sooner until one that was
+// opened since is complete, so that sinks commit its last rows. While a subtask waits for its commits, they also do for
+// some seconds.
 func (c *Coordinator) interval(now time.Time) time.Duration {
 	const soon, tail, recently = 100 * time.Millisecond, time.Second, 5 * time.Second
 	want := c.opts.Interval
@@ -331,7 +331,7 @@ func (c *Coordinator) interval(now time.Time) time.Duration {
 	switch {
 	case len(c.ended) == 0 && !c.tail:
 		return want
-	case now.Sub(c.lastEnd) < recently, !c.lastEnd.Before(c.covered):
+	case c.tail && now.Sub(c.lastEnd) < recently, !c.lastEnd.Before(c.covered):
 		return min(want, max(soon, 3*c.took))
 	case c.opts.Interval < 0:
 		return tail

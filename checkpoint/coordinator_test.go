@@ -300,8 +300,8 @@ func calmsDown(t *testing.T, waits bool) {
 	if waits {
 		step(Ended{Attempt: 1, Subtask: source, Waits: true})
 	}
-	if n := run(recently); n < 10 {
-		t.Errorf("%d epochs were opened in the %v after the end, want more", n, recently)
+	if n := run(recently); waits && n < 10 || !waits && n != 1 {
+		t.Errorf("%d epochs were opened in the %v after the end, want one, or many for a subtask that waits", n, recently)
 	}
 	if n := run(6 * every); n > 7 {
 		t.Errorf("%d epochs were opened in the minute after that, one every %v is asked for", n, every)
