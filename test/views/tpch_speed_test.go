@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
+	"runtime/debug"
 	"strconv"
 	"syscall"
 	"testing"
@@ -58,7 +58,7 @@ func BenchmarkTPCHChange(b *testing.B) {
 				for _, change := range []func(){w.newSales, w.oldSales} {
 					change()
 					w.replaceOffers()
-					runtime.GC()
+					debug.FreeOSMemory() // or the view is charged for the garbage of DuckDB and of the change
 					kept += cpuOf(b, commit)
 					if difference := w.difference(n); difference != "" {
 						b.Fatal(difference)
