@@ -22,6 +22,7 @@ type TimeRule[T any] struct {
 	mark func(T) (time.Time, bool)
 	near time.Duration
 	only func(T) bool
+	many func([]T, []int64) bool
 
 	follow   time.Duration // negative: FollowClock was given no delay
 	keepLag  bool
@@ -100,6 +101,13 @@ func (r TimeRule[T]) Only(counts func(T) bool) TimeRule[T] {
 	return r
 }
 
+// InBatches gives the rule a faster way to the times of several rows. f sets times[i] to the event time of rows[i],
+// in microseconds since 1970. If it returns false, the rule asks its own function for each row. f may be nil.
+func (r TimeRule[T]) InBatches(f func(rows []T, times []int64) bool) TimeRule[T] {
+	r.many = f
+	return r
+}
+
 // Ahead sets how far ahead of the clock a row may be and move time; a day by default.
 // One that is further ahead is handled like others, but does not make them late. It counts
 // in future_records_total.
@@ -167,6 +175,6 @@ func (r TimeRule[T]) options(g *Graph, owner string) kernel.SourceOptions[T] {
 	}
 	return kernel.SourceOptions[T]{
 		Follow: r.follow.Microseconds(), KeepLag: r.keepLag, Only: r.only,
-		Punctuation: r.mark, At: r.at, Clock: r.now, Watermarks: true, Lag: r.lag.Microseconds(), Idle: r.idle.Microseconds(), Ahead: r.far.Microseconds(), Aside: r.to != nil, Drift: r.near.Microseconds(),
+		Punctuation: r.mark, At: r.at, AtMany: r.many, Clock: r.now, Watermarks: true, Lag: r.lag.Microseconds(), Idle: r.idle.Microseconds(), Ahead: r.far.Microseconds(), Aside: r.to != nil, Drift: r.near.Microseconds(),
 	}
 }

@@ -19,6 +19,9 @@ import (
 func bytesForm[T any](s *Scan, value func(*T) []byte, object objectOf[T], kind kindOf[T]) form[T] {
 	f := jsonForm(s, object, nil, kind)
 	if s.Input.Encoding != spec.TextLines {
+		if kind == nil && s.KeyFormat == nil {
+			return withEarlyDecoding(s, f, value, object)
+		}
 		return f
 	}
 	schema, optional := s.decodedSchema()

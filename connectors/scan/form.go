@@ -18,6 +18,8 @@ type form[T any] struct {
 	decode func(records []T) (decoded, error)
 	// time returns the function that reads a timestamp field of one record.
 	time func(field string) func(T) time.Time
+	// times, unless it is nil, is for stream.TimeRule.InBatches with the field of the scan's event time.
+	times func(records []T, times []int64) bool
 	// text returns a record as a dead letter holds it.
 	text func(rec *T) string
 	// origins returns the provenance of each record, or nil if none is wanted.

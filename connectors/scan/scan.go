@@ -85,7 +85,7 @@ func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
 		return read(s, g, name, testForm)
 	case s.Input.Encoding == spec.ColumnBatches:
 		return read(s, g, name, columnForm)
-	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.KeyFormat != nil):
+	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.Format != nil):
 		return read(s, g, name, func(s *Scan) form[spec.Record] { return recordForm(s, located) })
 	}
 	value := func(value *[]byte) []byte { return *value }
@@ -132,7 +132,7 @@ func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.T
 	}
 	rule := stream.RecordTime[T](t.Lag)
 	if t.Field != "" {
-		rule = stream.EventTime(timeOf(s, t, formOf), t.Lag)
+		rule = stream.EventTime(timeOf(s, t, formOf), t.Lag).InBatches(f.times)
 	}
 	if t.FollowClock > 0 {
 		rule = rule.FollowClock(t.FollowClock)

@@ -43,6 +43,8 @@ func (x *RowReader) readByTemplate(src []byte, b *column.Batch) bool {
 		}
 		if m.column < 0 {
 			i = x.json.skipPlain(i + n)
+		} else if end := appendPlain(src, i+n, b.Columns[m.column]); end > 0 {
+			i = end
 		} else {
 			i = x.value(i+n, &x.schema.Fields[m.column], b.Columns[m.column])
 		}
@@ -58,6 +60,30 @@ func (x *RowReader) readByTemplate(src []byte, b *column.Batch) bool {
 	}
 	t.penalty = max(t.penalty-1, 0)
 	return true
+}
+
+// appendPlain appends the commonest values with less effort than value does: ASCII strings without escapes, and positive
+// integers. It returns where the value ends, or 0 for any other.
+func appendPlain(src []byte, i int, v *column.Vector) int {
+	switch c, kind := src[i], v.Type.Kind; {
+	case kind == column.KindString && c == '"':
+		if end := special(src, i+1); end < len(src) && src[end] == '"' {
+			v.AppendBytes(src[i+1 : end])
+			return end + 1
+		}
+	case kind == column.KindLong && c-'1' <= 8:
+		n := int64(0)
+		for k, c := range src[i:min(i+19, len(src))] {
+			if c == ',' || c == '}' {
+				v.AppendLong(n)
+				return i + k
+			} else if c-'0' > 9 {
+				break
+			}
+			n = n*10 + int64(c-'0')
+		}
+	}
+	return 0
 }
 
 // miss drops the template.

@@ -134,8 +134,12 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 			r.shape.Locate(p, h.path, line+1)
 			n++
 		}
-		if line >= 0 && (r.shape.Located || skipping) {
+		switch {
+		case line < 0:
+		case form.Separator != 0:
 			line += count(data[:whole], form.End)
+		case data[whole-1] == form.End:
+			line++
 		}
 		data = data[whole:]
 	}
@@ -145,9 +149,7 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	}
 	read := h.data[:len(h.data)-len(data)]
 	h.at += int64(len(read))
-	if h.line >= 0 {
-		h.line += count(read, form.End)
-	}
+	h.line = line
 	h.data, r.unended = data, len(read) > 0 && read[len(read)-1] != form.End
 	r.mu.Lock()
 	h.split.next, h.split.line, h.split.raw, h.split.ended = h.at, h.line, false, mark{}
@@ -173,6 +175,9 @@ func (r *reader) row(rows *rows, record []byte, p unsafe.Pointer) (empty bool, e
 		return rows.cells.Decode(record, p, r.arena)
 	case r.spaces && record[0] <= ' ' && len(bytes.TrimSpace(record)) == 0:
 		return true, nil
+	case r.shares:
+		*(*[]byte)(p) = record[:len(record):len(record)]
+		return false, nil
 	}
 	return false, r.env.Value.Decode(record, p, r.arena)
 }

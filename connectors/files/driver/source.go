@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/cell"
@@ -219,6 +220,7 @@ func (r *reader) codec(columns string) (err error) {
 	r.form.AnyBytes = r.content == "parquet" || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
 	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
 	r.decodes = r.form.AnyBytes && r.content == "text" && named != nil
+	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
 	if r.form.Only {
 		r.env.Value, err = codec.Only(r.env.Value)
 	}
@@ -277,6 +279,7 @@ type reader struct {
 	csv     *codec.CSV // nil: records are read by env.Value
 	rowJSON spi.Codec  // not nil: the rows are record.Rows, with the columns of Parquet files
 	spaces  bool       // a line of spaces holds nothing
+	shares  bool       // records point into their chunk, which is safe because no state keeps a spec.Record
 	decodes bool       // rows are bytes, and the option encoding names what they are converted from
 	maxLine int
 	after   string // what becomes of files that were read

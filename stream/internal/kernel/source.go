@@ -14,6 +14,8 @@ import (
 type SourceOptions[T any] struct {
 	// At returns the event time of a row; nil keeps the times that the reader gave.
 	At func(T) time.Time
+	// AtMany, unless it is nil or returns false, sets the times of rows in place of At.
+	AtMany func(rows []T, times []int64) bool
 	// Punctuation returns the time that no row after this one is older than, if it says so; with it
 	// nothing else moves time.
 	Punctuation func(T) (time.Time, bool)
@@ -128,8 +130,7 @@ func (s *source[T]) Stamp(n int, b spi.Batch, from int, now int64) error {
 		}
 		return nil
 	}
-	if s.o.At != nil {
-		values := rows.Values[from:]
+	if values := rows.Values[from:]; s.o.At != nil && (s.o.AtMany == nil || !s.o.AtMany(values, times)) {
 		for i := range values {
 			t := s.o.At(values[i]).UnixMicro()
 			times[i] = t
