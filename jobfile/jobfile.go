@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -72,8 +73,19 @@ func Read(ctx context.Context, path string, params map[string]string, lake sqljo
 	if err != nil {
 		return nil, err
 	}
+	return Compile(ctx, path, text, Options{Params: params, Tables: sqljob.TablesOf(ctx, lake)})
+}
+
+// Options are what a file needs from its surroundings.
+type Options struct {
+	Params map[string]string // may have more than the file has
+	Tables streaming.Lake    // that an SQL job reads without declaring them
+}
+
+// Compile is Read for the text of the file.
+func Compile(ctx context.Context, path string, text []byte, o Options) (Definition, error) {
 	if IsSQL(path) {
-		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Lake: lake, Params: params}))
+		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Tables: o.Tables, Params: o.Params}))
 	}
 	return definition(flow.Parse(path, text))
 }

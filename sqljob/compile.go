@@ -26,8 +26,10 @@ type Lake func(ctx context.Context) (root string, err error)
 type Options struct {
 	Connectors *spec.Registry
 	Lake       Lake
-	Params     map[string]string // may have more than the file has
-	Dialect    string            // for a file that sets none; may be empty
+	// Tables, unless it is nil, finds the tables of the lake in place of Lake. A project gives those that it has yet to create.
+	Tables  streaming.Lake
+	Params  map[string]string // may have more than the file has
+	Dialect string            // for a file that sets none; may be empty
 }
 
 var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
@@ -35,7 +37,10 @@ var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
 // Compile makes a job of the text of the file at a path. Mistakes in the text are flow.Faults.
 func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
 	sql := strings.TrimPrefix(string(text), "\ufeff")
-	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: lake{ctx, o.Lake}, Params: o.Params})
+	if o.Tables == nil {
+		o.Tables = TablesOf(ctx, o.Lake)
+	}
+	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: o.Tables, Params: o.Params})
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
 	}
@@ -72,6 +77,9 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	}
 	return Compile(ctx, j.File, j.Source(), Options{Connectors: j.connectors, Lake: lake, Params: all})
 }
+
+// TablesOf returns what finds the tables that a lake has.
+func TablesOf(ctx context.Context, root Lake) streaming.Lake { return lake{ctx, root} }
 
 // lake implements streaming.Lake.
 type lake struct {

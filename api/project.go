@@ -1,0 +1,197 @@
+package api
+
+import (
+	"cmp"
+	"time"
+)
+
+// A Project is the record of one apply: what a project owns on a cluster, and what that reads and writes.
+type Project struct {
+	Name        string `json:"project" required:"true"`
+	Environment string `json:"environment" required:"true"`
+	Revision    int64  `json:"revision" doc:"In a request, the revision that is replaced, or 0 for the first."`
+
+	State  ApplyState `json:"state"`
+	Commit string     `json:"commit,omitempty" doc:"The git commit of the project's folder."`
+	Dirty  bool       `json:"dirty,omitempty" doc:"The folder had changes that are not in the commit."`
+	User   string     `json:"user,omitempty" doc:"Who ran the command, as the client says."`
+	By     string     `json:"applied_by,omitempty" doc:"The name of the token. The server sets it."`
+	At     time.Time  `json:"applied,omitzero" doc:"The server sets it."`
+
+	Resources []Resource `json:"resources" doc:"In the order of their dependencies."`
+	// Settings are the project's connections and alert channels, with the keys of cluster settings.
+	Settings    map[string]string `json:"settings,omitempty"`
+	Alerts      []AlertRule       `json:"alerts,omitempty"`
+	OpenLineage string            `json:"openlineage,omitempty" doc:"The URL that gets OpenLineage events."`
+	Rebuilds    []Rebuild         `json:"rebuilds,omitempty" doc:"Those that have not finished, in the order of their dependencies."`
+}
+
+// An ApplyState says how far an apply has got.
+type ApplyState string
+
+// The states of an apply. One that was interrupted stays Applying.
+const (
+	Applying    ApplyState = "applying"
+	Applied     ApplyState = "applied"
+	ApplyFailed ApplyState = "failed"
+)
+
+// A ResourceKind says what a Resource is.
+type ResourceKind string
+
+// The kinds of resources.
+const (
+	TopicResource ResourceKind = "topic"
+	TableResource ResourceKind = "table"
+	JobResource   ResourceKind = "job"
+	DAGResource   ResourceKind = "dag"
+)
+
+// A Resource is something that a project owns. The name of a topic or a table is that of Dataset.String.
+type Resource struct {
+	Kind ResourceKind `json:"kind" required:"true"`
+	Name string       `json:"name" required:"true"`
+	File string       `json:"file,omitempty" doc:"Relative to the project's folder."`
+
+	Digest    string    `json:"digest,omitempty" doc:"Identifies the definition that was applied. It is missing until then."`
+	Submitted time.Time `json:"submitted,omitzero" doc:"Of a DAG: when the cluster got that definition."`
+
+	Outputs []Output `json:"outputs,omitempty" doc:"What a job or a DAG writes."`
+	Checks  []Check  `json:"checks,omitempty" doc:"The data checks of a DAG."`
+}
+
+// A Dataset is something that jobs and tasks read or write. Equal datasets are the same one.
+type Dataset struct {
+	Kind       string `json:"kind" required:"true" doc:"table for a table of the lake, topic for Kafka, or the kind that a connector gives it."`
+	Name       string `json:"name" required:"true" doc:"A table has its name in SQL, such as gold.carts, or else its URL."`
+	Connection string `json:"connection,omitempty" doc:"It is missing for the lake and for the Kafka connection default."`
+}
+
+// The kinds of datasets that a project can own.
+const (
+	TableDataset = "table"
+	TopicDataset = "topic"
+)
+
+// String returns the name by which people know a dataset: gold.carts, topic:orders or topic:orders@eu.
+func (d Dataset) String() string {
+	name := d.Name
+	if d.Connection != "" {
+		name += "@" + d.Connection
+	}
+	if d.Kind == TableDataset {
+		return name
+	}
+	return d.Kind + ":" + name
+}
+
+// Compare orders datasets.
+func (d Dataset) Compare(other Dataset) int {
+	return cmp.Or(cmp.Compare(d.Kind, other.Kind), cmp.Compare(d.Name, other.Name), cmp.Compare(d.Connection, other.Connection))
+}
+
+// An Output is a dataset that a job or a task writes, with those that its rows come from.
+type Output struct {
+	Dataset Dataset   `json:"dataset"`
+	Mode    WriteMode `json:"mode"`
+	Task    string    `json:"task,omitempty" doc:"The task of a DAG."`
+	Inputs  []Input   `json:"inputs,omitempty"`
+	// Columns is missing where they are not known, as for a Go job.
+	Columns []ColumnLineage `json:"columns,omitempty"`
+}
+
+// A WriteMode says how an Output is written.
+type WriteMode string
+
+// The modes of outputs.
+const (
+	WriteView        WriteMode = "view"         // a materialized view that a job keeps up to date
+	WriteAppend      WriteMode = "append"       // rows are added
+	WriteChange      WriteMode = "change"       // rows are also updated or deleted
+	WriteReplace     WriteMode = "replace"      // each run of a task replaces all rows
+	WritePartitions  WriteMode = "partitions"   // each run of a task replaces some partitions
+	WriteDeadLetters WriteMode = "dead letters" // the dead-letter queue of a job
+)
+
+// An Input is a dataset that an Output is computed from.
+type Input struct {
+	Dataset     Dataset `json:"dataset"`
+	AppendsOnly bool    `json:"appends_only,omitempty" doc:"The job cannot read on when the rows of this table are replaced."`
+}
+
+// A ColumnLineage says which columns the values of an output's column are computed from.
+type ColumnLineage struct {
+	Name string      `json:"name"`
+	Type string      `json:"type,omitempty"`
+	From []ColumnRef `json:"from,omitempty"`
+}
+
+// A ColumnRef names a column of a dataset.
+type ColumnRef struct {
+	Dataset Dataset `json:"dataset"`
+	Column  string  `json:"column"`
+}
+
+// A Check is a task of a DAG that tests the rows of a table.
+type Check struct {
+	Task    string  `json:"task"`
+	Dataset Dataset `json:"dataset"`
+}
+
+// An AlertRule says who is told of trouble with some jobs and datasets.
+type AlertRule struct {
+	Jobs     []string  `json:"jobs,omitempty"`
+	Datasets []Dataset `json:"datasets,omitempty"`
+
+	RestartLoop  bool          `json:"restart_loop,omitempty" doc:"A job, or one that writes a dataset, keeps restarting or has failed."`
+	StaleAfter   time.Duration `json:"stale_after_ns,omitempty" doc:"A dataset, or one that a job writes, has had no new rows for so long."`
+	FailedChecks bool          `json:"failed_checks,omitempty" doc:"A data check of a dataset fails."`
+
+	To []string `json:"to" doc:"Alert channels."`
+}
+
+// A Rebuild is the recomputation of some tables of one job or DAG.
+type Rebuild struct {
+	ID     string       `json:"id" doc:"Repeating a rebuild with the same id does not start it again."`
+	Kind   ResourceKind `json:"kind"`
+	Name   string       `json:"name"`
+	Tables []string     `json:"tables"`
+}
+
+// DatasetsRequest has the topics and tables that a project declares.
+type DatasetsRequest struct {
+	Topics   []TopicDefinition `json:"topics,omitempty"`
+	Tables   []TableDefinition `json:"tables,omitempty"`
+	Settings map[string]string `json:"settings,omitempty" doc:"The project's connections."`
+	DryRun   bool              `json:"dry_run,omitempty"`
+}
+
+// A TopicDefinition says how a topic is to be. What it leaves out has the broker's default, and is not compared.
+type TopicDefinition struct {
+	Dataset    Dataset           `json:"dataset"`
+	Partitions int               `json:"partitions,omitempty"`
+	Replicas   int               `json:"replicas,omitempty"`
+	Config     map[string]string `json:"config,omitempty"`
+}
+
+// A TableDefinition says how a table is to be.
+type TableDefinition struct {
+	Dataset     Dataset           `json:"dataset"`
+	Columns     []Column          `json:"columns"`
+	PartitionBy []string          `json:"partition_by,omitempty"`
+	Properties  map[string]string `json:"properties,omitempty"`
+}
+
+// DatasetChanges has one change for each topic and table of a request, in the order of the request.
+type DatasetChanges struct {
+	Changes []DatasetChange `json:"changes" nullable:"false"`
+}
+
+// A DatasetChange is what makes a topic or a table match its definition. If it has only a dataset, they match.
+type DatasetChange struct {
+	Dataset Dataset  `json:"dataset"`
+	Create  bool     `json:"create,omitempty"`
+	Alter   []string `json:"alter,omitempty" doc:"What is changed, in words."`
+	Loses   string   `json:"loses,omitempty" doc:"What may be lost by that, as with a shorter retention."`
+	Refused string   `json:"refused,omitempty" doc:"Why it cannot be made to match, or what failed."`
+}

@@ -1,0 +1,180 @@
+// Package config reads weir.yaml, the file that makes a folder a project. docs/reference/projects.md is the manual.
+//
+// It does not read the project's other files, so every command can afford to call it.
+//
+// Concurrency: a Config does not change after Read. Durability: none.
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/yamlfile"
+)
+
+const (
+	// FileName is the name of the file at the top of a project.
+	FileName = "weir.yaml"
+	// Dev is the environment of weir dev, and the default of all commands. No other environment gets its values.
+	Dev = "dev"
+	// DataFolder is where weir dev keeps its data, below the project's folder.
+	DataFolder = "weir-data"
+)
+
+// A Config is the content of weir.yaml.
+type Config struct {
+	Dir  string // the project's folder, as it was given
+	Name string
+
+	Topics   []Topic
+	Tables   []Table
+	External []Table // what the project uses and does not own; topics are named topic:NAME
+	Alerts   []Alert
+	Jobs     map[string]Job
+	Python   Python
+	Airflow  string   // the version whose defaults apply to Airflow files: "2" or "3"
+	Ignore   []Pinned // patterns of files that are not part of the project
+
+	Environments map[string]*Environment // always has Dev
+}
+
+// A Position is a place in weir.yaml.
+type Position struct{ Line, Column int }
+
+// A Pinned is a text with its place in the file.
+type Pinned struct {
+	Value string
+	Position
+}
+
+// A Topic is a Kafka topic that the project owns. Its name may end in @CONNECTION.
+type Topic struct {
+	Name                 Pinned
+	Partitions, Replicas int
+	Config               map[string]string
+	Sample               Pinned // a file with one record per line, which weir dev writes to the empty topic
+	SampleKey            string // the field that is their key
+}
+
+// A Table is a table of the lake.
+type Table struct {
+	Name        Pinned
+	Columns     []Column // none if its writer decides them
+	PartitionBy []string
+	Properties  map[string]string
+	Shared      bool // several jobs and DAGs may write it
+}
+
+// A Column has a type as in the fields of a flow, which ends in ? if it may be null.
+type Column struct {
+	Name string
+	Type Pinned
+}
+
+// A Job has the options of a job. Those that are zero have the cluster's defaults.
+type Job struct {
+	Position
+	Parallelism        int
+	CheckpointInterval time.Duration
+}
+
+// An Alert says who is told of trouble with some jobs and datasets.
+type Alert struct {
+	On           []Pinned
+	RestartLoop  bool
+	StaleAfter   time.Duration
+	FailedChecks bool
+	To           []Pinned
+}
+
+// Python says where the project's Python functions are. The paths are relative to the project's folder.
+type Python struct {
+	Functions    Pinned // a folder with CREATE FUNCTION statements and modules; "functions" by default
+	Requirements Pinned // a file for pip; "requirements.txt" by default
+}
+
+// An Environment is a place where the project runs.
+type Environment struct {
+	Position
+	Name    string
+	Cluster string // REST addresses of job managers, with commas between them; empty for Dev
+	TLSCA   string // a file, relative to the project's folder
+
+	Parameters map[string]Pinned
+	// Settings has the connections and the alert channels, with the keys of cluster settings.
+	Settings    map[string]string
+	OpenLineage string
+
+	Topics map[string]Topic // replace options of Config.Topics
+	Jobs   map[string]Job   // replace options of Config.Jobs
+}
+
+// Find returns the project that a folder is in, or nil if it is in none.
+func Find(dir string) (*Config, error) {
+	abs, err := filepath.Abs(dir)
+	for err == nil {
+		if IsProject(dir) {
+			return Read(dir)
+		}
+		if abs == filepath.Dir(abs) {
+			return nil, nil
+		}
+		dir, abs = filepath.Join(dir, ".."), filepath.Dir(abs)
+	}
+	return nil, err
+}
+
+// IsProject reports whether a folder has a project file. A file of that name that configures a job manager, a flow or
+// a DAG is none.
+func IsProject(dir string) bool {
+	text, err := os.ReadFile(filepath.Join(dir, FileName))
+	return err == nil && projectKey.Match(text)
+}
+
+// Read reads the project in a folder. Mistakes in the file are yamlfile.Faults.
+func Read(dir string) (*Config, error) {
+	text, err := os.ReadFile(filepath.Join(dir, FileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s has no %s, so it is not a project: weir init creates one", dir, FileName)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return Parse(dir, text)
+}
+
+// Path returns the path of a file of the project.
+func (c *Config) Path(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(c.Dir, name)
+}
+
+// Fault returns a mistake at a place in the file.
+func (c *Config) Fault(at Position, format string, args ...any) yamlfile.Fault {
+	return yamlfile.Fault{File: c.Path(FileName), Line: max(at.Line, 1), Column: max(at.Column, 1), Text: fmt.Sprintf(format, args...)}
+}
+
+// Environment returns the environment of a name. The empty name stands for Dev.
+func (c *Config) Environment(name string) (*Environment, error) {
+	if name == "" {
+		name = Dev
+	}
+	if e := c.Environments[name]; e != nil {
+		return e, nil
+	}
+	names := slices.Sorted(maps.Keys(c.Environments))
+	if near := dataflow.Nearest(name, names); near != "" {
+		return nil, fmt.Errorf("%s has no environment %q: did you mean %q?", c.Path(FileName), name, near)
+	}
+	return nil, fmt.Errorf("%s has no environment %q: it has %s", c.Path(FileName), name, strings.Join(names, ", "))
+}

@@ -1,0 +1,388 @@
+package config
+
+import (
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/schedule"
+)
+
+var (
+	projectKey = regexp.MustCompile(`(?m)^\x{feff}?["']?project["']? *:`)
+	plainName  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	topicName  = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}(@[A-Za-z0-9_-]+)?$`)
+)
+
+// Parse reads the text of the project file in a folder. The error is yamlfile.Faults.
+func Parse(dir string, text []byte) (*Config, error) {
+	c := &Config{
+		Dir: dir, Airflow: "3", Jobs: map[string]Job{}, Environments: map[string]*Environment{},
+		Python: Python{Functions: Pinned{Value: "functions"}, Requirements: Pinned{Value: "requirements.txt"}},
+	}
+	r := &reader{Reader: yamlfile.Reader{File: filepath.Join(dir, FileName)}, c: c}
+	if root := r.Parse(text, "the file holds no project: it begins with project: NAME"); root != nil {
+		r.root(root)
+	}
+	if err := r.Result(); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+type reader struct {
+	yamlfile.Reader
+	c *Config
+}
+
+// keys has the function that reads the value of each key of a mapping.
+type keys map[string]func(*yaml.Node)
+
+func (r *reader) root(root *yaml.Node) {
+	c := r.c
+	var environments *yaml.Node
+	var description string
+	misplaced := func(n *yaml.Node) {
+		r.At(n, "this belongs to an environment, so that no value reaches another by omission: move it below environments: {%s: ..}", Dev)
+	}
+	r.mapping(root, "a project", keys{
+		"project":     r.name(&c.Name),
+		"description": r.text(&description),
+		"topics":      r.each("topics", func(key, n *yaml.Node) { c.Topics = append(c.Topics, r.topic(key, n)) }),
+		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
+		"external":    r.external,
+		"jobs":        r.jobs(c.Jobs),
+		"alerts":      r.list(r.alert),
+		"python": func(n *yaml.Node) {
+			r.mapping(n, "python", keys{"functions": r.local(&c.Python.Functions), "requirements": r.local(&c.Python.Requirements)})
+		},
+		"airflow": func(n *yaml.Node) {
+			if c.Airflow = n.Value; n.Value != "2" && n.Value != "3" {
+				r.At(n, "airflow is the version whose defaults apply to Airflow files: write 2 or 3")
+			}
+		},
+		"ignore":       r.pinnedList(&c.Ignore),
+		"environments": func(n *yaml.Node) { environments = n },
+		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,
+	})
+	if c.Name == "" && len(r.All) == 0 {
+		r.At(root, "the project has no name: begin with project: NAME")
+	}
+	if environments != nil {
+		r.each("environments", r.environment)(environments)
+	}
+	if c.Environments[Dev] == nil {
+		c.Environments[Dev] = newEnvironment(Dev, root)
+	}
+}
+
+func (r *reader) topic(key, n *yaml.Node) Topic {
+	t := Topic{Name: pinned(key), Config: map[string]string{}}
+	if !topicName.MatchString(key.Value) {
+		r.At(key, "%q is not the name of a topic: use letters, digits and . _ -, and @NAME for another Kafka connection", key.Value)
+	}
+	r.mapping(n, "a topic", keys{
+		"partitions": r.count(&t.Partitions),
+		"replicas":   r.count(&t.Replicas),
+		"retention": func(n *yaml.Node) {
+			if t.Config["retention.ms"] = "-1"; n.Value != "forever" {
+				var d time.Duration
+				r.duration(&d)(n)
+				t.Config["retention.ms"] = strconv.FormatInt(d.Milliseconds(), 10)
+			}
+		},
+		"config":     r.texts("config", "", t.Config),
+		"sample":     r.local(&t.Sample),
+		"sample_key": r.text(&t.SampleKey),
+	})
+	return t
+}
+
+func (r *reader) table(key, n *yaml.Node, owned bool) Table {
+	t := Table{Name: pinned(key), Properties: map[string]string{}}
+	known := keys{"columns": r.each("columns", func(name, kind *yaml.Node) {
+		c := Column{Name: name.Value}
+		r.pinned(&c.Type)(kind)
+		t.Columns = append(t.Columns, c)
+	})}
+	var partitions []Pinned
+	if owned {
+		known["partition_by"] = r.pinnedList(&partitions)
+		known["properties"] = r.texts("properties", "", t.Properties)
+		known["shared"] = r.flag(&t.Shared)
+	}
+	r.mapping(n, "a table", known)
+	for _, p := range partitions {
+		if !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Name == p.Value }) {
+			r.At(&yaml.Node{Line: p.Line, Column: p.Column}, "%s is not one of the columns of %s", p.Value, key.Value)
+		}
+		t.PartitionBy = append(t.PartitionBy, p.Value)
+	}
+	if t.Columns == nil && len(t.Properties) > 0 {
+		r.At(key, "%s has properties and no columns: declare its columns, or give the properties to its writer", key.Value)
+	}
+	return t
+}
+
+// external reads a list of names, or a mapping in which tables can have columns.
+func (r *reader) external(n *yaml.Node) {
+	if n.Kind == yaml.MappingNode {
+		r.each("external", func(key, n *yaml.Node) { r.c.External = append(r.c.External, r.table(key, n, false)) })(n)
+		return
+	}
+	var names []Pinned
+	r.pinnedList(&names)(n)
+	for _, name := range names {
+		r.c.External = append(r.c.External, Table{Name: name})
+	}
+}
+
+func (r *reader) jobs(to map[string]Job) func(*yaml.Node) {
+	return r.each("jobs", func(key, n *yaml.Node) {
+		j := to[key.Value]
+		j.Position = pinned(key).Position
+		r.mapping(n, "a job", keys{"parallelism": r.count(&j.Parallelism), "checkpoint_interval": r.duration(&j.CheckpointInterval)})
+		to[key.Value] = j
+	})
+}
+
+func (r *reader) alert(n *yaml.Node) {
+	var a Alert
+	before := len(r.All)
+	r.mapping(n, "an alert", keys{
+		"on": r.pinnedList(&a.On), "to": r.pinnedList(&a.To),
+		"restart_loop": r.flag(&a.RestartLoop), "stale_after": r.duration(&a.StaleAfter), "failed_checks": r.flag(&a.FailedChecks),
+	})
+	switch {
+	case len(r.All) > before:
+	case a.On == nil || a.To == nil:
+		r.At(n, "an alert names jobs or datasets under on, and channels under to")
+	case !a.RestartLoop && a.StaleAfter == 0 && !a.FailedChecks:
+		r.At(n, "this alert has no condition: add restart_loop: true, stale_after: 1h or failed_checks: true")
+	}
+	r.c.Alerts = append(r.c.Alerts, a)
+}
+
+func newEnvironment(name string, at *yaml.Node) *Environment {
+	return &Environment{
+		Position: pinned(at).Position, Name: name,
+		Parameters: map[string]Pinned{}, Settings: map[string]string{}, Topics: map[string]Topic{}, Jobs: map[string]Job{},
+	}
+}
+
+func (r *reader) environment(key, n *yaml.Node) {
+	var name string
+	r.name(&name)(key)
+	e := newEnvironment(name, key)
+	for k, parent := range yamlfile.Pairs(n) {
+		if k.Value == "inherit" {
+			r.inherit(e, parent)
+		}
+	}
+	r.mapping(n, "an environment", keys{
+		"inherit":     func(*yaml.Node) {},
+		"cluster":     r.addresses(&e.Cluster),
+		"tls_ca":      r.text(&e.TLSCA),
+		"openlineage": r.text(&e.OpenLineage),
+		"parameters": r.each("parameters", func(key, n *yaml.Node) {
+			value := pinned(key)
+			r.text(&value.Value)(n)
+			e.Parameters[key.Value] = value
+		}),
+		"connections": func(n *yaml.Node) {
+			kinds := keys{}
+			for _, kind := range []string{"kafka", "postgres", "mysql"} {
+				kinds[kind] = r.named(e.Settings, "connections."+kind+".")
+			}
+			r.mapping(n, "connections", kinds)
+		},
+		"channels": r.named(e.Settings, "alerts."),
+		"jobs":     r.jobs(e.Jobs),
+		"topics": r.each("topics", func(key, n *yaml.Node) {
+			var names []string
+			for _, t := range r.c.Topics {
+				names = append(names, t.Name.Value)
+			}
+			if e.Topics[key.Value] = r.topic(key, n); !slices.Contains(names, key.Value) {
+				r.Unknown(key, "topic of the project", names)
+			}
+		}),
+	})
+	switch {
+	case name == Dev && e.Cluster != "":
+		r.At(key, "the environment %s runs in weir dev, and has no cluster: give this one another name", Dev)
+	case name != Dev && e.Cluster == "":
+		r.At(key, "the environment %s has no cluster: add cluster: HOST:8081", name)
+	}
+	r.c.Environments[name] = e
+}
+
+// inherit gives an environment the values of another, but not its cluster.
+func (r *reader) inherit(e *Environment, n *yaml.Node) {
+	switch parent := r.c.Environments[n.Value]; {
+	case n.Value == Dev:
+		r.At(n, "no environment can inherit from %s, whose values are for a laptop: write down those of %s", Dev, e.Name)
+	case parent == nil:
+		r.At(n, "inherit names an environment above this one, and %q is none", n.Value)
+	default:
+		e.Parameters, e.Settings, e.Topics, e.Jobs = maps.Clone(parent.Parameters), maps.Clone(parent.Settings), maps.Clone(parent.Topics), maps.Clone(parent.Jobs)
+	}
+}
+
+// named reads connections or channels into settings. Each replaces all properties of an inherited one of its name.
+func (r *reader) named(settings map[string]string, prefix string) func(*yaml.Node) {
+	return r.each("these", func(key, n *yaml.Node) {
+		var name string
+		r.name(&name)(key)
+		own := prefix + name + "."
+		maps.DeleteFunc(settings, func(k, _ string) bool { return len(k) > len(own) && k[:len(own)] == own })
+		r.texts("the properties of "+name, own, settings)(n)
+	})
+}
+
+// What follows reads values of one kind.
+
+func pinned(n *yaml.Node) Pinned { return Pinned{n.Value, Position{n.Line, n.Column}} }
+
+func isNull(n *yaml.Node) bool { return n.Tag == "!!null" }
+
+// mapping reads a mapping that has only known keys. It may be null.
+func (r *reader) mapping(n *yaml.Node, what string, known keys) {
+	r.each("the settings of "+what, func(key, value *yaml.Node) {
+		if read := known[key.Value]; read != nil {
+			read(value)
+		} else {
+			r.Unknown(key, "setting of "+what, slices.Sorted(maps.Keys(known)))
+		}
+	})(n)
+}
+
+// each reads a mapping whose keys the user chooses. It may be null.
+func (r *reader) each(what string, f func(key, value *yaml.Node)) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if n.Kind != yaml.MappingNode && !isNull(n) {
+			r.At(n, "%s are names with a value each, as in {name: value}", what)
+		}
+		seen := map[string]bool{}
+		for key, value := range yamlfile.Pairs(n) {
+			switch {
+			case key.Tag == "!!merge":
+				r.At(key, "merge keys are not supported: write the values out, or use inherit in an environment")
+			case seen[key.Value]:
+				r.At(key, "%s is given twice", key.Value)
+			default:
+				f(key, value)
+			}
+			seen[key.Value] = true
+		}
+	}
+}
+
+// list reads a list, or a single value that stands for a list of one.
+func (r *reader) list(f func(*yaml.Node)) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if n.Kind != yaml.SequenceNode {
+			f(n)
+			return
+		}
+		for _, item := range n.Content {
+			if item.Kind == yaml.AliasNode {
+				item = item.Alias
+			}
+			f(item)
+		}
+	}
+}
+
+func (r *reader) text(to *string) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if n.Kind != yaml.ScalarNode || isNull(n) {
+			r.At(n, "a single value is expected here")
+			return
+		}
+		*to = n.Value
+	}
+}
+
+func (r *reader) texts(what, prefix string, to map[string]string) func(*yaml.Node) {
+	return r.each(what, func(key, n *yaml.Node) {
+		var value string
+		r.text(&value)(n)
+		to[prefix+key.Value] = value
+	})
+}
+
+func (r *reader) pinned(to *Pinned) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		*to = pinned(n)
+		r.text(&to.Value)(n)
+	}
+}
+
+func (r *reader) pinnedList(to *[]Pinned) func(*yaml.Node) {
+	return r.list(func(n *yaml.Node) {
+		var p Pinned
+		r.pinned(&p)(n)
+		*to = append(*to, p)
+	})
+}
+
+func (r *reader) addresses(to *string) func(*yaml.Node) {
+	return r.list(func(n *yaml.Node) {
+		var address string
+		if r.text(&address)(n); *to != "" {
+			*to += ","
+		}
+		*to += address
+	})
+}
+
+// local reads the path of a file or a folder within the project.
+func (r *reader) local(to *Pinned) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if r.pinned(to)(n); n.Kind == yaml.ScalarNode && !filepath.IsLocal(n.Value) {
+			r.At(n, "%q is not within the project's folder: write a path that is relative to it", n.Value)
+		}
+		to.Value = filepath.Clean(to.Value)
+	}
+}
+
+func (r *reader) name(to *string) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if *to = n.Value; !plainName.MatchString(n.Value) {
+			r.At(n, "%q is not a name: use up to 64 letters, digits, _ and -", n.Value)
+		}
+	}
+}
+
+func (r *reader) count(to *int) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		value, err := strconv.ParseInt(n.Value, 10, 32)
+		if *to = int(value); err != nil || value < 1 {
+			r.At(n, "%q is not a whole number of 1 or more", n.Value)
+		}
+	}
+}
+
+func (r *reader) flag(to *bool) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if *to = n.Value == "true"; !*to && n.Value != "false" {
+			r.At(n, "%q is neither true nor false", n.Value)
+		}
+	}
+}
+
+func (r *reader) duration(to *time.Duration) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		var err error
+		if *to, err = schedule.Span(n.Value); err != nil {
+			r.At(n, "%s", err)
+		}
+	}
+}
