@@ -13,8 +13,9 @@ type Versions struct {
 // since 2 the log has a level, since 3 there are schedules and their tasks, since 4 the log has which nodes a job avoids,
 // since 5 an attempt may have a head start, since 6 a region may restart by itself, since 7 also on another node,
 // since 8 schedules remember which intervals ran and archive their runs,
-// since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs.
-func Speaks() Versions { return Versions{1, SQLJobs} }
+// since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs,
+// since 11 there are projects and rebuilds.
+func Speaks() Versions { return Versions{1, Projects} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -26,6 +27,7 @@ const (
 	RunHistory     = 8
 	Recovery       = 9
 	SQLJobs        = 10
+	Projects       = 11
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.
