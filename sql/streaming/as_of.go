@@ -42,7 +42,11 @@ func (c *compiler) scannedBy(n *rel.Node) (*table, *scanned) {
 func (c *compiler) tableAsOf(at syntax.Node, n *rel.Node, lookup bool) *rel.Node {
 	switch op := n.Op.(type) {
 	case rel.Project, rel.Filter:
-		return c.add(at, op, c.tableAsOf(at, n.Inputs[0], lookup))
+		copied := c.add(at, op, c.tableAsOf(at, n.Inputs[0], lookup))
+		if view, ok := c.job.ViewRows[n]; ok {
+			c.job.ViewRows[copied] = view
+		}
+		return copied
 	case rel.Scan:
 		t, s := c.scannedBy(n)
 		if !lookup && t != nil && t.Key != nil && n.Mode == rel.Append { // each row is a version of its key

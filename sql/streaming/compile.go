@@ -62,7 +62,7 @@ func (o *object) broken() bool { return o.table == nil && o.rows == nil && !o.sc
 // Compile makes a job of the text of a file. Its error is a *Mistakes, with at least the first mistake of each statement.
 func Compile(file, text string, o Options) (*Job, error) {
 	c := &compiler{
-		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}},
+		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}, ViewRows: map[*rel.Node]string{}},
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table, c.asOf = c.relationNamed, c.tableAsOf

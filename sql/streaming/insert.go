@@ -25,7 +25,8 @@ type sink struct {
 	retractions bool
 
 	rows []*rel.Node
-	name string // of its node
+	name string    // of its node
+	node *rel.Node // that writes the rows, before optimization
 }
 
 // openSink checks that a table can be written, and returns it without rows.
@@ -273,7 +274,7 @@ func (c *compiler) write(s *sink) *rel.Node {
 		n = c.add(s.at, op, n)
 	}
 	n = c.add(s.at, s.op, n)
-	n.Name = s.name
+	n.Name, s.node = s.name, n
 	return n
 }
 
@@ -300,7 +301,7 @@ func isVolatile(n *rel.Node, name string) bool {
 
 // finishSink checks the node of a sink in the plan, where it is known whether its rows change.
 func (c *compiler) finishSink(s *sink, n *rel.Node, explained bool) {
-	insert := &Insert{Node: n}
+	insert := &Insert{Node: n, Query: s.node}
 	if s.table != nil {
 		insert.Table = s.table.Name
 	}

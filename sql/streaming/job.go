@@ -51,6 +51,9 @@ type Job struct {
 	Views          []*View
 	Inserts        []*Insert
 	Explained      []*rel.Plan // one for each EXPLAIN, whose statement is not part of Plan
+
+	// ViewRows has the name of a view for each node that stands for its rows in the Query of another view or an insert.
+	ViewRows map[*rel.Node]string
 }
 
 // A Table is an input or output of a job.
@@ -77,12 +80,15 @@ type View struct {
 	// Node is its rel.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
 	// view is refreshed in full, and its query is not bound.
 	Node *rel.Node
+	// Query has its columns as they were bound, before the optimizer merged it with the views that it reads.
+	Query *rel.Node
 }
 
 // An Insert is all that a file writes into one table, or a query whose changes it prints.
 type Insert struct {
 	Table string    // empty for a query
 	Node  *rel.Node // its rel.Write in the plan
+	Query *rel.Node // the same node before optimization
 }
 
 // Mistakes is the error of Compile.

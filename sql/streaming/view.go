@@ -58,6 +58,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		return
 	}
 	n := c.viewColumns(s, rows)
+	v.Query = n
 	if v.Update {
 		open, err := optimize.OpenWindows(n)
 		c.check(s, err)
@@ -74,6 +75,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		n.Step = n.Name
 	}
 	v.Node, o.rows = c.add(s, op, n), relationOf(n)
+	c.job.ViewRows[n] = v.Name
 	c.job.Views, c.outputs.views = append(c.job.Views, v), append(c.outputs.views, v)
 }
 
