@@ -1,0 +1,131 @@
+package lineage
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// OfJob returns the outputs of a flow or an SQL job. An output that reads a view of the same file has that view as its
+// input. Views with a schedule are outputs of their DAGs.
+func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error) {
+	p, err := d.Plan(params)
+	if err != nil {
+		return nil, err
+	}
+	t := newTracer(builtin.Connectors())
+	if job, ok := d.(*sqljob.Job); ok && job.Compiled != nil {
+		t.views = job.Compiled.ViewRows
+		for _, v := range job.Compiled.Views {
+			if v.Node != nil {
+				t.queries[v.Node.Name] = v.Query
+			}
+		}
+		for _, insert := range job.Compiled.Inserts {
+			t.queries[insert.Node.Name] = insert.Query
+		}
+	}
+	return t.outputs(p)
+}
+
+// OfPlan returns an output for each view, sink, mirrored table and dead-letter queue of a plan. The optimizer has merged
+// the views of an SQL job, so the inputs of each are sources here; see OfJob.
+func OfPlan(p *rel.Plan, connectors *spec.Registry) ([]api.Output, error) {
+	return newTracer(connectors).outputs(p)
+}
+
+func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
+	ends, err := lower.EndpointsOf(p, t.connectors)
+	if err != nil {
+		return nil, err
+	}
+	sinks := map[string][]*spec.Output{}
+	for _, out := range ends.Outputs {
+		sinks[out.Name] = append(sinks[out.Name], out.Output)
+	}
+	var set outputSet
+	for _, n := range p.Nodes {
+		switch op := n.Op.(type) {
+		case rel.Materialize:
+			r := t.written(n)
+			set.add(api.Output{Dataset: Table(op.Table), Mode: api.WriteView, Inputs: r.inputs, Columns: r.describe(n.Schema)})
+		case rel.Write:
+			r := t.written(n)
+			for _, out := range sinks[n.Name] {
+				o := api.Output{Mode: api.WriteAppend, Inputs: r.inputs, Columns: r.describe(n.Schema)}
+				if out.Keyed() || op.Changes && (out.Ordered || !out.Sink.Log) {
+					o.Mode = api.WriteChange
+				}
+				for _, o.Dataset = range ofConnector(out.Sink.Name, n.Name, out.Datasets()) {
+					set.add(o)
+				}
+			}
+		case rel.Mirror:
+			t.mirror(n, op, sinks[op.SinkName][0], &set)
+		}
+	}
+	if ends.Queue != nil {
+		o := api.Output{Mode: api.WriteDeadLetters, Columns: new(rows).describe(rel.DeadLetterSchema)}
+		for _, in := range ends.Inputs {
+			o.Inputs = append(o.Inputs, inputsOf(false, ofConnector(in.Source.Name, in.Name, in.Datasets())...)...)
+		}
+		o.Inputs = joinInputs(o.Inputs)
+		for _, o.Dataset = range ofConnector(ends.Queue.Sink.Name, "errors", ends.Queue.Datasets()) {
+			set.add(o)
+		}
+	}
+	if t.err != nil {
+		return nil, t.err
+	}
+	return set.all, nil
+}
+
+// written returns the rows that a view or a sink gets.
+func (t *tracer) written(n *rel.Node) *rows {
+	if query := t.queries[n.Name]; query != nil {
+		return t.compute(query)
+	}
+	return t.compute(n)
+}
+
+// mirror adds an output for each table that a source captures.
+func (t *tracer) mirror(n *rel.Node, op rel.Mirror, out *spec.Output, to *outputSet) {
+	in := t.open(n, op.Source, nil)
+	if in == nil {
+		return
+	}
+	for _, from := range ofConnector(in.Source.Name, n.Name, in.Datasets()) {
+		for _, d := range out.Datasets() {
+			d.Name = strings.ReplaceAll(d.Name, "{table}", from.Name)
+			to.add(api.Output{Dataset: Dataset(d), Mode: api.WriteChange, Inputs: inputsOf(false, from)})
+		}
+	}
+}
+
+// open returns the source of a node, or nil after it has noted an error.
+func (t *tracer) open(n *rel.Node, c rel.Connector, declared []column.Field) *spec.Input {
+	source := t.connectors.Source(c.Name)
+	if source == nil {
+		t.err = fmt.Errorf("%s: this weir has no source %q", n.Name, c.Name)
+		return nil
+	}
+	in, err := source.Open(c.Options, declared)
+	if err != nil {
+		t.err = fmt.Errorf("%s: %w", n.Name, err)
+		return nil
+	}
+	return in
+}
+
+// TakesChanges reports whether a Delta source with some stored options reads updates and deletes.
+func TakesChanges(options map[string]string) bool {
+	return options[spec.FollowOption] == spec.FollowChanges || options["changes"] == "feed" || options["rows"] == "static"
+}
