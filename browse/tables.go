@@ -92,21 +92,66 @@ func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry,
 	if err := l.rights.May(l.who, owner, catalog.Select); err != nil {
 		return nil, nil, err
 	}
-	at, local := strings.CutPrefix(e.Location, "file:") // the rest is a path, in which % and ? are characters
-	if !local {
-		at = catalog.Reach(l.root, at)
-	}
-	store, err := cloud.Open(ctx, at)
+	store, err := l.store(ctx, e.Location)
 	return e, store, err
 }
 
-// delta is open for what a view does not have.
-func (l *Lake) delta(ctx context.Context, database, name string) (deltalake.Store, error) {
+// Delta returns the store of a table that the person may read. It refuses a view.
+func (l *Lake) Delta(ctx context.Context, database, name string) (deltalake.Store, error) {
 	e, store, err := l.open(ctx, database, name)
 	if err == nil && store == nil {
 		err = api.Errorf(api.Refused, "%s.%s is a view, which has no versions and no stored rows: query it with SQL", e.Database, name)
 	}
 	return store, err
+}
+
+// May returns why the person does not have a right in a database, or nil.
+func (l *Lake) May(database string, need catalog.Right) error {
+	return l.rights.May(l.who, database, need)
+}
+
+// SplitTable returns the database and the name of a table that is written as TABLE or DATABASE.TABLE.
+func SplitTable(table string) (database, name string, ok bool) {
+	database, name, qualified := strings.Cut(table, ".")
+	if !qualified {
+		database, name = catalog.Default, table
+	}
+	if strings.EqualFold(database, catalog.Default) || strings.EqualFold(database, "main") {
+		database = catalog.Default
+	}
+	plain := func(s string) bool {
+		return s != "" && s[0] != '_' && len(s) <= maxNameBytes && utf8.ValidString(s) && !strings.ContainsAny(s, "./\\?#%\x00")
+	}
+	return database, name, plain(database) && plain(name)
+}
+
+// NewTable returns the store in which the person may create a table. The names are from SplitTable.
+func (l *Lake) NewTable(ctx context.Context, database, name string) (deltalake.Store, error) {
+	if err := l.May(database, catalog.Create); err != nil {
+		return nil, err
+	}
+	database, there, err := l.names.Spelled(ctx, "", database, false)
+	if err != nil {
+		return nil, err
+	}
+	if database == catalog.Default {
+		if _, taken, err := l.names.Spelled(ctx, "", name, false); err != nil || taken {
+			return nil, cmp.Or(err, fmt.Errorf("%s is a database: give the table another name", name))
+		}
+	} else if !there {
+		if _, taken, err := l.names.Spelled(ctx, "", database, true); err != nil || taken {
+			return nil, cmp.Or(err, fmt.Errorf("%s is a table, not a database: use another database", database))
+		}
+	}
+	return l.store(ctx, l.names.Location(database, name))
+}
+
+func (l *Lake) store(ctx context.Context, location string) (deltalake.Store, error) {
+	at, local := strings.CutPrefix(location, "file:") // the rest is a path, in which % and ? are characters
+	if !local {
+		at = catalog.Reach(l.root, at)
+	}
+	return cloud.Open(ctx, at)
 }
 
 // snapshot reads a version of a table, or the newest for nil.
@@ -165,7 +210,7 @@ const maxHistoryDepth = 10_000
 // History returns up to limit commits below a version, or the newest if before is 0.
 func (l *Lake) History(ctx context.Context, database, name string, before int64, limit int) (api.TableHistory, error) {
 	page := api.TableHistory{Commits: []api.TableCommit{}}
-	store, err := l.delta(ctx, database, name)
+	store, err := l.Delta(ctx, database, name)
 	if err != nil {
 		return page, err
 	}
@@ -193,7 +238,7 @@ func (l *Lake) History(ctx context.Context, database, name string, before int64,
 
 // Rows returns up to limit rows of a version of a table, after skipping some.
 func (l *Lake) Rows(ctx context.Context, database, name string, version *int64, skip, limit int) (api.TableRows, error) {
-	store, err := l.delta(ctx, database, name)
+	store, err := l.Delta(ctx, database, name)
 	if err != nil {
 		return api.TableRows{}, err
 	}

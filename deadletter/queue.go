@@ -63,7 +63,8 @@ type Queue struct {
 	flow    jobfile.Definition // nil for a Go job
 	job     *api.JobInfo       // of a Go job, as it was before its queue was read
 	params  map[string]string
-	marks   string // a checksum that tells whether others were replayed since
+	own     map[string]string // the connections that the job has beside the cluster's
+	marks   string            // a checksum that tells whether others were replayed since
 }
 
 // OfFlow returns the queue of a flow or an SQL job with some parameters. It reads nothing.
@@ -96,7 +97,7 @@ func OfJob(ctx context.Context, c Cluster, name string, params map[string]string
 	}
 	given := f.Given(j.Params)
 	maps.Copy(given, params)
-	return OfFlow(c, f, given), nil
+	return &Queue{cluster: c, flow: f, params: given, own: j.Settings}, nil
 }
 
 // letterSink returns the sink of stream.WriteDeadLetters, or nil.

@@ -20,8 +20,8 @@ import (
 type Runtime interface {
 	// Source returns the built-in driver of a kind, or nil.
 	Source(kind string) spi.SourceDriver
-	// Settings returns the connection settings that drivers get.
-	Settings() (map[string]string, error)
+	// Settings returns the connection settings that drivers get in a job with some of its own.
+	Settings(own map[string]string) (map[string]string, error)
 	// Current returns an error if the job's worker or a task manager is too old to skip or replay records.
 	Current(ctx context.Context, j *fsm.Job) error
 	// Flow returns the text of the flow that a job runs, or nil for a Go job.

@@ -24,4 +24,8 @@ type Request struct {
 
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`
+
+	// Settings are named connections that the job gets beside the cluster's, with the keys of cluster settings. If it
+	// is nil, the job keeps those of the pipeline's last job. An empty map removes them.
+	Settings map[string]string `json:"settings,omitzero"`
 }

@@ -104,7 +104,7 @@ func (r Records) findSplit(ctx context.Context, j *fsm.Job, driver spi.Skipper, 
 	if slices.Contains(known, req.Split) {
 		return req.Split, nil
 	}
-	settings, err := r.runtime.Settings()
+	settings, err := r.runtime.Settings(j.Settings)
 	if err != nil {
 		return "", err
 	}

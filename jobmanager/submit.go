@@ -34,7 +34,7 @@ type Submission struct {
 }
 
 func (s *Submission) job(plan dataflow.Plan) fsm.Job {
-	return fsm.Job{Pipeline: s.Pipeline, Pack: s.Pack, PackHash: s.PackHash, Params: s.Params, Graph: s.Graph, Plan: plan, Options: s.Options, SkipState: s.SkipState, Fresh: s.Fresh, Together: s.Together}
+	return fsm.Job{Pipeline: s.Pipeline, Pack: s.Pack, PackHash: s.PackHash, Params: s.Params, Settings: s.Settings, Graph: s.Graph, Plan: plan, Options: s.Options, SkipState: s.SkipState, Fresh: s.Fresh, Together: s.Together}
 }
 
 // Submit records a job and starts it. What can be refused is refused before.

@@ -241,7 +241,8 @@ type Info struct {
 	Changed     time.Time                      `json:"changed"`
 	Plan        dataflow.Plan                  `json:"plan"`
 	Params      map[string]string              `json:"params,omitempty"`
-	Pack        string                         `json:"pack,omitempty"` // checksum of its code
+	Settings    map[string]string              `json:"settings,omitempty"` // its own connections
+	Pack        string                         `json:"pack,omitempty"`     // checksum of its code
 	Options     fsm.Options                    `json:"options"`
 	Resumed     *fsm.Resumed                   `json:"resumed,omitempty"` // what it went on from; null: it began without state
 	Notes       []string                       `json:"notes,omitempty"`   // what restores found otherwise than the checkpoint had it
@@ -359,7 +360,7 @@ func (m *Manager) Job(id string) (Info, error) {
 
 func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
-		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
+		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
 	for _, f := range j.Failures {
 		i.Failures = append(i.Failures, Failure{time.UnixMicro(f.Since).UTC(), time.UnixMicro(f.Last).UTC(), f.Times, f.Reason})
 	}

@@ -3,9 +3,7 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
@@ -13,17 +11,6 @@ import (
 	"github.com/weirstream/weir/schedule/alert"
 	"github.com/weirstream/weir/schedule/book"
 )
-
-// channels are the ways to reach people that the settings have.
-func channels(o Options) (*alert.Channels, error) {
-	settings := maps.Clone(o.Settings)
-	maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, "alerts.") })
-	settings, err := o.Secrets.RevealAll(settings)
-	if err != nil {
-		return nil, err
-	}
-	return alert.New(settings)
-}
 
 // tellFor is how long an alert that nobody took is sent again: others wait behind it.
 const (
@@ -39,15 +26,18 @@ func (c *Cluster) tell(ctx context.Context, n book.News, a schedule.Alerts) erro
 	}
 	c.opts.Log.Warn("a DAG needs somebody", "what", n.What, "dag", n.DAG, "run", n.Run, "reason", n.Reason, "who", to)
 	heard := false
-	var errs []error
+	channels, err := ownSettings{c}.channelsOfDAG(ctx, n.DAG)
+	errs := []error{err}
+	if err != nil {
+		to = nil
+	}
 	for _, channel := range to {
-		err := c.alerts.Send(ctx, channel, alert.Alert{Incident: n.DAG + "/" + n.Incident, Kind: alert.Kind(n.What), DAG: n.DAG, Run: n.Run, Reason: n.Reason,
+		err := channels.Send(ctx, channel, alert.Alert{Incident: n.DAG + "/" + n.Incident, Kind: alert.Kind(n.What), DAG: n.DAG, Run: n.Run, Reason: n.Reason,
 			Link: "/#dags/" + url.PathEscape(n.DAG) + "/" + url.PathEscape(n.Run), At: at})
 		heard = heard || err == nil || errors.Is(err, alert.ErrSome)
 		errs = append(errs, err)
 	}
-	err := errors.Join(errs...)
-	if err == nil {
+	if err = errors.Join(errs...); err == nil {
 		return nil
 	}
 	if !heard && clock.Wall().Now().Sub(at) < tellFor {

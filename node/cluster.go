@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/joblog"
@@ -30,7 +31,7 @@ import (
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/schedule/alert"
+	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
@@ -111,14 +112,14 @@ type Cluster struct {
 	book    *book.Book
 	history *archive.Archive              // of the runs that have left book
 	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
-	alerts  *alert.Channels
-	backups *backups                     // of tokens, DAGs and ended jobs
-	idle    idleness                     // of the jobs of tasks
-	gossip  *gossip.Gossip               // nil: there is none
-	api     atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
-	sharing sync.RWMutex                 // read-locked from where a pack is shared until the log names it
-	tidying func()                       // ends what tidies; nil: nothing does
+	backups *backups                      // of tokens, DAGs and ended jobs
+	idle    idleness                      // of the jobs of tasks
+	gossip  *gossip.Gossip                // nil: there is none
+	api     atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
+	sharing sync.RWMutex                  // read-locked from where a pack is shared until the log names it
+	tidying func()                        // ends what tidies; nil: nothing does
 
+	projects    *projects.Store
 	rebuilds    rebuilds
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
@@ -225,7 +226,7 @@ func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
 func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
 	opts := c.opts
 	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
-	if c.alerts, err = channels(opts); err != nil {
+	if _, err := (ownSettings{c}).channels(nil); err != nil {
 		return err
 	}
 	store, err := openStore(ctx, opts.Secrets, opts.Checkpoints)
@@ -233,6 +234,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		return err
 	}
 	c.store = ownStore{store}
+	c.projects = projects.NewStore(projects.Options{Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log})
 	up, down := new(link), new(link)
 	joined := opts.TaskManagers != ""
 	if !joined || opts.Slots > 0 {
@@ -398,16 +400,16 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	return c.Jobs.Preview(ctx, s, old.ID)
 }
 
-// check asks the drivers whether they take the connectors of a graph, in a job with a
+// check asks the drivers whether they take the connectors of a submission, in a job with a
 // checkpoint every so often.
-func (c *Cluster) check(g *dataflow.Graph, every time.Duration, bounded bool) error {
+func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded bool) error {
 	sources, sinks := c.opts.connectors().SourceDrivers(), c.opts.connectors().SinkDrivers()
-	settings, err := c.opts.Secrets.RevealAll(c.opts.Settings)
+	settings, err := ownSettings{c}.revealed(s.Settings)
 	if err != nil {
 		return err
 	}
 	var errs []error
-	for _, op := range g.Operators {
+	for _, op := range s.Graph.Operators {
 		if op.Connector == nil {
 			continue
 		}

@@ -103,7 +103,7 @@ func (r *rebuilds) published(ctx context.Context, live *fsm.Job) (s jobmanager.S
 	if err := r.c.describe(ctx, &s); err != nil {
 		return s, err
 	}
-	if err := r.c.check(&s.Graph, s.Options.Checkpoint.Interval, false); err != nil {
+	if err := r.c.check(&s, s.Options.Checkpoint.Interval, false); err != nil {
 		return s, err
 	}
 	r.c.dropLayouts(ctx, &s.Graph)

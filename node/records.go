@@ -17,8 +17,8 @@ func (r jobRuntime) Source(kind string) spi.SourceDriver {
 	return r.c.opts.connectors().SourceDrivers()[kind]
 }
 
-func (r jobRuntime) Settings() (map[string]string, error) {
-	return r.c.opts.Secrets.RevealAll(r.c.opts.Settings)
+func (r jobRuntime) Settings(own map[string]string) (map[string]string, error) {
+	return ownSettings{r.c}.revealed(own)
 }
 
 // packOf returns the path of a job's pack on this machine, or "" if the job is linked into this program.

@@ -32,20 +32,22 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 	return c.run(ctx, r, old)
 }
 
-// Renew lets a live job, which has the code of a request, go on with the parameters of that, and
+// Renew lets a live job, which has the code of a request, go on with the parameters and settings of that, and
 // reports whether they say anything new.
 func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, error) {
 	i, err := c.Jobs.Job(job)
 	if err != nil {
 		return false, err
 	}
+	differs := ownSettings{c}.differ(r.Settings, i.Settings)
 	for name, value := range r.Params {
-		if had, given := i.Params[name]; !given || had != value {
-			_, err := c.Upgrade(ctx, r, job)
-			return true, err
-		}
+		had, given := i.Params[name]
+		differs = differs || !given || had != value
 	}
-	return false, nil
+	if differs {
+		_, err = c.Upgrade(ctx, r, job)
+	}
+	return differs, err
 }
 
 // older returns the live job of a submission's pipeline if that runs an older version of the
@@ -71,6 +73,9 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	}
 	maps.Copy(params, s.Params)
 	s.Params = params
+	if s.Settings == nil {
+		s.Settings = old.Settings
+	}
 	for _, op := range old.Graph.Operators {
 		for _, chain := range old.Plan.Chains {
 			if s.Parallelism == 0 && op.Parallelism == 0 && chain.Operators[0] == op.Name {

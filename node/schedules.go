@@ -161,7 +161,11 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), RunRequest{Pack: path, Name: name, Params: j.Parameters, Parallelism: j.Parallelism, Fresh: j.Fresh}, nil)
+	settings, err := ownSettings{s.c}.connectionsOfDAG(ctx, runner.DAGOf(mark))
+	if err != nil {
+		return err
+	}
+	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Parallelism: j.Parallelism, Fresh: j.Fresh}, nil)
 	if err != nil {
 		return err
 	}
@@ -286,8 +290,11 @@ func (l lakeLook) Table(ctx context.Context, name string) (int64, time.Time, err
 }
 
 // Topic implements runner.Look.
-func (l lakeLook) Topic(ctx context.Context, name string) (end int64, err error) {
-	settings, err := l.c.opts.Secrets.RevealAll(l.c.opts.Settings)
+func (l lakeLook) Topic(ctx context.Context, dag, name string) (end int64, err error) {
+	settings, err := ownSettings{l.c}.connectionsOfDAG(ctx, dag)
+	if err == nil {
+		settings, err = ownSettings{l.c}.revealed(settings)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -328,8 +335,12 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 		return err
 	}
 	c.awaitLevel(ctx, control.Schedules)
+	channels, err := ownSettings{c}.channelsOfDAG(ctx, d.Name)
+	if err != nil {
+		return c.opts.Secrets.HideError(err)
+	}
 	for _, channel := range slices.Concat(d.Alerts.Failure, d.Alerts.Late) {
-		if !slices.Contains(c.alerts.Names(), channel) {
+		if !slices.Contains(channels.Names(), channel) {
 			return fmt.Errorf("%s wants to alert %s, and the cluster has no such channel: start it with --set alerts.%s.mail=..., slack, webhook or pagerduty", d.Name, channel, channel)
 		}
 	}

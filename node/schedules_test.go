@@ -157,10 +157,10 @@ func TestTopicEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if end, err := (lakeLook{c}).Topic(t.Context(), "events"); err != nil || end != 5 {
+	if end, err := (lakeLook{c}).Topic(t.Context(), "d", "events"); err != nil || end != 5 {
 		t.Errorf("it ends at %d, %v", end, err)
 	}
-	if _, err := (lakeLook{c}).Topic(t.Context(), "evnts"); err == nil || !strings.Contains(err.Error(), "evnts") {
+	if _, err := (lakeLook{c}).Topic(t.Context(), "d", "evnts"); err == nil || !strings.Contains(err.Error(), "evnts") {
 		t.Errorf("another topic: %v", err)
 	}
 }

@@ -12,10 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
-// reveal gives the subtasks of a Deploy the secrets that its parameters and connectors name.
+// reveal gives the subtasks of a Deploy the secrets that its parameters, settings and connectors name.
 // The message is others' too: what is changed is copied.
 func reveal(s *secret.Store, d control.Deploy) (_ control.Deploy, err error) {
 	if d.Params, err = s.RevealAll(d.Params); err != nil {
+		return d, err
+	}
+	if d.Settings, err = s.RevealAll(d.Settings); err != nil {
 		return d, err
 	}
 	defaults, err := s.RevealAll(d.Plan.Graph.Params) // which name secrets too

@@ -214,7 +214,7 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 	if !ok {
 		return nil
 	}
-	if env.Settings, err = (jobRuntime{r.c}).Settings(); err != nil {
+	if env.Settings, err = (jobRuntime{r.c}).Settings(s.Settings); err != nil {
 		return err
 	}
 	if env.Connector.Options, err = r.c.opts.Secrets.RevealAll(env.Connector.Options); err != nil {

@@ -33,12 +33,15 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			old = c.older(&s)
 		}
 	}
-	given := r.Params
+	given, settings := r.Params, r.Settings
 	if old != nil {
 		if err := succeed(&s, old); err != nil {
 			return s, err
 		}
 		r = RunRequest(s.Request)
+	}
+	if err := (ownSettings{c}).settle(ctx, &s, settings); err != nil {
+		return s, err
 	}
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
 	if (kind == pack.KindFlow || kind == pack.KindSQL) && s.Options.Checkpoint.CommitTimeout == 0 {
@@ -53,7 +56,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.describe(ctx, &s); err != nil {
 		return s, inherited(err, old, given)
 	}
-	if err := c.check(&s.Graph, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
+	if err := c.check(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
 		return s, err
 	}
 	if err := c.mayTouch(ctx, &s); err != nil {

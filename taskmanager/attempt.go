@@ -113,14 +113,15 @@ func (a *attempt) open() error {
 		return err
 	}
 	a.States = a.states.infos
-	sources, sinks, err := a.m.connectors(job, &d.Plan.Graph)
+	settings := control.MergeSettings(a.m.opts.Settings, d.Settings)
+	sources, sinks, err := a.m.connectors(job, &d.Plan.Graph, settings)
 	if err != nil {
 		return err
 	}
 	opts := actors.Options{
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
 		LastEpoch: d.LastEpoch, OpenStore: a.openStore, State: a.states.lookup,
-		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: a.m.opts.Settings,
+		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		OlderPeers: !d.SameBuild,
 		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },

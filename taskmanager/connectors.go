@@ -11,7 +11,7 @@ import (
 // connectors returns the drivers that an attempt of the job may use: those that are
 // linked into this process and those that the job brings. Nobody else has asked the
 // latter yet whether they take their options.
-func (m *Manager) connectors(job spi.Job, g *dataflow.Graph) (map[string]spi.SourceDriver, map[string]spi.SinkDriver, error) {
+func (m *Manager) connectors(job spi.Job, g *dataflow.Graph, settings map[string]string) (map[string]spi.SourceDriver, map[string]spi.SinkDriver, error) {
 	own, ok := job.(spi.OwnConnectors)
 	if !ok {
 		return m.opts.Sources, m.opts.Sinks, nil
@@ -30,7 +30,7 @@ func (m *Manager) connectors(job spi.Job, g *dataflow.Graph) (map[string]spi.Sou
 		} else {
 			driver = mySinks[op.Connector.Kind]
 		}
-		if err := driver.Check(*op.Connector, m.opts.Settings); err != nil {
+		if err := driver.Check(*op.Connector, settings); err != nil {
 			return nil, nil, &RefusedError{fmt.Errorf("operator %q: %w", op.Name, err)}
 		}
 	}

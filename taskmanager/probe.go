@@ -16,7 +16,8 @@ const probeFor = 15 * time.Second
 
 // probe lets connectors look at what they would open: each where its first subtask is to run.
 func (m *Manager) probe(job spi.Job, p control.Prepare) error {
-	sources, sinks, err := m.connectors(job, &p.Plan.Graph)
+	settings := control.MergeSettings(m.opts.Settings, p.Settings)
+	sources, sinks, err := m.connectors(job, &p.Plan.Graph, settings)
 	if err != nil || !p.Probe {
 		return err
 	}
@@ -38,7 +39,7 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 			continue
 		}
 		env := spi.Env{
-			Pipeline: p.Pipeline, Operator: op.Name, Attempt: p.Attempt, Parallelism: 1, Connector: *op.Connector, Settings: m.opts.Settings,
+			Pipeline: p.Pipeline, Operator: op.Name, Attempt: p.Attempt, Parallelism: 1, Connector: *op.Connector, Settings: settings,
 			Elem: job.Elem(op.Name, 0), Schema: op.Schema, Hooks: job.Hooks(op.Name), Log: m.opts.Log.With("operator", string(op.Name)),
 			Now: func() int64 { return m.opts.Clock.Now().UnixMicro() }, Wake: func() {}, Count: func(string, int64) {},
 		}

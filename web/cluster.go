@@ -111,15 +111,15 @@ func (s *server) listKeys(r *http.Request) (api.Keys, error) {
 	return all, nil
 }
 
-func (s *server) connections(*http.Request) (api.Connections, error) {
-	settings, list := s.cluster.Settings(), []api.Connection{}
+func (s *server) connections(r *http.Request) (api.Connections, error) {
+	settings, list := s.cluster.KafkaSettings(r.Context()), []api.Connection{}
 	for _, k := range slices.Sorted(maps.Keys(settings)) {
 		name, ok := strings.CutPrefix(k, "connections.kafka.")
 		if name, isServers := strings.CutSuffix(name, ".bootstrap.servers"); ok && isServers {
 			list = append(list, api.Connection{Kind: "kafka", Name: name, Servers: settings[k]})
 		}
 	}
-	if root, _, _ := strings.Cut(settings["lake.root"], "?"); root != "" { // options may hold secrets
+	if root, _, _ := strings.Cut(s.cluster.Settings()["lake.root"], "?"); root != "" { // options may hold secrets
 		if at, err := filepath.Abs(root); err == nil && !strings.Contains(root, "://") {
 			root = at
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
@@ -55,7 +56,11 @@ func (s *server) withQueue(r *http.Request, limit time.Duration, f func(context.
 	}
 	defer s.queues.leave()
 	return s.within(r, limit, func(ctx context.Context) error {
-		q, err := deadletter.OfJob(ctx, ownCluster{s, caller(r).Name}, r.PathValue("id"), nil)
+		job, err := s.job(r)
+		if err != nil {
+			return err
+		}
+		q, err := deadletter.OfJob(ctx, ownCluster{s, caller(r).Name, job.Settings}, r.PathValue("id"), nil)
 		if err != nil {
 			return err
 		}
@@ -151,8 +156,9 @@ func noteIDs(r *http.Request, ids []string) {
 
 // ownCluster is the deadletter.Cluster of a request. The contexts that it gets name the caller, whose grants apply.
 type ownCluster struct {
-	s  *server
-	by string
+	s        *server
+	by       string
+	settings map[string]string // the job's own connections
 }
 
 func (c ownCluster) Job(_ context.Context, name string) (api.JobInfo, error) {
@@ -165,7 +171,7 @@ func (c ownCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error
 }
 
 func (c ownCluster) Kafka(ctx context.Context, connection string) (*kgo.Client, error) {
-	return c.s.kafka(ctx, connection)
+	return c.s.kafka(ctx, control.MergeSettings(c.s.cluster.Settings(), c.settings), connection)
 }
 
 func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, error) {

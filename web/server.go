@@ -30,6 +30,7 @@ type Options struct {
 	Audit       *Audit           // nil: there is no audit log
 	Version     string           // of this program
 	MetricsKeys bool             // metrics name hot keys, which are users' data
+	Development bool             // the cluster is that of weir dev, which alone runs the environment dev of projects
 }
 
 // A server has what the handlers share.
@@ -75,7 +76,7 @@ func (s *server) operations() []operation {
 	return slices.Concat(s.pageOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
-		s.changeOperations())
+		s.changeOperations(), s.projectOperations())
 }
 
 // processOperations are those that every job manager answers for itself.

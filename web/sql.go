@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -72,8 +71,7 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 		return req, api.Wrap(api.Internal, err)
 	}
 	if !req.Person.Viewer {
-		settings := maps.Clone(s.cluster.Settings())
-		maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, "connections.kafka.") })
+		settings := s.cluster.KafkaSettings(r.Context())
 		req.Kafka, _ = s.cluster.Secrets().RevealAll(settings) // without its secret, only a query of a topic fails
 	}
 	written, err := s.sinks(r)

@@ -30,9 +30,9 @@ func (s *server) topicOperations() []operation {
 	}
 }
 
-// kafka connects to the brokers that the cluster's settings give a connection.
-func (s *server) kafka(ctx context.Context, connection string) (*kgo.Client, error) {
-	prefix, settings := "connections.kafka."+connection+".", maps.Clone(s.cluster.Settings())
+// kafka connects to the brokers that some settings give a connection.
+func (s *server) kafka(ctx context.Context, settings map[string]string, connection string) (*kgo.Client, error) {
+	prefix, settings := "connections.kafka."+connection+".", maps.Clone(settings)
 	if settings[prefix+"bootstrap.servers"] == "" {
 		return nil, api.Errorf(api.NotFound, "the cluster has no Kafka connection %q: GET /connections lists them", connection)
 	}
@@ -55,7 +55,7 @@ func (s *server) kafka(ctx context.Context, connection string) (*kgo.Client, err
 // withKafka calls f with a client of the connection that a request names.
 func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client) error) error {
 	return s.reading(r, func(ctx context.Context) error {
-		cl, err := s.kafka(ctx, r.PathValue("connection"))
+		cl, err := s.kafka(ctx, s.cluster.KafkaSettings(ctx), r.PathValue("connection"))
 		if err != nil {
 			return err
 		}

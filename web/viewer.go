@@ -22,6 +22,7 @@ var (
 		"notes":       masked,
 		"sinks":       masked,
 		"params":      setting,
+		"settings":    setting,
 		"failures":    fields{"reason": reason}.showing("since", "last").filter,
 		"handovers":   fields{"text": masked}.showing("job", "what").filter,
 		"checkpoints": checkpointFields.filter,

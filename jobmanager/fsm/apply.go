@@ -527,6 +527,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 	n := c.Job
 	m.s.Pipelines[j.Pipeline].handedOver(j, at, &n.Plan, true)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
+	j.Settings = n.Settings
 	j.Together, j.Apart = n.Together, nil // what nodes failed of was the code before
 	j.Reason, j.Restarts, j.Changed = "", 0, at
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)

@@ -82,6 +82,8 @@ type Job struct {
 	Replay *Replay `json:"replay,omitempty" since:"9"`
 	// Left are nodes that were lost, and whose subtasks of the attempt others have taken.
 	Left []string `json:"left,omitempty" since:"7"`
+	// Settings are the connections that the job has beside the cluster's. They are replaced, never written.
+	Settings map[string]string `json:"settings,omitempty" since:"11"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

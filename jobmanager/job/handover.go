@@ -119,7 +119,7 @@ func (d *Driver) sayPrepare() {
 
 func (d *Driver) prepare(m *checkpoint.Manifest) {
 	j := d.next.job
-	msg := control.Deploy{Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan}
+	msg := control.Deploy{Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan}
 	if m != nil {
 		msg.Restored, msg.Parts = m.Committed(), m.Parts
 	}

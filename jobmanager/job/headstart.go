@@ -144,7 +144,7 @@ func (d *Driver) warm(n *handover) {
 func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Manifest) {
 	j := &n.job
 	d.early = &headStart{placed: n.placed, passed: map[dataflow.SubtaskID]bool{}, deploy: control.Deploy{
-		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Plan: j.Plan,
+		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan,
 		States: d.pipe.StatesWith(&j.Plan.Graph),
 	}}
 	heirs, stay, all := d.heirsOf(n)

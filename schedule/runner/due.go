@@ -209,7 +209,7 @@ func (s *step) news(b *book.State, name string, d *book.DAG, def *schedule.DAG) 
 		}
 		if w.Topic != "" && err == nil {
 			var records int64
-			records, err = r.opts.Look.Topic(ctx, w.Topic)
+			records, err = r.opts.Look.Topic(ctx, name, w.Topic)
 			before, looked := seen["topic:"+w.Topic]
 			isNew = isNew && records > before && (looked || records > 0)
 			now["topic:"+w.Topic] = records

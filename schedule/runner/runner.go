@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -87,8 +88,8 @@ type Look interface {
 	Table(ctx context.Context, name string) (version int64, at time.Time, err error)
 	// File returns when the newest file of a pattern came, zero if there is none.
 	File(ctx context.Context, pattern string) (time.Time, error)
-	// Topic returns where a topic ends: a number that grows with its records.
-	Topic(ctx context.Context, name string) (int64, error)
+	// Topic returns where a topic of a DAG ends: a number that grows with its records.
+	Topic(ctx context.Context, dag, name string) (int64, error)
 }
 
 // A Runner runs. Close it.
@@ -365,4 +366,10 @@ func (r *Runner) retryAt(of book.Of) (at int64) {
 		at = r.opts.Clock.Now().Add(delay).UnixMicro()
 	})
 	return at
+}
+
+// DAGOf returns the name of the DAG in a Key, which is also the mark of a task's job.
+func DAGOf(key string) string {
+	dag, _, _ := strings.Cut(key, "/")
+	return dag
 }

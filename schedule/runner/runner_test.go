@@ -111,7 +111,7 @@ func (h *house) Table(context.Context, string) (int64, time.Time, error) {
 	return h.version, h.table, nil
 }
 
-func (h *house) Topic(context.Context, string) (int64, error) {
+func (h *house) Topic(context.Context, string, string) (int64, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.records, nil

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/alert"
+)
+
+func TestJobKeepsItsOwnConnections(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	t.Setenv("OWN_BROKERS", broker(t, 100))
+	ctx, own := t.Context(), map[string]string{kafkaSetting: "env:OWN_BROKERS"}
+	opts := Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"forever": foreverJob}, CheckpointInterval: 50 * time.Millisecond}
+	c, err := Start(ctx, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { c.Close() }()
+	if _, err := c.Run(ctx, RunRequest{Pack: "forever"}); err == nil || !strings.Contains(err.Error(), "no broker is known") {
+		t.Fatalf("without the connection: %v", err)
+	}
+	if _, err := c.Run(ctx, RunRequest{Pack: "forever", Settings: own}); err != nil {
+		t.Fatal(err)
+	}
+	runs := func(what string) {
+		t.Helper()
+		began := clock.Wall().Now()
+		waitFor(t, what, func() bool {
+			i, err := c.Jobs.Job("forever")
+			return err == nil && i.Phase == fsm.Running && maps.Equal(i.Settings, own) &&
+				slices.ContainsFunc(i.Checkpoints, func(s checkpoint.Stat) bool { return s.Started.After(began) })
+		})
+	}
+	runs("the first attempt")
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if c, err = Start(ctx, opts); err != nil {
+		t.Fatal(err)
+	}
+	runs("the attempt of the next leader")
+	if _, err := c.Upgrade(ctx, RunRequest{Pack: "forever"}, "forever"); err != nil {
+		t.Fatal(err)
+	}
+	runs("an upgrade without settings")
+	if _, err := c.Upgrade(ctx, RunRequest{Pack: "forever", Settings: map[string]string{}}, "forever"); err == nil {
+		t.Error("an empty map did not remove the connection")
+	}
+	own["connections.kafka.default.client.id"] = "shop"
+	for _, want := range []bool{true, false} {
+		if got, err := c.Renew(ctx, RunRequest{Pack: "forever", Settings: own}, "forever"); err != nil || got != want {
+			t.Errorf("other settings: %v, %v; want %v", got, err, want)
+		}
+	}
+	runs("other settings")
+}
+
+func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	alerts := make(chan alert.Alert, 1)
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var a alert.Alert
+		if json.NewDecoder(r.Body).Decode(&a) == nil {
+			alerts <- a
+		}
+	}))
+	defer hook.Close()
+	ctx, dir := t.Context(), t.TempDir()
+	c, err := Start(ctx, Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"count": countJob}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	dag := schedule.DAG{Name: "nightly", Alerts: schedule.Alerts{Failure: []string{"team"}}, Tasks: []schedule.Task{
+		{Name: "load", Job: &schedule.Job{Pack: "count"}}, {Name: "fail", After: []string{"load"}, Process: shellProcess("exit 1", nil)}}}
+	if err := c.SubmitDAG(ctx, dag, ""); err == nil || !strings.Contains(err.Error(), "no such channel") {
+		t.Fatalf("without a project: %v", err)
+	}
+	if _, err := c.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applying, Resources: []api.Resource{{Kind: api.DAGResource, Name: "nightly"}},
+		Settings: map[string]string{kafkaSetting: broker(t, 100), "alerts.team.webhook": hook.URL}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SubmitDAG(ctx, dag, ""); err != nil {
+		t.Fatal(err)
+	}
+	ended := runDAGOnce(t, c, "nightly", "first", nil)
+	if a := <-alerts; a.DAG != "nightly" || tableRows(t, dir) != 100 {
+		t.Errorf("the run ended as %s, with the alert %+v", ended, a)
+	}
+}

@@ -1,0 +1,103 @@
+package projects
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+)
+
+// plainName matches the names of projects and environments.
+var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+
+// validate refuses a record that is wrong whatever the cluster has.
+func validate(p *api.Project) error {
+	invalid := func(format string, args ...any) error { return api.Errorf(api.InvalidRequest, format, args...) }
+	for _, name := range []string{p.Name, p.Environment} {
+		if !plainName.MatchString(name) {
+			return invalid("%.80q cannot name a project or an environment: use up to 64 letters, digits, - and _", name)
+		}
+	}
+	if p.State != api.Applying && p.State != api.Applied && p.State != api.ApplyFailed {
+		return invalid("the state of a project is %s, %s or %s, not %.80q", api.Applying, api.Applied, api.ApplyFailed, p.State)
+	}
+	seen := map[claim]bool{}
+	for _, r := range p.Resources {
+		switch r.Kind {
+		case api.TopicResource, api.TableResource, api.JobResource, api.DAGResource:
+		default:
+			return invalid("resource %q is of the kind %.80q: this cluster knows topic, table, job and dag", r.Name, r.Kind)
+		}
+		c := claimOf(r.Kind, r.Name)
+		if r.Name == "" || seen[c] {
+			return invalid("each %s of a project needs a name of its own, and %q is none", r.Kind, r.Name)
+		}
+		seen[c] = true
+	}
+	for i, rule := range p.Alerts {
+		if rule.StaleAfter < 0 || len(rule.To) == 0 {
+			return invalid("alert rule %d needs a channel, and its stale_after_ns cannot be negative", i+1)
+		}
+	}
+	return nil
+}
+
+// A claim is something that only one project can own.
+type claim struct {
+	kind api.ResourceKind
+	name string
+}
+
+func claimOf(kind api.ResourceKind, name string) claim {
+	if kind == api.TableResource {
+		name = strings.TrimPrefix(strings.ToLower(name), "default.") // as the catalog compares them
+	}
+	return claim{kind, name}
+}
+
+// claims yields a project's resources, and the tables of its materialized views.
+func claims(p *api.Project) iter.Seq[claim] {
+	return func(yield func(claim) bool) {
+		for _, r := range p.Resources {
+			if !yield(claimOf(r.Kind, r.Name)) {
+				return
+			}
+			for _, o := range r.Outputs {
+				if o.Mode == api.WriteView && !yield(claimOf(api.TableResource, o.Dataset.String())) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// admit returns why p cannot be the next record of its project, or nil.
+func (r *records) admit(p *api.Project) error {
+	old := cmp.Or(r.byName[p.Name], &api.Project{})
+	free := len(old.Resources) == 0
+	switch {
+	case !free && old.Environment != p.Environment:
+		return api.Errorf(api.Refused, "this cluster runs the environment %s of project %s, not %s: give each environment a cluster of its own, or first remove all resources of the project here",
+			old.Environment, p.Name, p.Environment)
+	case p.Revision != old.Revision && !(free && p.Revision == 0):
+		return api.Errorf(api.Conflict, "project %s is at revision %d, not %d%s: run the command again", p.Name, old.Revision, p.Revision, changedBy(old))
+	}
+	for c := range claims(p) {
+		if owner := r.owners[c]; owner != nil && owner.Name != p.Name {
+			return api.Errorf(api.Refused, "%s %s belongs to project %s: give it another name, or remove it from that project first",
+				c.kind, strings.TrimPrefix(c.name, "topic:"), owner.Name)
+		}
+	}
+	return nil
+}
+
+func changedBy(p *api.Project) string {
+	if p.Revision == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", because %s changed it at %s", cmp.Or(p.User, p.By, "somebody"), p.At.Format(time.RFC3339))
+}

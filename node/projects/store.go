@@ -1,0 +1,292 @@
+// Package projects keeps the records of a cluster's projects in its checkpoint store. docs/format/project.md describes
+// the objects.
+//
+// Concurrency: a Store may be used from any goroutine. The records that it returns are shared, and must not be changed.
+// Durability: a record is in the checkpoint store when Put returns. The Raft log has nothing of it.
+package projects
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
+)
+
+const (
+	folder        = "projects/"
+	formatVersion = 1
+	// keptRevisions is how many records of each project stay in the store.
+	keptRevisions = 100
+)
+
+// An object is a record as it is stored.
+type object struct {
+	Version int         `json:"version"`
+	Record  api.Project `json:"record"`
+}
+
+func keyOf(name string, revision int64) string {
+	return fmt.Sprintf("%s%s/%020d.json", folder, name, revision)
+}
+
+// Options configures a Store. All fields are required.
+type Options struct {
+	Objects objstore.Store
+	Leads   func() error // fails if another job manager may lead by now
+	Clock   clock.Clock
+	Log     *slog.Logger
+}
+
+// A Store has the records of all projects, for one term of a leader.
+type Store struct {
+	opts Options
+
+	newest atomic.Pointer[records] // nil until the store has been read, and after a write whose outcome is unknown
+	mu     sync.Mutex              // held while newest is read from the store or replaced
+
+	revisions sync.Map // of api.ProjectRevision by key; an object never changes
+}
+
+// records are the newest of each project, also of those without resources. They do not change once they are shared.
+type records struct {
+	byName map[string]*api.Project
+	owners map[claim]*api.Project
+}
+
+func index(byName map[string]*api.Project) *records {
+	r := &records{byName, map[claim]*api.Project{}}
+	for _, p := range byName {
+		for c := range claims(p) {
+			r.owners[c] = p
+		}
+	}
+	return r
+}
+
+// NewStore returns a Store. It reads nothing yet.
+func NewStore(o Options) *Store { return &Store{opts: o} }
+
+// list returns the revisions of each project whose key has a prefix, oldest first.
+func (s *Store) list(ctx context.Context, prefix string) (map[string][]int64, error) {
+	all := map[string][]int64{}
+	for info, err := range objstore.All(ctx, s.opts.Objects, prefix, "") {
+		if err != nil {
+			return nil, err
+		}
+		name, file, _ := strings.Cut(strings.TrimPrefix(info.Key, folder), "/")
+		if revision, err := strconv.ParseInt(strings.TrimSuffix(file, ".json"), 10, 64); err == nil && info.Key == keyOf(name, revision) {
+			all[name] = append(all[name], revision)
+		}
+	}
+	return all, nil
+}
+
+func (s *Store) read(ctx context.Context, name string, revision int64) (*api.Project, error) {
+	key := keyOf(name, revision)
+	var text []byte
+	err := objstore.Backoff{}.Do(ctx, func() (err error) {
+		text, err = objstore.ReadAll(ctx, s.opts.Objects, key)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var o object
+	err = json.Unmarshal(text, &o)
+	switch {
+	case o.Version > formatVersion:
+		return nil, api.Errorf(api.Internal, "the project record %s has version %d, and this weir reads up to %d: use a newer weir", key, o.Version, formatVersion)
+	case err != nil || o.Record.Name != name || o.Record.Revision != revision:
+		return nil, api.Errorf(api.Internal, "the project record %s in the checkpoint store is damaged: restore it, or delete it and run weir apply again", key)
+	}
+	return &o.Record, nil
+}
+
+// refresh reads the records that it does not have yet, and returns all revisions too. s.mu is held.
+func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, error) {
+	listed, err := s.list(ctx, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	known, byName := s.newest.Load(), map[string]*api.Project{}
+	for name, revisions := range listed {
+		revision := revisions[len(revisions)-1]
+		if known != nil && known.byName[name] != nil && known.byName[name].Revision == revision {
+			byName[name] = known.byName[name]
+		} else if byName[name], err = s.read(ctx, name, revision); err != nil {
+			return nil, nil, err
+		}
+	}
+	now := index(byName)
+	s.newest.Store(now)
+	return now, listed, nil
+}
+
+func (s *Store) cached(ctx context.Context) (*records, error) {
+	if now := s.newest.Load(); now != nil {
+		return now, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, _, err := s.refresh(ctx)
+	return now, err
+}
+
+// All returns the newest record of each project that has resources, in the order of their names.
+func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
+	now, err := s.cached(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(now.byName)) {
+		if p := now.byName[name]; len(p.Resources) > 0 {
+			all = append(all, p)
+		}
+	}
+	return all, nil
+}
+
+func notFound(name string) error {
+	return api.Errorf(api.NotFound, "the cluster has no project %q: weir apply creates it", name)
+}
+
+// Get returns the newest record of a project that has resources.
+func (s *Store) Get(ctx context.Context, name string) (*api.Project, error) {
+	now, err := s.cached(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if p := now.byName[name]; p != nil && len(p.Resources) > 0 {
+		return p, nil
+	}
+	return nil, notFound(name)
+}
+
+// SettingsOfDAG returns the settings of the project that owns a DAG, or nil if none does.
+func (s *Store) SettingsOfDAG(ctx context.Context, dag string) (map[string]string, error) {
+	now, err := s.cached(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if p := now.owners[claim{api.DAGResource, dag}]; p != nil {
+		return p.Settings, nil
+	}
+	return nil, nil
+}
+
+// Put stores the record that follows p.Revision. If the newest record is what the same request has stored, it returns
+// that one.
+func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
+	if err := validate(&p); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, listed, err := s.refresh(ctx) // the leader before may have written after this one had read
+	if err != nil {
+		return nil, err
+	}
+	old := now.byName[p.Name]
+	if old != nil && (p.Revision == old.Revision-1 || p.Revision == 0) && sameContent(*old, p) {
+		return old, nil
+	}
+	if err := now.admit(&p); err != nil {
+		return nil, err
+	}
+	p.At, p.Revision = s.opts.Clock.Now().UTC(), 1
+	if old != nil {
+		p.Revision = old.Revision + 1
+	}
+	if err := s.write(ctx, &p); err != nil {
+		s.newest.Store(nil)
+		return nil, err
+	}
+	byName := maps.Clone(now.byName)
+	byName[p.Name] = &p
+	s.newest.Store(index(byName))
+	s.prune(ctx, &p, listed[p.Name])
+	return &p, nil
+}
+
+// sameContent reports whether two records differ only in their revision and time.
+func sameContent(a, b api.Project) bool {
+	a.Revision, a.At, b.Revision, b.At = 0, time.Time{}, 0, time.Time{}
+	first, err1 := json.Marshal(a)
+	second, err2 := json.Marshal(b)
+	return err1 == nil && err2 == nil && bytes.Equal(first, second)
+}
+
+func (s *Store) write(ctx context.Context, p *api.Project) error {
+	text, err := json.Marshal(object{formatVersion, *p})
+	if err != nil {
+		return err
+	}
+	if err := s.opts.Leads(); err != nil {
+		return api.Wrap(api.Unavailable, err)
+	}
+	err = objstore.Backoff{}.PutOnce(ctx, s.opts.Objects, keyOf(p.Name, p.Revision), text)
+	if errors.Is(err, objstore.ErrExists) { // it may be the same request, which the leader before got too
+		return api.Errorf(api.Unavailable, "another job manager has just stored revision %d of project %s: send the request again", p.Revision, p.Name)
+	}
+	return err
+}
+
+// prune deletes those of a project's revisions that its newest record has made too old.
+func (s *Store) prune(ctx context.Context, p *api.Project, revisions []int64) {
+	for _, revision := range revisions {
+		if revision > p.Revision-keptRevisions {
+			return
+		}
+		key := keyOf(p.Name, revision)
+		if err := s.opts.Objects.Delete(ctx, key); err != nil {
+			s.opts.Log.Warn("an old record of a project stays until the next apply", "key", key, "err", err)
+			return
+		}
+		s.revisions.Delete(key)
+	}
+}
+
+// History describes the records of a project, newest first. It also knows a project that no longer has resources.
+func (s *Store) History(ctx context.Context, name string) (all []api.ProjectRevision, err error) {
+	if !plainName.MatchString(name) {
+		return nil, notFound(name)
+	}
+	listed, err := s.list(ctx, folder+name+"/")
+	if err != nil {
+		return nil, err
+	}
+	for _, revision := range slices.Backward(listed[name]) {
+		if r, ok := s.revisions.Load(keyOf(name, revision)); ok {
+			all = append(all, r.(api.ProjectRevision))
+			continue
+		}
+		p, err := s.read(ctx, name, revision)
+		if errors.Is(err, objstore.ErrNotFound) { // it has just been pruned
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		r := api.ProjectRevision{Revision: revision, Environment: p.Environment, State: p.State, Commit: p.Commit, Dirty: p.Dirty,
+			User: p.User, By: p.By, At: p.At, Resources: len(p.Resources), Rebuilds: len(p.Rebuilds)}
+		s.revisions.Store(keyOf(name, revision), r)
+		all = append(all, r)
+	}
+	if len(all) == 0 {
+		return nil, notFound(name)
+	}
+	return all, nil
+}

@@ -1,0 +1,138 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/web/provision"
+)
+
+const (
+	maxProjectBytes = 64 << 20
+	datasetsTimeout = 10 * time.Minute
+	// devEnvironment is the environment whose values are those of a developer's machine.
+	devEnvironment = "dev"
+)
+
+// What a viewer gets of projects.
+var (
+	datasetFields = fields{"name": location}.showing("kind", "connection")
+	namesDataset  = fields{"dataset": datasetFields.filter}.showing("task", "column")
+	outputFields  = fields{
+		"dataset": datasetFields.filter,
+		"inputs":  namesDataset.filter,
+		"columns": fields{"from": namesDataset.filter}.showing("name", "type").filter,
+	}.showing("mode", "task")
+
+	projectFields = fields{
+		"settings":    setting,
+		"openlineage": setting,
+		"resources":   fields{"outputs": outputFields.filter, "checks": namesDataset.filter}.showing("kind", "name", "file", "digest", "submitted").filter,
+		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
+	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "rebuilds")
+)
+
+func (s *server) projectOperations() []operation {
+	slow := []api.Code{api.Timeout}
+	return []operation{
+		{name: "Projects", route: "GET /projects", role: token.Viewer, viewer: fields{"projects": projectFields.filter}.view, handler: plain(s.listProjects),
+			summary: "List the newest record of each project"},
+		{name: "Project", route: "GET /projects/{project}", role: token.Viewer, viewer: projectFields.view, handler: plain(s.project),
+			summary: "Get the newest record of a project"},
+		{name: "ProjectHistory", route: "GET /projects/{project}/history", role: token.Viewer, viewer: everything, handler: plain(s.projectHistory),
+			summary: "List who applied which commit of a project, newest first"},
+		{name: "PutProject", route: "POST /projects", role: token.Submitter, maxBytes: maxProjectBytes, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.putProject),
+			summary: "Store the next record of a project"},
+		{name: "ApplyDatasets", route: "POST /datasets", role: token.Submitter, maxBytes: maxProjectBytes, fails: slow, handler: withBody(s.applyDatasets),
+			summary: "Compare topics and tables with their definitions, and create or alter them"},
+	}
+}
+
+func (s *server) listProjects(r *http.Request) (api.Projects, error) {
+	records, err := s.cluster.Projects().All(r.Context())
+	all := api.Projects{Projects: []api.Project{}, Development: s.Development}
+	for _, p := range records {
+		all.Projects = append(all.Projects, *p)
+	}
+	return all, err
+}
+
+func (s *server) project(r *http.Request) (*api.Project, error) {
+	return s.cluster.Projects().Get(r.Context(), r.PathValue("project"))
+}
+
+func (s *server) projectHistory(r *http.Request) (api.ProjectHistory, error) {
+	all, err := s.cluster.Projects().History(r.Context(), r.PathValue("project"))
+	return api.ProjectHistory{Revisions: all}, err
+}
+
+func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project, err error) {
+	note(r, "project", p.Name)
+	note(r, "environment", p.Environment)
+	note(r, "state", string(p.State))
+	note(r, "commit", p.Commit)
+	note(r, "user", p.User)
+	if p.Environment == devEnvironment && !s.Development {
+		return nil, api.Errorf(api.Refused, "the environment dev runs only on the cluster of weir dev, and this is another one: add an environment for it to weir.yaml, and name that with --env")
+	}
+	p.By = s.person(r).Name
+	err = s.within(r, time.Minute, func(ctx context.Context) (err error) {
+		stored, err = s.cluster.PutProject(ctx, p)
+		return err
+	})
+	if err == nil {
+		note(r, "revision", strconv.FormatInt(stored.Revision, 10))
+	}
+	return stored, err
+}
+
+func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.DatasetChanges, error) {
+	changes := []api.DatasetChange{}
+	err := s.within(r, datasetsTimeout, func(ctx context.Context) error {
+		settings, err := s.cluster.SettingsWith(ctx, req.Settings)
+		if err != nil {
+			return err
+		}
+		lake, err := s.cluster.Lake()
+		if err != nil {
+			return api.Wrap(api.Internal, err)
+		}
+		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun)
+		if err != nil {
+			return err
+		}
+		connect := func(connection string) (*kgo.Client, error) { return s.kafka(ctx, settings, connection) }
+		changes = append(append(changes, provision.Topics(ctx, connect, req.Topics, req.DryRun)...), tables...)
+		return ctx.Err()
+	})
+	names := map[string][]string{}
+	for i := range changes {
+		c := &changes[i]
+		what := ""
+		switch c.Refused = s.cluster.Secrets().Hide(c.Refused); {
+		case c.Refused != "":
+			what = "refused"
+		case c.Create:
+			what = "created"
+		case c.Alter != nil:
+			what = "altered"
+		}
+		if what != "" && !req.DryRun {
+			names[what] = append(names[what], c.Dataset.String())
+		}
+	}
+	for what, all := range names {
+		note(r, what, strings.Join(all, " "))
+	}
+	if req.DryRun {
+		note(r, "dry_run", "true")
+	}
+	return api.DatasetChanges{Changes: changes}, err
+}
