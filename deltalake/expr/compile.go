@@ -72,7 +72,7 @@ func (c *compiler) compile(e *Expr) *node {
 	if slices.ContainsFunc(args, func(a *node) bool { return !a.safe }) {
 		n.safe = false
 	}
-	if e.fn != nil && e.fn.Volatile {
+	if e.fn != nil && (e.fn.Volatile || e.fn.external != nil) {
 		return n
 	}
 	return c.fold(n)
@@ -111,6 +111,8 @@ func (c *compiler) operation(e *Expr, args []*node) *node {
 	switch {
 	case fn == nil:
 		return c.rowwise(e, nil, args)
+	case fn.external != nil:
+		return c.external(fn.external, fn.Type, args)
 	case fn == coalesce || fn == nvl:
 		return c.coalesce(e.Type(), args)
 	case fn == modulo && isNumber(args[0].kind) && isNumber(args[1].kind):

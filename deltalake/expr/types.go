@@ -102,6 +102,9 @@ func (e *Expr) check() error {
 	case "index":
 		_, err = subscriptType(e.Args[0].Type(), e.Args[1])
 	}
+	if e.fn != nil && e.fn.external != nil {
+		err = e.fn.external.check(e.Args)
+	}
 	if err != nil {
 		return errorAt(WrongArguments, e.Pos, "", "%s", err)
 	}

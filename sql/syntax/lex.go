@@ -101,6 +101,10 @@ type lexer struct {
 	src     string
 	at      int
 	dialect Dialect
+
+	// The dollar sign is a letter in Spark and Flink, except after AS in a CREATE FUNCTION, where it quotes the body.
+	last       Token
+	inFunction bool
 }
 
 // operators are the symbols of several characters, longest first.
@@ -148,7 +152,12 @@ func (l *lexer) next() Token {
 		kind, n, text = UnclosedToken, len(l.src)-from, l.src[from:]
 	}
 	l.at += n
-	return Token{Span{from, l.at}, kind, text}
+	t := Token{Span{from, l.at}, kind, text}
+	if t.Is("FUNCTION") {
+		l.inFunction = l.last.Is("CREATE") || l.last.Is("REPLACE") || l.last.Is("TEMPORARY") || l.last.Is("TEMP") || l.last.Is("SYSTEM")
+	}
+	l.last, l.inFunction = t, l.inFunction && !t.Is(";")
+	return t
 }
 
 func (l *lexer) skipSpace() {
@@ -197,6 +206,8 @@ func (l *lexer) scan(s string) (kind TokenKind, n int, text string) {
 	switch {
 	case c == '/' && second == '*':
 		return UnclosedToken, -1, ""
+	case c == '$' && l.inFunction && l.last.Is("AS"):
+		return DuckDB.dollar(s)
 	case d == Spark && (c == '\'' || c == '"'):
 		return quoted(StringToken, s, 0, sparkEscape)
 	case c == '\'', d == Spark && c|0x20 == 'r' && (second == '\'' || second == '"'):

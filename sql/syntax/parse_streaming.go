@@ -118,7 +118,7 @@ func (p *parser) streamingCreate() Statement {
 		kind = strings.ToUpper(p.ident("TABLE, VIEW or MATERIALIZED VIEW").Name)
 	}
 	if p.err == nil {
-		p.fail(Refused, from, "CREATE %s is not supported", kind)
+		p.fail(Refused, from, "CREATE %s is not supported%s", kind, map[string]string{"FUNCTION": " without LANGUAGE PYTHON"}[kind])
 		p.err.Name = "CREATE " + kind
 	}
 	return &DeclareTable{}

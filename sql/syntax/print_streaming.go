@@ -29,6 +29,8 @@ func (p *printer) streamingStatement(statement Statement) {
 		p.declareTable(s)
 	case *CreateMaterialized:
 		p.createMaterialized(s)
+	case *CreateFunction:
+		p.createFunction(s)
 	case *StatementSet:
 		p.write("EXECUTE STATEMENT SET BEGIN ")
 		join(p, "; ", s.Inserts)

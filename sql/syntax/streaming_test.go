@@ -93,7 +93,7 @@ select cast(a as int`+strings.Repeat(" array", MaxDepth)+`); select 2; select 'a
 		got = append(got, e.Error())
 	}
 	want := []string{
-		"line 1, column 1: CREATE FUNCTION is not supported",
+		"line 1, column 1: CREATE FUNCTION is not supported without LANGUAGE PYTHON",
 		"line 2, column 35: column A is named twice",
 		"line 3, column 10: a hint belongs right after SELECT or after the name of a table",
 		"line 4, column 41: the option 'k' is given twice",

@@ -1,0 +1,100 @@
+package expr
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// An External is a function that something else computes for many rows at once, such as another process. It is called
+// only for the rows that need its value, and never while an expression is compiled.
+type External struct {
+	Name       string // for messages
+	Parameters *column.Schema
+	// Compute returns a value of the function's Type for each row. Arguments may be null. It is safe for concurrent use.
+	Compute func(arguments *column.Batch) (*column.Vector, error)
+}
+
+// Function returns the function that an expression can call.
+func (x *External) Function(returns *column.Type, volatile bool) *Function {
+	n := len(x.Parameters.Fields)
+	return &Function{Least: n, Most: n, Type: returns, Nulls: true, Nested: true, Volatile: volatile, external: x}
+}
+
+// Externals returns the names under which the expression calls external functions, with repetitions.
+func (e *Expr) Externals() (names []string) {
+	if e.fn != nil && e.fn.external != nil {
+		names = append(names, strings.TrimPrefix(e.Op, "fn:"))
+	}
+	for _, a := range e.Args {
+		names = append(names, a.Externals()...)
+	}
+	return names
+}
+
+// check refuses arguments that would change their meaning on the way to their parameters.
+func (x *External) check(args []*Expr) error {
+	for i, p := range x.Parameters.Fields {
+		if t := args[i].Type(); !passes(t, p.Type) {
+			return fmt.Errorf("the parameter %s of %s is a %s, and this argument is a %s: cast it", p.Name, x.Name, p.Type, t)
+		}
+	}
+	return nil
+}
+
+// passes reports whether values of one type are passed as another without a cast. An overflow is an error of the row.
+func passes(from, to *column.Type) bool {
+	a, fromScale := kindOf(from)
+	b, toScale := kindOf(to)
+	switch {
+	case a == mixed || a == column.NullScalar:
+		return true
+	case b == column.FloatScalar:
+		return isNumber(a)
+	case isExact(b):
+		return isExact(a) && fromScale <= toScale
+	case b == column.TimeScalar:
+		return a == b || a == column.DateScalar
+	case from.Kind != to.Kind || a != b || len(from.Fields) != len(to.Fields):
+		return false
+	}
+	for i, f := range from.Fields {
+		if !strings.EqualFold(f.Name, to.Fields[i].Name) || !passes(f.Type, to.Fields[i].Type) {
+			return false
+		}
+	}
+	return (to.Key == nil || passes(from.Key, to.Key)) && (to.Elem == nil || passes(from.Elem, to.Elem))
+}
+
+// external compiles the call of an external function.
+func (c *compiler) external(x *External, returns *column.Type, args []*node) *node {
+	for i, p := range x.Parameters.Fields {
+		args[i] = c.conversion(args[i], p.Type, func(value column.Scalar) (column.Scalar, error) {
+			if kind, _ := kindOf(p.Type); kind == column.IntScalar && hasFraction(value) {
+				return value, fmt.Errorf("the parameter %s of %s is a %s, and cannot hold %s", p.Name, x.Name, p.Type, value.Text())
+			}
+			return convert(value, p.Type, ANSI)
+		})
+	}
+	n := c.node(returns, args...)
+	n.nulls = true
+	n.kernel = func(s *step) error {
+		batch := column.NewBatch(x.Parameters)
+		batch.Len = s.n
+		for i, to := range batch.Columns {
+			if to.Type.Primitive() {
+				to.Reserve(s.n)
+			}
+			if err := s.in[i].appendTo(to, s.n, s.n); err != nil {
+				return err
+			}
+		}
+		results, err := x.Compute(batch)
+		if err == nil {
+			s.out.load(results, 0, s.n, nil)
+		}
+		return err
+	}
+	return n
+}
