@@ -1,6 +1,9 @@
 // Package delta declares Delta Lake tables as sources and sinks of jobs. The implementation is
 // linked into the worker (package driver); relative paths lie under its lake.root.
 //
+// A table is given by a path, a URL or its name in SQL: gold.carts is the folder gold/carts. If the lake has a table
+// in a folder that is itself called gold.carts, as older versions wrote it, the name stands for that table.
+//
 // Concurrency: declarations are values. Durability: none here.
 package delta
 

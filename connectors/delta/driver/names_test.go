@@ -1,7 +1,9 @@
 package driver
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/deltalake"
@@ -31,4 +33,47 @@ func TestFind(t *testing.T) {
 	if got, err := Find(t.Context(), "s3://bucket/bronze.orders", lake, nil); err != nil || got != "s3://bucket/bronze.orders" {
 		t.Errorf("a URL is %s, %v", got, err)
 	}
+}
+
+// The sinks and sources of Go jobs, which have no option named, find a table by its name in SQL.
+func TestGoJobNamesTable(t *testing.T) {
+	s := newStage(t)
+	e := env[item](s, 0, 1, "path", "gold.t")
+	w := s.writer(e, nil)
+	write(s, w, items(0, 3)...)
+	first, _ := s.prepare(w, 0, 1)
+	s.commit(s.committer(e), 1, first)
+	if got := s.ids(); !slices.Equal(got, upTo(0, 3)) {
+		t.Errorf("the folder gold/t has %v", got)
+	}
+	if got := take[item](s, openReader[item](s, e, nil), 3); len(got) != 3 {
+		t.Errorf("the source read %v", got)
+	}
+}
+
+// A job that has written a folder with a dot in its name continues there, and never moves to another table.
+func TestGoJobKeepsFolderWithDot(t *testing.T) {
+	s := newStage(t)
+	dotted, e := filepath.Join(s.folder, "gold.t"), env[item](s, 0, 1, "path", "gold.t")
+	s.writer(env[item](s, 0, 1, "path", "./gold.t"), nil) // creates the table where older versions did
+	s.lake(nil)                                           // gold/t is another table
+	w := s.writer(e, nil)
+	write(s, w, items(0, 3)...)
+	first, state := s.prepare(w, 0, 1)
+	s.commit(s.committer(e), 1, first)
+	s.writer(e, map[int][]byte{0: state})
+	if got := s.ids(); len(got) != 0 {
+		t.Errorf("the folder gold/t has %v", got)
+	}
+	if got := take[item](s, openReader[item](s, e, nil), 3); len(got) != 3 {
+		t.Errorf("the source read %v", got)
+	}
+
+	ok(t, os.Rename(dotted, dotted+"-away"))
+	_, err := s.sink().OpenWriter(t.Context(), e, map[int][]byte{0: state})
+	expectStop(t, err, "not the table that the job has written")
+
+	ok(t, os.RemoveAll(filepath.Join(s.folder, "gold/t")))
+	ok(t, os.Rename(dotted+"-away", filepath.Join(s.folder, "gold/t")))
+	s.writer(e, map[int][]byte{0: state}) // it follows its own table to the folder that SQL reads
 }

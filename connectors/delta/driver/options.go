@@ -23,7 +23,6 @@ const who = "delta sink"
 type config struct {
 	path        tablePath
 	location    string // a folder or a URL
-	named       bool   // path may be a name as in SQL, for Find
 	partitionBy []string
 	columns     string   // schema of rows that have no Go type
 	version     string   // of two rows with one key the one with the greater value stays; "": all stay
@@ -67,7 +66,6 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	errs := []error{err}
 	cfg := &config{
 		path:        tablePath(o.Text("path")),
-		named:       o.Switch("named"),
 		partitionBy: o.List("partition_by"),
 		columns:     o.Text("columns"),
 		version:     o.Text("upsert_version"),

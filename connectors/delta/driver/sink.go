@@ -72,10 +72,8 @@ func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []codec.Colum
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}
-	if cfg.named {
-		if cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store); err != nil {
-			return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
-		}
+	if cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store); err != nil {
+		return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}
 	store, err := s.store(ctx, cfg)
 	return cfg, cols, store, err

@@ -156,13 +156,14 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	var json *objector
 	var offset uintptr
 	if cfg.objects {
-		if json, err = newObjector(env.Elem); err == nil {
-			cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store)
-		}
+		json, err = newObjector(env.Elem)
 	} else if cfg.static {
 		cols, env.Elem, offset, err = staticColumns(env.Elem)
 	} else {
 		cols, err = codec.Columns(env.Elem)
+	}
+	if err == nil {
+		cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store)
 	}
 	if err != nil {
 		return fail(err)

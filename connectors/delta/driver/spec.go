@@ -97,7 +97,7 @@ var sinkOptions = []spec.Option{
 	{Name: "table_name", Doc: "The name in the metadata of a new table."},
 	{Name: "table_description", Doc: "The description in the metadata of a new table."},
 	{Name: "properties", Type: spec.Map, Doc: "Properties of a new table, such as `{delta.enableChangeDataFeed: true}`."},
-	{Name: "named", Type: spec.Boolean, Internal: true},    // the path may be a name as in SQL
+	{Name: "named", Type: spec.Boolean, Internal: true},    // tells older task managers that the path may be a name as in SQL
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true}, // the schema of rows that have no Go type
 	option.BadRecords,
