@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -79,7 +80,7 @@ func (s *Settings) Whole(name string, def int) int {
 
 // Span returns a setting of type Span, or def.
 func (s *Settings) Span(name string, def time.Duration) time.Duration {
-	if d, err := time.ParseDuration(s.Text(name)); err == nil {
+	if d, err := duration.Parse(s.Text(name)); err == nil {
 		return d
 	}
 	return def

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -70,7 +71,12 @@ func parseAlone(args []string, out io.Writer) (o aloneOptions, err error) {
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.BoolVar(&o.takeOver, "take-over", false, "resume from the checkpoints, even if they were written with another data folder")
 	f.IntVar(&o.parallelism, "p", 1, "parallelism")
-	f.DurationVar(&o.interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
+	o.interval = 10 * time.Second
+	f.Func("checkpoint-interval", "time between checkpoints (default 10s)", func(s string) (err error) {
+		o.interval, err = duration.Parse(s)
+		return err
+	})
+	f.Func("param", "KEY=VALUE parameter of the job; may be repeated", func(s string) error { return pair(s, o.params) })
 	o.budget = node.DefaultStateBudget()
 	f.Var(&o.budget, "state-budget", "memory for keyed state")
 	f.Func("set", "KEY=VALUE setting, such as a named connection; may be repeated", func(s string) error { return pair(s, o.settings) })

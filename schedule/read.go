@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -161,6 +162,9 @@ func (r *reader) schedule(n *yaml.Node) {
 
 // rule refuses a schedule that is never due.
 func (r *reader) rule(n *yaml.Node) {
+	if interval, ok := strings.CutPrefix(r.dag.Schedule.When, "every "); ok {
+		r.dag.Schedule.When = "every " + duration.Portable(interval) // older job managers read the stored DAG too
+	}
 	times, err := r.dag.Schedule.Times()
 	if err != nil {
 		r.At(n, "%s", err)
@@ -500,20 +504,9 @@ func (r *reader) span(to *time.Duration) func(*yaml.Node) {
 	}
 }
 
-var days = regexp.MustCompile(`^(\d{1,5})d`)
-
-// Span reads a duration, which may begin with days: 1d12h.
-func Span(text string) (d time.Duration, err error) {
-	rest := text
-	if m := days.FindStringSubmatch(text); m != nil {
-		n, _ := strconv.Atoi(m[1]) //nolint:errcheck // digits
-		d, rest = time.Duration(n)*24*time.Hour, text[len(m[0]):]
-	}
-	if rest != "" {
-		var more time.Duration
-		more, err = time.ParseDuration(rest)
-		d += more
-	}
+// Span reads a positive duration of at most ten years.
+func Span(text string) (time.Duration, error) {
+	d, err := duration.Parse(text)
 	if err != nil || d <= 0 || d > 10*366*24*time.Hour {
 		return 0, fmt.Errorf("%q is not a duration: write 90s, 15m, 2h or 1d", text)
 	}

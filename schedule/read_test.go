@@ -119,3 +119,16 @@ func TestShellVariables(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Days are read everywhere, and a schedule is stored in the spelling that older job managers read.
+func TestDays(t *testing.T) {
+	for _, when := range []string{"every 1.5d", "{every: 1d12h}"} {
+		d, err := parse("{dag: d, schedule: " + when + ", tasks: {a: {shell: ls}}, alerts: {failure: [ops], late: {after: 0.5d}}}")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d.Schedule.When != "every 36h" || d.Alerts.LateBy != 12*time.Hour {
+			t.Errorf("%s: the schedule is %q, and runs are late after %v", when, d.Schedule.When, d.Alerts.LateBy)
+		}
+	}
+}

@@ -140,3 +140,9 @@ func TestWrittenRejects(t *testing.T) {
 		}
 	}
 }
+
+func TestParamInDays(t *testing.T) {
+	if got, err := parseParam[time.Duration]("1d12h"); err != nil || got != 36*time.Hour {
+		t.Errorf("1d12h is %v, %v", got, err)
+	}
+}

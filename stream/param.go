@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // Param returns the parameter that the job was started with (weir run PACK --
 // key=value), or def. The value in force is kept with the job. A value that is
 // not of the type of def is reported by Build.
 //
-// Durations are written as in Go: "10s", "1h30m".
+// Durations are written as in Go, or with days: "10s", "1h30m", "1d".
 func Param[T string | int | int64 | float64 | bool | time.Duration](g *Graph, key string, def T) T {
 	v := def
 	text, ok := g.given[key]
@@ -58,7 +59,7 @@ func parseParam[T any](text string) (v T, err error) {
 			err = fmt.Errorf("want true or false")
 		}
 	case *time.Duration:
-		if *p, err = time.ParseDuration(text); err != nil {
+		if *p, err = duration.Parse(text); err != nil {
 			err = fmt.Errorf("want a duration such as 10s or 1h30m")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -95,7 +96,7 @@ func (o Option) Check(value string) error {
 			return errors.New("want true or false")
 		}
 	case Duration:
-		if d, err := time.ParseDuration(value); err != nil || d < 0 || d == 0 && !o.AllowZero {
+		if d, err := duration.Parse(value); err != nil || d < 0 || d == 0 && !o.AllowZero {
 			return errors.New("want a duration such as 500ms or 10s")
 		}
 	case Size:

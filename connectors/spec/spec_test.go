@@ -49,6 +49,7 @@ func outcome(options map[string]string, err error) string {
 func TestOpenSource(t *testing.T) {
 	for given, want := range map[string]string{
 		`{"queue": ["a", "b"], "wait": ["1m"]}`:                           `map[queues:a,b wait:1m0s]`,
+		`{"queue": ["a"], "wait": ["1.5d"]}`:                              `map[queues:a wait:36h0m0s]`,
 		`{"queue": ["a"], "wait": ["1s"], "all": ["false"]}`:              `map[queues:a]`,
 		`{"all": ["true"], "run": ["ls", "a,b"]}`:                         `map[all:true run:["ls","a,b"]]`,
 		`{"queue": ["a"], "tags.x.y": ["1"], "properties.a.b": ["2"]}`:    `map[a.b:2 queues:a tag.x.y:1]`,

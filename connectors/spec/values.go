@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // Values are the options that a user gave, by Option.Name. Only a list has more than one element. An option within a
@@ -171,7 +171,7 @@ func (d *Declaration) store(path string, o Option, value []string) {
 		d.Check(path, err)
 		text = string(array)
 	}
-	if span, err := time.ParseDuration(text); err == nil && o.Type == Duration {
+	if span, err := duration.Parse(text); err == nil && o.Type == Duration {
 		text = span.String()
 	}
 	d.Options[o.StoredName()] = text

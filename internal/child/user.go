@@ -54,9 +54,10 @@ func Give(dir string, to *syscall.Credential) error {
 }
 
 // Environ is the environment of this process without the keys of the cluster, which are not those of the processes
-// that it starts, and without its job manager, which takes task managers.
+// that it starts, and without its job manager, which takes task managers. WEIR_ENV is left out too, because it would
+// send the weir commands of a task to another cluster.
 func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(e string) bool {
-		return slices.ContainsFunc([]string{"WEIR_SECRET", "WEIR_TLS", "WEIR_TOKEN", "WEIR_JOB_MANAGER"}, func(key string) bool { return strings.HasPrefix(e, key) })
+		return slices.ContainsFunc([]string{"WEIR_SECRET", "WEIR_TLS", "WEIR_TOKEN", "WEIR_JOB_MANAGER", "WEIR_ENV="}, func(key string) bool { return strings.HasPrefix(e, key) })
 	})
 }

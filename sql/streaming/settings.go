@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
@@ -257,25 +257,13 @@ func (c *compiler) resolved(o *syntax.Option) *syntax.Option {
 	return &out
 }
 
-var durationUnits = map[string]time.Duration{
-	"": time.Millisecond, "ms": time.Millisecond, "milli": time.Millisecond, "millisecond": time.Millisecond,
-	"s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute, "min": time.Minute, "minute": time.Minute,
-	"h": time.Hour, "hour": time.Hour, "d": 24 * time.Hour, "day": 24 * time.Hour, "week": 7 * 24 * time.Hour,
-}
-
-// parseDuration reads a duration as Flink or Go writes it. A number alone is milliseconds.
+// parseDuration reads the duration of an option. As in Flink, case does not matter and a number alone is milliseconds.
 func parseDuration(text string) (time.Duration, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
-	name := strings.TrimLeft(text, "0123456789")
-	n, err := strconv.ParseInt(text[:len(text)-len(name)], 10, 64)
-	unit, ok := durationUnits[strings.TrimSpace(name)]
-	if !ok {
-		unit, ok = durationUnits[strings.TrimSuffix(strings.TrimSpace(name), "s")]
+	if strings.Trim(text, "0123456789") == "" {
+		text += "ms"
 	}
-	if err == nil && ok && n <= math.MaxInt64/int64(unit) {
-		return time.Duration(n) * unit, nil
-	}
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+	if d, err := duration.Parse(text); err == nil && d >= 0 {
 		return d, nil
 	}
 	return 0, errors.New("want a duration such as 500 ms, 10 s, 36 h or 7 d")

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/duration"
 )
 
 const (
@@ -248,7 +249,7 @@ func (r *fieldReader) time(path string) generator {
 		if err := (spec.Option{Type: spec.Duration, AllowZero: true}).Check(text); err != nil {
 			return 0, err
 		}
-		return time.ParseDuration(text)
+		return duration.Parse(text)
 	})
 	start, rate := r.start, r.rate
 	return func(to *column.Vector, row int64, seed uint64) error {

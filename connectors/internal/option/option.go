@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -98,7 +99,7 @@ func (s Set) Fraction(name string) float64 { return parsed(strconv.ParseFloat(s.
 func (s Set) Switch(name string) bool { return s.Text(name) == "true" }
 
 // Span returns a duration.
-func (s Set) Span(name string) time.Duration { return parsed(time.ParseDuration(s.Text(name))) }
+func (s Set) Span(name string) time.Duration { return parsed(duration.Parse(s.Text(name))) }
 
 // Size returns a number of bytes.
 func (s Set) Size(name string) int64 { return parsed(spi.ParseSize(s.Text(name))) }
