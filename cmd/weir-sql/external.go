@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql"
@@ -29,6 +30,10 @@ func (c *connections) addFlags(cmd *cobra.Command) {
 // external returns how a session reaches topics and files. The cluster, which may be nil, is asked only for a topic
 // and only if the flags name no brokers.
 func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql.External, error) {
+	t := target.Find(cmd, ".")
+	if cluster != nil { // a server reads topics only if its flags say so
+		c.brokers = t.Brokers()
+	}
 	given, hasBrokers := map[string]string{}, c.brokers != ""
 	for _, pair := range c.settings {
 		key, value, ok := strings.Cut(pair, "=")
@@ -40,7 +45,7 @@ func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql
 	if c.brokers != "" {
 		given["connections.kafka.default.bootstrap.servers"] = c.brokers
 	}
-	secrets := secret.New(cmd.Flags().Lookup("secrets").Value.String())
+	secrets := secret.New(t.SecretsDir())
 	return sql.External{Connectors: builtin.Connectors(), Reveal: secrets.RevealAll, Settings: func(ctx context.Context) (map[string]string, error) {
 		settings, err := secrets.RevealAll(given)
 		if err != nil || hasBrokers || cluster == nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -101,7 +102,7 @@ weir sql --follow --help lists the flags of that.`,
 				}
 				return serve(cmd, door, listen, clients, o)
 			}
-			if o.External, err = kafka.external(cmd, &door.Cluster); err != nil {
+			if o.External, err = kafka.external(cmd, door.Cluster); err != nil {
 				return err
 			}
 			o.Person, o.Writer, o.Knows = door.Me, door.Writer, door.Knows
@@ -141,7 +142,6 @@ weir sql --follow --help lists the flags of that.`,
 	f.StringArrayVarP(&files, "file", "f", nil, "file of statements to run; may be repeated")
 	f.StringArrayVar(&params, "param", nil, "value of :NAME in the statements, as NAME=VALUE; may be repeated")
 	f.StringArrayVar(&allow, "allow", nil, "file or folder that views may read, in addition to those that the statements name; may be repeated")
-	f.StringVar(&o.Lake, "lake", "", "folder or URL of the tables (default ./weir-data/lake)")
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
 	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
 	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect of the queries: duckdb, or spark or flink, in which a query gives the rows of a streaming job")
@@ -155,10 +155,10 @@ weir sql --follow --help lists the flags of that.`,
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
 	f.IntVar(&clients, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
 	kafka.addFlags(cmd)
-	cli.LakeSecrets(cmd, &o.Lake)
-	cli.ByVariable(cmd, "lake", "secrets")
+	target.NeedLake(cmd, &o.Lake)
 	door.AddFlags(cmd)
 	cli.SayUsage(cmd)
+	cli.AcceptDays(cmd)
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/sql"
 )
 
@@ -29,7 +30,6 @@ func verifyCommand() *cobra.Command {
 	var version int64
 	var kafka connections
 	var as cli.Format
-	cluster := new(people.Cluster)
 	cmd := &cobra.Command{
 		Use: "weir verify VIEW", Short: "Check a materialized view against a batch computation of its query", Args: cobra.ExactArgs(1),
 		SilenceUsage: true, SilenceErrors: true,
@@ -47,6 +47,7 @@ The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cann
 			} else if version < 0 {
 				return errors.New("--version is the number of a version, from 0 on: DESCRIBE HISTORY lists them")
 			}
+			cluster := people.Of(cmd)
 			o.Person = cluster.Me
 			if o.External, err = kafka.external(cmd, cluster); err != nil {
 				return err
@@ -76,16 +77,14 @@ The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cann
 	}
 	f := cmd.Flags()
 	f.Int64Var(&version, "version", 0, "version of the view to verify (default the newest)")
-	f.StringVar(&o.Lake, "lake", "", "folder or URL of the tables (default ./weir-data/lake)")
 	f.StringVar(&o.Memory, "memory", "", "memory that the computation may use before it spills to disk (default 1GiB)")
 	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
 	f.DurationVar(&o.Timeout, "timeout", 0, "give up after this time, such as 10m")
 	cli.AddFormat(cmd, &as)
 	kafka.addFlags(cmd)
-	cli.LakeSecrets(cmd, &o.Lake)
-	cli.ByVariable(cmd, "lake", "secrets")
-	cluster.AddFlags(cmd)
+	target.NeedLake(cmd, &o.Lake)
 	cli.SayUsage(cmd)
+	cli.AcceptDays(cmd)
 	return cmd
 }
 

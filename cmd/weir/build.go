@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
 )
@@ -19,7 +20,6 @@ func buildCommand() *cobra.Command {
 	var opts pack.BuildOptions
 	var params []string
 	var asJSON bool
-	var lake string
 	cmd := &cobra.Command{
 		Use: "build FOLDER | FLOW.yaml | JOB.sql", Short: "Build a Go job, a flow or an SQL job into a pack (.wj)",
 		Args: cobra.ExactArgs(1),
@@ -45,7 +45,7 @@ packs, and for clusters that run only signed packs.`,
 				return err
 			}
 			if isJobFile(args[0]) {
-				return compiler{lakeAt(lake), cmd.ErrOrStderr(), opts.Params}.build(cmd, args[0], opts.Out, opts.Sign)
+				return localCompiler(cmd, opts.Params).build(cmd, args[0], opts.Out, opts.Sign)
 			}
 			if kind := kindOfFile(args[0]); kind != unknownFile {
 				return wrongKindError{args[0], kind, "the folder of a Go job, a .yaml flow or an SQL job"}
@@ -74,7 +74,7 @@ packs, and for clusters that run only signed packs.`,
 	f.StringVar(&opts.WeirSource, "weir-source", "", "path of Weir's source tree (default: the one that the job's go.mod refers to, or the one that contains this executable)")
 	f.StringArrayVar(&params, "param", nil, "parameter for the trial call of Build or the plan of an SQL job, as KEY=VALUE, if the job requires one; may be repeated")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
-	addLake(f, &lake)
+	target.AddLakeFlags(cmd)
 	return cmd
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,15 +14,9 @@ import (
 	"github.com/weirstream/weir/catalog/hms"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 )
-
-// lakeFlag adds --lake, and --secrets for its references.
-func lakeFlag(cmd *cobra.Command, lake *string) {
-	cmd.Flags().StringVar(lake, "lake", filepath.Join("weir-data", "lake"), "folder or URL of the tables")
-	cli.LakeSecrets(cmd, lake)
-	cli.ByVariable(cmd, "lake", "secrets")
-}
 
 func catalogCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -82,7 +75,7 @@ func catalogListCommand() *cobra.Command {
 			})
 		},
 	}
-	lakeFlag(cmd, &lake)
+	target.NeedLake(cmd, &lake)
 	cli.AddFormat(cmd, &output)
 	return cmd
 }
@@ -114,7 +107,7 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 			return s.Serve(cmd.Context(), l)
 		},
 	}
-	lakeFlag(cmd, &lake)
+	target.NeedLake(cmd, &lake)
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9083", "address to listen on; an address other than loopback needs --login, --tls-cert and --tls-key")
 	door.AddFlags(cmd)
 	return cmd
@@ -146,7 +139,7 @@ dropped only on the other side is registered again.`,
 			return nil
 		},
 	}
-	lakeFlag(cmd, &lake)
+	target.NeedLake(cmd, &lake)
 	cmd.Flags().DurationVar(&every, "every", 10*time.Second, "time between synchronizations")
 	cmd.Flags().BoolVar(&once, "once", false, "synchronize once and exit")
 	return cmd

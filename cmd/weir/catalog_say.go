@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,10 +11,9 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/secret"
 )
 
 // The verbs of weir catalog that look into tables or change them say a statement of SQL's: so the same
@@ -24,7 +21,6 @@ import (
 
 // A saying is such a verb.
 type saying struct {
-	lake   string
 	output cli.Format
 	own    []string // flags that are for the statement
 }
@@ -46,10 +42,7 @@ func (s *saying) command(cmd *cobra.Command, statement func(cmd *cobra.Command, 
 		return runSQL(cmd, append(pass, "--", text))
 	}
 	// What variables say weir sql reads by itself, so that no token stands among its arguments.
-	run := cmd.RunE
-	new(people.Cluster).AddFlags(cmd)
-	lakeFlag(cmd, &s.lake)
-	cmd.RunE = run
+	target.AddLakeFlags(cmd)
 	cli.AddFormat(cmd, &s.output)
 	return cmd
 }
@@ -69,21 +62,12 @@ func named(name string) (text string, isTable bool) {
 func quotedText(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
 // catalog opens that of the lake.
-func (s *saying) catalog(cmd *cobra.Command) (*catalog.Catalog, error) {
-	setting := func(flag string) string {
-		value := cmd.Flag(flag).Value.String()
-		if cmd.Flags().Changed(flag) {
-			return value
-		}
-		return cmp.Or(os.Getenv(cli.Variable(flag)), value)
-	}
-	secrets := secret.New(setting("secrets"))
-	lake, err := secrets.Reveal(setting("lake"))
-	if err != nil {
-		return nil, fmt.Errorf("--lake: %w", err)
-	}
-	c, err := catalog.Open(cmd.Context(), lake, clock.Wall())
-	return c, secrets.HideError(err)
+func (s *saying) catalog(cmd *cobra.Command) (c *catalog.Catalog, err error) {
+	err = target.Find(cmd, ".").WithLake(cmd.Context(), func(root string) (err error) {
+		c, err = catalog.Open(cmd.Context(), root, clock.Wall())
+		return err
+	})
+	return c, err
 }
 
 // misspelt refuses the name of a new table whose database is not there and is called nearly like one that is.

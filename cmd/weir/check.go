@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/jobfile"
@@ -17,7 +18,6 @@ import (
 
 func checkCommand() *cobra.Command {
 	var asJSON, schema bool
-	var lake string
 	cmd := &cobra.Command{
 		Use: "check FLOW.yaml | JOB.sql | DIR...", Short: "Validate flows and SQL jobs",
 		Long: `Validates flows and SQL jobs and reports each error with its line and column. It warns of state that
@@ -43,7 +43,7 @@ grows without bound, and needs no cluster. To validate a DAG, use weir dag expla
 				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", notAFlow(path))
 			}
 			found.nameScripts(cmd.ErrOrStderr())
-			all, files, reader := flow.Faults{}, found.files, compiler{lake: lakeAt(lake), stderr: cmd.ErrOrStderr()}
+			all, files, reader := flow.Faults{}, found.files, localCompiler(cmd, nil)
 			for _, path := range files {
 				f, err := reader.read(cmd.Context(), path)
 				if err == nil {
@@ -77,12 +77,11 @@ grows without bound, and needs no cluster. To validate a DAG, use weir dag expla
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the errors as JSON")
 	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of flow files, for use in editors")
-	addLake(cmd.Flags(), &lake)
+	target.AddLakeFlags(cmd)
 	return cmd
 }
 
 func testCommand() *cobra.Command {
-	var lake string
 	cmd := &cobra.Command{
 		Use: "test FLOW.yaml | JOB.sql | DIR...", Short: "Run the tests of flows and SQL jobs", Args: cobra.MinimumNArgs(1),
 		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
@@ -100,7 +99,7 @@ compare the rows that its views have at the end. It needs no cluster, broker or 
 			failed, files := 0, found.files
 			for _, path := range files {
 				var results []flowtest.Result
-				f, err := compiler{lake: lakeAt(lake)}.read(cmd.Context(), path)
+				f, err := localCompiler(cmd, nil).read(cmd.Context(), path)
 				if err == nil {
 					results, err = flowtest.RunJob(f)
 				}
@@ -146,6 +145,6 @@ compare the rows that its views have at the end. It needs no cluster, broker or 
 			return nil
 		},
 	}
-	addLake(cmd.Flags(), &lake)
+	target.AddLakeFlags(cmd)
 	return cmd
 }

@@ -17,17 +17,22 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/config"
 )
 
 // client has what the commands share that talk to a cluster.
 type client struct {
 	addr    string // of job managers, with commas between them
 	keys    cluster.KeyFiles
-	token   string      // of the user
-	api     *api.Client // nil before reach
+	token   string         // of the user
+	env     string         // of --env or WEIR_ENV; "" if neither is given
+	project *config.Config // nil outside a project
+	lost    error          // why locate found no cluster
+	api     *api.Client    // nil before reach
 	reached bool
 	format  cli.Format
 	out     io.Writer
@@ -52,15 +57,13 @@ func clientCommands() []*cobra.Command {
 		if cmd.RunE == nil { // those below it do something
 			continue
 		}
-		cmd.Flags().StringVar(&c.addr, "job-manager", "127.0.0.1:8081", "REST address of any job manager of the cluster; separate several with commas")
-		cmd.Flags().StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's certificate authority, if the cluster uses TLS")
-		cmd.Flags().StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster secret, which grants the admin role")
-		cmd.Flags().StringVar(&c.token, "token", "", "access token from weir token create, if the cluster requires authentication")
+		target.AddFlags(cmd)
 		cli.AddFormat(cmd, &c.format)
 		run := cmd.RunE
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			c.out, c.said = cmd.OutOrStdout(), cli.NewProgress(cmd.ErrOrStderr(), 5*time.Second)
 			defer c.said.Wipe()
+			_ = c.locate(cmd, ".")                                                                                                                                                                          // reach returns the error, unless the command locates another project first
 			if cmd.Parent() == dag || cmd.Name() != "run" && cmd.Name() != "plan" && cmd.Name() != "apply" && cmd.Name() != "origin" && cmd.Parent().Name() != "errors" && cmd.Parent().Name() != "state" { // which look at their arguments first
 				if err := c.reach(cmd.Context()); err != nil {
 					return err
@@ -72,56 +75,38 @@ func clientCommands() []*cobra.Command {
 			}
 			return err
 		}
-		cli.ByVariable(cmd, "job-manager", "tls-ca", "secret-file", "token")
-		byVariable := cmd.RunE
-		cmd.RunE = func(cmd *cobra.Command, args []string) error {
-			if f := cmd.Flags(); f.Changed("secret-file") && !f.Changed("token") {
-				f.Set("token", "") // the command line counts before WEIR_TOKEN
-			}
-			return byVariable(cmd, args)
-		}
 	}
 	dag.AddCommand(dagExplainCommand(), dagTestCommand()) // which need no cluster
 	return cmds
 }
 
+// locate finds the cluster of a command, for the project that the folder dir is in.
+func (c *client) locate(cmd *cobra.Command, dir string) error {
+	t := target.Find(cmd, dir)
+	c.addr, c.keys, c.token, c.env, c.project, c.lost = t.Address, t.Keys, t.Token, t.Env, t.Project, t.Err()
+	c.api, c.reached = nil, false
+	return c.lost
+}
+
 // reach finds a job manager that answers soon, or returns an error. What comes after it
 // may take as long as a savepoint does.
-func (c *client) reach(ctx context.Context) error {
+func (c *client) reach(ctx context.Context) (err error) {
+	if c.lost != nil {
+		return c.lost
+	}
 	if c.api == nil {
-		tls, err := cluster.UserTLS(c.keys.CA)
-		if err != nil {
+		if c.api, err = (target.Cluster{Address: c.addr, Keys: c.keys, Token: c.token}).UserClient(c.patience); err != nil {
 			return err
-		}
-		keys, err := cluster.LoadKeys(cluster.KeyFiles{Secret: c.keys.Secret})
-		if err != nil {
-			return err
-		}
-		c.api, err = api.NewClient(api.Options{Addresses: strings.Split(c.addr, ","), Token: cmp.Or(c.token, keys.Secret()), TLS: tls, Patience: c.patience})
-		if err != nil {
-			return fmt.Errorf("--job-manager: %w", err)
 		}
 	}
-	err := c.api.Connect(ctx)
+	err = target.Connect(ctx, c.api)
 	c.reached = err == nil
-	return withCure(err)
-}
-
-// cures say which flag helps if no job manager is reached.
-var cures = map[api.Code]string{
-	api.Unreachable:          "start one with weir dev, or name it with --job-manager",
-	api.NoResponse:           "is a job manager there? --job-manager names it",
-	api.NotJobManager:        "is a job manager there? --job-manager names it",
-	api.NotHTTP:              "give --job-manager the address of the web console and REST API, not the one at which nodes join",
-	api.TLSRequired:          "set --tls-ca or WEIR_TLS_CA",
-	api.UntrustedCertificate: "give --tls-ca the ca.pem of its cluster, and --job-manager a name that it has",
-}
-
-func withCure(err error) error {
-	if e, ok := errors.AsType[*api.Error](err); ok && cures[e.Code] != "" {
-		return fmt.Errorf("%w: %s", err, cures[e.Code])
-	}
 	return err
+}
+
+// connection asks the cluster where something is.
+func (c *client) connection(ctx context.Context, kind, name string) (api.Connection, error) {
+	return target.Connection(ctx, c.api, kind, name)
 }
 
 // orTooOld explains the error of an operation that the job manager does not have.

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/sqljob"
@@ -17,7 +18,6 @@ import (
 func explainCommand() *cobra.Command {
 	var format cli.Format
 	var logical bool
-	var lake string
 	cmd := &cobra.Command{
 		Use: "explain FLOW.yaml | JOB.sql | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow or an SQL job and its delivery guarantees", Args: cobra.MinimumNArgs(1),
 		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
@@ -39,7 +39,7 @@ cluster.`,
 			found.nameScripts(cmd.ErrOrStderr())
 			all, texts := map[string]any{}, map[string]func(io.Writer){}
 			for _, path := range found.files {
-				d, err := compiler{lake: lakeAt(lake), params: params}.read(cmd.Context(), path)
+				d, err := localCompiler(cmd, params).read(cmd.Context(), path)
 				if err == nil {
 					all[path], texts[path], err = explanation(d, params, logical)
 				}
@@ -60,7 +60,7 @@ cluster.`,
 	}
 	cli.AddFormat(cmd, &format)
 	cmd.Flags().BoolVar(&logical, "plan", false, "show the logical plan, with the columns and their types after each step")
-	addLake(cmd.Flags(), &lake)
+	target.AddLakeFlags(cmd)
 	return cmd
 }
 

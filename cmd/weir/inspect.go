@@ -55,7 +55,7 @@ form. Except for Delta tables, the files must be on this machine.`,
 		inspector(table.Inspect, &cobra.Command{
 			Use: "delta TABLE", Short: "Print the log state of a Delta table",
 			Long:    "Prints what the transaction log records about the newest version of a Delta table.",
-			Example: "  weir inspect delta weir-data/lake/silver/orders",
+			Example: "  weir inspect delta silver.orders",
 		}),
 		inspector(inspectPack, &cobra.Command{
 			Use: "pack FILE", Short: "Print the manifest of a pack",
@@ -82,6 +82,9 @@ func inspector(f func(w io.Writer, path string, asJSON bool) error, cmd *cobra.C
 		return f(cmd.OutOrStdout(), args[0], output == "json")
 	}
 	cli.AddFormat(cmd, &output)
+	if cmd.Name() == "delta" {
+		table.AcceptNames(cmd)
+	}
 	return cmd
 }
 

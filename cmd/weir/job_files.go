@@ -9,11 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
@@ -38,15 +40,15 @@ func (c compiler) with(params map[string]string) compiler {
 	return c
 }
 
-const defaultLake = "./weir-data/lake"
-
-// lakeAt returns the lake of a flag.
+// lakeAt returns a lake whose place is known.
 func lakeAt(root string) sqljob.Lake {
-	return func(context.Context) (string, error) { return cmp.Or(root, defaultLake), nil }
+	return func(context.Context) (string, error) { return root, nil }
 }
 
-func addLake(f *pflag.FlagSet, root *string) {
-	f.StringVar(root, "lake", "", "folder or URL of the tables that SQL jobs read (default "+defaultLake+")")
+// localCompiler is for a command with the flags of target.AddLakeFlags. It looks for the lake only when an SQL
+// job reads a table.
+func localCompiler(cmd *cobra.Command, params map[string]string) compiler {
+	return compiler{lake: target.Find(cmd, ".").Lake, stderr: cmd.ErrOrStderr(), params: params}
 }
 
 // compiler returns one that takes the tables of SQL jobs from the cluster's lake.
@@ -93,7 +95,7 @@ func (c compiler) pack(ctx context.Context, path, to, sign string) error {
 // build makes a pack that is named after its file unless out is given.
 func (c compiler) build(cmd *cobra.Command, file, out, sign string) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name != "output" && f.Name != "sign" && f.Name != "lake" && (f.Name != "param" || !jobfile.IsSQL(file)) && cmd.InheritedFlags().Lookup(f.Name) == nil {
+		if slices.Contains([]string{"name", "fix", "static", "weir-source", "json"}, f.Name) || f.Name == "param" && !jobfile.IsSQL(file) {
 			err = fmt.Errorf("--%s applies to Go jobs, and %s is %s", f.Name, file, cmp.Or(kindOfFile(file), flowFile).name)
 		}
 	})

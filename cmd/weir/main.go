@@ -56,13 +56,14 @@ restarts and upgrades. Commands that act on a job accept a job's id or its pipel
 	}
 	cli.Group(cmd, "Clusters", devCommand(), agentCommand(), jobManagerCommand(), taskManagerCommand(), brokerCommand(), caCommand())
 	cli.Group(cmd, "Jobs", append(clientCommands(), buildCommand(), keyCommand(), checkCommand(), testCommand(), explainCommand(), flowCommand())...)
-	cli.Group(cmd, "Data", sqlCommand(), verifyCommand(), catalogCommand(), table.Command(), topic.Command(kafkaOf), inspectCommand())
+	cli.Group(cmd, "Data", sqlCommand(), verifyCommand(), catalogCommand(), table.Command(), topic.Command(), inspectCommand())
 	cli.Group(cmd, "Others", benchCommand(), versionCommand())
 	cmd.SetHelpCommandGroupID("Others")
 	cmd.SetCompletionCommandGroupID("Others")
 	cmd.AddCommand(runPluginCommand(), taskCommand())
 	cli.SayUsage(cmd)
 	cli.RefuseURLs(cmd)
+	cli.AcceptDays(cmd)
 	cmd.SetGlobalNormalizationFunc(flinkFlag)
 	return cmd
 }

@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/web"
 )
@@ -56,31 +53,4 @@ func serveAPI(listen string, keys *cluster.Keys, h http.Handler) (stop func(), a
 // addMetricsKeys adds the flag that lets metrics name hot keys.
 func addMetricsKeys(f *pflag.FlagSet, keys *bool) {
 	f.BoolVar(keys, "metrics-keys", false, "add hot keys as a label to /metrics; keys are user data, and every viewer can read them there")
-}
-
-// kafkaOf asks a cluster for its Kafka.
-func kafkaOf(ctx context.Context, manager string) (string, error) {
-	c := &client{addr: manager, token: os.Getenv(cli.Variable("token")), keys: cluster.KeyFiles{CA: os.Getenv(cli.Variable("tls-ca")), Secret: os.Getenv(cli.Variable("secret-file"))}}
-	if err := c.reach(ctx); err != nil {
-		return "", err
-	}
-	k, err := c.connection(ctx, "kafka", "default")
-	return k.Servers, err
-}
-
-// connection asks the cluster where something is.
-func (c *client) connection(ctx context.Context, kind, name string) (api.Connection, error) {
-	answer, err := c.api.Connections(ctx)
-	if err != nil {
-		return api.Connection{}, err
-	}
-	for _, k := range answer.Connections {
-		if k.Kind == kind && k.Name == name {
-			return k, nil
-		}
-	}
-	if kind == "kafka" && name == "default" {
-		return api.Connection{}, fmt.Errorf("the cluster at %s names no Kafka: name one with --kafka", c.api.Address())
-	}
-	return api.Connection{}, fmt.Errorf("the cluster at %s has no %s named %s", c.api.Address(), kind, name)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
@@ -36,8 +36,9 @@ func asksToFollow(args []string) bool {
 
 // A follower runs a streaming query in this process, as a job whose state is deleted when it ends.
 type follower struct {
-	files, params, settings                []string
-	lake, kafka, manager, dialect, secrets string
+	files, params, settings []string
+	dialect                 string
+	target                  *target.Target
 }
 
 // followCommand is weir sql --follow, whose flags are not those of weir-sql.
@@ -54,6 +55,7 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := untilEnd(cmd.Context())
 			defer stop()
+			f.target = target.Find(cmd, ".")
 			job, err := f.compile(ctx, args, cmd.ErrOrStderr())
 			if err != nil {
 				return err
@@ -73,12 +75,10 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 	flags.StringArrayVarP(&f.files, "file", "f", nil, "file of statements, which come before those on the command line; may be repeated")
 	flags.StringArrayVar(&f.params, "param", nil, "value of ${NAME} in options, as NAME=VALUE; may be repeated")
 	flags.StringVar(&f.dialect, "dialect", "", "dialect of the statements, unless they set one: spark or flink")
-	flags.StringVar(&f.kafka, "kafka", "", "bootstrap servers of Kafka (default: those of the cluster at --job-manager)")
-	flags.StringVar(&f.manager, "job-manager", "127.0.0.1:8081", "REST address of a job manager, which is asked where Kafka is")
+	flags.String("kafka", "", "bootstrap servers of Kafka (default: those of the cluster)")
 	flags.StringArrayVar(&f.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
-	addLake(flags, &f.lake)
-	addSecrets(flags, &f.secrets)
-	cli.ByVariable(cmd, "lake", "job-manager", "secrets")
+	target.AddLakeFlags(cmd)
+	cli.NameVariables(cmd, "kafka")
 	return cmd
 }
 
@@ -116,7 +116,7 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 	for _, text := range args {
 		script.add("query", text)
 	}
-	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: lakeAt(f.lake), Dialect: f.dialect, Params: map[string]string{}}
+	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: f.target.Lake, Dialect: f.dialect, Params: map[string]string{}}
 	if err := parsePairs("--param", f.params, o.Params); err != nil {
 		return nil, err
 	}
@@ -142,8 +142,8 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 // connections returns the settings of the process. It asks the cluster for a Kafka that the job needs and no flag names.
 func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string]string, error) {
 	settings, key := map[string]string{}, servers("default")
-	if f.kafka != "" {
-		settings[key] = f.kafka
+	if brokers := f.target.Brokers(); brokers != "" {
+		settings[key] = brokers
 	}
 	if err := parsePairs("--set", f.settings, settings); err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string
 	if err != nil || settings[key] != "" || !needsKafka {
 		return settings, err
 	}
-	if settings[key], err = kafkaOf(ctx, f.manager); err != nil {
+	if settings[key], err = f.target.Kafka(ctx); err != nil {
 		return nil, fmt.Errorf("the query reads a topic: name its brokers with --kafka, or a cluster that knows them: %w", err)
 	}
 	return settings, nil
@@ -165,6 +165,10 @@ func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string
 
 func (f *follower) run(ctx context.Context, job *sqljob.Job) (err error) {
 	settings, err := f.connections(ctx, job)
+	if err != nil {
+		return err
+	}
+	lake, err := f.target.Lake(ctx)
 	if err != nil {
 		return err
 	}
@@ -179,7 +183,7 @@ func (f *follower) run(ctx context.Context, job *sqljob.Job) (err error) {
 	if err := jobfile.Pack(job, req.Pack, ""); err != nil {
 		return err
 	}
-	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: cmp.Or(f.lake, defaultLake), Settings: settings, Secrets: secret.New(f.secrets), CheckpointInterval: time.Second})
+	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: lake, Settings: settings, Secrets: secret.New(f.target.SecretsDir()), CheckpointInterval: time.Second})
 	if err != nil {
 		return err
 	}

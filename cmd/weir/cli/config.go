@@ -73,8 +73,8 @@ func noteMistyped(cmd *cobra.Command) {
 	}
 }
 
-// ByVariable lets flags of cmd be WEIR_ variables: those named, or all.
-func ByVariable(cmd *cobra.Command, names ...string) {
+// NameVariables says in the help that WEIR_ variables set flags of cmd: those named, or all. It does not read them.
+func NameVariables(cmd *cobra.Command, names ...string) {
 	for _, name := range names {
 		if f := cmd.Flag(name); f != nil && !strings.Contains(f.Usage, Variable(name)) {
 			f.Usage += " ($" + Variable(name) + ")"
@@ -85,6 +85,11 @@ func ByVariable(cmd *cobra.Command, names ...string) {
 			_ = cmd.Flags().SetAnnotation(f.Name, hasVariable, nil) // it fails for unknown flags only
 		}
 	})
+}
+
+// ByVariable lets flags of cmd be WEIR_ variables: those named, or all.
+func ByVariable(cmd *cobra.Command, names ...string) {
+	NameVariables(cmd, names...)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var errs []error

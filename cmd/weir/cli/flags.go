@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // A Format is how a command answers: its flag refuses anything else before the
@@ -105,15 +107,11 @@ type Span time.Duration
 
 // Set takes a flag's text.
 func (s *Span) Set(text string) error {
-	unit := time.Duration(1)
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		text, unit = days+"h", 24
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil || d <= 0 || d > time.Duration(1<<63-1)/unit {
+	d, err := duration.Parse(text)
+	if err != nil || d <= 0 {
 		return errors.New("want a time such as 12h or 90d")
 	}
-	*s = Span(d * unit)
+	*s = Span(d)
 	return nil
 }
 

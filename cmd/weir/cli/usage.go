@@ -101,7 +101,7 @@ func whyWrong(wrong *pflag.InvalidValueError) error {
 	case isDuration && notNumber == nil:
 		return fmt.Errorf("want a time with its unit, such as %ss", wrong.GetValue())
 	case isDuration:
-		return errors.New("want a time such as 10s, 500ms or 2m")
+		return errors.New("want a time such as 10s, 500ms, 2m or 1d")
 	}
 	return cause
 }

@@ -16,14 +16,21 @@ import (
 
 // A Door is how a server of a lake lets in those who reach it.
 type Door struct {
-	Cluster
+	*Cluster  // set before the command runs
 	login     bool
 	cert, key string
 }
 
-// AddFlags adds those of a server to the cluster's.
+// AddFlags adds those of a server to a command that has the flags of target.AddFlags.
 func (d *Door) AddFlags(cmd *cobra.Command) {
-	d.Cluster.AddFlags(cmd)
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		d.Cluster = Of(cmd)
+		if err := d.target.Err(); err != nil && d.login {
+			return err
+		}
+		return run(cmd, args)
+	}
 	f := cmd.Flags()
 	f.BoolVar(&d.login, "login", false, "with --listen, require clients to log in with a token of the cluster as the password")
 	f.StringVar(&d.cert, "tls-cert", "", "with --listen, the TLS certificate of this server; weir ca creates one")

@@ -7,7 +7,7 @@ import (
 
 // Kafka returns the brokers of the cluster's Kafka connections, as settings. The cluster tells no secrets.
 func (c *Cluster) Kafka(ctx context.Context) (map[string]string, error) {
-	token, err := c.mine()
+	token, err := c.target.Credential()
 	if err != nil {
 		return nil, err
 	}
@@ -19,7 +19,7 @@ func (c *Cluster) Kafka(ctx context.Context) (map[string]string, error) {
 	}
 	all, err := client.Connections(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the cluster at %s does not say where Kafka is, so name the brokers with --kafka: %w", c.jobManagers, err)
+		return nil, fmt.Errorf("the cluster at %s does not say where Kafka is, so name the brokers with --kafka: %w", c.target.Address, err)
 	}
 	settings := map[string]string{}
 	for _, k := range all.Connections {

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,16 +14,13 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 )
 
 // A Cluster is asked through its job managers' REST API.
 type Cluster struct {
-	jobManagers string // with commas between them
-	keys        cluster.KeyFiles
-	token       string // of who runs the command
+	target *target.Target
 
 	mu     sync.Mutex
 	client *api.Client      // nil before the first request
@@ -43,19 +39,12 @@ const (
 	most    = 1000             // tokens that are remembered
 )
 
-// AddFlags lets a command say where the cluster is, and who runs it.
-func (c *Cluster) AddFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringVar(&c.jobManagers, "job-manager", "127.0.0.1:8081", "REST address of a job manager, which verifies tokens; separate several with commas")
-	f.StringVar(&c.keys.CA, "tls-ca", "", "certificate of the cluster's certificate authority, if the cluster uses TLS")
-	f.StringVar(&c.keys.Secret, "secret-file", "", "file with the cluster secret, which grants the admin role")
-	f.StringVar(&c.token, "token", "", "access token from weir token create, needed for databases with restricted access")
-	cli.ByVariable(cmd, "job-manager", "tls-ca", "secret-file", "token")
-}
+// Of returns the cluster of a command that has the flags of target.AddFlags.
+func Of(cmd *cobra.Command) *Cluster { return &Cluster{target: target.Find(cmd, ".")} }
 
 // Me returns who runs the command.
 func (c *Cluster) Me(ctx context.Context) (catalog.Person, error) {
-	token, err := c.mine()
+	token, err := c.target.Credential()
 	if err != nil {
 		return catalog.Person{}, err
 	}
@@ -65,31 +54,19 @@ func (c *Cluster) Me(ctx context.Context) (catalog.Person, error) {
 // Writer returns who runs a command that writes to an open database. A lake needs no cluster, so that is
 // nobody in particular if the command has no token or no job manager answers.
 func (c *Cluster) Writer(ctx context.Context) (catalog.Person, error) {
-	if c.token == "" {
+	if c.target.Token == "" || c.target.Err() != nil {
 		return catalog.Person{}, nil
 	}
-	who, err := c.Who(ctx, c.token)
+	who, err := c.Who(ctx, c.target.Token)
 	if silent(err) {
 		return catalog.Person{}, nil
 	}
 	return who, err
 }
 
-// mine returns what who runs the command says.
-func (c *Cluster) mine() (string, error) {
-	if c.token != "" {
-		return c.token, nil
-	}
-	k, err := cluster.LoadKeys(cluster.KeyFiles{Secret: c.keys.Secret})
-	if err != nil {
-		return "", err
-	}
-	return k.Secret(), nil
-}
-
 // Knows tells who runs the command whether there is a token of a name.
 func (c *Cluster) Knows(ctx context.Context, name string) (bool, error) {
-	token, err := c.mine()
+	token, err := c.target.Credential()
 	if err != nil {
 		return false, err
 	}
@@ -139,12 +116,12 @@ func silent(err error) bool {
 // as returns a client that sends a token. c.mu is held.
 func (c *Cluster) as(token string) (*api.Client, error) {
 	if c.client == nil {
-		tls, err := cluster.UserTLS(c.keys.CA)
+		err := c.target.Err()
+		if err == nil {
+			c.client, err = c.target.Client(api.Options{Timeout: patient})
+		}
 		if err != nil {
 			return nil, err
-		}
-		if c.client, err = api.NewClient(api.Options{Addresses: strings.Split(c.jobManagers, ","), TLS: tls, Timeout: patient}); err != nil {
-			return nil, fmt.Errorf("--job-manager: %w", err)
 		}
 	}
 	return c.client.WithToken(token), nil

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/target"
 )
 
 // log applies entries at once, as a single voter does.
@@ -47,7 +48,7 @@ func TestWho(t *testing.T) {
 		api.Errorf(api.Unavailable, "no job manager leads").Write(w)
 	}))
 	defer electing.Close()
-	c := &Cluster{jobManagers: electing.URL + ", " + server.URL}
+	c := &Cluster{target: &target.Target{Cluster: target.Cluster{Address: electing.URL + ", " + server.URL}}}
 	for _, tt := range []struct {
 		token string
 		want  catalog.Person

@@ -11,12 +11,11 @@ import (
 
 // Sinks returns what asks the cluster where its jobs write tables, with a token or, for "", as the user who runs
 // cmd. Where the cluster does not say, the answer is empty and cmd prints a warning. There is no warning when
-// nothing answers at the default address, because a lake needs no cluster.
+// no cluster is named and none answers, because a lake needs no cluster.
 func (c *Cluster) Sinks(cmd *cobra.Command) func(ctx context.Context, token string) []catalog.Sink {
 	return func(ctx context.Context, token string) []catalog.Sink {
 		sinks, err := c.sinks(ctx, token)
-		named := c.jobManagers != cmd.Flags().Lookup("job-manager").DefValue
-		if err != nil && (named || !silent(err)) {
+		if err != nil && (c.target.Named || !silent(err)) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: could not check whether a job writes the table; such a job will stop: GET /sinks: %v\n", err)
 		}
 		return sinks
@@ -25,7 +24,7 @@ func (c *Cluster) Sinks(cmd *cobra.Command) func(ctx context.Context, token stri
 
 func (c *Cluster) sinks(ctx context.Context, token string) (sinks []catalog.Sink, err error) {
 	if token == "" {
-		if token, err = c.mine(); err != nil {
+		if token, err = c.target.Credential(); err != nil {
 			return nil, err
 		}
 	}

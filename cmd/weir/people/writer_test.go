@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/target"
 )
 
 // A command that writes is bound by the role of its token, and needs no cluster without one.
@@ -13,7 +14,7 @@ func TestWriter(t *testing.T) {
 	k.Log = log{k.Book}
 	server := serveMe(k)
 	writer := func(token string) (catalog.Person, error) {
-		return (&Cluster{jobManagers: server.URL, token: token}).Writer(t.Context())
+		return (&Cluster{target: &target.Target{Cluster: target.Cluster{Address: server.URL, Token: token}}}).Writer(t.Context())
 	}
 	for _, role := range []token.Role{token.Viewer, token.Operator} {
 		said, err := k.Create(string(role), role, 0)

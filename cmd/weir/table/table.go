@@ -6,14 +6,10 @@
 package table
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -42,8 +38,8 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "table",
 		Short: "Read, change and maintain Delta Lake tables",
-		Long: `Works on the Delta table at a path or a URI (file://, s3://, gs://, az:// or abfss://). It needs no
-cluster. To address tables by name, use weir sql or weir catalog.
+		Long: `Works on a table of the lake, such as gold.carts, or on the Delta table at a path or a URI (file://,
+s3://, gs://, az:// or abfss://). It needs no cluster.
 
 Conditions (--where, --on) are Spark SQL expressions. They support comparisons, arithmetic, and, or,
 not, in, between, like, is null, is distinct from, case, cast, and functions such as coalesce,
@@ -51,13 +47,15 @@ upper, substring and year. Write strings and times in single quotes, names with 
 backticks, and binary values as X'00FF'.`,
 		Example: `  weir table create lake/orders --columns 'id long not null, day date' --partition-by day
   weir table append lake/orders --from rows.parquet
-  weir table show lake/orders --where "day = '2026-01-31'" --limit 5`,
+  weir table show lake/orders --where "day = '2026-01-31'" --limit 5
+  weir table history gold.carts --env prod`,
 	}
 	cli.Group(cmd, "Read", infoCommand(), schemaCommand(), filesCommand(), historyCommand(), diffCommand(), showCommand(), exportCommand(), cdfCommand(), followCommand())
 	cli.Group(cmd, "Change", createCommand(), convertCommand(), appendCommand(), deleteCommand(), mergeCommand(), restoreCommand(), alterCommand(), propertiesCommand())
 	cli.Group(cmd, "Maintain", optimizeCommand(), vacuumCommand(), checkpointCommand(), fsckCommand())
 	for _, c := range cmd.Commands() {
 		c.PreRunE = func(cmd *cobra.Command, _ []string) error { return checkFlags(cmd) } // before anything is changed
+		AcceptNames(c)
 	}
 	return cmd
 }
@@ -90,23 +88,10 @@ func (f *flags) open(ctx context.Context, uri string) (*deltalake.Table, error) 
 		return nil, err
 	}
 	t, err := deltalake.Open(ctx, f.meter, deltalake.TableOptions{})
-	if folder := inLake(uri); errors.Is(err, deltalake.ErrNotFound) && folder != "" {
-		return nil, fmt.Errorf("%s is a name for weir sql, weir table takes a folder: %s", uri, folder)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("table %s: %w", plain(uri), err)
 	}
 	return t, nil
-}
-
-// inLake returns the folder of a table that is named as in weir sql, if the lake on this machine has
-// it.
-func inLake(name string) string {
-	folder := filepath.Join(cmp.Or(os.Getenv("WEIR_LAKE"), filepath.Join("weir-data", "lake")), strings.ReplaceAll(name, ".", string(filepath.Separator)))
-	if _, err := os.Stat(filepath.Join(folder, "_delta_log")); err != nil || strings.ContainsAny(name, `/\`) {
-		return ""
-	}
-	return folder
 }
 
 // snapshot opens the version that the flags ask for; only the newest needs the newest to

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // stamp is how times are shown.
@@ -105,7 +106,7 @@ func (o *readOptions) offsets(ctx context.Context, adm *kadm.Client, topic strin
 	}
 	at, err := time.Parse(time.RFC3339, o.from)
 	if err != nil {
-		ago, err := time.ParseDuration(o.from)
+		ago, err := duration.Parse(o.from)
 		if err != nil || ago < 0 {
 			return nil, fmt.Errorf("--from %q: want start, end, an offset, a time such as 2026-12-18T15:04:05Z, or a duration such as 10m", o.from)
 		}

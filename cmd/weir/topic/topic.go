@@ -19,42 +19,39 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 )
 
-// defaultManager and defaultBroker are where a cluster and a broker listen by default.
-const defaultManager, defaultBroker = "127.0.0.1:8081", "127.0.0.1:9092"
-
-// A Finder asks the cluster whose job manager listens at an address for its Kafka.
-type Finder func(ctx context.Context, manager string) (brokers string, err error)
+// defaultBroker is where a broker listens by default.
+const defaultBroker = "127.0.0.1:9092"
 
 // where is the Kafka of a command.
 type where struct {
-	find             Finder
-	brokers, manager string
-	cmd              *cobra.Command
+	target  *target.Target
+	brokers string // set by connect
 }
 
 // Command is weir topic.
-func Command(find Finder) *cobra.Command {
+func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "topic", Short: "Create, write and read Kafka topics",
-		Long: `Works on the Kafka of the cluster at --job-manager, which with weir dev is the embedded broker by
-default. Use --kafka to name brokers directly.`,
+		Long: `Works on the Kafka of the project or of the cluster at --job-manager, which with weir dev is the
+embedded broker by default. Use --kafka to name brokers directly.`,
 		Example: `  weir topic create orders --partitions 4
   weir topic write orders < orders.jsonl
   weir topic read orders --follow --long`,
 	}
-	w := &where{find: find}
+	w := new(where)
 	subs := []*cobra.Command{listCommand(w), describeCommand(w), createCommand(w), deleteCommand(w), writeCommand(w), readCommand(w)}
 	for _, c := range subs {
-		c.Flags().StringVar(&w.brokers, "kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
-		c.Flags().StringVar(&w.manager, "job-manager", defaultManager, "REST address of the cluster whose Kafka is used")
+		c.Flags().String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
+		cli.NameVariables(c, "kafka")
+		target.AddFlags(c)
 		run := c.RunE
 		c.RunE = func(cmd *cobra.Command, args []string) error {
-			w.cmd = cmd
+			w.target = target.Find(cmd, ".")
 			return run(cmd, args)
 		}
-		cli.ByVariable(c, "job-manager")
 		cmd.AddCommand(c)
 	}
 	return cmd
@@ -62,18 +59,19 @@ default. Use --kafka to name brokers directly.`,
 
 // connect finds the brokers and reaches one of them.
 func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
-	none := "no Kafka answers at %s, which --kafka names: %w"
-	if w.brokers == "" {
-		found, err := w.find(ctx, w.manager)
-		switch {
-		case err == nil:
-			w.brokers, none = found, "no Kafka answers at %s, which the cluster at "+w.manager+" names: %w"
-		case w.cmd.Flags().Changed("job-manager"):
-			return nil, err
-		default:
-			w.brokers, none = defaultBroker, "no cluster answers at "+w.manager+" and no Kafka at %s: start weir dev, or name one with --job-manager or --kafka: %w"
-		}
+	t := w.target
+	found, err := t.Kafka(ctx)
+	none := "no Kafka answers at %s, which the cluster at " + t.Address + " names: %w"
+	switch {
+	case err == nil && t.Brokers() != "":
+		none = "no Kafka answers at %s, which --kafka names: %w"
+	case err == nil:
+	case t.Named || t.Env != "" || t.Err() != nil:
+		return nil, err
+	default:
+		found, none = defaultBroker, "no cluster answers at "+t.Address+" and no Kafka at %s: start weir dev, or name one with --job-manager or --kafka: %w"
 	}
+	w.brokers = found
 	cl, err := browse.ConnectKafka(ctx, append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...))...)
 	if err != nil {
 		return nil, fmt.Errorf(none, w.brokers, err)

@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -35,17 +36,18 @@ func newWorld(t *testing.T) *world {
 			t.Error(err)
 		}
 	})
+	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"connections": [{"kind": "kafka", "name": "default", "bootstrap.servers": %q}]}`, b.Addr())
+	}))
+	t.Cleanup(cluster.Close)
+	t.Setenv("WEIR_JOB_MANAGER", cluster.URL)
 	return &world{t, b.Addr()}
 }
 
 // run is weir topic.
 func (w *world) run(ctx context.Context, in string, out io.Writer, args ...string) error {
-	cmd := Command(func(_ context.Context, manager string) (string, error) {
-		if manager != defaultManager {
-			return "", errors.New("no job manager answers at " + manager)
-		}
-		return w.addr, nil
-	})
+	cmd := Command()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
 	cmd.SetIn(strings.NewReader(in))
 	cmd.SetOut(out)

@@ -46,9 +46,11 @@ func TestGoJobNamesTable(t *testing.T) {
 	if got := s.ids(); !slices.Equal(got, upTo(0, 3)) {
 		t.Errorf("the folder gold/t has %v", got)
 	}
-	if got := take[item](s, openReader[item](s, e, nil), 3); len(got) != 3 {
+	r := openReader[item](s, e, nil)
+	if got := take[item](s, r, 3); len(got) != 3 {
 		t.Errorf("the source read %v", got)
 	}
+	ok(t, r.Close())
 }
 
 // A job that has written a folder with a dot in its name continues there, and never moves to another table.
@@ -65,9 +67,11 @@ func TestGoJobKeepsFolderWithDot(t *testing.T) {
 	if got := s.ids(); len(got) != 0 {
 		t.Errorf("the folder gold/t has %v", got)
 	}
-	if got := take[item](s, openReader[item](s, e, nil), 3); len(got) != 3 {
+	r := openReader[item](s, e, nil)
+	if got := take[item](s, r, 3); len(got) != 3 {
 		t.Errorf("the source read %v", got)
 	}
+	ok(t, r.Close())
 
 	ok(t, os.Rename(dotted, dotted+"-away"))
 	_, err := s.sink().OpenWriter(t.Context(), e, map[int][]byte{0: state})

@@ -142,11 +142,14 @@ func Locate(path, root string) (string, error) {
 // sqlName is the name of a table in a database.
 var sqlName = regexp.MustCompile(`^[^./\\:]+(\.[^./\\:]+)+$`)
 
+// IsName reports whether a path has the form of a name in SQL, such as bronze.orders.
+func IsName(path string) bool { return sqlName.MatchString(path) }
+
 // Find is Locate for paths that may be names as in SQL, where bronze.orders is the folder bronze/orders. A table
 // whose own folder is called bronze.orders stays that one. open is cloud.Open where it is nil.
 func Find(ctx context.Context, path, root string, open func(ctx context.Context, uri string) (deltalake.Store, error)) (string, error) {
 	at, err := Locate(path, root)
-	if err != nil || !sqlName.MatchString(path) {
+	if err != nil || !IsName(path) {
 		return at, err
 	}
 	if open == nil {
@@ -174,7 +177,7 @@ func folderOf(name string) string {
 // Candidates returns the places among which Find chooses, without I/O.
 func Candidates(path, root string) (places []string) {
 	paths := []string{path}
-	if sqlName.MatchString(path) {
+	if IsName(path) {
 		paths = append(paths, folderOf(path))
 	}
 	for _, p := range paths {
