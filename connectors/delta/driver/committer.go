@@ -44,6 +44,9 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if o.cfg.compact {
 		c.compactor = newCompactor(o, env, s.clock())
 	}
+	if o.cfg.replaces {
+		return &replacer{main: c}, nil
+	}
 	return c, nil
 }
 
@@ -82,6 +85,9 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	var prepared []files
 	rows, bytes := int64(0), int64(0)
 	for _, h := range handles {
+		if h.Seq == spi.ProgressSeq { // of a rebuild
+			continue
+		}
 		var f files
 		if err := json.Unmarshal(h.Data, &f); err != nil {
 			return "", fmt.Errorf("%s: table %q: the files that subtask %d prepared in epoch %d cannot be read: %w: %w", who, c.cfg.path, h.Subtask, h.Epoch, err, spi.ErrStop)

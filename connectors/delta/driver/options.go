@@ -41,6 +41,9 @@ type config struct {
 	compactSet  bool // compact was declared: the table's property does not matter
 	minFiles    int
 	properties  map[string]string
+
+	replaces     bool  // the sink's rows replace the table's; see replacer
+	replaceAfter int64 // the last epoch of the jobs that wrote the old rows
 }
 
 // changes tells whether rows come and go: those that remain are the table's.
@@ -83,6 +86,9 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 		compactSet:  o.Has("auto_compact"),
 		minFiles:    int(o.Whole("compact_min_files")),
 		properties:  properties,
+
+		replaces:     o.Has(replaceOption),
+		replaceAfter: o.Whole(replaceOption),
 	}
 	switch o.Text("compression") {
 	case "zstd":

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // Spec describes the Delta connector.
@@ -100,6 +101,8 @@ var sinkOptions = []spec.Option{
 	{Name: "named", Type: spec.Boolean, Internal: true},    // tells older task managers that the path may be a name as in SQL
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true}, // the schema of rows that have no Go type
+	{Name: replaceOption, Type: spec.Integer, Internal: true},
+	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,
 }
 

@@ -355,9 +355,10 @@ func (w *writer) flush(c command) {
 	}
 }
 
-// due tells whether the next Prepare is to hand everything over.
+// due tells whether the next Prepare is to hand everything over. During a rebuild it always is, because rows that wait
+// would be missing from the commit that replaces the table's.
 func (w *writer) due(last bool) bool {
-	return last || w.cfg.interval == 0 || w.late || w.enough.Load() || w.since != 0 && w.env.Now()-w.since >= w.cfg.interval.Microseconds()
+	return last || w.cfg.interval == 0 || w.cfg.stages(w.filer.table, w.env) || w.late || w.enough.Load() || w.since != 0 && w.env.Now()-w.since >= w.cfg.interval.Microseconds()
 }
 
 // Prepare makes the rows durable. With the first epoch after commit_interval, with

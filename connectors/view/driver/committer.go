@@ -283,7 +283,7 @@ func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 	}
 	staging := c.staging
 	main.files, c.staging = staging.files, nil
-	c.warn("the staging log was not deleted", errors.Join(staging.sweeper.sweep(ctx, c.target, staging), c.stagingStore(cp.build).deleteLog(ctx)))
+	c.warn("the staging log was not deleted", errors.Join(staging.sweeper.sweep(ctx, c.target, staging), c.stagingStore(cp.build).DeleteLog(ctx)))
 	return nil
 }
 

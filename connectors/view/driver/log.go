@@ -3,10 +3,9 @@ package driver
 import (
 	"context"
 	"errors"
-	"iter"
 	"slices"
-	"strings"
 
+	delta "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/failpoint"
@@ -57,7 +56,7 @@ func (t *target) createLog(ctx context.Context, store deltalake.Store) (*log, er
 
 func newLog(ctx context.Context, table *deltalake.Table) (*log, error) {
 	l := &log{table: table}
-	_, l.staging = table.Store().(stagingStore)
+	_, l.staging = table.Store().(delta.StagingStore)
 	return l, l.refresh(ctx)
 }
 
@@ -118,75 +117,7 @@ func continues(l *log, changed uint64) error {
 	return stop("it lacks changes that the job has committed, as if its folder had been replaced by an older copy: put the table back, or %s", rebuild)
 }
 
-// A stagingStore is the folder of a view, with the staging log of a build in place of the Delta log.
-type stagingStore struct {
-	deltalake.Store
-	dir string
-}
-
-func (t *target) stagingStore(build string) stagingStore {
-	return stagingStore{t.store, stagingDir + build + "/"}
-}
-
-func (s stagingStore) moved(path string) string {
-	if name, ok := strings.CutPrefix(path, deltaLog); ok {
-		return s.dir + name
-	}
-	return path
-}
-
-func (s stagingStore) Get(ctx context.Context, path string) ([]byte, error) {
-	return s.Store.Get(ctx, s.moved(path))
-}
-
-func (s stagingStore) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
-	return s.Store.GetRange(ctx, s.moved(path), off, n)
-}
-
-func (s stagingStore) Stat(ctx context.Context, path string) (deltalake.ObjectInfo, error) {
-	info, err := s.Store.Stat(ctx, s.moved(path))
-	info.Path = path
-	return info, err
-}
-
-func (s stagingStore) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
-	return func(yield func(deltalake.ObjectInfo, error) bool) {
-		for info, err := range s.Store.List(ctx, s.moved(prefix), s.moved(after)) {
-			if name, ok := strings.CutPrefix(info.Path, s.dir); ok {
-				info.Path = deltaLog + name
-			}
-			if !yield(info, err) {
-				return
-			}
-		}
-	}
-}
-
-func (s stagingStore) Put(ctx context.Context, path string, data []byte) error {
-	return s.Store.Put(ctx, s.moved(path), data)
-}
-
-func (s stagingStore) PutIfAbsent(ctx context.Context, path string, data []byte) error {
-	return s.Store.PutIfAbsent(ctx, s.moved(path), data)
-}
-
-func (s stagingStore) Create(ctx context.Context, path string) (deltalake.ObjectWriter, error) {
-	return s.Store.Create(ctx, s.moved(path))
-}
-
-func (s stagingStore) Delete(ctx context.Context, path string) error {
-	return s.Store.Delete(ctx, s.moved(path))
-}
-
-// deleteLog deletes the staging log, and no data file.
-func (s stagingStore) deleteLog(ctx context.Context) error {
-	for info, err := range s.Store.List(ctx, s.dir, "") {
-		if err == nil {
-			err = s.Store.Delete(ctx, info.Path)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// stagingStore returns the folder of the view with the staging log of a build.
+func (t *target) stagingStore(build string) delta.StagingStore {
+	return delta.StagingStore{Store: t.store, Dir: stagingDir + build + "/"}
 }

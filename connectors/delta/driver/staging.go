@@ -1,0 +1,112 @@
+package driver
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+const deltaLog = "_delta_log/"
+
+// CaughtUp reports whether the commit handles of a checkpoint tell of the progress of sources, and all of these have once
+// had nothing left to read. Staged rows are complete from then on.
+func CaughtUp(handles []dataflow.CommitHandle) (bool, error) {
+	told := false
+	for _, h := range handles {
+		if h.Seq != spi.ProgressSeq {
+			continue
+		}
+		var p spi.Progress
+		if err := json.Unmarshal(h.Data, &p); err != nil {
+			return false, fmt.Errorf("the input positions of checkpoint %d are damaged: %w: %w", h.Epoch, err, spi.ErrStop)
+		}
+		if told = true; p.Operator != h.Sink && (!p.CaughtUp || p.Partial) {
+			return false, nil
+		}
+	}
+	return told, nil
+}
+
+// A StagingStore is the folder of a table, with a staging log in place of the Delta log. Both logs name data files in
+// the same folder, so one commit can give the table the rows of the staging log without copying them.
+type StagingStore struct {
+	deltalake.Store
+	Dir string // of the staging log, with a slash at its end
+}
+
+func (s StagingStore) moved(path string) string {
+	if name, ok := strings.CutPrefix(path, deltaLog); ok {
+		return s.Dir + name
+	}
+	return path
+}
+
+// Get implements deltalake.Store.
+func (s StagingStore) Get(ctx context.Context, path string) ([]byte, error) {
+	return s.Store.Get(ctx, s.moved(path))
+}
+
+// GetRange implements deltalake.Store.
+func (s StagingStore) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
+	return s.Store.GetRange(ctx, s.moved(path), off, n)
+}
+
+// Stat implements deltalake.Store.
+func (s StagingStore) Stat(ctx context.Context, path string) (deltalake.ObjectInfo, error) {
+	info, err := s.Store.Stat(ctx, s.moved(path))
+	info.Path = path
+	return info, err
+}
+
+// List implements deltalake.Store.
+func (s StagingStore) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
+	return func(yield func(deltalake.ObjectInfo, error) bool) {
+		for info, err := range s.Store.List(ctx, s.moved(prefix), s.moved(after)) {
+			if name, ok := strings.CutPrefix(info.Path, s.Dir); ok {
+				info.Path = deltaLog + name
+			}
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+// Put implements deltalake.Store.
+func (s StagingStore) Put(ctx context.Context, path string, data []byte) error {
+	return s.Store.Put(ctx, s.moved(path), data)
+}
+
+// PutIfAbsent implements deltalake.Store.
+func (s StagingStore) PutIfAbsent(ctx context.Context, path string, data []byte) error {
+	return s.Store.PutIfAbsent(ctx, s.moved(path), data)
+}
+
+// Create implements deltalake.Store.
+func (s StagingStore) Create(ctx context.Context, path string) (deltalake.ObjectWriter, error) {
+	return s.Store.Create(ctx, s.moved(path))
+}
+
+// Delete implements deltalake.Store.
+func (s StagingStore) Delete(ctx context.Context, path string) error {
+	return s.Store.Delete(ctx, s.moved(path))
+}
+
+// DeleteLog deletes the staging log, and no data file.
+func (s StagingStore) DeleteLog(ctx context.Context) error {
+	for info, err := range s.Store.List(ctx, s.Dir, "") {
+		if err == nil {
+			err = s.Store.Delete(ctx, info.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
