@@ -2,9 +2,12 @@ package jobmanager
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // StartOf returns the checkpoint in the cluster's store that a submission would start from, or nil if there is none.
@@ -20,6 +23,22 @@ func (m *Manager) StartOf(ctx context.Context, s Submission) (*checkpoint.Source
 		return nil, err
 	}
 	return m.Source(ctx, s.Pipeline, rec.Epoch)
+}
+
+// Last returns the newest job of a pipeline, live or not, or nil if none is remembered.
+func (m *Manager) Last(name dataflow.Pipeline) *fsm.Job {
+	for _, j := range slices.Backward(m.machine.jobs()) {
+		if j.Pipeline == name {
+			return m.machine.job(j.ID)
+		}
+	}
+	return nil
+}
+
+// Drained reports whether the last job of a pipeline has read all its input.
+func (m *Manager) Drained(name dataflow.Pipeline) bool {
+	_, err := m.machine.pipeline(name).Start()
+	return errors.As(err, new(*fsm.DrainedError))
 }
 
 // Numbering is what a pipeline has numbered so far. It is zero for a new pipeline.

@@ -12,6 +12,7 @@ type Status struct {
 	Phase      fsm.Phase
 	Attempt    dataflow.Attempt
 	Checkpoint dataflow.Epoch // the job's newest complete one; 0 if it has none or has ended
+	Committed  dataflow.Epoch // likewise, of those whose output all sinks have committed
 }
 
 // Statuses returns the status of every job, oldest first.
@@ -22,6 +23,9 @@ func (m *Manager) Statuses() (all []Status) {
 			for _, e := range p.Epochs {
 				if e.Epoch > j.After {
 					s.Checkpoint = max(s.Checkpoint, e.Epoch)
+				}
+				if e.Epoch > j.After && e.Finished {
+					s.Committed = max(s.Committed, e.Epoch)
 				}
 			}
 		}

@@ -349,8 +349,7 @@ func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error)
 
 // run submits a job, in place of old where that is given.
 func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
-	if m, err := pack.Open(r.Pack); err == nil && m.Kind == pack.KindSQL {
-		planning := c.rebuilds.planning(dataflow.Pipeline(cmp.Or(r.Name, m.Name)))
+	if planning := c.rebuilds.planningOf(r); planning != nil {
 		planning.Lock()
 		defer planning.Unlock()
 	}
@@ -359,6 +358,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		s, err = c.firstSubmission(ctx, r)
 	} else {
 		s, err = c.submission(ctx, r, old)
+	}
+	if err == nil {
+		err = c.keepReplacing(ctx, &s, r.Restore)
 	}
 	if err != nil {
 		return "", err

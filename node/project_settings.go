@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -170,16 +168,7 @@ func (o ownSettings) settle(ctx context.Context, s *jobmanager.Submission, given
 	if s.Settings, err = o.admit(ctx, withoutChannels(given)); err != nil || s.Settings == nil {
 		return err
 	}
-	if o.c.awaitLevel(ctx, control.Projects); o.c.level() < control.Projects {
-		return errors.New("not all job managers can give a job connections of its own yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-	}
-	_, members := o.c.Members()
-	for _, m := range members {
-		if m.Speaks.Most < control.Projects {
-			return fmt.Errorf("task manager %s runs an older weir, which cannot give a job connections of its own: upgrade it first", m.Name)
-		}
-	}
-	return nil
+	return o.c.checkSpeaks(ctx, control.Projects, "give a job connections of its own")
 }
 
 // differ reports whether the settings of a request would change the connections that a job has.

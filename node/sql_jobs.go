@@ -7,15 +7,18 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -23,20 +26,6 @@ import (
 // sqlJobs decides which plan a submitted SQL job runs. That depends on the plan whose state it takes over, so the pack
 // that runs may be one that is made here of both.
 type sqlJobs struct{ c *Cluster }
-
-// checkVersions refuses an SQL job in a cluster with a node that could not run it.
-func (j sqlJobs) checkVersions(ctx context.Context) error {
-	if j.c.awaitLevel(ctx, control.SQLJobs); j.c.level() < control.SQLJobs {
-		return errors.New("not all job managers can run SQL jobs yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-	}
-	_, members := j.c.Members()
-	for _, m := range members {
-		if m.Speaks.Most < control.SQLJobs {
-			return fmt.Errorf("task manager %s runs an older weir, which cannot run SQL jobs: upgrade it first", m.Name)
-		}
-	}
-	return nil
-}
 
 // open returns the SQL job in a pack that is kept here or in the store, or nil if the pack holds another kind of job.
 func (j sqlJobs) open(ctx context.Context, sum string) (*sqljob.Job, error) {
@@ -91,7 +80,7 @@ func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore 
 // succeed gives a submission the plan that takes over the state of its pipeline. It returns the scans that must read
 // their inputs again. restore is the savepoint of the request.
 func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore string) (*rereads, error) {
-	if err := j.checkVersions(ctx); err != nil {
+	if err := j.c.checkSpeaks(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
 		return nil, err
 	}
 	next, err := j.open(ctx, s.PackHash)
@@ -140,34 +129,34 @@ func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore 
 	return &rereads{j.c, u.Rereads, from}, j.keep(ctx, s, u.Job)
 }
 
-// appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
-func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
+// sameTable reports whether two names, paths or URLs mean the same table.
+func (c *Cluster) sameTable(a, b string) bool {
 	placeOf := func(table string) string {
-		at, _ := driver.Locate(table, j.c.opts.Lake) // its connector reports a path that is wrong
-		if folders := j.c.inLake(table); len(folders) > 0 {
-			at = filepath.Join(folders...)
+		at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
+		if folders := c.inLake(table); len(folders) > 0 {
+			at = strings.ToLower(filepath.Join(folders...))
 		}
 		return at
 	}
+	return placeOf(a) == placeOf(b)
+}
+
+// appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
+func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
 	for _, job := range j.c.Jobs.Jobs() {
 		for _, op := range job.Plan.Graph.Operators {
 			if job.Phase.Terminal() || op.Kind != dataflow.KindSource {
 				continue
 			}
 			for _, d := range j.c.opts.connectors().Datasets(op) {
-				i := slices.IndexFunc(tables, func(table string) bool { return placeOf(table) == placeOf(d.Name) })
-				if d.Kind == spec.LakeTable && i >= 0 && !takesChanges(op.Connector.Options) {
+				i := slices.IndexFunc(tables, func(table string) bool { return j.c.sameTable(table, d.Name) })
+				if d.Kind == spec.LakeTable && i >= 0 && !lineage.TakesChanges(op.Connector.Options) {
 					all = append(all, jobmanager.Reader{Pipeline: job.Pipeline, Source: op.Name, Table: tables[i]})
 				}
 			}
 		}
 	}
 	return all
-}
-
-// takesChanges reports whether a Delta source with some stored options reads updates and deletes.
-func takesChanges(options map[string]string) bool {
-	return options[spec.FollowOption] == spec.FollowChanges || options["changes"] == "feed" || options["rows"] == "static"
 }
 
 // A historyChecker is a source driver that can tell whether its input still has all that was read.
@@ -194,18 +183,20 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 			errs = append(errs, fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err))
 		}
 	}
-	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.ends(&s.Graph) {
+	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.c.inputsEnd(&s.Graph) {
 		errs = append(errs, fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh, which rebuilds all its views", views[0]))
 	}
 	return r.c.opts.Secrets.HideError(errors.Join(errs...))
 }
 
-func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (err error) {
+func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {
 	if scan.Twin == "" {
 		return nil
 	}
-	env := spi.Env{Pipeline: s.Pipeline, Operator: dataflow.OperatorID(scan.Scan), Parallelism: 1, Log: r.c.opts.Log}
-	env.Connector = *s.Graph.Operator(env.Operator).Connector
+	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	if err != nil {
+		return err
+	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
 	if again, ok := source.(spi.Rereadable); !ok || !again.Rereadable(env.Connector) {
 		return fmt.Errorf("its %s source does not keep its records for a second reader: store them in a table first, and read that", env.Connector.Kind)
@@ -214,24 +205,28 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 	if !ok {
 		return nil
 	}
-	if env.Settings, err = (jobRuntime{r.c}).Settings(s.Settings); err != nil {
-		return err
-	}
-	if env.Connector.Options, err = r.c.opts.Secrets.RevealAll(env.Connector.Options); err != nil {
-		return err
-	}
 	var read []dataflow.SplitState
 	if r.from != nil {
 		for _, part := range r.from.Parts {
 			read = append(read, part.Operators[dataflow.OperatorID(scan.Twin)].Splits...)
 		}
 	}
+	if lister, ok := source.(spi.Skipper); ok && r.from == nil && r.c.Jobs.Live(s.Pipeline) == nil {
+		// The positions are gone with the checkpoints, so any split may have been read.
+		splits, err := lister.ListSplits(ctx, env)
+		if err != nil {
+			return err
+		}
+		for _, id := range splits {
+			read = append(read, dataflow.SplitState{Split: id, Position: []byte("{}")})
+		}
+	}
 	return history.CheckHistory(ctx, env, read)
 }
 
-// ends reports whether all sources of a graph end by themselves.
-func (r *rereads) ends(g *dataflow.Graph) bool {
+// inputsEnd reports whether all sources of a graph end by themselves.
+func (c *Cluster) inputsEnd(g *dataflow.Graph) bool {
 	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
-		return op.Kind == dataflow.KindSource && !spec.Ends(jobRuntime{r.c}.Source(op.Connector.Kind), *op.Connector)
+		return op.Kind == dataflow.KindSource && !spec.Ends(jobRuntime{c}.Source(op.Connector.Kind), *op.Connector)
 	})
 }

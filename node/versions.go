@@ -132,3 +132,17 @@ func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
 		return r, err
 	}
 }
+
+// checkSpeaks refuses what needs a protocol version in a cluster with a node that does not speak it.
+func (c *Cluster) checkSpeaks(ctx context.Context, version int, do string) error {
+	if c.awaitLevel(ctx, version); c.level() < version {
+		return fmt.Errorf("not all job managers can %s yet: upgrade the others, or remove those that are gone for good (weir nodes remove)", do)
+	}
+	_, members := c.Members()
+	for _, m := range members {
+		if m.Speaks.Most < version {
+			return fmt.Errorf("task manager %s runs an older weir, which cannot %s: upgrade it first", m.Name, do)
+		}
+	}
+	return nil
+}

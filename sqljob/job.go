@@ -44,6 +44,8 @@ type header struct {
 	Params map[string]string `json:"parameters,omitempty"`
 	// Generation counts the upgrades that read inputs again. The nodes that one adds have its number in their names.
 	Generation int `json:"generation,omitempty"`
+	// RebuildID names the last Job.Rebuild, until the text changes.
+	RebuildID string `json:"rebuild,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flow.Refusal `json:"replay,omitempty"`
 }

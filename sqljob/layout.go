@@ -26,7 +26,15 @@ func (p placement) nameOf(n *rel.Node) string {
 	if p.stored {
 		return n.Name
 	}
-	return optimize.InGeneration(n.Name, p.generation)
+	return inGeneration(n.Name, p.generation)
+}
+
+// inGeneration returns the name of a node in a generation, whichever generation it is in now.
+func inGeneration(name string, generation int) string {
+	if optimize.GenerationOf(name) > 0 {
+		name = optimize.BaseName(name)
+	}
+	return optimize.InGeneration(name, generation)
 }
 
 // A layout joins the nodes of two plans into one. Nodes with the same name have the same rows and columns, so they

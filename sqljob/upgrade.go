@@ -37,10 +37,14 @@ type Reread struct {
 // force accepts that state is lost, and that the state of a changed INSERT starts empty. With an error, the Upgrade
 // still has the fates of the nodes.
 func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
-	if j.SQL == previous.SQL && maps.Equal(j.Params, previous.Params) {
+	if j.sameText(previous) {
 		return Upgrade{Job: previous, Fates: reusedFates(previous.plan)}, nil
 	}
 	return newPlanner(j.header, j.ownPlan(), previous, force).upgrade()
+}
+
+func (j *Job) sameText(other *Job) bool {
+	return j.SQL == other.SQL && maps.Equal(j.Params, other.Params)
 }
 
 // ownPlan returns the plan of the job's text.
@@ -93,7 +97,7 @@ func placed(o output, generation int, staged bool) placement {
 	p := placement{name: o.Name, op: o.Op, pos: o.Pos, input: o.Inputs[0], generation: generation}
 	if view, ok := o.Op.(rel.Materialize); ok {
 		view.Staged = staged
-		p.name, p.op = optimize.InGeneration(o.Name, generation), view
+		p.name, p.op = inGeneration(o.Name, generation), view
 	}
 	return p
 }
@@ -105,6 +109,8 @@ type planner struct {
 	previous *Job
 	force    bool
 	publish  bool // the staged views have caught up
+	// again has the views that are computed again although their queries have not changed, each with its new generation.
+	again map[string]int
 
 	meanings map[*rel.Node]optimize.Meaning // of the nodes of both plans
 	stored   map[string]*rel.Node           // of the previous plan, by name
@@ -176,12 +182,16 @@ func (p *planner) place(o output, was []output) {
 		if !was[i].staged {
 			visible = &was[i]
 		}
-		if p.meanings[was[i].Node].All == p.meanings[o.Node].All {
+		if p.meanings[was[i].Node].All == p.meanings[o.Node].All && (same == nil || was[i].staged) {
 			same = &was[i]
 		}
 	}
 	if slices.ContainsFunc(was, p.cannotRestore) {
 		p.restart(o)
+		return
+	}
+	if generation, ok := p.again[o.table]; ok && o.view {
+		p.rebuild(o, generation, visible)
 		return
 	}
 	staged := same != nil && same.staged && !p.publish || same == nil && o.view
@@ -196,9 +206,14 @@ func (p *planner) place(o output, was []output) {
 		p.changeInsert(o, *visible)
 	}
 	if staged && visible != nil {
-		p.outputs = append(p.outputs, placement{name: visible.Name, op: visible.Op, input: visible.Inputs[0], stored: true})
-		p.retired[visible.Node] = true
+		p.retire(*visible)
 	}
+}
+
+// retire places an old view, which runs on until the staged one replaces it.
+func (p *planner) retire(old output) {
+	p.outputs = append(p.outputs, placement{name: old.Name, op: old.Op, input: old.Inputs[0], stored: true})
+	p.retired[old.Node] = true
 }
 
 // cannotRestore reports whether an output of the previous plan has a join, and the upgrade adds or removes the TTL. The
@@ -224,7 +239,7 @@ func generationOf(o output) int { return optimize.GenerationOf(o.Inputs[0].Name)
 // missing returns a node below an output of the new plan for which a generation has no state, or nil.
 func (p *planner) missing(o output, generation int) *rel.Node {
 	for _, n := range only(p.next, o.Inputs[0]).Nodes {
-		was := p.stored[optimize.InGeneration(n.Name, generation)]
+		was := p.stored[inGeneration(n.Name, generation)]
 		if n.State().Keeps != "" && (was == nil || p.meanings[was].Rows != p.meanings[n].Rows) {
 			return n
 		}

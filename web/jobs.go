@@ -29,6 +29,8 @@ func (s *server) jobOperations() []operation {
 			summary: "Check what another pack would do to a job's state, and start nothing"},
 		{name: "UpgradeJob", route: "POST /jobs/{id}/upgrade", role: token.Submitter, fails: submitting, handler: withBody(s.upgradeJob),
 			summary: "Let a running job continue with another pack"},
+		{name: "RebuildTables", route: "POST /jobs/{id}/rebuild", role: token.Submitter, fails: submitting, handler: withBody(s.rebuildTables),
+			summary: "Let a job compute some of its tables again, and replace their rows"},
 		{name: "CancelJob", route: "PATCH /jobs/{id}", role: token.Operator, handler: withQuery(s.cancelJob),
 			summary: "Stop a job at once, without a savepoint"},
 		{name: "Flow", route: "POST /jobs/{id}/flow", role: token.Operator, handler: plain(s.flowText),
@@ -88,6 +90,16 @@ func (s *server) upgradeJob(r *http.Request, req api.JobRequest) (api.JobRef, er
 func (s *server) previewUpgrade(r *http.Request, req api.JobRequest) (*api.Preview, error) {
 	defer uploads(s.Uploads).remove(req.Pack)
 	return s.cluster.Preview(r.Context(), node.RunRequest(req), r.PathValue("id"))
+}
+
+func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.RebuildStarted, error) {
+	note(r, "tables", strings.Join(req.Tables, " "))
+	if req.DryRun {
+		note(r, "dry_run", "true")
+	} else if req.Upgrade != nil {
+		defer uploads(s.Uploads).remove(req.Upgrade.Pack)
+	}
+	return s.cluster.Rebuild(r.Context(), r.PathValue("id"), req)
 }
 
 func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, error) {

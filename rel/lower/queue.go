@@ -5,12 +5,21 @@ import (
 
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
 
 // Rejected is the name of the operator that gets the dead letters of a job without a dead-letter queue, or of a test.
 const Rejected = "refused"
+
+// queueSink is the name of the sink that writes the dead-letter queue.
+const queueSink = "errors"
+
+// IsQueue reports whether a sink of a graph gets the dead letters of a plan or of a Go job.
+func IsQueue(op *dataflow.Operator) bool {
+	return op.Name == queueSink && strings.HasSuffix(op.Elem, "record.Row") || strings.HasSuffix(op.Elem, "stream.DeadLetter")
+}
 
 // These follow the name of a source in the step of a dead letter whose record is not a row.
 const (
@@ -35,7 +44,7 @@ func (b *builder) writeDeadLetters() {
 	case b.queue == nil:
 		stream.Discard(union(b.rejected), Rejected)
 	default:
-		stream.Write(union(b.rejected), "errors", b.queue.Stream())
+		stream.Write(union(b.rejected), queueSink, b.queue.Stream())
 	}
 }
 

@@ -1,0 +1,28 @@
+package api
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+)
+
+// A RebuildRequest asks a job to compute some of its tables again, from the start of their inputs.
+type RebuildRequest struct {
+	ID      string      `json:"id" required:"true" doc:"Repeating a request with the same id does not start the rebuild again."`
+	Tables  []string    `json:"tables" required:"true" doc:"Materialized views and Delta tables that the job writes."`
+	Upgrade *JobRequest `json:"upgrade,omitempty" doc:"The version of the job that computes them. The default is its last one."`
+	DryRun  bool        `json:"dry_run,omitempty" doc:"Only check the request. This does not consume an upload."`
+}
+
+// A RebuildStarted names the job that rebuilds the tables.
+type RebuildStarted struct {
+	Job     dataflow.JobID      `json:"jobid,omitempty" doc:"It is missing after a dry run."`
+	Ends    bool                `json:"ends,omitempty" doc:"All inputs of the job end, so the tables are replaced when it has finished."`
+	Readers []jobmanager.Reader `json:"append_only_readers,omitempty" doc:"The sources of running jobs that cannot follow the replacement."`
+}
+
+// RebuildTables starts a rebuild, and does not wait for it. The pipeline need not be running.
+func (c *Client) RebuildTables(ctx context.Context, pipeline string, r RebuildRequest) (RebuildStarted, error) {
+	return call[RebuildStarted](ctx, c, to("POST", "/jobs/{}/rebuild", pipeline).withBody(r))
+}

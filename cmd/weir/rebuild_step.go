@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
+	delta "github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sqljob"
+)
+
+const (
+	rebuildPoll = 100 * time.Millisecond
+	// rebuildRestarts is after how many restarts without a checkpoint the wait for a rebuild ends.
+	rebuildRestarts = 5
+)
+
+// rebuild computes the tables of one job or DAG again, and waits until they are replaced. If req is not nil, the job is
+// upgraded to it in the same step. With dry it only returns why it would refuse. It can be called again for the same r.
+func (c *client) rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
+	for _, name := range r.Tables {
+		if lineage.Parse(name).Kind != api.TableDataset {
+			return fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", name)
+		}
+	}
+	switch r.Kind {
+	case api.DAGResource:
+		return c.rebuildTasks(ctx, r, dry)
+	case api.JobResource:
+		started, err := c.startRebuild(ctx, r, req, dry)
+		if err != nil || dry {
+			return err
+		}
+		return c.during("rebuilding "+strings.Join(r.Tables, ", "), func() error { return c.awaitRebuild(ctx, started) })
+	}
+	return fmt.Errorf("the %s %s has nothing to rebuild: only jobs and DAGs have", r.Kind, r.Name)
+}
+
+func (c *client) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
+	send := func() (err error) {
+		started, err = c.api.RebuildTables(ctx, r.Name, api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry})
+		return orTooOld(err)
+	}
+	if req != nil { // an upload is lost with its leader
+		err = send()
+	} else {
+		err = c.api.AcrossLeaders(ctx, send)
+	}
+	return started, err
+}
+
+// awaitRebuild waits until a job has replaced the tables that it rebuilds. The job does that whether or not anybody
+// waits, at a checkpoint. This asks for checkpoints, at growing intervals, so that a short rebuild is over soon.
+func (c *client) awaitRebuild(ctx context.Context, started api.RebuildStarted) error {
+	id, w := string(started.Job), rebuildWatch{ends: started.Ends, restarts: -1}
+	for round, next := 0, 2; ; round++ {
+		var j jobmanager.Info
+		err := c.api.AcrossLeaders(ctx, func() (err error) {
+			j, err = c.job(ctx, id)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%w; the rebuild continues without this command", err)
+		}
+		if done, err := w.step(&j); done || err != nil {
+			return err
+		}
+		if j.Phase == fsm.Running && !w.ends && (round >= next || w.published) {
+			next = round + min(max(round/2, 2), 100)
+			_, _ = c.api.TakeCheckpoint(ctx, id) // if it fails, the job takes another
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), rebuildPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// A rebuildWatch tells from successive descriptions of a job whether its rebuild is over.
+type rebuildWatch struct {
+	ends      bool           // the job ends by itself
+	published bool           // the job was seen without a staged sink
+	newest    dataflow.Epoch // until then, the newest checkpoint
+	restarts  int            // of the job when that was first seen
+}
+
+func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
+	var last fsm.EpochRecord
+	if own := j.Own(); len(own) > 0 {
+		last = own[len(own)-1]
+	}
+	stagesViews := sqljob.Rebuilding(&j.Plan.Graph) != nil
+	switch {
+	case j.Phase == fsm.Finished && last.Kind == checkpoint.Final && !stagesViews:
+		return true, nil
+	case j.Phase.Terminal():
+		return false, fmt.Errorf("%s is %s before it has replaced its tables: %s", j.ID, j.Phase, firstLine(j.Reason))
+	case w.published && slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > w.newest && e.Finished }):
+		return true, nil // views are replaced by the first commit after their old nodes are gone
+	case !w.published && (last.Epoch > w.newest || w.restarts < 0):
+		w.newest, w.restarts = last.Epoch, j.Restarts
+	case j.Restarts-w.restarts >= rebuildRestarts:
+		return false, errors.New(string(j.ID) + " keeps failing, and its old tables stay until it runs: " + firstLine(j.Reason))
+	}
+	w.published = !w.ends && !stagesViews && !delta.Replaces(&j.Plan.Graph)
+	return false, nil
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// tableOf returns the path of the table that a Delta sink or a view writes, or "" for another operator.
+func (c *Cluster) tableOf(op *dataflow.Operator) string {
+	if op.Kind != dataflow.KindSink || op.Connector == nil || op.Connector.Kind != delta.Kind && op.Connector.Kind != view.Kind {
+		return ""
+	}
+	return view.WithoutQuery(op.Connector.Options[view.TableOption]) // which the Delta sink calls the same
+}
+
+// writersOf returns the Delta sinks and the views of a graph that write a table.
+func (c *Cluster) writersOf(g *dataflow.Graph, table string) (all []*dataflow.Operator) {
+	for i := range g.Operators {
+		if path := c.tableOf(&g.Operators[i]); path != "" && c.sameTable(path, table) {
+			all = append(all, &g.Operators[i])
+		}
+	}
+	return all
+}
+
+// otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
+func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
+	for _, j := range r.c.Jobs.Jobs() {
+		if j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal()) && r.c.writersOf(&j.Plan.Graph, table) != nil {
+			return j.Pipeline
+		}
+	}
+	return ""
+}
+
+// keepsLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
+// has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
+func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
+	table := r.c.tableOf(op)
+	return lower.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
+}
+
+// checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
+func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
+	c, table := r.c, r.c.tableOf(op)
+	switch {
+	case r.keepsLetters(op):
+		return nil
+	case table == "":
+		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
+	case !lower.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return c.sameTable(named, table) }):
+		return fmt.Errorf("it also writes %s: rebuild that table too", table)
+	case op.Connector.Kind == view.Kind:
+		return nil
+	}
+	if writers := c.writersOf(&s.Graph, table); writers[0] != op {
+		return fmt.Errorf("its sinks %q and %q both write %s, and each would replace the rows of the other: write the table with one sink", writers[0].Name, op.Name, table)
+	}
+	if other := r.otherWriter(table, false); other != "" {
+		return fmt.Errorf("the job %s writes %s too, and its rows would be lost: give each job a table of its own", other, table)
+	}
+	env, err := c.connectorEnv(s, op.Name)
+	if err != nil {
+		return err
+	}
+	return driver.Sink{}.CheckReplacing(ctx, env)
+}
+
+// checkInputs refuses a submission if one of its sources cannot give it all the rows that the pipeline has read.
+func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) error {
+	from, err := r.lastCheckpoint(ctx)
+	if err != nil {
+		return err
+	}
+	before := &r.last.Graph
+	if from != nil {
+		before = &from.Plan.Graph
+	}
+	var errs []error
+	for _, op := range s.Graph.Operators {
+		if op.Kind != dataflow.KindSource {
+			continue
+		}
+		scan := sqljob.Reread{Scan: string(op.Name), Twin: r.twinOf(op, before)}
+		if err := (&rereads{c: r.c, from: from}).checkScan(ctx, s, scan); err != nil {
+			errs = append(errs, fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w", s.Pipeline, optimize.BaseName(scan.Scan), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// lastCheckpoint returns the pipeline's newest checkpoint, or nil if none is kept.
+func (r rebuild) lastCheckpoint(ctx context.Context) (*checkpoint.Manifest, error) {
+	info, err := r.c.Jobs.Job(string(r.last.ID))
+	if err != nil || len(info.Epochs) == 0 {
+		return nil, err
+	}
+	at, err := r.c.Jobs.Source(ctx, info.Pipeline, info.Epochs[len(info.Epochs)-1].Epoch)
+	if err != nil {
+		return nil, err
+	}
+	return at.Manifest, nil
+}
+
+// twinOf returns the source of an earlier graph that has read the input of another one, or "" if that input is new.
+func (r rebuild) twinOf(source dataflow.Operator, before *dataflow.Graph) string {
+	connectors := r.c.opts.connectors()
+	twin := ""
+	for _, was := range before.Operators {
+		if was.Kind != dataflow.KindSource || was.Connector.Kind != source.Connector.Kind || !slices.Equal(connectors.Datasets(was), connectors.Datasets(source)) {
+			continue
+		}
+		if twin == "" || was.Name == source.Name {
+			twin = string(was.Name)
+		}
+	}
+	if twin == "" && before.Operator(source.Name) != nil { // it reads more or fewer topics or paths
+		twin = string(source.Name)
+	}
+	return twin
+}
+
+// checkWorkers refuses a Go job whose own process is too old to replace the rows of a table.
+func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
+	apart, err := r.c.loader.command(s.Pack)
+	if err != nil || apart == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
+		return err
+	}
+	r.startReplacing(&s.Graph, 0)
+	trial, err := r.c.Jobs.Preview(ctx, s, r.last.ID)
+	if err == nil && trial.Refused != "" {
+		err = fmt.Errorf("the process of the job %s cannot rebuild its tables; if an older weir built it, build it again: %s", s.Pipeline, trial.Refused)
+	}
+	return err
+}
+
+// connectorEnv returns what the job manager gives the driver of a source or a sink that it asks about a submission.
+func (c *Cluster) connectorEnv(s *jobmanager.Submission, name dataflow.OperatorID) (env spi.Env, err error) {
+	env = spi.Env{Pipeline: s.Pipeline, Operator: name, Parallelism: 1, Log: c.opts.Log, Connector: *s.Graph.Operator(name).Connector}
+	if env.Settings, err = (jobRuntime{c}).Settings(s.Settings); err != nil {
+		return env, err
+	}
+	env.Connector.Options, err = c.opts.Secrets.RevealAll(env.Connector.Options)
+	return env, err
+}

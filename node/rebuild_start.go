@@ -1,0 +1,218 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// Rebuild lets the job of a pipeline compute some of its tables again, and returns when that has started. rebuilds
+// finishes it.
+//
+// Views get new nodes beside those of the job, whose other outputs keep their state. For any other table the job starts
+// from scratch, with Delta sinks that replace the rows of their tables.
+func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildRequest) (started api.RebuildStarted, err error) {
+	if req.ID == "" || len(req.Tables) == 0 {
+		return started, api.Errorf(api.InvalidRequest, "a rebuild needs an id and at least one table")
+	}
+	info, err := c.Jobs.Job(pipeline)
+	if err != nil {
+		return started, err
+	}
+	if err := c.checkSpeaks(ctx, control.Projects, "rebuild tables"); err != nil {
+		return started, err
+	}
+	planning := c.rebuilds.planning(info.Pipeline)
+	planning.Lock()
+	defer planning.Unlock()
+	r := rebuild{RebuildRequest: req, c: c, last: c.Jobs.Last(info.Pipeline)}
+	if r.last == nil {
+		return started, api.Errorf(api.NotFound, "the cluster no longer has a job of %s: run it first", info.Pipeline)
+	}
+	started.Readers = sqlJobs{c}.appendReaders(req.Tables)
+	version, err := r.version(ctx)
+	if err != nil {
+		return started, err
+	}
+	started.Ends = c.inputsEnd(&version.Graph)
+	s, err := r.submission(ctx, version)
+	switch {
+	case err != nil || req.DryRun:
+	case s == nil:
+		started.Job = r.last.ID
+	default:
+		started.Job, err = r.submit(context.WithoutCancel(ctx), *s) // a client that leaves must not leave the job stopped
+	}
+	return started, c.opts.Secrets.HideError(err)
+}
+
+// A rebuild is a request to rebuild, with the newest job of its pipeline.
+type rebuild struct {
+	api.RebuildRequest
+	c    *Cluster
+	last *fsm.Job
+}
+
+func (r rebuild) live() bool { return !r.last.Phase.Terminal() }
+
+// submission returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
+func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	sinks, err := r.sinks(&s.Graph)
+	if err != nil {
+		return nil, err
+	}
+	isTable := func(op *dataflow.Operator) bool { return op.Connector.Kind != view.Kind }
+	if slices.ContainsFunc(sinks, isTable) || r.c.inputsEnd(&s.Graph) {
+		return r.fromScratch(ctx, s)
+	}
+	return r.beside(ctx, s, sinks)
+}
+
+// version returns the submission of the code that is to run, without state.
+func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err error) {
+	switch {
+	case r.Upgrade == nil:
+		s, err = r.c.continuation(ctx, r.last)
+	case r.Upgrade.Restore != "" || len(r.Upgrade.State) > 0:
+		err = api.Errorf(api.InvalidRequest, "a rebuild starts at the beginning of its inputs: leave out the savepoint and the state")
+	default:
+		req := RunRequest(*r.Upgrade)
+		req.Name, req.Fresh = string(r.last.Pipeline), true
+		req.Forget = slices.DeleteFunc(slices.Clone(req.Forget), func(name string) bool { // this rebuild may have done it
+			_, given := r.last.Params[name]
+			return !given
+		})
+		s, err = r.c.submission(ctx, req, r.last)
+	}
+	s.Fresh, s.Replaces = true, ""
+	return s, err
+}
+
+// sinks returns the operators of a graph that write the tables.
+func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) {
+	for _, table := range r.Tables {
+		writers := r.c.writersOf(g, table)
+		if len(writers) == 0 {
+			return nil, fmt.Errorf("the job %s has no Delta sink and no materialized view for %s; a sink with a failover, a buffer or retries cannot be rebuilt", r.last.Pipeline, table)
+		}
+		all = append(all, writers...)
+	}
+	return all, nil
+}
+
+// beside turns a submission without state into one that rebuilds the views of some sinks and keeps all other state.
+func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, sinks []*dataflow.Operator) (*jobmanager.Submission, error) {
+	from, err := r.lastCheckpoint(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.Fresh = false
+	sum := r.last.PackHash
+	if r.live() {
+		s.Replaces = r.last.ID
+	} else if from != nil {
+		sum = from.Pack
+	}
+	next, err := sqlJobs{r.c}.open(ctx, s.PackHash)
+	if err != nil {
+		return nil, err
+	}
+	previous, err := sqlJobs{r.c}.open(ctx, sum)
+	if err != nil {
+		return nil, err
+	}
+	if next == nil || previous == nil {
+		return nil, fmt.Errorf("%s was not an SQL job, so its views cannot be rebuilt beside it: run it with --fresh", s.Pipeline)
+	}
+	var views []string
+	for _, op := range sinks {
+		views = append(views, op.Connector.Options[view.TableOption])
+	}
+	u, err := next.Rebuild(previous, r.ID, views, s.SkipState)
+	if err != nil || r.live() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
+		return nil, err
+	}
+	s.SkipState = s.SkipState || u.Drops
+	if err := r.c.withPlan(ctx, &s, u.Job); err != nil {
+		return nil, err
+	}
+	return &s, errors.Join(r.c.mayTouch(ctx, &s), (&rereads{r.c, u.Rereads, from}).check(ctx, &s))
+}
+
+// fromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
+func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	s.Mark = "rebuild " + r.ID
+	same := r.Upgrade == nil || s.PackHash == r.last.PackHash && maps.Equal(s.Params, r.last.Params) && maps.Equal(s.Settings, r.last.Settings)
+	if r.last.Request == s.Mark && same && (r.live() || r.c.Jobs.Drained(s.Pipeline)) {
+		return nil, nil
+	}
+	if sqljob.Rebuilding(&s.Graph) != nil { // without state, the old views have nothing to run on with
+		if err := r.c.withoutOldViews(ctx, &s); err != nil {
+			return nil, err
+		}
+	}
+	var errs []error
+	for i := range s.Graph.Operators {
+		if op := &s.Graph.Operators[i]; op.Kind == dataflow.KindSink && op.Connector != nil {
+			errs = append(errs, r.checkOutput(ctx, &s, op))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
+	}
+	return &s, errors.Join(r.c.mayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
+}
+
+// submit starts the job of a submission.
+func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
+	c := r.c
+	c.dropLayouts(ctx, &s.Graph)
+	c.sharing.RLock()
+	defer c.sharing.RUnlock()
+	if s.PackHash != "" {
+		if err := errors.Join(c.loader.packs.KeepHost(s.Pack), c.share(ctx, s.Pack)); err != nil {
+			return "", err
+		}
+	}
+	if !s.Fresh {
+		if err := c.keepReplacing(ctx, &s, ""); err != nil {
+			return "", err
+		}
+		return c.Jobs.Submit(ctx, s)
+	}
+	// The last checkpoint stays until the new job has its own. A job that cannot take one is cancelled.
+	if r.live() && c.Jobs.Rest(ctx, r.last.ID) != nil && c.Jobs.Live(s.Pipeline) != nil {
+		if err := c.Jobs.Cancel(ctx, r.last.ID); err != nil {
+			return "", err
+		}
+	}
+	r.startReplacing(&s.Graph, c.Jobs.Numbering(s.Pipeline).Epoch)
+	id, err := c.Jobs.Submit(ctx, s)
+	if err != nil {
+		return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
+	}
+	return id, nil
+}
+
+// startReplacing lets the Delta sinks of a graph replace the rows that the epochs up to one have written.
+func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
+	g.Operators = slices.Clone(g.Operators)
+	for i, op := range g.Operators {
+		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsLetters(&op) {
+			g.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
+		}
+	}
+}
