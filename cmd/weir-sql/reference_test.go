@@ -5,6 +5,8 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/weirstream/weir/cmd/weir/cli/clitest"
 )
 
@@ -20,4 +22,12 @@ func TestReference(t *testing.T) {
 	}
 	clitest.Golden(t, "testdata/commands.json", string(text)+"\n", *rewrite,
 		"go test ./cmd/weir-sql -run Reference -rewrite && go test ./cmd/weir -run Reference -rewrite")
+}
+
+func TestVocabulary(t *testing.T) {
+	for path, cmd := range map[string]*cobra.Command{"weir sql": command(), "weir bench tpch": tpchCommand(), "weir verify": verifyCommand()} {
+		for _, misfit := range clitest.Misfits(path, cmd, clitest.Exceptions{}) {
+			t.Error(misfit)
+		}
+	}
 }

@@ -45,7 +45,7 @@ packs, and for clusters that run only signed packs.`,
 				return err
 			}
 			if isJobFile(args[0]) {
-				return localCompiler(cmd, opts.Params).build(cmd, args[0], opts.Out, opts.Sign)
+				return localCompiler(cmd, opts.Params).build(cmd, args[0], opts.Out, opts.Sign, asJSON)
 			}
 			if kind := kindOfFile(args[0]); kind != unknownFile {
 				return wrongKindError{args[0], kind, "the folder of a Go job, a .yaml flow or an SQL job"}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
 // caOptions is what the command line of weir ca says.
@@ -18,6 +19,7 @@ type caOptions struct {
 	hosts                  []string
 	renew                  bool
 	rotateSecret, rotateCA string
+	format                 cli.Format
 }
 
 func caCommand() *cobra.Command {
@@ -58,6 +60,7 @@ nodes, and check with weir nodes keys that they have them.`,
 	f.BoolVar(&o.renew, "renew", false, "replace the certificates and keys of the named processes; without --host, they keep their host names")
 	f.StringVar(&o.rotateSecret, "rotate-secret", "", "take a step towards a new cluster secret: add, switch or drop")
 	f.StringVar(&o.rotateCA, "rotate-ca", "", "take a step towards a new certificate authority: add, switch or drop; switch renews all certificates in --dir")
+	cli.AddFormat(cmd, &o.format)
 	cmd.MarkFlagsMutuallyExclusive("renew", "rotate-secret", "rotate-ca")
 	return cmd
 }
@@ -79,11 +82,21 @@ func (o caOptions) sign(w io.Writer, names []string) (err error) {
 	if err != nil {
 		return err
 	}
+	files := map[string]map[string]string{} // of each process, by the flags that take them
 	for _, name := range names {
 		if err := sign(a, name, o.hosts, now); err != nil {
 			return err
 		}
-		sayKeys(w, o.dir, name)
+		files[name] = map[string]string{}
+		for _, k := range keyFiles(o.dir, name) {
+			files[name][k[0]] = k[1]
+		}
+		if o.format != "json" {
+			sayKeys(w, o.dir, name)
+		}
+	}
+	if o.format == "json" {
+		return cli.PrintJSON(w, files)
 	}
 	return nil
 }
@@ -97,6 +110,9 @@ func (o caOptions) rotate(w io.Writer, authority bool) error {
 	changed, err := o.takeStep(step, authority)
 	if err != nil {
 		return fmt.Errorf("%s: %w", flag, err)
+	}
+	if o.format == "json" {
+		return cli.PrintJSON(w, map[string][]string{"changed": changed})
 	}
 	for _, path := range changed {
 		fmt.Fprintln(w, "changed", path)
@@ -123,7 +139,13 @@ func (o caOptions) takeStep(step cluster.Step, authority bool) (changed []string
 // sayKeys prints the part of a process's configuration that names its keys.
 func sayKeys(w io.Writer, dir, name string) {
 	fmt.Fprintf(w, "# %s\n", name)
-	for _, k := range [][2]string{{"tls-ca", "ca.pem"}, {"tls-cert", name + ".pem"}, {"tls-key", name + "-key.pem"}, {"secret-file", "secret"}} {
-		fmt.Fprintf(w, "%s: %s\n", k[0], filepath.Join(dir, k[1]))
+	for _, k := range keyFiles(dir, name) {
+		fmt.Fprintf(w, "%s: %s\n", k[0], k[1])
 	}
+}
+
+// keyFiles returns the flags that name the keys of a process, each with its file.
+func keyFiles(dir, name string) [][2]string {
+	in := func(file string) string { return filepath.Join(dir, file) }
+	return [][2]string{{"tls-ca", in("ca.pem")}, {"tls-cert", in(name + ".pem")}, {"tls-key", in(name + "-key.pem")}, {"secret-file", in("secret")}}
 }

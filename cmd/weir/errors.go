@@ -31,20 +31,25 @@ no queue can skip a record with weir errors skip.`,
   weir errors show prices k3v5xq2m7pda
   weir errors replay prices.yaml`,
 	}
-	cmd.AddCommand(c.errorsList(), c.errorsShow(), c.errorsReplay(), c.errorsDone(), c.errorsSkip())
+	for _, sub := range []*cobra.Command{c.errorsList(), c.errorsShow(), c.errorsReplay(), c.errorsDone()} {
+		addParams(sub, "the job")
+		cmd.AddCommand(sub)
+	}
+	cmd.AddCommand(c.errorsSkip())
 	return cmd
 }
 
-// afterFirst splits what follows a command's first argument into the rest and the parameters behind --.
+// afterFirst splits what follows a command's first argument into the rest and the parameters.
 func afterFirst(cmd *cobra.Command, args []string) (rest []string, params map[string]string, err error) {
-	rest, params = args[1:], map[string]string{}
-	if at := cmd.ArgsLenAtDash(); at >= 0 {
-		rest, err = args[1:max(at, 1)], parsePairs("parameter", args[max(at, 1):], params)
+	at := len(args)
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		at = max(dash, 1)
 	}
-	return rest, params, err
+	params, err = paramsOf(cmd, args[at:])
+	return args[1:at], params, err
 }
 
-// flowOf reads the flow or the SQL job that a command names first. Parameters are those behind --, then those of the
+// flowOf reads the flow or the SQL job that a command names first. Parameters are those given, then those of the
 // flow that runs; rest is what stands between.
 func (c *client) flowOf(cmd *cobra.Command, args []string) (f jobfile.Definition, params map[string]string, rest []string, err error) {
 	rest, said, err := afterFirst(cmd, args)

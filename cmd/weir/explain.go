@@ -2,66 +2,123 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/sqljob"
 )
 
 func explainCommand() *cobra.Command {
-	var format cli.Format
+	var x examiner
 	var logical bool
 	cmd := &cobra.Command{
-		Use: "explain FLOW.yaml | JOB.sql | DIR [-- KEY=VALUE ...]", Short: "Show the graph of a flow or an SQL job and its delivery guarantees", Args: cobra.MinimumNArgs(1),
+		Use: "explain FILE | DIR [-- KEY=VALUE ...]", Short: "Show what a job, an SQL script or a DAG does", Args: cobra.MinimumNArgs(1),
 		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
 reasons. For an SQL job it also shows each node of the plan with its key, its change mode, the state
-that it keeps and when that is freed, and the plans of the file's EXPLAIN statements. It needs no
-cluster.`,
+that it keeps and when that is freed, and the plans of the file's EXPLAIN statements.
+
+It also shows the operators of a Go job, the tasks and next runs of a DAG, and the statements of a
+batch SQL script with the plans of its queries. It takes packs too, and needs no cluster.`,
 		Example: `  weir explain orders.yaml
   weir explain orders.yaml --plan
-  weir explain revenue.sql`,
+  weir explain revenue.sql --param region=north
+  weir explain nightly.yaml -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			params := map[string]string{}
-			if err := parsePairs("parameter", args[1:], params); err != nil {
+			if err := x.start(cmd, args[:1], args[1:]); err != nil {
 				return err
 			}
-			found, err := jobFiles(args[0])
+			found, err := x.find()
 			if err != nil {
 				return err
 			}
 			found.nameScripts(cmd.ErrOrStderr())
-			all, texts := map[string]any{}, map[string]func(io.Writer){}
-			for _, path := range found.files {
-				d, err := localCompiler(cmd, params).read(cmd.Context(), path)
-				if err == nil {
-					all[path], texts[path], err = explanation(d, params, logical)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			if !logical && len(found.files) == 1 && found.files[0] == args[0] {
-				return format.Print(cmd.OutOrStdout(), all[args[0]], texts[args[0]])
-			}
-			return format.Print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				for i, path := range found.files {
-					fmt.Fprintf(w, "%s%s\n\n", strings.Repeat("\n", min(i, 1)), path)
-					texts[path](w)
-				}
-			})
+			return x.explain(cmd.Context(), found.files, logical)
 		},
 	}
-	cli.AddFormat(cmd, &format)
-	cmd.Flags().BoolVar(&logical, "plan", false, "show the logical plan, with the columns and their types after each step")
-	target.AddLakeFlags(cmd)
+	x.addFlags(cmd)
+	cmd.Flags().BoolVar(&logical, "plan", false, "show the logical plan of a flow or an SQL job, with the columns and their types after each step")
 	return cmd
+}
+
+// explain prints what files do. With onlyPlan, it prints only the logical plans of flows and SQL jobs.
+func (x *examiner) explain(ctx context.Context, files []string, onlyPlan bool) (err error) {
+	all, texts := map[string]any{}, map[string]func(io.Writer){}
+	for _, path := range files {
+		if all[path], texts[path], err = x.explainFile(ctx, path, onlyPlan); err != nil {
+			return err
+		}
+	}
+	x.warnUnused()
+	if !onlyPlan && len(files) == 1 && slices.Equal(files, x.named) {
+		return x.format.Print(x.cmd.OutOrStdout(), all[files[0]], texts[files[0]])
+	}
+	return x.format.Print(x.cmd.OutOrStdout(), all, func(w io.Writer) {
+		for i, path := range files {
+			fmt.Fprintf(w, "%s%s\n\n", strings.Repeat("\n", min(i, 1)), path)
+			texts[path](w)
+		}
+	})
+}
+
+// explainFile returns what explains a file in JSON, and the function that writes it as text.
+func (x *examiner) explainFile(ctx context.Context, path string, onlyPlan bool) (any, func(io.Writer), error) {
+	switch kindToExamine(path) {
+	case dagFile, pythonFile:
+		all, err := x.readDAGs(ctx, path)
+		if err != nil {
+			return nil, nil, err
+		}
+		return explainDAGs(all, time.Now())
+	case goFolder, goPackFile:
+		g, err := x.goGraph(ctx, path)
+		return g, func(w io.Writer) { printGraph(w, &g) }, err
+	case sqlFile:
+		x.use(x.params)
+		s, err := readScript(path)
+		if err != nil {
+			return nil, nil, err
+		}
+		return s.explain(ctx, sqlFlags(x.cmd, x.params))
+	default: // its reader names any other kind
+		d, err := x.job(ctx, path)
+		if err != nil {
+			return nil, nil, err
+		}
+		params := map[string]string{}
+		maps.Copy(params, d.Given(x.jobs.params))
+		if slices.Contains(x.named, path) {
+			maps.Copy(params, x.params) // it refuses those that it does not have
+		}
+		return explanation(d, params, onlyPlan)
+	}
+}
+
+func printGraph(w io.Writer, g *dataflow.Graph) {
+	to := map[dataflow.OperatorID][]string{}
+	for _, e := range g.Edges {
+		to[e.From] = append(to[e.From], string(e.To))
+	}
+	fmt.Fprintln(w, "OPERATOR\tKIND\tGOES TO\tSTATE\tWHAT IT DOES")
+	for _, op := range g.Operators {
+		kind, states := op.Type, []string{}
+		if op.Connector != nil {
+			kind += " " + op.Connector.Kind
+		}
+		for _, s := range op.States {
+			states = append(states, s.Name)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", op.Name, kind, cmp.Or(strings.Join(to[op.Name], ", "), "-"), cmp.Or(strings.Join(states, ", "), "-"), cmp.Or(op.Description, "-"))
+	}
 }
 
 // explanation returns what explains a job in JSON, and the function that writes it as text.

@@ -23,7 +23,7 @@ type fileKind struct {
 
 var (
 	flowFile    = fileKind{"a flow", "check it with weir check FILE, or run it with weir run FILE"}
-	dagFile     = fileKind{"a DAG", "check it with weir dag explain FILE, or schedule it with weir dag submit FILE"}
+	dagFile     = fileKind{"a DAG", "check it with weir check FILE, or schedule it with weir dag submit FILE"}
 	pythonFile  = fileKind{"a Python file", "if it defines Airflow DAGs, schedule them with weir dag submit FILE"}
 	sqlFile     = fileKind{"a SQL script", "run it with weir sql -f FILE"}
 	sqlJobFile  = fileKind{"an SQL job", "check it with weir check FILE, or run it with weir run FILE"}
@@ -32,6 +32,8 @@ var (
 	flumeFile   = fileKind{"a Flume configuration", "run it with weir agent FILE, or convert it with weir flow import FILE"}
 	nifiFile    = fileKind{"a NiFi flow definition", "convert it with weir flow import FILE"}
 	packFile    = fileKind{"a pack", "run it with weir run FILE"}
+	goFolder    = fileKind{"a Go job", "run it with weir run FILE"} // only kindToExamine tells these two
+	goPackFile  = fileKind{"the pack of a Go job", "run it with weir run FILE"}
 	unknownFile = fileKind{}
 )
 

@@ -32,11 +32,10 @@ func TestWrongKindOfFile(t *testing.T) {
 	defer cluster.Close()
 	t.Setenv("WEIR_JOB_MANAGER", cluster.URL)
 
-	const isDAG = "dag.yaml is a DAG, not a flow: check it with weir dag explain dag.yaml, or schedule it with weir dag submit dag.yaml"
+	const isDAG = "dag.yaml is a DAG, not a flow: check it with weir check dag.yaml, or schedule it with weir dag submit dag.yaml"
 	const isFlow = "flow.yaml is a flow, not a DAG: check it with weir check flow.yaml"
 	for args, want := range map[string]string{
-		"run x.sql":              "x.sql is a SQL script, not a job: run it with weir sql -f x.sql",
-		"run x.py":               "x.py is a Python file, not a job: if it defines Airflow DAGs",
+
 		"run job.go":             "job.go is a Go source file, not a job: pass the folder",
 		"run job.jar":            "job.jar is a Java archive, not a job",
 		"run agent.conf":         "agent.conf is a Flume configuration, not a job: run it with weir agent agent.conf",
@@ -46,19 +45,18 @@ func TestWrongKindOfFile(t *testing.T) {
 		"upgrade f x.sql":        "x.sql is a SQL script, not a job",
 		"plan x.sql --against f": "x.sql is a SQL script, not a job",
 		"inspect pack x.sql":     "x.sql is a SQL script, not a pack",
-		"check x.sql":            "x.sql is a SQL script, not a flow",
-		"check dag.yaml":         isDAG,
-		"test dag.yaml":          isDAG,
-		"explain dag.yaml":       isDAG,
-		"run dag.yaml":           isDAG,
-		"build x.sql":            "x.sql is a SQL script, not the folder of a Go job",
-		"build dag.yaml":         isDAG,
-		"agent dag.yaml":         isDAG,
-		"errors list dag.yaml":   isDAG,
-		"dag explain flow.yaml":  isFlow,
-		"dag test flow.yaml":     isFlow,
-		"dag submit flow.yaml":   isFlow,
-		"dag submit x.sql":       "x.sql is a SQL script, not a DAG",
+
+		"check job.go":          "job.go is a Go source file, not a flow",
+		"test agent.conf":       "agent.conf is a Flume configuration, not a flow",
+		"explain nifi.json":     "nifi.json is a NiFi flow definition, not a flow",
+		"build x.sql":           "x.sql is a SQL script, not the folder of a Go job",
+		"build dag.yaml":        isDAG,
+		"agent dag.yaml":        isDAG,
+		"errors list dag.yaml":  isDAG,
+		"dag explain flow.yaml": isFlow,
+		"dag test flow.yaml":    isFlow,
+		"dag submit flow.yaml":  isFlow,
+		"dag submit x.sql":      "x.sql is a SQL script, not a DAG",
 	} {
 		_, _, err := weir(t, strings.Fields(args)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
@@ -71,7 +69,7 @@ func TestWrongKindOfFile(t *testing.T) {
 	if _, said, err := weir(t, "check", "."); err != nil || said != "skipped: "+isDAG+"\nskipped: x.sql is a SQL script, not a job: run it with weir sql -f x.sql\n" {
 		t.Errorf("weir check of a folder with a flow and a DAG: error %v, said %q", err, said)
 	}
-	if out, _, err := weir(t, "check", "--json", "dag.yaml"); err == nil || !strings.Contains(out, isDAG) {
-		t.Errorf("weir check --json of a DAG: error %v, printed %q, want the mistake as JSON", err, out)
+	if out, _, err := weir(t, "check", "--json", "job.go"); err == nil || !strings.Contains(out, "is a Go source file") {
+		t.Errorf("weir check --json of a Go file: error %v, printed %q, want the mistake as JSON", err, out)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
@@ -93,10 +94,13 @@ func (c compiler) pack(ctx context.Context, path, to, sign string) error {
 }
 
 // build makes a pack that is named after its file unless out is given.
-func (c compiler) build(cmd *cobra.Command, file, out, sign string) (err error) {
+func (c compiler) build(cmd *cobra.Command, file, out, sign string, asJSON bool) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if slices.Contains([]string{"name", "fix", "static", "weir-source", "json"}, f.Name) || f.Name == "param" && !jobfile.IsSQL(file) {
+		if slices.Contains([]string{"name", "fix", "static", "weir-source"}, f.Name) {
 			err = fmt.Errorf("--%s applies to Go jobs, and %s is %s", f.Name, file, cmp.Or(kindOfFile(file), flowFile).name)
+		}
+		if f.Name == "param" && !jobfile.IsSQL(file) {
+			err = fmt.Errorf("--param applies to Go jobs and SQL jobs: %s is a flow, which is packed unchanged and gets its parameters from weir run", file)
 		}
 	})
 	if err != nil {
@@ -105,6 +109,13 @@ func (c compiler) build(cmd *cobra.Command, file, out, sign string) (err error) 
 	out = cmp.Or(out, strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))+pack.Suffix)
 	if err := c.pack(cmd.Context(), file, out, sign); err != nil {
 		return err
+	}
+	if asJSON {
+		m, err := pack.Open(out)
+		if err != nil {
+			return err
+		}
+		return cli.PrintJSON(cmd.OutOrStdout(), pack.Built{Path: out, Name: m.Name, Kind: m.Kind})
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), out)
 	return err

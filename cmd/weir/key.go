@@ -2,9 +2,11 @@ package main
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/pack"
 )
 
@@ -14,7 +16,8 @@ func keyCommand() *cobra.Command {
 		Long:    `A cluster whose job managers have --signers runs only packs and DAGs that were signed with one of those keys.`,
 		Example: `  weir key new release.key`,
 	}
-	cmd.AddCommand(&cobra.Command{
+	var format cli.Format
+	create := &cobra.Command{
 		Use: "new FILE", Short: "Create a signing key and print its public key", Args: cobra.ExactArgs(1),
 		Long: `Writes a new private key to FILE, for use with weir build --sign and weir dag submit --sign, and prints
 the public key. Pass the public key to the job managers with --signers. Keep FILE private.`,
@@ -24,9 +27,10 @@ the public key. Pass the public key to the job managers with --signers. Keep FIL
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), name)
-			return nil
+			return format.Print(cmd.OutOrStdout(), map[string]string{"public_key": name}, func(w io.Writer) { fmt.Fprintln(w, name) })
 		},
-	})
+	}
+	cli.AddFormat(create, &format)
+	cmd.AddCommand(create)
 	return cmd
 }

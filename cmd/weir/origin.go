@@ -101,6 +101,7 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 			})
 		},
 	}
+	addParams(cmd, "the flow")
 	cmd.Flags().StringVar(&sink, "sink", "", "sink whose table holds the row (default: the first sink)")
 	return cmd
 }

@@ -14,7 +14,7 @@ import (
 
 func (c *client) planCommand() *cobra.Command {
 	var against string
-	req := jobmanager.Request{Params: map[string]string{}}
+	var req jobmanager.Request
 	cmd := &cobra.Command{
 		Use: "plan FLOW.yaml | JOB.sql | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Check whether a new version of a job can restore its state", Args: cobra.MinimumNArgs(1),
 		Long: `Compares a new version of a job with the newest checkpoint of the version that is running or ran
@@ -24,11 +24,11 @@ job it says of each node whether its state is reused or rebuilt, and why.
 The command fails if the new version would lose state or could not resume.`,
 		Example: `  weir plan orders.yaml --against orders
   weir plan revenue.sql --against revenue`,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if against == "" {
 				return errors.New("weir plan: name the job or pipeline to compare with in --against: weir list shows them")
 			}
-			if err := parsePairs("parameter", args[1:], req.Params); err != nil {
+			if req.Params, err = paramsOf(cmd, args[1:]); err != nil {
 				return err
 			}
 			p, err := c.preview(cmd.Context(), cmd.ErrOrStderr(), against, args[0], req)
@@ -41,6 +41,7 @@ The command fails if the new version would lose state or could not resume.`,
 			return errors.New(p.Refused)
 		},
 	}
+	addParams(cmd, "the new version")
 	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state the new version would restore")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "accept the loss of the state of operators and fields that no longer exist")

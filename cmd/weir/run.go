@@ -28,29 +28,38 @@ import (
 
 func (c *client) runCommand() *cobra.Command {
 	var req jobmanager.Request
-	var params, tables []string
+	var tables []string
+	var dags dagReader
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "run FLOW.yaml | JOB.sql | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Submit a job to a cluster", Args: cobra.MinimumNArgs(1),
+		Use: "run FILE | FOLDER [-- KEY=VALUE ...]", Short: "Run a job, an SQL script or a DAG", Args: cobra.MinimumNArgs(1),
 		Long: `Submits a flow, an SQL job, a pack or the Go job in a folder, waits until it is running, and prints
-its id. A folder is built first. Arguments after -- are parameters of the job.
+its id. A folder is built first. Arguments after -- are parameters, like those of --param.
 
 If the pipeline has checkpoints, the job resumes from the newest one. If another version of the job
 is running, it is upgraded and keeps its state. A parameter keeps the value that the pipeline was
 last given, unless --forget names it or --fresh is given. A job that fails while starting is
-cancelled, unless --detached is given.`,
+cancelled, unless --detached is given.
+
+A DAG in YAML or an Airflow file is submitted, which also starts its schedule, and one run of it is
+started. A batch SQL script runs as with weir sql -f.`,
 		Example: `  weir run orders.yaml
   weir run revenue.sql
-  weir run ./shop -p 4 -- region=north
+  weir run ./shop -p 4 --param region=north
+  weir run nightly.yaml
   weir run orders.yaml --bounded                # process the existing input, then finish
   weir run shop.wj --restore "$SAVEPOINT"       # the location that weir stop printed
   weir run shop.wj --state totals=debug.totals  # with state from a table`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			req.Params = map[string]string{}
-			if err := parsePairs("parameter", append(params, args[1:]...), req.Params); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.Params, err = paramsOf(cmd, args[1:]); err != nil {
 				return err
 			}
-			var err error
+			switch kindOfFile(args[0]) {
+			case sqlFile:
+				return c.runScript(cmd, args[0], req.Params)
+			case dagFile, pythonFile:
+				return c.runDAG(cmd, &dags, args[0], req.Params)
+			}
 			if req.State, err = stateTablesOf(tables); err != nil {
 				return err
 			}
@@ -123,7 +132,8 @@ cancelled, unless --detached is given.`,
 	f.BoolVar(&req.Bounded, "bounded", false, "run as a batch job: read what topics, tables and folders hold now, fire all windows, and finish")
 	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
-	f.StringArrayVar(&params, "param", nil, "parameter of the job, as KEY=VALUE; may be repeated")
+	addParams(cmd, "the job, the script or the run of the DAG")
+	dags.flags(cmd)
 	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	o := &req.Options
 	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative means only on demand (default: the cluster's interval, which is 1s in weir dev)")

@@ -21,7 +21,7 @@ func where(path string) string {
 const forgetUsage = "names of parameters whose earlier values are discarded, so that the new version uses its defaults"
 
 func (c *client) upgradeCommand() *cobra.Command {
-	req := jobmanager.Request{Params: map[string]string{}}
+	var req jobmanager.Request
 	var detach bool
 	cmd := &cobra.Command{
 		Use: "upgrade JOB | PIPELINE FLOW.yaml | JOB.sql | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Upgrade a running job to a new version and keep its state", Args: cobra.MinimumNArgs(2),
@@ -34,8 +34,8 @@ in one commit. The command waits for that, but the rebuild also continues withou
 		Example: `  weir upgrade orders orders.yaml
   weir upgrade revenue revenue.sql
   weir upgrade shop shop.wj -p 8 -- region=south`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := parsePairs("parameter", args[2:], req.Params); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.Params, err = paramsOf(cmd, args[2:]); err != nil {
 				return err
 			}
 			made, err := c.upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
@@ -51,6 +51,7 @@ in one commit. The command waits for that, but the rebuild also continues withou
 			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.Job, where(args[1])) })
 		},
 	}
+	addParams(cmd, "the new version")
 	f := cmd.Flags()
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the rebuilt views of an SQL job have replaced the old ones")
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "new default parallelism of operators")

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
 // maxLine is the longest line that write takes.
@@ -25,6 +27,7 @@ var patience = time.Minute
 
 func writeCommand(w *where) *cobra.Command {
 	var separator string
+	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "write TOPIC", Aliases: []string{"produce"}, Short: "Write lines of standard input to a topic", Args: cobra.ExactArgs(1),
 		Long: `Writes each line of standard input to the topic as one record, and prints how many records were
@@ -49,10 +52,10 @@ written.`,
 			if err != nil {
 				return fmt.Errorf("topic %q: %w; %d records are written", args[0], err, n)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%d records written\n", n)
-			return nil
+			return format.Print(cmd.OutOrStdout(), map[string]int{"written": n}, func(w io.Writer) { fmt.Fprintf(w, "%d records written\n", n) })
 		},
 	}
+	cli.AddFormat(cmd, &format)
 	cmd.Flags().StringVar(&separator, "key-separator", "", `separator between the key and the value in each line, such as : or \t; without it, records have no key`)
 	return cmd
 }

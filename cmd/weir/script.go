@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A script is a file of batch statements for weir sql.
+type script struct {
+	path, text string
+	statements []syntax.Span
+	queries    map[syntax.Span]bool
+	// warnings name the statements that Weir's parser cannot read. DuckDB, which knows more syntax, judges them.
+	warnings flow.Faults
+}
+
+// readScript parses a script. Its mistakes are flow.Faults.
+func readScript(path string) (*script, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	s := &script{path: path, text: strings.TrimPrefix(string(text), "\ufeff"), queries: map[syntax.Span]bool{}}
+	s.statements = syntax.Split(s.text, syntax.DuckDB)
+	var faults flow.Faults
+	for _, span := range s.statements {
+		if len(faults)+len(s.warnings) == syntax.MaxMistakes {
+			break
+		}
+		statement, err := syntax.Parse(span.Of(s.text), syntax.DuckDB)
+		if e, ok := errors.AsType[*syntax.Error](err); ok {
+			faults = append(faults, s.fault(span.From+e.Pos, e.Message))
+		}
+		raw, _ := statement.(*syntax.Raw)
+		if q, ok := statement.(*syntax.Query); ok {
+			s.queries[span] = true
+			raw, _ = q.Body.(*syntax.Raw)
+		}
+		if raw != nil && raw.Err != nil {
+			s.warnings = append(s.warnings, s.fault(span.From+raw.Err.Pos, raw.Err.Message+"; unless this is special syntax of DuckDB, the statement will fail"))
+		}
+	}
+	if faults != nil {
+		return nil, faults
+	}
+	return s, nil
+}
+
+func (s *script) fault(offset int, text string) flow.Fault {
+	at := (&syntax.Error{Pos: offset}).In(s.text)
+	return flow.Fault{File: s.path, Line: at.Line, Column: at.Column, Text: text}
+}
+
+// An explainedStatement is a statement of a script. Only a query has a plan.
+type explainedStatement struct {
+	Line      int    `json:"line"`
+	Statement string `json:"statement"`
+	Plan      string `json:"plan,omitempty"`
+	Error     string `json:"error,omitempty"` // why a query has no plan, such as a table that an earlier statement creates
+}
+
+// explain lists the statements, and asks weir sql with the given flags for the plans of the queries. It runs none.
+func (s *script) explain(ctx context.Context, flags []string) (any, func(io.Writer), error) {
+	all, line, counted := []explainedStatement{}, 1, 0
+	for _, span := range s.statements {
+		line, counted = line+strings.Count(s.text[counted:span.From], "\n"), span.From
+		e := explainedStatement{Line: line, Statement: span.Of(s.text)}
+		if s.queries[span] {
+			var plan, said strings.Builder
+			err := execSQL(ctx, flags, strings.NewReader("EXPLAIN "+e.Statement), &plan, &said)
+			if errors.As(err, new(exitError)) {
+				e.Error = strings.TrimSpace(said.String())
+			} else if err != nil {
+				return nil, nil, err
+			}
+			e.Plan = strings.TrimSpace(plan.String())
+		}
+		all = append(all, e)
+	}
+	return all, func(w io.Writer) {
+		for _, e := range all {
+			fmt.Fprintf(w, "line %d: %s\n", e.Line, e.Statement)
+			if e.Error != "" {
+				fmt.Fprintf(w, "no plan: %s\n", e.Error)
+			} else if e.Plan != "" {
+				fmt.Fprintln(w, e.Plan)
+			}
+			fmt.Fprintln(w)
+		}
+	}, nil
+}
+
+// sqlFlags returns the arguments that give weir sql the target of cmd and some parameters. It reads variables itself.
+func sqlFlags(cmd *cobra.Command, params map[string]string) (args []string) {
+	for _, name := range []string{"env", "job-manager", "tls-ca", "secret-file", "token", "lake", "secrets"} {
+		if cmd.Flags().Changed(name) {
+			args = append(args, "--"+name+"="+cmd.Flag(name).Value.String())
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		args = append(args, "--param="+name+"="+params[name])
+	}
+	return args
+}
