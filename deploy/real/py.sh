@@ -6,6 +6,7 @@
 #	deploy/real/py.sh path       print the interpreter, fail if it was not made
 #	deploy/real/py.sh airflow    make one with Airflow and mypy
 #	deploy/real/py.sh api        make one with schemathesis
+#	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
 #
 # It may be called at the same time by several tests: the first makes it, the
 # others wait. An interrupted run leaves nothing that a later one would believe.
@@ -38,8 +39,15 @@ api)
 	venv=$real/api
 	stamp=$venv/.pins
 	;;
+lineage)
+	PINS="openlineage-python==1.54.0 jsonschema==4.26.0 rfc3339-validator==0.1.4 rfc3987==1.3.8 sqlglot==30.41.0"
+	PINS+=" duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5"
+	READERS="openlineage.client, jsonschema, sqlglot, duckdb"
+	venv=$real/lineage
+	stamp=$venv/.pins
+	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow or api" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow, api or lineage" >&2
 	exit 2
 	;;
 esac

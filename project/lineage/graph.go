@@ -138,16 +138,21 @@ func (g *Graph) Resolve(text string) (api.Dataset, error) {
 	if len(found) > 1 {
 		return api.Dataset{}, fmt.Errorf("%s may be %s: write one of these", text, strings.Join(texts(found), " or "))
 	}
-	names := map[string]api.Dataset{}
-	for _, d := range slices.Backward(g.datasets) {
-		for _, name := range append(shortNames(d), d.String()) {
-			names[name] = d
-		}
-	}
-	if nearest := dataflow.Nearest(Parse(text).String(), slices.Sorted(maps.Keys(names))); nearest != "" {
-		return api.Dataset{}, fmt.Errorf("there is no dataset %s: did you mean %s?", publicURL(text), names[nearest])
+	if nearest := g.nearest(text); nearest != "" {
+		return api.Dataset{}, fmt.Errorf("there is no dataset %s: did you mean %s?", publicURL(text), nearest)
 	}
 	return api.Dataset{}, fmt.Errorf("there is no dataset %s: weir lineage lists those that there are", publicURL(text))
+}
+
+// nearest returns the dataset that a wrong name most likely means, or "".
+func (g *Graph) nearest(text string) string {
+	names := map[string]string{}
+	for _, d := range slices.Backward(g.datasets) {
+		for _, name := range append(shortNames(d), d.String()) {
+			names[name] = d.String()
+		}
+	}
+	return names[dataflow.Nearest(Parse(text).String(), slices.Sorted(maps.Keys(names)))]
 }
 
 // lookup returns the datasets that a name may mean.
@@ -167,7 +172,7 @@ func shortNames(d api.Dataset) []string {
 	if d.Kind == api.TableDataset && !strings.Contains(d.Name, "/") {
 		return []string{d.Name[strings.LastIndexByte(d.Name, '.')+1:]}
 	}
-	return []string{d.Name, d.Kind + ":" + d.Name, d.Name + "@" + d.Connection}
+	return []string{d.Name, d.Kind + ":" + d.Name, strings.TrimPrefix(d.String(), d.Kind+":")}
 }
 
 func texts(datasets []api.Dataset) (all []string) {
