@@ -9,7 +9,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed api cookbook
+	operations disasters tables real-kills relays edge metastore speed api cookbook lineage
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -186,6 +186,9 @@ test-flink: ## streaming SQL beside Apache Flink
 	$(PART) -p 1
 
 test-cookbook: ## the recipes of the Flink SQL Cookbook in the folder WEIR_FLINK_COOKBOOK, if that is set
+	$(PART) -v
+
+test-lineage: ## column lineage beside sqlglot, and OpenLineage events; WEIR_OPENLINEAGE_SPEC adds the JSON schemas
 	$(PART) -v
 
 test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their size

@@ -67,6 +67,7 @@ func TestStatementsThatCannotBeFollowedAreNamed(t *testing.T) {
 	for _, statement := range []string{
 		"INSERT INTO t PIVOT a ON x USING sum(y)", "INSERT INTO", "CREATE MACRO m() AS TABLE SELECT * FROM a",
 		"INSERT INTO t FROM query_table('a')", "CREATE TEMP TABLE m AS PIVOT a ON x", "INSERT INTO t FROM read_kafka(:topic)",
+		strings.Repeat("WITH RECURSIVE r AS (SELECT x FROM a UNION (", 30) + "FROM r" + strings.Repeat(")) FROM r", 30),
 	} {
 		_, _, _, unknown := OfDAG(dagOf("SELECT 1;\n" + statement))
 		if len(unknown) != 1 || !strings.Contains(unknown[0], "task t") || !strings.Contains(unknown[0], "line 2") {

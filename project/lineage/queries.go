@@ -23,6 +23,9 @@ func (s *session) query(q *syntax.Query, outer *scope) relation {
 	return r
 }
 
+// maxRounds bounds how often the recursive queries of a statement are followed again. Nested ones multiply that number.
+const maxRounds = 1000
+
 // with returns the scope of the common table expressions of a WITH, which may be nil.
 func (s *session) with(w *syntax.With, outer *scope) *scope {
 	if w == nil {
@@ -42,6 +45,10 @@ func (s *session) with(w *syntax.With, outer *scope) *scope {
 			}
 			sc.ctes[key] = r
 			if !recursive || slices.EqualFunc(before, r, func(a, b field) bool { return len(a.from) == len(b.from) }) {
+				break
+			}
+			if s.rounds++; s.rounds > maxRounds {
+				s.cannotFollow("it has too many recursive queries")
 				break
 			}
 		}

@@ -26,6 +26,7 @@ type session struct {
 	start    int                  // the offset of the current statement
 	inputs   map[api.Dataset]bool // that it reads
 	reported bool                 // that it cannot be followed
+	rounds   int                  // of its recursive queries
 }
 
 // A temporary is a table or a view that only its session has, or a table that is declared with a connector.
@@ -44,7 +45,7 @@ func newSession(r *dagReader, task, text string) *session {
 
 func (s *session) run() {
 	for _, span := range syntax.Split(s.text, syntax.DuckDB) {
-		s.start, s.inputs, s.reported = span.From, map[api.Dataset]bool{}, false
+		s.start, s.inputs, s.reported, s.rounds = span.From, map[api.Dataset]bool{}, false, 0
 		statement, err := syntax.Parse(span.Of(s.text), syntax.DuckDB)
 		if err == nil {
 			s.statement(statement)
