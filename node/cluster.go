@@ -280,8 +280,8 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
 	c.rebuilds.start(c)
-	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
-	c.tidying = func() { tidying(); doors() }
+	tidying, doors, lineage := c.keepTidy(), c.keepDoors(!joined), reportLineage(c)
+	c.tidying = func() { tidying(); doors(); lineage() }
 	return nil
 }
 

@@ -54,6 +54,7 @@ func TestStatements(t *testing.T) {
 		{"MERGE INTO b USING (SELECT id, x AS z, y FROM a) s ON s.id = b.id WHEN MATCHED THEN UPDATE SET z = y WHEN NOT MATCHED THEN INSERT *", "b (change) <- a | z: a.x a.y | id: a.id"},
 		{"USE gold; DROP TABLE IF EXISTS n; CREATE TABLE n AS SELECT v FROM delta.`s3://k:secret@shop/x`", "gold.n (replace) <- s3://shop/x | v: s3://shop/x.v"},
 		{"COPY (SELECT z FROM b) TO 'out/z.csv'", "files:out/z.csv (replace) <- b | z: b.z"},
+		{"CREATE FUNCTION f(v INT) RETURNS INT LANGUAGE PYTHON AS 'm.f'; INSERT INTO t (p) SELECT f(x) FROM a", "t (append) <- a | p: a.x"},
 		{"OPTIMIZE t; VACUUM t; ALTER TABLE t ADD COLUMN r INT; SELECT * FROM a; SET threads = 1", ""},
 	} {
 		outputs, _, _, unknown := catalog.OfDAG(dagOf(strings.ReplaceAll(c[0], "`", `"`)))

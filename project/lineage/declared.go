@@ -82,7 +82,7 @@ func (s *session) refresh(n *syntax.RefreshView) {
 	s.temporary, s.database = map[string]*temporary{}, ""
 	for i, statement := range statements {
 		switch d := statement.(type) {
-		case *syntax.Set:
+		case *syntax.Set, *syntax.CreateFunction:
 		case *syntax.DeclareTable:
 			s.declare(d)
 		case *syntax.CreateTable:
