@@ -193,7 +193,7 @@ func TestTableFromText(t *testing.T) {
 	}
 }
 
-// A name as weir sql has it is no folder, and the error says which one it stands for.
+// A name as weir sql has it stands for a folder of the lake.
 func TestTableByName(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("WEIR_LAKE", "lake")
@@ -201,10 +201,10 @@ func TestTableByName(t *testing.T) {
 	if _, err := weirTable(t, "create", folder, "--columns", "id long"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := weirTable(t, "show", "gold.days"); err == nil || !strings.Contains(err.Error(), "weir table takes a folder: "+folder) {
+	if _, err := weirTable(t, "show", "gold.days"); err != nil {
 		t.Error(err)
 	}
-	if _, err := weirTable(t, "show", "gold.nights"); err == nil || strings.Contains(err.Error(), "takes a folder") {
+	if _, err := weirTable(t, "show", "gold.nights"); err == nil || !strings.Contains(err.Error(), "lake/gold/nights") {
 		t.Error(err)
 	}
 }

@@ -214,6 +214,8 @@ func TestWriteGivesUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv("WEIR_JOB_MANAGER", "")
+	t.Setenv("WEIR_KAFKA", b.Addr())
 	w := &world{t, b.Addr()}
 	w.must("", "create", "orders")
 	was := patience
