@@ -67,6 +67,9 @@ func (m *Machine) progressHandles(c *cut) (handles []dataflow.CommitHandle) {
 		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, c.part.Finished, o.writer.state, st.Splits
 		data, _ := json.Marshal(p) // plain data cannot fail
 		for _, sink := range o.cfg.Watchers {
+			if o.cfg.Source == nil && sink != o.cfg.Name { // it only gets the rows that this sink rejects
+				continue
+			}
 			handles = append(handles, dataflow.CommitHandle{Sink: sink, Subtask: m.cfg.Subtask.Index, Epoch: c.epoch, Seq: spi.ProgressSeq, Data: data})
 		}
 	}
