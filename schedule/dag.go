@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"path"
+	"slices"
 	"strings"
 	"time"
 )
@@ -115,6 +116,14 @@ func (t *Task) Does() string {
 		return "waits"
 	}
 	return "nothing"
+}
+
+// SQLFile returns the name of the file with the statements of an sql task, and false for other tasks.
+func (t *Task) SQLFile() (string, bool) {
+	if p := t.Process; p != nil && len(p.Command) == 4 && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
+		return p.Command[3], true
+	}
+	return "", false
 }
 
 // Trigger says which ends of the tasks before let a task begin. The words are Airflow's.

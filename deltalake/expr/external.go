@@ -11,6 +11,7 @@ import (
 // only for the rows that need its value, and never while an expression is compiled.
 type External struct {
 	Name       string // for messages
+	ID         string // tells it from all other functions, and from its other versions
 	Parameters *column.Schema
 	// Compute returns a value of the function's Type for each row. Arguments may be null. It is safe for concurrent use.
 	Compute func(arguments *column.Batch) (*column.Vector, error)
@@ -22,15 +23,18 @@ func (x *External) Function(returns *column.Type, volatile bool) *Function {
 	return &Function{Least: n, Most: n, Type: returns, Nulls: true, Nested: true, Volatile: volatile, external: x}
 }
 
-// Externals returns the names under which the expression calls external functions, with repetitions.
-func (e *Expr) Externals() (names []string) {
+// External returns what computes the function, or nil if Weir does.
+func (f *Function) External() *External { return f.external }
+
+// Externals returns the IDs of the external functions that the expression calls, with repetitions.
+func (e *Expr) Externals() (ids []string) {
 	if e.fn != nil && e.fn.external != nil {
-		names = append(names, strings.TrimPrefix(e.Op, "fn:"))
+		ids = append(ids, e.fn.external.ID)
 	}
 	for _, a := range e.Args {
-		names = append(names, a.Externals()...)
+		ids = append(ids, a.Externals()...)
 	}
-	return names
+	return ids
 }
 
 // check refuses arguments that would change their meaning on the way to their parameters.

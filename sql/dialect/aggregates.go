@@ -69,9 +69,9 @@ func (Dialect) IsAggregate(name syntax.Name) bool {
 }
 
 // Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
-func (d Dialect) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
+func (d Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
 	defer catch(&err)
-	c := &aggregateCall{call: call{binder: &binder{d, in, scalarFunctions}, x: x, name: strings.ToLower(x.Name.String())}}
+	c := &aggregateCall{call: call{binder: d.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
 	f, orders, args := aggregateFunctions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
 	switch {
 	case f.bind == nil:

@@ -19,10 +19,11 @@ type binder struct {
 	dialect   Dialect
 	in        *column.Schema
 	functions functionTable
+	declared  expr.Functions // by users
 }
 
 // spark returns the binder for a part of an expression that has Spark's meaning in every dialect.
-func (b *binder) spark() *binder { return &binder{Spark, b.in, b.functions} }
+func (b *binder) spark() *binder { return &binder{Spark, b.in, b.functions, b.declared} }
 
 // A value is an expression with what is known of it. The type of the literal NULL is void.
 type value struct {

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -155,7 +156,7 @@ func (b *binder) tryConstant(argument, call value) {
 
 func (b *binder) call(x *syntax.Call) value {
 	c := &call{binder: b, x: x, name: strings.ToLower(x.Name.String())}
-	f := b.functions[c.name]
+	f := cmp.Or(b.functions[c.name], b.declaredFunction(c.name))
 	switch {
 	case f == nil:
 		advice := "docs/reference/streaming-sql/functions.md lists the functions"

@@ -31,10 +31,9 @@ const (
 	InvalidConstant syntax.Code = "invalid_constant"
 )
 
-// Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
-func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
-	defer catch(&err)
-	return rel.Formatted((&binder{d, in, scalarFunctions}).bind(x).e), nil
+// Expr is Scope.Expr without declared functions.
+func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
+	return Scope{Dialect: d}.Expr(x, in)
 }
 
 // Convert returns CAST(e AS t) for an expression of the type from. Fields of structs match by position.

@@ -161,7 +161,7 @@ func (in *table) compute(t testing.TB, d Dialect, text string) (*column.Type, []
 
 // aggregate returns the results of a function's calls as one row, and the expression of its value.
 func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr, *column.Batch, error) {
-	a, err := d.Aggregate(x, in.batch.Schema)
+	a, err := Scope{Dialect: d}.Aggregate(x, in.batch.Schema)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,220 @@
+// Package python reads the Python functions of a project: the declarations, modules and data in its functions folder,
+// and its requirements. It needs no Python. docs/reference/python.md is the manual.
+//
+// Concurrency: a Library does not change after Load. Durability: none.
+package python
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
+)
+
+// A Library is the functions of a project. A nil Library is that of a file outside of all projects.
+type Library struct {
+	functions    udf.Library
+	requirements string // the file's path in the project
+}
+
+// Load reads the functions of a project, which need not have any. Mistakes are yamlfile.Faults.
+func Load(c *config.Config) (*Library, error) {
+	clean := func(name, otherwise string) string { return filepath.ToSlash(filepath.Clean(cmp.Or(name, otherwise))) }
+	l := &Library{requirements: clean(c.Python.Requirements.Value, "requirements.txt")}
+	l.functions.Folder = clean(c.Python.Functions.Value, "functions")
+	l.functions.FS = os.DirFS(c.Path(l.functions.Folder))
+
+	var faults yamlfile.Faults
+	// Only a path that weir.yaml gives must exist.
+	check := func(given config.Pinned, name string, err error) {
+		if err != nil && (given.Line > 0 || !errors.Is(err, fs.ErrNotExist)) {
+			faults = append(faults, c.Fault(given.Position, "%s cannot be read: %v", name, err))
+		}
+	}
+	text, err := os.ReadFile(c.Path(l.requirements))
+	check(c.Python.Requirements, l.requirements, err)
+	faults = append(faults, l.require(c.Path(l.requirements), string(text))...)
+	scripts, err := l.list()
+	check(c.Python.Functions, l.functions.Folder, err)
+	for _, name := range scripts {
+		faults = append(faults, l.declare(c, path.Join(l.functions.Folder, name))...)
+	}
+	if faults != nil {
+		return nil, faults
+	}
+	return l, nil
+}
+
+// Find returns the library of the project that a folder is in, or nil if it is in none.
+func Find(dir string) (*Library, error) {
+	c, err := config.Find(dir)
+	if c == nil {
+		return nil, err
+	}
+	return Load(c)
+}
+
+// list notes the modules and data files of the folder, and returns its SQL files.
+func (l *Library) list() (scripts []string, err error) {
+	err = fs.WalkDir(l.functions.FS, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+		case entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "__pycache__"):
+			return fs.SkipDir
+		case entry.IsDir() || strings.HasPrefix(entry.Name(), "."):
+		case strings.EqualFold(path.Ext(name), ".sql"):
+			scripts = append(scripts, name)
+		default:
+			l.functions.Paths = append(l.functions.Paths, name)
+		}
+		return err
+	})
+	return scripts, err
+}
+
+var (
+	requirementComment = regexp.MustCompile(`(^|\s)#.*`)
+	localRequirement   = regexp.MustCompile(`^(-[rce]|--(requirement|constraint|editable|hash)\b|\.)|\s--hash\b`)
+)
+
+// require takes the lines of a requirements file. Comments are left out, so that they change no function's version.
+func (l *Library) require(file, text string) (faults yamlfile.Faults) {
+	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		switch line = strings.TrimSpace(requirementComment.ReplaceAllString(line, "")); {
+		case localRequirement.MatchString(line):
+			faults = append(faults, yamlfile.Fault{File: file, Line: i + 1, Column: 1,
+				Text: "other files, local paths and hashes are not supported, because only this file's text reaches the nodes: list each package with its version"})
+		case line != "":
+			l.functions.Requirements += line + "\n"
+		}
+	}
+	return faults
+}
+
+// declare adds the functions of an SQL file.
+func (l *Library) declare(c *config.Config, name string) (faults yamlfile.Faults) {
+	content, err := os.ReadFile(c.Path(name))
+	if err != nil {
+		return yamlfile.Faults{{File: c.Path(name), Line: 1, Column: 1, Text: err.Error()}}
+	}
+	text := strings.TrimPrefix(string(content), "\ufeff")
+	statements, mistakes := syntax.ParseScript(text, syntax.Spark)
+	for _, s := range statements {
+		if n, ok := s.(*syntax.CreateFunction); !ok {
+			mistakes = append(mistakes, &syntax.Error{Pos: s.Pos().From, Message: "a file in the functions folder has only CREATE FUNCTION statements: move this one to another folder"})
+		} else if e := l.functions.Declare(n, udf.Source{File: name, Text: text}); e != nil {
+			mistakes = append(mistakes, e)
+		}
+	}
+	for _, e := range mistakes {
+		e = e.In(text)
+		faults = append(faults, yamlfile.Fault{File: c.Path(name), Line: e.Line, Column: e.Column, Text: e.Message})
+	}
+	return faults
+}
+
+// Functions returns the library as compilers take it.
+func (l *Library) Functions() *udf.Library {
+	if l == nil {
+		return nil
+	}
+	return &l.functions
+}
+
+// Owns reports whether a path in the project is the requirements file, the functions folder, or something in that.
+func (l *Library) Owns(relativePath string) bool {
+	name := filepath.ToSlash(filepath.Clean(relativePath))
+	return l != nil && (name == l.requirements || name == l.functions.Folder || strings.HasPrefix(name, l.functions.Folder+"/"))
+}
+
+// Attach gives each sql task of a DAG the functions that it uses, as a file of the DAG. Call it before signing.
+func (l *Library) Attach(d *schedule.DAG) error {
+	for _, t := range d.Tasks {
+		file, ok := t.SQLFile()
+		if !ok {
+			continue
+		}
+		used, err := l.usedBy(file, d.Files[file])
+		if err == nil {
+			err = Give(d, t.Process, used)
+		}
+		if err != nil {
+			return fmt.Errorf("task %s of DAG %s: %w", t.Name, d.Name, err)
+		}
+	}
+	return nil
+}
+
+// usedBy returns the functions that a batch script calls or declares.
+func (l *Library) usedBy(file, script string) (used udf.Bundle, err error) {
+	scope := udf.NewScope(l.Functions())
+	for _, span := range syntax.Split(script, syntax.DuckDB) {
+		text := span.Of(script)
+		s, _ := syntax.Parse(text, syntax.DuckDB) // the task reports its mistakes
+		if n, ok := s.(*syntax.CreateFunction); ok {
+			if _, e := scope.Declare(n, udf.Source{File: file, Text: script, Offset: span.From}); e != nil {
+				return nil, fmt.Errorf("%s: %w", file, e)
+			}
+		}
+		used = used.With(scope.NamedIn(text, syntax.DuckDB)...)
+	}
+	return used, nil
+}
+
+// taskVariable names the file with the functions of a task.
+const taskVariable = "WEIR_FUNCTIONS"
+
+// Give adds functions to a DAG, for the process of one of its sql tasks. Tasks with the same functions share a file.
+func Give(d *schedule.DAG, p *schedule.Process, functions udf.Bundle) error {
+	if len(functions) == 0 {
+		return nil
+	}
+	text, err := json.Marshal(functions)
+	if err != nil {
+		return err
+	}
+	name := fmt.Sprintf("functions-%.8x.json", sha256.Sum256(text))
+	env := map[string]string{} // tasks may share theirs
+	maps.Copy(env, p.Env)
+	d.Files[name], env[taskVariable], p.Env = string(text), name, env
+	return nil
+}
+
+// ForSession returns the functions for a batch session: in a task of a DAG those that came with it, and otherwise
+// those of the project that the first of its files is in, or else the current folder.
+func ForSession(files ...string) (*udf.Library, error) {
+	file := os.Getenv(taskVariable)
+	switch {
+	case file == "" && os.Getenv("WEIR_TASK") != "": // the folder of a task may lie in a project, whose files are not the DAG's
+		return nil, nil
+	case file == "":
+		l, err := Find(filepath.Dir(cmp.Or(files...)))
+		if l == nil && err == nil {
+			l, err = Find(".")
+		}
+		return l.Functions(), err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var functions udf.Bundle
+	if err := json.Unmarshal(text, &functions); err != nil {
+		return nil, fmt.Errorf("the Python functions of this task cannot be opened: %w; if a newer weir submitted it, upgrade this one", err)
+	}
+	return functions.Library(), nil
+}

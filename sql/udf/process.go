@@ -1,0 +1,247 @@
+package udf
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"embed"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/joblog"
+)
+
+// The environment variables of a node. The worker also reads WEIR_PYTHON_CACHE.
+const (
+	InterpreterVariable = "WEIR_PYTHON_INTERPRETER" // one that has all packages, in place of a virtual environment
+	timeoutVariable     = "WEIR_PYTHON_TIMEOUT"     // for one batch
+)
+
+const (
+	defaultTimeout = time.Minute
+	loadTimeout    = 10 * time.Minute
+	installTimeout = 30 * time.Minute
+	maxReply       = 1 << 30
+)
+
+//go:embed worker/*.py
+var worker embed.FS
+
+// An exception is one that a function has raised for a batch, with its traceback.
+type exception string
+
+func (e exception) Error() string { return string(e) }
+
+// A death says that a process has ended, or was killed because it did not answer.
+type death struct{ error }
+
+// A process is a Python worker. It answers one request at a time over pipes of its own, so that nothing that a function
+// prints can be taken for an answer. docs/format/python.md has the protocol.
+type process struct {
+	requests, replies *os.File
+	reader            *bufio.Reader
+	timeout           time.Duration
+	loaded            map[string]bool // by ID
+
+	kill  context.CancelCauseFunc
+	ended chan struct{}
+	why   error // set before ended is closed
+}
+
+// start starts a process with the requirements and files of a function, and waits until it is ready.
+func (r *Runtime) start(l *lease, f *Function) (*process, error) {
+	p := &process{timeout: defaultTimeout, loaded: map[string]bool{}, ended: make(chan struct{})}
+	if text := os.Getenv(timeoutVariable); text != "" {
+		if p.timeout, _ = time.ParseDuration(text); p.timeout <= 0 {
+			return nil, fmt.Errorf("%s is %q: want a duration such as 5m", timeoutVariable, text)
+		}
+	}
+	dir, err := os.MkdirTemp("", "weir-python-*")
+	if err != nil {
+		return nil, err
+	}
+	cmd, err := command(dir, r.User, f)
+	if err == nil {
+		err = p.launch(l, cmd)
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	if _, err := p.ask("start", []byte(f.Requirements), installTimeout); err != nil {
+		p.kill(nil)
+		return nil, err
+	}
+	return p, nil
+}
+
+// command lays out the worker and the files of a function in a folder, and returns the command that runs there.
+func command(dir, userName string, f *Function) (*exec.Cmd, error) {
+	python, err := exec.LookPath(cmp.Or(os.Getenv(InterpreterVariable), "python3"))
+	if err == nil {
+		python, err = filepath.Abs(python)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the function %s needs Python: install python3 with its venv module, or name an interpreter in %s: %w", f.Name, InterpreterVariable, err)
+	}
+	as, err := child.Credentials(userName)
+	if err != nil {
+		return nil, err
+	}
+	code, err := fs.Sub(worker, "worker")
+	if err == nil {
+		err = errors.Join(os.CopyFS(filepath.Join(dir, "weir_worker"), code), os.Mkdir(filepath.Join(dir, "functions"), 0o700))
+	}
+	for name, sum := range f.Files {
+		path := filepath.Join(dir, "functions", name)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, f.contents[sum], 0o600))
+	}
+	if err = errors.Join(err, child.Give(dir, as)); err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(python, "-u", "-m", "weir_worker.main")
+	// Each subtask has a process, so numerical libraries get one thread unless the node says otherwise.
+	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append([]string{"OMP_NUM_THREADS=1"}, child.Environ()...), time.Second
+	if as != nil && os.Geteuid() == 0 {
+		u, err := user.Lookup(userName)
+		if err != nil {
+			return nil, err
+		}
+		cmd.SysProcAttr, cmd.Env = &syscall.SysProcAttr{Credential: as}, append(cmd.Env, "HOME="+u.HomeDir, "XDG_CACHE_HOME=")
+	}
+	return cmd, nil
+}
+
+// launch starts a command, and removes its folder when it has ended. It ends with the lease at the latest.
+func (p *process) launch(l *lease, cmd *exec.Cmd) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ctx.Err() != nil {
+		return errStopped
+	}
+	theirRequests, requests, requestsErr := os.Pipe()
+	replies, theirReplies, err := os.Pipe()
+	defer theirRequests.Close()
+	defer theirReplies.Close()
+	said, starter := joblog.NewStderr(l.log.Load(), "python"), child.NewStarter()
+	release := func() {
+		starter.Close()
+		requests.Close()
+		replies.Close()
+	}
+	var group *child.Group
+	if err = errors.Join(requestsErr, err); err == nil {
+		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = said, said, []*os.File{theirRequests, theirReplies}
+		group, err = starter.StartGroup(cmd)
+	}
+	if err != nil {
+		release()
+		return fmt.Errorf("%s did not start: %w", cmd.Path, err)
+	}
+	ctx, kill := context.WithCancelCause(l.ctx)
+	p.requests, p.replies, p.reader, p.kill = requests, replies, bufio.NewReader(replies), kill
+	l.running.Go(func() {
+		defer close(p.ended)
+		stop := context.AfterFunc(ctx, func() { group.Signal(syscall.SIGKILL) })
+		_ = cmd.Wait() // ProcessState says how it ended
+		stop()
+		group.Close()
+		release()
+		p.why = errors.New(cmd.ProcessState.String())
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
+			p.why = cause
+		}
+		kill(nil)
+		if last := said.End(); last != "" {
+			p.why = fmt.Errorf("%w; its last output: %s", p.why, last)
+		}
+		p.why = errors.Join(p.why, os.RemoveAll(cmd.Dir))
+	})
+	return nil
+}
+
+// ask sends a request and returns the body of the answer. A process that gives none in time is killed.
+func (p *process) ask(head string, body []byte, timeout time.Duration) ([]byte, error) {
+	timer := clock.Wall().AfterFunc(timeout, func() {
+		p.kill(fmt.Errorf("it did not answer within %v (%s sets the time for a batch)", timeout, timeoutVariable))
+	})
+	defer timer.Stop()
+	status, answer, err := p.exchange(head, body)
+	switch {
+	case errors.Is(err, errProtocol):
+	case err != nil: // it is ending, or it has closed its pipes and the timer ends it
+		<-p.ended
+		return nil, death{p.why}
+	case status == "ok":
+		return answer, nil
+	case status == "raised":
+		return nil, exception(answer)
+	case status == "failed":
+		return nil, errors.New(string(answer))
+	}
+	p.kill(errProtocol)
+	<-p.ended
+	return nil, death{p.why}
+}
+
+var errProtocol = errors.New("its answer is damaged, or larger than 1 GiB")
+
+func (p *process) exchange(head string, body []byte) (status string, answer []byte, err error) {
+	order := binary.LittleEndian
+	frame := order.AppendUint32(order.AppendUint32(make([]byte, 0, 8+len(head)+len(body)), uint32(len(head))), uint32(len(body)))
+	if _, err := p.requests.Write(append(append(frame, head...), body...)); err != nil {
+		return "", nil, err
+	}
+	if _, err := io.ReadFull(p.reader, frame); err != nil {
+		return "", nil, err
+	}
+	headSize, bodySize := order.Uint32(frame), order.Uint32(frame[4:])
+	if headSize > uint32(len("raised")) || bodySize > maxReply {
+		return "", nil, errProtocol
+	}
+	reply := make([]byte, headSize+bodySize)
+	_, err = io.ReadFull(p.reader, reply)
+	return string(reply[:headSize]), reply[headSize:], err
+}
+
+// load runs the module-level code of a function, unless the process has done so.
+func (p *process) load(f *Function) error {
+	if p.loaded[f.id] {
+		return nil
+	}
+	result, err := encode(column.NewBatch(column.NewSchema(column.Col("result", f.result))))
+	if err != nil {
+		return err
+	}
+	declaration, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	_, err = p.ask("load "+f.id+" "+string(declaration), result, loadTimeout)
+	p.loaded[f.id] = err == nil
+	return err
+}
+
+// call computes a function for so many rows of encoded arguments.
+func (p *process) call(f *Function, arguments []byte, rows int) (*column.Vector, error) {
+	if err := p.load(f); err != nil {
+		return nil, err
+	}
+	answer, err := p.ask("call "+f.id, arguments, p.timeout)
+	if err != nil {
+		return nil, err
+	}
+	return decode(answer, f.result, rows)
+}
