@@ -47,5 +47,9 @@ func (f *Flow) attached(name string) ([]byte, error) {
 
 func (f *Flow) attach(name string, content []byte) {
 	f.files[name] = content
-	f.text = slices.Concat(f.text, []byte(fileMark+name+"\n"+base64.StdEncoding.EncodeToString(content)))
+	f.text = slices.Concat(f.text, attachment(name, content))
+}
+
+func attachment(name string, content []byte) []byte {
+	return []byte(fileMark + name + "\n" + base64.StdEncoding.EncodeToString(content))
 }

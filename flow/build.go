@@ -33,6 +33,7 @@ const Refused = lower.Rejected
 // the disk, and as which user of the machine scripts run.
 func (f *Flow) Configure(settings map[string]string) error {
 	f.lake, f.user = settings["lake.root"], settings[UserSetting]
+	f.python.User = f.user
 	most, err := strconv.ParseInt(cmp.Or(settings[BufferSetting], "0"), 10, 64)
 	if err != nil {
 		return fmt.Errorf("%s: %w", BufferSetting, err)
@@ -67,6 +68,7 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	_, err = lower.Build(g, plan, lower.Options{
 		Pipeline: f.Name, Connectors: f.connectors, Lake: f.lake, User: f.user, Buffer: f.buffer,
 		SampleTable: f.SampleTable(), Secrets: f.secrets(params), Replay: f.again, Test: test,
+		Functions: f.used, Python: f.python,
 	})
 	return err
 }

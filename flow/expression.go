@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -52,7 +51,7 @@ func (c *compiler) bind(n *yaml.Node, tree syntax.Expr) *expression {
 	if tree == nil {
 		return nil
 	}
-	e, err := functions.All.Bind(tree)
+	e, err := c.flow.callable.Bind(tree)
 	if err != nil {
 		c.expressionFault(n, err)
 		return nil
@@ -74,6 +73,10 @@ func (c *compiler) resolve(e *expression, in *shape) (out *expr.Expr) {
 		return nil
 	}
 	out.Text = e.tree.Text
+	if out.Volatile() && in.node.Mode == rel.Retract {
+		c.at(e.at, "the query before this step takes rows back, and a Python function may give them other values then: declare it DETERMINISTIC if it never does, or call it before the query")
+		return nil
+	}
 	if _, err := rel.Compile(out, in.node.Schema); err != nil {
 		c.expressionFault(e.at, err)
 		return nil

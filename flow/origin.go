@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel/lower"
@@ -51,7 +50,7 @@ func (f *Flow) Marks() (names []string) {
 		for _, kind := range []string{"select", "set"} {
 			columns, _ := find(n, kind)
 			for key, value := range yamlfile.Pairs(columns) {
-				if e, err := functions.All.Parse(value.Value); err == nil && provenanceColumns[e.Op] != "" {
+				if e, err := f.callable.Parse(value.Value); err == nil && provenanceColumns[e.Op] != "" {
 					names = append(names, key.Value)
 				}
 			}

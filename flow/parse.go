@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"regexp"
@@ -13,7 +14,9 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // A Flow is a file that was read.
@@ -30,6 +33,10 @@ type Flow struct {
 	files  map[string][]byte // that go with it
 	params *yaml.Node        // names and defaults
 
+	used     udf.Bundle
+	python   *udf.Runtime
+	callable expr.Functions // those of all flows, and used
+
 	parsed   bool // the text is complete: no further file is attached
 	warnings Faults
 
@@ -42,8 +49,13 @@ type Flow struct {
 // Text returns the file as it is.
 func (f *Flow) Text() []byte { return f.text }
 
-// Source returns Text, all of which the flow's author wrote.
-func (f *Flow) Source() []byte { return f.text }
+// Source returns Text without the Python functions of its project.
+func (f *Flow) Source() []byte {
+	if f.used == nil {
+		return f.text
+	}
+	return bytes.Replace(f.text, attachment(functionsFile, f.files[functionsFile]), nil, 1)
+}
 
 // Warnings returns what is valid, but may not be meant.
 func (f *Flow) Warnings() Faults { return f.warnings }
@@ -64,6 +76,11 @@ func Parse(file string, text []byte) (*Flow, error) {
 
 // ParseWith is Parse for a flow that may use other connectors than Weir's own.
 func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
+	return ParseIn(nil, connectors, file, text)
+}
+
+// ParseIn is ParseWith for a flow of a project, whose Python functions it may call.
+func ParseIn(l *udf.Library, connectors *spec.Registry, file string, text []byte) (*Flow, error) {
 	f, c := &Flow{connectors: connectors, file: file, text: text}, &compiler{faults: faultsOf(file)}
 	c.flow = f
 	text, err := f.cutAgain()
@@ -79,6 +96,9 @@ func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, erro
 	}
 	c.parts(root)
 	if err := c.Result(); err != nil {
+		return nil, err
+	}
+	if err := f.findFunctions(l); err != nil {
 		return nil, err
 	}
 	first, err := f.compile(nil)

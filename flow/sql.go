@@ -140,13 +140,13 @@ func (q *query) planOver(s *step, rows *rel.Node) (*rel.Plan, error) {
 	}
 	f, name := s.flow, "plan-"+optimize.Hash(q.text.Value, op.Schema.Struct().String(), op.Mode.String())+".json"
 	if stored, ok := f.files[name]; ok {
-		return rel.Decode(stored, functions.SQL)
+		return rel.Decode(stored, f.used.Bind(functions.SQL, f.python))
 	}
 	input, err := new(rel.Plan).Add(inputTable, op)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := streaming.Query(q.text.Value, map[string]*rel.Node{inputTable: input}, dialect.Spark, optimize.Options{})
+	plan, err := streaming.QueryIn(dialect.Scope{Functions: f.used.Bind(nil, f.python)}, q.text.Value, map[string]*rel.Node{inputTable: input}, optimize.Options{})
 	if err != nil || f.parsed {
 		return plan, err
 	}

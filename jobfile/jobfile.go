@@ -5,17 +5,21 @@
 package jobfile
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -30,6 +34,9 @@ type Definition interface {
 	// Source returns what the user wrote, and Text what the pack keeps.
 	Source() []byte
 	Text() []byte
+	// Functions returns the Python functions that Source uses, and Python their runtime.
+	Functions() udf.Bundle
+	Python() *udf.Runtime
 
 	// Given returns those of some parameters that the job has. Parameters adds the defaults of the others.
 	Given(params map[string]string) map[string]string
@@ -67,27 +74,46 @@ func IsFlow(path string) bool {
 func IsSQL(path string) bool { return strings.EqualFold(filepath.Ext(path), ".sql") }
 
 // Read compiles the file at a path: as an SQL job if it has that extension, and otherwise as a flow. Mistakes in the
-// file are flow.Faults. An SQL job is planned with params and the tables of the lake.
+// file are flow.Faults. An SQL job is planned with params and the tables of the lake. A file in a project can call its
+// Python functions.
 func Read(ctx context.Context, path string, params map[string]string, lake sqljob.Lake) (Definition, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return Compile(ctx, path, text, Options{Params: params, Tables: sqljob.TablesOf(ctx, lake)})
+	functions, err := python.Find(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	return Compile(ctx, path, text, Options{Functions: functions, Params: params, Tables: sqljob.TablesOf(ctx, lake)})
 }
 
 // Options are what a file needs from its surroundings.
 type Options struct {
-	Params map[string]string // may have more than the file has
-	Tables streaming.Lake    // that an SQL job reads without declaring them
+	Params    map[string]string // may have more than the file has
+	Tables    streaming.Lake    // that an SQL job reads without declaring them
+	Functions *python.Library   // of the project; may be nil
 }
 
 // Compile is Read for the text of the file.
 func Compile(ctx context.Context, path string, text []byte, o Options) (Definition, error) {
 	if IsSQL(path) {
-		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Tables: o.Tables, Params: o.Params}))
+		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Tables: o.Tables, Params: o.Params, Library: o.Functions.Functions()}))
 	}
-	return definition(flow.Parse(path, text))
+	return definition(flow.ParseIn(o.Functions.Functions(), builtin.Connectors(), path, text))
+}
+
+// Same reports whether two definitions have the same source text and the same versions of the functions that it uses,
+// whatever the stored plan of an SQL job has from its past.
+func Same(a, b Definition) bool { return bytes.Equal(version(a), version(b)) }
+
+// version returns what tells the versions of a job apart.
+func version(d Definition) []byte {
+	text := slices.Clip(d.Source())
+	for _, f := range d.Functions() {
+		text = append(text, "\x00"+f.ID()...)
+	}
+	return text
 }
 
 // Open reads what Definition.Text returned. file names a flow in its faults.
@@ -136,7 +162,7 @@ func Pack(d Definition, to, keyFile string) error {
 	if err != nil {
 		return err
 	}
-	t := pack.Text{Kind: pack.KindFlow, Name: d.Code(), Content: d.Text(), Source: d.Source()}
+	t := pack.Text{Kind: pack.KindFlow, Name: d.Code(), Content: d.Text(), Source: version(d)}
 	if sqljob.IsStored(t.Content) {
 		t.Kind = pack.KindSQL
 	}

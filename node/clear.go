@@ -22,8 +22,8 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear) 
 		}
 		def := s.Definitions[d.Definition]
 		for _, t := range def.Tasks {
-			if p := t.Process; p != nil && len(p.Command) == 4 && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
-				scripts[t.Name] = def.Files[p.Command[3]]
+			if file, ok := t.SQLFile(); ok {
+				scripts[t.Name] = def.Files[file]
 			}
 		}
 	})
@@ -56,7 +56,7 @@ func repeatable(text string) bool {
 		return false
 	}
 	switch n := statement.(type) {
-	case *syntax.Query, *syntax.Local, *syntax.Use:
+	case *syntax.Query, *syntax.Local, *syntax.Use, *syntax.CreateFunction:
 		return true
 	case *syntax.Raw:
 		return syntax.Lex(text, syntax.DuckDB)[0].Is("select")

@@ -24,6 +24,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		if err := pack.CheckSigned(r.Pack, m.Name, c.opts.Signers); err != nil {
 			return s, err
 		}
+		if err := c.checkPython(ctx, r.Pack); err != nil {
+			return s, err
+		}
 		if s.Pack, err = c.keepPack(r.Pack, m.Sum); err != nil {
 			return s, err
 		}

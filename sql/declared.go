@@ -36,7 +36,14 @@ func (s *Session) compile(ctx context.Context, name, script, dialect string) (*s
 	if s.opts.External.Connectors == nil {
 		return nil, errors.New("this session has no connectors")
 	}
-	return streaming.Compile(name, script, streaming.Options{Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: jobLake{ctx, s.lake}, Params: s.opts.Params})
+	job, err := streaming.Compile(name, script, streaming.Options{
+		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: jobLake{ctx, s.lake}, Params: s.opts.Params,
+		Library: s.opts.Functions, Runtime: s.python.forJobs(),
+	})
+	if err == nil && s.opts.Confined && job.Functions != nil {
+		return nil, errNoPython
+	}
+	return job, err
 }
 
 // jobLake is the lake of a session as the compiler of jobs sees it.

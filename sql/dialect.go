@@ -73,6 +73,8 @@ func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 		}
 		q.text = f.src[:n.Query.From] + q.text
 		return evaluatorsError(t.s.answer(ctx, q, &explained{out, t.s}))
+	case *syntax.CreateFunction:
+		return t.s.python.declare(ctx, f, n, out)
 	case *syntax.DeclareTable:
 		return t.s.declared.declare(ctx, f, n, t.name, out)
 	case *syntax.CreateView:
@@ -88,7 +90,7 @@ func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 	case *syntax.Show, *syntax.Describe, *syntax.Use, *syntax.Refresh, *syntax.RefreshView, *syntax.Cancel, *syntax.CreateDatabase, *syntax.AlterDatabase, *syntax.Grant:
 		return t.s.dispatch(ctx, f, n, out)
 	}
-	return f.errorAt(statement.Pos(), "the dialect %s is for queries, temporary views and tables with a connector: run this %s statement without --dialect", t.name, f.verb)
+	return f.errorAt(statement.Pos(), "the dialect %s is for queries, temporary views, functions and tables with a connector: run this %s statement without --dialect", t.name, f.verb)
 }
 
 func (t *translator) createView(ctx context.Context, f *fragment, n *syntax.CreateView, out Output) error {
@@ -108,7 +110,7 @@ func (t *translator) createView(ctx context.Context, f *fragment, n *syntax.Crea
 }
 
 func (t *translator) print(ctx context.Context, f *fragment, q *syntax.Query) (*ducksql.Query, error) {
-	printed, err := ducksql.Print(q, ducksql.Options{Dialect: t.meaning, Params: t.s.opts.Params, Readable: true, Table: func(x syntax.Table) (*ducksql.Table, error) {
+	printed, err := ducksql.Print(q, ducksql.Options{Dialect: t.meaning, Functions: t.s.python.bound(), Params: t.s.opts.Params, Readable: true, Table: func(x syntax.Table) (*ducksql.Table, error) {
 		if name, ok := x.(*syntax.TableName); ok && name.AsOf == nil {
 			if v := t.views[nameKey(name.Name)]; v != nil {
 				return &ducksql.Table{View: v.Query, Names: v.Columns}, nil

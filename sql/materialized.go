@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -23,10 +24,16 @@ import (
 // A definition is the compiled script of a materialized view.
 type definition struct {
 	*streaming.Job
-	view *streaming.View
+	view      *streaming.View
+	functions expr.Functions
 }
 
 func (s *Session) definition(ctx context.Context, name, script string) (*definition, error) {
+	if err := streaming.CheckFunctions(script, s.opts.Functions); err != nil && s.opts.Confined {
+		return nil, errNoPython
+	} else if err != nil {
+		return nil, err
+	}
 	job, err := s.compile(ctx, "the definition of "+name, script, "")
 	if err != nil {
 		return nil, err
@@ -34,14 +41,14 @@ func (s *Session) definition(ctx context.Context, name, script string) (*definit
 	if len(job.Views) == 0 {
 		return nil, fmt.Errorf("the definition of %s has no materialized view", name)
 	}
-	return &definition{job, job.Views[len(job.Views)-1]}, nil
+	return &definition{job, job.Views[len(job.Views)-1], job.Functions.Bind(nil, s.python.forJobs())}, nil
 }
 
 func (d *definition) dropsBadRows() bool { return d.Plan.Errors.Action != rel.Fail }
 
 // print prints a query over the names of the script. table returns what the script does not define as a temporary view.
 func (d *definition) print(q *syntax.Query, replay ducksql.Replay, table func(syntax.Table) (*ducksql.Table, error)) (*ducksql.Query, error) {
-	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Replay: replay, Table: func(x syntax.Table) (*ducksql.Table, error) {
+	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.functions, Replay: replay, Table: func(x syntax.Table) (*ducksql.Table, error) {
 		for _, v := range slices.Backward(d.TemporaryViews) {
 			if names(x, v.View.String()) {
 				return &ducksql.Table{View: v.Query, Names: v.Columns}, nil

@@ -43,7 +43,7 @@ func (s *Session) run(ctx context.Context, f *fragment, out Output) error {
 		s.lake.guard.verb = f.verb
 		defer func() { s.lake.guard.verb = "" }()
 	}
-	return s.dispatch(ctx, f, statement, out)
+	return s.python.run(ctx, f, statement, out)
 }
 
 func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {

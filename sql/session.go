@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/sql/spark"
 	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // Options configures a Session. A zero field means its default.
@@ -35,7 +37,10 @@ type Options struct {
 	Dialect string
 	// External is for the tables with a connector, for topics, and for materialized views.
 	External External
-	// Confined keeps statements to the lake: they reach no other folder or file.
+	// Functions are the Python functions of a project or a task, and PythonLog gets what functions print. Both may be nil.
+	Functions *udf.Library
+	PythonLog *slog.Logger
+	// Confined keeps statements to the lake: they reach no other folder or file, and run no Python.
 	Confined bool
 	// Once names this run of the statements: one that writes and was done before under the same
 	// name is not done again.
@@ -104,6 +109,7 @@ type Session struct {
 
 	registered map[string]bool // the functions of flows that DuckDB knows
 	callbacks  *callback.Registry
+	python     *python
 	loader     *loader
 	declared   *declarations
 	translator *translator // nil for DuckDB's dialect
@@ -130,6 +136,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Memory = cmp.Or(o.Memory, "1GiB")
 	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
 	s.loader, s.declared = &loader{s: s}, &declarations{s, map[string]*declaration{}}
+	s.python = newPython(s)
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
 	}
@@ -213,6 +220,7 @@ func literals(texts []string) string {
 func (s *Session) Close() error {
 	var errs []error
 	s.journal.end()
+	s.python.release()
 	if s.spark != nil {
 		return s.spark.Close()
 	}
@@ -255,6 +263,7 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 			if s.spark != nil {
 				return s.remote(ctx, text, out)
 			}
+			defer s.python.begin(ctx)()
 			if s.translator != nil {
 				return s.translator.run(ctx, s.fragment(src, span), out)
 			}

@@ -52,6 +52,7 @@ func cannot(format string, args ...any) error { return obstacle{fmt.Errorf(forma
 func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (Verification, error) {
 	v := &verifier{s: s, inputs: map[string]*input{}}
 	err := s.noted(ctx, "weir verify "+name, out, func(ctx context.Context, out Output) error {
+		defer s.python.begin(ctx)()
 		err := v.open(ctx, name, version)
 		if err == nil {
 			err = v.load(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // A Lake returns the folder or URL of the lake. It is called only for a file that names a table that it does not declare.
@@ -30,6 +31,7 @@ type Options struct {
 	Tables  streaming.Lake
 	Params  map[string]string // may have more than the file has
 	Dialect string            // for a file that sets none; may be empty
+	Library *udf.Library      // the Python functions of the project; may be nil
 }
 
 var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
@@ -40,14 +42,14 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if o.Tables == nil {
 		o.Tables = TablesOf(ctx, o.Lake)
 	}
-	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: o.Tables, Params: o.Params})
+	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: o.Tables, Params: o.Params, Library: o.Library})
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
 	}
 	if err != nil {
 		return nil, err
 	}
-	h := header{Name: compiled.Name, File: filepath.Base(path), SQL: sql, Params: compiled.Parameters}
+	h := header{Name: compiled.Name, File: filepath.Base(path), SQL: sql, Params: compiled.Parameters, Used: compiled.Functions}
 	if h.Name == "" {
 		h.Name = strings.TrimPrefix(notInName.ReplaceAllString(strings.TrimSuffix(h.File, filepath.Ext(path)), "_"), "_")
 	}
@@ -75,7 +77,7 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
-	return Compile(ctx, j.File, j.Source(), Options{Connectors: j.connectors, Lake: lake, Params: all})
+	return Compile(ctx, j.File, j.Source(), Options{Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library()})
 }
 
 // TablesOf returns what finds the tables that a lake has.

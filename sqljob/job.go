@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -28,6 +29,7 @@ type Job struct {
 
 	connectors *spec.Registry
 	lake       string
+	python     *udf.Runtime
 
 	// Compiled is what the compiler made of the file at path. It is nil for a job that was opened.
 	Compiled *streaming.Job
@@ -48,6 +50,9 @@ type header struct {
 	RebuildID string `json:"rebuild,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flow.Refusal `json:"replay,omitempty"`
+	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
+	Used    udf.Bundle `json:"functions,omitempty"`
+	Retired udf.Bundle `json:"retired_functions,omitempty"`
 }
 
 const (
@@ -74,9 +79,10 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the stored SQL job cannot be opened: %w; if a newer weir built it, upgrade this one", err)
 	}
-	j := &Job{header: s.header, stored: text, connectors: connectors}
-	if j.plan, err = rel.Decode(s.Plan, functions.SQL); err == nil && s.Target != nil {
-		j.target, err = rel.Decode(s.Target, functions.SQL)
+	j := &Job{header: s.header, stored: text, connectors: connectors, python: new(udf.Runtime)}
+	callable := j.allFunctions().Bind(functions.SQL, j.python)
+	if j.plan, err = rel.Decode(s.Plan, callable); err == nil && s.Target != nil {
+		j.target, err = rel.Decode(s.Target, callable)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
@@ -88,6 +94,7 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 // than the one that it would have after a restart.
 func store(connectors *spec.Registry, h header, plan, target *rel.Plan) (*Job, error) {
 	h.Version = storedVersion
+	h.forgetFunctions(plan)
 	text, err := json.MarshalIndent(h, "", "")
 	if err != nil {
 		return nil, err
@@ -147,7 +154,7 @@ func (j *Job) Plan(map[string]string) (*rel.Plan, error) { return j.plan, nil }
 
 // Configure gives the job the settings of the process that runs it.
 func (j *Job) Configure(settings map[string]string) error {
-	j.lake = settings["lake.root"]
+	j.lake, j.python.User = settings["lake.root"], settings[flow.UserSetting]
 	return nil
 }
 
@@ -166,7 +173,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 }
 
 func (j *Job) lowering() lower.Options {
-	return lower.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay}
+	return lower.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay, Functions: j.allFunctions(), Python: j.python}
 }
 
 // An output is a node that writes a table.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -34,6 +35,9 @@ func (j *Job) Refreshes(pipeline string) (all []Refresh, err error) {
 			Files: map[string]string{file: r.Statement},
 			// The first run may come before the job has made the views that this one reads.
 			Tasks: []schedule.Task{{Name: "refresh", Retries: 3, Process: &schedule.Process{Command: []string{"weir", "task", "sql", file}}}},
+		}
+		if err := python.Give(&r.DAG, r.DAG.Tasks[0].Process, v.Functions); err != nil {
+			return nil, err
 		}
 		if r.DAG.Schedule, err = scheduleOf(s); err == nil {
 			_, err = r.DAG.Schedule.Times()

@@ -44,7 +44,7 @@ func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
 }
 
 func (j *Job) sameText(other *Job) bool {
-	return j.SQL == other.SQL && maps.Equal(j.Params, other.Params)
+	return j.SQL == other.SQL && j.Used.Equal(other.Used) && maps.Equal(j.Params, other.Params)
 }
 
 // ownPlan returns the plan of the job's text.
@@ -127,7 +127,7 @@ func newPlanner(h header, next *rel.Plan, previous *Job, force bool) *planner {
 		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
 		stored:   map[string]*rel.Node{}, started: map[string]string{}, retired: map[*rel.Node]bool{},
 	}
-	p.Generation = previous.Generation
+	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
 	for _, n := range previous.plan.Nodes {
 		p.stored[n.Name] = n
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -122,6 +123,9 @@ weir sql --follow --help lists the flags of that.`,
 				}
 				o.Parquet = cmd.OutOrStdout()
 			}
+			if err := findFunctions(cmd, &o, files...); err != nil {
+				return err
+			}
 			s, err := sql.New(cmd.Context(), o)
 			if err != nil {
 				return err
@@ -160,6 +164,14 @@ weir sql --follow --help lists the flags of that.`,
 	cli.SayUsage(cmd)
 	cli.AcceptDays(cmd)
 	return cmd
+}
+
+// findFunctions gives a session the Python functions of its task, or of the project of its first file or of the
+// current folder.
+func findFunctions(cmd *cobra.Command, o *sql.Options, files ...string) (err error) {
+	o.PythonLog = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	o.Functions, err = python.ForSession(files...)
+	return err
 }
 
 // serve answers PostgreSQL's clients until the process is told to end.

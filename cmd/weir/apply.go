@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -204,11 +203,11 @@ func (c *client) runs(ctx context.Context, j *jobmanager.Info, d jobfile.Definit
 		return true
 	}
 	stored, err := c.api.Flow(ctx, string(j.ID))
-	if err != nil || !sqljob.IsStored(stored.Text) {
+	if err != nil {
 		return false // the preview reports what is wrong
 	}
-	running, err := sqljob.Open(builtin.Connectors(), stored.Text)
-	return err == nil && bytes.Equal(running.Source(), d.Source())
+	running, err := jobfile.Open(builtin.Connectors(), d.Pipeline(), stored.Text)
+	return err == nil && jobfile.Same(running, d)
 }
 
 // keptParameters names the parameters that a job has with other values than a command implies, or returns "".

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/book"
@@ -74,7 +75,11 @@ func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, erro
 	if err != nil {
 		return nil, orWrongKind(err, path, dagFile)
 	}
-	return []schedule.DAG{*d}, nil
+	functions, err := python.Find(filepath.Dir(path))
+	if err == nil {
+		err = functions.Attach(d)
+	}
+	return []schedule.DAG{*d}, err
 }
 
 func (c *client) dagSubmitCommand() *cobra.Command {

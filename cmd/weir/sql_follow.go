@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sqljob"
@@ -118,6 +119,10 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 	}
 	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: f.target.Lake, Dialect: f.dialect, Params: map[string]string{}}
 	if err := parsePairs("--param", f.params, o.Params); err != nil {
+		return nil, err
+	}
+	var err error
+	if o.Library, err = python.ForSession(f.files...); err != nil {
 		return nil, err
 	}
 	job, err := sqljob.Compile(ctx, "query", script.text, o)

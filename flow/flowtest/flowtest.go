@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -20,7 +21,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -37,6 +40,7 @@ type Job interface {
 	Cases() ([]flow.Case, error)
 	TestJob(params map[string]string) (spi.Job, error)
 	Marks() []string
+	Python() *udf.Runtime
 }
 
 // Run runs all tests of a flow.
@@ -48,6 +52,7 @@ func RunJob(f Job) ([]Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer f.Python().Close()
 	var out []Result
 	for _, c := range cases {
 		says, err := run(f, c)
@@ -218,8 +223,12 @@ var rowType = reflect.TypeFor[flow.Row]()
 // fatal lets the harness of streamtest end a test where there is none.
 type fatal struct{ testing.TB }
 
+// Context passes on what scripts and Python functions print.
+func (fatal) Context() context.Context {
+	return joblog.NewContext(context.Background(), slog.Default())
+}
+
 func (fatal) Helper()                           {}
-func (fatal) Context() context.Context          { return context.Background() }
 func (fatal) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (fatal) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
 func (fatal) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -101,6 +102,9 @@ func (b *builder) rejecting(rows Rows) Rows {
 
 // reject applies the error policy to a record that a step cannot process. An error fails the job.
 func (b *builder) reject(out stream.Emitter[Row], step, text string, from *record.Origin, err error) error {
+	if udf.IsFailure(err) {
+		return err
+	}
 	why := reason(err)
 	if _, ok := errors.AsType[fatal](err); ok {
 		return fmt.Errorf("%s, in %.500s", why, text)

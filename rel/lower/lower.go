@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -28,6 +29,10 @@ type Options struct {
 	Lake   string // where the tables of lookups are
 	User   string // of the machine, as whom scripts run
 	Buffer int64  // bytes that may wait on the disk for each remote sink
+
+	// Functions are the Python functions that the plan may call, and Python is the runtime that they are bound to.
+	Functions udf.Bundle
+	Python    *udf.Runtime
 
 	// SampleTable is the table that gets what each step makes of a sample of the records, if there is one. Secrets are
 	// the references to secrets whose values must not appear there.
@@ -128,6 +133,9 @@ func (b *builder) add(p *rel.Plan, n *rel.Node) error {
 	b.step = n.Step
 	in, err := b.inputs(n)
 	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
+		return err
+	}
+	if err := b.awaitPython(p, n, in); err != nil {
 		return err
 	}
 	switch op := n.Op.(type) {

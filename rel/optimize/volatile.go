@@ -2,6 +2,7 @@ package optimize
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/rel"
@@ -16,6 +17,10 @@ func (g *graph) checkVolatile() {
 			continue
 		}
 		if _, projects := n.Op.(rel.Project); !projects || n.Key == nil || !g.isResult(n) {
+			if ids := rel.Exprs(n.Op)[i].Externals(); ids != nil {
+				name, _, _ := strings.Cut(ids[0], "#")
+				refuse(n, "%s may give another value when its row is updated or deleted: declare the function DETERMINISTIC if it never does, or call it where rows are only added, or in the last SELECT of a result with a key", name)
+			}
 			refuse(n, "%s gives another value when its row is updated or deleted: compute it where rows are only added, or in the last SELECT of a result with a key", rel.Exprs(n.Op)[i].Format())
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // A Callback is a function that DuckDB calls for what it would compute differently.
@@ -94,8 +95,8 @@ func (in *inputs) evaluated(e *expr.Expr) value {
 // tolerant returns a bound expression that is null where it would fail, and the condition that it does not fail.
 func (in *inputs) tolerant(e *expr.Expr) (v, succeeds value) {
 	x, t := in.evaluation(e), e.Type()
-	var halve func(b *column.Batch, values, good *column.Vector)
-	halve = func(b *column.Batch, values, good *column.Vector) {
+	var halve func(b *column.Batch, values, good *column.Vector) error
+	halve = func(b *column.Batch, values, good *column.Vector) error {
 		computed, err := x.column(b, t)
 		switch {
 		case err == nil:
@@ -103,19 +104,23 @@ func (in *inputs) tolerant(e *expr.Expr) (v, succeeds value) {
 			for range b.Len {
 				good.AppendBool(true)
 			}
+		case udf.IsFailure(err):
+			return err
 		case b.Len == 1:
 			values.AppendNull()
 			good.AppendBool(false)
 		default:
-			halve(b.Slice(0, b.Len/2), values, good)
-			halve(b.Slice(b.Len/2, b.Len), values, good)
+			if err := halve(b.Slice(0, b.Len/2), values, good); err != nil {
+				return err
+			}
+			return halve(b.Slice(b.Len/2, b.Len), values, good)
 		}
+		return nil
 	}
 	both := func(which int) func(*column.Batch) (*column.Vector, error) {
 		return func(b *column.Batch) (*column.Vector, error) {
 			results := [2]*column.Vector{column.NewVector(t), column.NewVector(boolean)}
-			halve(b, results[0], results[1])
-			return results[which], nil
+			return results[which], halve(b, results[0], results[1])
 		}
 	}
 	v, succeeds = in.call("try "+x.meaning, t, x.args, both(0)), in.call("succeeds "+x.meaning, boolean, x.args, both(1))

@@ -248,7 +248,7 @@ func (g *groups) groupingBits(x *syntax.Call) value {
 func (s *scope) aggregation(x *syntax.Call) (*inputs, dialect.Aggregation) {
 	in, call := s.inputs(), *x
 	call.Over = nil
-	a, err := s.Dialect.Aggregate(s.resolve(in, &call, &call).(*syntax.Call), &in.schema)
+	a, err := s.bound().Aggregate(s.resolve(in, &call, &call).(*syntax.Call), &in.schema)
 	s.must(x, err)
 	return in, a
 }

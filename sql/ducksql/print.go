@@ -21,6 +21,8 @@ const Invalid syntax.Code = "invalid"
 // Options say what the names of a query mean.
 type Options struct {
 	Dialect dialect.Dialect
+	// Functions are those that users have declared, as in dialect.Scope.
+	Functions expr.Functions
 	// Table finds a *syntax.TableName that is no common table expression, a *syntax.TableFile, or a *syntax.TableFunc
 	// that the printer does not know. Print returns its error as it is.
 	Table  func(syntax.Table) (*Table, error)
@@ -133,6 +135,10 @@ func (p *printer) must(at syntax.Node, err error) {
 	} else if err != nil {
 		p.invalid(at, "%s", strings.TrimPrefix(err.Error(), "deltalake: "))
 	}
+}
+
+func (p *printer) bound() dialect.Scope {
+	return dialect.Scope{Dialect: p.Dialect, Functions: p.Functions}
 }
 
 // alias returns a new name for an item of FROM.

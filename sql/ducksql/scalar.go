@@ -49,7 +49,7 @@ func (in *inputs) col(v value) *expr.Expr { return rel.Col(in.name("value", v)) 
 
 // parse gives syntax over the inputs the dialect's meaning.
 func (in *inputs) parse(x syntax.Expr) *expr.Expr {
-	e, err := in.Dialect.Expr(x, &in.schema)
+	e, err := in.bound().Expr(x, &in.schema)
 	in.must(x, err)
 	return e
 }
@@ -78,6 +78,9 @@ func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
 		return &c
 	}
 	in.volatile = strings.TrimPrefix(e.Op, "fn:")
+	if e.Externals() != nil {
+		return in.perRow(at, e)
+	}
 	t, err := rel.TypeOf(e, &in.schema)
 	in.must(at, err)
 	v := value{typ: t, traits: isRandom}
@@ -92,6 +95,17 @@ func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
 		in.unsupported(at, "%s is not supported in batch queries", e.Format())
 	}
 	return in.col(v)
+}
+
+// perRow returns a volatile call of a declared function in a form that DuckDB does not compute once for all rows.
+func (in *inputs) perRow(at syntax.Node, e *expr.Expr) *expr.Expr {
+	if readsColumn(e) {
+		return e
+	}
+	always := in.col(value{text: "(random() < 2)", typ: boolean, traits: isRandom})
+	bound, err := rel.Apply("case", always, e, rel.Literal(column.Scalar{})).Strict().Bind(&in.schema)
+	in.must(at, err)
+	return in.col(in.evaluated(bound))
 }
 
 // maxDepth is the depth below which an expression is left to the evaluator. DuckDB refuses deep ones.

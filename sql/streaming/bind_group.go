@@ -240,7 +240,7 @@ func (s *block) aggregation(x *syntax.Call) dialect.Aggregation {
 		}
 		return s.replacement(n)
 	})
-	a, err := s.dialect.Aggregate(resolved, s.node.Schema)
+	a, err := s.bound().Aggregate(resolved, s.node.Schema)
 	s.check(x, err)
 	return a
 }

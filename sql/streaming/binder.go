@@ -26,6 +26,8 @@ const MaxNodes = 20_000
 // A binder turns queries into logical nodes. Its methods stop at the first mistake by a panic, which try recovers.
 type binder struct {
 	dialect dialect.Dialect
+	// functions are those that users have declared.
+	functions expr.Functions
 	// table returns the table or view of a name that is no common table expression, or nil.
 	table func(t *syntax.TableName) *relation
 	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.
@@ -133,9 +135,13 @@ func (b *binder) add(at syntax.Node, op rel.Op, inputs ...*rel.Node) *rel.Node {
 	return n
 }
 
+func (b *binder) bound() dialect.Scope {
+	return dialect.Scope{Dialect: b.dialect, Functions: b.functions}
+}
+
 // scalar binds an expression whose names are those of the columns of a schema.
 func (b *binder) scalar(x syntax.Expr, in *column.Schema) *expr.Expr {
-	e, err := b.dialect.Expr(x, in)
+	e, err := b.bound().Expr(x, in)
 	b.check(x, err)
 	return e
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // The codes of the errors of statements.
@@ -28,6 +30,7 @@ type compiler struct {
 	Options
 	job      *Job
 	settings settings
+	python   python
 	mistakes []*syntax.Error
 
 	objects    map[string]*object          // by name in lower case
@@ -68,6 +71,7 @@ func Compile(file, text string, o Options) (*Job, error) {
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
 	statements := c.parse(text)
 	c.readSettings(statements)
+	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
 	for _, s := range statements {
 		c.attempt(func() { c.statement(s) })
 	}
@@ -122,7 +126,7 @@ func (c *compiler) warn(at syntax.Node, format string, args ...any) {
 
 func (c *compiler) statement(statement syntax.Statement) {
 	switch s := statement.(type) {
-	case *syntax.Set: // all were read first
+	case *syntax.Set, *syntax.CreateFunction: // all were read first
 	case *syntax.DeclareTable:
 		c.declare(s)
 	case *syntax.CreateTable:
@@ -146,7 +150,7 @@ func (c *compiler) statement(statement syntax.Statement) {
 		c.explain(s)
 	default:
 		verb, _, _ := strings.Cut(syntax.Print(s, syntax.Spark), " ")
-		c.refuse(s, "this %s statement has no place in a streaming job, which has SET, CREATE TABLE, CREATE VIEW, CREATE MATERIALIZED VIEW, INSERT INTO and SELECT: run it with weir sql", verb)
+		c.refuse(s, "this %s statement has no place in a streaming job, which has SET, CREATE FUNCTION, CREATE TABLE, CREATE VIEW, CREATE MATERIALIZED VIEW, INSERT INTO and SELECT: run it with weir sql", verb)
 	}
 }
 

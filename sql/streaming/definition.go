@@ -6,10 +6,12 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
-// definition returns the script of a view: the statements that it needs, and then its own.
-func (c *compiler) definition(view *object) string {
+// definition returns the script of a view: the statements that it needs, and then its own. It also returns the
+// Python functions that these call.
+func (c *compiler) definition(view *object) (string, udf.Bundle) {
 	var script strings.Builder
 	write := func(s syntax.Statement) { script.WriteString(syntax.Print(s, c.settings.lexing) + ";\n") }
 	for _, o := range []*syntax.Option{
@@ -22,6 +24,8 @@ func (c *compiler) definition(view *object) string {
 	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result
 		write(&syntax.Set{Option: &syntax.Option{Key: errorsSetting, Value: "drop"}})
 	}
+	settings := script.String()
+	script.Reset()
 	needed := map[*object]bool{view: true}
 	for i := len(c.defined) - 1; i >= 0; i-- {
 		for _, read := range c.defined[i].reads {
@@ -33,7 +37,8 @@ func (c *compiler) definition(view *object) string {
 			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table) }))
 		}
 	}
-	return script.String()
+	used := c.python.scope.NamedIn(script.String(), c.settings.lexing)
+	return settings + c.python.preamble(used, c.settings.lexing) + script.String(), used
 }
 
 // published returns a node of a definition with the values of parameters and without those of secrets. t is the table

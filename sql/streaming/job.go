@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // Options are what a file needs from its surroundings.
@@ -19,6 +20,9 @@ type Options struct {
 	Dialect string
 	Lake    Lake              // nil if there is none
 	Params  map[string]string // the values of ${name} in options
+
+	Library *udf.Library // the Python functions of the project; may be nil
+	Runtime *udf.Runtime // in which the plan's expressions compute them; nil for a plan that is only stored or shown
 }
 
 // A Lake finds the tables that a file reads or writes without declaring them.
@@ -45,6 +49,7 @@ type Job struct {
 	Settings   map[string]string // of all SET statements
 	Parameters map[string]string // with the values that the plan has
 	Warnings   []*syntax.Error
+	Functions  udf.Bundle // that the file calls or declares
 
 	Tables         []*Table // those that are declared, and those of the lake that it uses
 	TemporaryViews []*syntax.CreateView
@@ -75,7 +80,8 @@ type View struct {
 	Syntax *syntax.CreateMaterialized
 	// Definition is a script that ends with the view, after all that it needs of the file. It has no secret values.
 	Definition string
-	Update     bool // it shows open windows too
+	Functions  udf.Bundle // that Definition calls
+	Update     bool       // it shows open windows too
 
 	// Node is its rel.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
 	// view is refreshed in full, and its query is not bound.

@@ -13,11 +13,16 @@ import (
 // Query returns the optimized plan of one query over nodes of the caller, which it knows by their names in lower
 // case. The last node of the plan is the result.
 func Query(text string, tables map[string]*rel.Node, d dialect.Dialect, o optimize.Options) (*rel.Plan, error) {
+	return QueryIn(dialect.Scope{Dialect: d}, text, tables, o)
+}
+
+// QueryIn is Query for one that may call declared functions.
+func QueryIn(scope dialect.Scope, text string, tables map[string]*rel.Node, o optimize.Options) (*rel.Plan, error) {
 	q, err := syntax.ParseQuery(text, syntax.Spark)
 	if err != nil {
 		return nil, err
 	}
-	b := &binder{dialect: d, output: q.Span, table: func(t *syntax.TableName) *relation {
+	b := &binder{dialect: scope.Dialect, functions: scope.Functions, output: q.Span, table: func(t *syntax.TableName) *relation {
 		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
 			return relationOf(n)
 		}

@@ -52,7 +52,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	if o.reads = reads; s.Schedule == nil && rows == nil {
 		c.stop()
 	}
-	v.Definition = c.definition(o)
+	v.Definition, v.Functions = c.definition(o)
 	if op.Definition = v.Definition; s.Schedule != nil {
 		c.job.Views = append(c.job.Views, v)
 		return

@@ -51,9 +51,26 @@ func (r *Registry) Use(q *ducksql.Query) (err error) {
 	return nil
 }
 
-// A function computes the callbacks of one result type, on any of DuckDB's threads.
+// Register gives DuckDB a function that any query can call by a name, with arguments of fixed types.
+func (r *Registry) Register(name string, c *ducksql.Callback, volatile bool) (err error) {
+	f := &function{only: c, config: duckdb.ScalarFuncConfig{SpecialNullHandling: true, Volatile: volatile}}
+	if f.config.ResultTypeInfo, err = TypeInfo(c.Result); err != nil {
+		return err
+	}
+	for _, argument := range c.Arguments.Fields {
+		info, err := TypeInfo(argument.Type)
+		if err != nil {
+			return err
+		}
+		f.config.InputTypeInfos = append(f.config.InputTypeInfos, info)
+	}
+	return duckdb.RegisterScalarUDF(r.conn, name, f)
+}
+
+// A function computes the callbacks of one result type, or only one, on any of DuckDB's threads.
 type function struct {
 	registry *Registry
+	only     *ducksql.Callback
 	config   duckdb.ScalarFuncConfig
 }
 
@@ -73,22 +90,26 @@ func (f *function) Executor() duckdb.ScalarFuncExecutor {
 var errForeign = errors.New("this function serves only the queries of the dialects spark and flink")
 
 func (f *function) compute(chunk *duckdb.ChunkIteratorState) error {
-	in, callbacks := chunk.GetInputChunk(), f.registry.current.Load().Callbacks
+	in := chunk.GetInputChunk()
 	rows := in.GetSize()
 	if rows == 0 {
 		return nil
 	}
-	first, err := in.GetValue(0, 0)
-	at, ok := first.(int32)
-	if err != nil || !ok || at < 0 || int(at) >= len(callbacks) {
-		return errForeign
+	c, skipped := f.only, 0
+	if c == nil {
+		callbacks := f.registry.current.Load().Callbacks
+		first, err := in.GetValue(0, 0)
+		at, ok := first.(int32)
+		if err != nil || !ok || at < 0 || int(at) >= len(callbacks) {
+			return errForeign
+		}
+		c, skipped = callbacks[at], 1
 	}
-	c := callbacks[at]
 	args := column.NewBatch(c.Arguments)
 	args.Len = rows
 	for k, v := range args.Columns {
 		for i := range rows {
-			x, err := in.GetValue(k+1, i)
+			x, err := in.GetValue(k+skipped, i)
 			if err == nil {
 				err = Append(v, x)
 			}

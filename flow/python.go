@@ -1,0 +1,52 @@
+package flow
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
+)
+
+// functionsFile is the attached file that has the flow's Python functions.
+const functionsFile = "weir-functions.json"
+
+// Functions returns the Python functions that the flow uses.
+func (f *Flow) Functions() udf.Bundle { return f.used }
+
+// Python returns the runtime of those functions.
+func (f *Flow) Python() *udf.Runtime { return f.python }
+
+// findFunctions takes the Python functions that came with the flow. A flow that was just written gets those that it
+// names from a library, and they belong to its text from now on.
+func (f *Flow) findFunctions(l *udf.Library) error {
+	if stored, ok := f.files[functionsFile]; ok {
+		if err := json.Unmarshal(stored, &f.used); err != nil {
+			return fmt.Errorf("%s: its Python functions cannot be opened: %w; if a newer weir built it, upgrade this one", f.file, err)
+		}
+	} else if f.used = namedIn(udf.NewScope(l), f.sources, f.steps, f.sinks); f.used != nil {
+		text, err := json.Marshal(f.used)
+		if err != nil {
+			return err
+		}
+		f.attach(functionsFile, text)
+	}
+	f.python = new(udf.Runtime)
+	f.callable = f.used.Bind(functions.All, f.python)
+	return nil
+}
+
+// namedIn returns the functions that are called in the values below some nodes.
+func namedIn(scope *udf.Scope, nodes ...*yaml.Node) (named udf.Bundle) {
+	seen := map[*yaml.Node]bool{nil: true}
+	for ; len(nodes) > 0; nodes = nodes[1:] {
+		if n := nodes[0]; !seen[n] {
+			seen[n], nodes = true, append(append(nodes, n.Alias), n.Content...)
+			named = named.With(scope.NamedIn(n.Value, syntax.Spark)...)
+		}
+	}
+	return named
+}

@@ -1,0 +1,114 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sql/udf"
+)
+
+var errNoPython = errors.New("this server runs no Python: run the statements with weir sql, or in a task of a DAG")
+
+// python is the Python functions of a session. Their processes last from one statement to the next.
+type python struct {
+	s       *Session
+	scope   *udf.Scope
+	runtime udf.Runtime
+	release func()
+	known   map[string]bool // the IDs of the functions that DuckDB has
+}
+
+func newPython(s *Session) *python {
+	if s.opts.Confined {
+		s.opts.Functions = nil
+	}
+	return &python{s: s, scope: udf.NewScope(s.opts.Functions), release: func() {}, known: map[string]bool{}}
+}
+
+// begin lets a statement call functions. If ctx ends before end is called, their processes are killed.
+func (p *python) begin(ctx context.Context) (end func() bool) {
+	defer p.release()
+	p.release = p.runtime.Hold(cmp.Or(p.s.opts.PythonLog, slog.New(slog.DiscardHandler)))
+	return context.AfterFunc(ctx, p.release)
+}
+
+// forJobs returns the runtime for the plans that the session compiles.
+func (p *python) forJobs() *udf.Runtime {
+	if p.s.opts.Confined {
+		return nil
+	}
+	return &p.runtime
+}
+
+// bound returns the functions for a query in the dialect spark or flink.
+func (p *python) bound() expr.Functions { return p.scope.All().Bind(nil, &p.runtime) }
+
+// declare is CREATE FUNCTION .. LANGUAGE PYTHON.
+func (p *python) declare(ctx context.Context, f *fragment, n *syntax.CreateFunction, out Output) error {
+	if p.s.opts.Confined {
+		return errNoPython
+	}
+	declared, mistake := p.scope.Declare(n, udf.Source{File: "SQL", Text: f.script, Offset: f.offset})
+	if mistake != nil {
+		return mistake
+	}
+	if p.s.translator == nil {
+		if err := p.define(ctx, declared); err != nil {
+			return err
+		}
+	}
+	return out.Done(declared.Name+" is a function of this session", 0)
+}
+
+// run runs a statement in DuckDB's dialect, with the functions that it names.
+func (p *python) run(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+	if n, ok := statement.(*syntax.CreateFunction); ok {
+		return p.declare(ctx, f, n, out)
+	}
+	named := p.scope.NamedIn(f.src, syntax.DuckDB)
+	if named == nil {
+		return p.s.dispatch(ctx, f, statement, out)
+	}
+	switch statement.(type) {
+	case *syntax.CreateView, *syntax.AlterView:
+		return f.errorAt(statement.Pos(), "a view in the lake cannot call the Python function %s, which its readers lack: use a temporary or a materialized view", named[0].Name)
+	}
+	for _, function := range named {
+		if err := p.define(ctx, function); err != nil {
+			return err
+		}
+	}
+	return evaluatorsError(p.s.dispatch(ctx, f, statement, out))
+}
+
+// define makes a function known to DuckDB. That cannot replace a function, so it gets each version under its ID, and
+// a macro for the current one.
+func (p *python) define(ctx context.Context, f *udf.Function) error {
+	parameters, result := f.Signature()
+	if !p.known[f.ID()] {
+		var taken bool
+		err := p.s.conn.QueryRowContext(ctx, "SELECT count(*) > 0 FROM duckdb_functions() WHERE internal AND function_name = "+literal(f.Key())).Scan(&taken)
+		if err == nil && taken {
+			err = fmt.Errorf("%s is a built-in function of DuckDB: give the Python function another name", f.Name)
+		}
+		if err == nil {
+			err = p.s.callbacks.Register(f.ID(), &ducksql.Callback{Arguments: parameters, Result: result, Compute: p.runtime.Computing(f)}, !f.Deterministic)
+		}
+		if err != nil {
+			return err
+		}
+		p.known[f.ID()] = true
+	}
+	names := make([]string, len(parameters.Fields))
+	for i, field := range parameters.Fields {
+		names[i] = ident(field.Name)
+	}
+	return p.s.setAll(ctx, fmt.Sprintf("CREATE OR REPLACE TEMP MACRO %s(%s) AS %s(%[2]s)", ident(f.Key()), strings.Join(names, ", "), ident(f.ID())))
+}

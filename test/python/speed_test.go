@@ -1,0 +1,63 @@
+package python
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/sql"
+)
+
+// cpuTime returns that of this process and of its children that have ended.
+func cpuTime(p *project) (total time.Duration) {
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var u syscall.Rusage
+		p.must(syscall.Getrusage(who, &u))
+		total += time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	return total
+}
+
+// BenchmarkStreamingJob runs a job from a Delta table to a view, whose score is computed by SQL, by NumPy, or row by row.
+// Its CPU time includes the start of the cluster and of Python.
+func BenchmarkStreamingJob(b *testing.B) {
+	usePython(b)
+	b.Setenv("TMPDIR", b.TempDir())
+	folders := filepath.Join(os.TempDir(), "weir-python-*")
+	for _, c := range []struct {
+		name, score string
+		rows        int
+	}{{"sql", "1 / (1 + exp(-0.01 * x - 0.5 * y))", 10e6}, {"numpy", "by_column(x, y)", 10e6}, {"row", "by_row(x, y)", 2e6}} {
+		b.Run(c.name, func(b *testing.B) {
+			var used time.Duration
+			for range b.N {
+				p := newProject(b, "functions/f.sql", `
+CREATE FUNCTION by_column(x DOUBLE, y DOUBLE) RETURNS DOUBLE LANGUAGE PYTHON AS $$
+import numpy as np
+def by_column(x: np.ndarray, y: np.ndarray): return 1 / (1 + np.exp(-0.01 * x - 0.5 * y))
+$$;
+CREATE FUNCTION by_row(x DOUBLE, y DOUBLE) RETURNS DOUBLE LANGUAGE PYTHON AS $$
+import math
+def by_row(x, y): return 1 / (1 + math.exp(-0.01 * x - 0.5 * y))
+$$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count(*) AS n, min(s) AS low FROM (SELECT "+c.score+" AS s FROM input)")
+				s := p.session(sql.Options{})
+				p.expect(s, fmt.Sprintf("CREATE TABLE input AS SELECT range %% 1000 / 1 AS x, range %% 7 / 1 AS y FROM range(%d)", c.rows), "")
+				before := cpuTime(p)
+				if failure := p.run("j.sql", 1); failure != "" {
+					b.Fatal(failure)
+				}
+				// Python's time counts once it has ended, and then its folder is removed.
+				for left, _ := filepath.Glob(folders); left != nil; left, _ = filepath.Glob(folders) {
+					runtime.Gosched()
+				}
+				used += cpuTime(p) - before
+				p.expect(s, "SELECT n, low FROM scores", fmt.Sprintf("[%d 0.5]", c.rows))
+			}
+			b.ReportMetric(float64(b.N*c.rows)/used.Seconds(), "rows/cpu-s")
+		})
+	}
+}
