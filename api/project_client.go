@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// DevEnvironment is the environment that runs only on the cluster of weir dev.
+const DevEnvironment = "dev"
+
 // Projects lists the projects that own something on a cluster, in the order of their names.
 type Projects struct {
 	Projects    []Project `json:"projects" nullable:"false" doc:"The newest record of each."`

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"unicode/utf8"
 
@@ -26,6 +27,9 @@ type Lake struct {
 	names  *catalog.Catalog
 	rights *catalog.Rights
 	who    catalog.Person
+
+	mu        sync.Mutex
+	spellings map[string]map[string]string // of a database's tables by their lower case, once Find has missed one; guarded by mu
 }
 
 // OpenLake reads the present grants of the lake at a path or a URI.
@@ -35,7 +39,7 @@ func OpenLake(ctx context.Context, root string, who catalog.Person) (*Lake, erro
 		return nil, api.Wrap(api.Internal, err)
 	}
 	rights, err := names.Rights(ctx)
-	return &Lake{root, names, rights, who}, api.Wrap(api.Internal, err)
+	return &Lake{root: root, names: names, rights: rights, who: who, spellings: map[string]map[string]string{}}, api.Wrap(api.Internal, err)
 }
 
 // Databases returns the names of the databases in which the person has any right, in order.
@@ -103,6 +107,39 @@ func (l *Lake) Delta(ctx context.Context, database, name string) (deltalake.Stor
 		err = api.Errorf(api.Refused, "%s.%s is a view, which has no versions and no stored rows: query it with SQL", e.Database, name)
 	}
 	return store, err
+}
+
+// Find is Delta for a table whose name may be in other letters.
+func (l *Lake) Find(ctx context.Context, database, name string) (deltalake.Store, error) {
+	store, err := l.Delta(ctx, database, name)
+	if !errors.Is(err, api.NotFound) {
+		return store, err
+	}
+	spelled, lerr := l.spelling(ctx, database, name)
+	if lerr != nil {
+		return nil, lerr
+	}
+	if spelled == "" {
+		return nil, err
+	}
+	return l.Delta(ctx, database, spelled)
+}
+
+// spelling returns the name of a table as the lake has it, or "".
+func (l *Lake) spelling(ctx context.Context, database, name string) (string, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.spellings[database] == nil {
+		names, err := l.Tables(ctx, database)
+		if err != nil && !errors.Is(err, api.NotFound) {
+			return "", err
+		}
+		l.spellings[database] = map[string]string{}
+		for _, n := range names {
+			l.spellings[database][strings.ToLower(n)] = n
+		}
+	}
+	return l.spellings[database][strings.ToLower(name)], nil
 }
 
 // May returns why the person does not have a right in a database, or nil.

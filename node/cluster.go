@@ -120,6 +120,7 @@ type Cluster struct {
 	tidying func()                        // ends what tidies; nil: nothing does
 
 	projects    *projects.Store
+	watch       projectWatch
 	rebuilds    rebuilds
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
@@ -294,6 +295,9 @@ func (c *Cluster) Close() error {
 	}
 	if r := c.runner.Load(); r != nil {
 		r.Close()
+	}
+	if c.watch.stop != nil {
+		c.watch.stop()
 	}
 	if c.tidying != nil {
 		c.tidying()

@@ -68,16 +68,40 @@ func TestJobKeepsItsOwnConnections(t *testing.T) {
 	runs("other settings")
 }
 
-func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
-	testenv.Part(t, "scenarios")
-	alerts := make(chan alert.Alert, 1)
+// webhook returns the URL of an alert channel, and what it gets.
+func webhook(t *testing.T) (string, <-chan alert.Alert) {
+	alerts := make(chan alert.Alert, 8)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var a alert.Alert
 		if json.NewDecoder(r.Body).Decode(&a) == nil {
 			alerts <- a
 		}
 	}))
-	defer hook.Close()
+	t.Cleanup(hook.Close)
+	return hook.URL, alerts
+}
+
+func TestLeaderEvaluatesAlertRules(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	hook, alerts := webhook(t)
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.PutProject(t.Context(), api.Project{Name: "shop", Environment: "prod", State: api.Applied, Resources: []api.Resource{{Kind: api.TableResource, Name: "gold.carts"}},
+		Alerts:   []api.AlertRule{{Datasets: []api.Dataset{{Kind: api.TableDataset, Name: "gold.carts"}}, StaleAfter: time.Millisecond, To: []string{"team"}}},
+		Settings: map[string]string{"alerts.team.webhook": hook}}); err != nil {
+		t.Fatal(err)
+	}
+	if a := <-alerts; a.Kind != alert.Late || a.Project != "shop" || a.Dataset != "gold.carts" {
+		t.Errorf("got %+v", a)
+	}
+}
+
+func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	hook, alerts := webhook(t)
 	ctx, dir := t.Context(), t.TempDir()
 	c, err := Start(ctx, Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"count": countJob}})
 	if err != nil {
@@ -90,7 +114,7 @@ func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
 		t.Fatalf("without a project: %v", err)
 	}
 	if _, err := c.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applying, Resources: []api.Resource{{Kind: api.DAGResource, Name: "nightly"}},
-		Settings: map[string]string{kafkaSetting: broker(t, 100), "alerts.team.webhook": hook.URL}}); err != nil {
+		Settings: map[string]string{kafkaSetting: broker(t, 100), "alerts.team.webhook": hook}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.SubmitDAG(ctx, dag, ""); err != nil {

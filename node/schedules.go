@@ -60,6 +60,7 @@ func (c *Cluster) Book() *book.Book { return c.book }
 // schedule lets DAGs run. The job manager must lead.
 func (c *Cluster) schedule() {
 	c.backups.start()
+	c.watch.start(c)
 	users := c.Tokens(c.opts.Secret)
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,

@@ -171,7 +171,7 @@ func (c ownCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error
 }
 
 func (c ownCluster) Kafka(ctx context.Context, connection string) (*kgo.Client, error) {
-	return c.s.kafka(ctx, control.MergeSettings(c.s.cluster.Settings(), c.settings), connection)
+	return c.s.cluster.ConnectKafka(ctx, control.MergeSettings(c.s.cluster.Settings(), c.settings), connection)
 }
 
 func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, error) {

@@ -11,14 +11,13 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/web/provision"
 )
 
 const (
 	maxProjectBytes = 64 << 20
 	datasetsTimeout = 10 * time.Minute
-	// devEnvironment is the environment whose values are those of a developer's machine.
-	devEnvironment = "dev"
 )
 
 // What a viewer gets of projects.
@@ -48,6 +47,8 @@ func (s *server) projectOperations() []operation {
 			summary: "Get the newest record of a project"},
 		{name: "ProjectHistory", route: "GET /projects/{project}/history", role: token.Viewer, viewer: everything, handler: plain(s.projectHistory),
 			summary: "List who applied which commit of a project, newest first"},
+		{name: "ProjectStatus", route: "GET /projects/{project}/status", role: token.Viewer, viewer: statusFields.view, fails: slow, handler: plain(s.projectStatus),
+			summary: "Get what is broken in a project, and the freshness, lag, dead letters and late rows of its datasets"},
 		{name: "PutProject", route: "POST /projects", role: token.Submitter, maxBytes: maxProjectBytes, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.putProject),
 			summary: "Store the next record of a project"},
 		{name: "ApplyDatasets", route: "POST /datasets", role: token.Submitter, maxBytes: maxProjectBytes, fails: slow, handler: withBody(s.applyDatasets),
@@ -79,8 +80,11 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	note(r, "state", string(p.State))
 	note(r, "commit", p.Commit)
 	note(r, "user", p.User)
-	if p.Environment == devEnvironment && !s.Development {
+	if p.Environment == api.DevEnvironment && !s.Development {
 		return nil, api.Errorf(api.Refused, "the environment dev runs only on the cluster of weir dev, and this is another one: add an environment for it to weir.yaml, and name that with --env")
+	}
+	if err := status.CheckRules(&p); err != nil {
+		return nil, err
 	}
 	p.By = s.person(r).Name
 	err = s.within(r, time.Minute, func(ctx context.Context) (err error) {
@@ -108,7 +112,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		if err != nil {
 			return err
 		}
-		connect := func(connection string) (*kgo.Client, error) { return s.kafka(ctx, settings, connection) }
+		connect := func(connection string) (*kgo.Client, error) { return s.cluster.ConnectKafka(ctx, settings, connection) }
 		changes = append(append(changes, provision.Topics(ctx, connect, req.Topics, req.DryRun)...), tables...)
 		return ctx.Err()
 	})

@@ -44,6 +44,7 @@ type server struct {
 	tables    func() (*history.Tables, error)
 	copies    recentCopies
 	changes   *changeFeed
+	letters   letterCounts
 
 	reads, statements, queues, streams gate
 }

@@ -3,18 +3,15 @@ package web
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/connectors/kafka/driver"
 )
 
 func (s *server) topicOperations() []operation {
@@ -30,32 +27,10 @@ func (s *server) topicOperations() []operation {
 	}
 }
 
-// kafka connects to the brokers that some settings give a connection.
-func (s *server) kafka(ctx context.Context, settings map[string]string, connection string) (*kgo.Client, error) {
-	prefix, settings := "connections.kafka."+connection+".", maps.Clone(settings)
-	if settings[prefix+"bootstrap.servers"] == "" {
-		return nil, api.Errorf(api.NotFound, "the cluster has no Kafka connection %q: GET /connections lists them", connection)
-	}
-	maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, prefix) })
-	settings, err := s.cluster.Secrets().RevealAll(settings)
-	if err != nil {
-		return nil, api.Wrap(api.Internal, err)
-	}
-	opts, err := driver.ConnectionOptions(connection, settings)
-	if err != nil {
-		return nil, api.Wrap(api.Internal, err)
-	}
-	cl, err := browse.ConnectKafka(ctx, opts...)
-	if err != nil {
-		return nil, api.Errorf(api.Unavailable, "no broker of the Kafka connection %q answers: %w", connection, err)
-	}
-	return cl, nil
-}
-
 // withKafka calls f with a client of the connection that a request names.
 func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client) error) error {
 	return s.reading(r, func(ctx context.Context) error {
-		cl, err := s.kafka(ctx, s.cluster.KafkaSettings(ctx), r.PathValue("connection"))
+		cl, err := s.cluster.ConnectKafka(ctx, s.cluster.KafkaSettings(ctx), r.PathValue("connection"))
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,5 @@
-// Package alert tells people of runs that failed, are late or have recovered: by webhook, mail, Slack
-// and PagerDuty.
+// Package alert tells people of runs, jobs and datasets that failed, are late or have recovered: by webhook, mail,
+// Slack and PagerDuty.
 //
 // What users wrote stays text on its way: it adds no headers to a mail and calls nobody in Slack. Errors
 // name a channel and never its address, which is often a secret.
@@ -32,7 +32,10 @@ const (
 type Alert struct {
 	Incident string    `json:"incident"` // the same in all alerts of one trouble
 	Kind     Kind      `json:"kind"`
-	DAG      string    `json:"dag"`
+	Project  string    `json:"project,omitempty"` // whose alert rule it comes from
+	Job      string    `json:"job,omitempty"`
+	Dataset  string    `json:"dataset,omitempty"`
+	DAG      string    `json:"dag,omitempty"`
 	Run      string    `json:"run,omitempty"`
 	Task     string    `json:"task,omitempty"`
 	Reason   string    `json:"reason,omitempty"`
@@ -42,10 +45,18 @@ type Alert struct {
 
 // title says it all in one line.
 func (a Alert) title() string {
-	text := "DAG " + a.DAG
+	text, late := "DAG "+a.DAG, " is late"
+	switch {
+	case a.Job != "":
+		text = "Job " + a.Job + " of project " + a.Project
+	case a.Dataset != "" && a.Task != "":
+		text = "The data check of " + a.Dataset + " in " + text
+	case a.Dataset != "":
+		text, late = "Dataset "+a.Dataset+" of project "+a.Project, " is stale"
+	}
 	switch a.Kind {
 	case Late:
-		text += " is late"
+		text += late
 	case Recovered:
 		text += " has recovered"
 	default:

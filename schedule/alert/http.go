@@ -112,7 +112,7 @@ func newPagerDuty(key string) (func(context.Context, Alert) error, error) {
 			if a.Reason != "" {
 				summary += ": " + a.Reason
 			}
-			event.Payload = &pagerDutyWhat{Summary: cut(summary, 1024), Source: cmp.Or(a.DAG, "weir"), Severity: severity, Timestamp: a.At.Format(time.RFC3339), Component: a.Task, Details: a}
+			event.Payload = &pagerDutyWhat{Summary: cut(summary, 1024), Source: cmp.Or(a.DAG, a.Project, "weir"), Severity: severity, Timestamp: a.At.Format(time.RFC3339), Component: a.Task, Details: a}
 		}
 		return post(ctx, to+"/v2/enqueue", event)
 	}, nil

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,9 +29,6 @@ var writer = deltalake.TableOptions{Engine: "weir-apply"}
 type lake struct {
 	*browse.Lake
 	dryRun bool
-
-	mu        sync.Mutex
-	spellings map[string]map[string]string // of the tables of a database by their lower case, once one was missed
 }
 
 // Tables returns the change of each table of the lake at root, and makes it unless dryRun.
@@ -44,7 +40,7 @@ func Tables(ctx context.Context, root string, who catalog.Person, all []api.Tabl
 	if err != nil {
 		return nil, err
 	}
-	l := &lake{Lake: opened, dryRun: dryRun, spellings: map[string]map[string]string{}}
+	l := &lake{Lake: opened, dryRun: dryRun}
 	changes, seen := make([]api.DatasetChange, len(all)), map[string]bool{}
 	var g errgroup.Group
 	g.SetLimit(tablesAtOnce)
@@ -70,45 +66,12 @@ func Tables(ctx context.Context, root string, who catalog.Person, all []api.Tabl
 	return changes, g.Wait()
 }
 
-// find returns the store of a table, whose name may be in other letters.
-func (l *lake) find(ctx context.Context, database, name string) (deltalake.Store, error) {
-	store, err := l.Delta(ctx, database, name)
-	if !errors.Is(err, api.NotFound) {
-		return store, err
-	}
-	spelled, lerr := l.spelling(ctx, database, name)
-	if lerr != nil {
-		return nil, lerr
-	}
-	if spelled == "" {
-		return nil, err
-	}
-	return l.Delta(ctx, database, spelled)
-}
-
-// spelling returns the name of a table as the lake has it, or "".
-func (l *lake) spelling(ctx context.Context, database, name string) (string, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.spellings[database] == nil {
-		names, err := l.Tables(ctx, database)
-		if err != nil && !errors.Is(err, api.NotFound) {
-			return "", err
-		}
-		l.spellings[database] = map[string]string{}
-		for _, n := range names {
-			l.spellings[database][strings.ToLower(n)] = n
-		}
-	}
-	return l.spellings[database][strings.ToLower(name)], nil
-}
-
 func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefinition, change *api.DatasetChange) error {
 	schema, err := schemaOf(d.Columns)
 	if err != nil {
 		return err
 	}
-	store, err := l.find(ctx, database, name)
+	store, err := l.Find(ctx, database, name)
 	var head *deltalake.Head
 	if err == nil {
 		head, err = deltalake.ReadHead(ctx, store, writer)

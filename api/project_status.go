@@ -1,0 +1,85 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// A ProjectStatus says what is broken in a project, and what is stale because of it.
+type ProjectStatus struct {
+	Project     string    `json:"project"`
+	Environment string    `json:"environment"`
+	Commit      string    `json:"commit,omitempty"`
+	Applied     time.Time `json:"applied"`
+	At          time.Time `json:"at" doc:"When this was found."`
+
+	Problems []Problem       `json:"problems" nullable:"false" doc:"It is empty if nothing is broken."`
+	Datasets []DatasetStatus `json:"datasets" nullable:"false" doc:"The broken ones, then the stale ones, then the others."`
+}
+
+// A Problem is something that is broken.
+type Problem struct {
+	ID      string      `json:"id" doc:"It is unique in one status."`
+	Kind    ProblemKind `json:"kind"`
+	Project string      `json:"project" doc:"It may be another project, from which this one reads."`
+	Job     string      `json:"job,omitempty"`
+	DAG     string      `json:"dag,omitempty"`
+
+	Summary  string    `json:"summary"`
+	Cause    string    `json:"cause,omitempty"`
+	Help     string    `json:"help" doc:"A command that cures it or tells more."`
+	Since    time.Time `json:"since,omitzero"`
+	Datasets []Dataset `json:"datasets,omitempty" doc:"Those that it affects directly."`
+}
+
+// A ProblemKind says what a Problem is. Later versions may add kinds.
+type ProblemKind string
+
+// The kinds of problems.
+const (
+	ApplyUnfinished   ProblemKind = "apply_unfinished"
+	RebuildUnfinished ProblemKind = "rebuild_unfinished"
+	ResourceMissing   ProblemKind = "missing"        // a job, a DAG or a topic
+	ResourceStopped   ProblemKind = "stopped"        // a job, or a DAG that is paused
+	JobFailed         ProblemKind = "job_failed"     // it no longer restarts
+	JobRestarting     ProblemKind = "job_restarting" // after a failure
+	JobBlocked        ProblemKind = "job_blocked"    // it cannot start, read or commit
+	RunFailed         ProblemKind = "run_failed"
+	CheckFailed       ProblemKind = "check_failed"
+	DatasetOverdue    ProblemKind = "overdue" // it has had no new rows for longer than an alert rule allows
+)
+
+// A DatasetState says whether a dataset is affected by a problem.
+type DatasetState string
+
+// The states of datasets.
+const (
+	DatasetOK     DatasetState = "ok"
+	DatasetBroken DatasetState = "broken" // a problem names it
+	DatasetStale  DatasetState = "stale"  // it is computed from one that is broken or stale
+)
+
+// A DatasetStatus has the state and the figures of a dataset. A figure that is not known is missing.
+type DatasetStatus struct {
+	Dataset Dataset      `json:"dataset"`
+	State   DatasetState `json:"state"`
+	Because string       `json:"because,omitempty" doc:"The id of the nearest problem."`
+	Jobs    []string     `json:"jobs,omitempty" doc:"Those that write it."`
+	DAGs    []string     `json:"dags,omitempty" doc:"Those that write it."`
+
+	Updated time.Time `json:"updated,omitzero" doc:"When its rows last changed."`
+	Earlier bool      `json:"earlier,omitempty" doc:"They last changed at some time before updated."`
+	Empty   bool      `json:"empty,omitempty" doc:"It has never had a row, or does not exist yet."`
+
+	Lag         *int64 `json:"lag,omitempty" doc:"The records that its jobs have yet to read for it."`
+	LagBytes    *int64 `json:"lag_bytes,omitempty" doc:"The same for files."`
+	DeadLetters *int64 `json:"dead_letters,omitempty" doc:"The pending ones of its jobs."`
+	LateRows    *int64 `json:"late_rows,omitempty" doc:"Since its jobs last started."`
+
+	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
+}
+
+// ProjectStatus says what is broken in a project, and how fresh its datasets are.
+func (c *Client) ProjectStatus(ctx context.Context, name string) (ProjectStatus, error) {
+	return call[ProjectStatus](ctx, c, to("GET", "/projects/{}/status", name).ifSupported())
+}

@@ -1,0 +1,250 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+func (c *client) statusCommand() *cobra.Command {
+	var name string
+	var history bool
+	cmd := &cobra.Command{
+		Use: "status [DATASET | JOB | DAG ...]", Short: "Show what is broken in a project, and what is stale because of it",
+		Long: `Shows what is broken, with its cause and a command that helps, and then the freshness, lag, dead
+letters and late rows of each dataset. It exits with status 1 if something is broken.
+
+It shows the project of the current folder, or else all projects of the cluster. With names, it
+shows only those datasets, or the outputs of those jobs and DAGs, and the problems that affect them.`,
+		Example: `  weir status
+  weir status gold.revenue -o json
+  weir status --project shop --history`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			if name == "" && c.project != nil {
+				name = c.project.Name
+			}
+			if !history {
+				return orTooOld(c.showStatus(ctx, name, args))
+			}
+			if name == "" || len(args) > 0 {
+				return errors.New("--history is about one whole project: run it in the project's folder or with --project, and without names")
+			}
+			return orTooOld(c.showApplies(ctx, name))
+		},
+	}
+	cmd.Flags().StringVar(&name, "project", "", "project to show, instead of that of the current folder")
+	cmd.Flags().BoolVar(&history, "history", false, "list who applied which commit of the project, and when")
+	return cmd
+}
+
+func (c *client) showApplies(ctx context.Context, name string) error {
+	h, err := c.api.ProjectHistory(ctx, name)
+	if err != nil {
+		return err
+	}
+	return c.print(h, func(w io.Writer) {
+		fmt.Fprintln(w, "REVISION\tAT\tENVIRONMENT\tSTATE\tCOMMIT\tUSER\tTOKEN\tRESOURCES")
+		for _, r := range slices.Backward(h.Revisions) {
+			commit := fmt.Sprintf("%.12s", cmp.Or(r.Commit, "-"))
+			if r.Dirty {
+				commit += " with changes"
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\n", r.Revision, r.At.Format(time.RFC3339), r.Environment, r.State, commit, cmp.Or(r.User, "-"), cmp.Or(r.By, "-"), r.Resources)
+		}
+	})
+}
+
+// showStatus prints the status of a project, or of all if name is empty.
+func (c *client) showStatus(ctx context.Context, name string, args []string) error {
+	all, err := c.api.Projects(ctx)
+	if err != nil {
+		return err
+	}
+	names := []string{name}
+	if name == "" {
+		names = nil
+		for _, p := range all.Projects {
+			names = append(names, p.Name)
+		}
+	}
+	if names == nil {
+		return errors.New("the cluster has no project: weir apply creates one, and weir list shows jobs that belong to none")
+	}
+	var report struct {
+		Projects []api.ProjectStatus `json:"projects"`
+	}
+	for _, name := range names {
+		s, err := c.api.ProjectStatus(ctx, name)
+		if err != nil {
+			return err
+		}
+		report.Projects = append(report.Projects, s)
+	}
+	if len(args) > 0 {
+		if report.Projects, err = narrowStatus(report.Projects, all.Projects, args); err != nil {
+			return err
+		}
+	}
+	err = c.print(report, func(w io.Writer) {
+		for i, s := range report.Projects {
+			if i > 0 {
+				fmt.Fprintln(w)
+			}
+			printStatus(w, s)
+		}
+	})
+	if err == nil && slices.ContainsFunc(report.Projects, func(s api.ProjectStatus) bool { return len(s.Problems) > 0 }) {
+		return exitError{1}
+	}
+	return err
+}
+
+// narrowStatus keeps the datasets that some names stand for, and the problems of those, of what they are computed from,
+// and of whole projects.
+func narrowStatus(all []api.ProjectStatus, projects []api.Project, names []string) (kept []api.ProjectStatus, err error) {
+	var shown, everywhere []api.Resource
+	for _, p := range projects {
+		everywhere = append(everywhere, p.Resources...)
+		if slices.ContainsFunc(all, func(s api.ProjectStatus) bool { return s.Project == p.Name }) {
+			shown = append(shown, p.Resources...)
+		}
+	}
+	graph := lineage.NewGraph(shown)
+	var chosen []api.Dataset
+	for _, name := range names {
+		d, err := graph.Resolve(name)
+		if err == nil {
+			chosen = append(chosen, d)
+		}
+		for _, r := range shown { // a job and a dataset may have one name
+			if r.Name == name && (r.Kind == api.JobResource || r.Kind == api.DAGResource) {
+				err = nil
+				for _, o := range r.Outputs {
+					chosen = append(chosen, o.Dataset)
+				}
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	matters := map[api.Dataset]bool{}
+	for _, d := range append(lineage.NewGraph(everywhere).Upstream(chosen...), chosen...) {
+		matters[d] = true
+	}
+	for _, s := range all {
+		s.Datasets = slices.DeleteFunc(s.Datasets, func(d api.DatasetStatus) bool { return !slices.Contains(chosen, d.Dataset) })
+		s.Problems = slices.DeleteFunc(s.Problems, func(p api.Problem) bool {
+			return !(p.Kind == api.ApplyUnfinished && len(s.Datasets) > 0 || slices.Contains(names, cmp.Or(p.Job, p.DAG)) ||
+				slices.ContainsFunc(p.Datasets, func(d api.Dataset) bool { return matters[d] }) ||
+				slices.ContainsFunc(s.Datasets, func(d api.DatasetStatus) bool { return d.Because == p.ID }))
+		})
+		if len(s.Datasets)+len(s.Problems) > 0 || len(all) == 1 {
+			kept = append(kept, s)
+		}
+	}
+	return kept, nil
+}
+
+func printStatus(w io.Writer, s api.ProjectStatus) {
+	fmt.Fprintf(w, "project %s, environment %s, applied %s", s.Project, s.Environment, timeAgo(s.Applied, s.At))
+	if s.Commit != "" {
+		fmt.Fprintf(w, " from commit %.12s", s.Commit)
+	}
+	fmt.Fprint(w, "\n\n")
+	affected := map[string]map[api.DatasetState][]string{}
+	for _, p := range s.Problems {
+		affected[p.ID] = map[api.DatasetState][]string{}
+	}
+	for _, d := range s.Datasets {
+		if of := affected[d.Because]; of != nil {
+			of[d.State] = append(of[d.State], d.Dataset.String())
+		}
+	}
+	for _, p := range s.Problems {
+		fmt.Fprint(w, "BROKEN: ", p.Summary)
+		if p.Project != s.Project {
+			fmt.Fprint(w, ", in project ", p.Project)
+		}
+		fmt.Fprintln(w)
+		for _, line := range [][2]string{{"since", timeAgo(p.Since, s.At)}, {"cause", p.Cause}, {"affects", someNames(affected[p.ID][api.DatasetBroken])},
+			{"stale", someNames(affected[p.ID][api.DatasetStale])}, {"try", p.Help}} {
+			if line[1] != "" {
+				fmt.Fprintf(w, "  %s:\t%s\n", line[0], line[1])
+			}
+		}
+		fmt.Fprintln(w)
+	}
+	if len(s.Problems) == 0 {
+		fmt.Fprint(w, "Nothing is broken.\n\n")
+	}
+	printDatasets(w, s)
+}
+
+func printDatasets(w io.Writer, s api.ProjectStatus) {
+	figure := func(n *int64) string {
+		if n == nil {
+			return "-"
+		}
+		return strconv.FormatInt(*n, 10)
+	}
+	unknown, reasons := map[string][]string{}, []string(nil)
+	fmt.Fprintln(w, "DATASET\tSTATE\tUPDATED\tLAG\tDEAD LETTERS\tLATE ROWS\tWRITTEN BY")
+	for _, d := range s.Datasets {
+		updated, lag := cmp.Or(timeAgo(d.Updated, s.At), "-"), figure(d.Lag)
+		if d.Empty {
+			updated = "never"
+		} else if d.Earlier {
+			updated = "over " + updated
+		}
+		if d.LagBytes != nil {
+			lag = strings.TrimPrefix(lag+" + ", "- + ") + figure(d.LagBytes) + " bytes"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", d.Dataset, d.State, updated, lag, figure(d.DeadLetters), figure(d.LateRows), cmp.Or(someNames(slices.Concat(d.Jobs, d.DAGs)), "-"))
+		if d.Unknown != "" {
+			if unknown[d.Unknown] == nil {
+				reasons = append(reasons, d.Unknown)
+			}
+			unknown[d.Unknown] = append(unknown[d.Unknown], d.Dataset.String())
+		}
+	}
+	for _, reason := range reasons {
+		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), firstLine(reason))
+	}
+}
+
+func someNames(names []string) string {
+	const most = 8
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// timeAgo says roughly how long before now something was. It returns "" for the zero time.
+func timeAgo(at, now time.Time) string {
+	switch d := max(0, now.Sub(at)); {
+	case at.IsZero():
+		return ""
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%ds ago", d/time.Second)
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%dm ago", d/time.Minute)
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%dh ago", d/time.Hour)
+	default:
+		return fmt.Sprintf("%dd ago", d/(24*time.Hour))
+	}
+}

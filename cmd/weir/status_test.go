@@ -1,0 +1,68 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/web"
+)
+
+func TestStatusCommand(t *testing.T) {
+	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
+	noError(t, err)
+	defer c.Close()
+	server := httptest.NewServer(web.New(c, web.Options{}))
+	defer server.Close()
+	status := func(args string) (string, error) {
+		out, _, err := weir(t, append([]string{"status", "--job-manager", server.URL}, strings.Fields(args)...)...)
+		return regexp.MustCompile(` +`).ReplaceAllString(out, " "), err
+	}
+	if _, err := status(""); err == nil || !strings.Contains(err.Error(), "the cluster has no project") {
+		t.Errorf("without projects: %v", err)
+	}
+	for _, p := range []api.Project{
+		{Name: "shop", Commit: "0123456789abcdef", Dirty: true, User: "ada", Resources: []api.Resource{{Kind: api.TableResource, Name: "silver.stores"},
+			{Kind: api.JobResource, Name: "clean", Outputs: []api.Output{
+				{Dataset: lineage.Table("silver.orders")}, {Dataset: lineage.Table("gold.revenue"), Inputs: []api.Input{{Dataset: lineage.Table("silver.orders")}}}}}}},
+		{Name: "blog", Resources: []api.Resource{{Kind: api.TableResource, Name: "posts"}}},
+	} {
+		p.Environment, p.State = "prod", api.Applied
+		_, err := c.PutProject(t.Context(), p)
+		noError(t, err)
+	}
+	const broken = "BROKEN: job clean is not on the cluster\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
+	for _, tt := range []struct {
+		args, has, lacks string
+		broken           bool
+	}{
+		{"", broken, "ada", true},
+		{"", "project blog, environment prod", "ada", true},
+		{"--project blog", "Nothing is broken.", "shop", false},
+		{"stores", "silver.stores ok never - - - -\n", "blog", false},
+		{"revenue", "gold.revenue broken never - - - clean\n", "silver.orders broken", true},
+		{"clean", broken, "stores", true},
+		{"--project shop --history", "prod applied 0123456789ab with changes ada - 2\n", "BROKEN", false},
+	} {
+		out, err := status(tt.args)
+		if !strings.Contains(out, tt.has) || strings.Contains(out, tt.lacks) || errors.Is(err, exitError{1}) != tt.broken || !tt.broken && err != nil {
+			t.Errorf("weir status %s: %v\n%s", tt.args, err, out)
+		}
+	}
+	for args, want := range map[string]string{"gold.revenu": "did you mean gold.revenue?", "--project shap": `no project "shap"`, "--history": "--project"} {
+		if _, err := status(args); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("weir status %s: got %v, want %s", args, err, want)
+		}
+	}
+	var report struct{ Projects []api.ProjectStatus }
+	if out, err := status("--project shop -o json"); err == nil || json.Unmarshal([]byte(out), &report) != nil || report.Projects[0].Problems[0].Kind != api.ResourceMissing {
+		t.Errorf("got %s, %v", out, err)
+	}
+}

@@ -1,0 +1,202 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/alert"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// A rig is a project whose channels ops and team are webhooks on the loopback interface.
+type rig struct {
+	t       *testing.T
+	clock   *clock.Fake
+	objects objstore.Store
+	project *api.Project
+	facts   Facts
+	alerter *Alerter
+	leads   func() error
+
+	mu   sync.Mutex
+	down string // the channel that fails
+	got  []alert.Alert
+	to   []string
+}
+
+func newRig(t *testing.T, rules ...api.AlertRule) *rig {
+	r := &rig{t: t, clock: clock.NewFake(noon), project: shop(), facts: healthy()}
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		var a alert.Alert
+		if channel := req.URL.Path[1:]; channel == r.down || json.NewDecoder(req.Body).Decode(&a) != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		} else {
+			r.got, r.to = append(r.got, a), append(r.to, channel)
+		}
+	}))
+	t.Cleanup(hook.Close)
+	r.project.Alerts, r.project.Settings = rules, map[string]string{"alerts.ops.webhook": hook.URL + "/ops", "alerts.team.webhook": hook.URL + "/team"}
+	r.objects = objstore.NewMem(r.clock.Now)
+	r.elect()
+	return r
+}
+
+// elect replaces the leader.
+func (r *rig) elect() {
+	r.leads = func() error { return nil }
+	r.alerter = NewAlerter(AlerterOptions{Objects: r.objects, Leads: func() error { return r.leads() }, Channels: alert.New, Log: slog.New(slog.DiscardHandler),
+		Freshness: func(context.Context, *api.Project, []api.Dataset) map[api.Dataset]Freshness { return r.facts.Data }})
+}
+
+func (r *rig) fail(channel string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.down = channel
+}
+
+// after lets time pass, evaluates the rules, and compares the alerts that arrive with want.
+func (r *rig) after(d time.Duration, want string) []alert.Alert {
+	r.t.Helper()
+	r.clock.Advance(d)
+	r.facts.Now = r.clock.Now()
+	if err := r.alerter.Pass(r.t.Context(), []*api.Project{r.project}, r.facts); err != nil && !errors.Is(err, errDeposed) {
+		r.t.Fatal(err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	got, words := r.got, []string(nil)
+	for i, a := range got {
+		words = append(words, fmt.Sprint(r.to[i], ":", a.Kind, ":", a.Job, a.Dataset))
+	}
+	if r.got, r.to = nil, nil; strings.Join(words, " ") != want {
+		r.t.Fatalf("got %q, want %q", words, want)
+	}
+	return got
+}
+
+var (
+	errDeposed = errors.New("deposed")
+	loopRule   = api.AlertRule{Jobs: []string{"clean"}, RestartLoop: true, To: []string{"ops"}}
+)
+
+func TestRestartLoopIsOneIncident(t *testing.T) {
+	r := newRig(t, loopRule, api.AlertRule{Datasets: []api.Dataset{lineage.Table("silver")}, RestartLoop: true, To: []string{"ops", "team"}})
+	r.facts.Jobs["ingest"], r.facts.Jobs["clean"] = failing(fsm.Failed, 9, noon), failing(fsm.Restarting, 2, noon)
+	r.after(0, "") // no rule is about ingest, and two failures are no loop
+	r.facts.Jobs["clean"] = failing(fsm.Restarting, 3, noon)
+	opened := r.after(0, "ops:failed:clean team:failed:clean")
+	for _, phase := range []fsm.Phase{fsm.Running, fsm.Restarting, fsm.Failed, fsm.Canceled, fsm.Running} {
+		r.facts.Jobs["clean"] = failing(phase, 4, r.clock.Now())
+		r.after(3*time.Minute, "")
+		r.elect()
+	}
+	closed := r.after(stableAfter, "ops:recovered:clean team:recovered:clean")
+	r.after(time.Hour, "")
+	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, r.clock.Now())
+	next := r.after(0, "ops:failed:clean team:failed:clean")
+	if opened[0].Reason != "it keeps restarting: boom" || closed[0].Incident != opened[0].Incident || next[0].Incident == opened[0].Incident {
+		t.Errorf("got %+v, %+v and %+v", opened[0], closed[0], next[0])
+	}
+
+	r.objects = objstore.NewMem(r.clock.Now) // the negative control: a leader without the stored incidents repeats them
+	r.elect()
+	r.after(0, "ops:failed:clean team:failed:clean")
+	r.project.Alerts = nil
+	r.after(0, "ops:recovered:clean team:recovered:clean")
+}
+
+func TestStaleness(t *testing.T) {
+	r := newRig(t, api.AlertRule{Jobs: []string{"ingest"}, StaleAfter: time.Hour, To: []string{"ops"}})
+	r.after(time.Hour, "")
+	r.after(time.Second, "ops:late:bronze") // not the job's dead-letter queue
+	for _, f := range []Freshness{{Unknown: "the lake is down"}, {Updated: r.clock.Now(), Earlier: true}, {Updated: r.clock.Now(), Empty: true}} {
+		r.facts.Data[lineage.Table("bronze")] = f
+		r.after(time.Minute, "")
+	}
+	age(r.facts, 0, "bronze")
+	r.after(time.Minute, "ops:recovered:bronze")
+}
+
+func TestFailedChecks(t *testing.T) {
+	r := newRig(t, api.AlertRule{Datasets: []api.Dataset{lineage.Table("gold")}, FailedChecks: true, To: []string{"ops"}})
+	unreached, cleared := runOf("r3", book.Failed, book.Failed, book.UpstreamFailed, book.UpstreamFailed), Run{Phase: book.Running, Tasks: map[string]Task{"check": {Phase: book.Ready, Tried: true}}}
+	for _, step := range []struct {
+		runs []Run
+		want string
+	}{
+		{[]Run{unreached, goodRun}, ""},
+		{[]Run{badCheckRun, goodRun}, "ops:failed:gold"},
+		{[]Run{unreached, badCheckRun, goodRun}, ""},
+		{[]Run{cleared, goodRun}, ""},
+		{[]Run{goodRun, badCheckRun}, "ops:recovered:gold"},
+	} {
+		r.facts.DAGs["nightly"] = DAG{Runs: step.runs}
+		r.after(time.Hour, step.want)
+	}
+}
+
+func TestAlertsWaitForTheirChannelAcrossLeaders(t *testing.T) {
+	rule := loopRule
+	rule.To = []string{"ops", "team"}
+	r := newRig(t, rule)
+	r.fail("ops")
+	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, noon)
+	r.after(0, "team:failed:clean")
+	r.facts.Jobs["clean"] = running()
+	r.after(time.Hour, "team:recovered:clean")
+	r.elect()
+	r.fail("")
+	r.after(time.Minute, "ops:failed:clean ops:recovered:clean")
+
+	r.fail("ops")
+	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, noon)
+	r.after(0, "team:failed:clean")
+	r.after(sendFor, "")
+	r.fail("")
+	r.after(time.Minute, "")
+}
+
+// The leader checks that it leads before it stores the incident, before it sends, and before it stores that it has.
+func TestLeaderIsDeposedAtEachStep(t *testing.T) {
+	for checks, byOld := range []string{"", "", "ops:failed:clean"} {
+		r := newRig(t, loopRule)
+		r.leads = func() error {
+			if checks--; checks < 0 {
+				return errDeposed
+			}
+			return nil
+		}
+		r.facts.Jobs["clean"] = failing(fsm.Failed, 1, noon)
+		first := r.after(0, byOld)
+		r.elect()
+		if again := r.after(time.Minute, "ops:failed:clean"); first != nil && first[0].Incident != again[0].Incident {
+			t.Errorf("the repetition is another incident: %s, then %s", first[0].Incident, again[0].Incident)
+		}
+		r.after(time.Minute, "")
+	}
+}
+
+func TestStoredIncidents(t *testing.T) {
+	r := newRig(t, loopRule)
+	const text = `{"version":1,"open":{"shop/job/clean":{"alert":{"incident":"i","kind":"failed","project":"shop","job":"clean","at":"2026-03-01T10:00:00Z"},"to":["team"]}},"unsent":null}`
+	if err := r.objects.Put(t.Context(), "projects/incidents.json", strings.NewReader(text), -1); err != nil {
+		t.Fatal(err)
+	}
+	r.after(0, "team:recovered:clean")
+}

@@ -1,0 +1,184 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// Decide returns the status of p, without the counts of dead letters. all has the projects of the cluster, because a
+// problem of another one may make datasets of p stale. Decide does no I/O.
+func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Registry) api.ProjectStatus {
+	problems, resources := problemsOf(p, f), slices.Clone(p.Resources)
+	for _, other := range all {
+		if other.Name != p.Name {
+			problems, resources = append(problems, problemsOf(other, f)...), append(resources, other.Resources...)
+		}
+	}
+	c := consequences{graph: lineage.NewGraph(resources), of: map[api.Dataset]effect{}}
+	c.spread(problems)
+	problems = append(problems, c.explain(overdue(p, f))...)
+
+	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now, Problems: []api.Problem{}, Datasets: []api.DatasetStatus{}}
+	felt, jobs := map[*problem]bool{}, map[string]*jobFigures{}
+	for _, d := range lineage.NewGraph(p.Resources).Datasets() {
+		e, fresh := c.of[d], f.Data[d]
+		row := api.DatasetStatus{Dataset: d, State: cmp.Or(e.state, api.DatasetOK), Empty: fresh.Empty || fresh.Missing, Unknown: fresh.Unknown}
+		if e.cause != nil {
+			row.Because, felt[e.cause] = e.cause.ID, true
+		}
+		if !row.Empty {
+			row.Updated, row.Earlier = fresh.Updated, fresh.Earlier
+		}
+		for _, w := range c.graph.Writers(d) {
+			name := w.Resource.Name
+			switch {
+			case w.Resource.Kind == api.DAGResource && !slices.Contains(row.DAGs, name):
+				row.DAGs = append(row.DAGs, name)
+			case w.Resource.Kind == api.JobResource && !slices.Contains(row.Jobs, name):
+				row.Jobs = append(row.Jobs, name)
+				if jobs[name] == nil {
+					jobs[name] = figuresOf(f.Jobs[name], connectors)
+				}
+				if w.Output.Mode != api.WriteDeadLetters {
+					jobs[name].addTo(&row)
+				}
+			}
+		}
+		s.Datasets = append(s.Datasets, row)
+	}
+	order := map[api.DatasetState]int{api.DatasetBroken: -2, api.DatasetStale: -1}
+	slices.SortStableFunc(s.Datasets, func(a, b api.DatasetStatus) int { return order[a.State] - order[b.State] })
+	for _, found := range problems {
+		if found.Project == p.Name || felt[found] {
+			s.Problems = append(s.Problems, found.Problem)
+		}
+	}
+	return s
+}
+
+// An effect is what the nearest problem does to a dataset.
+type effect struct {
+	state api.DatasetState
+	cause *problem
+}
+
+// consequences follows problems downstream.
+type consequences struct {
+	graph *lineage.Graph
+	of    map[api.Dataset]effect
+}
+
+// spread gives the datasets that have no effect yet that of the nearest of some problems.
+func (c consequences) spread(problems []*problem) {
+	var reached []api.Dataset
+	mark := func(state api.DatasetState, cause *problem, datasets ...api.Dataset) {
+		for _, d := range datasets {
+			if c.of[d].cause == nil {
+				c.of[d], reached = effect{state, cause}, append(reached, d)
+			}
+		}
+	}
+	for _, p := range problems {
+		mark(api.DatasetBroken, p, p.Datasets...)
+	}
+	for _, p := range problems {
+		mark(api.DatasetStale, p, p.skipped...)
+	}
+	for i := 0; i < len(reached); i++ {
+		for _, w := range c.graph.Readers(reached[i]) {
+			if w.Output.Mode != api.WriteDeadLetters {
+				mark(api.DatasetStale, c.of[reached[i]].cause, w.Output.Dataset)
+			}
+		}
+	}
+}
+
+// explain spreads and returns those problems of overdue datasets that no problem upstream accounts for.
+func (c consequences) explain(overdue []*problem) (roots []*problem) {
+	var datasets []api.Dataset
+	for _, p := range overdue {
+		datasets = append(datasets, p.Datasets...)
+	}
+	follows := map[api.Dataset]bool{}
+	for _, d := range c.graph.Downstream(datasets...) {
+		follows[d] = true
+	}
+	for _, inCycle := range []bool{false, true} {
+		for _, p := range overdue {
+			if d := p.Datasets[0]; follows[d] == inCycle && c.of[d].cause == nil {
+				roots = append(roots, p)
+				c.spread([]*problem{p})
+			}
+		}
+	}
+	return roots
+}
+
+// jobFigures attributes the figures of a job's operators to the datasets that they feed.
+type jobFigures struct {
+	operators []jobmanager.OperatorInfo
+	live      bool
+	sources   map[dataflow.OperatorID]*dataflow.Connector
+	feeding   map[dataflow.OperatorID][]dataflow.OperatorID
+	sinks     map[api.Dataset][]dataflow.OperatorID
+}
+
+func figuresOf(j Job, connectors *spec.Registry) *jobFigures {
+	f := &jobFigures{operators: j.Operators, live: !j.Phase.Terminal(), sources: map[dataflow.OperatorID]*dataflow.Connector{},
+		feeding: map[dataflow.OperatorID][]dataflow.OperatorID{}, sinks: map[api.Dataset][]dataflow.OperatorID{}}
+	for _, e := range j.Plan.Graph.Edges {
+		f.feeding[e.To] = append(f.feeding[e.To], e.From)
+	}
+	for _, op := range j.Plan.Graph.Operators {
+		if op.Kind == dataflow.KindSource {
+			f.sources[op.Name] = op.Connector
+			continue
+		}
+		for _, d := range lineage.OfOperator(op, connectors) {
+			f.sinks[d] = append(f.sinks[d], op.Name)
+		}
+	}
+	return f
+}
+
+// addTo adds the lag and the late rows of the operators that lead to a dataset. If no sink names the dataset, as with a
+// failover, all operators count.
+func (f *jobFigures) addTo(row *api.DatasetStatus) {
+	leads, next := map[dataflow.OperatorID]bool{}, slices.Clone(f.sinks[row.Dataset])
+	for i := 0; i < len(next); i++ {
+		if !leads[next[i]] {
+			leads[next[i]], next = true, append(next, f.feeding[next[i]]...)
+		}
+	}
+	var counted jobmanager.Info
+	for _, o := range f.operators {
+		if len(leads) > 0 && !leads[o.Operator] {
+			continue
+		}
+		counted.Operators = append(counted.Operators, o)
+		switch source := f.sources[o.Operator]; {
+		case source == nil || !o.LagKnown || !f.live:
+		case source.Kind == "files" || source.Kind == "tail":
+			Add(&row.LagBytes, o.Lag)
+		default:
+			Add(&row.Lag, o.Lag)
+		}
+	}
+	if counted.Operators != nil {
+		Add(&row.LateRows, counted.Late())
+	}
+}
+
+// Add adds to a figure of a dataset, which is known from then on.
+func Add(figure **int64, n int64) {
+	if *figure != nil {
+		n += **figure
+	}
+	*figure = &n
+}

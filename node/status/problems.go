@@ -1,0 +1,186 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// A problem also has the outputs of the tasks that did not run because of it.
+type problem struct {
+	api.Problem
+	skipped []api.Dataset
+}
+
+// An inspection finds the problems of one project.
+type inspection struct {
+	*api.Project
+	Facts
+	found []*problem
+}
+
+// add notes a problem. Its Help lacks the program and the environment, and its ID the project and the kind.
+func (in *inspection) add(p api.Problem) *problem {
+	p.Project, p.ID, p.Help = in.Name, in.Name+"/"+string(p.Kind)+"/"+p.ID, "weir "+p.Help
+	if in.Environment != api.DevEnvironment {
+		p.Help += " --env " + in.Environment
+	}
+	p.Cause, _, _ = strings.Cut(p.Cause, "\n") // a stack may follow
+	in.found = append(in.found, &problem{Problem: p})
+	return in.found[len(in.found)-1]
+}
+
+// problemsOf returns what is wrong with a project's last apply and with its resources.
+func problemsOf(p *api.Project, f Facts) []*problem {
+	in := &inspection{Project: p, Facts: f}
+	in.apply()
+	for i := range p.Resources {
+		switch r := &p.Resources[i]; r.Kind {
+		case api.JobResource:
+			in.job(r)
+		case api.DAGResource:
+			in.dag(r)
+		case api.TopicResource:
+			if d := lineage.Parse(r.Name); f.Data[d].Missing {
+				in.add(api.Problem{Kind: api.ResourceMissing, ID: r.Name, Summary: r.Name + " does not exist", Help: "apply", Datasets: []api.Dataset{d}})
+			}
+		case api.TableResource: // the record does not say whether its writer is to create it
+		}
+	}
+	return in.found
+}
+
+func (in *inspection) apply() {
+	unfinished := api.Problem{Kind: api.ApplyUnfinished, ID: fmt.Sprint(in.Revision), Help: "apply", Since: in.At}
+	switch who := cmp.Or(in.User, in.By, "an unknown user"); in.State {
+	case api.Applied:
+	case api.Applying:
+		unfinished.Summary = "the apply by " + who + " is still running, or was interrupted"
+		in.add(unfinished)
+	default:
+		unfinished.Summary = fmt.Sprintf("the apply by %s has %s", who, in.State)
+		in.add(unfinished)
+	}
+	for _, r := range in.Rebuilds {
+		p := api.Problem{Kind: api.RebuildUnfinished, ID: string(r.Kind) + "/" + r.Name, Help: "apply", Since: in.At,
+			Summary: "the rebuild of " + strings.Join(r.Tables, ", ") + " has not finished"}
+		if in.State == api.Applied {
+			p.Help = "rebuild " + strings.Join(r.Tables, " ")
+		}
+		for _, table := range r.Tables {
+			p.Datasets = append(p.Datasets, lineage.Parse(table))
+		}
+		in.add(p)
+	}
+}
+
+// written returns the outputs of a resource that meet a condition, without its dead-letter queue.
+func written(r *api.Resource, meet func(api.Output) bool) (all []api.Dataset) {
+	for _, o := range r.Outputs {
+		if o.Mode != api.WriteDeadLetters && (meet == nil || meet(o)) {
+			all = append(all, o.Dataset)
+		}
+	}
+	slices.SortFunc(all, api.Dataset.Compare)
+	return slices.Compact(all)
+}
+
+func (in *inspection) job(r *api.Resource) {
+	j, known := in.Jobs[r.Name]
+	failed, reason := j.lastFailure()
+	p := api.Problem{ID: "job/" + r.Name, Job: r.Name, Since: j.Changed, Datasets: written(r, nil)}
+	switch {
+	case !known:
+		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"
+	case j.hasReadAll():
+		return
+	case j.Phase == fsm.Failed:
+		p.Kind, p.Summary, p.Cause, p.Help = api.JobFailed, "has failed", j.Reason, "log "+r.Name
+	case j.Phase.Terminal():
+		p.Kind, p.Summary, p.Help = api.ResourceStopped, "was stopped", "apply"
+	case j.keepsRestarting(in.Now):
+		p.Kind, p.Summary, p.Cause, p.Help = api.JobRestarting, fmt.Sprintf("keeps restarting (%d restarts)", j.Restarts), reason, "log "+r.Name
+		p.Since = j.Failures[len(j.Failures)-1].Since
+	case (j.Phase == fsm.Restarting || j.Phase == fsm.Initializing) && j.Reason != "" && in.Now.Sub(failed) < loopOver:
+		p.Kind, p.Summary, p.Cause, p.Help, p.Since = api.JobRestarting, "is restarting", reason, "log "+r.Name, failed
+	case j.waits(in.Now, startWithin):
+		p.Kind, p.Summary, p.Cause, p.Help = api.JobBlocked, "has not started", cmp.Or(j.Reason, j.Progress), "info "+r.Name
+	case j.Trouble != "":
+		p.Kind, p.Summary, p.Cause, p.Help, p.Since = api.JobBlocked, "is held up", j.Trouble, "why "+r.Name, time.Time{}
+	default:
+		return
+	}
+	p.Summary = "job " + r.Name + " " + p.Summary
+	in.add(p)
+}
+
+func (in *inspection) dag(r *api.Resource) {
+	d, known := in.DAGs[r.Name]
+	whole := api.Problem{ID: "dag/" + r.Name, DAG: r.Name, Datasets: written(r, nil)}
+	if !known {
+		whole.Kind, whole.Summary, whole.Help = api.ResourceMissing, "DAG "+r.Name+" is not on the cluster", "apply"
+		in.add(whole)
+		return
+	}
+	inPhase := func(run *Run, phase book.Phase) []api.Dataset {
+		return written(r, func(o api.Output) bool { return run.Tasks[o.Task].Phase == phase })
+	}
+	ofTask := func(kind api.ProblemKind, run *Run, task, summary string, datasets []api.Dataset) {
+		in.add(api.Problem{Kind: kind, ID: r.Name + "/" + task, DAG: r.Name, Summary: summary, Cause: run.Tasks[task].Reason, Since: run.Ended,
+			Help: fmt.Sprintf("dag logs %s %s %s", r.Name, run.ID, task), Datasets: datasets}).skipped = inPhase(run, book.UpstreamFailed)
+	}
+	last, explained := d.lastRun(), map[string]bool{}
+	for _, c := range r.Checks {
+		if v, run := d.check(c.Task); v == bad {
+			explained[c.Task] = true
+			ofTask(api.CheckFailed, run, c.Task, fmt.Sprintf("the data check %s of %s failed in run %s of DAG %s", c.Task, c.Dataset, run.ID, r.Name), []api.Dataset{c.Dataset})
+		}
+	}
+	if last != nil && last.Phase == book.Failed {
+		failed := slices.DeleteFunc(slices.Sorted(maps.Keys(last.Tasks)), func(task string) bool { return last.Tasks[task].Phase != book.Failed || explained[task] })
+		switch summary := fmt.Sprintf("run %s of DAG %s failed", last.ID, r.Name); {
+		case len(failed) > 0:
+			ofTask(api.RunFailed, last, failed[0], summary+" in task "+strings.Join(failed, ", "), inPhase(last, book.Failed))
+		case len(explained) == 0:
+			in.add(api.Problem{Kind: api.RunFailed, ID: r.Name, DAG: r.Name, Summary: summary, Since: last.Ended, Help: "dag runs " + r.Name + " " + last.ID,
+				Datasets: written(r, func(o api.Output) bool { return last.Tasks[o.Task].Phase != book.Succeeded })})
+		}
+	}
+	if d.Paused {
+		whole.Kind, whole.Summary, whole.Help = api.ResourceStopped, "DAG "+r.Name+" is paused", "dag resume "+r.Name
+		in.add(whole)
+	}
+}
+
+// overdue returns a problem for each dataset that has had no new rows for longer than one of the rules allows.
+func overdue(p *api.Project, f Facts) []*problem {
+	in, seen := &inspection{Project: p, Facts: f}, map[api.Dataset]bool{}
+	for _, w := range watchesOf(p) {
+		v, since := f.Data[w.dataset].overdue(w.limit, p.At, f.Now)
+		if w.limit > 0 && v == bad && !seen[w.dataset] {
+			seen[w.dataset] = true
+			in.add(api.Problem{Kind: api.DatasetOverdue, ID: w.dataset.String(), Summary: w.dataset.String() + " " + noRowsFor(w.limit), Since: since,
+				Help: "lineage " + w.dataset.String(), Datasets: []api.Dataset{w.dataset}})
+		}
+	}
+	return in.found
+}
+
+func noRowsFor(limit time.Duration) string {
+	text := limit.String()
+	if limit%time.Minute == 0 {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if limit%time.Hour == 0 {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return "has had no new rows for more than " + text
+}

@@ -1,0 +1,147 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/alert"
+)
+
+// A watched is one thing about which there can be an incident: a job, a check, or a dataset with a limit.
+type watched struct {
+	job       string
+	dag, task string
+	dataset   api.Dataset
+	limit     time.Duration
+}
+
+func (w watched) key() string {
+	switch {
+	case w.job != "":
+		return "job/" + w.job
+	case w.task != "":
+		return "check/" + w.dag + "/" + w.task
+	}
+	return fmt.Sprintf("stale/%s/%s", w.dataset, w.limit)
+}
+
+// A watch has the channels of all rules that are about the same thing.
+type watch struct {
+	watched
+	to []string
+}
+
+// watchesOf returns what the alert rules of a project are about, the shortest limits first.
+func watchesOf(p *api.Project) (all []watch) {
+	if len(p.Alerts) == 0 {
+		return nil
+	}
+	graph, outputs, checks := lineage.NewGraph(p.Resources), map[string][]api.Dataset{}, map[api.Dataset][]watched{}
+	for i := range p.Resources {
+		r := &p.Resources[i]
+		if r.Kind == api.JobResource {
+			outputs[r.Name] = written(r, nil)
+		}
+		for _, c := range r.Checks {
+			checks[c.Dataset] = append(checks[c.Dataset], watched{dag: r.Name, task: c.Task, dataset: c.Dataset})
+		}
+	}
+	to := map[watched][]string{}
+	for _, rule := range p.Alerts {
+		add := func(wanted bool, some ...watched) {
+			for _, w := range some {
+				if wanted {
+					to[w] = append(to[w], rule.To...)
+				}
+			}
+		}
+		datasets := slices.Clone(rule.Datasets)
+		for _, job := range rule.Jobs {
+			datasets = append(datasets, outputs[job]...)
+			add(rule.RestartLoop, watched{job: job})
+		}
+		for _, d := range rule.Datasets {
+			for _, w := range graph.Writers(d) {
+				add(rule.RestartLoop && w.Resource.Kind == api.JobResource, watched{job: w.Resource.Name})
+			}
+		}
+		for _, d := range datasets {
+			add(rule.StaleAfter > 0 && hasFreshness(d), watched{dataset: d, limit: rule.StaleAfter})
+			add(rule.FailedChecks, checks[d]...)
+		}
+	}
+	for w, channels := range to {
+		slices.Sort(channels)
+		all = append(all, watch{w, slices.Compact(channels)})
+	}
+	slices.SortFunc(all, func(a, b watch) int { return cmp.Or(cmp.Compare(a.limit, b.limit), cmp.Compare(a.key(), b.key())) })
+	return all
+}
+
+// CheckRules refuses a rule about staleness that could never fire.
+func CheckRules(p *api.Project) error {
+	fresh := map[string]bool{}
+	for i, r := range p.Resources {
+		fresh[r.Name] = fresh[r.Name] || r.Kind == api.JobResource && slices.ContainsFunc(written(&p.Resources[i], nil), hasFreshness)
+	}
+	for _, rule := range p.Alerts {
+		blind := map[string]bool{}
+		for _, d := range rule.Datasets {
+			blind[d.String()] = !hasFreshness(d)
+		}
+		for _, job := range rule.Jobs {
+			blind["the outputs of job "+job] = !fresh[job] && !rule.RestartLoop
+		}
+		if maps.DeleteFunc(blind, func(_ string, is bool) bool { return !is }); rule.StaleAfter > 0 && len(blind) > 0 && len(p.Resources) > 0 {
+			return api.Errorf(api.Refused, "an alert has stale_after for %s, but only topics and tables of the lake tell when they last changed: watch one of their inputs instead",
+				strings.Join(slices.Sorted(maps.Keys(blind)), ", "))
+		}
+	}
+	return nil
+}
+
+// judge says whether what is watched is in trouble, and describes it. The alert has no incident and no time yet.
+func (w watched) judge(p *api.Project, f Facts) (verdict, alert.Alert) {
+	a := alert.Alert{Kind: alert.Failed, Project: p.Name, Job: w.job, DAG: w.dag, Task: w.task}
+	var v verdict
+	switch {
+	case w.job != "":
+		j := f.Jobs[w.job]
+		v, a.Reason = j.health(f.Now)
+	case w.task != "":
+		var run *Run
+		if v, run = f.DAGs[w.dag].check(w.task); run != nil {
+			a.Run, a.Reason = run.ID, run.Tasks[w.task].Reason
+		}
+		a.Dataset = w.dataset.String()
+	default:
+		v, _ = f.Data[w.dataset].overdue(w.limit, p.At, f.Now)
+		a.Kind, a.Dataset, a.Reason = alert.Late, w.dataset.String(), "it "+noRowsFor(w.limit)
+	}
+	a.Reason, _, _ = strings.Cut(a.Reason, "\n")
+	return v, a
+}
+
+// health says whether a job has failed or keeps restarting. It is good only when the job has been running for a while,
+// so that a restart loop is one incident.
+func (j *Job) health(now time.Time) (verdict, string) {
+	failed, reason := j.lastFailure()
+	switch {
+	case j.Phase == fsm.Failed:
+		return bad, j.Reason
+	case j.keepsRestarting(now):
+		return bad, "it keeps restarting: " + reason
+	case j.waits(now, failureWindow) && j.Phase != fsm.Suspended:
+		return bad, "it has not started again: " + cmp.Or(j.Reason, j.Progress)
+	case j.hasReadAll() || j.Phase == fsm.Running && now.Sub(j.Changed) >= stableAfter && now.Sub(failed) >= stableAfter:
+		return good, ""
+	}
+	return undecided, ""
+}
