@@ -293,12 +293,11 @@ func (c *client) dagRunCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
 		Long: `Starts a run and prints its id. The run is queued while the DAG has max_active_runs active runs.
-Arguments after -- override the DAG's parameters for this run.`,
+--param and the arguments after -- override the DAG's parameters for this run.`,
 		Example: `  weir dag run nightly --wait
   weir dag run nightly --day 2026-01-31 -- region=north`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			q.Parameters = map[string]string{}
-			if err := parsePairs("parameter", args[1:], q.Parameters); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if q.Parameters, err = paramsOf(cmd, args[1:]); err != nil {
 				return err
 			}
 			made, err := c.api.StartRun(cmd.Context(), args[0], q)
@@ -312,6 +311,7 @@ Arguments after -- override the DAG's parameters for this run.`,
 		},
 	}
 	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
+	addParams(cmd, "this run")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the run has ended, and fail unless it succeeded")
 	return cmd
 }

@@ -94,11 +94,11 @@ func names(paths []string) string {
 	return strings.Join(out, ", ")
 }
 
-// What a job links from us is std, stream, spi, kernel and dataflow, and its
+// What a job links from us is std, stream, spi, kernel, dataflow and duration, and its
 // connectors' declarations: everything else would have to be the identical build
 // in job and worker.
 func TestJobClosure(t *testing.T) {
-	base := within("dataflow", "stream", "stream/spi", "stream/internal/kernel")
+	base := within("dataflow", "internal/duration", "stream", "stream/spi", "stream/internal/kernel")
 	var bad []string
 	for _, p := range mustPackages(t) {
 		dir := p.dir()
