@@ -48,7 +48,7 @@ func (r *receiver) reporter(t *testing.T) *Reporter {
 
 // take returns the events since its last call, after all retries are over.
 func (r *receiver) take() string {
-	time.Sleep(3 * time.Minute)
+	<-clock.After(clock.Wall(), 3*time.Minute)
 	synctest.Wait()
 	var all []string
 	for _, e := range r.got {
