@@ -119,17 +119,23 @@ type Environment struct {
 
 // Find returns the project that a folder is in, or nil if it is in none.
 func Find(dir string) (*Config, error) {
-	abs, err := filepath.Abs(dir)
-	for err == nil {
+	if top, found := Locate(dir); found {
+		return Read(top)
+	}
+	return nil, nil
+}
+
+// Locate returns the top folder of the project that a folder is in.
+func Locate(dir string) (top string, found bool) {
+	for abs, err := filepath.Abs(dir); err == nil; dir, abs = filepath.Join(dir, ".."), filepath.Dir(abs) {
 		if IsProject(dir) {
-			return Read(dir)
+			return dir, true
 		}
 		if abs == filepath.Dir(abs) {
-			return nil, nil
+			break
 		}
-		dir, abs = filepath.Join(dir, ".."), filepath.Dir(abs)
 	}
-	return nil, err
+	return "", false
 }
 
 // IsProject reports whether a folder has a project file. A file of that name that configures a job manager, a flow or

@@ -2,10 +2,12 @@ package config
 
 import (
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -67,7 +69,7 @@ func (r *reader) root(root *yaml.Node) {
 				r.At(n, "airflow is the version whose defaults apply to Airflow files: write 2 or 3")
 			}
 		},
-		"ignore":       r.pinnedList(&c.Ignore),
+		"ignore":       r.list(r.ignore),
 		"environments": func(n *yaml.Node) { environments = n },
 		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,
 	})
@@ -141,6 +143,15 @@ func (r *reader) external(n *yaml.Node) {
 	for _, name := range names {
 		r.c.External = append(r.c.External, Table{Name: name})
 	}
+}
+
+func (r *reader) ignore(n *yaml.Node) {
+	var p Pinned
+	r.pinned(&p)(n)
+	if _, err := path.Match(p.Value, ""); err != nil || strings.Contains(strings.TrimSuffix(p.Value, "/**"), "**") {
+		r.At(n, "%q is not a pattern: write a name such as *.tmp.sql for any folder, or a path such as sql/drafts", p.Value)
+	}
+	r.c.Ignore = append(r.c.Ignore, p)
 }
 
 func (r *reader) jobs(to map[string]Job) func(*yaml.Node) {
@@ -241,7 +252,7 @@ func (r *reader) named(settings map[string]string, prefix string) func(*yaml.Nod
 		var name string
 		r.name(&name)(key)
 		own := prefix + name + "."
-		maps.DeleteFunc(settings, func(k, _ string) bool { return len(k) > len(own) && k[:len(own)] == own })
+		maps.DeleteFunc(settings, func(k, _ string) bool { return strings.HasPrefix(k, own) })
 		r.texts("the properties of "+name, own, settings)(n)
 	})
 }

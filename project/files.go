@@ -1,0 +1,210 @@
+package project
+
+import (
+	"bytes"
+	"fmt"
+	"hash/fnv"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// maxFileBytes is the size of the largest definition that is read.
+const maxFileBytes = 16 << 20
+
+// A fileKind says what a file is to a project.
+type fileKind int
+
+const (
+	passiveFile fileKind = iota // data or documentation
+	unknownFile                 // it is named in a warning
+	strayFile                   // it is a mistake, unless a DAG uses it
+	jobFile
+	packFile
+	goFolder
+	dagFile
+	airflowFile
+)
+
+// passiveExtensions are those of files that define nothing.
+var passiveExtensions = []string{
+	".md", ".txt", ".rst", ".png", ".jpg", ".svg", ".pdf", ".ipynb", ".pyc", ".toml", ".lock", ".mod", ".sum", ".wasm",
+	".json", ".jsonl", ".ndjson", ".csv", ".tsv", ".log", ".parquet", ".xlsx", ".xml", ".gz", ".zst", ".done",
+}
+
+var (
+	passiveNames = regexp.MustCompile(`^(README|LICENSE|NOTICE|CODEOWNERS|Makefile|Dockerfile)|~$`)
+	flowKey      = regexp.MustCompile(`(?m)(^|^\x{feff}|^\{ *)["']?flow["']? *:`)
+	dagKey       = regexp.MustCompile(`(?m)(^|^\x{feff}|^\{ *)["']?dag["']? *:`)
+	airflowDAG   = regexp.MustCompile(`(?ms)^\s*(from|import) +airflow\b.*(\bDAG *\(|@dag\b)`)
+	goBuild      = regexp.MustCompile(`(?m)^func Build\(\w+ \*stream\.Graph\)`)
+)
+
+// walk calls f for each file of a project that is not hidden or ignored, in lexical order.
+func walk(c *config.Config, f func(s source, entry fs.DirEntry) error) error {
+	root := c.Dir + string(filepath.Separator) // so that a link to the folder is followed
+	return filepath.WalkDir(root, func(at string, entry fs.DirEntry, err error) error {
+		if err != nil || at == root {
+			return err
+		}
+		relative, err := filepath.Rel(c.Dir, at)
+		if err != nil {
+			return err
+		}
+		s := source{File: filepath.ToSlash(relative), Path: at}
+		switch skip := strings.HasPrefix(entry.Name(), ".") || isIgnored(c, s.File); {
+		case entry.IsDir() && (skip || isForeign(s)):
+			return fs.SkipDir
+		case entry.IsDir() || skip:
+			return nil
+		}
+		return f(s, entry)
+	})
+}
+
+// isIgnored reports whether a pattern matches a path. One without a slash matches a name in any folder, as in git.
+func isIgnored(c *config.Config, file string) bool {
+	return slices.ContainsFunc(c.Ignore, func(p config.Pinned) bool {
+		pattern, name := strings.TrimSuffix(strings.TrimSuffix(p.Value, "/**"), "/"), file
+		if !strings.Contains(pattern, "/") {
+			name = path.Base(file)
+		}
+		matches, _ := path.Match(strings.TrimPrefix(pattern, "/"), name) // the project file has checked the pattern
+		return matches
+	})
+}
+
+// isForeign reports whether a folder holds what tools generate, or another project.
+func isForeign(folder source) bool {
+	if slices.Contains([]string{config.DataFolder, "__pycache__", "node_modules"}, path.Base(folder.File)) {
+		return true
+	}
+	for _, marker := range []string{"pyvenv.cfg", "raft/log.db"} {
+		if _, err := os.Stat(filepath.Join(folder.Path, marker)); err == nil {
+			return true
+		}
+	}
+	return config.IsProject(folder.Path)
+}
+
+// Fingerprint changes when a file of the project is saved, added or removed. Data outside the functions does not count.
+func Fingerprint(c *config.Config) (uint64, error) {
+	sum := fnv.New64a()
+	err := walk(c, func(s source, _ fs.DirEntry) error {
+		if isPassive(s.File) && s.File != c.Python.Requirements.Value && !strings.HasPrefix(s.File, c.Python.Functions.Value+"/") {
+			return nil
+		}
+		if info, err := os.Stat(s.Path); err == nil { // an editor may just be replacing it
+			fmt.Fprintln(sum, s.File, info.Size(), info.ModTime().UnixNano())
+		}
+		return nil
+	})
+	return sum.Sum64(), err
+}
+
+func isPassive(file string) bool {
+	return slices.Contains(passiveExtensions, strings.ToLower(path.Ext(file))) || passiveNames.MatchString(path.Base(file))
+}
+
+// classify tells what a file is. It reads the text of those that can define something.
+func classify(s *source) (fileKind, error) {
+	extension := strings.ToLower(path.Ext(s.File))
+	switch {
+	case isPassive(s.File):
+		return passiveFile, nil
+	case extension == pack.Suffix:
+		return packFile, nil
+	case !jobfile.IsFlow(s.File) && !slices.Contains([]string{".sql", ".py", ".go"}, extension):
+		return unknownFile, nil
+	}
+	if err := s.read(); err != nil {
+		return unknownFile, err
+	}
+	switch {
+	case extension == ".go" && goBuild.Match(s.text):
+		return goFolder, nil
+	case extension == ".go":
+		return passiveFile, nil
+	case extension == ".py" && airflowDAG.Match(s.text):
+		return airflowFile, nil
+	case extension == ".sql" && sqljob.KindOf(s.text) == sqljob.Writer:
+		return jobFile, nil
+	case !jobfile.IsFlow(s.File):
+		return strayFile, nil
+	case flowKey.Match(s.text):
+		return jobFile, nil
+	case dagKey.Match(s.text):
+		return dagFile, nil
+	}
+	if job, ok := strings.CutSuffix(s.Path, sqljob.TestSuffix); ok {
+		if _, err := os.Stat(job + ".sql"); err == nil {
+			return passiveFile, nil
+		}
+	}
+	return strayFile, nil
+}
+
+func (s *source) read() error {
+	info, err := os.Stat(s.Path)
+	switch {
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s is not a regular file", s.Path)
+	case info.Size() > maxFileBytes:
+		return fmt.Errorf("%s has more than %d MiB: split it, or list it under ignore in %s", s.Path, maxFileBytes>>20, config.FileName)
+	}
+	s.text, err = os.ReadFile(s.Path)
+	return err
+}
+
+// whyStray says what is wrong with a file that nothing uses.
+func whyStray(s source) string {
+	why := "this file begins with neither flow: NAME nor dag: NAME"
+	switch {
+	case strings.HasSuffix(s.File, sqljob.TestSuffix):
+		why = "these are the tests of " + strings.TrimSuffix(path.Base(s.File), sqljob.TestSuffix) + ".sql, which does not exist"
+	case jobfile.IsSQL(s.File):
+		why = "this file has no materialized view and no streaming INSERT, and no DAG runs it"
+	case !jobfile.IsFlow(s.File):
+		why = "this file defines no Airflow DAG, is not in the folder of the functions, and no DAG uses it"
+	}
+	return why + ": correct that, or list it under ignore in " + config.FileName
+}
+
+// fault returns a mistake at the first place where the file has one of some names, or else at its start.
+func (s source) fault(names []string, format string, args ...any) yamlfile.Fault {
+	line, column, _ := s.find(names)
+	return yamlfile.Fault{File: s.Path, Line: line, Column: column, Text: fmt.Sprintf(format, args...)}
+}
+
+// find returns where one of some names first stands as a word outside comments. An earlier name is preferred.
+func (s source) find(names []string) (line, column int, found bool) {
+	comment := "#"
+	if jobfile.IsSQL(s.File) {
+		comment = "--"
+	}
+	for _, name := range names {
+		word := regexp.MustCompile(`(?i)(?:^|[^\w.])(` + regexp.QuoteMeta(strings.ToValidUTF8(name, "")) + `)(?:[^\w.]|$)`)
+		line = 0
+		for text := range bytes.Lines(s.text) {
+			line++
+			code, _, _ := bytes.Cut(text, []byte(comment))
+			if at := word.FindSubmatchIndex(code); at != nil {
+				return line, utf8.RuneCount(code[:at[2]]) + 1, true
+			}
+		}
+	}
+	return 1, 1, false
+}

@@ -1,0 +1,261 @@
+package project
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// readJobs compiles all jobs. An SQL job needs the columns of the tables that it reads, so one that names a table
+// which no compiled job writes waits until one does.
+func (l *loader) readJobs() {
+	var queue []*Job
+	seen := map[string]bool{}
+	for _, kind := range []fileKind{goFolder, packFile, jobFile} {
+		for _, s := range l.files[kind] {
+			if seen[s.Path] {
+				continue
+			}
+			if seen[s.Path] = true; l.byPath[s.Path] == nil {
+				l.byPath[s.Path] = &Job{source: s}
+			}
+			if j := l.byPath[s.Path]; kind == jobFile {
+				queue = append(queue, j)
+			} else if !l.failed(s, l.readPack(j, kind)) {
+				l.addJob(j)
+			}
+		}
+	}
+	slices.SortStableFunc(queue, func(a, b *Job) int { return compareBools(jobfile.IsSQL(a.File), jobfile.IsSQL(b.File)) })
+	waiting := map[api.Dataset][]*Job{}
+	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
+		j, tables := queue[0], &tableFinder{loader: l}
+		err := l.compile(j, tables)
+		if err != nil && tables.missing != nil {
+			waiting[tables.missing[0]] = append(waiting[tables.missing[0]], j)
+			continue
+		}
+		if l.failed(j.source, err) {
+			continue
+		}
+		for _, written := range l.addJob(j) {
+			queue = append(queue, waiting[written]...)
+			delete(waiting, written)
+		}
+	}
+	l.reportWaiting(waiting)
+}
+
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+func (l *loader) compile(j *Job, tables streaming.Lake) error {
+	d, err := jobfile.Compile(l.ctx, j.Path, j.text, jobfile.Options{Params: l.Params, Tables: tables, Functions: l.functions})
+	if err != nil {
+		return err
+	}
+	return l.define(j, d)
+}
+
+func (l *loader) define(j *Job, d jobfile.Definition) (err error) {
+	j.Name, j.Definition, j.declared = d.Pipeline(), d, d.Parameters(nil)
+	j.Params = l.given(j.declared)
+	j.Outputs, err = lineage.OfJob(d, j.Params)
+	return err
+}
+
+// readPack reads a pack, or builds that of a Go job.
+func (l *loader) readPack(j *Job, kind fileKind) (err error) {
+	open := func(params map[string]string) (m *pack.Manifest, err error) {
+		if j.Pack = j.Path; kind == goFolder {
+			if j.Pack, err = l.options.BuildGo(l.ctx, j.Path, params); err != nil {
+				return nil, err
+			}
+		}
+		return pack.Open(j.Pack)
+	}
+	m, err := open(nil)
+	if err != nil {
+		return err
+	}
+	if m.IsText() {
+		return fmt.Errorf("this pack holds a flow or an SQL job: keep its source in the project, and delete the pack or list it under ignore in %s", config.FileName)
+	}
+	j.Name, j.declared = m.Name, m.Graph.Params
+	if j.Params = l.given(j.declared); len(j.Params) > 0 { // they may name its topics and tables
+		if m, err = open(j.Params); err != nil {
+			return err
+		}
+	}
+	j.sum, j.graph, j.Outputs = m.Sum, m.Graph, lineage.OfGraph(&m.Graph, builtin.Connectors())
+	return nil
+}
+
+// addJob notes a compiled job with its scheduled views, and returns the datasets that these write.
+func (l *loader) addJob(j *Job) (written []api.Dataset) {
+	for _, o := range j.Outputs {
+		written = append(written, o.Dataset)
+		if l.tables[o.Dataset] == nil {
+			l.tables[o.Dataset] = tableOf(o)
+		}
+		if strings.Contains(o.Dataset.Name, mirrorMark) {
+			l.mirrors = append(l.mirrors, o.Dataset.Name)
+		}
+	}
+	runs := true
+	if j.Definition != nil {
+		l.Warnings = append(l.Warnings, j.Definition.Warnings()...)
+	}
+	if job, ok := j.Definition.(*sqljob.Job); ok {
+		runs = len(job.Compiled.Plan.Nodes) > 0
+		written = append(written, l.addViews(j, job)...)
+	}
+	if runs {
+		l.jobs = append(l.jobs, j)
+	}
+	if runs && !j.inTask {
+		l.Jobs = append(l.Jobs, j)
+	}
+	return written
+}
+
+// addViews notes the materialized views of an SQL job, and returns those that have a schedule.
+func (l *loader) addViews(j *Job, job *sqljob.Job) (scheduled []api.Dataset) {
+	for _, n := range job.Compiled.Plan.Nodes {
+		if op, ok := n.Op.(rel.Materialize); ok {
+			t := &streaming.LakeTable{Schema: new(column.Schema), View: true, AppendOnly: n.Mode != rel.Retract}
+			for _, f := range n.Schema.Fields {
+				t.Schema.Fields = append(t.Schema.Fields, column.Col(f.Name, f.Type))
+			}
+			l.tables[lineage.Table(op.Table)] = t
+		}
+	}
+	refreshes, err := job.Refreshes(j.Name)
+	l.failed(j.source, err)
+	for _, r := range refreshes {
+		r.DAG.Parameters = map[string]string{}
+		l.addDAG(&DAG{source: j.source, Definition: r.DAG, refresh: true, declared: j.declared})
+		scheduled = append(scheduled, lineage.Table(r.View))
+	}
+	return scheduled
+}
+
+// tableOf returns the table that an output creates, or nil if its columns are not known.
+func tableOf(o api.Output) *streaming.LakeTable {
+	if o.Columns == nil {
+		return nil
+	}
+	t := &streaming.LakeTable{Schema: new(column.Schema)}
+	for _, c := range o.Columns {
+		kind, err := parseType(c.Type)
+		if err != nil {
+			return nil
+		}
+		t.Schema.Fields = append(t.Schema.Fields, column.Col(c.Name, kind))
+	}
+	return t
+}
+
+// A tableFinder gives an SQL job the tables of the lake as they will be once the project is applied.
+type tableFinder struct {
+	*loader
+	missing []api.Dataset // that it was asked for, and that nothing is known to write
+}
+
+// Table implements streaming.Lake.
+func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
+	d := lineage.Table(name)
+	planned, written := f.tables[d]
+	written = written || f.isKnownByPattern(d)
+	switch declared := f.declared[d]; {
+	case declared.schema != nil:
+		return &streaming.LakeTable{Schema: declared.schema}, nil
+	case planned != nil:
+		return planned, nil
+	case !written && !declared.external:
+		f.missing = append(f.missing, d)
+		return nil, nil
+	}
+	t, err := f.options.Lake.Table(name)
+	if t == nil && err == nil {
+		key := "tables"
+		if !written {
+			key = "external"
+		}
+		err = fmt.Errorf("%s does not exist yet, so its columns are not known: declare them under %s in %s", d, key, config.FileName)
+	}
+	return t, err
+}
+
+// reportWaiting says why some jobs could not be compiled: they wait for each other, or for a table that nothing writes.
+// One that waits for a job with another mistake is left out.
+func (l *loader) reportWaiting(waiting map[api.Dataset][]*Job) {
+	if len(waiting) == 0 {
+		return
+	}
+	needs, writers := map[*Job]api.Dataset{}, map[api.Dataset]*Job{}
+	var stuck []*Job
+	for _, d := range slices.SortedFunc(maps.Keys(waiting), api.Dataset.Compare) {
+		for _, j := range waiting[d] {
+			needs[j], stuck = d, append(stuck, j)
+		}
+	}
+	for _, s := range l.files[jobFile] {
+		if j := l.byPath[s.Path]; jobfile.IsSQL(s.File) {
+			for _, view := range viewsIn(s.text) {
+				writers[view] = j
+			}
+		}
+	}
+	otherMistakes := len(l.faults) > 0
+	for _, j := range stuck {
+		switch d := needs[j]; {
+		case writers[d] == j:
+			l.report(j.fault(spellings(d), "%s is read before this file defines it, or by its own query: a view can read only those above it", d))
+		case writers[d] == nil && !otherMistakes && len(l.faults) < maxFaults:
+			l.report(j.fault(spellings(d), "%s", l.whyUnknown(d, slices.Collect(maps.Keys(writers)))))
+		}
+	}
+	_, cycle := sortAfter(stuck, func(j *Job) []*Job {
+		if w := writers[needs[j]]; w != nil && w != j {
+			return []*Job{w}
+		}
+		return nil
+	})
+	if cycle != nil {
+		l.report(cycleOfJobs(cycle, func(reader, _ *Job) api.Dataset { return needs[reader] }))
+	}
+}
+
+// viewsIn returns the materialized views that the statements of a file define, as far as they can be parsed.
+func viewsIn(text []byte) (all []api.Dataset) {
+	for _, dialect := range []syntax.Dialect{syntax.Spark, syntax.Flink} {
+		statements, _ := syntax.ParseScript(string(text), dialect)
+		for _, s := range statements {
+			if view, ok := s.(*syntax.CreateMaterialized); ok {
+				all = append(all, lineage.Table(view.View.String()))
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,332 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/config"
+)
+
+// An Action is what a step does.
+type Action string
+
+// The actions.
+const (
+	Create  Action = "create"
+	Change  Action = "change"
+	Start   Action = "start"   // a job that had ended resumes
+	Rebuild Action = "rebuild" // some tables are computed again
+	Remove  Action = "remove"
+	Adopt   Action = "adopt"   // it exists as it should, and the project owns it from now on
+	Release Action = "release" // a topic or a table stays with its data, and the project no longer owns it
+	Stop    Action = "stop"    // a job cannot read on, and fails
+)
+
+// projectKind is the kind of a step that changes only the record.
+const projectKind api.ResourceKind = "project"
+
+// A Step is what an apply does with one resource.
+type Step struct {
+	Action  Action           `json:"action"`
+	Kind    api.ResourceKind `json:"kind"`
+	Name    string           `json:"name"`
+	File    string           `json:"file,omitempty"`
+	Details []string         `json:"details,omitempty"`
+	Loses   []string         `json:"loses,omitempty"`   // a step with any needs consent
+	Refused string           `json:"refused,omitempty"` // a plan with any is not applied
+
+	Done   bool   `json:"done,omitempty"`
+	Failed string `json:"failed,omitempty"`
+
+	job     *Job
+	dag     *DAG
+	request api.JobRequest
+	rebuild *api.Rebuild
+	submit  bool // the job is started or upgraded with the request
+	live    bool // a version of the job is running
+	awaits  bool // its views are being rebuilt, or will be after the request
+}
+
+// Operations are what the commands do to a cluster in several requests. The waiting ones end when their context does.
+type Operations interface {
+	// Upload sends the pack of a job, and returns its name on the cluster.
+	Upload(ctx context.Context, j *Job) (string, error)
+	// SubmitDAG sends a DAG with its jobs.
+	SubmitDAG(ctx context.Context, d *DAG) error
+	// AwaitRunning waits until a new job runs, and cancels one that fails before.
+	AwaitRunning(ctx context.Context, job string) error
+	// AwaitViews waits until the views that a job is rebuilding have replaced the old ones.
+	AwaitViews(ctx context.Context, job string) error
+	// Rebuild computes some tables again and waits until they are replaced. If req is not nil, the job is upgraded in the
+	// same step. With dry, it only returns why it would refuse.
+	Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error
+}
+
+// A Plan is the difference between a project and a cluster.
+type Plan struct {
+	Project     string  `json:"project"`
+	Environment string  `json:"environment"`
+	Steps       []*Step `json:"steps"`
+
+	project *Project
+	cluster *api.Client
+	ops     Operations
+
+	before   api.Project // the newest record; it has no revision if there is none
+	owned    map[key]api.Resource
+	jobs     map[string]*api.Job // the live job of each pipeline, or else its last
+	rebuilds []api.Rebuild
+	replaced map[api.Dataset]bool // the tables whose rows this plan replaces
+}
+
+// A key identifies a resource.
+type key struct {
+	kind api.ResourceKind
+	name string
+}
+
+func keyOf(r api.Resource) key { return key{r.Kind, r.Name} }
+
+// NewPlan compares a project with a cluster. It uploads the packs of changed jobs, and changes nothing else.
+func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Operations) (*Plan, error) {
+	p := &Plan{
+		Project: project.Config.Name, Environment: project.Environment.Name, Steps: []*Step{},
+		project: project, cluster: cluster, ops: ops,
+		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
+	}
+	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
+		if err := part(ctx); err != nil {
+			return nil, err
+		}
+	}
+	p.planRecord()
+	return p, nil
+}
+
+// Refused returns the steps that cannot be done.
+func (p *Plan) Refused() []*Step { return p.steps(func(s *Step) bool { return s.Refused != "" }) }
+
+// Destructive returns the steps that need consent.
+func (p *Plan) Destructive() []*Step { return p.steps(func(s *Step) bool { return s.Loses != nil }) }
+
+func (p *Plan) steps(keep func(*Step) bool) []*Step {
+	return slices.DeleteFunc(slices.Clone(p.Steps), func(s *Step) bool { return !keep(s) })
+}
+
+func (p *Plan) add(s *Step) *Step {
+	p.Steps = append(p.Steps, s)
+	return s
+}
+
+// readRecords finds what the project owns, and refuses a cluster that is not that of the environment.
+func (p *Plan) readRecords(ctx context.Context) error {
+	all, err := p.cluster.Projects(ctx)
+	if err != nil {
+		return err
+	}
+	if p.Environment == config.Dev && !all.Development {
+		return fmt.Errorf("the cluster at %s is not one of weir dev, so it does not get the environment %s: name its environment with --env", p.cluster.Address(), config.Dev)
+	}
+	others := map[key]string{}
+	for _, record := range all.Projects {
+		if record.Name == p.Project {
+			p.before = record
+			continue
+		}
+		for _, r := range record.Resources {
+			others[keyOf(r)] = record.Name
+		}
+	}
+	if len(p.before.Resources) > 0 && p.before.Environment != p.Environment {
+		return fmt.Errorf("the cluster at %s runs the environment %s of %s, and not %s: check the environment's cluster in %s",
+			p.cluster.Address(), p.before.Environment, p.Project, p.Environment, config.FileName)
+	}
+	for _, r := range p.before.Resources {
+		p.owned[keyOf(r)] = r
+	}
+	var taken []string
+	for _, r := range p.project.Resources() {
+		if owner, ok := others[keyOf(r)]; ok {
+			taken = append(taken, fmt.Sprintf("%s: the project %s owns the %s %s: rename it, or list a topic or a table under external", r.File, owner, r.Kind, r.Name))
+		}
+	}
+	if taken != nil {
+		return errors.New(strings.Join(taken, "\n"))
+	}
+	return nil
+}
+
+func (p *Plan) readJobs(ctx context.Context) error {
+	listed, err := p.cluster.Jobs(ctx)
+	for i := range listed.Jobs {
+		j := &listed.Jobs[i]
+		if last := p.jobs[string(j.Pipeline)]; last == nil || last.Phase.Terminal() {
+			p.jobs[string(j.Pipeline)] = j
+		}
+	}
+	return err
+}
+
+func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
+	return api.DatasetsRequest{Topics: p.project.Topics, Tables: p.project.Tables, Settings: p.project.Settings, DryRun: dry}
+}
+
+func (p *Plan) planDatasets(ctx context.Context) error {
+	if p.project.Topics == nil && p.project.Tables == nil {
+		return nil
+	}
+	all, err := p.cluster.ApplyDatasets(ctx, p.datasetsRequest(true))
+	for _, c := range all.Changes {
+		s := &Step{Action: Change, Kind: api.ResourceKind(c.Dataset.Kind), Name: c.Dataset.String(), File: config.FileName, Details: c.Alter, Refused: c.Refused}
+		if c.Loses != "" {
+			s.Loses = []string{c.Loses}
+		}
+		switch _, owned := p.owned[key{s.Kind, s.Name}]; {
+		case c.Create:
+			s.Action = Create
+		case c.Alter != nil || c.Refused != "":
+		case owned:
+			continue
+		default:
+			s.Action = Adopt
+		}
+		p.add(s)
+	}
+	return err
+}
+
+// planRemovals handles what the project owns and no longer has. Readers go before their writers.
+func (p *Plan) planRemovals(context.Context) error {
+	kept := map[key]bool{}
+	for _, r := range p.project.Resources() {
+		kept[keyOf(r)] = true
+	}
+	for _, r := range slices.Backward(p.before.Resources) {
+		if kept[keyOf(r)] {
+			continue
+		}
+		s := p.add(&Step{Action: Remove, Kind: r.Kind, Name: r.Name, File: r.File})
+		switch j := p.jobs[r.Name]; r.Kind {
+		case api.TopicResource, api.TableResource:
+			s.Action, s.Details = Release, []string{"it stays with its data"}
+		case api.DAGResource:
+			s.Loses = []string{"its runs and their logs are deleted"}
+		case api.JobResource:
+			if s.live = j != nil && !j.Phase.Terminal(); s.live {
+				s.Loses = []string{"it stops, and its outputs are no longer updated; they stay, and so does its last checkpoint"}
+			}
+		default:
+			s.Refused = "a newer weir has applied it: use that version"
+		}
+	}
+	return nil
+}
+
+func (p *Plan) planDAGs(ctx context.Context) error {
+	submitted, err := p.submittedDAGs(ctx)
+	if err != nil {
+		return err
+	}
+	for _, d := range p.project.DAGs {
+		s := &Step{Action: Change, Kind: api.DAGResource, Name: d.Definition.Name, File: d.File, dag: d, submit: true}
+		was, owned := p.owned[key{s.Kind, s.Name}]
+		now, exists := submitted[s.Name]
+		switch {
+		case !exists:
+			s.Action = Create
+		case !owned:
+			s.Loses = []string{"it replaces a DAG of that name which was submitted outside the project, and keeps its runs"}
+		case was.Digest != d.digest():
+		case !was.Submitted.Equal(now.Submitted):
+			s.Details = []string{"it was submitted again outside the project"}
+		default:
+			s.submit = false
+		}
+		if s.submit {
+			p.add(s)
+		}
+	}
+	return nil
+}
+
+// unfinishedRebuilds returns those that an earlier command left. The first ones are done when their jobs have their
+// turn. From the first of a DAG on, they come after everything else, which keeps their order.
+func (p *Plan) unfinishedRebuilds() (early, late []api.Rebuild) {
+	all := p.before.Rebuilds
+	if i := slices.IndexFunc(all, func(r api.Rebuild) bool { return r.Kind == api.DAGResource }); i >= 0 {
+		return all[:i], all[i:]
+	}
+	return all, nil
+}
+
+func (p *Plan) planLateRebuilds(context.Context) error {
+	_, late := p.unfinishedRebuilds()
+	for _, r := range late {
+		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.Action == Remove && s.Kind == r.Kind && s.Name == r.Name }) {
+			p.rebuilds = append(p.rebuilds, r)
+			p.add(&Step{Action: Rebuild, Kind: r.Kind, Name: r.Name, File: p.owned[key{r.Kind, r.Name}].File, Details: []string{unfinished(r)}, rebuild: &r})
+		}
+	}
+	return nil
+}
+
+func unfinished(r api.Rebuild) string {
+	return "an earlier command did not finish rebuilding " + strings.Join(r.Tables, ", ")
+}
+
+func (p *Plan) submittedDAGs(ctx context.Context) (map[string]api.DAG, error) {
+	listed, err := p.cluster.DAGs(ctx, api.DAGParams{})
+	all := map[string]api.DAG{}
+	for _, d := range listed.DAGs {
+		all[d.Name] = d
+	}
+	return all, err
+}
+
+// planRecord adds a step for what changes only the record.
+func (p *Plan) planRecord() {
+	s, now := &Step{Action: Change, Kind: projectKind, Name: p.Project, File: config.FileName}, p.record()
+	if p.before.Revision == 0 {
+		s.Action = Create
+	}
+	for _, part := range []struct {
+		what        string
+		before, now any
+		empty       bool
+	}{
+		{"connections or channels", p.before.Settings, now.Settings, len(p.before.Settings)+len(now.Settings) == 0},
+		{"alerts", p.before.Alerts, now.Alerts, len(p.before.Alerts)+len(now.Alerts) == 0},
+		{"the address for OpenLineage events", p.before.OpenLineage, now.OpenLineage, false},
+	} {
+		if !part.empty && digestOf(part.before) != digestOf(part.now) {
+			s.Details = append(s.Details, part.what)
+		}
+	}
+	switch {
+	case len(p.Steps) > 0 || s.Details != nil || len(now.Resources) == 0:
+	case p.before.State != api.Applied:
+		s.Details = []string{"the last apply did not record its end"}
+	case digestOf(p.before.Resources) != digestOf(now.Resources):
+		s.Details = []string{"the files or the lineage of its resources"}
+	}
+	if s.Details != nil {
+		p.add(s)
+	}
+}
+
+// record returns the record of the project, in which each resource has the digest that it had before.
+func (p *Plan) record() api.Project {
+	r := api.Project{
+		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.project.Resources(),
+		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
+	}
+	for i := range r.Resources {
+		was := p.owned[keyOf(r.Resources[i])]
+		r.Resources[i].Digest, r.Resources[i].Submitted = was.Digest, was.Submitted
+	}
+	return r
+}
