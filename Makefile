@@ -19,7 +19,7 @@ BIN       ?= bin
 # -w leaves out debug information, which is a sixth of the size. For a debugger: make LDFLAGS_GO=
 LDFLAGS_GO ?= -w
 SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
-	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.json' -o -name '*.py' -o -name '*.sql' \) \
+	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
 export CGO_ENABLED = 1
@@ -60,8 +60,8 @@ packs: tools $(PACKS) ## build the example jobs as plugins
 demo: packs ## run the retail jobs on real records in one process (90 s after the build)
 	@bin/weir dev --dir "$(DEMO_DIR)" --fresh --retail --until-done $(PACKS)
 
-lakehouse: build ## a whole retail lakehouse with known answers, to look at; also read by Spark after deploy/real/spark.sh (20 s after the build)
-	@$(GO) run ./examples/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)
+lakehouse: build ## a retail lakehouse with known answers, to look at (needs Python 3 and micromamba); also read by Spark after deploy/real/spark.sh
+	@deploy/real/with.sh redis -- $(GO) run ./test/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)
 
 cluster: tools bin/weir ## three job managers, three task managers, a broker and an S3 server on loopback, running a job (3 min the first time)
 	@deploy/cluster.sh start

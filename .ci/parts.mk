@@ -2,7 +2,7 @@
 # A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
 
 # Every commit runs these, after make lint and make test.
-CI_PARTS := plugins faults-quick race compat postgres readers views
+CI_PARTS := plugins faults-quick race compat postgres readers views projects
 
 INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
@@ -63,6 +63,9 @@ test-readers: ## delta-rs, DuckDB and PyArrow check what Weir writes and compute
 
 test-views: ## random queries, Nexmark and TPC-H as materialized views, against DuckDB
 	$(PART)
+
+test-projects: build ## weir apply and weir dev for projects, on real processes
+	$(PART) -parallel 3
 
 # Parts of make test-all
 

@@ -38,25 +38,37 @@ type change struct {
 }
 
 func (c *client) applyCommand() *cobra.Command {
-	var dry bool
+	var o applyOptions
 	req := jobmanager.Request{}
 	cmd := &cobra.Command{
-		Use: "apply DIR [-- KEY=VALUE ...]", Short: "Deploy all flows and SQL jobs in a folder", Args: cobra.MinimumNArgs(1),
-		Long: `Reads the flows and SQL jobs in a folder and its subfolders. It starts those that are not running,
-and upgrades those that have changed, keeping their state. One that is invalid, would lose state or
-fails to start does not affect the others. Batch SQL scripts are skipped.
+		Use: "apply [DIR] [-- KEY=VALUE ...]", Short: "Deploy a project, or the flows and SQL jobs in a folder",
+		Long: `Compares a project with what its cluster runs, shows the plan, and applies it in the order of the
+dependencies. DIR is the project's folder, by default the one that the current folder is in. --env
+names the environment. A step that loses state or stops a job needs consent. An apply that was
+interrupted is finished by running it again.
 
-Running flows that have no file in the folder keep running; stop them with weir stop. Each parameter
-goes to the flows that declare it. An omitted parameter keeps the value that it was last given,
-unless --forget names it. One that was never given takes the value in the file.`,
-		Example: `  weir apply flows --dry-run
-  weir apply flows -- region=north`,
+In a folder that is not a project, it starts the flows and SQL jobs that are not running, and upgrades
+those that have changed. One that is invalid, would lose state or fails to start does not affect the
+others. DAGs and other files are named and skipped, and nothing is removed. An omitted parameter
+then keeps the value that it was last given, unless --forget names it.`,
+		Example: `  weir apply --env prod --dry-run
+  weir apply --env prod
+  weir apply flows --param region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			params := map[string]string{}
-			if err := parsePairs("parameter", args[1:], params); err != nil {
+			dir := ""
+			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+				dir, args = args[0], args[1:]
+			}
+			params, err := paramsOf(cmd, args)
+			if err != nil {
 				return err
 			}
-			all, err := jobsIn(cmd.Context(), c.compiler(cmd.ErrOrStderr()).with(params), args[0])
+			if isProject, err := c.chooseProject(cmd, dir); err != nil {
+				return err
+			} else if o.params = params; isProject {
+				return c.applyProject(cmd, o)
+			}
+			all, err := jobsIn(cmd.Context(), c.compiler(cmd.ErrOrStderr()).with(params), dir)
 			if err != nil {
 				return err
 			}
@@ -65,7 +77,7 @@ unless --forget names it. One that was never given takes the value in the file.`
 			}
 			for _, name := range slices.Sorted(maps.Keys(params)) {
 				if !slices.ContainsFunc(all, func(x change) bool { _, has := x.params[name]; return has || x.flow == nil }) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "warning: no flow in %s has a parameter %q, so its value is not used\n", args[0], name)
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: no flow in %s has a parameter %q, so its value is not used\n", dir, name)
 				}
 			}
 			for i := range all {
@@ -74,7 +86,7 @@ unless --forget names it. One that was never given takes the value in the file.`
 				if x.Does == "" {
 					c.compare(cmd, x)
 				}
-				if !dry {
+				if !o.dry {
 					if err := c.apply(cmd, x, req); err != nil {
 						x.Does, x.Why = "failed", err.Error()
 					}
@@ -114,7 +126,10 @@ unless --forget names it. One that was never given takes the value in the file.`
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().BoolVar(&o.dry, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "consent to the steps of a project's plan that lose state or stop a job")
+	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
+	addParams(cmd, "the jobs and DAGs")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
 	return cmd
@@ -124,6 +139,9 @@ unless --forget names it. One that was never given takes the value in the file.`
 func jobsIn(ctx context.Context, reader compiler, dir string) (all []change, err error) {
 	found, err := jobFiles(dir)
 	found.nameScripts(reader.stderr)
+	for _, path := range found.others {
+		fmt.Fprintf(reader.stderr, "skipped: %v; only a project, which has a weir.yaml, is applied whole\n", notAFlow(path))
+	}
 	files, by := found.files, map[string]int{}
 	for i, path := range files {
 		f, err := reader.read(ctx, path)

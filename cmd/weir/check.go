@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -15,12 +16,13 @@ func checkCommand() *cobra.Command {
 	var x examiner
 	var asJSON, schema bool
 	cmd := &cobra.Command{
-		Use: "check FILE | DIR...", Short: "Validate jobs, SQL scripts and DAGs",
+		Use: "check [FILE | DIR]...", Short: "Validate jobs, SQL scripts and DAGs",
 		Long: `Validates flows, SQL jobs, DAGs and packs, and reports each error with its line and column. It warns
 of state that grows without bound. It builds a Go job, and checks the syntax of a batch SQL script.
 Nothing runs, and it needs no cluster.
 
-A folder with flows or SQL jobs stands for those.`,
+A folder with flows or SQL jobs stands for those. A project, which is the default within one, is
+checked as a whole, with the values of the environment that --env names.`,
 		Example: `  weir check orders.yaml
   weir check revenue.sql nightly.yaml ./shop
   weir check flows -o json
@@ -37,12 +39,17 @@ A folder with flows or SQL jobs stands for those.`,
 			if err := x.start(cmd, args, nil); err != nil {
 				return err
 			}
-			if len(args) == 0 {
-				return errors.New("weir check: name flow files, SQL jobs, or a folder that contains them")
+			found, done, err := x.findInProject()
+			if faults, ok := errors.AsType[flow.Faults](err); ok {
+				return x.reportFaults(faults)
 			}
-			found, err := x.find()
 			if err != nil {
 				return err
+			}
+			defer done()
+			if l := x.jobs.project; l != nil && found.isProject {
+				warnOf(cmd.ErrOrStderr(), l.Project)
+				x.jobs.stderr = io.Discard // which has had the warnings of its jobs
 			}
 			for _, path := range found.others {
 				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", notAFlow(path))
@@ -75,6 +82,11 @@ func (x *examiner) check(ctx context.Context, files []string) error {
 		all = append(all, faults...)
 	}
 	x.warnUnused()
+	return x.reportFaults(all)
+}
+
+func (x *examiner) reportFaults(all flow.Faults) error {
+	asJSON := x.format == "json"
 	if asJSON {
 		if err := cli.PrintJSON(x.cmd.OutOrStdout(), all); err != nil {
 			return err

@@ -26,6 +26,8 @@ import (
 
 // client has what the commands share that talk to a cluster.
 type client struct {
+	loaded *loaded // the project of the file that is deployed, if it has one
+
 	addr    string // of job managers, with commas between them
 	keys    cluster.KeyFiles
 	token   string         // of the user

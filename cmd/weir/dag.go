@@ -94,6 +94,11 @@ that they use. A DAG replaces an existing one of the same name.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var names []string
 			for _, path := range args {
+				done, err := c.deployFrom(cmd.Context(), path, nil)
+				if err != nil {
+					return err
+				}
+				defer done()
 				all, err := r.read(cmd.Context(), path)
 				if err != nil {
 					return err
@@ -115,6 +120,9 @@ that they use. A DAG replaces an existing one of the same name.`,
 
 // submitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
 func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, dir, keyFile string) error {
+	if own := c.loaded.dag(d.Name); own != nil {
+		return projectOperations{c, keyFile}.SubmitDAG(ctx, own)
+	}
 	if err := signDAG(d, keyFile); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,27 +16,26 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"gopkg.in/natefinch/lumberjack.v2"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/examples/retail/load"
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/sqljob"
-	"github.com/weirstream/weir/web"
 )
 
 // devOptions is what the command line of weir dev says.
 type devOptions struct {
 	dir, listen, broker, brokerListen, lake, checkpoints, logFile, secrets string
+	sqlListen, metastoreListen                                             string
+	project                                                                bool // the working folder is a project, which is run
 	fresh, takeOver, retail, untilDone, onDemand                           bool
 	slots, parallelism, limit, keepJobs                                    int
 	metricsKeys                                                            bool
@@ -52,10 +50,14 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev [FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
+		Use: "dev [PROJECT | FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
 		Long: `Runs a job manager and a task manager in this process, and the embedded Kafka broker in a child
 process. All data is kept in one folder. The flows, SQL jobs, packs and Go job folders on the command
 line are started as jobs.
+
+In a project, or given its folder, it applies the project's environment dev, and does so again
+whenever a file is saved. It then also starts the SQL server and the metastore. The servers take the
+ports 8081, 9092, 5433 and 9083, or others if those are not free.
 
 The first Ctrl-C stops every job with a checkpoint, and a second one exits immediately. The next
 start resumes the jobs from their checkpoints. Jobs on the command line resume with their current
@@ -65,6 +67,13 @@ code.`,
   weir dev revenue.sql --until-done
   weir dev ./shop --kafka kafka:9092 --lake s3://bucket/lake`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			var err error
+			if o.project, err = enterProject(cmd.Flags(), &o, args); err != nil {
+				return err
+			}
+			if o.project {
+				args = nil
+			}
 			return runDev(cmd.Context(), o, args, cmd.OutOrStdout())
 		},
 	}
@@ -75,6 +84,8 @@ code.`,
 	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the web console; an empty value disables both")
 	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of a Kafka cluster to use instead of the embedded broker")
 	f.StringVar(&o.brokerListen, "broker-listen", "127.0.0.1:0", "address of the embedded broker; port 0 picks a free port")
+	f.StringVar(&o.sqlListen, "sql-listen", "", "address of the server for PostgreSQL clients (default: in a project 127.0.0.1:5433, and otherwise none)")
+	f.StringVar(&o.metastoreListen, "metastore-listen", "", "address of the Hive Metastore (default: in a project 127.0.0.1:9083, and otherwise none)")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error; it is rotated at 64 MiB and three old files are kept (default: DIR/weir.log)")
@@ -109,6 +120,9 @@ type dev struct {
 	cluster *node.Cluster
 	log     *kept
 	brokers string
+	rest    string         // the URL of the REST API, if there is one
+	running config.Running // for the commands in a project
+	lines   chan string    // that other goroutines want to be shown
 
 	settings  map[string]string
 	refreshes []sqljob.Refresh        // of the views with a schedule
@@ -134,7 +148,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	node.TuneMemory(int64(o.stateBudget))
-	d := &dev{opts: o, started: time.Now(), out: newStatus(out)}
+	d := &dev{opts: o, started: time.Now(), out: newStatus(out), lines: make(chan string)}
 	if o.fresh {
 		if err := emptyDir(o.dir); err != nil {
 			return err
@@ -189,6 +203,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	defer stopREST()
+	defer d.startServers(ctx)()
 	if o.untilDone && len(jobs) == 0 && len(d.cluster.Jobs.Jobs()) == 0 {
 		if d.refreshes != nil {
 			return d.refresh(ctx)
@@ -208,81 +223,14 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 			return err
 		}
 	}
-	return d.watch(ctx, interrupted)
-}
-
-// A log file is renamed when it has so many MiB, and so many of those are kept.
-const (
-	logMiB   = 64
-	logsKept = 3
-)
-
-// moveIn takes the folder of a process for itself and opens its log, which is that of plugins
-// too. logCopy, unless it is nil, also gets every line of the log.
-func moveIn(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (log *slog.Logger, lines *kept, leave func() error, err error) {
-	unlock, err := lockDir(flag, dir)
-	if err != nil {
-		return nil, nil, nil, err
+	stopApplying := func() {}
+	if o.project {
+		if stopApplying, err = d.startProject(ctx); err != nil {
+			return err
+		}
+		defer stopApplying()
 	}
-	log, done, err := openLog(file, dir)
-	if err != nil {
-		return nil, nil, nil, errors.Join(err, unlock())
-	}
-	if logCopy != nil {
-		log = slog.New(slog.NewMultiHandler(log.Handler(), slog.NewTextHandler(logCopy, nil)))
-	}
-	lines = &kept{jobs: joblog.NewRecorder(clock.Wall(), secrets.HideLine)}
-	log = lines.jobs.Logger(slog.New(secrets.Handler(log.Handler())))
-	slog.SetDefault(log)
-	changes := filepath.Join(dir, "audit.log")
-	f, err := rotated(changes, logMiB)
-	if err == nil {
-		lines.audit, err = web.NewAudit(changes, f, log)
-	}
-	if err != nil {
-		done()
-		return nil, nil, nil, errors.Join(fmt.Errorf("the audit log: %w", err), unlock())
-	}
-	return log, lines, func() error { done(); return errors.Join(f.Close(), unlock()) }, nil
-}
-
-func openLog(file, dir string) (*slog.Logger, func(), error) {
-	if file == "-" {
-		return slog.New(slog.NewTextHandler(os.Stderr, nil)), func() {}, nil
-	}
-	f, err := rotated(cmp.Or(file, filepath.Join(dir, "weir.log")), logMiB)
-	if err != nil {
-		return nil, nil, fmt.Errorf("--log: %w", err)
-	}
-	return slog.New(slog.NewTextHandler(f, nil)), func() { f.Close() }, nil
-}
-
-// rotated opens a log file that is renamed when it has so many MiB.
-func rotated(path string, mib int) (io.WriteCloser, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return nil, err // the library would rename whatever is there
-	}
-	return &lumberjack.Logger{Filename: path, MaxSize: mib, MaxBackups: logsKept}, f.Close()
-}
-
-// emptyDir removes a folder that weir made; it refuses any other.
-func emptyDir(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("--fresh: %w", err)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
-		return fmt.Errorf("--fresh: %s is not empty and was not made by weir dev: choose another --dir", dir)
-	}
-	unlock, err := lockDir("dir", dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.RemoveAll(dir), unlock())
+	return d.watch(ctx, interrupted, stopApplying)
 }
 
 func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Logger, secrets *secret.Store, jobs []string, held func(dataflow.Pipeline) bool) (err error) {
@@ -433,7 +381,7 @@ func checkpointOptions(o devOptions) checkpoint.Options {
 
 // compiler returns what reads the files on the command line, with its parameters.
 func (d *dev) compiler() (compiler, error) {
-	c := compiler{lakeAt(d.location("")), d.out.out, map[string]string{}}
+	c := compiler{lake: lakeAt(d.location("")), stderr: d.out.out, params: map[string]string{}}
 	return c, parsePairs("--param", d.opts.params, c.params)
 }
 
@@ -468,8 +416,8 @@ func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	return built.Path, nil
 }
 
-// watch shows the status until the user or the end of the input stops it.
-func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal) error {
+// watch shows the status until the user or the end of the input stops it. It calls stopApplying before it suspends the jobs.
+func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApplying func()) error {
 	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	draining := false
@@ -483,10 +431,14 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal) error {
 			}
 			d.loaded = nil
 			d.out.Linef("all input is in its topics: %s", d.feed)
+		case line := <-d.lines:
+			d.out.Linef("%s", line)
 		case <-tick.C:
 		case <-interrupted:
+			stopApplying()
 			return suspend(ctx, d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
 		case <-ctx.Done():
+			stopApplying()
 			return suspend(context.WithoutCancel(ctx), d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
 		}
 		if err := firstFailure(infos); err != nil && d.opts.untilDone {

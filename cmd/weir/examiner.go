@@ -58,7 +58,7 @@ func (x *examiner) find() (all search, err error) {
 		if err != nil {
 			return search{}, err
 		}
-		all = search{append(all.files, found.files...), append(all.others, found.others...), append(all.scripts, found.scripts...)}
+		all = search{files: append(all.files, found.files...), others: append(all.others, found.others...), scripts: append(all.scripts, found.scripts...)}
 	}
 	return all, nil
 }
@@ -105,13 +105,19 @@ func (x *examiner) readDAGs(ctx context.Context, path string) ([]schedule.DAG, e
 // goGraph returns the graph of a Go job in a folder or a pack, for which it calls the job's Build in another process.
 func (x *examiner) goGraph(ctx context.Context, path string) (g dataflow.Graph, err error) {
 	x.use(x.params) // Build refuses those that it does not read
+	params := x.params
+	if j, err := x.jobs.project.job(path); err != nil {
+		return g, err
+	} else if j != nil {
+		params = j.Params
+	}
 	dir, err := os.MkdirTemp("", "weir-*")
 	if err != nil {
 		return g, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	if kindToExamine(path) == goFolder {
-		built, err := buildPack(ctx, x.cmd.ErrOrStderr(), pack.BuildOptions{Dir: path, Out: filepath.Join(dir, "job"+pack.Suffix), Params: x.jobs.params})
+		built, err := buildPack(ctx, x.cmd.ErrOrStderr(), pack.BuildOptions{Dir: path, Out: filepath.Join(dir, "job"+pack.Suffix), Params: params})
 		if err != nil {
 			return g, err
 		}
@@ -129,7 +135,7 @@ func (x *examiner) goGraph(ctx context.Context, path string) (g dataflow.Graph, 
 	if err != nil {
 		return g, err
 	}
-	answer, err := pack.DescribeApart(ctx, command, x.jobs.params)
+	answer, err := pack.DescribeApart(ctx, command, params)
 	return answer.Graph, err
 }
 

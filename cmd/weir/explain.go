@@ -37,10 +37,11 @@ batch SQL script with the plans of its queries. It takes packs too, and needs no
 			if err := x.start(cmd, args[:1], args[1:]); err != nil {
 				return err
 			}
-			found, err := x.find()
+			found, done, err := x.findInProject()
 			if err != nil {
 				return err
 			}
+			defer done()
 			found.nameScripts(cmd.ErrOrStderr())
 			return x.explain(cmd.Context(), found.files, logical)
 		},

@@ -31,9 +31,10 @@ func isJobFile(path string) bool { return jobfile.IsFlow(path) || kindOfFile(pat
 
 // A compiler reads flows and SQL jobs for a command.
 type compiler struct {
-	lake   sqljob.Lake // whose tables SQL jobs read
-	stderr io.Writer
-	params map[string]string // of the command line
+	lake    sqljob.Lake // whose tables SQL jobs read
+	stderr  io.Writer
+	params  map[string]string // of the command line
+	project *loaded           // has compiled its own jobs already; nil outside a project
 }
 
 func (c compiler) with(params map[string]string) compiler {
@@ -54,7 +55,7 @@ func localCompiler(cmd *cobra.Command, params map[string]string) compiler {
 
 // compiler returns one that takes the tables of SQL jobs from the cluster's lake.
 func (c *client) compiler(stderr io.Writer) compiler {
-	return compiler{stderr: stderr, lake: func(ctx context.Context) (string, error) {
+	return compiler{stderr: stderr, project: c.loaded, lake: func(ctx context.Context) (string, error) {
 		if err := c.reach(ctx); err != nil {
 			return "", err
 		}
@@ -66,6 +67,11 @@ func (c *client) compiler(stderr io.Writer) compiler {
 func (c compiler) read(ctx context.Context, path string) (jobfile.Definition, error) {
 	if kind := kindOfFile(path); kind == sqlFile {
 		return nil, wrongKindError{path, kind, "a flow or an SQL job"}
+	}
+	if j, err := c.project.job(path); err != nil {
+		return nil, err
+	} else if j != nil && j.Definition != nil {
+		return j.Definition, nil
 	}
 	d, err := jobfile.Read(ctx, path, c.params, c.lake)
 	if j, ok := d.(*sqljob.Job); ok && err == nil {
@@ -126,6 +132,8 @@ type search struct {
 	files   []string
 	others  []string // YAML files that are not flows
 	scripts []string // SQL files that are not jobs
+
+	isProject bool // the files are those of a project, or of one of its folders
 }
 
 // jobFiles returns the files that are named, and the flows and SQL jobs below the folders that are. The tests of an

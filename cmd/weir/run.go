@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
@@ -54,6 +55,11 @@ started. A batch SQL script runs as with weir sql -f.`,
 			if req.Params, err = paramsOf(cmd, args[1:]); err != nil {
 				return err
 			}
+			done, err := c.deployFrom(cmd.Context(), args[0], req.Params)
+			if err != nil {
+				return err
+			}
+			defer done()
 			switch kindOfFile(args[0]) {
 			case sqlFile:
 				return c.runScript(cmd, args[0], req.Params)
@@ -73,6 +79,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 					zero()
 				}
 			}
+			c.loaded.configure(args[0], &req)
 			refreshes, hasJob, err := c.compiler(cmd.ErrOrStderr()).with(req.Params).refreshes(cmd.Context(), args[0], req.Name)
 			if err != nil {
 				return err
@@ -135,7 +142,13 @@ started. A batch SQL script runs as with weir sql -f.`,
 	addParams(cmd, "the job, the script or the run of the DAG")
 	dags.flags(cmd)
 	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
-	o := &req.Options
+	addJobOptions(f, &req.Options)
+	addFlinkConfig(f)
+	return cmd
+}
+
+// addJobOptions adds the flags for the checkpoints and the restarts of a job.
+func addJobOptions(f *pflag.FlagSet, o *fsm.Options) {
 	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative means only on demand (default: the cluster's interval, which is 1s in weir dev)")
 	f.DurationVar(&o.Checkpoint.Timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
 	f.DurationVar(&o.Checkpoint.MinPause, "checkpoint-min-pause", 0, "minimum pause between two checkpoints")
@@ -149,8 +162,6 @@ started. A batch SQL script runs as with weir sql -f.`,
 	f.DurationVar(&o.Restart.MaxDelay, "restart-max-delay", 0, "maximum delay of exponential-delay (default 1m)")
 	f.DurationVar(&o.Restart.Interval, "restart-interval", 0, "with exponential-delay, the run time after which the delay is reset (default 10m); with failure-rate, the period in which failures are counted (default 1m)")
 	f.IntVar(&o.Restart.Failures, "restart-failures", 0, "number of failures per --restart-interval that failure-rate tolerates (default 1)")
-	addFlinkConfig(f)
-	return cmd
 }
 
 // submit asks for a job.

@@ -24,14 +24,14 @@ import (
 func testCommand() *cobra.Command {
 	var x examiner
 	cmd := &cobra.Command{
-		Use: "test FILE | DIR...", Short: "Run the tests of jobs, or a DAG once", Args: cobra.MinimumNArgs(1),
+		Use: "test [FILE | DIR]...", Short: "Run the tests of jobs, or a DAG once",
 		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
 and compares the output with the expected rows. The tests of JOB.sql are in JOB.test.yaml, and
 compare the rows that its views have at the end. It needs no cluster, broker or database.
 
 For the folder of a Go job, it runs go test. A folder with flows or SQL jobs stands for those.
-A DAG is run only if you name its file. As with weir dag test, its tasks really execute, with an
-empty lake unless --lake names one.`,
+Without an argument, it runs all tests of the project. A DAG is run only if you name its file. As
+with weir dag test, its tasks really execute, with an empty lake unless --lake names one.`,
 		Example: `  weir test orders.yaml
   weir test revenue.sql --param region=north
   weir test flows -o json`,
@@ -39,11 +39,15 @@ empty lake unless --lake names one.`,
 			if err := x.start(cmd, args, nil); err != nil {
 				return err
 			}
-			found, err := x.find()
+			found, done, err := x.findInProject()
 			if err != nil {
 				return err
 			}
+			defer done()
 			found.nameScripts(cmd.ErrOrStderr())
+			if found.isProject { // its DAGs are valid, and are not to be run
+				found.files = slices.DeleteFunc(found.files, func(path string) bool { return x.jobs.project.JobAt(path) == nil })
+			}
 			return x.test(cmd.Context(), found.files)
 		},
 	}

@@ -21,10 +21,10 @@ func (d *dev) serve(keys *cluster.Keys) (stop func(), err error) {
 	if d.opts.listen == "" {
 		return func() {}, nil
 	}
-	h := web.New(d.cluster, web.Options{Keys: keys, Uploads: filepath.Join(d.opts.dir, "packs"), Audit: d.log.audit, Version: version(), MetricsKeys: d.opts.metricsKeys})
+	h := web.New(d.cluster, web.Options{Keys: keys, Uploads: filepath.Join(d.opts.dir, "packs"), Audit: d.log.audit, Version: version(), MetricsKeys: d.opts.metricsKeys, Development: true})
 	d.cluster.Serve(h)
 	stop, at, err := serveAPI(d.opts.listen, keys, h)
-	if err == nil {
+	if d.rest = at; err == nil {
 		d.out.Linef("web console and REST %s   kafka %s   data %s", at, d.brokers, d.opts.dir)
 	}
 	return stop, err

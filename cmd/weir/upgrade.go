@@ -38,6 +38,12 @@ in one commit. The command waits for that, but the rebuild also continues withou
 			if req.Params, err = paramsOf(cmd, args[2:]); err != nil {
 				return err
 			}
+			done, err := c.deployFrom(cmd.Context(), args[1], req.Params)
+			if err != nil {
+				return err
+			}
+			defer done()
+			c.loaded.configure(args[1], &req)
 			made, err := c.upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
 			if err == nil {
 				err = c.reschedule(cmd.Context(), args[1], string(made.Job))

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"github.com/weirstream/weir/web/sqlproc"
+)
+
+// usualAddresses are those of a project's servers, by their flags.
+var usualAddresses = map[string]string{
+	"listen": "127.0.0.1:8081", "broker-listen": "127.0.0.1:9092", "sql-listen": "127.0.0.1:5433", "metastore-listen": "127.0.0.1:9083",
+}
+
+// chooseAddresses gives each server that has no flag its usual address, or any port if that is taken.
+func chooseAddresses(flags *pflag.FlagSet, usual map[string]string) error {
+	for name, address := range usual {
+		if flags.Changed(name) {
+			continue
+		}
+		if l, err := net.Listen("tcp", address); err != nil || l.Close() != nil {
+			address = "127.0.0.1:0"
+		}
+		if err := flags.Lookup(name).Value.Set(address); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startServers starts the SQL server and the metastore where they have addresses, and returns what stops them. One that
+// cannot start is reported, and the jobs run without it.
+func (d *dev) startServers(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var started []*exec.Cmd
+	start := func(what, address string, program func() (string, error), args ...string) string {
+		if address == "" {
+			return ""
+		}
+		args = append(args, "--listen", address, "--lake", d.location(""), "--secrets", d.opts.secrets, "--job-manager", d.rest)
+		if d.opts.keys.Secret != "" { // or it would let anybody on this machine past the cluster's tokens
+			args = append(args, "--login")
+		}
+		if d.opts.keys.CA != "" {
+			args = append(args, "--tls-ca", d.opts.keys.CA)
+		}
+		cmd, reach, err := startServer(ctx, program, args, filepath.Join(d.opts.dir, strings.ToLower(strings.Fields(what)[0])+".log"))
+		if err != nil {
+			d.out.Linef("warning: the %s did not start: %v", what, err)
+			return ""
+		}
+		started = append(started, cmd)
+		d.out.Linef("%s %s", what, reach)
+		return reach
+	}
+	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(version()) }, "--kafka", d.brokers)
+	if fields := strings.Fields(psql); len(fields) == 5 { // psql -h HOST -p PORT
+		d.running.SQL = net.JoinHostPort(fields[2], fields[4])
+	}
+	d.running.Metastore = strings.TrimPrefix(start("metastore", d.opts.metastoreListen, os.Executable, "catalog", "serve"), "thrift://")
+	return func() {
+		cancel()
+		for _, cmd := range started {
+			_ = cmd.Wait() // it was killed
+		}
+	}
+}
+
+// startServer starts a process that lasts as long as ctx, and waits until it says how it is reached.
+func startServer(ctx context.Context, program func() (string, error), args []string, logFile string) (cmd *exec.Cmd, reach string, err error) {
+	path, err := program()
+	if err != nil {
+		return nil, "", err
+	}
+	log, err := rotated(logFile, logMiB)
+	if err != nil {
+		return nil, "", err
+	}
+	cmd = exec.CommandContext(ctx, path, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a Ctrl-C is ours to pass on
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, echo
+	out, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return nil, "", errors.Join(err, log.Close())
+	}
+	var last string
+	for said := bufio.NewReader(out); ; {
+		line, err := said.ReadString('\n')
+		if reach, ready := strings.CutPrefix(strings.TrimSpace(line), "ready: "); ready {
+			go func() {
+				_, _ = io.Copy(log, said) // until the process ends
+				log.Close()
+			}()
+			return cmd, reach, nil
+		}
+		if last = cmp.Or(strings.TrimSpace(line), last); err != nil {
+			return nil, "", errors.Join(fmt.Errorf("%s (%w)", last, cmp.Or(cmd.Wait(), err)), log.Close())
+		}
+	}
+}
