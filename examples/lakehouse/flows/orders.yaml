@@ -5,5 +5,5 @@ source:
 steps:
   - select: {id: id, user: user, region: region, product: product, quantity: quantity, price: price, sold_at: at, day: cast(at as date)}
 sink:
-  delta: {table: bronze/orders, partition_by: day}
+  delta: {table: bronze.orders, partition_by: day}
 errors: {kafka: {topic: orders_refused}}

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/examples/lakehouse/house"
 )
 
 // day is the one that the house looks back on.
@@ -33,6 +31,12 @@ type order struct {
 	Price    string `json:"price"`
 	At       string `json:"at"`
 	cents    int
+}
+
+type cartEvent struct {
+	User string    `json:"user"`
+	Type string    `json:"type"` // add or checkout
+	At   time.Time `json:"at"`
 }
 
 func money(cents int) string {
@@ -77,6 +81,7 @@ func tell(seed uint64, n int) *story {
 func (s *story) orders(r *rand.Rand, n int) {
 	const products = 40
 	bad, broken, sent := 0, 0, 0
+	customers := map[string]bool{}
 	revenue, sum, count := map[string]int{}, [products]int{}, [products]int{}
 	for i := range n {
 		p := r.IntN(products)
@@ -87,6 +92,7 @@ func (s *story) orders(r *rand.Rand, n int) {
 			bad++
 		} else {
 			revenue[o.Region] += o.Quantity * o.cents
+			customers[o.User] = true
 			sum[p] += o.cents
 			count[p]++
 		}
@@ -121,9 +127,13 @@ func (s *story) orders(r *rand.Rand, n int) {
 	s.want["orders in quarantine"] = fmt.Sprint(bad)
 	s.want["records that are no orders"] = fmt.Sprint(broken)
 	s.want["products that cost less elsewhere"] = fmt.Sprint(cheaper)
+	s.want["products with a competitor's price"] = fmt.Sprint(products)
+	spent := 0
 	for region, cents := range revenue {
 		s.want["revenue "+region] = money(cents)
+		spent += cents
 	}
+	s.want["customers in Redis, with what they spent"] = fmt.Sprint(len(customers), " ", money(spent))
 }
 
 // carts has one for each user, of which some are never paid.
@@ -132,21 +142,21 @@ func (s *story) carts(r *rand.Rand, n int) {
 	for i := range n {
 		user, at := fmt.Sprint("c", i), day.Add(8*time.Hour+time.Duration(i)*time.Second)
 		for range 1 + r.IntN(3) {
-			s.add("carts", "", house.CartEvent{User: user, Type: "add", At: at})
+			s.add("carts", "", cartEvent{User: user, Type: "add", At: at})
 		}
 		if r.IntN(4) == 0 {
 			abandoned++
 			continue
 		}
-		s.add("carts", "", house.CartEvent{User: user, Type: "checkout", At: at})
+		s.add("carts", "", cartEvent{User: user, Type: "checkout", At: at})
 	}
-	s.add("carts", "", house.CartEvent{User: "the last", Type: "checkout", At: day.Add(23 * time.Hour)}) // so that time goes on
+	s.add("carts", "", cartEvent{User: "the last", Type: "checkout", At: day.Add(23 * time.Hour)}) // so that time goes on
 	s.want["abandoned carts"] = fmt.Sprint(abandoned)
 }
 
 // payments has cards that are used three times within seconds.
 func (s *story) payments(r *rand.Rand, n int) {
-	frauds := 0
+	frauds, risky := 0, 0
 	for i := range n {
 		card, at := fmt.Sprint("k", i%200), day.Add(8*time.Hour+time.Duration(i)*20*time.Second) // each again after an hour
 		times := 1
@@ -155,8 +165,14 @@ func (s *story) payments(r *rand.Rand, n int) {
 			frauds++
 		}
 		for k := range times {
-			s.add("payments", card, map[string]string{"card": card, "amount": money(r.IntN(100_000)), "at": at.Add(time.Duration(k) * 5 * time.Second).Format(time.RFC3339)})
+			cents, paid := r.IntN(100_000), at.Add(time.Duration(k)*5*time.Second)
+			if cents > 80_000 || cents > 50_000 && paid.Hour() >= 18 { // what the model's examples teach
+				risky++
+			}
+			s.add("payments", card, map[string]string{"card": card, "amount": money(cents), "at": paid.Format(time.RFC3339)})
 		}
 	}
+	s.add("payments", "the last", map[string]string{"card": "the last", "amount": "1.00", "at": day.Add(23 * time.Hour).Format(time.RFC3339)}) // so that time goes on
+	s.want["risky payments, scored in the stream"], s.want["risky payments, scored at night"] = fmt.Sprint(risky), fmt.Sprint(risky)
 	s.want["frauds"] = fmt.Sprint(frauds)
 }

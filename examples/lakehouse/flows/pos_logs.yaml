@@ -4,4 +4,4 @@ source:
 steps:
   - select: {till: till, at: at, line: line}
 sink:
-  delta: {table: bronze/pos_logs}
+  delta: {table: bronze.pos_logs}

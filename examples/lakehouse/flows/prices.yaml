@@ -6,4 +6,4 @@ source:
 steps:
   - select: {product: cast(sku as string), price: "cast(price as decimal(10,2))"}
 sink:
-  delta: {table: bronze/competitor_prices}
+  delta: {table: bronze.competitor_prices}
