@@ -7,10 +7,12 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/project/config"
 )
 
 // weir accepts every flow, YAML DAG, configuration file and SQL statement of the manual.
@@ -100,6 +102,7 @@ func blockFaults(t *testing.T, p *page, language string) (faults []string) {
 		case b.language == "yml" && language == "yaml", b.language == "py" && language == "python":
 			err = fmt.Errorf("name the block's language %s, so that it is checked", language)
 		case b.language != language, language == "python" && b.marker == "fragment":
+		case b.marker == "project" && slices.Contains(walkthroughs, p.path): // it needs the project that the walkthrough creates
 		case language == "yaml":
 			err = f.checkYAML(b)
 		case language == "sql" && b.marker == "job":
@@ -157,6 +160,10 @@ func complete(b block) (string, error) {
 }
 
 func (f folder) checkYAML(b block) error {
+	if hasKey(b.text, "project") { // its other files are not on the page
+		_, err := config.Parse(f.dir, []byte(b.text))
+		return err
+	}
 	text, err := complete(b)
 	if err != nil {
 		return err

@@ -20,10 +20,10 @@ import (
 )
 
 // walkthroughs are the pages whose commands are run as printed.
-var walkthroughs = []string{"README.md", "docs/tutorial.md", "docs/guides/nightly-batch.md", "docs/guides/reprocess.md"}
+var walkthroughs = []string{"README.md", "docs/tutorial.md", "docs/guides/first-flow.md", "docs/guides/nightly-batch.md", "docs/guides/reprocess.md"}
 
 // queries are the commands that a reader repeats until the result is there. The walkthroughs change nothing with them.
-var queries = []string{"sql", "list", "why", "info", "table show", "topic read", "errors list", "dag runs"}
+var queries = []string{"sql", "list", "why", "info", "status", "table show", "topic read", "errors list", "dag runs"}
 
 // The commands of each walkthrough succeed, and print what the page says.
 func TestWalkthroughs(t *testing.T) {
@@ -63,7 +63,12 @@ func newReader(t *testing.T, patience time.Duration) *reader {
 	r.repeats = func(c command) bool { return slices.ContainsFunc(queries, c.is) }
 	// The wrapper is a shell function, because a script that was just written cannot always be executed while other
 	// tests start processes.
-	wrapper := fmt.Sprintf("weir() {\nif [ \"$1\" = dev ]; then exec %[1]q \"$@\" --listen 127.0.0.1:0; fi\n%[1]q \"$@\"\n}\n", testenv.Weir(t))
+	wrapper := fmt.Sprintf(`weir() {
+if [ "$1" = dev ] && [ -e weir.yaml ]; then set -- "$@" --{broker,sql,metastore}-listen=127.0.0.1:0; fi
+if [ "$1" = dev ]; then exec %[1]q "$@" --listen 127.0.0.1:0; fi
+%[1]q "$@"
+}
+`, testenv.Weir(t))
 	if err := os.WriteFile(filepath.Join(r.bin, "weir.sh"), []byte(wrapper), 0o644); err != nil {
 		t.Fatal(err)
 	}
