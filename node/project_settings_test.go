@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,6 +67,29 @@ func TestJobKeepsItsOwnConnections(t *testing.T) {
 		}
 	}
 	runs("other settings")
+}
+
+func TestWorkerProcessGetsTheJobsConnections(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	t.Setenv("WEIR_TEST_JOB", "count")
+	ctx, dir := t.Context(), t.TempDir()
+	c, err := Start(ctx, Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"count": countJob}, command: func(string) ([]string, error) {
+		self, err := os.Executable()
+		return []string{self}, err
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Run(ctx, RunRequest{Pack: "count", Settings: map[string]string{kafkaSetting: broker(t, 100)}, Options: fsm.Options{MaxRestarts: -1}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Wait(ctx, 20*time.Millisecond, nil); err != nil {
+		t.Fatal(err)
+	}
+	if j := c.Jobs.Jobs()[0]; j.Phase != fsm.Finished || tableRows(t, dir) != 100 {
+		t.Errorf("the job is %s: %s", j.Phase, j.Reason)
+	}
 }
 
 // webhook returns the URL of an alert channel, and what it gets.

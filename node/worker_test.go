@@ -72,7 +72,7 @@ func TestMain(m *testing.M) {
 				fmt.Fprintln(f, os.Getpid())
 			}
 		}
-		jobs := map[string]Build{"": workedJob, "broken": brokenJob, "copy": copyJob, "span": spanJob, "talking": talkingJob, "parent": parentJob}
+		jobs := map[string]Build{"": workedJob, "broken": brokenJob, "copy": copyJob, "span": spanJob, "talking": talkingJob, "parent": parentJob, "count": countJob}
 		if err := RunJob(jobs[os.Getenv("WEIR_TEST_JOB")], os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, "weir:", err)
 			os.Exit(1)
