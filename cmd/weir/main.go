@@ -54,7 +54,7 @@ restarts and upgrades. Commands that act on a job accept a job's id or its pipel
   weir list               # in a second terminal: list its jobs
   weir sql "select count(*) from bronze.orders"`,
 	}
-	cli.Group(cmd, "Projects", initCommand())
+	cli.Group(cmd, "Projects", initCommand(), lineageCommand())
 	cli.Group(cmd, "Clusters", devCommand(), agentCommand(), jobManagerCommand(), taskManagerCommand(), brokerCommand(), caCommand())
 	cli.Group(cmd, "Jobs", append(clientCommands(), buildCommand(), keyCommand(), checkCommand(), testCommand(), explainCommand(), flowCommand())...)
 	cli.Group(cmd, "Data", sqlCommand(), verifyCommand(), catalogCommand(), table.Command(), topic.Command(), inspectCommand())

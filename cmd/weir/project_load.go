@@ -8,9 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/spf13/cobra"
-
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -58,18 +55,4 @@ func warnOf(stderr io.Writer, p *project.Project) {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(stderr, "warning: %v\n", w)
 	}
-}
-
-// projectResources returns those of the project that the working folder is in, from its files.
-func projectResources(cmd *cobra.Command, env string) (name string, all []api.Resource, found bool, err error) {
-	c, err := config.Find(".")
-	if c == nil || err != nil {
-		return "", nil, false, err
-	}
-	p, remove, err := projectReader{env: env, stderr: cmd.ErrOrStderr()}.load(cmd.Context(), c)
-	if err != nil {
-		return "", nil, true, err
-	}
-	defer remove()
-	return c.Name, p.Resources(), true, nil
 }

@@ -26,19 +26,27 @@ func AddFormat(cmd *cobra.Command, f *Format) {
 
 // AddPageFormat is AddFormat for a command that can also print a page.
 func AddPageFormat(cmd *cobra.Command, f *Format) {
-	*f = "table"
-	cmd.Flags().VarP(pageFormat{f}, "output", "o", "output format: table, json, or html for a page with charts")
+	AddFormatWith(cmd, f, "html", "a page with charts")
 }
 
-type pageFormat struct{ *Format }
+// AddFormatWith is AddFormat for a command that has a third format. what says what that prints.
+func AddFormatWith(cmd *cobra.Command, f *Format, third, what string) {
+	*f = "table"
+	cmd.Flags().VarP(widerFormat{f, third}, "output", "o", "output format: table, json, or "+third+" for "+what)
+}
 
-func (f pageFormat) Set(text string) error {
-	if text == "html" {
-		*f.Format = "html"
+type widerFormat struct {
+	*Format
+	third string
+}
+
+func (f widerFormat) Set(text string) error {
+	if text == f.third {
+		*f.Format = Format(text)
 		return nil
 	}
 	if f.Format.Set(text) != nil {
-		return errors.New("want table, json or html")
+		return errors.New("want table, json or " + f.third)
 	}
 	return nil
 }
