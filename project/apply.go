@@ -214,18 +214,17 @@ func (a *application) awaitTable(ctx context.Context, d api.Dataset) {
 }
 
 func (a *application) applyJob(ctx context.Context, s *Step) error {
-	if s.rebuild != nil {
-		return a.rebuild(ctx, s, &s.request)
-	}
-	if !s.submit && !s.awaits {
+	if !s.submit && !s.awaits && s.rebuild == nil {
 		return a.end(ctx, s, nil)
 	}
 	made, err := api.JobRef{}, error(nil)
-	if s.submit {
+	if s.submit || s.rebuild != nil {
 		err = a.upload(ctx, s)
 	}
 	switch {
 	case err != nil:
+	case s.rebuild != nil:
+		return a.rebuild(ctx, s, &s.request)
 	case !s.submit:
 		made.Job = a.jobs[s.Name].ID
 	case s.live:

@@ -208,19 +208,18 @@ func changedParameters(j *Job, given map[string]string) (names []string) {
 	return names
 }
 
+// upload comes before each request that names the pack of a step, because the cluster deletes a pack that it has used.
 func (p *Plan) upload(ctx context.Context, s *Step) (err error) {
-	if s.request.Pack == "" {
-		s.request.Pack, err = p.ops.Upload(ctx, s.job)
-	}
+	s.request.Pack, err = p.ops.Upload(ctx, s.job)
 	return err
 }
 
 // preview asks the cluster what becomes of the state of a changed job.
 func (p *Plan) preview(ctx context.Context, s *Step, previous *sqljob.Job) error {
-	if err := p.upload(ctx, s); err != nil {
-		return err
-	}
 	ask := func() (api.Preview, error) {
+		if err := p.upload(ctx, s); err != nil {
+			return api.Preview{}, err
+		}
 		answer, err := p.cluster.PreviewUpgrade(ctx, s.Name, s.request)
 		if err != nil && !isLost(ctx, err) {
 			answer.Refused, err = strings.ReplaceAll(err.Error(), s.request.Pack, s.File), nil

@@ -22,7 +22,7 @@ import (
 )
 
 // patience bounds each wait. No test depends on it for its result.
-const patience = 3 * time.Minute
+const patience = 90 * time.Second
 
 // A folder is where a user runs commands.
 type folder struct {
