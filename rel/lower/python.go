@@ -10,7 +10,7 @@ import (
 )
 
 // awaitPython holds the inputs of a node that calls Python functions back until those are loaded. The calls themselves
-// are part of the node's expressions (docs/rfc/python-functions.md).
+// are part of the node's expressions (docs/rfc/20261230-python-functions.md).
 func (b *builder) awaitPython(p *rel.Plan, n *rel.Node, in []Rows) error {
 	if len(b.Functions) == 0 {
 		return nil

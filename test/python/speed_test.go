@@ -43,7 +43,7 @@ $$;
 CREATE FUNCTION by_row(x DOUBLE, y DOUBLE) RETURNS DOUBLE LANGUAGE PYTHON AS $$
 import math
 def by_row(x, y): return 1 / (1 + math.exp(-0.01 * x - 0.5 * y))
-$$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count(*) AS n, min(s) AS low FROM (SELECT "+c.score+" AS s FROM input)")
+$$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count_if(s > 0.5) AS n FROM (SELECT "+c.score+" AS s FROM STREAM input)")
 				s := p.session(sql.Options{})
 				p.expect(s, fmt.Sprintf("CREATE TABLE input AS SELECT range %% 1000 / 1 AS x, range %% 7 / 1 AS y FROM range(%d)", c.rows), "")
 				before := cpuTime(p)
@@ -55,7 +55,7 @@ $$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count(*) AS n, min(s) A
 					runtime.Gosched()
 				}
 				used += cpuTime(p) - before
-				p.expect(s, "SELECT n, low FROM scores", fmt.Sprintf("[%d 0.5]", c.rows))
+				p.expect(s, "SELECT n FROM scores", fmt.Sprintf("[%d]", c.rows-c.rows/7000-1)) // x and y are both 0 in the others
 			}
 			b.ReportMetric(float64(b.N*c.rows)/used.Seconds(), "rows/cpu-s")
 		})
