@@ -151,7 +151,7 @@ func (p *process) launch(l *lease, cmd *exec.Cmd) error {
 		return fmt.Errorf("%s did not start: %w", cmd.Path, err)
 	}
 	ctx, kill := context.WithCancelCause(l.ctx)
-	p.requests, p.replies, p.reader, p.kill = requests, replies, bufio.NewReader(replies), kill
+	p.requests, p.replies, p.reader, p.kill = requests, replies, bufio.NewReaderSize(replies, 1<<16), kill
 	l.running.Go(func() {
 		defer close(p.ended)
 		stop := context.AfterFunc(ctx, func() { group.Signal(syscall.SIGKILL) })

@@ -28,10 +28,19 @@ func BenchmarkStreamingJob(b *testing.B) {
 	usePython(b)
 	b.Setenv("TMPDIR", b.TempDir())
 	folders := filepath.Join(os.TempDir(), "weir-python-*")
+	const (
+		inSQL     = "1 / (1 + exp(-0.01 * x - 0.5 * y))"
+		filter    = "SELECT 1 AS n FROM STREAM input WHERE %s <= 0.5"
+		aggregate = "SELECT count_if(s <= 0.5) AS n FROM (SELECT %s AS s FROM STREAM input)"
+	)
 	for _, c := range []struct {
 		name, score string
 		rows        int
-	}{{"sql", "1 / (1 + exp(-0.01 * x - 0.5 * y))", 10e6}, {"numpy", "by_column(x, y)", 10e6}, {"row", "by_row(x, y)", 2e6}} {
+		query       string
+	}{
+		{"filter/sql", inSQL, 10e6, filter}, {"filter/numpy", "by_column(x, y)", 10e6, filter}, {"filter/row", "by_row(x, y)", 2e6, filter},
+		{"aggregate/sql", inSQL, 10e6, aggregate}, {"aggregate/numpy", "by_column(x, y)", 10e6, aggregate}, {"aggregate/row", "by_row(x, y)", 2e6, aggregate},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			var used time.Duration
 			for range b.N {
@@ -43,7 +52,7 @@ $$;
 CREATE FUNCTION by_row(x DOUBLE, y DOUBLE) RETURNS DOUBLE LANGUAGE PYTHON AS $$
 import math
 def by_row(x, y): return 1 / (1 + math.exp(-0.01 * x - 0.5 * y))
-$$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count_if(s > 0.5) AS n FROM (SELECT "+c.score+" AS s FROM STREAM input)")
+$$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS "+fmt.Sprintf(c.query, c.score))
 				s := p.session(sql.Options{})
 				p.expect(s, fmt.Sprintf("CREATE TABLE input AS SELECT range %% 1000 / 1 AS x, range %% 7 / 1 AS y FROM range(%d)", c.rows), "")
 				before := cpuTime(p)
@@ -55,7 +64,7 @@ $$`, "j.sql", "CREATE MATERIALIZED VIEW scores AS SELECT count_if(s > 0.5) AS n 
 					runtime.Gosched()
 				}
 				used += cpuTime(p) - before
-				p.expect(s, "SELECT n FROM scores", fmt.Sprintf("[%d]", c.rows-c.rows/7000-1)) // x and y are both 0 in the others
+				p.expect(s, "SELECT sum(n) FROM scores", fmt.Sprintf("[%d]", c.rows/7000+1)) // x and y are both 0 in these
 			}
 			b.ReportMetric(float64(b.N*c.rows)/used.Seconds(), "rows/cpu-s")
 		})

@@ -32,7 +32,11 @@ class Function:
         self.name: str = declaration["name"]
         self.folder: str = declaration.get("folder", "")
         self.returns: str = declaration["returns"]
-        self.type = pa.ipc.open_stream(result).schema.field(0).type
+        self.result = pa.ipc.open_stream(result).schema
+        self.header: bytes = self.result.serialize().to_pybytes()
+        self.type = self.result.field(0).type
+        self.checks = not pa.types.is_primitive(self.type)  # every bit pattern of a number is valid
+        self.arguments: pa.Schema | None = None
         names = [p["name"] for p in declaration.get("parameters", [])]
         try:
             self.handler = inline(declaration, names) if "code" in declaration else imported(declaration["handler"])
@@ -44,21 +48,22 @@ class Function:
         # Rows with a null in one of these arguments have a null result. A NumPy array has no way to say null.
         self.needed = [i for i in range(len(names)) if declaration.get("strict") or self.forms and self.forms[i] is values.to_numpy]
 
-    def call(self, request: bytes) -> memoryview:
-        batch = pa.ipc.open_stream(request).read_next_batch()
+    def call(self, request: bytes) -> bytes:
+        # A stream's reader and writer cost more than a NumPy function, so the schemas are handled only once.
+        if self.arguments is None:
+            self.arguments = pa.ipc.open_stream(request).schema
+        batch = pa.ipc.read_record_batch(pa.py_buffer(request)[8 + int.from_bytes(request[4:8], "little") :], self.arguments)
         try:
             result = self.compute(batch)
-            result.validate(full=True)
+            if self.checks:
+                result.validate(full=True)
         except Failed as error:
             raise Failed(f"the function {self.name} RETURNS {self.returns}, but {error}") from None
         except Mismatch as error:
             raise Raised(f"the function {self.name} RETURNS {self.returns}, but {error}") from None
         except BaseException as error:
             raise Raised(f"the function {self.name} raised {self.describe(error)}") from None
-        out, answer = pa.BufferOutputStream(), pa.RecordBatch.from_arrays([result], names=["result"])
-        with pa.ipc.new_stream(out, answer.schema) as writer:
-            writer.write_batch(answer)
-        return memoryview(out.getvalue())
+        return self.header + pa.RecordBatch.from_arrays([result], schema=self.result).serialize().to_pybytes()
 
     def compute(self, batch: pa.RecordBatch) -> pa.Array:
         present = None

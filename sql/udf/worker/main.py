@@ -15,7 +15,7 @@ REQUESTS, REPLIES = 3, 4
 SIZES = struct.Struct("<II")
 RESTARTED = "--in-environment"
 
-requests = open(REQUESTS, "rb")
+requests = open(REQUESTS, "rb", buffering=1 << 16)
 replies = open(REPLIES, "wb")
 
 
@@ -27,7 +27,7 @@ def receive() -> tuple[str, bytes]:
     return requests.read(head).decode(), requests.read(body)
 
 
-def send(status: str, body: bytes | memoryview = b"") -> None:
+def send(status: str, body: bytes = b"") -> None:
     replies.write(b"".join((SIZES.pack(len(status), len(body)), status.encode(), body)))
     replies.flush()
 
