@@ -36,9 +36,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 		if err := p.planJob(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
-		if s.Action == Create {
-			p.takeOutputs(s, writers)
-		}
+		p.takeOutputs(s, writers)
 		if err := p.planRebuild(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
@@ -145,15 +143,14 @@ func (p *Plan) runAgain(s *Step) {
 	}
 }
 
-// takeOutputs plans for the outputs of a new job that another job wrote before, as when a file was renamed.
+// takeOutputs plans for the outputs of a job that another job wrote before, as when a file was renamed.
 func (p *Plan) takeOutputs(s *Step, writers map[api.Dataset]string) {
 	for _, o := range s.job.Outputs {
 		switch other := writers[o.Dataset]; {
-		case other == "" || other == s.Name || o.Mode == api.WriteDeadLetters || p.stillWrites(other, o.Dataset):
+		case other == "" || other == s.Name || o.Mode == api.WriteDeadLetters || p.stillWrites(other, o.Dataset) || s.Action == "":
 		case o.Mode == api.WriteView:
-			p.replaced[o.Dataset] = true
-			s.Details = append(s.Details, fmt.Sprintf("it computes %s again, which was a view of %s", o.Dataset, other))
-		default:
+			s.Refused = fmt.Sprintf("the view %s belongs to the job %s: if the file was renamed, add SET 'pipeline.name' = '%[2]s'; to move the view, apply without it, and then drop its table", o.Dataset, other)
+		case s.Action == Create:
 			s.Loses = append(s.Loses, fmt.Sprintf("it starts without the state of the job %s, so %s gets its rows again: to avoid that, keep the name %[1]s", other, o.Dataset))
 		}
 	}

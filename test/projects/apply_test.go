@@ -69,7 +69,9 @@ func TestApply(t *testing.T) {
 	f.answers("NORTH,2,7.00 SOUTH,1,4.00", revenue, "--env", "prod")
 
 	f.weir("stop", "gold", "--env", "prod")
+	f.edit("dags/nightly.yaml", "UTC", "Europe/Oslo")
 	f.weir("dag", "submit", "dags/nightly.yaml", "--env", "prod")
+	f.edit("dags/nightly.yaml", "Europe/Oslo", "UTC")
 	f.applies("start gold, change nightly")
 
 	f.edit("weir.yaml", "partitions: 2", "partitions: 1")
@@ -83,10 +85,24 @@ func TestApply(t *testing.T) {
 	}
 	f.refuses("sql/gold.test.yaml:1:1: these are the tests of gold.sql", "apply", "--env", "prod")
 	f.edit("weir.yaml", "topics:", "ignore: [dags, gold.test.yaml]\ntopics:")
-	f.applies("remove nightly!, remove gold!, create revenue")
+	f.refuses("add SET 'pipeline.name' = 'gold'", "apply", "--env", "prod", "--yes")
+	f.edit("sql/revenue.sql", "CREATE", "SET 'pipeline.name' = 'gold'; CREATE")
+	f.applies("remove nightly!, change gold")
 	order(6, "South", 10)
 	f.answers("NORTH,2,7.00 SOUTH,2,14.00", revenue, "--env", "prod")
 	f.weir("status", "--env", "prod")
+
+	f.edit("flows/orders.yaml", "flow: orders", "flow: sales")
+	if got, want := f.steps("--dry-run"), "remove orders!, create sales!"; got != want {
+		t.Errorf("the plan for a renamed flow is %q, want %q", got, want)
+	}
+	f.edit("flows/orders.yaml", "flow: sales", "flow: orders")
+	f.edit("weir.yaml", "ignore: [", "ignore: [revenue.sql, ")
+	f.applies("remove gold!")
+	order(7, "South", 100)
+	f.edit("weir.yaml", "ignore: [revenue.sql, ", "ignore: [")
+	f.applies("start gold")
+	f.answers("NORTH,2,7.00 SOUTH,3,114.00", revenue, "--env", "prod")
 }
 
 // A view that only appends is read as appends, so its reader is rebuilt with it.
@@ -171,5 +187,21 @@ func BenchmarkPlan(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// The values of dev reach no cluster but that of weir dev, whichever command is used.
+func TestDevStaysOnTheLaptop(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	address := folder{t, t.TempDir()}.start("jobmanager", "--listen", "127.0.0.1:0", "--task-managers", "127.0.0.1:0").says(`REST http://(\S+)`)[1]
+	f := folder{t, t.TempDir()}
+	f.weir("init")
+	for _, command := range []string{"apply", "run flows/orders.yaml", "upgrade orders flows/orders.yaml", "run dags/nightly.yaml", "dag submit dags/nightly.yaml"} {
+		f.refuses("is not one of weir dev", append(strings.Fields(command), "--job-manager", address)...)
+	}
+	f.edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q}\n", address))
+	for _, command := range []string{"apply", "check", "run flows/orders.yaml"} {
+		f.refuses("flows/orders.yaml:2:14: the parameter least_price has no value in the environment prod", append(strings.Fields(command), "--env", "prod")...)
 	}
 }

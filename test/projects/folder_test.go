@@ -134,7 +134,7 @@ func (f folder) answers(want, query string, more ...string) {
 	}
 }
 
-// A dev is a running weir dev.
+// A dev is a running weir dev, or another server.
 type dev struct {
 	testing.TB
 	lines *bufio.Scanner
@@ -142,8 +142,12 @@ type dev struct {
 }
 
 func (f folder) dev(args ...string) *dev {
+	return f.start(append([]string{"dev", "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"}, args...)...)
+}
+
+func (f folder) start(args ...string) *dev {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*patience)
-	cmd := f.command(ctx, append([]string{"dev", "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"}, args...)...)
+	cmd := f.command(ctx, args...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, patience
 	out, err := cmd.StdoutPipe()
 	if cmd.Stderr = cmd.Stdout; err == nil {
