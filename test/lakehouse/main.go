@@ -29,6 +29,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/config"
 )
 
@@ -56,7 +57,7 @@ type lakehouse struct {
 }
 
 func (h *lakehouse) run(ctx context.Context, redisURL string, stay bool) (err error) {
-	began := time.Now()
+	began := clock.Wall().Monotonic()
 	for _, path := range []*string{&h.weir, &h.dir, &h.here} {
 		if *path, err = filepath.Abs(*path); err != nil {
 			return err
@@ -99,7 +100,7 @@ func (h *lakehouse) run(ctx context.Context, redisURL string, stay bool) (err er
 		}
 	}
 	wrong := h.report()
-	fmt.Printf("%.0f s\n", time.Since(began).Seconds())
+	fmt.Printf("%.0f s\n", (clock.Wall().Monotonic() - began).Seconds())
 	if wrong > 0 {
 		return fmt.Errorf("%d answers are not what they must be", wrong)
 	}
