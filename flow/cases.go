@@ -2,6 +2,7 @@ package flow
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -196,6 +197,7 @@ func appendText(dst []byte, s string) []byte {
 // Differs says how a row differs from what a test expects, "" if not at all. Numbers and texts
 // are equal when they read alike. Columns that may be left out need not be expected.
 func Differs(want *yaml.Node, got []byte, spare ...string) string {
+	want = cmp.Or(want.Alias, want)
 	d := json.NewDecoder(bytes.NewReader(got))
 	d.UseNumber()
 	var v any
@@ -237,7 +239,7 @@ func differs(want *yaml.Node, got any, path string) string {
 			return as(fmt.Sprint("is a list of ", len(v)))
 		}
 		for i, e := range want.Content {
-			if d := differs(e, v[i], fmt.Sprintf("%s[%d]", path, i)); d != "" {
+			if d := differs(cmp.Or(e.Alias, e), v[i], fmt.Sprintf("%s[%d]", path, i)); d != "" {
 				return d
 			}
 		}
