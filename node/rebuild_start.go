@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -38,26 +39,33 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 	planning := c.rebuilds.planning(info.Pipeline)
 	planning.Lock()
 	defer planning.Unlock()
-	r := rebuild{RebuildRequest: req, c: c, last: c.Jobs.Last(info.Pipeline)}
-	if r.last == nil {
-		return started, api.Errorf(api.NotFound, "the cluster no longer has a job of %s: run it first", info.Pipeline)
+	ctx = context.WithoutCancel(ctx) // a client that leaves must not leave the job stopped
+	for try := 1; ; try++ {
+		r := rebuild{RebuildRequest: req, c: c, last: c.Jobs.Last(info.Pipeline)}
+		if r.last == nil {
+			return started, api.Errorf(api.NotFound, "the cluster no longer has a job of %s: run it first", info.Pipeline)
+		}
+		version, err := r.version(ctx)
+		if err != nil {
+			return started, err
+		}
+		started.Readers, started.Ends = sqlJobs{c}.appendReaders(req.Tables), c.inputsEnd(&version.Graph)
+		s, err := r.submission(ctx, version)
+		if err != nil || req.DryRun {
+			return started, c.opts.Secrets.HideError(err)
+		}
+		if started.Job = r.last.ID; s != nil {
+			started.Job, err = r.submit(ctx, *s)
+		}
+		if err == nil || !r.live() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), rebuildsEvery) != nil {
+			return started, c.opts.Secrets.HideError(err)
+		}
 	}
-	started.Readers = sqlJobs{c}.appendReaders(req.Tables)
-	version, err := r.version(ctx)
-	if err != nil {
-		return started, err
-	}
-	started.Ends = c.inputsEnd(&version.Graph)
-	s, err := r.submission(ctx, version)
-	switch {
-	case err != nil || req.DryRun:
-	case s == nil:
-		started.Job = r.last.ID
-	default:
-		started.Job, err = r.submit(context.WithoutCancel(ctx), *s) // a client that leaves must not leave the job stopped
-	}
-	return started, c.opts.Secrets.HideError(err)
 }
+
+// rebuildTries is how often a rebuild tries to take the place of a live job. One that reads the appends of a table which
+// was just replaced may fail at that very moment.
+const rebuildTries = 4
 
 // A rebuild is a request to rebuild, with the newest job of its pipeline.
 type rebuild struct {

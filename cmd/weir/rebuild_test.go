@@ -196,3 +196,30 @@ func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 	r.must(os.Remove(rows))
 	r.refuses("cannot be replayed", "rebuild", "once", "--yes")
 }
+
+func TestRebuildRunsTasksAgain(t *testing.T) {
+	r := newRebuildRig(t)
+	log := r.path("ran")
+	task := fmt.Sprintf(`shell: "echo $WEIR_TASK $WEIR_RUN_DAY >>%s"`, log)
+	r.says("", "dag", "submit", r.write("d.yaml", fmt.Sprintf("dag: d\ntasks: {days: {%s}, whole: {%[1]s}, first: {%[1]s}, adds: {%[1]s, after: first}}", task)))
+	for _, day := range []string{"2026-01-02", "2026-01-01"} {
+		r.says("", "dag", "run", "d", "--day", day)
+		r.eventually("the run", func() bool {
+			out, err := r.try("dag", "runs", "d")
+			return err == nil && !strings.Contains(out, "running")
+		})
+	}
+	dag := api.Resource{Kind: api.DAGResource, Name: "d"}
+	for name, mode := range map[string]api.WriteMode{"days": api.WritePartitions, "whole": api.WriteReplace, "first": api.WriteReplace, "adds": api.WriteAppend} {
+		dag.Outputs = append(dag.Outputs, api.Output{Dataset: lineage.Table(name), Mode: mode, Task: name})
+	}
+	r.record.Resources = []api.Resource{dag}
+	r.own()
+	r.must(os.Remove(log))
+	r.refuses("the task adds of the DAG d appends", "rebuild", "first", "--yes")
+	r.says("rebuilt days", "rebuild", "days", "--yes")
+	r.says("rebuilt whole", "rebuild", "whole", "--yes")
+	if got, want := string(must(os.ReadFile(log))), "days 2026-01-01\ndays 2026-01-02\nwhole 2026-01-02\n"; got != want {
+		t.Errorf("these tasks ran: %q, want %q", got, want)
+	}
+}
