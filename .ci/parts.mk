@@ -2,12 +2,12 @@
 # A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
 
 # Every commit runs these, after make lint and make test.
-CI_PARTS := plugins faults-quick race compat postgres readers views projects
+CI_PARTS := plugins faults-quick race compat postgres readers views projects python
 
 INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
-ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes storm linearizable upgrades install sim fuzz \
+ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
 	operations disasters tables real-kills relays edge metastore speed api cookbook lineage
 
@@ -67,6 +67,9 @@ test-views: ## random queries, Nexmark and TPC-H as materialized views, against 
 test-projects: build ## weir apply and weir dev for projects, on real processes
 	$(PART) -parallel 3
 
+test-python: ## Python functions in real processes
+	$(PART)
+
 # Parts of make test-all
 
 test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes
@@ -92,6 +95,9 @@ test-faults-flows: $(BIN)/faults.wj ## 130 kills of flows, and sinks that stall 
 	WEIR_FAULTS=full $(PART) -v
 
 test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers and of the retail jobs
+	WEIR_FAULTS=full $(PART) -v
+
+test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild
 	WEIR_FAULTS=full $(PART) -v
 
 # Both run in a network namespace, so everything is fetched and built first.
@@ -204,7 +210,7 @@ sim: test-sim
 fuzz: test-fuzz
 
 faults: ## all fault tests but those of faults-cluster, at full size
-	@.ci/parts scenarios faults-process faults-flows faults-nodes upgrades
+	@.ci/parts scenarios faults-process faults-flows faults-nodes faults-projects upgrades
 
 faults-cluster: ## test-storm and test-linearizable
 	@.ci/parts storm linearizable
