@@ -71,7 +71,7 @@ test: build $(BIN)/faults.wj ## the tests of every package, and the built weir u
 
 include .ci/parts.mk
 
-lint: tools ## formatting, vet, staticcheck and the rules of test/lint
+lint: tools ## formatting, vet, staticcheck, ruff, mypy and the rules of test/lint
 	@deploy/real/lint.sh
 
 bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 20 min)

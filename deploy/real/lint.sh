@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# lint.sh runs every static check: gofmt, go vet, staticcheck, shellcheck and actionlint
-# at pinned versions, and the rules of test/lint. It reports all of them before it
-# fails. shellcheck and actionlint come from conda-forge and need micromamba.
+# lint.sh runs every static check: gofmt, go vet, staticcheck, ruff, mypy, shellcheck and
+# actionlint at pinned versions, and the rules of test/lint. It reports all of them before
+# it fails. shellcheck and actionlint come from conda-forge and need micromamba.
 #
 #	deploy/real/lint.sh [PACKAGE...]     ./... if none is given
 #	deploy/real/lint.sh install          build staticcheck, once
@@ -50,6 +50,16 @@ check "go vet" go vet "$@"
 # ST1005: errors of options begin with the name of the field, which is exported.
 check staticcheck "$bin" -checks inherit,-ST1005 "$@"
 check "house rules" go test -count=1 ./test/lint
+mapfile -t scripts < <(git ls-files '*.py' | grep -vxFf .ci/unchecked-python)
+mapfile -t sources < <(printf '%s\n' "${scripts[@]}" | grep -v /testdata/)
+# PyArrow and scikit-learn have no type information, so their results are Any.
+if python=$(deploy/real/py.sh lint); then
+	check ruff "$python" -m ruff check --no-cache "${scripts[@]}"
+	check mypy "$python" -m mypy --strict --no-warn-return-any --explicit-package-bases --ignore-missing-imports --cache-dir "$root/.real/lint/cache" "${sources[@]}"
+else
+	echo "lint.sh: ruff and mypy did not run" >&2
+	[ -z "${WEIR_NO_SKIP:-}" ] || failed=1
+fi
 linters=$root/.real/$(IFS=-; echo "${SCRIPT_LINTERS[*]//=/-}")
 if [ ! -e "$linters/.done" ] && command -v micromamba >/dev/null; then
 	micromamba create -y -q -p "$linters" -c conda-forge "${SCRIPT_LINTERS[@]}" >&2 && touch "$linters/.done"

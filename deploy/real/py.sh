@@ -7,6 +7,7 @@
 #	deploy/real/py.sh airflow    make one with Airflow and mypy
 #	deploy/real/py.sh api        make one with schemathesis
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
+#	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
 # others wait. An interrupted run leaves nothing that a later one would believe.
@@ -46,8 +47,14 @@ lineage)
 	venv=$real/lineage
 	stamp=$venv/.pins
 	;;
+lint)
+	PINS="ruff==0.17.8 mypy==2.5.0 numpy==2.4.6"
+	READERS="ruff, mypy"
+	venv=$real/lint
+	stamp=$venv/.pins
+	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow, api or lineage" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow, api, lineage or lint" >&2
 	exit 2
 	;;
 esac

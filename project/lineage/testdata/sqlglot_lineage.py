@@ -28,7 +28,13 @@ def cases(benchmark: str, generator: str) -> Iterator[dict[str, Any]]:
             continue
         ctes = {cte.alias for cte in query.find_all(exp.CTE)}
         columns = [
-            sorted({f"{n.source.name}.{n.name.split('.')[-1].strip(chr(34))}" for n in node.walk() if isinstance(n.source, exp.Table)})
+            sorted(
+                {
+                    f"{n.source.name}.{n.name.split('.')[-1].strip(chr(34))}"
+                    for n in node.walk()
+                    if isinstance(n.source, exp.Table)
+                }
+            )
             for node in lineage(None, query, schema=schema, dialect="duckdb").values()
         ]
         yield {

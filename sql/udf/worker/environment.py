@@ -43,7 +43,9 @@ def interpreter(requirements: str) -> str:
                 if not folder.exists():
                     build(folder, requirements)
     except OSError as error:
-        raise Failed(f"the Python environment cannot be built: {error}; WEIR_PYTHON_CACHE names another folder") from None
+        raise Failed(
+            f"the Python environment cannot be built: {error}; WEIR_PYTHON_CACHE names another folder"
+        ) from None
     return str(folder / "bin" / "python")
 
 
@@ -52,10 +54,21 @@ def build(folder: Path, requirements: str) -> None:
     draft = folder.with_suffix(".draft")
     shutil.rmtree(draft, ignore_errors=True)  # of a process that was killed
     try:
-        run([sys.executable, "-m", "venv", str(draft)], "python3 cannot create a virtual environment: install its venv module")
+        run(
+            [sys.executable, "-m", "venv", str(draft)],
+            "python3 cannot create a virtual environment: install its venv module",
+        )
         listed = draft / "requirements.txt"
         listed.write_text(f"{requirements}\npyarrow>=20\n", encoding="utf-8")
-        pip = [str(draft / "bin" / "python"), "-m", "pip", "install", "--quiet", "--no-input", "--disable-pip-version-check"]
+        pip = [
+            str(draft / "bin" / "python"),
+            "-m",
+            "pip",
+            "install",
+            "--quiet",
+            "--no-input",
+            "--disable-pip-version-check",
+        ]
         run([*pip, "--requirement", str(listed)], "pip cannot install the requirements of the Python functions")
         draft.rename(folder)
     finally:

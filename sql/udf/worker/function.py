@@ -46,13 +46,17 @@ class Function:
         except BaseException as error:
             raise Failed(f"the function {self.name} cannot be loaded: {self.describe(error)}") from None
         # Rows with a null in one of these arguments have a null result. A NumPy array has no way to say null.
-        self.needed = [i for i in range(len(names)) if declaration.get("strict") or self.forms and self.forms[i] is values.to_numpy]
+        self.needed = [
+            i for i in range(len(names)) if declaration.get("strict") or self.forms and self.forms[i] is values.to_numpy
+        ]
 
     def call(self, request: bytes) -> bytes:
         # A stream's reader and writer cost more than a NumPy function, so the schemas are handled only once.
         if self.arguments is None:
             self.arguments = pa.ipc.open_stream(request).schema
-        batch = pa.ipc.read_record_batch(pa.py_buffer(request)[8 + int.from_bytes(request[4:8], "little") :], self.arguments)
+        batch = pa.ipc.read_record_batch(
+            pa.py_buffer(request)[8 + int.from_bytes(request[4:8], "little") :], self.arguments
+        )
         try:
             result = self.compute(batch)
             if self.checks:
@@ -80,15 +84,17 @@ class Function:
 
     def apply(self, batch: pa.RecordBatch) -> pa.Array:
         if self.forms:
-            result = self.handler(*(form(column) for form, column in zip(self.forms, batch.columns)))
+            result = self.handler(*(form(column) for form, column in zip(self.forms, batch.columns, strict=True)))
             return values.from_column(result, self.type, batch.num_rows)
-        rows = zip(*map(values.to_list, batch.columns)) if batch.num_columns else [()] * batch.num_rows
+        rows = zip(*map(values.to_list, batch.columns), strict=True) if batch.num_columns else [()] * batch.num_rows
         return values.from_list([self.handler(*row) for row in rows], self.type)
 
     def describe(self, error: BaseException) -> str:
         """Returns an exception and its traceback, with the user's paths and without the worker's frames."""
         report = traceback.TracebackException.from_exception(error)
-        report.stack[:] = [f for f in report.stack if not f.filename.startswith((WORKER, "<frozen importlib", importlib.__file__))]
+        report.stack[:] = [
+            f for f in report.stack if not f.filename.startswith((WORKER, "<frozen importlib", importlib.__file__))
+        ]
         text = "".join(report.format()).rstrip().replace(FUNCTIONS, self.folder)
         summary = f"{type(error).__name__}: {report}".partition("\n")[0][:500].replace(FUNCTIONS, self.folder)
         return f"{summary}\n{text[-LONGEST_TRACEBACK:]}"

@@ -186,7 +186,7 @@ def members(value: Any, fields: dict[str, Callable[[Any], Any]]) -> dict[str, An
     if isinstance(value, tuple):
         if len(value) != len(fields):
             raise Mismatch(f"it returned a tuple of {len(value)} values for {len(fields)} fields")
-        value = dict(zip(getattr(value, "_fields", fields), value))
+        value = dict(zip(getattr(value, "_fields", fields), value, strict=True))
     for name in value:
         if name not in fields:
             raise Mismatch(f"it returned the unknown field {name!r}")
