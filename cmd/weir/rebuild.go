@@ -48,7 +48,7 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 			if err := c.runRebuild(ctx, plan); err != nil {
 				return err
 			}
-			return c.print(plan, func(w io.Writer) { fmt.Fprintf(w, "rebuilt %s\n", strings.Join(plan.tables(), ", ")) })
+			return c.print(plan, plan.printResult)
 		},
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show and check the plan, and change nothing")
@@ -80,11 +80,21 @@ type foreignReader struct {
 	Table string            `json:"table"`
 }
 
-func (p *rebuildPlan) tables() (all []string) {
+func (p *rebuildPlan) printResult(w io.Writer) {
+	var rebuilt, pending []string
 	for _, s := range p.Steps {
-		all = append(all, s.Tables...)
+		if s.Done {
+			rebuilt = append(rebuilt, s.Tables...)
+		} else {
+			pending = append(pending, s.Tables...)
+		}
 	}
-	return all
+	if rebuilt != nil {
+		fmt.Fprintf(w, "rebuilt %s\n", strings.Join(rebuilt, ", "))
+	}
+	if pending != nil {
+		fmt.Fprintf(w, "not rebuilt until the next run: %s\n", strings.Join(pending, ", "))
+	}
 }
 
 func (p *rebuildPlan) print(w io.Writer) {
@@ -248,6 +258,10 @@ func (c *client) runRebuild(ctx context.Context, plan *rebuildPlan) error {
 		}
 		if err != nil {
 			return fmt.Errorf("rebuilding %s: %w; the same command or weir apply finishes the rebuild", strings.Join(s.Tables, ", "), err)
+		}
+		if s.Kind == api.DAGResource && len(s.Runs) == 0 {
+			c.said.Linef("%s keeps its old rows until the DAG %s runs: weir dag run %[2]s starts it now", strings.Join(s.Tables, ", "), s.Name)
+			continue
 		}
 		s.Done = true
 		c.said.Linef("replaced %s", strings.Join(s.Tables, ", "))
