@@ -38,10 +38,7 @@ func (c *client) awaitViews(ctx context.Context, id string) error {
 		if err := c.awaitJob(ctx, &j, func() bool { return sqljob.Rebuilding(&j.Plan.Graph) == nil }); err != nil {
 			return err
 		}
-		var last dataflow.Epoch // the next one replaces the views
-		for _, e := range j.Epochs {
-			last = max(last, e.Epoch)
-		}
+		last := newestEpoch(&j)              // the next one replaces the views
 		_, _ = c.api.TakeCheckpoint(ctx, id) // if it fails, the job takes another
 		return c.awaitJob(ctx, &j, func() bool {
 			return slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > last && e.Finished })
@@ -49,9 +46,26 @@ func (c *client) awaitViews(ctx context.Context, id string) error {
 	})
 }
 
+// hopelessRestarts is after how many restarts without a checkpoint a command no longer waits for a rebuild.
+const hopelessRestarts = 5
+
+func newestEpoch(j *jobmanager.Info) (last dataflow.Epoch) {
+	for _, e := range j.Epochs {
+		last = max(last, e.Epoch)
+	}
+	return last
+}
+
 // awaitJob reads a job that rebuilds views again and again, until done reports true.
 func (c *client) awaitJob(ctx context.Context, j *jobmanager.Info, done func() bool) (err error) {
+	epoch, restarts := newestEpoch(j), j.Restarts
 	for id, said := string(j.ID), j.Reason; !done(); said = j.Reason {
+		if newest := newestEpoch(j); newest != epoch || j.Restarts < restarts {
+			epoch, restarts = newest, j.Restarts
+		}
+		if j.Restarts-restarts >= hopelessRestarts {
+			return fmt.Errorf("%s keeps failing, so neither its new views nor its old ones are updated: correct its file or go back to the previous one, and deploy that: %s", id, j.Reason)
+		}
 		if j.Phase.Terminal() {
 			return fmt.Errorf("%s is %s before it has replaced its views, and weir run continues from its last checkpoint: %s", id, j.Phase, j.Reason)
 		}
