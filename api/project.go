@@ -24,6 +24,8 @@ type Project struct {
 	Alerts      []AlertRule       `json:"alerts,omitempty"`
 	OpenLineage string            `json:"openlineage,omitempty" doc:"The URL that gets OpenLineage events."`
 	Rebuilds    []Rebuild         `json:"rebuilds,omitempty" doc:"Those that have not finished, in the order of their dependencies."`
+	// Writers outlasts the jobs, because their rows do.
+	Writers map[string]string `json:"writers,omitempty" doc:"For each table and topic that a job of the project has written, the last such job."`
 }
 
 // An ApplyState says how far an apply has got.

@@ -121,7 +121,7 @@ func (a *application) remove(ctx context.Context) error {
 		case s.Kind == api.DAGResource:
 			err = a.cluster.RemoveDAG(ctx, s.Name)
 		case s.live:
-			err = a.stop(ctx, s.Name)
+			err = a.stop(ctx, a.jobs[s.Name])
 		}
 		if errors.Is(err, api.NotFound) {
 			err = nil
@@ -134,11 +134,16 @@ func (a *application) remove(ctx context.Context) error {
 }
 
 // stop ends a job with a savepoint, from which it resumes if its file comes back.
-func (a *application) stop(ctx context.Context, name string) error {
-	_, err := a.cluster.StopJob(ctx, name, api.StopRequest{})
-	if errors.Is(err, api.Conflict) || errors.Is(err, api.Refused) {
-		return fmt.Errorf("%w: weir cancel %s ends it without a savepoint", err, name)
+// One that has never had a checkpoint has nothing to save, and may be unable to.
+func (a *application) stop(ctx context.Context, j *api.Job) error {
+	_, err := a.cluster.StopJob(ctx, string(j.ID), api.StopRequest{})
+	if !errors.Is(err, api.Conflict) && !errors.Is(err, api.Refused) {
+		return err
 	}
+	if now, readErr := a.cluster.Job(ctx, string(j.ID)); readErr != nil || len(now.Own()) > 0 {
+		return fmt.Errorf("%w: weir cancel %s ends it without a savepoint", err, j.Pipeline)
+	}
+	_, err = a.cluster.CancelJob(ctx, string(j.ID))
 	return err
 }
 

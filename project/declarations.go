@@ -10,6 +10,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/syntax"
@@ -112,7 +114,8 @@ func (l *loader) readAlerts() {
 	for _, j := range l.Jobs {
 		jobs[j.Name] = true
 	}
-	for _, r := range l.Resources() {
+	resources := l.Resources()
+	for _, r := range resources {
 		for _, d := range datasetsOf(r.Outputs) {
 			datasets[d.String()] = d
 		}
@@ -133,11 +136,13 @@ func (l *loader) readAlerts() {
 			}
 		}
 		for _, channel := range a.To {
-			if !l.isMuted(channel.Value) {
-				rule.To = append(rule.To, channel.Value)
-			}
+			rule.To = append(rule.To, channel.Value)
 		}
-		if rule.To != nil {
+		if err := status.CheckRules(&api.Project{Resources: resources, Alerts: []api.AlertRule{rule}}); err != nil && len(l.faults) == 0 {
+			l.report(l.Config.Fault(a.On[0].Position, "%v", err))
+		}
+		rule.To = slices.DeleteFunc(rule.To, l.isMuted)
+		if len(rule.To) > 0 {
 			l.Alerts = append(l.Alerts, rule)
 		}
 	}
@@ -145,10 +150,41 @@ func (l *loader) readAlerts() {
 
 // isMuted reports whether alerts to a channel are left out. They are in config.Dev, unless that defines the channel.
 func (l *loader) isMuted(channel string) bool {
-	for key := range l.Settings {
-		if strings.HasPrefix(key, "alerts."+channel+".") {
-			return false
+	return l.Environment.Name == config.Dev && !l.hasChannel(channel)
+}
+
+func (p *Project) hasChannel(name string) bool {
+	for key := range p.Settings {
+		if strings.HasPrefix(key, "alerts."+name+".") {
+			return true
 		}
 	}
-	return l.Environment.Name == config.Dev
+	return false
+}
+
+// checkChannels reports alerts to a channel that neither the environment nor its cluster has.
+func (p *Project) checkChannels(ofCluster []string) error {
+	const text = "neither the environment %s nor its cluster has the channel %s: add it under channels in %s"
+	lacks := func(name string) bool {
+		return p.Environment.Name != config.Dev && !p.hasChannel(name) && !slices.Contains(ofCluster, name)
+	}
+	var faults yamlfile.Faults
+	for _, a := range p.Config.Alerts {
+		for _, channel := range a.To {
+			if lacks(channel.Value) {
+				faults = append(faults, p.Config.Fault(channel.Position, text, p.Environment.Name, channel.Value, config.FileName))
+			}
+		}
+	}
+	for _, d := range p.DAGs {
+		for _, name := range slices.Concat(d.Definition.Alerts.Failure, d.Definition.Alerts.Late) {
+			if lacks(name) {
+				faults = append(faults, d.fault([]string{name}, text, p.Environment.Name, name, config.FileName))
+			}
+		}
+	}
+	if faults == nil {
+		return nil
+	}
+	return sorted(faults)
 }

@@ -42,9 +42,10 @@ type loader struct {
 	functions *python.Library
 	faults    yamlfile.Faults
 
-	files map[fileKind][]source
-	used  map[string]bool // the files that DAGs ship, by path
-	jobs  []*Job          // also those of tasks
+	files   map[fileKind][]source
+	used    map[string]bool // the files that DAGs ship, by path
+	modules []string        // the paths of those in the folder of the functions
+	jobs    []*Job          // also those of tasks
 
 	declared map[api.Dataset]declaration
 	tables   map[api.Dataset]*streaming.LakeTable // those that the project writes; nil if the columns are not known
@@ -73,6 +74,7 @@ func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
 	if err := walk(c, l.addFile); err != nil {
 		return nil, err
 	}
+	l.checkModules()
 	l.readDeclarations()
 	l.readDAGs()
 	l.readJobs()
@@ -117,6 +119,9 @@ func (l *loader) failed(s source, err error) bool {
 
 func (l *loader) addFile(s source, _ fs.DirEntry) error {
 	if s.File == config.FileName || l.functions.Owns(s.File) {
+		if path.Ext(s.File) == ".py" {
+			l.modules = append(l.modules, s.Path)
+		}
 		return nil
 	}
 	kind, err := classify(&s)

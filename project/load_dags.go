@@ -5,11 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // readDAGs reads the files of DAGs. It comes before the jobs, some of which only tasks run.
@@ -100,6 +102,7 @@ func (l *loader) finishDAGs() {
 		def.Alerts.Late = slices.DeleteFunc(slices.Clone(def.Alerts.Late), l.isMuted)
 		d.Outputs, _, _, _ = lineage.Catalog(l.columnsOf).OfDAG(def) // now that the columns of its inputs are known
 		l.failed(d.source, l.functions.Attach(def))
+		l.checkStatements(d)
 		for _, t := range def.Tasks {
 			j := d.Jobs[t.Name]
 			if j == nil {
@@ -112,6 +115,39 @@ func (l *loader) finishDAGs() {
 				o.Task = t.Name
 				d.Outputs = append(d.Outputs, o)
 			}
+		}
+	}
+}
+
+// runParameters are those that every sql task has.
+var runParameters = []string{"day", "start", "end", "run", "item"}
+
+// checkStatements reports the parameters in a DAG's statements that would have no value.
+func (l *loader) checkStatements(d *DAG) {
+	def := &d.Definition
+	for _, t := range def.Tasks {
+		file, ok := t.SQLFile()
+		if !ok {
+			continue
+		}
+		known := slices.Concat(runParameters, slices.Sorted(maps.Keys(def.Parameters)))
+		if after := def.Schedule.After; after != nil && after.Table != "" {
+			known = append(known, "version", "version_before")
+		}
+		for variable := range t.Process.Env {
+			if name, ok := strings.CutPrefix(variable, schedule.ParamPrefix); ok {
+				known = append(known, name)
+			}
+		}
+		statements, _ := syntax.ParseScript(def.Files[file], syntax.DuckDB) // lineage has warned of the others
+		for _, s := range statements {
+			syntax.Walk(s, func(n syntax.Node) bool {
+				if p, ok := n.(*syntax.Param); ok && !slices.Contains(known, p.Name) {
+					names := []string{":" + p.Name, "$" + p.Name}
+					l.report(d.sourceWith(names).fault(names, "the parameter %s of the task %s has no value, because the DAG does not declare it under parameters%s", p.Name, t.Name, didYouMean(p.Name, known)))
+				}
+				return true
+			})
 		}
 	}
 }
@@ -129,7 +165,10 @@ func (l *loader) columnsOf(d api.Dataset) (names []string) {
 }
 
 // sourceOf returns the file in which a DAG names a dataset.
-func (d *DAG) sourceOf(dataset api.Dataset) source {
+func (d *DAG) sourceOf(dataset api.Dataset) source { return d.sourceWith(spellings(dataset)) }
+
+// sourceWith returns the first of a DAG's files that has one of some names.
+func (d *DAG) sourceWith(names []string) source {
 	all := []source{d.source}
 	for _, name := range slices.Sorted(maps.Keys(d.scripts)) {
 		all = append(all, d.scripts[name])
@@ -138,7 +177,7 @@ func (d *DAG) sourceOf(dataset api.Dataset) source {
 		all = append(all, d.Jobs[task].source)
 	}
 	for _, s := range all {
-		if _, _, found := s.find(spellings(dataset)); found {
+		if _, _, found := s.find(names); found {
 			return s
 		}
 	}

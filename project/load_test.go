@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/starter"
 	"github.com/weirstream/weir/sql/streaming"
@@ -77,13 +78,15 @@ func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 			"a.sql:3:16: nothing in the project writes bronze.ordrs: did you mean bronze.orders?"},
 		"a misspelt table in a flow":  {"", files{"f.yaml": "flow: f\nsource: {delta: bronze.ordrs}\nsink: {console: {}}\n"}, "f.yaml:2:17: nothing in the project writes bronze.ordrs: did you mean"},
 		"a misspelt table in a check": {"", files{"d.yaml": "dag: d\ntasks:\n  a: {expect: {table: bronze.ordrs, rules: ['true']}}\n"}, "d.yaml:3:23: nothing in the project writes bronze.ordrs"},
-		"a misspelt topic":            {"", files{"f.yaml": flowOf("f", "ordres", "b.f")}, "f.yaml:2:25: topic:ordres is not a topic of the project: did you mean topic:orders?"},
-		"a misspelt alert":            {"", files{config.FileName: projectFile + "alerts: {on: bronze.ordrs, stale_after: 1d, to: ops}"}, "weir.yaml:3:14: the project has no job or dataset bronze.ordrs: did"},
-		"options of no job":           {"", files{config.FileName: projectFile + "jobs: {ordrs: {parallelism: 2}}"}, "weir.yaml:3:8: the project has no job ordrs: did you mean orders?"},
-		"two jobs of one name":        {"", files{"second.yaml": flowOf("orders", "orders", "b.c")}, "second.yaml:1:7: the job in orders.yaml is also named orders"},
-		"a misspelt key flow":         {"", files{"f.yaml": "flw: f\n"}, "f.yaml:1:1: this file begins with neither flow: NAME nor dag: NAME"},
-		"a script that nothing runs":  {"", files{"a.sql": "SELECT 1"}, "a.sql:1:1: this file has no materialized view"},
-		"tests of nothing":            {"", files{"a.test.yaml": "tests: []"}, "a.test.yaml:1:1: these are the tests of a.sql, which does not exist"},
+		"a misspelt parameter of a task": {"", files{"d.yaml": "dag: d\nparameters: {least: 1}\ntasks: {a: {sql: a.sql}}\n", "a.sql": "SELECT :day,\n{'a':x} FROM bronze.orders WHERE id > :leest"},
+			"a.sql:2:39: the parameter leest of the task a has no value, because the DAG does not declare it under parameters: did you mean least?"},
+		"a misspelt topic":           {"", files{"f.yaml": flowOf("f", "ordres", "b.f")}, "f.yaml:2:25: topic:ordres is not a topic of the project: did you mean topic:orders?"},
+		"a misspelt alert":           {"", files{config.FileName: projectFile + "alerts: {on: bronze.ordrs, stale_after: 1d, to: ops}"}, "weir.yaml:3:14: the project has no job or dataset bronze.ordrs: did"},
+		"options of no job":          {"", files{config.FileName: projectFile + "jobs: {ordrs: {parallelism: 2}}"}, "weir.yaml:3:8: the project has no job ordrs: did you mean orders?"},
+		"two jobs of one name":       {"", files{"second.yaml": flowOf("orders", "orders", "b.c")}, "second.yaml:1:7: the job in orders.yaml is also named orders"},
+		"a misspelt key flow":        {"", files{"f.yaml": "flw: f\n"}, "f.yaml:1:1: this file begins with neither flow: NAME nor dag: NAME"},
+		"a script that nothing runs": {"", files{"a.sql": "SELECT 1"}, "a.sql:1:1: this file has no materialized view"},
+		"tests of nothing":           {"", files{"a.test.yaml": "tests: []"}, "a.test.yaml:1:1: these are the tests of a.sql, which does not exist"},
 		"a table of a DAG that has not run": {"", files{"d.yaml": "dag: d\ntasks: {a: {sql: 'CREATE OR REPLACE TABLE g.d AS SELECT 1 AS id'}}\n", "a.sql": viewOf("g.a", "g.d")},
 			"a.sql:3:16: g.d does not exist yet, so its columns are not known: declare them under tables"},
 		"a wrong column of a table to come": {"", files{"a.sql": "CREATE MATERIALIZED VIEW v AS SELECT idd FROM bronze.orders", "b.sql": viewOf("g.b", "v")}, "a.sql:1:38: "},
@@ -93,6 +96,14 @@ func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 				t.Errorf("got %v\nwant %s", err, c.want)
 			}
 		})
+	}
+}
+
+func TestModulesAreParsed(t *testing.T) {
+	testenv.Program(t, "python3")
+	_, err := load(t, "", files{"functions/good.py": "import no_such_module\n", "functions/bad.py": "x = 1\ndef fare(secs\n"})
+	if err == nil || !strings.HasPrefix(err.Error(), "functions/bad.py:2:") || strings.Contains(err.Error(), "good") {
+		t.Error(err)
 	}
 }
 

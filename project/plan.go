@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -157,7 +158,7 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	if taken != nil {
 		return errors.New(strings.Join(taken, "\n"))
 	}
-	return nil
+	return p.project.checkChannels(all.Channels)
 }
 
 func (p *Plan) readJobs(ctx context.Context) error {
@@ -323,6 +324,15 @@ func (p *Plan) record() api.Project {
 	r := api.Project{
 		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.project.Resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
+		Writers: map[string]string{},
+	}
+	maps.Copy(r.Writers, p.before.Writers)
+	for _, j := range p.project.Jobs {
+		for _, o := range j.Outputs {
+			if isKept(o) {
+				r.Writers[o.Dataset.String()] = j.Name
+			}
+		}
 	}
 	for i := range r.Resources {
 		was := p.owned[keyOf(r.Resources[i])]

@@ -23,20 +23,13 @@ import (
 )
 
 func (p *Plan) planJobs(ctx context.Context) error {
-	writers := map[api.Dataset]string{}
-	for _, r := range p.before.Resources {
-		for _, o := range r.Outputs {
-			if r.Kind == api.JobResource {
-				writers[o.Dataset] = r.Name
-			}
-		}
-	}
 	for _, j := range p.project.Jobs {
 		s := &Step{Kind: api.JobResource, Name: j.Name, File: j.File, job: j, request: p.project.Request(j)}
 		if err := p.planJob(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
-		p.takeOutputs(s, writers)
+		p.takeOutputs(s)
+		p.moveOutputs(s)
 		if err := p.planRebuild(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
@@ -141,25 +134,6 @@ func (p *Plan) runAgain(s *Step) {
 			s.Loses = append(s.Loses, fmt.Sprintf("%s keeps its rows, and gets them again", o.Dataset))
 		}
 	}
-}
-
-// takeOutputs plans for the outputs of a job that another job wrote before, as when a file was renamed.
-func (p *Plan) takeOutputs(s *Step, writers map[api.Dataset]string) {
-	for _, o := range s.job.Outputs {
-		switch other := writers[o.Dataset]; {
-		case other == "" || other == s.Name || o.Mode == api.WriteDeadLetters || p.stillWrites(other, o.Dataset) || s.Action == "":
-		case o.Mode == api.WriteView:
-			s.Refused = fmt.Sprintf("the view %s belongs to the job %s: if the file was renamed, add SET 'pipeline.name' = '%[2]s'; to move the view, apply without it, and then drop its table", o.Dataset, other)
-		case s.Action == Create:
-			s.Loses = append(s.Loses, fmt.Sprintf("it starts without the state of the job %s, so %s gets its rows again: to avoid that, keep the name %[1]s", other, o.Dataset))
-		}
-	}
-}
-
-func (p *Plan) stillWrites(name string, d api.Dataset) bool {
-	return slices.ContainsFunc(p.project.Jobs, func(j *Job) bool {
-		return j.Name == name && slices.ContainsFunc(j.Outputs, func(o api.Output) bool { return o.Dataset == d })
-	})
 }
 
 // compare reports whether the cluster's job has the code of the project's. If not, it returns that code if it is SQL.

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/web/provision"
 )
@@ -62,6 +64,13 @@ func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	for _, p := range records {
 		all.Projects = append(all.Projects, *p)
 	}
+	for key := range s.cluster.Settings() {
+		if name, ok := strings.CutPrefix(control.SettingGroup(key), "alerts."); ok {
+			all.Channels = append(all.Channels, strings.TrimSuffix(name, "."))
+		}
+	}
+	slices.Sort(all.Channels)
+	all.Channels = slices.Compact(all.Channels)
 	return all, err
 }
 

@@ -131,6 +131,31 @@ func TestApplyRebuildsReadersOfAppends(t *testing.T) {
 	f.weir("status", "--env", "prod")
 }
 
+// A flow's rows stay in its table whatever becomes of the flow, so a plan that would double them or leave some out says so.
+func TestApplyKnowsWhoWroteATable(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := folder{t, t.TempDir()}
+	f.write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", cluster(t)))
+	f.write("f.yaml", "flow: f\nsource: {kafka: {topic: n, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: {delta: b.t}\n")
+	f.applies("create topic:n, create f")
+	f.edit("f.yaml", "b.t", "b.typo")
+	f.applies("change f!")
+	f.edit("f.yaml", "b.typo", "b.t")
+	f.applies("change f!")
+
+	f.edit("weir.yaml", "none", "f.yaml")
+	f.applies("remove f!")
+	f.edit("weir.yaml", "f.yaml", "none")
+	f.edit("f.yaml", "flow: f", "flow: g")
+	f.applies("create g!")
+	f.edit("f.yaml", "flow: g", "flow: f")
+	f.applies("remove g!, start f!")
+
+	f.edit("weir.yaml", "ignore:", "alerts: {on: f, restart_loop: true, to: opz}\nignore:")
+	f.refuses("weir.yaml:3:41: neither the environment prod nor its cluster has the channel opz", "apply", "--env", "prod", "--dry-run")
+}
+
 func TestDevReloads(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
