@@ -26,7 +26,6 @@ type rebuildRig struct {
 }
 
 func newRebuildRig(t *testing.T) *rebuildRig {
-	testenv.Part(t, "readers")
 	r := &rebuildRig{newSQLRig(t), api.Project{Name: "shop", Environment: "test", State: api.Applied}}
 	r.build = func(g *stream.Graph) error {
 		type row struct{ ID, N int64 }
@@ -84,6 +83,7 @@ func copyFlow(name, n, sink string) string {
 }
 
 func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	const sinks = "sink: {delta: {table: bronze.rows, commit_interval: 50ms}}\nerrors: {delta: bad.rows}"
 	r.produce("no JSON")
@@ -124,6 +124,7 @@ func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 
 // A rebuild continues through a restart of the cluster and an upgrade, and also starts from a stopped job.
 func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	const sink = "sink: {delta: {table: newest, key: k, newest_by: id}}"
 	r.run("newest.yaml", copyFlow("newest", "n", sink), "newest", 5)
@@ -146,6 +147,7 @@ func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
 }
 
 func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	r.submit("shop", fsm.Restart{})
 	r.holds("by_go", 20)
@@ -163,6 +165,7 @@ func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
 }
 
 func TestRebuildRefusals(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	r.refuses("the cluster has no project", "rebuild", "a")
 	r.run("a.yaml", copyFlow("a", "n", "sink: {delta: a}"), "a", 20)
@@ -184,6 +187,7 @@ func TestRebuildRefusals(t *testing.T) {
 }
 
 func TestRebuildOfAJobThatHasFinished(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	rows := r.write("rows.jsonl", strings.Repeat(`{"n": 1}`+"\n", 3))
 	r.run("once.yaml", fmt.Sprintf("flow: once\nsource: {files: {path: %q, format: json, fields: {n: long}}}\nsteps: [{select: [n]}]\nsink: {delta: once}", rows), "once", 3)
@@ -198,6 +202,7 @@ func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 }
 
 func TestRebuildRunsTasksAgain(t *testing.T) {
+	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
 	log := r.path("ran")
 	task := fmt.Sprintf(`shell: "echo $WEIR_TASK $WEIR_RUN_DAY >>%s"`, log)

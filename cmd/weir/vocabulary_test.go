@@ -152,13 +152,13 @@ tests: [{name: small, given: [{n: 1}, {n: 7}], expect: [{n: 7}]}]
 func TestRunDAGInEnvironment(t *testing.T) {
 	_, server := unguarded(t)
 	inFolder(t, map[string]string{
-		"weir.yaml": "project: shop\nenvironments: {prod: {cluster: '" + server.Listener.Addr().String() + "'}}\n",
+		"weir.yaml": "project: shop\nexternal: gold.carts\nenvironments: {prod: {cluster: '" + server.Listener.Addr().String() + "'}}\n",
 		"dag.yaml":  "dag: nightly\nparameters: {word: tea}\ntasks:\n  a: {wait: {table: gold.carts}}\n",
 	})
 	expectLines(t, [][2]string{
 		{"run dag.yaml --env prod --param word=milk", "the DAG nightly is submitted"},
 		{"dag runs nightly last --env prod -o json", `"kind": "manual"`},
-		{"!run dag.yaml --env prod --param wrd=milk", "no run was started"},
+		{"!run dag.yaml --env prod --param wrd=milk", "--param wrd: no job or DAG of the project has that parameter"},
 		{"!dag list --env prd", `did you mean "prod"`},
 	})
 }

@@ -131,6 +131,9 @@ func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir = r.dir
 	cmd.Env = append(environment(r.cluster), "BASH_ENV="+filepath.Join(r.bin, "weir.sh"))
+	if r.cluster == noCluster { // or commands would ask it for its lake
+		cmd.Env = append(cmd.Env, "WEIR_LAKE=weir-data/lake")
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = patience
