@@ -162,7 +162,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	settings, err := ownSettings{s.c}.connectionsOfDAG(ctx, runner.DAGOf(mark))
+	settings, err := ownSettings(s).connectionsOfDAG(ctx, runner.DAGOf(mark))
 	if err != nil {
 		return err
 	}
@@ -292,9 +292,9 @@ func (l lakeLook) Table(ctx context.Context, name string) (int64, time.Time, err
 
 // Topic implements runner.Look.
 func (l lakeLook) Topic(ctx context.Context, dag, name string) (end int64, err error) {
-	settings, err := ownSettings{l.c}.connectionsOfDAG(ctx, dag)
+	settings, err := ownSettings(l).connectionsOfDAG(ctx, dag)
 	if err == nil {
-		settings, err = ownSettings{l.c}.revealed(settings)
+		settings, err = ownSettings(l).revealed(settings)
 	}
 	if err != nil {
 		return 0, err
