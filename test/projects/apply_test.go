@@ -156,6 +156,46 @@ func TestApplyKnowsWhoWroteATable(t *testing.T) {
 	f.refuses("weir.yaml:3:41: neither the environment prod nor its cluster has the channel opz", "apply", "--env", "prod", "--dry-run")
 }
 
+// A function that cannot be loaded keeps its job restarting, from which an apply must lead out.
+func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
+	testenv.Part(t, "python")
+	t.Setenv("WEIR_PYTHON_INTERPRETER", testenv.Python(t))
+	f := folder{t, t.TempDir()}
+	const declarations = "CREATE FUNCTION h(v BIGINT) RETURNS BIGINT LANGUAGE PYTHON DETERMINISTIC AS 'm.h';"
+	const source = "CREATE TABLE n (v BIGINT) WITH ('connector' = 'kafka', 'topic' = 'n');\n"
+	f.write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", cluster(t)))
+	f.write("functions/h.sql", declarations)
+	f.write("functions/m.py", "def h(v): return v + 1\n")
+	f.write("old.sql", source+"CREATE MATERIALIZED VIEW s.old AS SELECT h(v) AS v FROM n")
+	f.applies("create topic:n, create old")
+	write := func(record string) {
+		if _, err := f.try(record, "topic", "write", "n", "--env", "prod"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(`{"v": 1}`)
+	f.answers("2", "select v from s.old", "--env", "prod")
+
+	f.edit("functions/m.py", "def", "import no_such_module\ndef")
+	f.write("new.sql", source+"CREATE MATERIALIZED VIEW s.new AS SELECT h(v) AS v FROM n")
+	f.refuses("keeps failing", "apply", "--env", "prod")
+	f.edit("functions/m.py", "import no_such_module\n", "")
+	f.edit("weir.yaml", "none", "new.sql")
+	f.weir("apply", "--env", "prod", "--yes")
+	write(`{"v": 2}`)
+	f.answers("2 3", "select v from s.old order by v", "--env", "prod")
+}
+
+func TestRebuildSaysWhatADAGHasYetToDo(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f, _ := starter(t)
+	f.weir("apply", "--env", "prod")
+	if got, want := f.weir("rebuild", "silver.orders", "--env", "prod", "--yes"), "rebuilt silver.orders, gold.revenue\nnot rebuilt until the next run: gold.days\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestDevReloads(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()

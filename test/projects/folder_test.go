@@ -52,7 +52,9 @@ func (f folder) edit(name, old, now string) {
 
 func (f folder) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, testenv.Weir(f), args...)
-	cmd.Dir, cmd.Env = f.dir, slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEIR_") })
+	cmd.Dir, cmd.Env = f.dir, slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "WEIR_") && !strings.HasPrefix(v, "WEIR_PYTHON_")
+	})
 	return cmd
 }
 
