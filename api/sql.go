@@ -1,6 +1,9 @@
 package api
 
-import "context"
+import (
+	"context"
+	"encoding/json"
+)
 
 // An SQLRequest is one statement in the dialect of weir sql.
 type SQLRequest struct {
@@ -20,4 +23,25 @@ type SQLResult struct {
 // RunSQL runs a statement with the caller's rights. The end of ctx cancels the statement.
 func (c *Client) RunSQL(ctx context.Context, r SQLRequest) (SQLResult, error) {
 	return call[SQLResult](ctx, c, to("POST", "/sql").withBody(r).ifSupported())
+}
+
+// A FollowRequest is a streaming query, after the definitions that it needs.
+type FollowRequest struct {
+	Statements string `json:"statements" required:"true"`
+	Dialect    string `json:"dialect,omitempty" enum:"spark,flink" doc:"The default is spark."`
+}
+
+// A QueryEvent is an event of a streaming query. The first has the columns. The last has done or an error, unless the
+// client ends the query.
+type QueryEvent struct {
+	Columns []Column    `json:"columns,omitempty"`
+	Changes []RowChange `json:"changes,omitempty"`
+	Done    bool        `json:"done,omitempty" doc:"All inputs have ended."`
+	Error   string      `json:"error,omitempty"`
+}
+
+// A RowChange adds a row to the result of a query, or takes back an equal one.
+type RowChange struct {
+	Retract bool              `json:"retract,omitempty"`
+	Row     []json.RawMessage `json:"row" nullable:"false"`
 }
