@@ -121,7 +121,20 @@ type PauseRequest struct {
 
 // A ClearRequest names tasks that are to run again, with their downstream tasks.
 type ClearRequest struct {
-	Tasks []string `json:"tasks" doc:"The default is those that failed."`
+	Tasks  []string `json:"tasks" doc:"The default is those that failed."`
+	DryRun bool     `json:"dry_run,omitempty" doc:"Only return the tasks that would run again."`
+}
+
+// A MarkRequest sets the state of tasks by hand.
+type MarkRequest struct {
+	Tasks  []string   `json:"tasks,omitempty" doc:"The default is the whole run."`
+	State  book.Phase `json:"state" required:"true" enum:"success,failed"`
+	DryRun bool       `json:"dry_run,omitempty" doc:"Only return the tasks that would change."`
+}
+
+// TaskChanges is what clearing or marking does to a run.
+type TaskChanges struct {
+	Tasks []string `json:"tasks" nullable:"false" doc:"The tasks whose state changes or that run again, upstream tasks first."`
 }
 
 // TaskLogParams are the parameters of TaskLog.
@@ -138,6 +151,7 @@ type BackfillRequest struct {
 	AtOnce int    `json:"at_once,omitempty" doc:"The maximum number of concurrent runs."`
 	Paused bool   `json:"paused,omitempty"`
 	Rerun  bool   `json:"rerun,omitempty" doc:"Also run the intervals that have run before."`
+	DryRun bool   `json:"dry_run,omitempty" doc:"Only check the request and return its plan."`
 }
 
 // A BackfillPlan says what a new backfill does.
@@ -196,9 +210,20 @@ func (c *Client) StartRun(ctx context.Context, dag string, r RunRequest) (RunRef
 	return call[RunRef](ctx, c, to("POST", "/dags/{}/runs", dag).withBody(r))
 }
 
-// ClearRun lets tasks of a run run again.
+// ClearRun is ClearTasks without its result.
 func (c *Client) ClearRun(ctx context.Context, dag, run string, r ClearRequest) error {
-	return c.do(ctx, to("POST", "/dags/{}/runs/{}/clear", dag, run).withBody(r))
+	_, err := c.ClearTasks(ctx, dag, run, r)
+	return err
+}
+
+// ClearTasks calls the operation ClearRun, which lets tasks of a run run again. Older servers do not name the tasks.
+func (c *Client) ClearTasks(ctx context.Context, dag, run string, r ClearRequest) (TaskChanges, error) {
+	return call[TaskChanges](ctx, c, to("POST", "/dags/{}/runs/{}/clear", dag, run).withBody(r))
+}
+
+// MarkTasks marks tasks of a run, or the whole run, as succeeded or failed.
+func (c *Client) MarkTasks(ctx context.Context, dag, run string, r MarkRequest) (TaskChanges, error) {
+	return call[TaskChanges](ctx, c, to("POST", "/dags/{}/runs/{}/mark", dag, run).withBody(r).ifSupported())
 }
 
 // CancelRun cancels a run and stops its running tasks.

@@ -5,15 +5,16 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// ClearRun lets tasks of a DAG's run start again. Those whose committed writes are out of date get new
-// idempotency keys.
-func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear) error {
+// ClearRun lets tasks of a DAG's run start again, and returns their names. Those whose committed writes are out of
+// date get new idempotency keys. With dry, it changes nothing.
+func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
 	scripts := map[string]string{} // the checksum of each SQL task's file
 	c.book.Look(func(s *book.State) {
 		d := s.DAGs[dag]
@@ -34,14 +35,33 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear) 
 		}
 		script, err := objstore.ReadAll(ctx, c.store, process.TaskFiles+scripts[task])
 		if err != nil {
-			return fmt.Errorf("read the SQL of task %s: %w", task, err)
+			return nil, fmt.Errorf("read the SQL of task %s: %w", task, err)
 		}
 		if onlyReplaces(string(script)) {
 			request.Repeatable = append(request.Repeatable, task)
 		}
 	}
-	_, err := c.Schedules().Do(book.Command{Clear: &request})
-	return err
+	return c.changeTasks(request.Run, book.Command{Clear: &request}, dry)
+}
+
+// MarkTasks sets the state of tasks of a run, and returns the names of all tasks that this changes. With dry, it
+// changes nothing.
+func (c *Cluster) MarkTasks(ctx context.Context, request book.Mark, dry bool) ([]string, error) {
+	if err := c.checkLevel(ctx, control.Marks, "mark tasks"); err != nil {
+		return nil, err
+	}
+	return c.changeTasks(request.Run, book.Command{Mark: &request}, dry)
+}
+
+func (c *Cluster) changeTasks(run string, command book.Command, dry bool) (_ []string, err error) {
+	var answer any
+	if dry {
+		answer, err = c.book.Preview(run, command)
+	} else {
+		answer, err = c.Schedules().Do(command)
+	}
+	tasks, _ := answer.([]string)
+	return append([]string{}, tasks...), err
 }
 
 // onlyReplaces reports whether all statements of a script can be repeated.

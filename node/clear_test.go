@@ -36,7 +36,7 @@ func TestClearRunAfterChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		submit(tt.script + "select 2")
-		if err := c.ClearRun(t.Context(), tt.dag, book.Clear{Run: run, Tasks: []string{"load"}}); err != nil {
+		if _, err := c.ClearRun(t.Context(), tt.dag, book.Clear{Run: run, Tasks: []string{"load"}}, false); err != nil {
 			t.Fatal(err)
 		}
 		c.Book().Look(func(s *book.State) {

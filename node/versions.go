@@ -133,10 +133,18 @@ func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
 	}
 }
 
-// checkSpeaks refuses what needs a protocol version in a cluster with a node that does not speak it.
-func (c *Cluster) checkSpeaks(ctx context.Context, version int, do string) error {
+// checkLevel refuses what needs a protocol version in a cluster with a job manager that does not speak it.
+func (c *Cluster) checkLevel(ctx context.Context, version int, do string) error {
 	if c.awaitLevel(ctx, version); c.level() < version {
 		return fmt.Errorf("not all job managers can %s yet: upgrade the others, or remove those that are gone for good (weir nodes remove)", do)
+	}
+	return nil
+}
+
+// checkSpeaks is checkLevel for what task managers must know too.
+func (c *Cluster) checkSpeaks(ctx context.Context, version int, do string) error {
+	if err := c.checkLevel(ctx, version, do); err != nil {
+		return err
 	}
 	_, members := c.Members()
 	for _, m := range members {

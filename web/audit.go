@@ -148,3 +148,10 @@ func (a *Audit) newest(*http.Request) (api.AuditLog, error) {
 	}
 	return all, nil
 }
+
+// noteDryRun tells a request that changes nothing from the one that it tries out.
+func noteDryRun(r *http.Request, dry bool) {
+	if dry {
+		note(r, "dry_run", "true")
+	}
+}

@@ -125,9 +125,10 @@ func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) 
 	return api.RunRef{Run: id}, err
 }
 
-func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (empty, error) {
+func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (changes api.TaskChanges, err error) {
+	noteDryRun(r, q.DryRun)
 	c := book.Clear{Tasks: q.Tasks}
-	err := runHistory(a).find(r, func(_ *book.State, run *book.Run, restore *book.Restore) error {
+	err = runHistory(a).find(r, func(_ *book.State, run *book.Run, restore *book.Restore) error {
 		c.Run, c.Restore = run.Key(), restore
 		if len(c.Tasks) == 0 { // those that went wrong
 			for name, t := range run.Tasks {
@@ -142,10 +143,31 @@ func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (empty, error) {
 		}
 		return nil
 	})
-	if err != nil {
-		return empty{}, err
+	if err == nil {
+		changes.Tasks, err = a.c.ClearRun(r.Context(), r.PathValue("dag"), c, q.DryRun)
 	}
-	return empty{}, a.c.ClearRun(r.Context(), r.PathValue("dag"), c)
+	return changes, err
+}
+
+func (a dagAPI) mark(r *http.Request, q api.MarkRequest) (changes api.TaskChanges, err error) {
+	if q.State != book.Succeeded && q.State != book.Failed {
+		return changes, api.Errorf(api.InvalidRequest, "a task cannot be marked as %q: want success or failed", q.State)
+	}
+	note(r, "state", string(q.State))
+	note(r, "tasks", strings.Join(q.Tasks, " "))
+	noteDryRun(r, q.DryRun)
+	m := book.Mark{Tasks: q.Tasks, Phase: q.State, By: caller(r).Name}
+	err = runHistory(a).find(r, func(s *book.State, run *book.Run, restore *book.Restore) error {
+		m.Run, m.Restore = run.Key(), restore
+		if restore != nil {
+			restore.Definition = s.Definitions[run.Definition]
+		}
+		return nil
+	})
+	if err == nil {
+		changes.Tasks, err = a.c.MarkTasks(r.Context(), m, q.DryRun)
+	}
+	return changes, err
 }
 
 func (a dagAPI) cancel(r *http.Request) (empty, error) {

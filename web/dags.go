@@ -43,6 +43,8 @@ func (a dagAPI) operations() []operation {
 			summary: "Get a run with its tasks"},
 		{name: "ClearRun", route: "POST /dags/{dag}/runs/{run}/clear", role: token.Operator, fails: conflict, handler: withBody(a.clear),
 			summary: "Run tasks again, with their downstream tasks"},
+		{name: "MarkTasks", route: "POST /dags/{dag}/runs/{run}/mark", role: token.Operator, handler: withBody(a.mark),
+			summary: "Mark tasks or a whole run as succeeded or failed"},
 		{name: "CancelRun", route: "POST /dags/{dag}/runs/{run}/cancel", role: token.Operator, fails: append(ambiguous, api.Conflict), handler: plain(a.cancel),
 			summary: "Cancel a run and stop its running tasks"},
 		{name: "TaskLog", route: "GET /dags/{dag}/runs/{run}/tasks/{task}/log", role: token.Viewer, viewer: taskLog, handler: withQuery(a.log),
@@ -197,6 +199,7 @@ const mostBackfill = 1_000_000
 
 func (a dagAPI) backfill(r *http.Request, q api.BackfillRequest) (plan api.BackfillPlan, err error) {
 	name := r.PathValue("dag")
+	noteDryRun(r, q.DryRun)
 	var times schedule.Times
 	var current *book.Backfill
 	var ran book.Intervals
@@ -219,6 +222,8 @@ func (a dagAPI) backfill(r *http.Request, q api.BackfillRequest) (plan api.Backf
 		return plan, api.Errorf(api.InvalidRequest, "a backfill cannot have %d runs at once: want 1 or more", q.AtOnce)
 	case q.From == "" && (q.To != "" || q.Rerun || current == nil):
 		return plan, api.Errorf(api.InvalidRequest, "give the first day of the backfill of %s with --from", name)
+	case q.From == "" && q.DryRun:
+		return plan, nil
 	case q.From == "":
 		current.Paused, current.AtOnce = q.Paused, cmp.Or(q.AtOnce, current.AtOnce)
 		_, err = a.do(book.Command{Backfill: &book.Fill{DAG: name, Fill: current}})
@@ -242,7 +247,7 @@ func (a dagAPI) backfill(r *http.Request, q api.BackfillRequest) (plan api.Backf
 			return plan, api.Errorf(api.Refused, "a backfill can have %d intervals: split it into shorter ones", mostBackfill)
 		}
 	}
-	if plan.Runs > 0 {
+	if plan.Runs > 0 && !q.DryRun {
 		fill := &book.Backfill{Next: first.UnixMicro(), To: last.UnixMicro() + 1, AtOnce: max(1, q.AtOnce), Paused: q.Paused, Rerun: q.Rerun}
 		_, err = a.do(book.Command{Backfill: &book.Fill{DAG: name, Fill: fill}})
 	}

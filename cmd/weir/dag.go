@@ -34,7 +34,7 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
   weir dag runs nightly last`,
 	}
 	cmd.AddCommand(c.dagSubmitCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
-		c.dagClearCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand())
+		c.dagClearCommand(), c.dagMarkCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand())
 	return cmd
 }
 
@@ -368,19 +368,6 @@ func (c *client) dagSetPausedCommand(verb string, paused bool) *cobra.Command {
 		Use: verb + " DAG", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.done(c.api.PauseDAG(cmd.Context(), args[0], api.PauseRequest{Paused: paused}), "%s is %sd", args[0], verb)
-		},
-	}
-}
-
-func (c *client) dagClearCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "clear DAG RUN [TASK...]", Short: "Run tasks again, together with their downstream tasks", Args: cobra.MinimumNArgs(2),
-		Long: `Clears the named tasks of a run and all tasks downstream of them, so that they run again. Without
-TASK, it clears the tasks that failed.`,
-		Example: `  weir dag clear nightly last
-  weir dag clear nightly 2026-01-31 load`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.api.ClearRun(cmd.Context(), args[0], args[1], api.ClearRequest{Tasks: args[2:]}), "run %s of %s is cleared and continues", args[1], args[0])
 		},
 	}
 }

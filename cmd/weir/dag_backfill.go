@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +29,9 @@ ends it, and no flag resumes it. Runs that have already started continue.`,
 			if stop && q.Rerun {
 				return errors.New("--stop ends the backfill in progress: give --rerun in a command of its own")
 			}
+			if q.DryRun && (stop || q.From == "") {
+				return errors.New("--dry-run shows the plan of a new backfill: give its first day with --from, and leave out --stop")
+			}
 			if stop {
 				return c.done(c.api.StopBackfill(cmd.Context(), args[0]), "the backfill of %s is stopped", args[0])
 			}
@@ -35,6 +39,11 @@ ends it, and no flag resumes it. Runs that have already started continue.`,
 				q.AtOnce = 0
 			}
 			plan, err := c.api.Backfill(cmd.Context(), args[0], q)
+			if err == nil && q.DryRun {
+				return c.print(plan, func(w io.Writer) {
+					fmt.Fprintf(w, "the backfill of %s would run %d of %d intervals, and skip %d that have already run\n", args[0], plan.Runs, plan.Runs+plan.Skipped, plan.Skipped)
+				})
+			}
 			return c.done(err, "%s", describeBackfill(plan, args[0], q.Paused))
 		},
 	}
@@ -44,6 +53,7 @@ ends it, and no flag resumes it. Runs that have already started continue.`,
 	f.IntVar(&q.AtOnce, "at-once", 1, "maximum number of concurrent runs")
 	f.BoolVar(&q.Rerun, "rerun", false, "also run the intervals that have already run, and replace their runs")
 	f.BoolVar(&q.Paused, "pause", false, "pause the backfill, so that it starts no more runs")
+	f.BoolVar(&q.DryRun, "dry-run", false, "show how many runs the backfill would start, and change nothing")
 	f.BoolVar(&stop, "stop", false, "end the backfill")
 	return cmd
 }

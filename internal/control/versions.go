@@ -14,8 +14,8 @@ type Versions struct {
 // since 5 an attempt may have a head start, since 6 a region may restart by itself, since 7 also on another node,
 // since 8 schedules remember which intervals ran and archive their runs,
 // since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs,
-// since 11 there are projects and rebuilds.
-func Speaks() Versions { return Versions{1, Projects} }
+// since 11 there are projects and rebuilds, since 12 tasks can be marked.
+func Speaks() Versions { return Versions{1, Marks} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -28,6 +28,7 @@ const (
 	Recovery       = 9
 	SQLJobs        = 10
 	Projects       = 11
+	Marks          = 12
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

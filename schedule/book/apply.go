@@ -1,6 +1,7 @@
 package book
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -40,6 +41,8 @@ type Command struct {
 	Told     *Told     `json:"told,omitempty"`
 	Upgrade  *Upgrade  `json:"upgrade,omitempty"`
 	Archived *Archived `json:"archived,omitempty"`
+	Mark     *Mark     `json:"mark,omitempty"`
+	Stopped  *Stopping `json:"stopped,omitempty"`
 }
 
 // The commands.
@@ -142,7 +145,8 @@ type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-// An Answer has what became of each command: a Refusal, or the ID of a run that began.
+// An Answer has what became of each command: a Refusal, the ID of a run that began, or the names of
+// the tasks that a Clear or a Mark has changed.
 type Answer []any
 
 // A Book is the machine. It implements cluster.Applier.
@@ -233,7 +237,12 @@ func (s *State) do(c Command, at int64) (any, error) {
 	case c.End != nil:
 		return nil, s.ended(c.End, at)
 	case c.Clear != nil:
-		return nil, s.clear(c.Clear, at)
+		return s.clear(c.Clear, at)
+	case c.Mark != nil:
+		return s.mark(c.Mark, at)
+	case c.Stopped != nil:
+		s.Stopping = slices.DeleteFunc(s.Stopping, func(x Stopping) bool { return x == *c.Stopped })
+		return nil, nil
 	case c.Cancel != nil:
 		return nil, s.cancel(c.Cancel.Run, at)
 	case c.Late != nil:
@@ -425,8 +434,7 @@ func (s *State) ended(c *End, at int64) error {
 		return nil
 	}
 	c.Reason = strings.ToValidUTF8(c.Reason[:min(len(c.Reason), keptReason)], "")
-	t.Tries = append(t.Tries, Try{t.Try, t.First, at, t.Node, c.Reason})
-	t.Tries = t.Tries[max(0, len(t.Tries)-keptTries):]
+	t.endTry(at, c.Reason)
 	t.Phase, t.Since, t.Reason, t.Result, t.Follow, t.Chose, t.Due, t.Again = c.Phase, at, c.Reason, c.Result, c.Follow, c.Chose, 0, 0
 	if t.Phase == Failed && t.Spare > 0 && c.Due > 0 {
 		t.Phase, t.Spare, t.Due = Retrying, t.Spare-1, c.Due
@@ -435,59 +443,90 @@ func (s *State) ended(c *End, at int64) error {
 	return nil
 }
 
-func (s *State) clear(c *Clear, at int64) error {
-	r, err := s.toClear(c)
+func (t *Task) endTry(at int64, reason string) {
+	t.Tries = append(t.Tries, Try{t.Try, t.First, at, t.Node, reason})
+	t.Tries = t.Tries[max(0, len(t.Tries)-keptTries):]
+}
+
+// clear returns the tasks that are to run again, with those that a newer definition adds.
+func (s *State) clear(c *Clear, at int64) ([]string, error) {
+	r, err := s.toChange(c.Run, c.Restore)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	now := r.Definition
 	if d := s.DAGs[r.DAG]; d != nil && r.Phase.Over() {
 		now = d.Definition
 	}
 	def := s.Definitions[now]
-	for _, name := range c.Tasks {
-		if find(def, name) == nil {
-			return refuse("run %s has no task %q: there are %s", c.Run, name, strings.Join(slices.Sorted(maps.Keys(r.Tasks)), ", "))
-		}
+	if err := r.checkNames(def, c.Tasks); err != nil {
+		return nil, err
 	}
-	behind := descendants(def, c.Tasks)
-	tasks := map[string]*Task{}
-	for _, d := range def.Tasks {
-		if tasks[d.Name] = r.Tasks[d.Name]; tasks[d.Name] == nil {
-			tasks[d.Name] = &Task{Phase: Waiting}
-		}
-	}
+	behind, tasks := descendants(def, c.Tasks), r.tasksUnder(def)
 	for name, t := range tasks {
 		if behind[name] && (t.Phase == Running || slices.ContainsFunc(t.Items, func(x *Task) bool { return x.Phase == Running })) {
-			return refuse("task %s of %s runs: wait until it has ended, or cancel the run", name, c.Run)
+			return nil, refuse("task %s of %s runs: wait until it has ended, or cancel the run", name, c.Run)
 		}
 	}
-	for name, t := range tasks {
-		if behind[name] {
-			for _, x := range t.Items {
-				t.Try = max(t.Try, x.Try)
-			}
-			if t.Phase == Succeeded || c.Renew && s.Upgraded() && c.outdated(find(def, name), behind, now != r.Definition) {
-				t.Redone++
-			}
-			tasks[name] = &Task{Phase: Waiting, Try: t.Try, Tries: t.Tries, Redone: t.Redone}
+	var again []string
+	for _, d := range def.Tasks {
+		if t := tasks[d.Name]; behind[d.Name] {
+			tasks[d.Name] = t.cleared(t.Phase == Succeeded || c.Renew && s.Upgraded() && c.outdated(&d, behind, now != r.Definition))
+		}
+		if behind[d.Name] || r.Tasks[d.Name] == nil {
+			again = append(again, d.Name)
 		}
 	}
 	r.Definition, r.Tasks = now, tasks
-	r.Queued = r.Queued || s.Upgraded() && r.Phase.Over()
-	r.Phase, r.Ended, r.Late = Running, 0, true // who clears it knows
-	s.add(r)
+	s.reopen(r)
 	s.admit(r.DAG)
 	s.settle(r, at)
+	return again, nil
+}
+
+// checkNames refuses names that are not those of tasks in a definition for r.
+func (r *Run) checkNames(def *schedule.DAG, names []string) error {
+	for _, name := range names {
+		if find(def, name) == nil {
+			return refuse("run %s has no task %q: there are %s", r.Key(), name, strings.Join(slices.Sorted(maps.Keys(r.Tasks)), ", "))
+		}
+	}
 	return nil
+}
+
+// tasksUnder returns the tasks that r would have with a definition. The new ones are waiting.
+func (r *Run) tasksUnder(def *schedule.DAG) map[string]*Task {
+	tasks := map[string]*Task{}
+	for _, d := range def.Tasks {
+		tasks[d.Name] = cmp.Or(r.Tasks[d.Name], &Task{Phase: Waiting})
+	}
+	return tasks
+}
+
+// cleared returns t as it waits to run again. With renew, it has a new idempotency key.
+func (t *Task) cleared(renew bool) *Task {
+	next := &Task{Phase: Waiting, Try: t.Try, Tries: t.Tries, Redone: t.Redone}
+	for _, x := range t.Items {
+		next.Try = max(next.Try, x.Try)
+	}
+	if renew {
+		next.Redone++
+	}
+	return next
+}
+
+// reopen makes a run active that a user has changed. It may have ended, or come from the archive.
+func (s *State) reopen(r *Run) {
+	r.Queued = r.Queued || s.Upgraded() && r.Phase.Over()
+	r.Phase, r.Ended, r.Late = Running, 0, true // the user needs no alert that it is late
+	s.add(r)
 }
 
 // outdated reports whether a cleared task must repeat the writes that it committed before it failed.
 // That is so if an upstream task runs again. After a change of the definition it is so only for a
 // repeatable task: correcting a later statement must not repeat an INSERT.
 func (c *Clear) outdated(t *schedule.Task, cleared map[string]bool, redefined bool) bool {
-	return slices.ContainsFunc(t.After, func(upstream string) bool { return cleared[upstream] }) ||
-		redefined && slices.Contains(c.Repeatable, t.Name)
+	return follows(t, cleared) || redefined && slices.Contains(c.Repeatable, t.Name)
 }
 
 func (s *State) cancel(key string, at int64) error {

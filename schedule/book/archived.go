@@ -1,6 +1,10 @@
 package book
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/weirstream/weir/schedule"
+)
 
 // Archived says that the run history has a copy of an ended run, which the state then forgets.
 // It is refused if the run was cleared or replaced since the copy was made.
@@ -9,11 +13,13 @@ type Archived struct {
 	Order int    `json:"order"`
 }
 
-// Restore is an archived run that returns to the state, because it is cleared.
+// Restore is an archived run that returns to the state, because it is cleared or marked.
 type Restore struct {
 	Run *Run `json:"run"`
 	// Instance is that of the DAG to whose history the run belongs.
 	Instance int64 `json:"instance,omitempty"`
+	// Definition is the run's own, which only a Mark needs.
+	Definition *schedule.DAG `json:"definition,omitempty"`
 }
 
 // Unique returns a name together with an instance number, as object keys and process keys have it.
@@ -39,12 +45,12 @@ func (s *State) archived(c *Archived) error {
 	return nil
 }
 
-// toClear returns the run that a Clear names. An archived one is not added to the state yet.
-func (s *State) toClear(c *Clear) (*Run, error) {
-	if c.Restore != nil && s.Runs[c.Run] == nil {
-		if d := s.DAGs[c.Restore.Run.DAG]; d != nil && d.Instance == c.Restore.Instance {
-			return c.Restore.Run, nil
+// toChange returns the run that a Clear or a Mark names. An archived one is not added to the state yet.
+func (s *State) toChange(key string, archived *Restore) (*Run, error) {
+	if archived != nil && s.Runs[key] == nil {
+		if d := s.DAGs[archived.Run.DAG]; d != nil && d.Instance == archived.Instance {
+			return archived.Run, nil
 		}
 	}
-	return s.run(c.Run)
+	return s.run(key)
 }

@@ -130,9 +130,14 @@ func descendants(def *schedule.DAG, of []string) map[string]bool {
 		in[name] = true
 	}
 	for _, t := range def.Tasks { // those before a task stand before it
-		in[t.Name] = in[t.Name] || slices.ContainsFunc(t.After, func(b string) bool { return in[b] })
+		in[t.Name] = in[t.Name] || follows(&t, in)
 	}
 	return in
+}
+
+// follows reports whether a task is directly downstream of one of some tasks.
+func follows(t *schedule.Task, some map[string]bool) bool {
+	return slices.ContainsFunc(t.After, func(upstream string) bool { return some[upstream] })
 }
 
 // spread gives a mapped task an item for each element. In Airflow, the items of a mapped task that

@@ -21,6 +21,7 @@ type State struct {
 	News        []News                   `json:"news,omitempty"`     // that people are to hear
 	Told        int                      `json:"told,omitempty"`     // News that there were, ever
 	Instance    int64                    `json:"instance,omitempty"` // the newest that a DAG or a run was given
+	Stopping    []Stopping               `json:"stopping,omitempty"`
 
 	live map[string]*Run            // of Runs; what follows is found by them
 	of   map[string]map[string]*Run // by DAG

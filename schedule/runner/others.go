@@ -69,6 +69,9 @@ func (s *step) waits(b *book.State, run *book.Run, def *schedule.Task) string {
 	if run.Queued {
 		return "the run is queued, because the DAG has reached its max_active_runs"
 	}
+	if b.IsStopping(run, def.Name) {
+		return "it waits until its previous try has been stopped"
+	}
 	if !def.Past {
 		return ""
 	}

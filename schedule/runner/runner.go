@@ -220,7 +220,7 @@ func (r *Runner) append(do []book.Command) (book.Answer, error) {
 	}
 	if r.opts.Changed != nil {
 		r.opts.Changed(slices.ContainsFunc(do, func(c book.Command) bool {
-			return c.Start == nil && c.End == nil && c.Pass == nil && c.Late == nil && c.Told == nil && c.Archived == nil
+			return c.Start == nil && c.End == nil && c.Pass == nil && c.Late == nil && c.Told == nil && c.Archived == nil && c.Stopped == nil
 		}))
 	}
 	if a, ok := answer.(book.Answer); ok {

@@ -32,14 +32,15 @@ type house struct {
 	bytes int64
 	old   bool // some job managers know only version 1 of the book
 
-	mu    sync.Mutex
-	nodes []Node
-	ran   []string // keys, each once
-	had   map[string]bool
-	full  map[string]string // the newest key of each plain one
-	jobs  map[string]error
-	told  []string
-	table time.Time
+	mu      sync.Mutex
+	nodes   []Node
+	ran     []string // keys, each once
+	had     map[string]bool
+	full    map[string]string // the newest key of each plain one
+	jobs    map[string]error
+	told    []string
+	stopped []string // processes and jobs
+	table   time.Time
 	// version is that of table, records where a topic ends.
 	version, records int64
 	revoked          string // whose rights have ended
@@ -85,7 +86,13 @@ func (h *house) answer(f func(Process) *Ended) {
 	h.run = f
 }
 
-func (h *house) Forget(string, Process) {}
+func (h *house) Forget(_ string, p Process) { h.stop(p.Key) }
+
+func (h *house) stop(key string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.stopped = append(h.stopped, plain(key))
+}
 
 func (h *house) Submit(_ context.Context, _, mark, name string, j schedule.Job) error {
 	h.mu.Lock()
@@ -97,13 +104,13 @@ func (h *house) Submit(_ context.Context, _, mark, name string, j schedule.Job) 
 	return nil
 }
 
-func (h *house) State(_ context.Context, mark string, _ bool) (bool, error) {
+func (h *house) State(_ context.Context, mark string, endless bool) (bool, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return true, h.jobs[mark]
+	return !endless, h.jobs[mark]
 }
 
-func (h *house) Cancel(context.Context, string) {}
+func (h *house) Cancel(_ context.Context, mark string) { h.stop(mark) }
 
 func (h *house) Table(context.Context, string) (int64, time.Time, error) {
 	h.mu.Lock()

@@ -96,6 +96,9 @@ func (s *step) plan(b *book.State) {
 	for _, n := range b.News {
 		s.tell(b, n)
 	}
+	for _, x := range b.Stopping {
+		s.stop(x)
+	}
 	s.strays(b)
 }
 

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+func (c *client) dagClearCommand() *cobra.Command {
+	var q api.ClearRequest
+	cmd := &cobra.Command{
+		Use: "clear DAG RUN [TASK...]", Short: "Run tasks again, together with their downstream tasks", Args: cobra.MinimumNArgs(2),
+		Long: `Clears the named tasks of a run and all tasks downstream of them, so that they run again. Without
+TASK, it clears the tasks that failed.`,
+		Example: `  weir dag clear nightly last
+  weir dag clear nightly 2026-01-31 load --dry-run`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q.Tasks = args[2:]
+			changes, err := c.api.ClearTasks(cmd.Context(), args[0], args[1], q)
+			if err == nil && q.DryRun {
+				return c.printChanges(changes, "would run again")
+			}
+			return c.done(err, "run %s of %s is cleared and continues", args[1], args[0])
+		},
+	}
+	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "list the tasks that would run again, and change nothing")
+	return cmd
+}
+
+func (c *client) dagMarkCommand() *cobra.Command {
+	var q api.MarkRequest
+	cmd := &cobra.Command{
+		Use: "mark DAG RUN success|failed [TASK...]", Short: "Mark tasks or a run as succeeded or failed", Args: cobra.MinimumNArgs(3),
+		Long: `Sets the state of the named tasks, and stops those that are running. Marking a task as success lets
+its failed downstream tasks run again. A task that is marked as failed is not retried. Without TASK,
+the command marks the whole run. It lists the tasks whose state has changed.`,
+		Example: `  weir dag mark nightly last success check
+  weir dag mark nightly 2026-01-31 failed --dry-run`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q.State, q.Tasks = book.Phase(args[2]), args[3:]
+			changes, err := c.api.MarkTasks(cmd.Context(), args[0], args[1], q)
+			switch {
+			case err != nil:
+				return orTooOld(err)
+			case q.DryRun:
+				return c.printChanges(changes, "would change")
+			}
+			return c.printChanges(changes, "changed")
+		},
+	}
+	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "list the tasks whose state would change, and change nothing")
+	return cmd
+}
+
+func (c *client) printChanges(changes api.TaskChanges, verb string) error {
+	return c.print(changes, func(w io.Writer) {
+		if len(changes.Tasks) == 0 {
+			fmt.Fprintln(w, "no task", verb)
+			return
+		}
+		fmt.Fprintf(w, "these tasks %s: %s\n", verb, strings.Join(changes.Tasks, ", "))
+	})
+}
