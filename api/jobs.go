@@ -61,6 +61,14 @@ type JobRef struct {
 	Job dataflow.JobID `json:"jobid"`
 }
 
+// A RestoreRequest says where the last version of a pipeline is to start again.
+type RestoreRequest struct {
+	Savepoint   string `json:"savepoint,omitempty" doc:"A location as weir run --restore takes it. The default is the pipeline's newest checkpoint."`
+	Parallelism int    `json:"parallelism,omitempty" minimum:"0" doc:"The default parallelism of operators, if it is to differ from the last job's."`
+	SkipState   bool   `json:"allow_non_restored_state,omitempty" doc:"Drop the state of operators and fields that the job does not have."`
+	LoseOutput  bool   `json:"allow_lost_output,omitempty" doc:"Restore a savepoint although there is no record that its output was committed."`
+}
+
 // An Upload names an uploaded pack.
 type Upload struct {
 	Pack string `json:"pack" doc:"The value for the field pack of one request, which consumes the upload."`
@@ -120,6 +128,11 @@ func (c *Client) PreviewUpgrade(ctx context.Context, job string, r JobRequest) (
 // UpgradeJob lets a running job continue with another pack.
 func (c *Client) UpgradeJob(ctx context.Context, job string, r JobRequest) (JobRef, error) {
 	return call[JobRef](ctx, c, to("POST", "/jobs/{}/upgrade", job).withBody(r))
+}
+
+// RestoreJob runs the last version of a job's pipeline again. It does not wait until the new job runs.
+func (c *Client) RestoreJob(ctx context.Context, job string, r RestoreRequest) (JobRef, error) {
+	return call[JobRef](ctx, c, to("POST", "/jobs/{}/restore", job).withBody(r).ifSupported())
 }
 
 // CancelJob stops a job at once, without a savepoint.

@@ -41,6 +41,12 @@ func (m *Manager) Drained(name dataflow.Pipeline) bool {
 	return errors.As(err, new(*fsm.DrainedError))
 }
 
+// LostCheckpoints reports whether a pipeline has had checkpoints, and none of them is kept.
+func (m *Manager) LostCheckpoints(name dataflow.Pipeline) bool {
+	p := m.machine.pipeline(name)
+	return p != nil && p.Completed > 0 && p.Latest() == nil
+}
+
 // Numbering is what a pipeline has numbered so far. It is zero for a new pipeline.
 type Numbering struct {
 	KeyGroups int

@@ -76,15 +76,21 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	if s.Settings == nil {
 		s.Settings = old.Settings
 	}
-	for _, op := range old.Graph.Operators {
-		for _, chain := range old.Plan.Chains {
-			if s.Parallelism == 0 && op.Parallelism == 0 && chain.Operators[0] == op.Name {
-				s.Parallelism = chain.Parallelism
+	s.Parallelism = cmp.Or(s.Parallelism, defaultParallelism(old))
+	s.Options = unsaid(s.Options, old.Options)
+	return nil
+}
+
+// defaultParallelism returns that of the operators of a job which do not fix their own, or 0 if all do.
+func defaultParallelism(j *fsm.Job) int {
+	for _, op := range j.Graph.Operators {
+		for _, chain := range j.Plan.Chains {
+			if op.Parallelism == 0 && chain.Operators[0] == op.Name {
+				return chain.Parallelism
 			}
 		}
 	}
-	s.Options = unsaid(s.Options, old.Options)
-	return nil
+	return 0
 }
 
 // inherited adds to the refusal of a parameter that it comes from the version before, if it does.

@@ -29,6 +29,8 @@ func (s *server) jobOperations() []operation {
 			summary: "Check what another pack would do to a job's state, and start nothing"},
 		{name: "UpgradeJob", route: "POST /jobs/{id}/upgrade", role: token.Submitter, fails: submitting, handler: withBody(s.upgradeJob),
 			summary: "Let a running job continue with another pack"},
+		{name: "RestoreJob", route: "POST /jobs/{id}/restore", role: token.Submitter, fails: submitting, handler: withBody(s.restoreJob),
+			summary: "Run the last version of a pipeline again, from a savepoint or its newest checkpoint"},
 		{name: "RebuildTables", route: "POST /jobs/{id}/rebuild", role: token.Submitter, fails: submitting, handler: withBody(s.rebuildTables),
 			summary: "Let a job compute some of its tables again, and replace their rows"},
 		{name: "CancelJob", route: "PATCH /jobs/{id}", role: token.Operator, handler: withQuery(s.cancelJob),
@@ -87,6 +89,13 @@ func (s *server) upgradeJob(r *http.Request, req api.JobRequest) (api.JobRef, er
 	return api.JobRef{Job: id}, err
 }
 
+func (s *server) restoreJob(r *http.Request, req api.RestoreRequest) (api.JobRef, error) {
+	id, err := s.cluster.Restore(r.Context(), r.PathValue("id"), req)
+	note(r, "jobid", string(id))
+	note(r, "restore", savepoint.Public(req.Savepoint))
+	return api.JobRef{Job: id}, err
+}
+
 func (s *server) previewUpgrade(r *http.Request, req api.JobRequest) (*api.Preview, error) {
 	defer uploads(s.Uploads).remove(req.Pack)
 	return s.cluster.Preview(r.Context(), node.RunRequest(req), r.PathValue("id"))
@@ -94,9 +103,8 @@ func (s *server) previewUpgrade(r *http.Request, req api.JobRequest) (*api.Previ
 
 func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.RebuildStarted, error) {
 	note(r, "tables", strings.Join(req.Tables, " "))
-	if req.DryRun {
-		note(r, "dry_run", "true")
-	} else if req.Upgrade != nil {
+	noteDryRun(r, req.DryRun)
+	if !req.DryRun && req.Upgrade != nil {
 		defer uploads(s.Uploads).remove(req.Upgrade.Pack)
 	}
 	return s.cluster.Rebuild(r.Context(), r.PathValue("id"), req)

@@ -48,7 +48,7 @@ func clientCommands() []*cobra.Command {
 	c := new(client)
 	dag := c.dagCommand()
 	cmds := []*cobra.Command{
-		c.runCommand(), c.planCommand(), c.upgradeCommand(), c.listCommand(), c.nodesCommand(), c.infoCommand(), c.whyCommand(), c.logCommand(), c.profileCommand(), c.cancelCommand(), c.stopCommand(), c.rescaleCommand(),
+		c.runCommand(), c.planCommand(), c.upgradeCommand(), c.listCommand(), c.nodesCommand(), c.infoCommand(), c.whyCommand(), c.logCommand(), c.profileCommand(), c.cancelCommand(), c.stopCommand(), c.restoreCommand(), c.rescaleCommand(),
 		c.savepointCommand(), c.stateCommand(), c.checkpointCommand(), c.tokenCommand(), c.auditCommand(), c.historyCommand(), c.errorsCommand(), c.originCommand(), c.applyCommand(), c.recoverClusterCommand(), c.rebuildCommand(), dag,
 		c.statusCommand(),
 	}

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/web"
+)
+
+// A job is restored without its file, with its state, its options and its parallelism.
+func TestRestore(t *testing.T) {
+	f, c := newIDFlow(t), startSaving(t, node.Options{Dir: t.TempDir()})
+	c.ok("run", f.file, "-d", "-p", "2", "--max-restarts", "7")
+	noError(t, os.Remove(f.file))
+	f.feed(c, 1, 10)
+	if _, err := web.Client(c.api).WithToken(c.keeper.Secret).RestoreJob(t.Context(), "ids", api.RestoreRequest{}); !errors.Is(err, api.Conflict) {
+		t.Errorf("restoring a running job: %v, want a conflict", err)
+	}
+	restored := func(parallelism, last int, flags ...string) {
+		t.Helper()
+		c.ok(append([]string{"restore", "ids", "-d"}, flags...)...)
+		rows, j := f.feed(c, last-15, last), c.Jobs.Live("ids")
+		if got := j.Plan.Chains[len(j.Plan.Chains)-1].Parallelism; rows != last || got != parallelism || j.Options.MaxRestarts != 7 {
+			t.Errorf("%d rows at parallelism %d with %+v, want %d at %d", rows, got, j.Options, last, parallelism)
+		}
+	}
+	c.ok("stop", "ids")
+	c.refused("needs the role submitter", "restore", "ids", c.as(token.Operator))
+	c.refused("there is no savepoint", "restore", "ids", "--from", "pipelines/ids/none")
+	restored(2, 20)
+	restored(3, 30, "--from", c.ok("stop", "ids", "--to", t.TempDir()), "-p", "3")
+
+	other := newIDFlow(t)
+	c.ok("run", other.file, "--name", "other")
+	c.ok("checkpoint", "other")
+	c.ok("cancel", "other")
+	c.refused("the checkpoints of other are deleted", "restore", "other")
+}

@@ -1,0 +1,40 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+)
+
+// Restore runs the last version of a pipeline again, from the pack that the cluster has kept. The job is named by its
+// id or its pipeline.
+func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreRequest) (dataflow.JobID, error) {
+	if req.Parallelism < 0 {
+		return "", api.Errorf(api.InvalidRequest, "a job cannot have the parallelism %d: want at least 1", req.Parallelism)
+	}
+	info, err := c.Jobs.Job(job)
+	if err != nil {
+		return "", err
+	}
+	last := c.Jobs.Last(info.Pipeline)
+	switch {
+	case last == nil:
+		return "", api.Errorf(api.NotFound, "the cluster no longer has a job of %s: start it with weir run", info.Pipeline)
+	case !last.Phase.Terminal():
+		return "", api.Errorf(api.Conflict, "%s is %s as %s: stop it first, with weir stop %[1]s", last.Pipeline, last.Phase, last.ID)
+	case req.Savepoint == "" && c.Jobs.LostCheckpoints(last.Pipeline):
+		return "", fmt.Errorf("the checkpoints of %s are deleted, as after weir cancel: name a savepoint to restore, or start it from scratch with weir run --fresh", last.Pipeline)
+	}
+	kept, err := jobRuntime{c}.packOf(ctx, last)
+	if err != nil {
+		return "", api.Wrap(api.Internal, err)
+	}
+	return c.Run(ctx, RunRequest{
+		Pack: cmp.Or(kept, last.Pack), Name: string(last.Pipeline), Params: last.Params, Options: last.Options,
+		Parallelism: cmp.Or(req.Parallelism, defaultParallelism(last)), Bounded: c.inputsEnd(&last.Graph),
+		Restore: req.Savepoint, SkipState: req.SkipState, LoseOutput: req.LoseOutput,
+	})
+}
