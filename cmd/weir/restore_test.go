@@ -7,6 +7,8 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/web"
 )
@@ -39,4 +41,21 @@ func TestRestore(t *testing.T) {
 	c.ok("checkpoint", "other")
 	c.ok("cancel", "other")
 	c.refused("the checkpoints of other are deleted", "restore", "other")
+}
+
+// A Go job is restored, and so is an SQL job whose plan was derived from an earlier version.
+func TestRestoreGoAndSQLJobs(t *testing.T) {
+	testenv.Part(t, "readers")
+	r := newRebuildRig(t)
+	r.submit("shop", fsm.Restart{})
+	r.holds("by_go", 20)
+	r.run("total.sql", "CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM by_go;", "total", 20)
+	r.run("total.sql", "CREATE MATERIALIZED VIEW total AS SELECT sum(2 * n) AS n FROM by_go;", "total", 40)
+	for _, job := range []string{"shop", "total"} {
+		r.says("", "stop", job)
+		r.says("job-", "restore", job)
+	}
+	r.add(5)
+	r.holds("total", 50)
+	r.is("by_go", 25, 25)
 }
