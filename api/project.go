@@ -158,6 +158,7 @@ type Rebuild struct {
 	Kind   ResourceKind `json:"kind"`
 	Name   string       `json:"name"`
 	Tables []string     `json:"tables"`
+	Error  string       `json:"error,omitempty" doc:"Why it failed when a job manager last drove it."`
 }
 
 // DatasetsRequest has the topics and tables that a project declares.

@@ -26,3 +26,22 @@ type RebuildStarted struct {
 func (c *Client) RebuildTables(ctx context.Context, pipeline string, r RebuildRequest) (RebuildStarted, error) {
 	return call[RebuildStarted](ctx, c, to("POST", "/jobs/{}/rebuild", pipeline).withBody(r))
 }
+
+// A RebuildDatasetsRequest asks for the rebuild of some tables of a project, and of all that depend on them.
+type RebuildDatasetsRequest struct {
+	Datasets []string `json:"datasets" required:"true" doc:"Their names, such as gold.revenue."`
+	DryRun   bool     `json:"dry_run,omitempty" doc:"Only check the plan and return it."`
+}
+
+// A RebuildPlan says what the rebuild of some datasets does.
+type RebuildPlan struct {
+	Project     string   `json:"project"`
+	Description []string `json:"description" nullable:"false" doc:"The sentences that weir rebuild prints as its plan."`
+	Tables      []string `json:"tables" nullable:"false" doc:"All tables that are replaced."`
+}
+
+// RebuildDatasets lets the leader carry out a whole rebuild, and does not wait for it. Until it has finished,
+// ProjectStatus has the problem RebuildUnfinished.
+func (c *Client) RebuildDatasets(ctx context.Context, r RebuildDatasetsRequest) (RebuildPlan, error) {
+	return call[RebuildPlan](ctx, c, to("POST", "/rebuilds").withBody(r).ifSupported())
+}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
@@ -10,6 +11,9 @@ import (
 
 // Secrets returns the store that resolves references to secrets, and hides their values again.
 func (c *Cluster) Secrets() *secret.Store { return c.opts.Secrets }
+
+// Log returns the log of this process.
+func (c *Cluster) Log() *slog.Logger { return c.opts.Log }
 
 // MayRead returns why the caller of ctx may not read the table that a job names by path, or nil.
 func (c *Cluster) MayRead(ctx context.Context, path string) error {

@@ -37,7 +37,8 @@ var (
 		"openlineage": setting,
 		"resources":   fields{"outputs": outputFields.filter, "checks": namesDataset.filter}.showing("kind", "name", "file", "digest", "submitted").filter,
 		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
-	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "rebuilds")
+		"rebuilds":    fields{"error": masked}.showing("id", "kind", "name", "tables").filter,
+	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied")
 )
 
 func (s *server) projectOperations() []operation {
@@ -53,6 +54,8 @@ func (s *server) projectOperations() []operation {
 			summary: "Get what is broken in a project, and the freshness, lag, dead letters and late rows of its datasets"},
 		{name: "PutProject", route: "POST /projects", role: token.Submitter, maxBytes: maxProjectBytes, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.putProject),
 			summary: "Store the next record of a project"},
+		{name: "RebuildDatasets", route: "POST /rebuilds", role: token.Submitter, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.rebuildDatasets),
+			summary: "Compute tables of a project and all that depend on them again, in the background"},
 		{name: "ApplyDatasets", route: "POST /datasets", role: token.Submitter, maxBytes: maxProjectBytes, fails: slow, handler: withBody(s.applyDatasets),
 			summary: "Compare topics and tables with their definitions, and create or alter them"},
 	}
@@ -144,8 +147,6 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 	for what, all := range names {
 		note(r, what, strings.Join(all, " "))
 	}
-	if req.DryRun {
-		note(r, "dry_run", "true")
-	}
+	noteDryRun(r, req.DryRun)
 	return api.DatasetChanges{Changes: changes}, err
 }

@@ -46,6 +46,9 @@ type server struct {
 	changes   *changeFeed
 	letters   letterCounts
 
+	routes     http.Handler // this whole API
+	rebuilding sync.Map     // has the names of the projects whose rebuilds this leader drives
+
 	reads, statements, queues, streams gate
 }
 
@@ -59,7 +62,8 @@ func New(c *node.Cluster, o Options) http.Handler {
 		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
 	})
 	s.changes = newChangeFeed(s.leaderAddress, s.survey)
-	return newRouter(s.tokens, o.Audit, s.operations())
+	s.routes = newRouter(s.tokens, o.Audit, s.operations())
+	return s.routes
 }
 
 // Front returns what users reach at the address of Options.JobManager, which need not lead. It serves the probes and

@@ -220,5 +220,5 @@ func (o projectOperations) AwaitViews(ctx context.Context, job string) error {
 }
 
 func (o projectOperations) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
-	return o.c.rebuild(ctx, r, req, dry)
+	return orTooOld(o.c.rebuildDriver().Rebuild(ctx, r, req, dry))
 }

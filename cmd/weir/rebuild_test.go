@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/web"
 )
 
 // A rebuildRig runs jobs over the topic "in", whose records each have n = 1, and records them as a project.
@@ -120,6 +121,11 @@ func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 	r.add(10)
 	r.holds("gold/sums", 120)
 	r.is("silver/rows", 40, 120)
+
+	r.says("is upgraded", "upgrade", "rows", r.write("rows.yaml", copyFlow("rows", "n * 4", sinks)))
+	must(web.Client(apiOf(r.Cluster, nil, t.TempDir(), nil)).RebuildDatasets(r.Context(), api.RebuildDatasetsRequest{Datasets: []string{"bronze.rows"}}))
+	r.eventually("the leader's rebuild", func() bool { return len(must(r.Cluster.Projects().Get(r.Context(), "shop")).Rebuilds) == 0 })
+	r.is("gold/sums", 5, 160)
 }
 
 // A rebuild continues through a restart of the cluster and an upgrade, and also starts from a stopped job.

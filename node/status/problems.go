@@ -71,7 +71,7 @@ func (in *inspection) apply() {
 	}
 	for _, r := range in.Rebuilds {
 		p := api.Problem{Kind: api.RebuildUnfinished, ID: string(r.Kind) + "/" + r.Name, Help: "apply", Since: in.At,
-			Summary: "the rebuild of " + strings.Join(r.Tables, ", ") + " has not finished"}
+			Summary: "the rebuild of " + strings.Join(r.Tables, ", ") + " has not finished", Cause: r.Error}
 		if in.State == api.Applied {
 			p.Help = "rebuild " + strings.Join(r.Tables, " ")
 		}

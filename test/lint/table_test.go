@@ -136,6 +136,7 @@ var houses = []house{
 	{row: 6, path: "project/lineage", also: []string{"rel/lower", "flow", "jobfile", "sqljob"}, never: engine},
 	{row: 6, path: "project/openlineage", also: []string{"project/lineage"}},
 	{row: 6, path: "project/rebuild", also: []string{"project/lineage"}, only: within("api", "project/lineage")},
+	{row: 6, path: "project/rebuild/drive", also: []string{"project/lineage", "project/rebuild", "rel/lower", "sqljob"}},
 	{row: 7, path: "project"},
 	{row: 6, path: "browse", never: engine},
 	{row: 7, path: "deadletter"},

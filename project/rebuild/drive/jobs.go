@@ -1,11 +1,10 @@
-package main
+package drive
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -15,71 +14,49 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sqljob"
 )
 
 const (
-	rebuildPoll = 100 * time.Millisecond
-	// rebuildRestarts is after how many restarts without a checkpoint the wait for a rebuild ends.
-	rebuildRestarts = 5
+	pollEvery = 100 * time.Millisecond
+	// maxRestarts is after how many restarts without a checkpoint the wait for a rebuild ends.
+	maxRestarts = 5
 )
 
-// rebuild computes the tables of one job or DAG again, and waits until they are replaced. If req is not nil, the job is
-// upgraded to it in the same step. With dry it only returns why it would refuse. It can be called again for the same r.
-func (c *client) rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
-	for _, name := range r.Tables {
-		if lineage.Parse(name).Kind != api.TableDataset {
-			return fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", name)
-		}
-	}
-	switch r.Kind {
-	case api.DAGResource:
-		return c.rebuildTasks(ctx, r, dry)
-	case api.JobResource:
-		started, err := c.startRebuild(ctx, r, req, dry)
-		if err != nil || dry {
-			return err
-		}
-		return c.during("rebuilding "+strings.Join(r.Tables, ", "), func() error { return c.awaitRebuild(ctx, started) })
-	}
-	return fmt.Errorf("the %s %s has nothing to rebuild: only jobs and DAGs have", r.Kind, r.Name)
-}
-
-func (c *client) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
+func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
 	send := func() (err error) {
-		started, err = c.api.RebuildTables(ctx, r.Name, api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry})
-		return orTooOld(err)
+		started, err = d.API.RebuildTables(ctx, r.Name, api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry})
+		return err
 	}
 	if req != nil { // an upload is lost with its leader
 		err = send()
 	} else {
-		err = c.api.AcrossLeaders(ctx, send)
+		err = d.API.AcrossLeaders(ctx, send)
 	}
 	return started, err
 }
 
 // awaitRebuild waits until a job has replaced the tables that it rebuilds. The job does that whether or not anybody
 // waits, at a checkpoint. This asks for checkpoints, at growing intervals, so that a short rebuild is over soon.
-func (c *client) awaitRebuild(ctx context.Context, started api.RebuildStarted) error {
+func (d Driver) awaitRebuild(ctx context.Context, started api.RebuildStarted) error {
 	id, w := string(started.Job), rebuildWatch{ends: started.Ends, restarts: -1}
 	for round, next := 0, 2; ; round++ {
-		var j jobmanager.Info
-		err := c.api.AcrossLeaders(ctx, func() (err error) {
-			j, err = c.job(ctx, id)
+		var j api.Job
+		err := d.API.AcrossLeaders(ctx, func() (err error) {
+			j, err = d.API.Job(ctx, id)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("%w; the rebuild continues without this command", err)
 		}
-		if done, err := w.step(&j); done || err != nil {
+		if done, err := w.step(&j.JobInfo); done || err != nil {
 			return err
 		}
 		if j.Phase == fsm.Running && !w.ends && (round >= next || w.published) {
 			next = round + min(max(round/2, 2), 100)
-			_, _ = c.api.TakeCheckpoint(ctx, id) // if it fails, the job takes another
+			_, _ = d.API.TakeCheckpoint(ctx, id) // if it fails, the job takes another
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), rebuildPoll); err != nil {
+		if err := clock.Sleep(ctx, clock.Wall(), pollEvery); err != nil {
 			return err
 		}
 	}
@@ -108,7 +85,7 @@ func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
 		return true, nil // views are replaced by the first commit after their old nodes are gone
 	case !w.published && (last.Epoch > w.newest || w.restarts < 0):
 		w.newest, w.restarts = last.Epoch, j.Restarts
-	case j.Restarts-w.restarts >= rebuildRestarts:
+	case j.Restarts-w.restarts >= maxRestarts:
 		return false, errors.New(string(j.ID) + " keeps failing, and its old tables stay until it runs: " + firstLine(j.Reason))
 	}
 	w.published = !w.ends && !stagesViews && !delta.Replaces(&j.Plan.Graph)

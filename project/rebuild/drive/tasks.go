@@ -1,4 +1,4 @@
-package main
+package drive
 
 import (
 	"cmp"
@@ -21,15 +21,15 @@ type rerun struct {
 	runs   []api.Run // oldest interval first
 }
 
-// rebuildTasks is rebuild for a DAG. Its tasks replace what they write, so running them twice does no harm.
-func (c *client) rebuildTasks(ctx context.Context, r api.Rebuild, dry bool) error {
-	again, err := c.planRerun(ctx, r)
+// rebuildTasks is Rebuild for a DAG. Its tasks replace what they write, so running them twice does no harm.
+func (d Driver) rebuildTasks(ctx context.Context, r api.Rebuild, dry bool) error {
+	again, err := d.planRerun(ctx, r)
 	if err != nil || dry {
 		return err
 	}
 	for _, run := range again.runs {
-		err := c.during(fmt.Sprintf("rebuilding %s in the run %s of %s", strings.Join(r.Tables, ", "), run.ID, r.Name), func() error {
-			return c.api.AcrossLeaders(ctx, func() error { return c.rerunTasks(ctx, run, again.tasks) })
+		err := d.during(fmt.Sprintf("rebuilding %s in the run %s of %s", strings.Join(r.Tables, ", "), run.ID, r.Name), func() error {
+			return d.API.AcrossLeaders(ctx, func() error { return d.rerunTasks(ctx, run, again.tasks) })
 		})
 		if err != nil {
 			return err
@@ -39,12 +39,12 @@ func (c *client) rebuildTasks(ctx context.Context, r api.Rebuild, dry bool) erro
 }
 
 // planRerun finds the tasks and the runs that rebuild some tables, or says why there are none.
-func (c *client) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err error) {
+func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err error) {
 	var outputs []api.Output
 	var dag api.DAG
-	err = c.api.AcrossLeaders(ctx, func() (err error) {
-		if outputs, err = c.outputsOfDAG(ctx, r.Name); err == nil {
-			dag, err = c.api.DAG(ctx, r.Name, api.DAGParams{})
+	err = d.API.AcrossLeaders(ctx, func() (err error) {
+		if outputs, err = d.outputsOfDAG(ctx, r.Name); err == nil {
+			dag, err = d.API.DAG(ctx, r.Name, api.DAGParams{})
 		}
 		return err
 	})
@@ -70,16 +70,16 @@ func (c *client) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err
 	if err := errors.Join(errs...); err != nil {
 		return again, fmt.Errorf("rebuilding %s runs its tasks and those after them again, but %w", strings.Join(r.Tables, ", "), err)
 	}
-	err = c.api.AcrossLeaders(ctx, func() (err error) {
-		again.runs, err = c.runsOf(ctx, r.Name, again.tasks, everyRun)
+	err = d.API.AcrossLeaders(ctx, func() (err error) {
+		again.runs, err = d.runsOf(ctx, r.Name, again.tasks, everyRun)
 		return err
 	})
 	return again, err
 }
 
 // outputsOfDAG returns what a DAG writes, as the record of its project has it.
-func (c *client) outputsOfDAG(ctx context.Context, dag string) ([]api.Output, error) {
-	all, err := c.api.Projects(ctx)
+func (d Driver) outputsOfDAG(ctx context.Context, dag string) ([]api.Output, error) {
+	all, err := d.API.Projects(ctx)
 	for _, p := range all.Projects {
 		for _, r := range p.Resources {
 			if r.Kind == api.DAGResource && r.Name == dag {
@@ -104,9 +104,9 @@ func tasksBehind(all []api.Task, first []string) []string {
 }
 
 // runsOf returns the runs in which one of some tasks was tried: all that the cluster keeps, or that of the last interval.
-func (c *client) runsOf(ctx context.Context, dag string, tasks []string, all bool) (runs []api.Run, err error) {
+func (d Driver) runsOf(ctx context.Context, dag string, tasks []string, all bool) (runs []api.Run, err error) {
 	for page := (api.Runs{}); ; {
-		if page, err = c.api.Runs(ctx, dag, api.RunParams{Before: page.Next}); err != nil {
+		if page, err = d.API.Runs(ctx, dag, api.RunParams{Before: page.Next}); err != nil {
 			return nil, err
 		}
 		for _, run := range page.Runs {
@@ -126,26 +126,26 @@ func (c *client) runsOf(ctx context.Context, dag string, tasks []string, all boo
 }
 
 // awaitRunOver returns a run once it is over.
-func (c *client) awaitRunOver(ctx context.Context, dag, id string) (api.Run, error) {
+func (d Driver) awaitRunOver(ctx context.Context, dag, id string) (api.Run, error) {
 	for {
-		run, err := c.api.Run(ctx, dag, id)
+		run, err := d.API.Run(ctx, dag, id)
 		if err != nil || run.Phase.Over() {
 			return run, err
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), rebuildPoll); err != nil {
+		if err := clock.Sleep(ctx, clock.Wall(), pollEvery); err != nil {
 			return run, err
 		}
 	}
 }
 
 // rerunTasks clears some tasks of a run once that is over, and waits until they have succeeded.
-func (c *client) rerunTasks(ctx context.Context, run api.Run, tasks []string) error {
-	run, err := c.awaitRunOver(ctx, run.DAG, run.ID)
+func (d Driver) rerunTasks(ctx context.Context, run api.Run, tasks []string) error {
+	run, err := d.awaitRunOver(ctx, run.DAG, run.ID)
 	if err == nil {
-		err = c.api.ClearRun(ctx, run.DAG, run.ID, api.ClearRequest{Tasks: tasks})
+		err = d.API.ClearRun(ctx, run.DAG, run.ID, api.ClearRequest{Tasks: tasks})
 	}
 	if err == nil {
-		run, err = c.awaitRunOver(ctx, run.DAG, run.ID)
+		run, err = d.awaitRunOver(ctx, run.DAG, run.ID)
 	}
 	if err != nil {
 		return err

@@ -1,0 +1,203 @@
+package drive
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/rebuild"
+	"github.com/weirstream/weir/rel/lower"
+)
+
+// A Plan is what weir rebuild does, and prints.
+type Plan struct {
+	Project   string          `json:"project"`
+	Resumed   bool            `json:"resumed,omitempty"` // the same command has done the steps before these
+	Steps     []Step          `json:"steps"`
+	Followers []string        `json:"followers,omitempty"`
+	Readers   []ForeignReader `json:"append_only_readers,omitempty"`
+
+	record api.Project
+}
+
+// A Step is the part of a plan for one job or DAG.
+type Step struct {
+	api.Rebuild
+	Tasks []string `json:"tasks,omitempty"` // of a DAG, which run again
+	Runs  []string `json:"runs,omitempty"`  // in which they do
+	Done  bool     `json:"done"`
+}
+
+// A ForeignReader is a job that is not rebuilt, and that cannot follow the replacement of a table.
+type ForeignReader struct {
+	Job   dataflow.Pipeline `json:"job"`
+	Table string            `json:"table"`
+}
+
+// Tables returns all that the plan replaces, in the order of its steps.
+func (p *Plan) Tables() (all []string) {
+	for _, s := range p.Steps {
+		for _, table := range s.Tables {
+			if !slices.Contains(all, table) {
+				all = append(all, table)
+			}
+		}
+	}
+	return all
+}
+
+// Description returns the plan in sentences.
+func (p *Plan) Description() (lines []string) {
+	if p.Resumed {
+		lines = append(lines, "This finishes a rebuild that was interrupted.")
+	}
+	for i, s := range p.Steps {
+		how := ""
+		switch tasks := strings.Join(s.Tasks, ", "); {
+		case s.Kind != api.DAGResource:
+		case len(s.Runs) == 0:
+			how = " at its next run, because it has no run to repeat"
+		case len(s.Runs) == 1:
+			how = fmt.Sprintf(" by running %s again in the run %s", tasks, s.Runs[0])
+		default:
+			how = fmt.Sprintf(" by running %s again in its %d runs from %s to %s", tasks, len(s.Runs), s.Runs[0], s.Runs[len(s.Runs)-1])
+		}
+		lines = append(lines, fmt.Sprintf("%d. The %s %s rebuilds %s%s.", i+1, s.Kind, s.Name, strings.Join(s.Tables, ", "), how))
+	}
+	for _, name := range p.Followers {
+		lines = append(lines, name+" follows the replacement, and is not rebuilt.")
+	}
+	for _, r := range p.Readers {
+		lines = append(lines, fmt.Sprintf("The job %s is not part of this rebuild, and takes only the appends of %s: rebuild its tables afterwards, or run it with --fresh.", r.Job, r.Table))
+	}
+	return lines
+}
+
+// Plan returns the checked plan for a target. It begins with the steps that earlier rebuilds have left.
+func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
+	record, datasets := t.Project, t.datasets
+	if record.State == api.Applying {
+		return nil, fmt.Errorf("an apply of the project %s is running or was interrupted: let weir apply finish first", record.Name)
+	}
+	planned, err := rebuild.Of(&record, datasets)
+	if err != nil {
+		return nil, err
+	}
+	// The ids of the steps begin with a digest of the request, by which the same command knows its own.
+	request := fmt.Sprintf("%.4x-", sha256.Sum256(fmt.Append(nil, datasets)))
+	plan := &Plan{Project: record.Name, record: record}
+	plan.Resumed = slices.ContainsFunc(record.Rebuilds, func(r api.Rebuild) bool { return strings.HasPrefix(r.ID, request) })
+	for _, r := range record.Rebuilds {
+		r.Error = ""
+		plan.Steps = append(plan.Steps, Step{Rebuild: r})
+	}
+	for _, r := range planned.Steps {
+		if r.ID = request + rand.Text(); !plan.Resumed {
+			plan.Steps = append(plan.Steps, Step{Rebuild: r})
+		}
+	}
+	for _, follower := range planned.Followers {
+		plan.Followers = append(plan.Followers, follower.String())
+	}
+	var errs []error
+	for i := range plan.Steps {
+		errs = append(errs, d.checkStep(ctx, plan, &plan.Steps[i]))
+	}
+	return plan, errors.Join(errs...)
+}
+
+// A Target is some datasets of one project that are to be rebuilt.
+type Target struct {
+	Project  api.Project
+	datasets []api.Dataset // sorted
+}
+
+// Find resolves the names of some datasets.
+func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) {
+	var all api.Projects
+	err = d.API.AcrossLeaders(ctx, func() (err error) {
+		all, err = d.API.Projects(ctx)
+		return err
+	})
+	if err != nil {
+		return t, err
+	}
+	if len(all.Projects) == 0 {
+		return t, errors.New("the cluster has no project, and only the tables of one can be rebuilt: run weir apply in the project's folder first")
+	}
+	var resources []api.Resource
+	for _, p := range all.Projects {
+		resources = append(resources, p.Resources...)
+	}
+	graph := lineage.NewGraph(resources)
+	for _, name := range names {
+		set, err := graph.Resolve(name)
+		if err != nil {
+			return t, err
+		}
+		i := slices.IndexFunc(all.Projects, func(p api.Project) bool { return lineage.NewGraph(p.Resources).Writers(set) != nil })
+		switch {
+		case i < 0:
+			return t, fmt.Errorf("no job or task of a project writes %s: name the tables that are computed from it", set)
+		case t.Project.Name != "" && t.Project.Name != all.Projects[i].Name:
+			return t, fmt.Errorf("%s belongs to the project %s, and %s to %s: rebuild one project at a time", t.datasets[0], t.Project.Name, set, all.Projects[i].Name)
+		}
+		t.Project, t.datasets = all.Projects[i], append(t.datasets, set)
+	}
+	slices.SortFunc(t.datasets, api.Dataset.Compare)
+	t.datasets = slices.Compact(t.datasets)
+	return t, nil
+}
+
+// checkStep returns why a step would be refused, and adds to the plan what the cluster says of it.
+func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
+	if s.Kind == api.DAGResource {
+		again, err := d.planRerun(ctx, s.Rebuild)
+		s.Tasks = slices.Concat(again.tasks, again.behind)
+		for _, run := range again.runs {
+			s.Runs = append(s.Runs, run.ID)
+		}
+		return err
+	}
+	answer, err := d.startRebuild(ctx, s.Rebuild, nil, true)
+	errs := []error{err}
+	for _, r := range answer.Readers {
+		reader := ForeignReader{r.Pipeline, r.Table}
+		if slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Kind == api.JobResource && s.Name == string(r.Pipeline) }) {
+			errs = append(errs, d.checkReader(ctx, r))
+		} else if !slices.Contains(plan.Readers, reader) {
+			plan.Readers = append(plan.Readers, reader)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkReader refuses a source that takes only appends and leads to a sink outside the lake. The record does not show
+// that where a view of the same job lies between the two.
+func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
+	j, err := d.API.Job(ctx, string(r.Pipeline))
+	if err != nil {
+		return err
+	}
+	g, reached := &j.Plan.Graph, map[dataflow.OperatorID]bool{r.Source: true}
+	for _, op := range g.Operators { // in topological order
+		for _, edge := range g.Out(op.Name) {
+			reached[g.Edges[edge].To] = reached[g.Edges[edge].To] || reached[op.Name]
+		}
+		for _, set := range lineage.OfOperator(op, builtin.Connectors()) {
+			if reached[op.Name] && op.Kind == dataflow.KindSink && !lower.IsQueue(&op) && set.Kind != api.TableDataset {
+				return rebuild.CannotFollow(string(r.Pipeline), set.String(), r.Table)
+			}
+		}
+	}
+	return nil
+}
