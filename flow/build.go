@@ -65,10 +65,16 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = lower.Build(g, plan, lower.Options{
-		Pipeline: f.Name, Connectors: f.connectors, Lake: f.lake, User: f.user, Buffer: f.buffer,
-		SampleTable: f.SampleTable(), Secrets: f.secrets(params), Replay: f.again, Test: test,
-		Functions: f.used, Python: f.python,
-	})
+	o := f.lowering(params)
+	o.Test = test
+	_, err = lower.Build(g, plan, o)
 	return err
+}
+
+func (f *Flow) lowering(params map[string]string) lower.Options {
+	return lower.Options{
+		Pipeline: f.Name, Connectors: f.connectors, Lake: f.lake, User: f.user, Buffer: f.buffer,
+		SampleTable: f.SampleTable(), Secrets: f.secrets(params), Replay: f.again,
+		Functions: f.used, Python: f.python,
+	}
 }

@@ -24,6 +24,7 @@ type sink struct {
 	faulty   bool         // the settings have faults, which hide those that the Spec would find
 	out      *spec.Output // nil until it is opened
 	changes  bool         // it applies deletes
+	planned  []*rel.Node
 
 	ignoresDeletes bool // it has a key and could apply them, but the flow handles changes itself
 
@@ -126,7 +127,9 @@ func (c *compiler) planSinks(rows *shape, reshaped bool) {
 			in = in.with(c.add(s.key, "", rows.node.Name+" to "+s.name, rel.Branch{Output: s.name}, in.node))
 		}
 		if in != nil {
+			before := len(c.plan.Nodes)
 			c.planSink(s, in, reshaped)
+			s.planned = c.plan.Nodes[before:]
 		}
 	}
 }

@@ -27,6 +27,7 @@ var common = []Setting{
 // A source is one that the file names.
 type source struct {
 	name     string
+	line     int
 	settings *Settings
 	input    *spec.Input
 	columns  []column.Field // declared fields, the text of a line, and metadata; a nullable one may be missing
@@ -65,7 +66,7 @@ func (c *compiler) readSource(name string, n *yaml.Node) {
 	if key == nil {
 		return
 	}
-	s, connector := &source{name: name}, c.flow.connectors.Source(key.Value)
+	s, connector := &source{name: name, line: key.Line}, c.flow.connectors.Source(key.Value)
 	clean := c.clean(func() {
 		s.settings = c.settings(value, key.Value, append(connector.Offered(), common...))
 		s.columns = c.fields(s.settings.nodes["fields"])

@@ -53,6 +53,8 @@ type step struct {
 	value       *yaml.Node // what stands behind the name of its kind
 	first, last bool
 	action      action // nil after a fault
+	line        int
+	planned     []*rel.Node
 }
 
 // An action is what a step does.
@@ -96,6 +98,7 @@ func (c *compiler) readSteps() {
 			continue
 		}
 		s.kind, s.name = all[slices.Index(known, key.Value)], fmt.Sprint(i+1, " ", key.Value)
+		s.line = n.Line
 		if name != nil {
 			s.name = c.name(name)
 		} else if s.kind.State {
@@ -113,7 +116,9 @@ func (c *compiler) planSteps(rows *shape) *shape {
 		if rows == nil || s.action == nil {
 			return nil
 		}
+		before := len(c.plan.Nodes)
 		rows = s.action.plan(s, rows)
+		s.planned = c.plan.Nodes[before:]
 	}
 	return rows
 }

@@ -14,10 +14,12 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/sqljob"
@@ -44,6 +46,8 @@ type Definition interface {
 
 	Plan(params map[string]string) (*rel.Plan, error)
 	Explain(params map[string]string) ([]flow.Part, error)
+	// Outline returns the step that each operator of the graph serves.
+	Outline(params map[string]string) (map[dataflow.OperatorID]*lower.Step, error)
 	// Warnings returns what is valid but may not be meant.
 	Warnings() flow.Faults
 

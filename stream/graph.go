@@ -30,6 +30,9 @@ type Graph struct {
 	rawKeys []string // operators whose state began before keys were normalized
 }
 
+// Len returns the number of operators that have been declared so far.
+func (g *Graph) Len() int { return len(g.ops) }
+
 // An opSpec is one operator as declared.
 type opSpec struct {
 	name string

@@ -49,20 +49,32 @@ type Options struct {
 // Build adds the operators of a plan to a graph, and returns the rows of each node that emits any.
 func Build(g *stream.Graph, p *rel.Plan, o Options) (map[*rel.Node]Rows, error) {
 	b := newBuilder(g, p, o)
-	if err := b.openQueue(p.Errors); err != nil {
+	if err := b.build(p); err != nil {
 		return nil, err
 	}
-	if o.Replay != nil {
+	return b.rows, nil
+}
+
+func (b *builder) build(p *rel.Plan) error {
+	if err := b.openQueue(p.Errors); err != nil {
+		return err
+	}
+	if b.Replay != nil {
 		b.startReplay()
+		b.claim(purpose{})
 	}
 	for _, n := range p.Nodes {
+		b.current = n
 		if err := b.add(p, n); err != nil {
-			return nil, fmt.Errorf("%s: %w", n.Name, err)
+			return fmt.Errorf("%s: %w", n.Name, err)
 		}
+		b.claim(purpose{node: n})
 	}
 	b.writeSample()
+	b.claim(purpose{})
 	b.writeDeadLetters()
-	return b.rows, nil
+	b.claim(purpose{deadLetters: true})
+	return nil
 }
 
 // A builder makes the graph of a plan.
@@ -72,7 +84,9 @@ type builder struct {
 	rows    map[*rel.Node]Rows
 	outputs map[*rel.Node]map[string]Rows // of a Route or a Spread
 	sources []spec.NamedInput
-	step    string // of the node that is being lowered
+	made    []purpose // of each operator so far
+	current *rel.Node // that is being lowered
+	step    string    // of the node that is being lowered
 	ttl     time.Duration
 
 	action   rel.Action

@@ -13,12 +13,12 @@ import (
 // Rejected is the name of the operator that gets the dead letters of a job without a dead-letter queue, or of a test.
 const Rejected = "refused"
 
-// queueSink is the name of the sink that writes the dead-letter queue.
-const queueSink = "errors"
+// QueueSink is the name of the sink that writes the dead-letter queue.
+const QueueSink = "errors"
 
 // IsQueue reports whether a sink of a graph gets the dead letters of a plan or of a Go job.
 func IsQueue(op *dataflow.Operator) bool {
-	return op.Name == queueSink && strings.HasSuffix(op.Elem, "record.Row") || strings.HasSuffix(op.Elem, "stream.DeadLetter")
+	return op.Name == QueueSink && strings.HasSuffix(op.Elem, "record.Row") || strings.HasSuffix(op.Elem, "stream.DeadLetter")
 }
 
 // These follow the name of a source in the step of a dead letter whose record is not a row.
@@ -44,12 +44,14 @@ func (b *builder) writeDeadLetters() {
 	case b.queue == nil:
 		stream.Discard(union(b.rejected), Rejected)
 	default:
-		stream.Write(union(b.rejected), queueSink, b.queue.Stream())
+		stream.Write(union(b.rejected), QueueSink, b.queue.Stream())
 	}
 }
 
 // collectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
 func (b *builder) collectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
+	b.claim(purpose{node: b.current})
+	defer b.claim(purpose{deadLetters: true})
 	b.rejected = append(b.rejected, stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
 		r := DeadLetter{Step: step, Reason: x.Error, Record: string(x.Value), Time: out.Time(), ID: newID()}
 		if source != "" {

@@ -1,0 +1,138 @@
+package sqljob
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// Outline returns the table, clause or view that each operator of the job's graph serves. A node that the planner has
+// added is part of the step before or after it, if no other step shares the rows between them.
+func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*lower.Step, error) {
+	readers, ofNode := map[*rel.Node][]*rel.Node{}, map[*rel.Node]*lower.Step{}
+	for _, n := range j.plan.Nodes {
+		for _, in := range n.Inputs {
+			readers[in] = append(readers[in], n)
+		}
+	}
+	forward := map[*rel.Node]bool{} // it joins the step after it, if it can
+	for _, n := range j.plan.Nodes {
+		forward[n] = servesReader(n) || servesInput(n)
+		if servesInput(n) && len(readers[n.Inputs[0]]) == 1 && !forward[n.Inputs[0]] {
+			forward[n] = false
+			ofNode[n] = ofNode[n.Inputs[0]]
+			continue
+		}
+		s := &lower.Step{Name: n.Name, Windowed: lower.Windowed(n)}
+		s.Kind, s.Label = describe(n)
+		if _, s.Detail, _ = strings.Cut(n.Op.String(), " "); len(n.Inputs) == 0 || len(readers[n]) == 0 {
+			s.Detail = "" // it only repeats the connector or the table
+		}
+		// A node that the optimizer has moved has the position of a table. During a rebuild, some are of the old text.
+		moved := len(n.Inputs) > 0 && slices.ContainsFunc(j.plan.Nodes, func(o *rel.Node) bool { return isScan(o) && o.Pos == n.Pos })
+		if !moved && j.target == nil {
+			s.Line = (&syntax.Error{Pos: n.Pos}).In(j.SQL).Line
+		}
+		ofNode[n] = s
+	}
+	for _, n := range slices.Backward(j.plan.Nodes) {
+		if forward[n] && len(readers[n]) == 1 {
+			ofNode[n] = ofNode[readers[n][0]]
+		}
+	}
+	return lower.StepsOf(j.plan, j.lowering(), ofNode)
+}
+
+// servesInput reports whether a node only changes the form of its input's rows.
+func servesInput(n *rel.Node) bool {
+	switch op := n.Op.(type) {
+	case rel.Project:
+		return !slices.ContainsFunc(op.Columns, func(c rel.Column) bool { return c.Value.Op != "col" })
+	case rel.Normalize, rel.Versions, rel.Provenance:
+		return true
+	}
+	return false
+}
+
+// servesReader reports whether a node prepares rows for the next one.
+func servesReader(n *rel.Node) bool {
+	switch n.Op.(type) {
+	case rel.Upserts, rel.Contenders, rel.CurrentWatermark:
+		return true
+	}
+	return false
+}
+
+// describe returns the kind and the label of a node, in the words of SQL.
+func describe(n *rel.Node) (kind, label string) {
+	switch op := n.Op.(type) {
+	case rel.Scan:
+		return op.Source.Name, optimize.BaseName(n.Name)
+	case rel.Write:
+		return op.Sink.Name, optimize.BaseName(n.Name)
+	case rel.Materialize:
+		return "view", "materialized view"
+	case rel.Filter:
+		return "where", "where"
+	case rel.Project:
+		return "select", "select"
+	case rel.Aggregate:
+		if op.Window != nil {
+			return "window", naming("window", "window by", op.Keys)
+		}
+		return "aggregate", naming("aggregate", "group by", op.Keys)
+	case rel.Windows:
+		return "window", naming("assign windows", "sessions by", op.Partition)
+	case rel.Join:
+		return describeJoin("", op)
+	case rel.WindowJoin:
+		return describeJoin("window ", op.Join)
+	case rel.IntervalJoin:
+		return describeJoin("interval ", op.Join)
+	case rel.TemporalJoin:
+		return describeJoin("temporal ", op.Join)
+	case rel.LookupJoin:
+		return describeJoin("lookup ", op.Join)
+	case rel.TopN:
+		return "top", naming("top rows", "top rows by", op.Partition)
+	case rel.FirstRow:
+		return "dedupe", naming("first row", "first row by", op.Partition)
+	case rel.Over:
+		return "over", naming("over", "over, partition by", op.Partition)
+	case rel.Match:
+		return "match", naming("match_recognize", "match_recognize by", op.Partition)
+	case rel.Sort:
+		return "sort", "order by"
+	case rel.Explode:
+		return "unnest", "unnest"
+	case rel.Normalize:
+		return "changes", naming("changes", "changes by", op.Key)
+	}
+	kind = strings.ToLower(reflect.TypeOf(n.Op).Name())
+	return kind, kind
+}
+
+func describeJoin(prefix string, j rel.Join) (kind, label string) {
+	if j.Kind != rel.InnerJoin {
+		prefix = j.Kind.String() + " " + prefix
+	}
+	return "join", naming(prefix+"join", prefix+"join on", j.LeftKeys)
+}
+
+var identifier = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
+
+// naming returns a phrase with some columns. It returns the label alone if there are none, or if one is named after an
+// expression.
+func naming(alone, phrase string, columns []string) string {
+	if len(columns) == 0 || slices.ContainsFunc(columns, func(name string) bool { return !identifier.MatchString(name) }) {
+		return alone
+	}
+	return phrase + " " + strings.Join(columns, ", ")
+}
