@@ -268,6 +268,7 @@ type Info struct {
 	outdated  bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
 	ofCommits bool     // Trouble is about commits that fail or take long
 	ofSources bool     // Trouble repeats what sources wait for
+	ofSteps   bool     // the operators stand for steps: see WhyOfStep
 }
 
 // A Failure is what ended attempts, one after the other for the same reason.

@@ -28,6 +28,12 @@ func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide fun
 		return nil, err
 	}
 	subtasks := m.SubtasksOf(j.ID)
+	Redact(&j, subtasks, hide)
+	return why(&j, subtasks, operator), nil
+}
+
+// Redact replaces the texts that the sentences of Why quote by what hide makes of them.
+func Redact(j *Info, subtasks []SubtaskInfo, hide func(string) string) {
 	texts := []*string{&j.Reason, &j.Trouble}
 	for i := range j.Edges {
 		texts = append(texts, &j.Edges[i].WaitsFor)
@@ -40,7 +46,6 @@ func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide fun
 			*text = hide(*text)
 		}
 	}
-	return why(&j, subtasks, operator), nil
 }
 
 // HotKeys names the keys that most rows of a subtask of an operator have, a sentence each. They are
@@ -87,7 +92,7 @@ func (m *Manager) jobWith(job string, operator dataflow.OperatorID) (Info, error
 	return j, nil
 }
 
-func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string) {
+func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...string) (out []string) {
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if j.Phase == fsm.Finished { // its Reason is of a failure that it got over
 		return []string{"the job is finished"}
@@ -104,6 +109,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		line, _, _ := strings.Cut(j.Trouble, "\n")
 		return []string{line}
 	}
+	out = first
 	bottleneck := whyOfBottleneck(j, all, operator)
 	if bottleneck != "" {
 		say("%s", bottleneck)
@@ -116,7 +122,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		}
 		if s.Outside != "" {
 			waits = true
-			say("%s waits: %s", s.name(), s.Outside)
+			say("%s waits: %s", j.nameOf(s.Operator, s.Subtask), s.Outside)
 		}
 	}
 	switch {
@@ -131,13 +137,13 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		return out
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) }); s.Busy >= mostly && bottleneck == "" {
-		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", s.name(), s.Busy*100, after(" on ", s.Node))
+		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", j.nameOf(s.Operator, s.Subtask), s.Busy*100, after(" on ", s.Node))
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
-		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", s.name(), s.HotShare*100)
+		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", j.nameOf(s.Operator, s.Subtask), s.HotShare*100)
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= mostly && !j.is(operator, dataflow.KindSink) && bottleneck == "" {
-		say("%s is backpressured %.0f %% of the time%s", s.name(), s.Held*100, after(": it waits for ", names(j.Slowest)))
+		say("%s is backpressured %.0f %% of the time%s", j.nameOf(s.Operator, s.Subtask), s.Held*100, after(": it waits for ", names(j.Slowest)))
 	}
 	for _, e := range j.Edges {
 		if e.WaitsFor != "" {
@@ -145,16 +151,16 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) (out []string
 		}
 	}
 	if i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early }); i >= 0 {
-		say("%s/%d is paused by watermark alignment until slower sources have caught up in event time", own[i].Subtask.Chain, own[i].Subtask.Index)
+		say("%s is paused by watermark alignment until slower sources have caught up in event time", j.nameOf(own[i].Subtask.Chain, own[i].Subtask))
 	}
 	for _, s := range own {
 		if s.Awaits != "" {
-			say("%s is aligning a checkpoint and waits for the barrier from %s", s.name(), s.Awaits)
+			say("%s is aligning a checkpoint and waits for the barrier from %s", j.nameOf(s.Operator, s.Subtask), s.Awaits)
 			break
 		}
 	}
 	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
-		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", s.name(), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
+		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", j.nameOf(s.Operator, s.Subtask), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
 	}
 	out = append(out, whyOfCounts(own)...)
 	if !waits && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
@@ -171,21 +177,47 @@ const mostly = 0.5
 
 func (s *SubtaskInfo) name() string { return fmt.Sprintf("%s/%d", s.Operator, s.Subtask.Index) }
 
-// holding follows what holds event time back, from subtask to subtask, to the split that it
-// began with.
-func holding(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
-	var path []string
-	for by := cmp.Or(s.HeldBy, silent(j, s, all)); by != "" && len(path) <= len(all); by = s.HeldBy {
+// nameOf returns the words for one subtask of an operator.
+func (i *Info) nameOf(op dataflow.OperatorID, s dataflow.SubtaskID) string {
+	if !i.ofSteps {
+		return fmt.Sprintf("%s/%d", op, s.Index)
+	}
+	if o := i.Plan.Graph.Operator(op); o != nil && o.Parallelism == 1 {
+		return string(op)
+	}
+	return fmt.Sprintf("subtask %d of %s", s.Index, op)
+}
+
+// holders follows what holds event time back, from subtask to subtask, to the split that it began with.
+func holders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
+	for by := cmp.Or(s.HeldBy, silent(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
 		if j.is(s.Subtask.Chain, dataflow.KindSource) {
-			path = append(path, "split "+by)
+			return subtasks, s.Subtask.Chain, by
+		}
+		subtasks = append(subtasks, by)
+		from := Sender(all, by)
+		if from == nil {
 			break
 		}
-		path = append(path, by)
-		i := slices.IndexFunc(all, func(o SubtaskInfo) bool { return o.Subtask.String() == by })
-		if i < 0 {
-			break
-		}
-		s = all[i]
+		s = *from
+	}
+	return subtasks, "", ""
+}
+
+// Sender returns the report of the operator behind an input that a report names, or nil. The name has the index of the
+// subtask only if there are several.
+func Sender(all []SubtaskInfo, input string) *SubtaskInfo {
+	i := slices.IndexFunc(all, func(s SubtaskInfo) bool { return s.name() == input || string(s.Operator) == input })
+	if i < 0 {
+		return nil
+	}
+	return &all[i]
+}
+
+func holding(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
+	path, source, split := holders(j, s, all)
+	if source != "" {
+		path = append(path, "split "+split)
 	}
 	return strings.Join(path, ", which is held back by ")
 }

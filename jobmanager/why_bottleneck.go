@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/dataflow"
 )
@@ -27,7 +28,11 @@ func whyOfBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) s
 	case slow.Operator != operator:
 		return fmt.Sprintf("%s runs in one chain with %s, which is the bottleneck", operator, slow.Operator)
 	}
-	is := fmt.Sprintf("%s is the bottleneck: %s", operator, slow.name())
+	name := j.nameOf(operator, slow.Subtask)
+	if j.ofSteps {
+		name = strings.Replace(name, string(operator), "it", 1)
+	}
+	is := fmt.Sprintf("%s is the bottleneck: %s", operator, name)
 	switch {
 	case slow.Working >= slow.Saturated:
 		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks", is, percent, after(" on ", slow.Node))

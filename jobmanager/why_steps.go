@@ -1,0 +1,48 @@
+package jobmanager
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// WhyOfStep is Why for a job in whose graph, edges and subtasks each operator stands for a step of its author, and has
+// the words for that step as its name. The sentences of first come first while the job runs.
+func WhyOfStep(j Info, all []SubtaskInfo, step dataflow.OperatorID, first ...string) []string {
+	var own []EdgeInfo
+	for n, e := range j.Edges {
+		if e.From == step && e.Held >= mostly {
+			e.WaitsFor = j.waitsFor(j.Edges, n)
+			own = append(own, e)
+		}
+	}
+	j.Edges, j.ofSteps = own, true
+	if slices.Contains(j.Slowest, step) && whyOfBottleneck(&j, all, step) == "" {
+		first = append(first, fmt.Sprintf("%s takes the most time of the steps that share a busy subtask", step))
+	}
+	return why(&j, all, step, first...)
+}
+
+// A Wait is that of an operator for event time.
+type Wait struct {
+	Due, Watermark int64
+	// Source and Split hold the watermark back. They are empty if that is not known, as when all sources are idle.
+	Source dataflow.OperatorID
+	Split  string
+}
+
+// WaitOf returns the earliest window or timer of some operators that the watermark has not reached.
+func WaitOf(j *Info, all []SubtaskInfo, operators []dataflow.OperatorID) (w Wait, waits bool) {
+	if j.Phase != fsm.Running && j.Phase != fsm.Stopping || j.outdated {
+		return w, false
+	}
+	for _, s := range all {
+		if s.Timer != 0 && s.Watermark < s.Timer && (!waits || s.Timer < w.Due) && slices.Contains(operators, s.Operator) {
+			w, waits = Wait{Due: s.Timer, Watermark: s.Watermark}, true
+			_, w.Source, w.Split = holders(j, s, all)
+		}
+	}
+	return w, waits
+}
