@@ -27,6 +27,9 @@ const (
 	LeaderChanged      ChangeKind = "leader"      // Node; a Reload follows
 	Reload             ChangeKind = "reload"      // earlier changes are not available: read again what you show
 	Heartbeat          ChangeKind = "heartbeat"   // nothing has changed for HeartbeatInterval
+
+	LineageFigures ChangeKind = "lineage" // Lineage; only if ChangeParams asks for it
+	StepFigures    ChangeKind = "steps"   // Steps; likewise
 )
 
 // HeartbeatInterval is the longest time between two events of a stream.
@@ -38,10 +41,10 @@ const Removed = "removed"
 // EventStream is the media type of server-sent events.
 const EventStream = "text/event-stream"
 
-// A Change is an event of the stream of changes. It has names and states, and no data of users.
+// A Change is an event of the stream of changes. It has names, states and figures, and no rows.
 type Change struct {
 	ID       string            `json:"id" doc:"The value for Last-Event-ID to continue after this event."`
-	Kind     ChangeKind        `json:"kind" doc:"One of job, checkpoint, taskmanager, run, task, leader, reload and heartbeat."`
+	Kind     ChangeKind        `json:"kind" doc:"One of job, checkpoint, taskmanager, run, task, leader, reload, heartbeat, lineage and steps."`
 	Job      dataflow.JobID    `json:"job,omitempty"`
 	Pipeline dataflow.Pipeline `json:"pipeline,omitempty"`
 	Attempt  dataflow.Attempt  `json:"attempt,omitempty"`
@@ -52,12 +55,24 @@ type Change struct {
 	Task     string            `json:"task,omitempty"`
 	Try      int               `json:"try,omitempty"`
 	State    string            `json:"state,omitempty" doc:"A phase, or ready, drained or silent for a task manager, or removed."`
+	Lineage  *Lineage          `json:"lineage,omitempty"`
+	Steps    *JobSteps         `json:"steps,omitempty"`
 }
+
+// ChangeParams ask for events with current figures, beside the changes.
+type ChangeParams struct {
+	Lineage bool   `query:"lineage" doc:"Also send the lineage graph: at once, then every 2 to 10 seconds, and soon after a change."`
+	Job     string `query:"job" doc:"Also send the steps of this job, or of the newest job of this pipeline: at once, then every 2 seconds."`
+}
+
+// maxEventBytes is the longest event that a stream reads.
+const maxEventBytes = 64 << 20
 
 // A ChangeStream reads the changes of a cluster. One goroutine at a time may use it.
 type ChangeStream struct {
 	client *Client
 	ctx    context.Context
+	params ChangeParams
 	lastID string
 
 	lines      *bufio.Scanner // nil while it is not connected
@@ -67,7 +82,12 @@ type ChangeStream struct {
 // Changes opens the stream of changes after the one with an id. Without an id, the stream begins with a Reload. It
 // lasts until ctx ends or it is closed.
 func (c *Client) Changes(ctx context.Context, after string) (*ChangeStream, error) {
-	s := &ChangeStream{client: c, ctx: ctx, lastID: after}
+	return c.ChangesWith(ctx, after, ChangeParams{})
+}
+
+// ChangesWith is Changes for a stream that also has figures.
+func (c *Client) ChangesWith(ctx context.Context, after string, p ChangeParams) (*ChangeStream, error) {
+	s := &ChangeStream{client: c, ctx: ctx, params: p, lastID: after}
 	if err := s.connect(); err != nil {
 		return nil, err
 	}
@@ -81,7 +101,7 @@ const silence = 3 * HeartbeatInterval
 const reconnectPause = 250 * time.Millisecond
 
 func (s *ChangeStream) connect() error {
-	r := to("GET", "/events").ifSupported()
+	r := to("GET", "/events").withQuery(s.params).ifSupported()
 	r.header, r.keepOpen = http.Header{"Accept": {EventStream}, "Last-Event-Id": {s.lastID}}, true
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer clock.Wall().AfterFunc(silence, cancel).Stop()
@@ -97,6 +117,7 @@ func (s *ChangeStream) connect() error {
 		cancel()
 		_ = resp.open.Close() // it was only read
 	}
+	s.lines.Buffer(nil, maxEventBytes)
 	return nil
 }
 

@@ -142,6 +142,7 @@ type TaskLogParams struct {
 	Try   int    `query:"try" minimum:"0" doc:"The default is the last try."`
 	Item  int    `query:"item" minimum:"0" doc:"The item of a mapped task, counted from 1."`
 	After string `query:"after" doc:"The header Weir-After of the previous response, for the text that follows it."`
+	Wait  int    `query:"wait" minimum:"0" maximum:"30" doc:"How many seconds to wait for text or the end of the try, if there is neither."`
 }
 
 // A BackfillRequest asks for the runs of past intervals. Without From, it changes the backfill in progress.

@@ -2,7 +2,10 @@ package api
 
 import (
 	"context"
+	"regexp"
 	"time"
+
+	"github.com/weirstream/weir/dataflow"
 )
 
 // A DeadLetter is a record that a job rejected.
@@ -96,3 +99,14 @@ func (c *Client) ReplayDeadLetters(ctx context.Context, job string, r ReplayDead
 func (c *Client) MarkDeadLettersDone(ctx context.Context, job string, r DoneRequest) (DeadLetterOutcome, error) {
 	return call[DeadLetterOutcome](ctx, c, to("POST", "/jobs/{}/dead-letters/done", job).withBody(r).ifSupported())
 }
+
+// replayMark follows the name of a flow in that of the job that replays its dead letters.
+const replayMark = ".replay-"
+
+var replayName = regexp.MustCompile(regexp.QuoteMeta(replayMark) + `[0-9a-f]{8}$`)
+
+// ReplayName returns the name of the job that replays dead letters of a flow, given a checksum of eight hex digits.
+func ReplayName(flow, sum string) string { return flow + replayMark + sum }
+
+// IsReplay reports whether a pipeline has such a name.
+func IsReplay(p dataflow.Pipeline) bool { return replayName.MatchString(string(p)) }

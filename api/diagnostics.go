@@ -51,6 +51,7 @@ type JobLogParams struct {
 	Tail  *int   `query:"tail" minimum:"-1" doc:"How many of the newest lines, or -1 for all. The default is 5000, or all with after."`
 	Node  string `query:"node" doc:"Only the lines of this node."`
 	After string `query:"after" doc:"The header Weir-After of the previous response, for the lines that follow it."`
+	Wait  int    `query:"wait" minimum:"0" maximum:"30" doc:"With after: how many seconds to wait for a new line or the end of the job."`
 }
 
 // The duration of a CPU profile.

@@ -41,7 +41,9 @@ type LineageJob struct {
 	Parallelism int               `json:"parallelism"`
 	InRate      float64           `json:"rows_in_per_second" doc:"Of all sources."`
 	OutRate     float64           `json:"rows_out_per_second" doc:"Of all sinks but the dead-letter queue."`
-	Lag         *int64            `json:"lag,omitempty"`
+	Lag         *int64            `json:"lag,omitempty" doc:"The records that its sources have yet to read."`
+	LagBytes    *int64            `json:"lag_bytes,omitempty" doc:"The same for files."`
+	Queue       string            `json:"dead_letter_queue,omitempty" doc:"The id of a dataset, which is also among writes."`
 	DeadLetters *int64            `json:"dead_letters,omitempty" doc:"The pending ones. It is missing if the job has no queue, or they are not counted yet."`
 	Bottleneck  string            `json:"bottleneck,omitempty" doc:"The label of the step that the others wait for."`
 	Reads       []string          `json:"reads,omitempty" doc:"The ids of datasets."`

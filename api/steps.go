@@ -17,9 +17,25 @@ type JobSteps struct {
 	Language string            `json:"language" enum:"flow,sql,go"`
 	Phase    fsm.Phase         `json:"phase"`
 	Trouble  string            `json:"trouble,omitempty" doc:"What goes wrong now, although the job runs."`
+	Unknown  string            `json:"unknown,omitempty" doc:"Why the steps are Weir's operators, and not those of the job's file."`
 	Steps    []Step            `json:"steps" nullable:"false" doc:"Each comes after its inputs."`
 	Edges    []StepEdge        `json:"edges" nullable:"false"`
 }
+
+// The languages of jobs.
+const (
+	FlowLanguage = "flow"
+	SQLLanguage  = "sql"
+	GoLanguage   = "go"
+)
+
+// The roles of steps.
+const (
+	SourceRole      = "source"
+	StepRole        = "step"
+	SinkRole        = "sink"
+	DeadLettersRole = "dead_letters"
+)
 
 // A Step is a source, a transformation or a sink of a job.
 type Step struct {
@@ -41,7 +57,8 @@ type Step struct {
 	Load          float64   `json:"load" doc:"The share of the time, from 0 to 1, that its busiest subtask spends in this step."`
 	Backpressured float64   `json:"backpressured" doc:"The share of the time in which it waits for a later step."`
 	Watermark     time.Time `json:"watermark,omitzero" doc:"It is missing before the first event time and after the end of the input."`
-	Lag           *int64    `json:"lag,omitempty" doc:"What a source has yet to read."`
+	Lag           *int64    `json:"lag,omitempty" doc:"The records that a source has yet to read."`
+	LagBytes      *int64    `json:"lag_bytes,omitempty" doc:"The same for files."`
 	StateBytes    int64     `json:"state_bytes,omitempty"`
 	LateRows      int64     `json:"late_rows,omitempty"`
 
@@ -56,7 +73,7 @@ type Subtask struct {
 	Index         int       `json:"index"`
 	Node          string    `json:"node,omitempty"`
 	In            int64     `json:"rows_in" doc:"In this attempt."`
-	Out           int64     `json:"rows_out" doc:"In this attempt."`
+	Out           int64     `json:"rows_out" doc:"In this attempt, with its dead letters."`
 	Load          float64   `json:"load"`
 	Backpressured float64   `json:"backpressured"`
 	Watermark     time.Time `json:"watermark,omitzero"`

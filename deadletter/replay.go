@@ -118,7 +118,7 @@ func (q *Queue) send(ctx context.Context, some []flow.Refusal) error {
 		return err
 	}
 	// Of two replays that follow the same marks, only one gets the name.
-	j, err := q.cluster.RunFlow(ctx, text, api.JobRequest{Name: q.flow.Pipeline() + ".replay-" + q.marks, Params: q.params, Settings: q.own, Parallelism: 1})
+	j, err := q.cluster.RunFlow(ctx, text, api.JobRequest{Name: api.ReplayName(q.flow.Pipeline(), q.marks), Params: q.params, Settings: q.own, Parallelism: 1})
 	if err != nil {
 		return err
 	}

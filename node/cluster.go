@@ -121,6 +121,7 @@ type Cluster struct {
 
 	projects    *projects.Store
 	watch       projectWatch
+	overview    *Overview
 	rebuilds    rebuilds
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
@@ -258,6 +259,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level}, decided.jobs, log, down); err != nil {
 		return err
 	}
+	c.overview = newOverview(c)
 	c.diagnostics = newDiagnostics(c, log.Self().Node)
 	c.recording = c.diagnostics.record()
 	jm := c.diagnostics.up(splitLink{c.Jobs, c.runner.Load})

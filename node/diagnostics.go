@@ -192,6 +192,13 @@ func (c *Cluster) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query)
 	return page, slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), nil
 }
 
+// JobLogHas reports whether the checkpoint store has lines of a job's log that a query selects. It asks no node.
+func (c *Cluster) JobLogHas(ctx context.Context, i jobmanager.Info, q joblog.Query) (bool, error) {
+	q.Node = nameOf(c.diagnostics.members(), q.Node)
+	page, err := joblog.Read(ctx, c.store, joblog.Folder(i.ID, i.Submitted), q)
+	return len(page.Lines) > 0, c.opts.Secrets.HideError(err)
+}
+
 // flush lets a node store its buffered lines. It returns a warning if that was not done.
 func (d *diagnostics) flush(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
 	ctx, cancel := context.WithTimeout(ctx, flushWithin)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -29,6 +30,8 @@ type changeFeed struct {
 	name   string
 	leader func() string
 	survey func(*changeFeed) // calls see for everything that exists, with mu held
+
+	transitions atomic.Int64 // how many changes of jobs and runs there were
 
 	mu      sync.Mutex // guards all below; it is never held while a client is written to
 	streams int
@@ -110,6 +113,9 @@ func (f *changeFeed) add(c api.Change) {
 	}
 	if len(f.recent) >= 2*keptChanges {
 		f.recent = slices.Clone(f.recent[keptChanges:])
+	}
+	if c.Kind == api.JobChanged || c.Kind == api.RunChanged {
+		f.transitions.Add(1)
 	}
 	f.newest++
 	c.ID = f.id(f.newest)

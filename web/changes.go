@@ -1,12 +1,16 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -19,8 +23,8 @@ func (s *server) changeOperations() []operation {
 	lastID := huma.Param{Name: lastEventID, In: "header", Schema: &huma.Schema{Type: huma.TypeString},
 		Description: "The id of the last event that was received. Without it, or if the events after it are not available, the stream has a reload event."}
 	return []operation{
-		{name: "Changes", route: "GET /events", role: token.Viewer, viewer: everything,
-			handler: handler{query: []parameter{{Param: lastID}}, out: reflect.TypeFor[*api.ChangeStream](), serve: s.streamChanges},
+		{name: "Changes", route: "GET /events", role: token.Viewer, viewer: everything, // figureSources applies the views of figures
+			handler: handler{query: append(slices.Clone(changeParameters()), parameter{Param: lastID}), out: reflect.TypeFor[*api.ChangeStream](), serve: s.streamChanges},
 			summary: "Follow the changes of jobs, checkpoints, task managers, DAG runs and the leader"},
 	}
 }
@@ -29,6 +33,8 @@ const (
 	lastEventID = "Last-Event-ID"
 	maxStreams  = 256 // a quarter of the requests that a job manager serves at a time
 )
+
+var changeParameters = sync.OnceValue(func() []parameter { return parametersOf(reflect.TypeFor[api.ChangeParams]()) })
 
 // changesResponse describes the stream. Its schema is that of one event.
 func changesResponse(types huma.Registry) *huma.Response {
@@ -43,6 +49,10 @@ func changesResponse(types huma.Registry) *huma.Response {
 }
 
 func (s *server) streamChanges(w http.ResponseWriter, r *http.Request, _ view) error {
+	var p api.ChangeParams
+	if err := decodeQuery(r.URL.Query(), changeParameters(), &p); err != nil {
+		return err
+	}
 	if err := s.streams.enter(maxStreams, "streams of changes"); err != nil {
 		return err
 	}
@@ -55,48 +65,75 @@ func (s *server) streamChanges(w http.ResponseWriter, r *http.Request, _ view) e
 		return s.changes.stream(ctx, w, r, func() error {
 			_, err := s.tokens.Who(tokenOf(r))
 			return err
-		})
+		}, s.figureSources(r, p)...)
 	})
 	return nil
 }
 
 // stream writes events until ctx ends, the client is gone or authorized fails.
-func (f *changeFeed) stream(ctx context.Context, w http.ResponseWriter, r *http.Request, authorized func() error) error {
+func (f *changeFeed) stream(ctx context.Context, w http.ResponseWriter, r *http.Request, authorized func() error, figures ...figureSource) error {
 	defer f.watch()()
-	heartbeat := clock.Wall().NewTimer(api.HeartbeatInterval)
-	defer heartbeat.Stop()
-	for id, silent := r.Header.Get(lastEventID), false; ; {
+	wake := clock.Wall().NewTimer(api.HeartbeatInterval)
+	defer wake.Stop()
+	for id, written := r.Header.Get(lastEventID), clock.Wall().Monotonic(); ; {
 		events, more := f.after(id)
-		if len(events) == 0 && silent {
+		if len(events) == 0 && clock.Wall().Monotonic()-written >= api.HeartbeatInterval {
 			events = []api.Change{{ID: id, Kind: api.Heartbeat}}
 		}
 		if err := authorized(); err != nil {
 			return err
 		}
-		for _, e := range events {
-			data, err := json.Marshal(e) // which has no line break
-			if err == nil {
-				_, err = fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", e.ID, e.Kind, data)
-			}
-			if err != nil {
-				return err
-			}
-			id = e.ID
+		if len(events) > 0 {
+			id = events[len(events)-1].ID
 		}
-		if !strings.Contains(r.Header.Get("Accept"), api.EventStream) {
-			return nil
+		wrote, err := writeEvents(w, id, events, figures)
+		if err != nil || !strings.Contains(r.Header.Get("Accept"), api.EventStream) {
+			return err
+		}
+		if wrote {
+			written = clock.Wall().Monotonic()
 		}
 		if err := http.NewResponseController(w).Flush(); err != nil {
 			return err
 		}
-		heartbeat.Reset(api.HeartbeatInterval)
+		if len(figures) > 0 {
+			wake.Reset(clock.InStep(clock.Wall(), watchInterval))
+		} else {
+			wake.Reset(written + api.HeartbeatInterval - clock.Wall().Monotonic())
+		}
 		select {
 		case <-more:
-			silent = false
-		case <-heartbeat.C():
-			silent = true
+		case <-wake.C():
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
+}
+
+// writeEvents writes some changes and the figures that are due. id is that of the newest change.
+func writeEvents(w io.Writer, id string, changes []api.Change, figures []figureSource) (wrote bool, err error) {
+	for _, e := range changes {
+		data, err := json.Marshal(e) // which has no line break
+		if err == nil {
+			_, err = fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", e.ID, e.Kind, data)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	for _, source := range figures {
+		field := bytes.TrimSpace(source.next())
+		if len(field) == 0 {
+			continue
+		}
+		head, err := json.Marshal(api.Change{ID: id, Kind: source.kind})
+		if err == nil {
+			_, err = fmt.Fprintf(w, "event: %s\ndata: %s,%[1]q:%[3]s}\n\n", source.kind, head[:len(head)-1], field)
+		}
+		if err != nil {
+			return false, err
+		}
+		wrote = true
+	}
+	return wrote || len(changes) > 0, nil
 }

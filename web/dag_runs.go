@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -186,6 +187,21 @@ func (a dagAPI) cancel(r *http.Request) (empty, error) {
 }
 
 func (a dagAPI) log(r *http.Request, p api.TaskLogParams) (log api.Log, err error) {
+	hasNews := func(context.Context) (bool, error) {
+		now, err := a.readLog(r, p)
+		if err == nil {
+			log = now
+		}
+		return log.Text != "" || log.Over, err
+	}
+	if news, err := hasNews(r.Context()); news || err != nil || p.Wait == 0 {
+		return log, err
+	}
+	err = awaitLog(r, a.c, p.Wait, hasNews)
+	return log, err
+}
+
+func (a dagAPI) readLog(r *http.Request, p api.TaskLogParams) (log api.Log, err error) {
 	var of book.Of
 	err = runHistory(a).find(r, func(_ *book.State, run *book.Run, _ *book.Restore) error {
 		of = run.Of(r.PathValue("task"))

@@ -72,6 +72,19 @@ func (s *server) withQueue(r *http.Request, limit time.Duration, f func(context.
 	})
 }
 
+// changingQueue is withQueue for an f that replays dead letters or marks them as done.
+func (s *server) changingQueue(r *http.Request, f func(context.Context, *deadletter.Queue) error) error {
+	return s.withQueue(r, replayTimeout, func(ctx context.Context, q *deadletter.Queue) error {
+		if err := f(ctx, q); err != nil {
+			return err
+		}
+		if job, err := s.job(r); err == nil { // else nothing shows its count
+			s.letters.recount(ctx, s, job.Pipeline)
+		}
+		return nil
+	})
+}
+
 func (s *server) deadLetterGroups(r *http.Request) (all api.DeadLetterGroups, err error) {
 	err = s.withQueue(r, readTimeout, func(_ context.Context, q *deadletter.Queue) error {
 		s.hideInReasons(q)
@@ -123,7 +136,7 @@ func (s *server) replayDeadLetters(r *http.Request, req api.ReplayDeadLettersReq
 			return done, api.Errorf(api.InvalidRequest, "an edited record replaces that of one dead letter: give exactly one id")
 		}
 	}
-	err = s.withQueue(r, replayTimeout, func(ctx context.Context, q *deadletter.Queue) error {
+	err = s.changingQueue(r, func(ctx context.Context, q *deadletter.Queue) error {
 		s.hideInReasons(q) // as in the causes that the caller has seen
 		some, err := q.Select(req.DeadLetterFilter)
 		if err != nil {
@@ -143,7 +156,7 @@ func (s *server) replayDeadLetters(r *http.Request, req api.ReplayDeadLettersReq
 
 func (s *server) markDeadLettersDone(r *http.Request, req api.DoneRequest) (done api.DeadLetterOutcome, err error) {
 	noteIDs(r, req.IDs)
-	err = s.withQueue(r, replayTimeout, func(ctx context.Context, q *deadletter.Queue) (err error) {
+	err = s.changingQueue(r, func(ctx context.Context, q *deadletter.Queue) (err error) {
 		done, err = q.MarkDone(ctx, req.IDs)
 		return err
 	})

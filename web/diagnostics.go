@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -68,6 +69,23 @@ func (s *server) jobLog(r *http.Request, p api.JobLogParams) (api.Log, error) {
 	if p.Tail != nil {
 		q.Tail = *p.Tail
 	}
+	log, err := s.readJobLog(r, job, q)
+	if err != nil || log.Text != "" || log.Over || p.After == "" || p.Wait == 0 {
+		return log, err
+	}
+	err = awaitLog(r, s.cluster, p.Wait, func(ctx context.Context) (_ bool, err error) {
+		if job, err = s.jobs.Job(string(job.ID)); err != nil || job.Phase.Terminal() {
+			return true, err
+		}
+		return s.cluster.JobLogHas(ctx, job, joblog.Query{Node: q.Node, After: q.After, Tail: 1})
+	})
+	if err != nil {
+		return api.Log{}, err
+	}
+	return s.readJobLog(r, job, q)
+}
+
+func (s *server) readJobLog(r *http.Request, job api.JobInfo, q joblog.Query) (api.Log, error) {
 	page, warnings, err := s.cluster.JobLog(r.Context(), job, q)
 	if err != nil {
 		return api.Log{}, err

@@ -45,6 +45,7 @@ type server struct {
 	copies    recentCopies
 	changes   *changeFeed
 	letters   letterCounts
+	lineage   lineageCache
 
 	routes     http.Handler // this whole API
 	rebuilding sync.Map     // has the names of the projects whose rebuilds this leader drives
@@ -62,6 +63,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
 	})
 	s.changes = newChangeFeed(s.leaderAddress, s.survey)
+	s.lineage.compute, s.lineage.news = s.computeLineage, s.lineageNews
 	s.routes = newRouter(s.tokens, o.Audit, s.operations())
 	return s.routes
 }
@@ -81,6 +83,7 @@ func (s *server) operations() []operation {
 	return slices.Concat(s.pageOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
+		s.lineageOperations(), s.stepOperations(),
 		s.changeOperations(), s.projectOperations())
 }
 

@@ -8,25 +8,43 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/project/lineage"
 )
 
 // Decide returns the status of p, without the counts of dead letters. all has the projects of the cluster, because a
 // problem of another one may make datasets of p stale. Decide does no I/O.
 func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Registry) api.ProjectStatus {
-	problems, resources := problemsOf(p, f), slices.Clone(p.Resources)
-	for _, other := range all {
-		if other.Name != p.Name {
-			problems, resources = append(problems, problemsOf(other, f)...), append(resources, other.Resources...)
-		}
-	}
-	c := consequences{graph: lineage.NewGraph(resources), of: map[api.Dataset]effect{}}
-	c.spread(problems)
-	problems = append(problems, c.explain(overdue(p, f))...)
+	others := slices.DeleteFunc(slices.Clone(all), func(other *api.Project) bool { return other.Name == p.Name })
+	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now}
+	_, s.Problems, s.Datasets = decide([]*api.Project{p}, others, f, connectors)
+	return s
+}
 
-	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now, Problems: []api.Problem{}, Datasets: []api.DatasetStatus{}}
+// decide returns the graph of some projects, their problems, and the status of their datasets. Of other projects it
+// returns the problems that affect those datasets.
+func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*lineage.Graph, []api.Problem, []api.DatasetStatus) {
+	var problems, late []*problem
+	var resources []api.Resource
+	isOwn := map[string]bool{}
+	for _, p := range own {
+		problems, late, resources = append(problems, problemsOf(p, f)...), append(late, overdue(p, f)...), append(resources, p.Resources...)
+		isOwn[p.Name] = true
+	}
+	graph := lineage.NewGraph(resources)
+	c := consequences{graph: graph, of: map[api.Dataset]effect{}}
+	for _, other := range others {
+		problems, resources = append(problems, problemsOf(other, f)...), append(resources, other.Resources...)
+	}
+	if len(others) > 0 {
+		c.graph = lineage.NewGraph(resources)
+	}
+	c.spread(problems)
+	problems = append(problems, c.explain(late)...)
+
+	shown, rows := []api.Problem{}, make([]api.DatasetStatus, 0, len(graph.Datasets()))
 	felt, jobs := map[*problem]bool{}, map[string]*jobFigures{}
-	for _, d := range lineage.NewGraph(p.Resources).Datasets() {
+	for _, d := range graph.Datasets() {
 		e, fresh := c.of[d], f.Data[d]
 		row := api.DatasetStatus{Dataset: d, State: cmp.Or(e.state, api.DatasetOK), Empty: fresh.Empty || fresh.Missing, Unknown: fresh.Unknown}
 		if e.cause != nil {
@@ -50,16 +68,16 @@ func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Regist
 				}
 			}
 		}
-		s.Datasets = append(s.Datasets, row)
+		rows = append(rows, row)
 	}
 	order := map[api.DatasetState]int{api.DatasetBroken: -2, api.DatasetStale: -1}
-	slices.SortStableFunc(s.Datasets, func(a, b api.DatasetStatus) int { return order[a.State] - order[b.State] })
+	slices.SortStableFunc(rows, func(a, b api.DatasetStatus) int { return order[a.State] - order[b.State] })
 	for _, found := range problems {
-		if found.Project == p.Name || felt[found] {
-			s.Problems = append(s.Problems, found.Problem)
+		if isOwn[found.Project] || felt[found] {
+			shown = append(shown, found.Problem)
 		}
 	}
-	return s
+	return graph, shown, rows
 }
 
 // An effect is what the nearest problem does to a dataset.
@@ -162,23 +180,11 @@ func (f *jobFigures) addTo(row *api.DatasetStatus) {
 			continue
 		}
 		counted.Operators = append(counted.Operators, o)
-		switch source := f.sources[o.Operator]; {
-		case source == nil || !o.LagKnown || !f.live:
-		case source.Kind == "files" || source.Kind == "tail":
-			Add(&row.LagBytes, o.Lag)
-		default:
-			Add(&row.Lag, o.Lag)
+		if f.live {
+			steps.AddLag(&row.Lag, &row.LagBytes, f.sources[o.Operator], o)
 		}
 	}
 	if counted.Operators != nil {
-		Add(&row.LateRows, counted.Late())
+		steps.Add(&row.LateRows, counted.Late())
 	}
-}
-
-// Add adds to a figure of a dataset, which is known from then on.
-func Add(figure **int64, n int64) {
-	if *figure != nil {
-		n += **figure
-	}
-	*figure = &n
 }

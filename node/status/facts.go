@@ -22,7 +22,7 @@ type Facts struct {
 	Now  time.Time
 	Jobs map[string]Job // the newest of each pipeline
 	DAGs map[string]DAG
-	// Data has the tables and topics of one project, as far as they were looked at.
+	// Data has tables and topics, as far as they were looked at.
 	Data map[api.Dataset]Freshness
 }
 
@@ -138,12 +138,16 @@ type Freshness struct {
 	Earlier bool      // the change was at an unknown time before Updated
 	Empty   bool
 	Missing bool
-	Unknown string // why it could not be read
+	Unknown string    // why it could not be read
+	Read    time.Time // when, if that was before Facts.Now
 }
 
 // overdue says whether a dataset has had no new rows for a time, and since when. If nothing tells when an empty one
 // was created, the time counts from the last apply.
 func (f Freshness) overdue(limit time.Duration, applied, now time.Time) (verdict, time.Time) {
+	if !f.Read.IsZero() {
+		now = f.Read
+	}
 	since := f.Updated
 	if since.IsZero() && (f.Empty || f.Missing) {
 		since = applied

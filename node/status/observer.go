@@ -34,6 +34,7 @@ type Observer struct {
 
 	tables sync.Map // of tableMark by api.Dataset
 	topics sync.Map // of topicMark by topicKey
+	final  sync.Map // of bool by the name of a forgotten job: whether it had read all its input
 
 	mu       sync.Mutex
 	failures map[failure]bool // those seen within failureWindow; guarded by mu
@@ -59,6 +60,7 @@ func (o *Observer) Facts(ctx context.Context, projects []*api.Project) Facts {
 	seen := o.countFailures(jobs, f.Now)
 	for _, j := range jobs {
 		f.Jobs[string(j.Pipeline)] = Job{j, seen[j.ID]}
+		o.final.Delete(string(j.Pipeline))
 	}
 	for _, p := range projects {
 		for _, r := range p.Resources {
@@ -91,7 +93,16 @@ func (o *Observer) countFailures(jobs []jobmanager.Info, now time.Time) map[data
 
 // recallFinished adds a job that has read all its input. The cluster forgets old jobs, but not their last checkpoints.
 func (o *Observer) recallFinished(ctx context.Context, name string, jobs map[string]Job) {
-	if last, err := o.opts.Jobs.Source(ctx, dataflow.Pipeline(name), 0); err == nil && last.Manifest.Kind == checkpoint.Final {
+	final, known := o.final.Load(name)
+	if !known {
+		last, err := o.opts.Jobs.Source(ctx, dataflow.Pipeline(name), 0)
+		if err != nil {
+			return
+		}
+		final = last.Manifest.Kind == checkpoint.Final
+		o.final.Store(name, final)
+	}
+	if final.(bool) {
 		jobs[name] = Job{JobInfo: api.JobInfo{Phase: fsm.Finished, Epochs: []fsm.EpochRecord{{Ref: checkpoint.Ref{Kind: checkpoint.Final}}}}}
 	}
 }

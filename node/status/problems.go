@@ -104,6 +104,8 @@ func (in *inspection) job(r *api.Resource) {
 		return
 	case j.Phase == fsm.Failed:
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobFailed, "has failed", j.Reason, "log "+r.Name
+	case j.Phase.Terminal() && in.Name == "":
+		return
 	case j.Phase.Terminal():
 		p.Kind, p.Summary, p.Help = api.ResourceStopped, "was stopped", "apply"
 	case j.keepsRestarting(in.Now):
@@ -125,6 +127,9 @@ func (in *inspection) job(r *api.Resource) {
 func (in *inspection) dag(r *api.Resource) {
 	d, known := in.DAGs[r.Name]
 	whole := api.Problem{ID: "dag/" + r.Name, DAG: r.Name, Datasets: written(r, nil)}
+	if !known && in.Name == "" { // it has just been removed
+		return
+	}
 	if !known {
 		whole.Kind, whole.Summary, whole.Help = api.ResourceMissing, "DAG "+r.Name+" is not on the cluster", "apply"
 		in.add(whole)
@@ -154,7 +159,7 @@ func (in *inspection) dag(r *api.Resource) {
 				Datasets: written(r, func(o api.Output) bool { return last.Tasks[o.Task].Phase != book.Succeeded })})
 		}
 	}
-	if d.Paused {
+	if d.Paused && in.Name != "" {
 		whole.Kind, whole.Summary, whole.Help = api.ResourceStopped, "DAG "+r.Name+" is paused", "dag resume "+r.Name
 		in.add(whole)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/rel"
@@ -40,6 +41,34 @@ func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error)
 // the views of an SQL job, so the inputs of each are sources here; see OfJob.
 func OfPlan(p *rel.Plan, connectors *spec.Registry) ([]api.Output, error) {
 	return newTracer(connectors).outputs(p)
+}
+
+// OfEndpoints returns the datasets of each source and sink of a plan, by the name of its operator. Those of a failover
+// follow the sink's own.
+func OfEndpoints(p *rel.Plan, connectors *spec.Registry) (map[dataflow.OperatorID][]api.Dataset, error) {
+	ends, err := lower.EndpointsOf(p, connectors)
+	if err != nil {
+		return nil, err
+	}
+	all := map[dataflow.OperatorID][]api.Dataset{}
+	add := func(operator string, some ...api.Dataset) {
+		all[dataflow.OperatorID(operator)] = append(all[dataflow.OperatorID(operator)], some...)
+	}
+	for _, in := range ends.Inputs {
+		add(in.Name, ofConnector(in.Source.Name, in.Name, in.Datasets())...)
+	}
+	if ends.Queue != nil {
+		ends.Outputs = append(ends.Outputs, lower.NamedOutput{Name: lower.QueueSink, Output: ends.Queue})
+	}
+	for _, out := range ends.Outputs {
+		add(out.Name, ofConnector(out.Sink.Name, out.Name, out.Datasets())...)
+	}
+	for _, n := range p.Nodes {
+		if view, ok := n.Op.(rel.Materialize); ok {
+			add(n.Name, Table(view.Table))
+		}
+	}
+	return all, nil
 }
 
 func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
@@ -78,7 +107,7 @@ func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
 			o.Inputs = append(o.Inputs, inputsOf(false, ofConnector(in.Source.Name, in.Name, in.Datasets())...)...)
 		}
 		o.Inputs = joinInputs(o.Inputs)
-		for _, o.Dataset = range ofConnector(ends.Queue.Sink.Name, "errors", ends.Queue.Datasets()) {
+		for _, o.Dataset = range ofConnector(ends.Queue.Sink.Name, lower.QueueSink, ends.Queue.Datasets()) {
 			set.add(o)
 		}
 	}
