@@ -41,6 +41,20 @@ type Source struct {
 	// Reread changes stored options so that the source reads one address once. A source that has it polls a server,
 	// and knows the stored options RetriesOption and RetryWithinOption.
 	Reread func(options map[string]string, address string)
+
+	// Preview is nil if reading records has an effect outside, such as an acknowledgement or an open port.
+	Preview *Preview
+}
+
+// A Preview says how a few records of a source are read without any effect outside. Its reader is never told of a
+// complete checkpoint.
+type Preview struct {
+	Doc string // which records these are; it completes "These are ..."
+	// Adapt changes stored options for such a reader of about so many records, or says why there can be none.
+	Adapt func(options map[string]string, records int) error
+
+	Newest  bool // the reader is read to its end, and the records with the latest times count
+	Endless bool // the reader does not end, so it is read until all its splits are dry
 }
 
 // The stored options by which a source gives up on a server that does not respond.

@@ -131,6 +131,18 @@ type historian interface {
 	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
 }
 
+// Env returns what a source of a job is opened with outside the engine. The caller adds Pipeline, Settings and Wake.
+func Env(job spi.Job, op dataflow.Operator, connectors *spec.Registry) (env spi.Env, err error) {
+	env = spi.Env{
+		Operator: op.Name, Parallelism: 1, Connector: *op.Connector, Elem: job.Elem(op.Name, 0), Schema: op.Schema, Hooks: job.Hooks(op.Name),
+		Log: slog.New(slog.DiscardHandler), Now: func() int64 { return clock.Wall().Now().UnixMicro() }, Count: func(string, int64) {},
+	}
+	if op.Connector.Format != "" {
+		env.Value, err = connectors.ValueCodec(op, env.Elem)
+	}
+	return env, err
+}
+
 // open returns a reader that ends.
 func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Reader, err error) {
 	op := *c.source
@@ -153,16 +165,11 @@ func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Rea
 		delete(connector.Options, effect)
 	}
 	op.Connector = &connector
-	env := spi.Env{
-		Pipeline: "weir-sql", Operator: op.Name, Parallelism: 1, Connector: connector, Settings: s.Settings, Elem: c.job.Elem(op.Name, 0),
-		Schema: op.Schema, Hooks: c.job.Hooks(op.Name), Log: slog.New(slog.DiscardHandler),
-		Now: func() int64 { return clock.Wall().Now().UnixMicro() }, Wake: wake, Count: func(string, int64) {},
+	env, err := Env(c.job, op, s.Connectors)
+	if err != nil {
+		return nil, err
 	}
-	if connector.Format != "" {
-		if env.Value, err = s.Connectors.ValueCodec(op, env.Elem); err != nil {
-			return nil, err
-		}
-	}
+	env.Pipeline, env.Settings, env.Wake = "weir-sql", s.Settings, wake
 	if h, ok := driver.(historian); ok && s.Until != nil {
 		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
 			return nil, err

@@ -23,6 +23,7 @@ func Spec() spec.Spec {
 			},
 			Driver: Source{}, Declare: declareSource, Metadata: metadata,
 			Bounded: true, Replayable: true, Deletes: true, Columnar: true, Versioned: true, RecordTime: true,
+			Preview: &spec.Preview{Doc: "rows of the table's newest version", Adapt: adaptForPreview},
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
@@ -67,6 +68,14 @@ func declareSource(in *spec.Input) {
 			in.ChangeFields = append(in.ChangeFields, f.Name)
 		}
 	}
+}
+
+func adaptForPreview(options map[string]string, _ int) error {
+	for _, name := range []string{"start", "start_version", "start_time", "max_files", "max_bytes"} {
+		delete(options, name)
+	}
+	options["once"] = "true"
+	return nil
 }
 
 var metadata = []spec.Metadata{

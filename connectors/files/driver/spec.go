@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 
@@ -23,6 +24,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
 			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Columnar: true, Records: true,
+			Preview: &spec.Preview{Doc: "the first records of the files", Adapt: adaptForPreview},
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
 				spec.OffsetMetadata("line", "The line in the file, or the row in a Parquet file, counted from 1."),
@@ -116,6 +118,16 @@ func declareSource(in *spec.Input) {
 	}
 	_, err := textfile.ParseSeparator(in.Options["separator"])
 	in.Check("separator", err)
+}
+
+func adaptForPreview(options map[string]string, _ int) error {
+	if options["after"] == afterRename { // the files that were renamed are still skipped
+		options["suffix"] = cmp.Or(options["suffix"], doneSuffix)
+	}
+	for _, name := range []string{"after", "move_to", "watch_interval"} {
+		delete(options, name)
+	}
+	return nil
 }
 
 func declareCells(in *spec.Input) {

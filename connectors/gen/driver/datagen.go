@@ -50,6 +50,9 @@ func readDataset(stored map[string]string) (*dataset, error) {
 		d.columns = append(d.columns, r.field(f.Name, f.Type, f.Nullable))
 	}
 	d.options = map[string]string{"splits": o.Text("splits"), "rate": o.Text("rows_per_second")}
+	if o.Switch("unpaced") {
+		delete(d.options, "rate")
+	}
 	if r.rows != forever {
 		d.options["count"] = strconv.FormatInt(r.rows, 10)
 	}

@@ -27,7 +27,13 @@ func DatagenSpec() spec.Spec {
 			ExactlyOnce: true, Guarantee: "checkpoints hold the number of the next row",
 		},
 		Driver: Datagen{}, Declare: declareDatagen, Replayable: true, Columnar: true,
+		Preview: &spec.Preview{Doc: "the first generated rows", Adapt: adaptForPreview},
 	}}
+}
+
+func adaptForPreview(options map[string]string, _ int) error {
+	options["unpaced"] = "true"
+	return nil
 }
 
 const generateOption = "generate"
@@ -38,5 +44,6 @@ var datagenOptions = []spec.Option{
 	{Name: generateOption, Stored: fieldsPrefix, Type: spec.Map, Doc: "[Settings of columns](#values), such as `{id.kind: sequence, id.start: 1, id.end: 9}`."},
 	{Name: "start_time", Type: spec.Time, Default: "2026-01-01T00:00:00Z", Doc: "The value of timestamps in the first row."},
 	{Name: "splits", Type: spec.Integer, Min: 1, Default: "1", Doc: "How many subtasks can share the work."},
-	{Name: "columns", Internal: true}, // the schema of the declared fields
+	{Name: "columns", Internal: true},                     // the schema of the declared fields
+	{Name: "unpaced", Type: spec.Boolean, Internal: true}, // of a preview: rows_per_second decides only the timestamps
 }

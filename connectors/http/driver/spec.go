@@ -2,6 +2,7 @@ package driver
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the part of a response that is not yet emitted; data that exists only between two polls is not seen",
 			},
 			Driver: Source{}, Declare: declareSource, Reread: reread, Bounded: true, Ticks: true, Records: true,
+			Preview: &spec.Preview{Doc: "the first records of one poll", Adapt: adaptForPreview},
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("url", "The URL of the page."),
 				spec.OffsetMetadata("index", "The number of the record in its page, counted from 0."),
@@ -127,13 +129,26 @@ func declareSource(in *spec.Input) {
 
 // reread makes a source read one address once, and the pages that follow it.
 func reread(options map[string]string, address string) {
-	for _, name := range []string{"every", "missed", "only_changed"} {
-		delete(options, name)
-	}
+	pollOnce(options)
 	options["url"] = address
 	if parameter := options["page_parameter"]; parameter != "" {
 		options["first_page"] = pageIn(address, parameter)
 	}
+}
+
+func pollOnce(options map[string]string) {
+	for _, name := range []string{"every", "missed", "only_changed"} {
+		delete(options, name)
+	}
+}
+
+func adaptForPreview(options map[string]string, _ int) error {
+	if options["body"] != "" {
+		return errors.New("its requests are POSTs, which may change something on the server")
+	}
+	pollOnce(options)
+	options[spec.RetriesOption], options[spec.RetryWithinOption] = "1", "100ms"
+	return nil
 }
 
 // pageIn returns the page number that an address has in a parameter, or 1 if it has none.

@@ -17,7 +17,16 @@ func Spec(driver spi.SourceDriver, doc, guarantee string, own []spec.Option) *sp
 			ExactlyOnce: true, Guarantee: guarantee,
 		},
 		Driver: driver, Declare: declare, Bounded: true, Replayable: true, Deletes: true, RecordTime: true, Records: true,
+		Preview: &spec.Preview{Doc: "the first rows of a plain SELECT", Adapt: adaptForPreview},
 	}
+}
+
+// adaptForPreview makes the source read neither the log nor an incremental column, which needs no slot and no row lock.
+func adaptForPreview(options map[string]string, _ int) error {
+	delete(options, "growing")
+	delete(options, "start")
+	options["once"] = "true"
+	return nil
 }
 
 var sourceOptions = []spec.Option{

@@ -23,6 +23,7 @@ type sourceConfig struct {
 	fallback   string
 	startAt    time.Time
 	startOffs  map[string]int64 // by split id
+	newest     int64            // not 0 in a preview
 	end        string           // "never": unbounded
 	endAt      time.Time
 	endOffs    map[string]int64
@@ -57,6 +58,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 		start:      o.Text("start"),
 		fallback:   o.Text("start_fallback"),
 		startAt:    o.Moment("start_timestamp"),
+		newest:     o.Whole("newest"),
 		end:        o.Text("end"),
 		endAt:      o.Moment("end_timestamp"),
 		discovery:  o.Span("discovery_interval"),

@@ -125,10 +125,10 @@ func (r *reader) find(ctx context.Context) (topics map[string]topicInfo, err err
 		}
 		topics = found
 		if len(missing) > 0 {
-			return true, errMissing(missing, r.cfg.props["bootstrap.servers"])
+			return r.cfg.newest == 0, errMissing(missing, r.cfg.props["bootstrap.servers"])
 		}
 		if len(topics) == 0 && (r.cfg.bounded() || r.cfg.discovery == 0) {
-			return true, fmt.Errorf("kafka source: no topic on %s matches %q: create one, or correct topic_pattern", r.cfg.props["bootstrap.servers"], r.cfg.pattern)
+			return r.cfg.newest == 0, fmt.Errorf("kafka source: no topic on %s matches %q: create one, or correct topic_pattern", r.cfg.props["bootstrap.servers"], r.cfg.pattern)
 		}
 		return false, nil
 	})
@@ -235,9 +235,18 @@ func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error
 		if err != nil {
 			return err
 		}
+		if r.cfg.newest > 0 {
+			next = max(next, end-previewOffsets(r.cfg.newest, len(splits)))
+		}
 		s.next, s.end = next, end
 	}
 	return nil
+}
+
+// previewOffsets returns how many offsets of each partition a preview reads. A transaction marker may follow each record.
+func previewOffsets(records int64, partitions int) int64 {
+	const ofAll, least = 20_000, 8
+	return max(least, min(2*records, ofAll/int64(partitions)))
 }
 
 func (r *reader) startOf(ask *asker, s *split, start string) (int64, error) {

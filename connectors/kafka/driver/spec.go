@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/option"
@@ -25,6 +26,7 @@ func Spec() spec.Spec {
 			},
 			Driver: Source{}, Declare: declareSource, Metadata: metadata,
 			Bounded: true, Replayable: true, Keyed: true, Deletes: true, RecordTime: true, Records: true,
+			Preview: &spec.Preview{Doc: "the newest records of the topic", Adapt: adaptForPreview, Newest: true},
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
@@ -62,9 +64,18 @@ var sourceOptions = []spec.Option{
 	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A larger record is a bad record."},
 	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
+	{Name: "newest", Type: spec.Integer, Min: 1, Internal: true}, // of a preview: it starts about so many records before the end
 	startupTimeout,
 	clientProperties,
 	option.BadRecords,
+}
+
+func adaptForPreview(options map[string]string, records int) error {
+	for _, name := range []string{"start", "start_timestamp", "start_offsets", "end_timestamp", "end_offsets"} {
+		delete(options, name)
+	}
+	options["newest"], options["end"], options["commit_offsets"], options["startup_timeout"] = strconv.Itoa(records), "latest", "false", "3s"
+	return nil
 }
 
 // checkTopic applies the rule of the Go declarations for the name of a topic.

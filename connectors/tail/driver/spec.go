@@ -16,6 +16,7 @@ func Spec() spec.Spec {
 			ExactlyOnce: true, Guarantee: "checkpoints hold the position in each log, and in rotated files that are not fully read",
 		},
 		Driver: Source{}, Declare: declare, Replayable: true, Records: true,
+		Preview: &spec.Preview{Doc: "the first lines of the logs", Adapt: adaptForPreview, Endless: true},
 		Metadata: []spec.Metadata{
 			spec.SplitMetadata("file", "The path of the log."),
 			spec.OffsetMetadata("line", "The line in the log, counted from 1."),
@@ -33,6 +34,11 @@ var options = []spec.Option{
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "end", "oldest"}, Default: "beginning", Doc: "Where to start in a log without a stored position."},
 	{Name: "empty", Type: spec.Choice, Choices: []string{"skip", "keep"}, Default: "skip", Doc: "`keep` turns blank lines into records too."},
 	option.BadRecords,
+}
+
+func adaptForPreview(options map[string]string, _ int) error {
+	delete(options, "start")
+	return nil
 }
 
 func declare(in *spec.Input) {
