@@ -38,11 +38,25 @@ func (f *Flow) attached(name string) ([]byte, error) {
 	if !filepath.IsAbs(name) {
 		path = filepath.Join(filepath.Dir(f.file), name)
 	}
-	content, err := os.ReadFile(path)
+	content, err := f.readFile(path)
 	if err == nil {
 		f.attach(name, content)
 	}
 	return content, err
+}
+
+func (f *Flow) readFile(path string) ([]byte, error) {
+	if f.read != nil {
+		return f.read(path)
+	}
+	return os.ReadFile(path)
+}
+
+// Written returns what the author wrote of Flow.Text, without the files and the records that were attached to it.
+func Written(text []byte) []byte {
+	text, _, _ = bytes.Cut(text, []byte(againMark))
+	text, _, _ = bytes.Cut(text, []byte(fileMark))
+	return text
 }
 
 func (f *Flow) attach(name string, content []byte) {

@@ -50,15 +50,21 @@ func (f *Flow) Build(params map[string]string) (spi.Job, error) {
 // Graph adds the flow to a job.
 func (f *Flow) Graph(g *stream.Graph) error { return f.graph(g, false) }
 
-func (f *Flow) graph(g *stream.Graph, test bool) error {
-	params := map[string]string{}
+// checkParams checks the values of all parameters of the flow.
+func (f *Flow) checkParams(params map[string]string) error {
 	var errs []error
 	for key, value := range yamlfile.Pairs(f.params) {
-		text := stream.Param(g, key.Value, value.Value)
-		params[key.Value] = text
-		errs = append(errs, checkParam(key.Value, value.Tag, text))
+		errs = append(errs, checkParam(key.Value, value.Tag, params[key.Value]))
 	}
-	if err := errors.Join(errs...); err != nil {
+	return errors.Join(errs...)
+}
+
+func (f *Flow) graph(g *stream.Graph, test bool) error {
+	params := map[string]string{}
+	for key, value := range yamlfile.Pairs(f.params) {
+		params[key.Value] = stream.Param(g, key.Value, value.Value)
+	}
+	if err := f.checkParams(params); err != nil {
 		return err
 	}
 	plan, err := f.Plan(params)

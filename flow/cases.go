@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -134,7 +133,7 @@ func (c *compiler) records(n *yaml.Node) (out [][]byte) {
 			}
 		}
 	case yaml.ScalarNode:
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(c.File), filepath.FromSlash(n.Value)))
+		text, err := c.flow.readFile(filepath.Join(filepath.Dir(c.File), filepath.FromSlash(n.Value)))
 		if err != nil {
 			c.at(n, "the records: %v", err)
 		}

@@ -36,8 +36,8 @@ type compiler struct {
 	envelopes  bool // rows carry the key and the headers of their records
 }
 
-// compile makes a plan with these parameters; others have their defaults.
-func (f *Flow) compile(params map[string]string) (*compiled, error) {
+// newCompiler returns a compiler with these parameters; others have their defaults.
+func (f *Flow) newCompiler(params map[string]string) *compiler {
 	c := &compiler{faults: faultsOf(f.file), flow: f, params: map[string]string{}, values: map[string]column.Scalar{}, names: map[string]bool{}}
 	for key, value := range yamlfile.Pairs(f.params) {
 		text, given := params[key.Value]
@@ -46,6 +46,12 @@ func (f *Flow) compile(params map[string]string) (*compiled, error) {
 		}
 		c.params[key.Value], c.values[key.Value] = text, scalarOf(value.Tag, text)
 	}
+	return c
+}
+
+// compile makes a plan with these parameters.
+func (f *Flow) compile(params map[string]string) (*compiled, error) {
+	c := f.newCompiler(params)
 	sourcesRead := c.readSources()
 	c.readSteps()
 	c.readSinks()

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/rel"
 )
 
 var enrichSettings = []Setting{
 	{Name: "by", Type: Text, Required: true, Doc: "the column whose value is looked up"},
-	{Name: "add", Type: Fields, Required: true, Doc: "the columns that are added, with their types: {name: string, group: \"string?\"}. Where one does not end in ?, a row that finds none is refused"},
-	{Name: "table", Type: Text, Doc: "a Delta table to look it up in"},
+	{Name: "add", Type: Fields, Choices: typeNames, Required: true, Doc: "the columns that are added, with their types: {name: string, group: \"string?\"}. Where one does not end in ?, a row that finds none is refused"},
+	{Name: "table", Type: Text, Dataset: spec.LakeTable, Doc: "a Delta table to look it up in"},
 	{Name: "file", Type: Text, Doc: "a CSV, JSON Lines, Excel or Parquet file to look it up in"},
 	{Name: "url", Type: Text, Doc: "an address that answers with a JSON object; the value is sent as a parameter"},
 	{Name: "key", Type: Text, Doc: "the column of the table or file, or the parameter of the address, that has the value; as by by default"},

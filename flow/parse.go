@@ -24,6 +24,7 @@ type Flow struct {
 	Name string // of the pipeline
 
 	connectors *spec.Registry
+	read       func(path string) ([]byte, error) // as Options.ReadFile
 
 	file   string
 	lake   string // where tables are that steps look into
@@ -76,29 +77,24 @@ func Parse(file string, text []byte) (*Flow, error) {
 
 // ParseWith is Parse for a flow that may use other connectors than Weir's own.
 func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
-	return ParseIn(nil, connectors, file, text)
+	return ParseIn(Options{Connectors: connectors}, file, text)
 }
 
-// ParseIn is ParseWith for a flow of a project, whose Python functions it may call.
-func ParseIn(l *udf.Library, connectors *spec.Registry, file string, text []byte) (*Flow, error) {
-	f, c := &Flow{connectors: connectors, file: file, text: text}, &compiler{faults: faultsOf(file)}
-	c.flow = f
-	text, err := f.cutAgain()
-	if err == nil {
-		text, err = f.cutFiles(text)
-	}
+// Options are what a flow finds around its text.
+type Options struct {
+	Connectors *spec.Registry
+	Functions  *udf.Library // the Python functions of its project; may be nil
+	// ReadFile reads the modules and the records of tests that lie next to the flow. The default is os.ReadFile.
+	ReadFile func(path string) ([]byte, error)
+}
+
+// ParseIn is Parse with options.
+func ParseIn(o Options, file string, text []byte) (*Flow, error) {
+	f, err := readParts(o, file, text)
 	if err != nil {
 		return nil, err
 	}
-	root := c.Parse(text, "the file holds no flow: it begins with flow: NAME")
-	if root == nil {
-		return nil, c.Result()
-	}
-	c.parts(root)
-	if err := c.Result(); err != nil {
-		return nil, err
-	}
-	if err := f.findFunctions(l); err != nil {
+	if err := f.findFunctions(o.Functions); err != nil {
 		return nil, err
 	}
 	first, err := f.compile(nil)
@@ -107,6 +103,23 @@ func ParseIn(l *udf.Library, connectors *spec.Registry, file string, text []byte
 	}
 	f.parsed, f.warnings = true, first.warnings
 	return f, nil
+}
+
+// readParts finds the top-level parts of a file. Even with an error, the flow has those that were found.
+func readParts(o Options, file string, text []byte) (*Flow, error) {
+	f := &Flow{connectors: o.Connectors, read: o.ReadFile, file: file, text: text}
+	text, err := f.cutAgain()
+	if err == nil {
+		text, err = f.cutFiles(text)
+	}
+	if err != nil {
+		return f, err
+	}
+	c := &compiler{faults: faultsOf(file), flow: f}
+	if root := c.Parse(text, "the file holds no flow: it begins with flow: NAME"); root != nil {
+		c.parts(root)
+	}
+	return f, c.Result()
 }
 
 func (c *compiler) parts(root *yaml.Node) {

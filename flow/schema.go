@@ -17,7 +17,7 @@ func Schema() ([]byte, error) { return SchemaWith(builtin.Connectors()) }
 func SchemaWith(connectors *spec.Registry) ([]byte, error) {
 	sources, sinks, steps := object{}, object{}, object{"name": object{"type": "string", "description": "by which what the step keeps is found again"}}
 	for _, s := range connectors.Sources() {
-		sources[s.Name] = settingsSchema(s.Doc, append(s.Offered(), common...))
+		sources[s.Name] = settingsSchema(s.Doc, SourceSettings(s))
 	}
 	for _, s := range connectors.Sinks() {
 		sinks[s.Name] = settingsSchema(s.Doc, s.Offered())

@@ -225,6 +225,14 @@ func needed(known []Setting) (out []Setting) {
 	return out
 }
 
+// Short returns the setting whose value may stand alone in place of all, as in kafka: orders, or "".
+func Short(known []Setting) string {
+	if one := needed(known); len(one) == 1 {
+		return one[0].Name
+	}
+	return ""
+}
+
 // checkValue checks a setting that is one value or a list.
 func (c *compiler) checkValue(n *yaml.Node, k Setting) {
 	if k.Type.IsList() && n.Kind == yaml.SequenceNode {

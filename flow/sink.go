@@ -120,21 +120,23 @@ func (c *compiler) planSinks(rows *shape, reshaped bool) {
 	if rows == nil {
 		return
 	}
-	_, routed := rows.node.Op.(interface{ Outputs() []string })
 	for _, s := range c.sinks {
-		in := rows
-		if routed {
-			in = in.with(c.add(s.key, "", rows.node.Name+" to "+s.name, rel.Branch{Output: s.name}, in.node))
-		}
-		if in != nil {
-			before := len(c.plan.Nodes)
-			c.planSink(s, in, reshaped)
-			s.planned = c.plan.Nodes[before:]
-		}
+		before := len(c.plan.Nodes)
+		c.planSink(s, rows, reshaped)
+		s.planned = slices.DeleteFunc(slices.Clone(c.plan.Nodes[before:]), is[rel.Branch]) // that belongs to the step
 	}
 }
 
+// A router is an operator that chooses sinks.
+type router interface{ Outputs() []string }
+
 func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
+	if _, routed := in.node.Op.(router); routed {
+		in = in.with(c.add(first.key, "", in.node.Name+" to "+first.name, rel.Branch{Output: first.name}, in.node))
+		if in == nil {
+			return
+		}
+	}
 	chain := first.chain()
 	if i := slices.IndexFunc(chain, (*sink).needsTypes); i >= 0 {
 		if in = c.typedRows(chain[i], in, reshaped); in == nil {

@@ -16,13 +16,16 @@ import (
 
 // common are the settings that every source has in a flow: the types of its fields, and how event time advances.
 var common = []Setting{
-	{Name: "fields", Type: Fields, Doc: "types of fields, such as {sku: string, price: \"decimal(10,2)\"}; one that ends in ? may be missing or null. Other fields are what the JSON has"},
+	{Name: "fields", Type: Fields, Choices: typeNames, Doc: "types of fields, such as {sku: string, price: \"decimal(10,2)\"}; one that ends in ? may be missing or null. Other fields are what the JSON has"},
 	{Name: "time", Type: Text, Doc: "the field that says when a record happened, for windows and dedupe"},
 	{Name: "out_of_order", Type: Span, Doc: "how much older than the newest a record may be and still count in its window; 10s by default"},
 	{Name: "idle_timeout", Type: Span, Doc: "how long a partition may be silent before the watermark advances without it; 1m by default"},
 	{Name: "follow_clock", Type: Span, Doc: "after this long without records, a partition that is caught up lets the watermark follow the clock, so that the last window closes; never by default"},
 	{Name: "max_ahead", Type: Span, Doc: "how far ahead of the clock a record may be and still advance the watermark; 24h by default"},
 }
+
+// SourceSettings returns the settings that a source has in a flow.
+func SourceSettings(s *spec.Source) []Setting { return append(s.Offered(), common...) }
 
 // A source is one that the file names.
 type source struct {
@@ -32,6 +35,7 @@ type source struct {
 	input    *spec.Input
 	columns  []column.Field // declared fields, the text of a line, and metadata; a nullable one may be missing
 	time     *rel.EventTime // nil if the records have none
+	faulty   bool
 }
 
 // isOpen reports whether the records may have undeclared fields.
@@ -66,9 +70,9 @@ func (c *compiler) readSource(name string, n *yaml.Node) {
 	if key == nil {
 		return
 	}
-	s, connector := &source{name: name, line: key.Line}, c.flow.connectors.Source(key.Value)
+	s, connector, faultsBefore := &source{name: name, line: key.Line}, c.flow.connectors.Source(key.Value), len(c.All)
 	clean := c.clean(func() {
-		s.settings = c.settings(value, key.Value, append(connector.Offered(), common...))
+		s.settings = c.settings(value, key.Value, SourceSettings(connector))
 		s.columns = c.fields(s.settings.nodes["fields"])
 	})
 	values := maps.Clone(s.settings.values)
@@ -87,6 +91,7 @@ func (c *compiler) readSource(name string, n *yaml.Node) {
 	for _, m := range s.input.Metadata {
 		s.columns = append(s.columns, column.Col(m.Column, m.Type))
 	}
+	s.faulty = len(c.All) > faultsBefore
 	c.sources = append(c.sources, s)
 }
 

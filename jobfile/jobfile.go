@@ -97,6 +97,13 @@ type Options struct {
 	Params    map[string]string // may have more than the file has
 	Tables    streaming.Lake    // that an SQL job reads without declaring them
 	Functions *python.Library   // of the project; may be nil
+
+	ReadFile func(path string) ([]byte, error) // as flow.Options has it
+}
+
+// ForFlow returns what a flow needs of the options.
+func (o Options) ForFlow() flow.Options {
+	return flow.Options{Connectors: builtin.Connectors(), Functions: o.Functions.Functions(), ReadFile: o.ReadFile}
 }
 
 // Compile is Read for the text of the file.
@@ -104,7 +111,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (Definiti
 	if IsSQL(path) {
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Tables: o.Tables, Params: o.Params, Library: o.Functions.Functions()}))
 	}
-	return definition(flow.ParseIn(o.Functions.Functions(), builtin.Connectors(), path, text))
+	return definition(flow.ParseIn(o.ForFlow(), path, text))
 }
 
 // Same reports whether two definitions have the same source text and the same versions of the functions that it uses,

@@ -104,7 +104,7 @@ func run(f Job, c flow.Case) (says []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	h := streamtest.Run(fatal{}, job)
+	h := Start(joblog.NewContext(context.Background(), slog.Default()), job) // what scripts and Python functions print
 	for _, source := range slices.Sorted(maps.Keys(c.Given)) {
 		streamtest.PushAll(h, source, c.Given[source])
 	}
@@ -220,16 +220,28 @@ func refused(want []string, rows []flow.Row) (says []string) {
 
 var rowType = reflect.TypeFor[flow.Row]()
 
-// fatal lets the harness of streamtest end a test where there is none.
-type fatal struct{ testing.TB }
+// Start returns a harness outside of a Go test. Where that would fail the test, it panics with the message,
+// or with a *streamtest.OperatorError.
+func Start(ctx context.Context, job spi.Job, options ...streamtest.Option) *streamtest.Harness {
+	return streamtest.Run(fatal{ctx: ctx}, job, options...)
+}
 
-// Context passes on what scripts and Python functions print.
-func (fatal) Context() context.Context {
-	return joblog.NewContext(context.Background(), slog.Default())
+// fatal lets the harness of streamtest end a test where there is none.
+type fatal struct {
+	testing.TB
+	ctx context.Context
+}
+
+func (f fatal) Context() context.Context { return f.ctx }
+
+func (fatal) Fatalf(format string, args ...any) {
+	if format == "%v" {
+		panic(args[0])
+	}
+	panic(fmt.Sprintf(format, args...))
 }
 
 func (fatal) Helper()                           {}
-func (fatal) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (fatal) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
 func (fatal) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (fatal) Logf(string, ...any)               {}

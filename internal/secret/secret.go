@@ -45,6 +45,9 @@ func New(dir string) *Store {
 	return &Store{dir: cmp.Or(dir, DefaultDir), known: map[string]string{}}
 }
 
+// Dir returns the folder of the files.
+func (s *Store) Dir() string { return s.dir }
+
 // Reveal returns the value that text stands for, or text where it is no reference. Within other text
 // ${secret:NAME} and ${env:NAME} stand for values.
 func (s *Store) Reveal(text string) (string, error) {

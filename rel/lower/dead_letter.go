@@ -146,6 +146,9 @@ func text(r Row) string {
 	return string(line)
 }
 
+// RowText returns a row as a dead letter holds it. That is JSON, unless a string is not UTF-8.
+func RowText(r Row) string { return text(r) }
+
 // deadLetter returns the row that the error output gets for a record.
 func deadLetter(step, why, text string, at time.Time, from *record.Origin) Row {
 	r := DeadLetter{Step: step, Reason: why, Record: text, Time: at, ID: newID()}

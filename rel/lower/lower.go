@@ -44,6 +44,10 @@ type Options struct {
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool
+	// Live names the sources of such a job that take records as their drivers make them, and not as JSON.
+	Live map[string]bool
+	// Taps names an operator for some nodes, which passes their rows on unchanged so that a test can look at them.
+	Taps map[*rel.Node]string
 }
 
 // Build adds the operators of a plan to a graph, and returns the rows of each node that emits any.
@@ -67,6 +71,10 @@ func (b *builder) build(p *rel.Plan) error {
 		b.current = n
 		if err := b.add(p, n); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
+		}
+		if name, ok := b.Taps[n]; ok {
+			b.rows[n] = stream.Map(b.rows[n], name, func(r Row) Row { return r })
+			stream.Discard(b.rows[n], name+" end") // nothing else may read them
 		}
 		b.claim(purpose{node: n})
 	}

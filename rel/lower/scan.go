@@ -80,7 +80,7 @@ func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool)
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
 		Provenance: b.provenance || b.action == rel.DeadLetter && !b.Test, // dead letters say where they come from
-		Sample:     b.sampler.take, Test: b.Test, Uses: b.uses(),
+		Sample:     b.sampler.take, Test: b.Test && !b.Live[step], Uses: b.uses(),
 		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
 			if errors.Is(why, scan.ErrSkipped) {
 				out.Count(SkippedMetric, 1)

@@ -140,6 +140,7 @@ type entry struct {
 	source dataflow.OperatorID
 	split  string
 	rows   []any         // of that split
+	batch  spi.Batch     // or these
 	mark   *int64        // watermark
 	from   int64         // of generated rows
 	n      int           // number of generated rows; 0: none are
@@ -176,6 +177,15 @@ func PushAll[T any](h *Harness, source string, rows []T) {
 		boxed[i] = v
 	}
 	h.Push(source, boxed...)
+}
+
+// PushBatch is Push for rows that a connector's reader has made, with their record times. b must not change afterwards.
+func (h *Harness) PushBatch(source string, b spi.Batch) {
+	h.t.Helper()
+	if elem := h.sourceElem(source); b.Elem() != elem {
+		h.t.Fatalf("streamtest: the batch pushed to source %q has rows of %v, want %v", source, b.Elem(), elem)
+	}
+	h.do(entry{source: dataflow.OperatorID(source), split: "0", batch: b})
 }
 
 // Generate lets a source of kind gen make its next n rows.

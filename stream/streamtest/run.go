@@ -323,6 +323,9 @@ func (h *Harness) feed(t *task, e *entry) {
 			t.fail("generate", err)
 		}
 	}
+	if e.batch != nil {
+		b.Append(e.batch, 0, e.batch.Len())
+	}
 	for _, v := range e.rows {
 		reflect.NewAt(b.Elem(), b.Extend(1)).Elem().Set(reflect.ValueOf(v))
 	}

@@ -286,7 +286,7 @@ func (t *task) until(what string, step func() (bool, error)) {
 
 func (t *task) fail(what string, err error) {
 	t.h.t.Helper()
-	t.h.t.Fatalf("streamtest: operator %q, subtask %d: %s: %v", t.node.op.Name, t.index, what, err)
+	t.h.t.Fatalf("%v", &OperatorError{t.node.op.Name, t.index, what, err})
 }
 
 // flush moves dirty rows to the table. A freeze may be given up once before, to

@@ -1,0 +1,182 @@
+// Package preview passes a few real records through the operators of a flow, which may be unfinished, and returns the
+// rows after each part. It opens no sink, and reads a source only in the way that its spec.Preview describes.
+//
+// It limits neither the memory nor the time that the operators take, so a server calls it in a process of its own.
+//
+// Concurrency: calls share nothing. Durability: none.
+package preview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowtest"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/stream/streamtest"
+)
+
+// Options are the surroundings of a preview.
+type Options struct {
+	flow.Options
+	Settings map[string]string // the named connections and lake.root, with the values of their secrets
+	Secrets  *secret.Store
+	// MayRead returns why a table must not be read.
+	MayRead func(ctx context.Context, table string) error
+
+	Programs bool // scripts and Python functions may run
+	Sealed   bool // nothing outside the text may be read, not even a secret
+}
+
+// DefaultLimit is the number of records of each source, unless a request has another.
+const DefaultLimit = 20
+
+// A run is one preview.
+type run struct {
+	Options
+	draft  *flow.Draft
+	limit  int
+	stages []api.PreviewStage // one for each of the draft's
+}
+
+// Run returns the preview of a flow. When ctx ends, steps that wait for other systems fail, and the rows so far count.
+func Run(ctx context.Context, req api.FlowPreviewRequest, o Options) api.FlowPreview {
+	r := &run{Options: o, limit: cmp.Or(req.Limit, DefaultLimit), stages: []api.PreviewStage{}}
+	admit := func(op rel.Op, python bool) error { return r.admit(ctx, op, python) }
+	r.draft = flow.ParseDraft(flow.DraftOptions{Options: o.Options, Params: req.Params, Reveal: r.reveal, Admit: admit}, req.File, []byte(req.Text))
+	for _, s := range r.draft.Stages {
+		r.stages = append(r.stages, emptyStage(s))
+	}
+	errs := r.draft.Errors
+	if len(r.stages) > 0 {
+		defer r.draft.Python().Close()
+		errs = append(errs, r.fill(ctx))
+	}
+	p := api.FlowPreview{Stages: r.stages, Faults: jobfile.Faults(req.File, errs...)}
+	Hide(&p, o.Secrets)
+	return p
+}
+
+func (r *run) reveal(values map[string]string) (map[string]string, error) {
+	if r.Sealed {
+		return values, nil
+	}
+	return r.Secrets.RevealAll(values)
+}
+
+// errSealed is why a preview reads nothing outside its text.
+var errSealed = errors.New("this cluster runs only signed packs, and a preview is not signed")
+
+// admit returns why an operator must not run in this preview.
+func (r *run) admit(ctx context.Context, op rel.Op, python bool) error {
+	_, script := op.(rel.Script)
+	lookup, looks := op.(rel.Lookup)
+	switch {
+	case r.Sealed && (script || python || looks):
+		return errSealed
+	case !r.Programs && (script || python):
+		return errors.New("programs run only on task managers, as the user that these choose; try the step with weir test or weir dev")
+	case lookup.Table != "":
+		return r.MayRead(ctx, lookup.Table)
+	}
+	return nil
+}
+
+// fill reads the sources, and gives each stage its rows.
+func (r *run) fill(ctx context.Context) error {
+	lake, live := r.Settings["lake.root"], map[string]bool{}
+	for _, s := range r.draft.Stages {
+		live[s.Name] = s.Role == flow.SourceRole
+	}
+	job, err := r.draft.Job(lake, live, nil)
+	if err != nil {
+		return err
+	}
+	params, err := r.reveal(job.Graph().Params)
+	if err != nil {
+		return err
+	}
+	samples := r.sampleAll(ctx, job)
+	for i, s := range samples {
+		live[r.stages[i].Name] = s.records != nil
+		r.stages[i].Note, r.stages[i].Fields, r.stages[i].Rejected = s.note, s.fields, s.rejected
+	}
+	if job, err = r.draft.Job(lake, live, params); err != nil {
+		return err
+	}
+	h, err := r.execute(ctx, job, samples)
+	if h != nil {
+		r.collect(h)
+	}
+	return r.blame(ctx, err)
+}
+
+// execute runs the job on the samples to its end. The harness has the rows so far even with an error.
+func (r *run) execute(ctx context.Context, job spi.Job, samples []sample) (h *streamtest.Harness, err error) {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case error:
+			err = p
+		default:
+			err = fmt.Errorf("%v", p)
+		}
+	}()
+	h = flowtest.Start(ctx, job, streamtest.StartAt(clock.Wall().Now()))
+	for i, s := range samples {
+		if s.records != nil {
+			h.PushBatch(r.stages[i].Name, s.records)
+		} else {
+			streamtest.PushAll(h, r.stages[i].Name, s.given)
+		}
+	}
+	h.Drain()
+	return h, nil
+}
+
+// blame turns the failure of an operator into a note of its stage. It returns any other error.
+func (r *run) blame(ctx context.Context, err error) error {
+	failure, ok := errors.AsType[*streamtest.OperatorError](err)
+	if !ok {
+		return err
+	}
+	i := slices.IndexFunc(r.draft.Stages, func(s flow.Stage) bool { return strings.HasPrefix(string(failure.Operator)+" ", s.Name+" ") })
+	switch {
+	case i < 0:
+		return failure.Err
+	case ctx.Err() != nil:
+		addNote(&r.stages[i], "The preview ends here, because its time is over.")
+	default:
+		addNote(&r.stages[i], fmt.Sprint("The preview ends here, and the job would fail: ", failure.Err))
+	}
+	return nil
+}
+
+// Hide replaces the values of the secrets that a store has looked up.
+func Hide(p *api.FlowPreview, secrets *secret.Store) {
+	for i := range p.Faults {
+		p.Faults[i].Message = secrets.Hide(p.Faults[i].Message)
+	}
+	for i := range p.Stages {
+		s := &p.Stages[i]
+		s.Note = secrets.Hide(s.Note)
+		for n, row := range s.Rows {
+			s.Rows[n] = secrets.HideJSON(row)
+		}
+		for n, r := range s.Rejected {
+			s.Rejected[n] = api.RejectedRecord{Record: secrets.Hide(r.Record), Reason: secrets.Hide(r.Reason)}
+		}
+		for n := range s.Fields {
+			s.Fields[n].Name = secrets.Hide(s.Fields[n].Name)
+		}
+	}
+}
