@@ -28,7 +28,7 @@ type Option struct {
 	Type     string   `json:"type" doc:"One of text, integer, number, boolean, duration, size, time, choice, regexp, list, command, map, block, column, columns, column map, template, expression, fields and selection."`
 	Doc      string   `json:"doc,omitempty" doc:"In Markdown."`
 	Default  string   `json:"default,omitempty"`
-	Choices  []string `json:"choices,omitempty"`
+	Choices  []string `json:"choices,omitempty" doc:"Of a choice. For fields that are declared with types, an example of each type."`
 	Options  []Option `json:"options,omitempty" doc:"Of a block."`
 	Required bool     `json:"required,omitempty"`
 	Unless   string   `json:"unless,omitempty" doc:"An option that can take the place of this required one."`
@@ -57,6 +57,8 @@ type CompiledJob struct {
 	Faults   []Fault `json:"faults,omitempty"`
 	Warnings []Fault `json:"warnings,omitempty"`
 	Verdict  string  `json:"verdict,omitempty" doc:"One sentence on whether its records count exactly once."`
+
+	Params map[string]string `json:"params,omitempty" doc:"The values for the field params of that request: those given, and those of the project."`
 
 	Reads  []Dataset `json:"reads,omitempty"`
 	Writes []Dataset `json:"writes,omitempty"`
@@ -102,6 +104,7 @@ type RejectedRecord struct {
 type Workspace struct {
 	Project string   `json:"project,omitempty" doc:"It is missing if this is not the weir dev of a project."`
 	Flows   []string `json:"flows,omitempty" doc:"The paths of its flow files, relative to its folder."`
+	Error   string   `json:"error,omitempty" doc:"Why the last apply failed."`
 }
 
 // A WorkspaceFile is a flow or an SQL file of a Workspace.

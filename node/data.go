@@ -2,11 +2,15 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"path/filepath"
+	"strings"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // Secrets returns the store that resolves references to secrets, and hides their values again.
@@ -15,15 +19,58 @@ func (c *Cluster) Secrets() *secret.Store { return c.opts.Secrets }
 // Log returns the log of this process.
 func (c *Cluster) Log() *slog.Logger { return c.opts.Log }
 
+// RequiresSignatures reports whether the cluster runs only signed packs.
+func (c *Cluster) RequiresSignatures() bool { return len(c.opts.Signers) > 0 }
+
 // MayRead returns why the caller of ctx may not read the table that a job names by path, or nil.
 func (c *Cluster) MayRead(ctx context.Context, path string) error {
-	who, ok := token.CallerOf(ctx)
-	if !ok || who.Role.Allows(token.Admin) {
+	return c.LakeAccess(ctx).MayRead(ctx, path)
+}
+
+// A LakeAccess says which tables somebody may read. It can be passed to another process.
+type LakeAccess struct {
+	Lake     string // with the values of secrets
+	Name     string // as the grants know the reader
+	Admin    bool
+	OnlyLake bool // tables at other paths and URLs are refused
+}
+
+// LakeAccess returns that of the caller of ctx.
+func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
+	who, known := token.CallerOf(ctx)
+	return LakeAccess{Lake: c.opts.Lake, Name: who.Name, Admin: !known || who.Role.Allows(token.Admin)}
+}
+
+// MayRead returns why the table that a job names by path may not be read, or nil.
+func (a LakeAccess) MayRead(ctx context.Context, path string) error {
+	lake := lakeRoot(a.Lake)
+	if a.OnlyLake && (len(lake.inLake(path)) == 0 || strings.Contains(path, "://") || !filepath.IsLocal(path)) {
+		return fmt.Errorf("%s is not the name of a table in the cluster's lake, and no other table can be read here", path)
+	}
+	if a.Admin {
 		return nil
 	}
-	names, rights, err := c.grants(ctx)
+	names, rights, err := lake.grants(ctx)
 	if err != nil {
 		return err
 	}
-	return c.may(ctx, names, rights, who.Name, "this reads", path, []catalog.Right{catalog.Select})
+	return lake.may(ctx, names, rights, a.Name, "this reads", path, []catalog.Right{catalog.Select})
+}
+
+// Tables returns what finds the tables of an SQL job with next, if they may be read.
+func (a LakeAccess) Tables(ctx context.Context, next streaming.Lake) streaming.Lake {
+	return readableTables{a, ctx, next}
+}
+
+type readableTables struct {
+	access LakeAccess
+	ctx    context.Context
+	next   streaming.Lake
+}
+
+func (t readableTables) Table(name string) (*streaming.LakeTable, error) {
+	if err := t.access.MayRead(t.ctx, name); err != nil {
+		return nil, err
+	}
+	return t.next.Table(name)
 }

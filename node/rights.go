@@ -50,7 +50,7 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	if !ok || asker.Role.Allows(token.Admin) {
 		return nil
 	}
-	names, rights, err := c.grants(ctx)
+	names, rights, err := c.lakeRoot().grants(ctx)
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
@@ -61,7 +61,7 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	}
 	var errs []error
 	may := func(does, path string, need ...catalog.Right) {
-		errs = append(errs, c.may(ctx, names, rights, asker.Name, does, path, need))
+		errs = append(errs, c.lakeRoot().may(ctx, names, rights, asker.Name, does, path, need))
 	}
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
@@ -84,9 +84,14 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	return errors.Join(errs...)
 }
 
-// grants reads who may do what in the cluster's lake.
-func (c *Cluster) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights, error) {
-	names, err := catalog.Open(ctx, c.opts.Lake, clock.Wall())
+// A lakeRoot is the folder or URL of a lake.
+type lakeRoot string
+
+func (c *Cluster) lakeRoot() lakeRoot { return lakeRoot(c.opts.Lake) }
+
+// grants reads who may do what in the lake.
+func (l lakeRoot) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights, error) {
+	names, err := catalog.Open(ctx, string(l), clock.Wall())
 	if err != nil {
 		return nil, nil, api.Wrap(api.Internal, err)
 	}
@@ -95,8 +100,8 @@ func (c *Cluster) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights
 }
 
 // may returns why somebody may not do something with the table at a path, or nil.
-func (c *Cluster) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who, does, path string, need []catalog.Right) error {
-	table := c.inLake(path)
+func (l lakeRoot) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who, does, path string, need []catalog.Right) error {
+	table := l.inLake(path)
 	if len(table) == 0 {
 		return nil
 	}
@@ -134,12 +139,12 @@ func placeOf(at string) string {
 
 // inLake returns the folders of a table below the lake that a job names by a path, a URL or as SQL does; none
 // for one elsewhere.
-func (c *Cluster) inLake(path string) []string {
-	at, err := driver.Locate(path, c.opts.Lake)
+func (l lakeRoot) inLake(path string) []string {
+	at, err := driver.Locate(path, string(l))
 	if err != nil {
 		return nil // its connector says so
 	}
-	rest, below := strings.CutPrefix(placeOf(at), placeOf(c.opts.Lake)+"/")
+	rest, below := strings.CutPrefix(placeOf(at), placeOf(string(l))+"/")
 	if !below {
 		return nil
 	}

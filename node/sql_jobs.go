@@ -133,7 +133,7 @@ func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore 
 func (c *Cluster) sameTable(a, b string) bool {
 	placeOf := func(table string) string {
 		at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
-		if folders := c.inLake(table); len(folders) > 0 {
+		if folders := c.lakeRoot().inLake(table); len(folders) > 0 {
 			at = strings.ToLower(filepath.Join(folders...))
 		}
 		return at

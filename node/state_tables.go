@@ -108,11 +108,11 @@ func (t StateTables) mayUse(ctx context.Context, table, does string, need catalo
 	if !ok || asker.Role.Allows(token.Admin) {
 		return nil
 	}
-	names, rights, err := t.c.grants(ctx)
+	names, rights, err := t.c.lakeRoot().grants(ctx)
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
-	return t.c.may(ctx, names, rights, asker.Name, does, table, []catalog.Right{need})
+	return t.c.lakeRoot().may(ctx, names, rights, asker.Name, does, table, []catalog.Right{need})
 }
 
 // sortDir holds the rows of tables while they are sorted.

@@ -132,18 +132,16 @@ func classify(s *source) (fileKind, error) {
 		return unknownFile, err
 	}
 	switch {
+	case definesJob(s.File, s.text):
+		return jobFile, nil
 	case extension == ".go" && goBuild.Match(s.text):
 		return goFolder, nil
 	case extension == ".go":
 		return passiveFile, nil
 	case extension == ".py" && airflowDAG.Match(s.text):
 		return airflowFile, nil
-	case extension == ".sql" && sqljob.KindOf(s.text) == sqljob.Writer:
-		return jobFile, nil
 	case !jobfile.IsFlow(s.File):
 		return strayFile, nil
-	case flowKey.Match(s.text):
-		return jobFile, nil
 	case dagKey.Match(s.text):
 		return dagFile, nil
 	}
@@ -153,6 +151,11 @@ func classify(s *source) (fileKind, error) {
 		}
 	}
 	return strayFile, nil
+}
+
+// definesJob reports whether a file with this text is a flow or an SQL job, even one with mistakes.
+func definesJob(file string, text []byte) bool {
+	return jobfile.IsFlow(file) && flowKey.Match(text) || jobfile.IsSQL(file) && sqljob.KindOf(text) == sqljob.Writer
 }
 
 func (s *source) read() error {

@@ -64,6 +64,7 @@ func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
 		files: map[fileKind][]source{}, used: map[string]bool{},
 		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{},
 	}
+	l.Project.loader = l
 	for name, value := range env.Parameters {
 		l.Params[name] = value.Value
 	}

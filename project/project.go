@@ -35,6 +35,7 @@ type Project struct {
 	Warnings yamlfile.Faults
 
 	byPath map[string]*Job // all files of jobs, also those with mistakes
+	loader *loader         // that read it
 }
 
 // A source is a file of the project, or the folder of a Go job.

@@ -73,6 +73,9 @@ func checkpointsOf(i api.JobInfo) api.Checkpoints {
 
 func (s *server) runJob(r *http.Request, req api.JobRequest) (api.JobRef, error) {
 	defer uploads(s.Uploads).remove(req.Pack)
+	if err := s.provide(r, &req); err != nil {
+		return api.JobRef{}, err
+	}
 	id, err := s.cluster.Run(r.Context(), node.RunRequest(req))
 	note(r, "name", req.Name)
 	note(r, "jobid", string(id))
@@ -85,6 +88,9 @@ func (s *server) runJob(r *http.Request, req api.JobRequest) (api.JobRef, error)
 
 func (s *server) upgradeJob(r *http.Request, req api.JobRequest) (api.JobRef, error) {
 	defer uploads(s.Uploads).remove(req.Pack)
+	if err := s.provide(r, &req); err != nil {
+		return api.JobRef{}, err
+	}
 	id, err := s.cluster.Upgrade(r.Context(), node.RunRequest(req), r.PathValue("id"))
 	return api.JobRef{Job: id}, err
 }

@@ -9,10 +9,12 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"sync"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/clock"
@@ -20,6 +22,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/history"
+	"github.com/weirstream/weir/project"
 )
 
 // Options configures the API of a job manager.
@@ -31,6 +34,13 @@ type Options struct {
 	Version     string           // of this program
 	MetricsKeys bool             // metrics name hot keys, which are users' data
 	Development bool             // the cluster is that of weir dev, which alone runs the environment dev of projects
+
+	Workspace *project.Workspace // nil unless this is the weir dev of a project
+	// Isolated is the command that calls isolate.Serve. Without it, there are no previews and no streaming queries.
+	Isolated []string
+	// Provide, unless it is nil, gives a job the topics and connections that it lacks before it starts. replaced names the
+	// job that it upgrades, if any.
+	Provide func(ctx context.Context, r *api.JobRequest, replaced string) error
 }
 
 // A server has what the handlers share.
@@ -51,6 +61,8 @@ type server struct {
 	rebuilding sync.Map     // has the names of the projects whose rebuilds this leader drives
 
 	reads, statements, queues, streams gate
+
+	authoring authoring
 }
 
 // New returns the API of a cluster that this process leads.
@@ -84,6 +96,7 @@ func (s *server) operations() []operation {
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
 		s.lineageOperations(), s.stepOperations(),
+		s.authoringOperations(), s.workspaceOperations(),
 		s.changeOperations(), s.projectOperations())
 }
 

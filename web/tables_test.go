@@ -35,7 +35,7 @@ type console struct {
 	viewer, operator, submitter, admin *api.Client
 }
 
-func newConsole(t *testing.T, o node.Options) *console {
+func newConsole(t *testing.T, o node.Options, change ...func(*Options)) *console {
 	t.Helper()
 	o.Dir = t.TempDir()
 	o.Lake = filepath.Join(o.Dir, "lake")
@@ -43,7 +43,11 @@ func newConsole(t *testing.T, o node.Options) *console {
 	c.Cluster, c.keeper, _ = guarded(t, o)
 	keys, err := cluster.LoadKeys(cluster.KeyFiles{Secret: filepath.Join(o.Dir, "secret")})
 	noError(t, err)
-	c.handler = New(c.Cluster, Options{Keys: keys, Audit: &Audit{log: slog.Default(), to: io.Discard}})
+	options := Options{Keys: keys, Audit: &Audit{log: slog.Default(), to: io.Discard}}
+	for _, f := range change {
+		f(&options)
+	}
+	c.handler = New(c.Cluster, options)
 	operations := new(server).operations()
 	anyone := Client(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got := httptest.NewRecorder()

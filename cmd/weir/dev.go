@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/sqljob"
 )
@@ -124,6 +125,7 @@ type dev struct {
 	running config.Running // for the commands in a project
 	lines   chan string    // that other goroutines want to be shown
 
+	workspace *project.Workspace // nil outside a project
 	settings  map[string]string
 	refreshes []sqljob.Refresh        // of the views with a schedule
 	aside     map[dataflow.JobID]bool // jobs that are not this run's: they rest, or were over before

@@ -66,6 +66,8 @@ type reloader struct {
 	brokers string // of the embedded broker; empty if there is another Kafka, which gets no samples
 	out     io.Writer
 	warned  map[string]bool
+
+	workspace *project.Workspace
 }
 
 // lineWriter hands what is written to the goroutine that owns the terminal.
@@ -95,7 +97,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 	out := lineWriter{ctx, d.lines}
 	r := &reloader{
 		client: &client{addr: d.rest, keys: cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}, out: out, said: cli.NewProgress(out, 5*time.Second)},
-		reader: projectReader{params: map[string]string{}, stderr: out}, out: out, warned: map[string]bool{},
+		reader: projectReader{params: map[string]string{}, stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
 	if d.opts.broker == "" {
 		r.brokers = d.brokers
@@ -136,7 +138,9 @@ func fingerprint() string {
 }
 
 func (r *reloader) reload(ctx context.Context) {
-	if err := r.apply(ctx); err != nil && ctx.Err() == nil {
+	err := r.apply(ctx)
+	r.workspace.Applied(err)
+	if err != nil && ctx.Err() == nil {
 		fmt.Fprintf(r.out, "%v\nthe project is not fully applied: the jobs that run go on, and the next save tries again\n", err)
 	}
 }
@@ -148,6 +152,7 @@ func (r *reloader) apply(ctx context.Context) error {
 		return err
 	}
 	p, remove, err := r.reader.load(ctx, c)
+	r.workspace.Loaded(p)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,8 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/rel/lower"
 )
 
@@ -24,18 +28,15 @@ func servers(connection string) string {
 	return "connections.kafka." + connection + ".bootstrap.servers"
 }
 
-// datasets returns what the flow or the SQL job in a file reads and writes.
-func (c compiler) datasets(ctx context.Context, path string) ([]spec.Dataset, error) {
-	job, err := c.read(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := job.Plan(job.Given(c.params))
+// topicsOf returns the topics, and the patterns of topics, that a flow or an SQL job reads and writes.
+func topicsOf(job jobfile.Definition, params map[string]string) ([]spec.Dataset, error) {
+	plan, err := job.Plan(job.Given(params))
 	if err != nil {
 		return nil, err
 	}
 	ends, err := lower.EndpointsOf(plan, builtin.Connectors())
-	return append(ends.Reads(), ends.Writes()...), err
+	all := append(ends.Reads(), ends.Writes()...)
+	return slices.DeleteFunc(all, func(d spec.Dataset) bool { return d.Kind != spec.Topic && d.Kind != spec.TopicPattern }), err
 }
 
 // lendBroker lets flows and SQL jobs that are tried find what they name: the embedded broker stands for all their
@@ -57,14 +58,15 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 		if !isJobFile(job) {
 			continue
 		}
-		all, err := reader.datasets(ctx, job)
+		definition, err := reader.read(ctx, job)
+		if err != nil {
+			return err
+		}
+		all, err := topicsOf(definition, reader.params)
 		if err != nil {
 			return err
 		}
 		for _, set := range all {
-			if set.Kind != spec.Topic && set.Kind != spec.TopicPattern {
-				continue
-			}
 			name := set.Connection
 			if said[servers(name)] != "" {
 				continue // it is another Kafka
@@ -86,6 +88,59 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	if err := os.WriteFile(lent, []byte(strings.Join(names, "\n")), 0o644); err != nil {
 		return err
 	}
+	return d.createTopics(ctx, topics, func(line string) { d.out.Linef("%s", line) })
+}
+
+// provide is lendBroker for a job that is submitted through the REST API. It leaves the jobs of the project to their
+// declarations, and a pack with a mistake to the submission, which reports it.
+func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string) error {
+	job, _ := jobfile.OpenPack(builtin.Connectors(), req.Pack)
+	if job == nil {
+		return nil
+	}
+	name, params := cmp.Or(replaced, req.Name, job.Pipeline()), map[string]string{}
+	var own map[string]string // the connections that the job would have
+	if p := d.workspace.Project(); p != nil {
+		if slices.ContainsFunc(p.Jobs, func(j *project.Job) bool { return j.Name == name }) && req.Name == name {
+			return nil
+		}
+		own = p.Settings
+	}
+	last, err := d.cluster.Jobs.Job(name)
+	if err == nil && !req.Fresh {
+		maps.Copy(params, last.Params)
+	}
+	maps.Copy(params, req.Params)
+	switch {
+	case req.Settings != nil:
+		own = req.Settings
+	case err == nil && last.Settings != nil:
+		own = last.Settings
+	}
+	all, _ := topicsOf(job, params)
+	settings := map[string]string{}
+	maps.Copy(settings, own)
+	var topics []string
+	for _, set := range all {
+		key := servers(set.Connection)
+		if d.settings[key] == "" && settings[key] == "" {
+			settings[key] = d.brokers
+		}
+		if set.Kind == spec.Topic && cmp.Or(d.settings[key], settings[key]) == d.brokers {
+			topics = append(topics, set.Name)
+		}
+	}
+	if len(settings) > 0 {
+		req.Settings = settings
+	}
+	return d.createTopics(ctx, topics, func(line string) { fmt.Fprintln(lineWriter{ctx, d.lines}, line) })
+}
+
+// createTopics creates those of some topics that the embedded broker does not have.
+func (d *dev) createTopics(ctx context.Context, topics []string, say func(line string)) error {
+	if len(topics) == 0 {
+		return nil
+	}
 	slices.Sort(topics)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(d.brokers))
 	if err != nil {
@@ -99,7 +154,7 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	for _, t := range made.Sorted() {
 		switch {
 		case t.Err == nil:
-			d.out.Linef("created topic %s", t.Topic)
+			say("created topic " + t.Topic)
 		case !errors.Is(t.Err, kerr.TopicAlreadyExists):
 			return fmt.Errorf("topic %s: %w", t.Topic, t.Err)
 		}

@@ -203,7 +203,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 			KeepRuns: time.Duration(o.keepRuns.age), KeepRunBytes: int64(o.keepRuns.bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
 		API: func(c *node.Cluster) http.Handler {
-			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.audit, Version: version(), MetricsKeys: o.metricsKeys})
+			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.audit, Version: version(), MetricsKeys: o.metricsKeys, Isolated: isolated})
 		},
 	})
 	return jm, err

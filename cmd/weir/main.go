@@ -61,7 +61,7 @@ restarts and upgrades. Commands that act on a job accept a job's id or its pipel
 	cli.Group(cmd, "Others", benchCommand(), versionCommand())
 	cmd.SetHelpCommandGroupID("Others")
 	cmd.SetCompletionCommandGroupID("Others")
-	cmd.AddCommand(runPluginCommand(), taskCommand())
+	cmd.AddCommand(runPluginCommand(), taskCommand(), isolatedCommand())
 	cli.SayUsage(cmd)
 	cli.RefuseURLs(cmd)
 	cli.AcceptDays(cmd)

@@ -1,0 +1,52 @@
+package isolate
+
+import (
+	"context"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/flow/preview"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/python"
+)
+
+// A Preview is a request for one, with what the job manager knows about its caller and the cluster.
+type Preview struct {
+	api.FlowPreviewRequest
+	Access  node.LakeAccess
+	Secrets string // their folder
+	Project string // the folder of the workspace, if there is one
+
+	// These are as in preview.Options.
+	Settings         map[string]string
+	Programs, Sealed bool
+}
+
+// previewTime is how long the sources and the steps of a preview may take.
+const previewTime = 9 * time.Second
+
+// Run returns the preview, which it makes in a new process of the command.
+func (p *Preview) Run(ctx context.Context, command []string) (result api.FlowPreview, err error) {
+	err = run(ctx, command, request{Preview: p}, func(m message) error {
+		result = *m.Preview
+		return nil
+	})
+	return result, err
+}
+
+func (p *Preview) serve(ctx context.Context) *api.FlowPreview {
+	ctx, cancel := context.WithTimeout(ctx, previewTime)
+	defer cancel()
+	around := jobfile.Options{ReadFile: jobfile.FilesWithin(p.Project)}
+	var err error
+	if p.Project != "" {
+		around.Functions, err = python.Find(p.Project)
+	}
+	result := preview.Run(ctx, p.FlowPreviewRequest, preview.Options{
+		Options: around.ForFlow(), Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead, Programs: p.Programs, Sealed: p.Sealed,
+	})
+	result.Faults = append(jobfile.Faults(p.File, err), result.Faults...)
+	return &result
+}
