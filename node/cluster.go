@@ -121,6 +121,7 @@ type Cluster struct {
 
 	projects    *projects.Store
 	watch       projectWatch
+	trends      trendKeeper
 	overview    *Overview
 	rebuilds    rebuilds
 	diagnostics *diagnostics
@@ -300,6 +301,9 @@ func (c *Cluster) Close() error {
 	}
 	if c.watch.stop != nil {
 		c.watch.stop()
+	}
+	if c.trends.stop != nil {
+		c.trends.stop()
 	}
 	if c.tidying != nil {
 		c.tidying()

@@ -286,7 +286,8 @@ func (j *JobManager) take() *Cluster {
 // until their task managers have missed it for a lease, and the next start resumes them.
 func (j *JobManager) Close() error {
 	var errs []error
-	if j.log != nil && j.Leads() != nil && !j.Alone() {
+	if c := j.Leads(); j.log != nil && c != nil && !j.Alone() {
+		c.trends.stop() // which saves them for the next leader
 		if err := j.log.Resign(); err != nil {
 			j.opts.Log.Warn("no other job manager took over at once", "err", err)
 		}

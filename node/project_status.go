@@ -33,7 +33,6 @@ func (w *projectWatch) start(c *Cluster) {
 	alerter := status.NewAlerter(status.AlerterOptions{Objects: c.store, Leads: c.decides.Verify, Channels: ownSettings{c}.channels, Freshness: w.observer.Freshness, Log: c.opts.Log})
 	failing := false
 	w.stop = periodically(alertsEvery, func(ctx context.Context, _ int) {
-		c.overview.outlines.Prepare(c.Jobs.Jobs()) // so that the first graph need not wait for them
 		all, err := c.projects.All(ctx)
 		if err == nil {
 			err = alerter.Pass(ctx, all, w.observer.Facts(ctx, all))

@@ -61,6 +61,7 @@ func (c *Cluster) Book() *book.Book { return c.book }
 func (c *Cluster) schedule() {
 	c.backups.start()
 	c.watch.start(c)
+	c.trends.start(c)
 	users := c.Tokens(c.opts.Secret)
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,

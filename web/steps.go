@@ -1,7 +1,9 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
@@ -12,6 +14,10 @@ func (s *server) stepOperations() []operation {
 		{name: "JobSteps", route: "GET /jobs/{id}/steps", role: token.Viewer, viewer: stepsFields.view,
 			handler: plain(func(r *http.Request) (api.JobSteps, error) { return s.jobSteps(r, r.PathValue("id")) }),
 			summary: "Get the steps of a job as its author wrote them, with their figures"},
+		{name: "Trends", route: "GET /jobs/{id}/trends", role: token.Viewer, viewer: everything, handler: withQuery(s.trends),
+			summary: "Get the figures of a job's pipeline over time"},
+		{name: "FlameGraph", route: "POST /jobs/{id}/flame-graph", role: token.Operator, fails: []api.Code{api.Conflict}, handler: withOptionalBody(s.flameGraph),
+			summary: "Get the call tree of a running job's CPU time"},
 	}
 }
 
@@ -32,4 +38,12 @@ func (s *server) jobSteps(r *http.Request, job string) (api.JobSteps, error) {
 		hide = nil
 	}
 	return s.cluster.Overview().Steps(r.Context(), job, hide)
+}
+
+func (s *server) trends(r *http.Request, p api.TrendParams) (api.Trends, error) {
+	job, err := s.job(r)
+	if err != nil {
+		return api.Trends{}, err
+	}
+	return s.cluster.Trends().Of(&job, time.Duration(cmp.Or(p.Minutes, 60))*time.Minute), nil
 }
