@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/rel/lower"
 )
 
@@ -91,31 +90,32 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	return d.createTopics(ctx, topics, func(line string) { d.out.Linef("%s", line) })
 }
 
-// provide is lendBroker for a job that is submitted through the REST API. It leaves the jobs of the project to their
+// provide is lendBroker for a job that is submitted through the REST API. It leaves the jobs of projects to their
 // declarations, and a pack with a mistake to the submission, which reports it.
 func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string) error {
 	job, _ := jobfile.OpenPack(builtin.Connectors(), req.Pack)
 	if job == nil {
 		return nil
 	}
-	name, params := cmp.Or(replaced, req.Name, job.Pipeline()), map[string]string{}
-	var own map[string]string // the connections that the job would have
-	if p := d.workspace.Project(); p != nil {
-		if slices.ContainsFunc(p.Jobs, func(j *project.Job) bool { return j.Name == name }) && req.Name == name {
-			return nil
-		}
-		own = p.Settings
+	name := cmp.Or(replaced, req.Name, job.Pipeline())
+	last, unknown := d.cluster.Jobs.Job(name)
+	if unknown == nil {
+		name = string(last.Pipeline)
 	}
-	last, err := d.cluster.Jobs.Job(name)
-	if err == nil && !req.Fresh {
+	if owned, err := d.ownedByProject(ctx, name); owned || err != nil {
+		return err
+	}
+	params := map[string]string{}
+	if !req.Fresh {
 		maps.Copy(params, last.Params)
 	}
 	maps.Copy(params, req.Params)
-	switch {
-	case req.Settings != nil:
-		own = req.Settings
-	case err == nil && last.Settings != nil:
+	own := req.Settings // the connections that the job would have
+	if own == nil {
 		own = last.Settings
+	}
+	if p := d.workspace.Project(); own == nil && p != nil {
+		own = p.Settings
 	}
 	all, _ := topicsOf(job, params)
 	settings := map[string]string{}
@@ -134,6 +134,13 @@ func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string)
 		req.Settings = settings
 	}
 	return d.createTopics(ctx, topics, func(line string) { fmt.Fprintln(lineWriter{ctx, d.lines}, line) })
+}
+
+func (d *dev) ownedByProject(ctx context.Context, job string) (bool, error) {
+	all, err := d.cluster.Projects().All(ctx)
+	return slices.ContainsFunc(all, func(p *api.Project) bool {
+		return slices.ContainsFunc(p.Resources, func(r api.Resource) bool { return r.Kind == api.JobResource && r.Name == job })
+	}), err
 }
 
 // createTopics creates those of some topics that the embedded broker does not have.
