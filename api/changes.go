@@ -1,10 +1,7 @@
 package api
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -75,8 +72,7 @@ type ChangeStream struct {
 	params ChangeParams
 	lastID string
 
-	lines      *bufio.Scanner // nil while it is not connected
-	disconnect func()
+	events *events // nil while it is not connected
 }
 
 // Changes opens the stream of changes after the one with an id. Without an id, the stream begins with a Reload. It
@@ -94,38 +90,21 @@ func (c *Client) ChangesWith(ctx context.Context, after string, p ChangeParams) 
 	return s, nil
 }
 
-// silence is how long a stream waits for an event before it takes the connection for lost.
-const silence = 3 * HeartbeatInterval
-
 // reconnectPause is the time between the loss of a connection and the next attempt.
 const reconnectPause = 250 * time.Millisecond
 
-func (s *ChangeStream) connect() error {
+func (s *ChangeStream) connect() (err error) {
 	r := to("GET", "/events").withQuery(s.params).ifSupported()
-	r.header, r.keepOpen = http.Header{"Accept": {EventStream}, "Last-Event-Id": {s.lastID}}, true
-	ctx, cancel := context.WithCancel(s.ctx)
-	defer clock.Wall().AfterFunc(silence, cancel).Stop()
-	resp, err := s.client.send(ctx, r)
-	if err != nil {
-		if ctx.Err() != nil && s.ctx.Err() == nil {
-			err = Errorf(NoResponse, "the job manager at %s says nothing for %v", s.client.Address(), silence)
-		}
-		cancel()
-		return err
-	}
-	s.lines, s.disconnect = bufio.NewScanner(resp.open), func() {
-		cancel()
-		_ = resp.open.Close() // it was only read
-	}
-	s.lines.Buffer(nil, maxEventBytes)
-	return nil
+	r.header = http.Header{"Last-Event-Id": {s.lastID}}
+	s.events, err = s.client.openEvents(s.ctx, r)
+	return err
 }
 
 // Next waits for the next change, and skips heartbeats. If the connection is lost, it connects to any job manager and
 // continues. It fails when the context ends or a job manager refuses the stream, as it does for a revoked token.
 func (s *ChangeStream) Next() (Change, error) {
 	for {
-		if s.lines == nil {
+		if s.events == nil {
 			if err := clock.Sleep(s.ctx, clock.Wall(), reconnectPause); err != nil {
 				return Change{}, err
 			}
@@ -135,7 +114,8 @@ func (s *ChangeStream) Next() (Change, error) {
 				return Change{}, err
 			}
 		}
-		change, err := s.read()
+		var change Change
+		err := s.events.read(&change)
 		if errors.Is(err, io.EOF) {
 			s.Close()
 			continue
@@ -149,28 +129,10 @@ func (s *ChangeStream) Next() (Change, error) {
 	}
 }
 
-// read returns the next whole event, or io.EOF if the connection ends for any reason.
-func (s *ChangeStream) read() (change Change, err error) {
-	defer clock.Wall().AfterFunc(silence, s.disconnect).Stop()
-	var data []byte
-	for s.lines.Scan() {
-		if rest, ok := bytes.CutPrefix(s.lines.Bytes(), []byte("data:")); ok {
-			data = append(data, rest...)
-		} else if len(s.lines.Bytes()) == 0 && data != nil {
-			err := json.Unmarshal(data, &change)
-			return change, Wrap(NotJobManager, err)
-		}
-	}
-	if errors.Is(s.lines.Err(), bufio.ErrTooLong) {
-		return change, Errorf(NotJobManager, "%s sends no stream of changes: %w", s.client.Address(), s.lines.Err())
-	}
-	return change, io.EOF
-}
-
 // Close closes the connection. To interrupt Next from another goroutine, end the stream's context instead.
 func (s *ChangeStream) Close() {
-	if s.lines != nil {
-		s.disconnect()
-		s.lines = nil
+	if s.events != nil {
+		s.events.disconnect()
+		s.events = nil
 	}
 }

@@ -3,11 +3,14 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io"
 )
 
 // An SQLRequest is one statement in the dialect of weir sql.
 type SQLRequest struct {
 	Statement string            `json:"statement" required:"true"`
+	Dialect   string            `json:"dialect,omitempty" enum:"duckdb,spark,flink" doc:"The default is duckdb. The others are for queries."`
 	Params    map[string]string `json:"params,omitempty" doc:"The values of :name in the statement."`
 	Limit     int               `json:"limit,omitempty" minimum:"0" maximum:"10000" doc:"The most rows to return. The default is 100."`
 	Timeout   int               `json:"timeout_seconds,omitempty" minimum:"0" maximum:"600" doc:"The default is 60."`
@@ -45,3 +48,33 @@ type RowChange struct {
 	Retract bool              `json:"retract,omitempty"`
 	Row     []json.RawMessage `json:"row" nullable:"false"`
 }
+
+// A QueryStream reads the events of a streaming query. One goroutine at a time may use it.
+type QueryStream struct {
+	events *events
+	over   bool
+}
+
+// FollowSQL starts a streaming query with the caller's rights. It runs until its inputs or ctx end, or the stream is closed.
+func (c *Client) FollowSQL(ctx context.Context, r FollowRequest) (*QueryStream, error) {
+	events, err := c.openEvents(ctx, to("POST", "/sql/follow").withBody(r).ifSupported())
+	if err != nil {
+		return nil, err
+	}
+	return &QueryStream{events: events}, nil
+}
+
+// Next waits for the next event. It returns io.EOF after one that has Done or Error.
+func (s *QueryStream) Next() (e QueryEvent, err error) {
+	if s.over {
+		return e, io.EOF
+	}
+	if err = s.events.read(&e); errors.Is(err, io.EOF) {
+		err = Errorf(NoResponse, "the connection to %s has ended, and with it the query", s.events.address)
+	}
+	s.over = e.Done || e.Error != ""
+	return e, err
+}
+
+// Close ends the query. To interrupt Next from another goroutine, end the stream's context instead.
+func (s *QueryStream) Close() { s.events.disconnect() }

@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"log/slog"
-	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -44,7 +44,7 @@ func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
 // MayRead returns why the table that a job names by path may not be read, or nil.
 func (a LakeAccess) MayRead(ctx context.Context, path string) error {
 	lake := lakeRoot(a.Lake)
-	if a.OnlyLake && (len(lake.inLake(path)) == 0 || strings.Contains(path, "://") || !filepath.IsLocal(path)) {
+	if a.OnlyLake && !isPlainName(path) {
 		return fmt.Errorf("%s is not the name of a table in the cluster's lake, and no other table can be read here", path)
 	}
 	if a.Admin {
@@ -55,6 +55,12 @@ func (a LakeAccess) MayRead(ctx context.Context, path string) error {
 		return err
 	}
 	return lake.may(ctx, names, rights, a.Name, "this reads", path, []catalog.Right{catalog.Select})
+}
+
+// isPlainName reports whether a path can only mean the table of the lake that the grants take it for. The lake's own
+// folders, such as _trash, hold rows of any database.
+func isPlainName(path string) bool {
+	return fs.ValidPath(path) && !strings.ContainsAny(path, `:?#%\`) && !strings.ContainsAny(path[:1], "_.")
 }
 
 // Tables returns what finds the tables of an SQL job with next, if they may be read.

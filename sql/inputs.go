@@ -5,7 +5,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -105,10 +104,8 @@ func (l *loader) settings(ctx context.Context, c rel.Connector) (settings map[st
 		if c.Name != "kafka" {
 			return nil, forbidden("this server reads only its lake and the topics of its connections: weir sql on your own machine reads files")
 		}
-		for _, option := range slices.Sorted(maps.Keys(c.Options)) {
-			if strings.HasPrefix(option, "properties") && option != "properties.group.id" {
-				return nil, forbidden("this server reaches Kafka only as its own connections say: remove '%s', and name a 'connection' if there are several", option)
-			}
+		if err := replay.CheckNamedConnection(c); err != nil {
+			return nil, forbidden("%v", err)
 		}
 	}
 	if o.External.Settings != nil && c.Name == "kafka" && c.Options["properties.bootstrap.servers"] == nil {

@@ -36,16 +36,26 @@ const (
 
 var changeParameters = sync.OnceValue(func() []parameter { return parametersOf(reflect.TypeFor[api.ChangeParams]()) })
 
-// changesResponse describes the stream. Its schema is that of one event.
-func changesResponse(types huma.Registry) *huma.Response {
-	text := func(doc string) *huma.Schema { return &huma.Schema{Type: huma.TypeString, Description: doc} }
-	data := text("The change.")
-	data.Extensions = map[string]any{"contentMediaType": jsonText, "contentSchema": types.Schema(reflect.TypeFor[api.Change](), true, "")}
-	return &huma.Response{
-		Description: "Server-sent events. The response stays open if the header Accept names " + api.EventStream + ". Otherwise it ends after the events that there are.",
-		Content: content(api.EventStream, &huma.Schema{Type: huma.TypeObject, Required: []string{"data"},
-			Properties: map[string]*huma.Schema{"id": text("The id of the change."), "event": text("The kind of the change."), "data": data}}),
+// eventsResponse describes server-sent events whose data is an Event. Its schema is that of one of them, with some more fields.
+func eventsResponse[Event any](types huma.Registry, doc, dataDoc string, more map[string]string) *huma.Response {
+	data := &huma.Schema{Type: huma.TypeString, Description: dataDoc}
+	data.Extensions = map[string]any{"contentMediaType": jsonText, "contentSchema": types.Schema(reflect.TypeFor[Event](), true, "")}
+	event := &huma.Schema{Type: huma.TypeObject, Required: []string{"data"}, Properties: map[string]*huma.Schema{"data": data}}
+	for name, doc := range more {
+		event.Properties[name] = &huma.Schema{Type: huma.TypeString, Description: doc}
 	}
+	return &huma.Response{Description: "Server-sent events. " + doc, Content: content(api.EventStream, event)}
+}
+
+func changesResponse(types huma.Registry) *huma.Response {
+	doc := "The response stays open if the header Accept names " + api.EventStream + ". Otherwise it ends after the events that there are."
+	return eventsResponse[api.Change](types, doc, "The change.", map[string]string{"id": "The id of the change.", "event": "The kind of the change."})
+}
+
+func beginEvents(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", api.EventStream)
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // for nginx
 }
 
 func (s *server) streamChanges(w http.ResponseWriter, r *http.Request, _ view) error {
@@ -57,9 +67,7 @@ func (s *server) streamChanges(w http.ResponseWriter, r *http.Request, _ view) e
 		return err
 	}
 	defer s.streams.leave()
-	w.Header().Set("Content-Type", api.EventStream)
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	beginEvents(w)
 	// Whatever ends the stream, the client connects again and learns the reason then.
 	_ = s.jobs.WhileLeading(r.Context(), func(ctx context.Context) error {
 		return s.changes.stream(ctx, w, r, func() error {

@@ -26,7 +26,11 @@ func flowComponents(*http.Request) (all api.FlowComponents, err error) {
 }
 
 func componentOf(name, doc string, kind flow.Type, settings []flow.Setting) api.FlowComponent {
-	return api.FlowComponent{Name: name, Doc: doc, Type: kind.String(), Options: optionsOf(settings), Short: flow.Short(settings)}
+	c := api.FlowComponent{Name: name, Doc: doc, Type: kind.String(), Options: optionsOf(settings)}
+	if short := flow.Short(settings); short != "fields" { // a mapping cannot stand alone, because it is taken for the block
+		c.Short = short
+	}
+	return c
 }
 
 func optionsOf(settings []flow.Setting) (all []api.Option) {

@@ -155,6 +155,8 @@ func (op *operation) describe(types huma.Registry) *huma.Operation {
 	switch op.out {
 	case reflect.TypeFor[*api.ChangeStream]():
 		ok = changesResponse(types)
+	case reflect.TypeFor[*api.QueryStream]():
+		ok = eventsResponse[api.QueryEvent](types, "A comment is a heartbeat. The query ends when the client disconnects.", "The event.", nil)
 	case reflect.TypeFor[api.Log]():
 		header := func(doc string) *huma.Param {
 			return &huma.Param{Description: doc, Schema: &huma.Schema{Type: huma.TypeString}}

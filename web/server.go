@@ -63,6 +63,7 @@ type server struct {
 	reads, statements, queues, streams gate
 
 	authoring authoring
+	queries   gate
 }
 
 // New returns the API of a cluster that this process leads.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"time"
 
@@ -20,6 +21,9 @@ func (s *server) sqlOperations() []operation {
 		{name: "RunSQL", route: "POST /sql", role: token.Operator, maxBytes: 1 << 20, handler: withBody(s.runSQL),
 			fails:   []api.Code{api.InvalidSource, api.NotFound, api.Conflict, api.Timeout},
 			summary: "Run one SQL statement on the lake with the caller's rights"},
+		{name: "FollowSQL", route: "POST /sql/follow", role: token.Operator, maxBytes: 1 << 20, fails: []api.Code{api.InvalidSource, api.Timeout},
+			handler: handler{body: reflect.TypeFor[api.FollowRequest](), out: reflect.TypeFor[*api.QueryStream](), serve: s.followSQL},
+			summary: "Follow the changes of a streaming query with the caller's rights"},
 	}
 }
 
@@ -31,11 +35,15 @@ const (
 )
 
 func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResult, err error) {
-	note(r, "statement", withoutStrings(in.Statement))
+	grammar, known := sqlproc.Grammars[in.Dialect]
+	if !known {
+		return result, api.Errorf(api.InvalidRequest, "there is no dialect %.50q: use duckdb, spark or flink", in.Dialect)
+	}
+	note(r, "statement", withoutStrings(in.Statement, grammar))
 	if err := cmp.Or(inRange("limit", in.Limit, maxRows), inRange("timeout_seconds", in.Timeout, maxSQLTimeout)); err != nil {
 		return result, err
 	}
-	if n := len(syntax.Split(in.Statement, syntax.DuckDB)); n != 1 {
+	if n := len(syntax.Split(in.Statement, grammar)); n != 1 {
 		return result, api.Errorf(api.InvalidRequest, "the text has %d statements: send one in each request", n)
 	}
 	in.Limit, in.Timeout = cmp.Or(in.Limit, defaultPage), cmp.Or(in.Timeout, defaultSQLTimeout)
@@ -83,9 +91,9 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 
 // withoutStrings returns the start of a statement for the audit log. It leaves out strings and comments, which may
 // have passwords.
-func withoutStrings(statement string) string {
+func withoutStrings(statement string, grammar syntax.Dialect) string {
 	var words []string
-	for t := range syntax.Tokens(statement, syntax.DuckDB) {
+	for t := range syntax.Tokens(statement, grammar) {
 		if t.Kind == syntax.EndToken || len(words) == 200 {
 			break
 		}

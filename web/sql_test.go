@@ -15,10 +15,11 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 func TestStatementsInTheAuditLog(t *testing.T) {
-	if got := withoutStrings("select 'key' /* key */ from \"t\" where a = E'key' and b = 'key"); got != `select '…' from "t" where a = '…' and b = '…'` {
+	if got := withoutStrings("select 'key' /* key */ from \"t\" where a = E'key' and b = 'key", syntax.DuckDB); got != `select '…' from "t" where a = '…' and b = '…'` {
 		t.Error(got)
 	}
 }
@@ -45,6 +46,16 @@ func TestSQL(t *testing.T) {
 	done, err := c.operator.RunSQL(ctx, api.SQLRequest{Statement: `insert into open."<b>" values (2, 'b')`})
 	wantJSON(t, done.Changed, err, `1`)
 	c.wantAudited(`operator POST /sql map[statement:insert into open . "<b>" values ( 2 , '…' )]`)
+
+	got, err := c.operator.RunSQL(ctx, api.SQLRequest{Dialect: "spark", Statement: "select \"a;b\" as s, id from open.`<b>` order by id", Limit: 1})
+	wantJSON(t, []any{got.Rows.Rows, got.More}, err, `[[["a;b",2]],true]`)
+	c.wantAudited("operator POST /sql map[statement:select '…' as s , id from open . `<b>` order by id]")
+	for _, from := range []string{"hr.pay", "read_csv('" + outside + "')", "delta.`" + c.lake + "/hr/pay`"} {
+		if _, err := c.operator.RunSQL(ctx, api.SQLRequest{Dialect: "spark", Statement: "select * from " + from}); !errors.Is(err, api.Forbidden) && !strings.Contains(fmt.Sprint(err), "outside of the lake") {
+			t.Errorf("%s in Spark's dialect: %v", from, err)
+		}
+	}
+	wantCode(t, "a dialect", errorOf(c.operator.RunSQL(ctx, api.SQLRequest{Dialect: "hive", Statement: "select 1"})), api.InvalidRequest)
 
 	wantCode(t, "a viewer", errorOf(c.viewer.RunSQL(ctx, api.SQLRequest{Statement: "select 1"})), api.Forbidden)
 	for statement, want := range map[string]api.Code{

@@ -42,7 +42,7 @@ func serveRequest(ctx context.Context, in io.Reader, out io.Writer) error {
 
 // runRequest runs a statement in a session like that of a PostgreSQL client.
 func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error {
-	s, err := sql.New(ctx, sql.Options{Lake: req.Lake, Confined: true, Params: req.Params, Who: req.Who, Timeout: time.Duration(req.Timeout) * time.Second,
+	s, err := sql.New(ctx, sql.Options{Lake: req.Lake, Confined: true, Dialect: req.Dialect, Params: req.Params, Who: req.Who, Timeout: time.Duration(req.Timeout) * time.Second,
 		External: sql.External{Connectors: builtin.Connectors(), Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
 		Person:   func(context.Context) (catalog.Person, error) { return req.Person, nil },
 		Sinks:    func(context.Context) []catalog.Sink { return req.Sinks },
@@ -53,7 +53,7 @@ func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error 
 	if err != nil {
 		return api.Wrap(api.Internal, err)
 	}
-	if err = s.Run(ctx, limited(req.Statement, req.Limit+1), out); errors.Is(err, browse.ErrPageFull) {
+	if err = s.Run(ctx, limited(req.Statement, sqlproc.Grammars[req.Dialect], req.Limit+1), out); errors.Is(err, browse.ErrPageFull) {
 		err = nil
 	}
 	return errors.Join(err, s.Close())
@@ -61,12 +61,12 @@ func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error 
 
 // limited gives a query that has no LIMIT one, because DuckDB computes a whole result before it returns the first row.
 // The positions of errors stay the same.
-func limited(text string, rows int) string {
-	statements := syntax.Split(text, syntax.DuckDB)
+func limited(text string, grammar syntax.Dialect, rows int) string {
+	statements := syntax.Split(text, grammar)
 	if len(statements) != 1 {
 		return text
 	}
-	statement, err := syntax.Parse(statements[0].Of(text), syntax.DuckDB)
+	statement, err := syntax.Parse(statements[0].Of(text), grammar)
 	q, ok := statement.(*syntax.Query)
 	if err != nil || !ok || q.Limit != nil {
 		return text

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,15 +16,12 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/sqljob/follow"
 )
 
 // asksToFollow reports whether the arguments of weir sql have the flag --follow.
@@ -135,13 +130,7 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 	for _, w := range script.locate(job.Warnings()) {
 		fmt.Fprintf(stderr, "warning: %v\n", w)
 	}
-	switch c := job.Compiled; {
-	case len(c.Views) > 0 || slices.ContainsFunc(c.Inserts, func(i *streaming.Insert) bool { return i.Table != "" }):
-		return nil, errors.New("--follow prints a query and writes nothing: run materialized views and INSERT statements with weir run or weir dev")
-	case len(c.Inserts) > 1 || len(c.Inserts)+len(c.Explained) == 0:
-		return nil, fmt.Errorf("--follow needs one query after the definitions, and there are %d", len(c.Inserts))
-	}
-	return job, nil
+	return job, follow.Check(job)
 }
 
 // connections returns the settings of the process. It asks the cluster for a Kafka that the job needs and no flag names.
@@ -168,7 +157,7 @@ func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string
 	return settings, nil
 }
 
-func (f *follower) run(ctx context.Context, job *sqljob.Job) (err error) {
+func (f *follower) run(ctx context.Context, job *sqljob.Job) error {
 	settings, err := f.connections(ctx, job)
 	if err != nil {
 		return err
@@ -177,30 +166,5 @@ func (f *follower) run(ctx context.Context, job *sqljob.Job) (err error) {
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "weir-follow-*")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	// The name is new each time, because a source may keep its position under it, such as in a consumer group.
-	req := node.RunRequest{Pack: filepath.Join(dir, "query"+pack.Suffix), Name: filepath.Base(dir), Parallelism: 1}
-	req.Options.MaxRestarts = -1 // a restart would print rows again
-	if err := jobfile.Pack(job, req.Pack, ""); err != nil {
-		return err
-	}
-	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: lake, Settings: settings, Secrets: secret.New(f.target.SecretsDir()), CheckpointInterval: time.Second})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	if _, err := c.Run(ctx, req); err != nil {
-		return err
-	}
-	if err := c.Wait(ctx, 100*time.Millisecond, nil); err != nil {
-		return err
-	}
-	if j := c.Jobs.Jobs()[0]; j.Phase != fsm.Finished {
-		return fmt.Errorf("the query failed: %s", j.Reason)
-	}
-	return nil
+	return follow.Run(ctx, job, follow.Options{Cluster: node.Options{Lake: lake, Settings: settings, Secrets: secret.New(f.target.SecretsDir())}})
 }

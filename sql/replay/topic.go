@@ -3,12 +3,16 @@ package replay
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/rel"
 )
 
 var (
@@ -20,6 +24,16 @@ var (
 		column.Col("offset", column.Of(column.KindLong)), column.Col("timestamp", column.Of(column.KindTimestamp)),
 		column.Col("headers", column.ListOf(column.StructOf(column.Col("key", text), column.Col("value", binary)))))
 )
+
+// CheckNamedConnection refuses a Kafka source that has its own brokers or client properties, as a server does.
+func CheckNamedConnection(c rel.Connector) error {
+	for _, option := range slices.Sorted(maps.Keys(c.Options)) {
+		if strings.HasPrefix(option, "properties") && option != "properties.group.id" {
+			return fmt.Errorf("this server reaches Kafka only as its own connections say: remove '%s', and name a 'connection' if there are several", option)
+		}
+	}
+	return nil
+}
 
 // ReadTopic calls each for the records that a topic has committed now.
 func ReadTopic(ctx context.Context, settings map[string]string, connection, name string, each func(*kgo.Record) error) error {

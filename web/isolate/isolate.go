@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime/debug"
 	"runtime/metrics"
 	"syscall"
@@ -28,11 +29,13 @@ import (
 // A request has one of its fields.
 type request struct {
 	Preview *Preview
+	Query   *Query
 }
 
 // A message has one of its fields.
 type message struct {
 	Preview *api.FlowPreview `json:",omitempty"`
+	Event   *api.QueryEvent  `json:",omitempty"`
 	Error   *api.Error       `json:",omitempty"`
 }
 
@@ -110,11 +113,23 @@ func Serve(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		clock.Wall().AfterFunc(2*grace, func() { os.Exit(1) }) // a parent that has died does not kill it
 	}()
 	go limitMemory()
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // so that it cleans up if the parent has died
 	out := json.NewEncoder(stdout)
-	if req.Preview == nil {
+	switch {
+	case req.Preview != nil:
+		return out.Encode(message{Preview: req.Preview.serve(ctx)})
+	case req.Query == nil:
 		return errors.New("the job manager's request is empty")
 	}
-	return out.Encode(message{Preview: req.Preview.serve(ctx)})
+	err := req.Query.serve(ctx, func(e api.QueryEvent) error { return out.Encode(message{Event: &e}) })
+	if err == nil {
+		return nil
+	}
+	failure, coded := errors.AsType[*api.Error](err)
+	if !coded {
+		failure = api.Errorf(api.Refused, "%w", err)
+	}
+	return out.Encode(message{Error: failure})
 }
 
 // limitMemory watches the Go runtime's memory. A resource limit would also apply to scripts, which inherit it.

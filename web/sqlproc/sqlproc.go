@@ -20,10 +20,14 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Flag makes weir-sql serve one Request.
 const Flag = "--serve-request"
+
+// Grammars are those of the dialects that a request can name.
+var Grammars = map[string]syntax.Dialect{"": syntax.DuckDB, "duckdb": syntax.DuckDB, "spark": syntax.Spark, "flink": syntax.Flink}
 
 // A Request is a statement with everything that the job manager knows about its caller and the cluster.
 type Request struct {

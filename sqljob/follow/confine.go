@@ -1,0 +1,118 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/replay"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/sqljob"
+)
+
+// Compile returns the job of a query that a server runs for somebody who may not run code. It reads only the tables of
+// the lake that they may read, and topics of named connections. The error is an *api.Error.
+func Compile(ctx context.Context, req api.FollowRequest, access node.LakeAccess) (*sqljob.Job, error) {
+	access.OnlyLake = true
+	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, func(context.Context) (string, error) { return access.Lake, nil })}
+	tables.mayRead = func(name string) error { return access.MayRead(ctx, name) }
+	job, err := sqljob.Compile(ctx, "query", []byte(req.Statements), sqljob.Options{Connectors: builtin.Connectors(), Tables: tables, Dialect: req.Dialect})
+	if faults, ok := errors.AsType[flow.Faults](err); ok {
+		e := &api.Error{Code: api.InvalidSource, Message: faults[0].Text, Position: &api.Position{Line: faults[0].Line, Column: faults[0].Column}}
+		if tables.denied != nil && len(faults) == 1 {
+			e.Code = api.Forbidden
+		}
+		return nil, e
+	}
+	if err == nil {
+		err = Check(job)
+	}
+	if err == nil && len(job.Compiled.Explained) > 0 {
+		err = errors.New("EXPLAIN has no rows to follow: use weir explain, or weir sql --follow")
+	}
+	if err != nil {
+		return nil, api.Wrap(api.InvalidSource, err)
+	}
+	return job, confine(job, tables.mayRead)
+}
+
+// A guardedLake finds the tables that may be read, and remembers that another one was asked for.
+type guardedLake struct {
+	streaming.Lake
+	mayRead func(table string) error
+	denied  error
+}
+
+func (l *guardedLake) Table(name string) (*streaming.LakeTable, error) {
+	if err := l.mayRead(name); err != nil {
+		l.denied = err
+		return nil, err
+	}
+	return l.Lake.Table(name)
+}
+
+// confine refuses what a compiled query must not do.
+func confine(job *sqljob.Job, mayRead func(table string) error) error {
+	c := job.Compiled
+	if len(c.Functions) > 0 {
+		return api.Errorf(api.Forbidden, "this server runs no Python in a query, and %s is a Python function: use weir sql --follow on your own machine", c.Functions[0].Name)
+	}
+	if queue := c.Plan.Errors.Queue.Name; queue != "" {
+		return api.Errorf(api.Forbidden, "following a query writes nothing, and the dead-letter queue would write to %s: use SET 'errors' = 'drop'", queue)
+	}
+	if err := checkNoSecret(slices.Collect(maps.Values(c.Parameters))); err != nil {
+		return api.Wrap(api.Forbidden, err)
+	}
+	for _, n := range c.Plan.Nodes {
+		var err error
+		switch op := n.Op.(type) {
+		case rel.Scan:
+			err = checkSource(op.Source, mayRead)
+		case rel.LookupTable:
+			if op.URL != "" {
+				err = otherConnector("http")
+			} else {
+				err = checkSource(rel.Connector{Name: "delta", Options: spec.Values{"table": {op.Table}}}, mayRead)
+			}
+		}
+		if err != nil {
+			at := (&syntax.Error{Pos: n.Pos}).In(job.SQL)
+			return &api.Error{Code: api.Forbidden, Message: err.Error(), Position: &api.Position{Line: at.Line, Column: at.Column}}
+		}
+	}
+	return nil
+}
+
+func checkSource(c rel.Connector, mayRead func(table string) error) error {
+	if err := checkNoSecret(slices.Concat(slices.Collect(maps.Values(c.Options))...)); err != nil {
+		return err
+	}
+	switch c.Name {
+	case "kafka":
+		return replay.CheckNamedConnection(c)
+	case "delta":
+		return mayRead(spec.Values(c.Options).Text("table"))
+	}
+	return otherConnector(c.Name)
+}
+
+func otherConnector(name string) error {
+	return fmt.Errorf("this server reads only its lake and the topics of its connections, and not the connector %s: use weir sql --follow on your own machine", name)
+}
+
+func checkNoSecret(values []string) error {
+	if i := slices.IndexFunc(values, secret.Refers); i >= 0 {
+		return fmt.Errorf("a query on this server cannot use the secret %s: name one of the cluster's connections", values[i])
+	}
+	return nil
+}

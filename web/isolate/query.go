@@ -1,0 +1,44 @@
+package isolate
+
+import (
+	"context"
+	"os"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/sqljob/follow"
+)
+
+// A Query is a streaming query, with what the job manager knows about its caller and the cluster.
+type Query struct {
+	api.FollowRequest
+	Access node.LakeAccess
+	Kafka  map[string]string // the settings of the Kafka connections, with the values of their secrets
+
+	Dir string // for its state; Run sets it
+}
+
+// The limits of a query's state.
+const (
+	stateMemory = 64 << 20
+	maxState    = 256 << 20
+)
+
+// Run runs the query in a new process of the command, and passes on what follow.Events sends.
+func (q *Query) Run(ctx context.Context, command []string, send func(api.QueryEvent) error) (err error) {
+	if q.Dir, err = os.MkdirTemp("", "weir-query-*"); err != nil {
+		return api.Wrap(api.Internal, err)
+	}
+	defer os.RemoveAll(q.Dir) // the child may be killed
+	return run(ctx, command, request{Query: q}, func(m message) error { return send(*m.Event) })
+}
+
+func (q *Query) serve(ctx context.Context, send func(api.QueryEvent) error) error {
+	defer os.RemoveAll(q.Dir) // so may the parent
+	job, err := follow.Compile(ctx, q.FollowRequest, q.Access)
+	if err != nil {
+		return err
+	}
+	cluster := node.Options{Dir: q.Dir, Lake: q.Access.Lake, Settings: q.Kafka, StateBudget: stateMemory}
+	return follow.Events(ctx, job, follow.Options{Cluster: cluster, MaxState: maxState}, send)
+}
