@@ -46,9 +46,11 @@ CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/str
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
 	./internal/inbox/... ./api ./web/...
-RACE = $(TEST) -race -tags invariants,pebblegozstd -short -timeout 30m
+RACE_FLAGS := -race -tags invariants,pebblegozstd -short
+RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
 	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)
+	$(PART) $(RACE_FLAGS)
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake
 
 test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
@@ -72,8 +74,9 @@ test-python: ## Python functions in real processes
 
 # Parts of make test-all
 
-test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes
+test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes, and their slow variants
 	$(TEST) -timeout 30m $(EVERY_PACKAGE)
+	$(PART)
 
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
 	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./internal/codec/... ./test/minicluster/... \

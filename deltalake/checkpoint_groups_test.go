@@ -17,7 +17,7 @@ import (
 // come, go and change.
 func TestCheckpointRepeatsWhatIsOld(t *testing.T) {
 	ctx := context.Background()
-	for seed := range testenv.Seeds(5) {
+	for seed := range testenv.Seeds(testenv.Size(4, 5)) {
 		rng := rand.New(rand.NewPCG(seed, 11))
 		clock := &testClock{time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 		props := map[string]string{"delta.checkpointInterval": "1000000", "delta.enableDeletionVectors": "true"}
@@ -26,7 +26,7 @@ func TestCheckpointRepeatsWhatIsOld(t *testing.T) {
 		}
 		tbl, store := smallTable(t, clock, props)
 		repeated, name := 0, 0
-		for range 25 {
+		for range testenv.Size(15, 25) {
 			clock.at = clock.at.Add(time.Minute)
 			s := tbl.Latest()
 			c := Commit{Base: s}
@@ -87,7 +87,7 @@ func TestCheckpointRepeatsWhatIsOld(t *testing.T) {
 				}
 			}
 		}
-		if repeated < 5 && seed != 4 || repeated == 0 {
+		if repeated < testenv.Size(2, 5) && seed != 4 || repeated == 0 {
 			t.Errorf("seed %d: %d row groups or sidecars were repeated", seed, repeated)
 		}
 	}

@@ -168,7 +168,7 @@ func (a *agedTable) until(v int) int64 {
 // checkpoints of every form, log compactions, checksums and in-commit timestamps
 // that are turned on and off. WEIR_CLEANUP_SEEDS sets how many histories.
 func TestCleanupKeepsWhatMustBeReadable(t *testing.T) {
-	seeds := 8
+	seeds := testenv.Size(4, 8)
 	if n, err := strconv.Atoi(os.Getenv("WEIR_CLEANUP_SEEDS")); err == nil {
 		seeds = n
 	}

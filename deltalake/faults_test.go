@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/storetest"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Both built-in stores keep the promises of Store.
@@ -232,7 +233,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 		_, err := tbl.SetProperties(ctx, map[string]*string{"delta.enableRowTracking": &on})
 		return err
 	}
-	for _, props := range []map[string]string{{}, {"delta.enableDeletionVectors": "true", "delta.enableChangeDataFeed": "true", "delta.enableRowTracking": "true"}} {
+	for _, props := range []map[string]string{{}, {"delta.enableDeletionVectors": "true", "delta.enableChangeDataFeed": "true", "delta.enableRowTracking": "true"}}[testenv.Size(1, 0):] {
 		for name, op := range ops {
 			t.Run(fmt.Sprintf("%s/%d", name, len(props)), func(t *testing.T) {
 				t.Parallel()
@@ -249,7 +250,8 @@ func TestCrashAtEveryCall(t *testing.T) {
 				}
 				calls := open.Calls() - from
 				after := rowsNow(t, clean)
-				for k := 1; k <= calls; k++ {
+				for call := range testenv.Seeds(calls) {
+					k := int(call) + 1
 					for _, late := range []bool{false, true} {
 						store := setup(props)
 						bad := storetest.New(store, storetest.Faults{DieAt: from + k, DieAfter: late})

@@ -42,7 +42,7 @@ func randomAdd(rng *rand.Rand, path string) *AddFile {
 // A fileSet and its forks hold what a plain map of the same changes holds, byte for
 // byte, whether the changes come while it is built or later.
 func TestFileSetIsAMap(t *testing.T) {
-	for seed := range testenv.Seeds(12) {
+	for seed := range testenv.Seeds(testenv.Size(4, 12)) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		names := []int{40, 3000, 400}[seed%3]
 		set, model := newFileSet(), map[fileKey]*AddFile{}

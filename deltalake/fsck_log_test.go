@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Checking a log does not read each Delta checkpoint of a table that grows, which would
 // cost the square of its commits; what is wrong with the newest one, or with the size of
 // any, is found all the same.
 func TestFsckIsLinear(t *testing.T) {
+	testenv.Part(t, "full-size")
 	ctx := context.Background()
 	store := NewMemoryStore(nil)
 	tbl, err := Create(ctx, store, CreateOptions{Schema: NewSchema(Col("id", Of(KindLong))), Properties: map[string]string{"delta.checkpointInterval": "1"}})

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 const (
@@ -136,7 +137,7 @@ func TestMutatedParquet(t *testing.T) {
 			}
 		}
 	}
-	rounds := 4000
+	rounds := testenv.Size(400, 4000)
 	if n, err := strconv.Atoi(os.Getenv("WEIR_MUTATIONS")); err == nil {
 		rounds = n
 	}

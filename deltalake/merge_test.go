@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Merges by one number or by several columns, of sources that fall into a part of the
@@ -29,7 +31,7 @@ func TestMergeAgainstMap(t *testing.T) {
 		b.Columns[3].AppendElements()
 		b.Len++
 	}
-	for seed := range uint64(12) {
+	for seed := range testenv.Seeds(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 9))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // modelRow is one row of the tables that the random histories work on.
@@ -303,7 +304,7 @@ func TestRandomHistories(t *testing.T) {
 		{"all", nil, map[string]string{"delta.columnMapping.mode": "id", "delta.enableChangeDataFeed": "true", "delta.enableDeletionVectors": "true",
 			"delta.enableInCommitTimestamps": "true", "delta.checkpointPolicy": "v2"}},
 	} {
-		for seed := range uint64(6) {
+		for seed := range testenv.Seeds(6) {
 			t.Run(fmt.Sprintf("%s/%d", tt.name, seed), func(t *testing.T) {
 				t.Parallel()
 				rng := rand.New(rand.NewPCG(seed, 1))

@@ -326,7 +326,7 @@ func TestPageIndex(t *testing.T) {
 			}
 		}
 	}
-	checkPageFilters(t, pagesTable(t, store, pagesSchema(), files, rows), rng, 60, rows)
+	checkPageFilters(t, pagesTable(t, store, pagesSchema(), files, rows), rng, testenv.Size(10, 60), rows)
 }
 
 // A page index that is damaged, cut off or that of another file costs speed only:
@@ -371,7 +371,7 @@ func TestDamagedPageIndex(t *testing.T) {
 			places = append(places, c.OffsetIndex)
 		}
 	}
-	for round := range 400 {
+	for round := range testenv.Size(60, 400) {
 		bad := bytes.Clone(good)
 		for range 1 + rng.IntN(3) {
 			p := places[rng.IntN(len(places))]

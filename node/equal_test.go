@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -234,7 +235,7 @@ func TestEveryWaySaysTheSame(t *testing.T) {
 			t.Fatalf("sink %s has %d rows: too few to say something", sink, len(want[sink]))
 		}
 	}
-	for seed := range uint64(ways) {
+	for seed := range testenv.Seeds(ways) {
 		w := wayOf(seed)
 		t.Run(fmt.Sprintf("%d %+v", seed, w), func(t *testing.T) {
 			got := runWay(t, w, maps.Clone(params))

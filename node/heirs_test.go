@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
 )
@@ -66,6 +67,7 @@ func (a *arrivals) since(t *testing.T, keys int) (moved int) {
 // When a job is rescaled, leaves a task manager or spreads over one, about as many keys change their memory as have to change their
 // subtask. Each row is counted once, and nothing restarts.
 func TestKeysThatStayKeepTheirMemory(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	t.Parallel()
 	const keys = 400
 	out, book := t.TempDir(), &arrivals{times: map[int64]int{}, rows: map[int64]int64{}}

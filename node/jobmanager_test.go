@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -210,7 +211,7 @@ func TestJobManagerIsRefused(t *testing.T) {
 func TestEarlyAnswerIsPassedOn(t *testing.T) {
 	c := newCouncil(t, 3, nil)
 	defer c.close()
-	for range 20 {
+	for range testenv.Size(3, 20) {
 		leader, _ := c.leader()
 		w, body := httptest.NewRecorder(), &upload{Reader: strings.NewReader(strings.Repeat("x", 16<<20))}
 		c.all[(leader+1)%3].ServeHTTP(w, httptest.NewRequest("POST", "/packs", body))

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -103,6 +104,7 @@ func TestTaskManagerIsLost(t *testing.T) {
 // A job goes on as it is, in the same attempt, when its job manager dies and the next one
 // comes within the lease of its task managers; one of them that died too makes it restart.
 func TestNextJobManagerTakesOver(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	for _, lost := range []bool{false, true} {
 		const n = 40_000
 		dir, log := t.TempDir(), testLog(t)

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -54,6 +55,7 @@ func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(
 // Of a job without an exchange only those subtasks restart whose process is killed or whose task manager is lost: where they
 // ran, on a task manager that was idle, and beside those of one that runs on. No row is lost or doubled.
 func TestLostSubtasksRestartAlone(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	t.Setenv("WEIR_TEST_JOB", "copy")
 	out := t.TempDir()
 	c, join := withProcesses(t, "copy", copyJob)
@@ -144,6 +146,7 @@ func spanJob(g *stream.Graph) error {
 // A region whose rows pass between task managers restarts on all of them when one loses its process, or is lost. Its
 // counts have no gap and none twice, and the other region, beside it in a process that lives, reads no row again.
 func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	t.Setenv("WEIR_TEST_JOB", "span")
 	out := t.TempDir()
 	c, join := withProcesses(t, "span", spanJob)

@@ -79,6 +79,9 @@ func TestUpgradeLooksFirst(t *testing.T) {
 		"topic":  `operator "orders": kafka: topic "ordres" does not exist`,
 		"v2":     "",
 	} {
+		if pack == "topic" && testing.Short() {
+			continue // Kafka is asked for seconds whether the topic appears
+		}
 		p, err := c.Preview(ctx, RunRequest{Pack: pack}, "v1")
 		if err != nil || want == "" && p.Refused != "" || !strings.Contains(p.Refused, want) {
 			t.Errorf("the plan of %s: %v, refused with %q, want %q", pack, err, p.Refused, want)

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule"
@@ -107,6 +108,7 @@ func TestSchedules(t *testing.T) {
 
 // The job of a task reads what is new since its last run, and ends.
 func TestScheduledJobGoesOn(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	folder, lake := t.TempDir(), t.TempDir()
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {

@@ -9,12 +9,14 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // A cluster that names signers takes no other pack, before anything of it runs.
 func TestSigners(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	dir := t.TempDir()
 	key, err := pack.NewKey(filepath.Join(dir, "key"))
 	if err != nil {

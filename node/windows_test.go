@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/agg"
@@ -90,7 +91,7 @@ func wantSums() map[string]map[string]shopSum {
 // them, over a restart of the cluster and at any parallelism.
 func TestRunningResults(t *testing.T) {
 	want := wantSums()
-	for _, parallelism := range []int{1, 4} {
+	for _, parallelism := range testenv.Size([]int{4}, []int{1, 4}) {
 		dir := overRestart(t, summedJob, parallelism)
 		for name, want := range want {
 			got := map[string]shopSum{}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -99,6 +100,7 @@ func startWorked(t *testing.T) (*Cluster, string) {
 // A job in a worker process counts each row once though the process is killed, and
 // leaves no process and no folder behind.
 func TestWorkerIsKilled(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	c, dir := startWorked(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A table with deletion vectors has the rows of one whose files were rewritten, and is not exported for that.
@@ -15,7 +17,7 @@ func TestDeletionVectorsApplyWhileScanning(t *testing.T) {
 	}{
 		{"an ordinary table", "filename", false},
 		{"a column hides the row number", scannedRow, true},
-	} {
+	}[:testenv.Size(1, 2)] {
 		t.Run(tt.name, func(t *testing.T) {
 			s := begin(t, Options{Lake: filepath.Join(t.TempDir(), "it's [a] lake")})
 			for _, table := range []string{"marked", "rewritten"} {

@@ -200,6 +200,7 @@ func recorded(t *testing.T, name string) (lines [][]string) {
 }
 
 func TestPrintedExpressionsEqualTheEvaluators(t *testing.T) {
+	testenv.Part(t, "full-size")
 	d, lines, typed, all := newDifferential(t), recorded(t, "../flow/functions/testdata/golden.tsv"), 0, 0
 	lines = append(lines, recorded(t, "dialect/testdata/expressions.txt")...)
 	for i := range testenv.Seeds(len(lines)) {

@@ -182,17 +182,13 @@ func compareWithNative(t *testing.T, s *Session, seed uint64, layout string, sta
 
 // UPDATE, DELETE and MERGE do to a Delta table what DuckDB does to one of its own.
 func TestChangesAgainstNative(t *testing.T) {
-	for seed := range testenv.Seeds(16) {
+	for seed := range testenv.Seeds(testenv.Size(8, 16)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			properties := fmt.Sprintf("'delta.enableDeletionVectors' = %t, 'delta.enableRowTracking' = %t, 'delta.enableChangeDataFeed' = %t, 'delta.columnMapping.mode' = '%s'",
 				seed&1 > 0, seed&2 > 0, seed&4 > 0, []string{"none", "name"}[seed>>3&1])
 			layout := []string{"", "partitioned by (day)", "", "partitioned by (s, b)", "partitioned by (ts)"}[seed%5] + " tblproperties (" + properties + ")"
-			statements := 20
-			if testing.Short() {
-				statements = 3
-			}
-			compareWithNative(t, begin(t, Options{Lake: t.TempDir(), Threads: 1}), seed, layout, statements)
+			compareWithNative(t, begin(t, Options{Lake: t.TempDir(), Threads: 1}), seed, layout, testenv.Size(3, 20))
 		})
 	}
 }

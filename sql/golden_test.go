@@ -29,6 +29,9 @@ func TestGolden(t *testing.T) {
 		t.Fatalf("found %d files: %v", len(files), err)
 	}
 	for _, file := range files {
+		if testing.Short() && !*rewrite && slices.Contains([]string{"features.txt", "functions.txt"}, filepath.Base(file)) {
+			continue // they take as long as all the others
+		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			want, err := os.ReadFile(file)

@@ -106,6 +106,7 @@ func TestGrammarOnTPCH(t *testing.T) {
 }
 
 func TestGrammarOnGoldenCorpus(t *testing.T) {
+	testenv.Part(t, "full-size")
 	s := begin(t, Options{Lake: t.TempDir()})
 	files, err := filepath.Glob("testdata/golden/*.txt")
 	if err != nil {
@@ -160,7 +161,7 @@ func TestGrammarOnPrecedence(t *testing.T) {
 	infixes := strings.Split("or,and,=,<>,<,>=,is distinct from,is not distinct from,like,not ilike,between x and,not between x + y and,"+
 		"+,-,*,/,//,%,^,**,||,&,|,<<,->,->>,@>,&&,~~,at time zone", ",")
 	compared, all := 0, 0
-	for seed := range testenv.Seeds(1000) {
+	for seed := range testenv.Seeds(testenv.Size(300, 1000)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		text := "select"
 		for i := range 2 + r.IntN(3) {

@@ -2,15 +2,19 @@ package sql
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A time with an offset is the same moment in each statement, and the rows that change are those of a SELECT.
 func TestInstants(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"at": "2026-01-31 12:00:00+01:00"}})
 	ask(t, s, "create table s.e (id int, at timestamp, said string); create table s.moments as select '2026-01-31 12:00:00+01:00' as said")
-	for of, want := range map[string]string{
+	instants := map[string]string{
 		"timestamp '2026-01-31 12:00:00+01:00'":                      "11:00",
 		"timestamp '2026-01-31T12:00:00-02:30'":                      "14:30",
 		"timestamp '2026-01-31 12:00:00Z'":                           "12:00",
@@ -20,7 +24,9 @@ func TestInstants(t *testing.T) {
 		"cast(concat('2026-01-31 12:00', ':00+01:00') as timestamp)": "11:00",
 		"cast(:at as timestamp)":                                     "11:00",
 		"'2026-01-31 12:00:00+01:00'":                                "11:00",
-	} {
+	}
+	for _, of := range testenv.Sample(slices.Sorted(maps.Keys(instants))) {
+		want := instants[of]
 		merge := "merge into s.e using (select 1 as id, %s as at) s on e.id = s.id when "
 		for _, text := range []string{
 			"insert into s.e values (1, " + of + ", '')",

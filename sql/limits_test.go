@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // once runs statements in a session of their own, limited to what they name.
@@ -54,7 +56,7 @@ func TestLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := Options{Lake: lake, Params: map[string]string{"file": "in/a.csv", "files": "['in/a.csv', 'in/b.csv']", "all": "in/*.csv", "name": "b"}}
-	for _, tt := range []struct{ text, want string }{
+	for _, tt := range testenv.Sample([]struct{ text, want string }{
 		{"select n from silver.t; select sum(n) from silver.t, gold.tt as o(m); select n from SILVER.T", "7 7 7"},
 		{"select n from delta.`" + theirs + "/t`", "8"},
 		{"use silver; select n from t; select n from theirs; select n from gold.tt", "names without a database are those of silver 7 8 8"},
@@ -79,7 +81,7 @@ func TestLimits(t *testing.T) {
 		{"insert into silver.t from 'in/a.csv'; merge into silver.t t using 'in/a.csv' s on t.n = s.n when matched then delete; select n from silver.t", ""},
 		{"set file_search_path = 'in'; from 'a.csv'", "done 1"},
 		{"export database 'dump'", ""},
-	} {
+	}) {
 		if got, err := once(t, o, tt.text); err != nil || tt.want != "" && got != tt.want {
 			t.Errorf("%s\ngives %s, %v\nwant %s", tt.text, got, err, tt.want)
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A meaning is what a statement does to a table that was just set up.
@@ -16,7 +18,7 @@ type meaning struct {
 
 func checkMeanings(t *testing.T, setup, query string, cases []meaning) {
 	t.Helper()
-	for _, tt := range cases {
+	for _, tt := range testenv.Sample(cases) {
 		s := begin(t, Options{Lake: t.TempDir()})
 		ask(t, s, setup)
 		err := s.Run(t.Context(), tt.statement, &record{})

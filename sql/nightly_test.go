@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // What a retail house asks of its tables: a night's revenue that may be made again, a table as it
@@ -40,12 +41,13 @@ func TestNightly(t *testing.T) {
 	}
 
 	ask(t, s, "create table silver.counter as select 0 as n")
-	for i := range 105 {
+	version := testenv.Size(10, 100)
+	for i := range version + 5 {
 		ask(t, s, fmt.Sprintf("update silver.counter set n = %d", i+1))
 	}
-	expect("select n from silver.counter version as of 100", "100")
-	ask(t, s, "restore table silver.counter to version as of 100")
-	expect("select n from silver.counter", "100")
+	expect(fmt.Sprint("select n from silver.counter version as of ", version), fmt.Sprint(version))
+	ask(t, s, fmt.Sprint("restore table silver.counter to version as of ", version))
+	expect("select n from silver.counter", fmt.Sprint(version))
 
 	ask(t, s, "create table silver.inventory as select * from (values ('tea', 5, 10), ('milk', 7, 10)) t(sku, pieces, changed)")
 	ask(t, s, `create temp view updates as select * from (values ('tea', 4, 9), ('milk', 6, 11), ('salt', 1, 1)) t(sku, pieces, changed);

@@ -10,14 +10,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A query answers the same whether or not files are left out: over random tables with nulls, long
 // texts, times and files without statistics, with conditions at every place where a table can stand.
 func TestFilesLeftOut(t *testing.T) {
-	for _, tt := range []struct{ name, properties string }{
+	for _, tt := range testenv.Sample([]struct{ name, properties string }{
 		{"plain", "'a' = 'b'"}, {"with deletion vectors", "'delta.enableDeletionVectors' = 'true'"}, {"with mapped columns", "'delta.columnMapping.mode' = 'name'"},
-	} {
+	}) {
 		t.Run(tt.name, func(t *testing.T) { filesLeftOut(t, tt.properties) })
 	}
 }
@@ -82,8 +84,8 @@ func filesLeftOut(t *testing.T, properties string) {
 			fmt.Sprintf("f %s %d.1", op, i), fmt.Sprintf("g %s %d.1", op, i), fmt.Sprintf("g between %d and %d.1", i, i+9), fmt.Sprintf("f %s cast(%d.1 as float)", op, i), fmt.Sprintf("f %s 0", op), fmt.Sprintf("g %s 'nan'", op),
 		}[r.IntN(31)]
 	}
-	left := 0
-	for range 60 {
+	left, queries := 0, testenv.Size(12, 60)
+	for range queries {
 		where := one()
 		for range r.IntN(3) {
 			where = fmt.Sprintf("(%s %s %s)", where, []string{"and", "or"}[r.IntN(2)], one())
@@ -106,7 +108,7 @@ func filesLeftOut(t *testing.T, properties string) {
 			left += s.of - s.files
 		}
 	}
-	if left < 100 {
+	if left < queries*5/3 {
 		t.Errorf("only %d files were left out", left)
 	}
 }
@@ -131,7 +133,7 @@ func TestOneVersion(t *testing.T) {
 			}
 		}
 	}()
-	for range 20 {
+	for range testenv.Size(4, 20) {
 		if got := ask(t, reader, "select (select count(*) from a.t where n > 0) - (select count(*) from a.t)"); got[0] != "-1" {
 			t.Errorf("the difference is %s", got[0])
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // meanwhile is a SQL function that is true, and lets another writer commit while the query runs.
@@ -45,7 +46,7 @@ func TestStatementCommitsAgainstWhatItRead(t *testing.T) {
 	const reset = "create or replace table t partitioned by (shop) as select 1 as id, 'a' as shop"
 	ask(t, s, reset+"; create view v as select * from t; create temp view w as select * from t")
 	const once = " and (select meanwhile())"
-	for _, tt := range []struct {
+	for _, tt := range testenv.Sample([]struct {
 		statement, rows string
 		runs            int
 	}{
@@ -58,7 +59,7 @@ func TestStatementCommitsAgainstWhatItRead(t *testing.T) {
 		{"merge into t using (select 1 as id, count(*) as n from t where true" + once + ") s on t.id = s.id and t.shop = 'a' when matched then update set id = s.n + 10", "2b 12a", 2},
 		{"insert overwrite t partition (shop = 'a') select id + 10 from t where shop = 'a'" + once, "2b 11a", 1},
 		{"insert into t select 3, 'c' where true" + once, "1a 2b 3c", 1},
-	} {
+	}) {
 		ask(t, s, reset)
 		left, calls = 1, 0
 		ask(t, s, tt.statement)

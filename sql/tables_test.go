@@ -102,7 +102,7 @@ func TestTablesOfOthers(t *testing.T) {
 		t.Fatalf("%v: %d tables", err, len(files))
 	}
 	s := begin(t, Options{Lake: t.TempDir()})
-	for _, f := range files {
+	for _, f := range testenv.Sample(files) {
 		name := strings.TrimSuffix(filepath.Base(f), ".zip")
 		t.Run(name, func(t *testing.T) {
 			z, err := zip.OpenReader(f)

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // shown returns the statements of the tests and the manual.
@@ -64,17 +65,12 @@ var verbs = map[string]bool{"create": true, "insert": true, "update": true, "del
 
 // A statement that ends early or lacks a word is refused, or is another: none breaks what runs it.
 func TestUnfinished(t *testing.T) {
+	testenv.Part(t, "full-size")
 	s := begin(t, Options{Lake: t.TempDir(), Confined: true, Timeout: 5 * time.Second, Params: map[string]string{"day": "2026-01-31", "sku": "a", "n": "1"}})
 	limited := begin(t, Options{Lake: t.TempDir()})
-	every := 1
-	if testing.Short() {
-		every = 60
-	}
 	n := 0
 	try := func(text string) {
-		if n++; n%every > 0 {
-			return
-		}
+		n++
 		s.within = ""
 		for _, err := range []error{
 			Unbroken(func() error { _, _, err := s.Describe(t.Context(), text); return err }),

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A merge compares and computes with the source's values as they are, whatever types the table's columns of
 // their names have.
 func TestMergeKeepsFractions(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
-	for _, tt := range []struct{ source, then, want string }{
+	for _, tt := range testenv.Sample([]struct{ source, then, want string }{
 		{"1.4 as k, 7 as i", "matched then delete", "1|0|<nil>"},
 		{"1.4::double as k, 7 as i", "matched then delete", "1|0|<nil>"},
 		{"1.0 as k, 7.0 as i", "matched then update set i = s.i", "1|7|<nil>"},
@@ -21,7 +23,7 @@ func TestMergeKeepsFractions(t *testing.T) {
 		{"2 as k, 6.5 as i, null as total", "not matched then insert *", "1|0|<nil> 2|7|<nil>"},
 		{"5000000000 as k, 7 as i, 1 as total", "matched then delete", "1|0|<nil>"},
 		{"300000.5::double as k, 7 as i, 0.1::double as total", "not matched then insert (k, i) values (1, s.i * 2)", "1|0|<nil> 1|14|<nil>"},
-	} {
+	}) {
 		for _, merge := range []string{"merge into", "merge with schema evolution into"} {
 			got := ask(t, s, "create or replace table t (k int, i int, total double); insert into t (k, i) values (1, 0); "+merge+" t using (select "+tt.source+") s on t.k = s.k when "+tt.then+"; select * from t order by k, i")
 			if got := strings.Join(got[3:], " "); got != tt.want {
@@ -84,6 +86,7 @@ func TestSameValue(t *testing.T) {
 
 // Whatever type a value has and whatever type its column, each statement stores what a SELECT has for the CAST.
 func TestStoresCast(t *testing.T) {
+	testenv.Part(t, "full-size")
 	s := begin(t, Options{Lake: t.TempDir()})
 	types := []string{"tinyint", "smallint", "int", "bigint", "float", "double", "decimal(10,1)", "decimal(38,8)", "string", "boolean", "date", "timestamp", "timestamp_ntz", "binary"}
 	duck := map[string]string{"timestamp": "timestamptz", "timestamp_ntz": "timestamp without time zone", "binary": "blob"}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -41,7 +42,7 @@ func callJob(call func(context.Context, asked) (answered, error), options ...str
 // Each row has one answer, none of which event time overtakes, though calls come back in
 // any order and the job is restored with some of them under way.
 func TestCallsAnswerOnce(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range testenv.Seeds(60) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		options := []stream.CallOption{stream.Capacity(1 + r.IntN(20))}
 		ordered := seed%2 == 0

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -87,7 +88,7 @@ func dearer(a, b ware) int                 { return cmp.Or(b.Price-a.Price, a.ID
 
 // What remains of all changes is the result over the rows that remain, however the job is run.
 func TestChangesRemain(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range testenv.Seeds(60) {
 		r := rand.New(rand.NewPCG(seed, 31))
 		window, size := stream.AllTime(), time.Duration(0)
 		if seed%2 == 0 {
@@ -188,7 +189,7 @@ func TestLast(t *testing.T) {
 // A sink that keeps one row for each key gets the one that remains, though rows that go and rows
 // that come take different ways to it.
 func TestChangesToNewest(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range testenv.Seeds(40) {
 		r := rand.New(rand.NewPCG(seed, 33))
 		h := streamtest.New(t, func(g *stream.Graph) error {
 			rows := stream.Rebalance(readChanges(g, "wares", ware.time))

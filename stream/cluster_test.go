@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -48,7 +49,7 @@ func everyOperator(g *stream.Graph) error {
 func TestOperatorsInSimulatedCluster(t *testing.T) {
 	seeds, err := strconv.ParseUint(os.Getenv("WEIR_STRESS_SEEDS"), 10, 32)
 	if err != nil {
-		seeds = 6
+		seeds = testenv.Size[uint64](1, 6)
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -207,7 +207,7 @@ func TestMeetingFaults(t *testing.T) {
 
 // Both operators give the same under all that Stress does.
 func TestMeetingsUnderStress(t *testing.T) {
-	streamtest.Stress(t, 8, func(g *stream.Graph) error {
+	streamtest.Stress(t, testenv.Size(2, 8), func(g *stream.Graph) error {
 		l, r, sink := scattered(g, "left"), scattered(g, "right"), stream.Sink{Kind: "mine"}
 		stream.Write(stream.CoGroup(l, r, "groups", stream.Session(3*time.Minute), func(_ stream.Pane[int], l, r []order) int { return 100*len(l) + len(r) }), "sizes", sink)
 		stream.Write(stream.JoinWindows(l, r, "pairs", stream.Sliding(20*time.Minute, 10*time.Minute), stream.FullJoin, func(_ stream.Pane[int], l, r *order) string { return pair(l, (*payment)(r)) }), "out", sink)

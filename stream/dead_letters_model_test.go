@@ -247,7 +247,7 @@ func reasonsOf(h *streamtest.Harness) (all []string) {
 // get them. That holds across checkpoints, restores, rescaling and eviction, and each such row is one letter.
 func TestPoisonedRowsLeaveNoTrace(t *testing.T) {
 	failIn := []string{"map", "filter", "flatmap", "process", "many", "key", "portions", "ledger", "ledger", "ledger", "ledger", "ledger"}
-	for seed := range testenv.Seeds(40) {
+	for seed := range testenv.Seeds(testenv.Size(16, 40)) {
 		clean := streamtest.New(t, ledgerJob(false, false), nil)
 		feedLedger(clean, seed, false, failIn...)
 		for _, how := range [][]streamtest.Option{nil, {streamtest.Hard(seed)}} {

@@ -60,7 +60,7 @@ func keepers(g *stream.Graph) (names []string) {
 // of a map, timer, or place in an index of them. The input does not end.
 func TestTimeFreesState(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	for seed := range testenv.Seeds(5) {
+	for seed := range testenv.Seeds(testenv.Size(4, 5)) {
 		var names []string
 		opts := []streamtest.Option{streamtest.StartAt(noon)}
 		if seed > 0 {
@@ -95,6 +95,7 @@ func TestTimeFreesState(t *testing.T) {
 // A state whose values expire stays as large as what is alive, and some more, however many
 // are written between two checkpoints. When few are, it shrinks to those.
 func TestExpiryKeepsPace(t *testing.T) {
+	testenv.Part(t, "full-size", "race")
 	const users, written = 10, 30_000
 	h := streamtest.New(t, func(g *stream.Graph) error {
 		in := stream.Read(g, "in", gen.Sequence(0, func(i int64) order { return order{ID: int(i)} }))

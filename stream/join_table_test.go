@@ -86,7 +86,7 @@ func feedOffers(h *streamtest.Harness, seed uint64) (want []string) {
 // Each row meets the table of its time, in whatever order rows and changes come, and nothing is kept of a
 // table without rows.
 func TestJoinTableIsNestedLoops(t *testing.T) {
-	for seed := range testenv.Seeds(32) {
+	for seed := range testenv.Seeds(testenv.Size(16, 32)) {
 		h := streamtest.New(t, offersJob, nil, harsh(seed)...)
 		want := feedOffers(h, seed)
 		sameRows(t, seed, streamtest.Rows[string](h, "out"), want)

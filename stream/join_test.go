@@ -153,7 +153,7 @@ func TestJoinedTime(t *testing.T) {
 // A row without a match comes when the watermark is at its bound, no sooner and no later, and has that time: also
 // among many of one key, and after restarts.
 func TestUnmatchedComeOnTime(t *testing.T) {
-	for seed := range testenv.Seeds(24) {
+	for seed := range testenv.Seeds(testenv.Size(8, 24)) {
 		r := rand.New(rand.NewPCG(seed, 13))
 		from := time.Duration(r.IntN(900)-600) * time.Second
 		to := from + time.Duration(r.IntN(900))*time.Second

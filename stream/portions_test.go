@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -45,7 +46,7 @@ func TestPortions(t *testing.T) {
 		streamtest.PushAll(h, "payments", []payment{{ID: 1, User: 1, At: noon}, {ID: 2, User: 1, At: noon}})
 		h.Drain()
 	}
-	streamtest.Stress(t, 4, build, nil, feed)
+	streamtest.Stress(t, testenv.Size(1, 4), build, nil, feed)
 	plain := streamtest.New(t, build, nil)
 	feed(plain)
 	for name, want := range map[string]int{"pairs": 3 * many, "valid": 2 * many, "windows": many} {

@@ -45,7 +45,7 @@ func listings(g *stream.Graph, name string) stream.Stream[stream.Change[listing]
 // Every consumer of retractions ends with what a plain table has, although a function before it stamps
 // each row and changes its result in upgrades. No state remains when all rows are deleted.
 func TestRetractionsMatchByKey(t *testing.T) {
-	for seed := range testenv.Seeds(48) {
+	for seed := range testenv.Seeds(testenv.Size(12, 48)) {
 		r := rand.New(rand.NewPCG(seed, 45))
 		factor, clock := 1, 0
 		price := func(c stream.Change[listing]) stream.Change[listing] {

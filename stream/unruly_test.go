@@ -61,7 +61,7 @@ func feedUnruly(h *streamtest.Harness, seed uint64) (left, right []order, came m
 // rows that these would join.
 func TestJoinOfUnrulyRows(t *testing.T) {
 	lates := 0
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		from, to := -time.Duration(seed%5)*time.Minute, time.Duration(seed%7)*time.Minute
 		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
 			return stream.Join(l, r, "op", stream.Between(from, to).Full(), func(l, r *order) string { return pair(l, (*payment)(r)) })
@@ -102,7 +102,7 @@ func TestJoinOfUnrulyRows(t *testing.T) {
 // A row is dropped just when the last one of its key that passed is less than the bound before it, and
 // time has not passed that bound.
 func TestFirstIsItsDefinition(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		within := time.Duration(1+seed%8*3) * time.Minute
 		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
 			both := stream.KeyBy(stream.Union(l.Stream(), r.Stream()), func(o order) int { return o.User })
@@ -130,7 +130,7 @@ func TestFirstIsItsDefinition(t *testing.T) {
 // A row in time meets the newest right one up to its time, of those that came before time had passed it.
 // A late one has one result too.
 func TestJoinAsOfUnrulyRows(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
 			return stream.JoinAsOf(l, r, "op", func(l order, r *order) string { return pair(&l, (*payment)(r)) })
 		}), nil, harsh(seed)...)
@@ -157,7 +157,7 @@ func TestJoinAsOfUnrulyRows(t *testing.T) {
 // What remains of a running aggregate and of a top-n is that of the rows whose windows were open when they came.
 func TestChangesOfUnrulyRows(t *testing.T) {
 	const size = 20 * time.Minute
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		late := time.Duration(seed%3) * 15 * time.Minute
 		w := stream.Tumbling(size).Lateness(late)
 		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
@@ -272,7 +272,7 @@ func TestJoinTableOfUnrulyRows(t *testing.T) {
 		}
 		return stream.Inserted(offer{o.User, o.ID % 3})
 	}
-	for seed := range uint64(24) {
+	for seed := range testenv.Seeds(24) {
 		h := streamtest.New(t, witnessedJob(func(l, r stream.Keyed[int, order]) stream.Stream[string] {
 			return stream.JoinTable(l, stream.KeyBy(stream.Map(r.Stream(), "changes", change), func(c stream.Change[offer]) int { return c.Row.User }), "op", offered)
 		}), nil, harsh(seed)...)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -124,7 +125,8 @@ func TestWindowsAreTheirDefinition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for run := range uint64(280) {
+	part := testenv.Size(4, 1) // of the runs
+	for run := range uint64(280 / part) {
 		seed, first := run/2, run%2 == 1
 		r := rand.New(rand.NewPCG(seed, 13))
 		slide := time.Duration(1+r.IntN(20)) * time.Minute
@@ -255,7 +257,7 @@ func TestWindowsAreTheirDefinition(t *testing.T) {
 			t.Errorf("seed %d, %v: %d rows of state are left", seed, windows, n)
 		}
 	}
-	if earlies < 500 || lates < 10 || dropped < 10 {
+	if earlies < 500/part || lates < 10/part || dropped < 10/part {
 		t.Errorf("only %d results are early, and %d and %d rows late", earlies, lates, dropped)
 	}
 }

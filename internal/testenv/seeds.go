@@ -14,6 +14,23 @@ func Seeds(n int) iter.Seq[uint64] {
 	return slices.Values(seeds(n, testing.Short()))
 }
 
+// Sample returns the cases of a test that are variations of one feature. With -short, it
+// returns a quarter of them, chosen as by Seeds.
+func Sample[T any](cases []T) (some []T) {
+	for i := range Seeds(len(cases)) {
+		some = append(some, cases[i])
+	}
+	return some
+}
+
+// Size returns short with -short, and otherwise full.
+func Size[T any](short, full T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 func seeds(n int, short bool) []uint64 {
 	all := make([]uint64, n)
 	for i := range all {

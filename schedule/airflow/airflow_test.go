@@ -31,6 +31,7 @@ func mustDescribe(t *testing.T, file string, older bool) []schedule.DAG {
 
 // The nightly DAG that tutorials have becomes the DAG that it says, and runs as written.
 func TestNightly(t *testing.T) {
+	testenv.Part(t, "full-size")
 	dags := mustDescribe(t, "nightly.py", false)
 	if len(dags) != 1 {
 		t.Fatalf("%d DAGs", len(dags))
@@ -81,6 +82,9 @@ func TestTaskflow(t *testing.T) {
 		"done": `succeeded ["2026-05-02","2026-05-01"]`, "shout": `succeeded "SOLD 2026-05-02"`, "again": `succeeded "AGAIN 2026-05-02"`,
 	}
 	runDAG(t, dag, "SECRET_AIRFLOW_VAR_GREETING=from a secret", "AIRFLOW_VAR_GREETING=from the environment").want(want)
+	if testing.Short() {
+		return
+	}
 	dag.Parameters["least"] = "1"
 	want["price"], want["total"], want["size"] = "succeeded [10.0,20.0,30.0]", "succeeded 60.0", `succeeded "report.small"`
 	want["report.large"], want["report.small"] = "skipped", `succeeded "small"`
@@ -171,7 +175,7 @@ d()
 	for _, tt := range []struct{ left, began, good, again, soft, hard string }{
 		{"1", time.Now().Format(time.RFC3339), "failed for good", "failed", "again in 60", "again in 60"},
 		{"0", "2026-05-02T02:00:00.000+02:00", "failed for good", "failed", "skipped", "failed for good"},
-	} {
+	}[testenv.Size(1, 0):] {
 		r := runDAG(t, dags[0], "WEIR_TRY=7", "WEIR_RETRIES_LEFT="+tt.left, "WEIR_TRY_BEGAN="+tt.began)
 		r.want(map[string]string{"good": tt.good, "again": tt.again, "soft": tt.soft, "hard": tt.hard})
 		if again := strings.Contains(r.logs["again"], "it is tried again"); again != (tt.left == "1") || again == strings.Contains(r.logs["again"], "it failed") || !strings.Contains(r.logs["good"], "it failed") {

@@ -35,7 +35,7 @@ func runDAG(t *testing.T, dag schedule.DAG, env ...string) *run {
 	}
 	r := &run{t: t, dir: t.TempDir(), ends: map[string]string{}, results: map[string]json.RawMessage{}, logs: map[string]string{}}
 	r.env = append(os.Environ(), "WEIR_DAG="+dag.Name, "WEIR_RUN=1", "WEIR_TRY=1", "WEIR_RUN_START=2026-05-01T02:00:00+02:00",
-		"WEIR_RUN_END=2026-05-02T02:00:00+02:00", "WEIR_PARAMETERS="+string(parameters), "PYTHONDONTWRITEBYTECODE=1")
+		"WEIR_RUN_END=2026-05-02T02:00:00+02:00", "WEIR_PARAMETERS="+string(parameters), "PYTHONDONTWRITEBYTECODE=") // the files are compiled once for all tasks
 	r.env = append(r.env, env...)
 	for name, text := range dag.Files {
 		path := filepath.Join(r.dir, filepath.FromSlash(name))

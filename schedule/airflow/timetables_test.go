@@ -198,6 +198,7 @@ with DAG("d", schedule="30 5 * * *", catchup=True):
 
 // A task sees the results of the mapped instances that left one. SIGTERM runs its clean-up and callback.
 func TestPartialResultsAndSIGTERM(t *testing.T) {
+	testenv.Part(t, "full-size")
 	dags, err := describeText(t, `import os, signal, time
 from airflow.sdk import DAG, task
 with DAG("d"):
