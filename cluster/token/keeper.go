@@ -139,10 +139,17 @@ func (k *Keeper) Who(said string) (Caller, error) {
 	if strings.HasPrefix(said, passPrefix) {
 		return k.passed(said)
 	}
+	if strings.HasPrefix(said, sessionPrefix) {
+		return k.resume(said)
+	}
 	if !strings.HasPrefix(said, prefix) {
 		return Caller{}, errors.New("this is not the secret of this cluster, and no token")
 	}
-	h := hash(said)
+	return k.holder(hash(said))
+}
+
+// holder returns who has the token with a hash.
+func (k *Keeper) holder(h string) (Caller, error) {
 	for _, t := range k.Book.list() {
 		switch {
 		case t.Hash != h:

@@ -1,13 +1,9 @@
 package token
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -30,22 +26,14 @@ func (k *Keeper) Pass(by, task string) string {
 	if err != nil {
 		panic(err) // texts
 	}
-	return passPrefix + base64.RawURLEncoding.EncodeToString(text) + "." + seal(k.secrets()[0], text)
+	return passPrefix + k.sign(passPurpose, text)
 }
 
-func seal(secret string, text []byte) string {
-	h := hmac.New(sha256.New, []byte(secret))
-	h.Write([]byte("pass of a task\n"))
-	h.Write(text)
-	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))
-}
+const passPurpose = "pass of a task"
 
 // open returns what a pass says, if it was made with a secret that is accepted now.
 func (k *Keeper) open(said string) (p pass, ok bool) {
-	body, mac, _ := strings.Cut(strings.TrimPrefix(said, passPrefix), ".")
-	text, err := base64.RawURLEncoding.DecodeString(body)
-	sealed := slices.ContainsFunc(k.secrets(), func(secret string) bool { return hmac.Equal([]byte(mac), []byte(seal(secret, text))) })
-	ok = err == nil && sealed && json.Unmarshal(text, &p) == nil
+	ok = k.verify(passPurpose, strings.TrimPrefix(said, passPrefix), &p)
 	return p, ok
 }
 

@@ -1,0 +1,57 @@
+package token
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+)
+
+// SessionLifetime is how long a login to the web console lasts.
+const SessionLifetime = 12 * time.Hour
+
+const (
+	sessionPrefix  = "weirsession_"
+	sessionPurpose = "session of a browser"
+)
+
+// A session stands for a token, or for the cluster secret, without revealing it. It is signed and not stored, so every
+// job manager accepts it.
+type session struct {
+	Hash    string `json:"hash,omitempty"` // of the token; empty for the cluster secret
+	Expires int64  `json:"expires_us"`
+}
+
+// Session returns what a browser keeps in place of a token or the secret that Who accepts. Who accepts the session for
+// SessionLifetime, unless the token ends or the secret is retired before that.
+func (k *Keeper) Session(said string) (string, error) {
+	who, err := k.Who(said)
+	switch {
+	case err != nil:
+		return "", err
+	case k.Secret == "":
+		return "", errors.New("this cluster has no authentication, so it needs no login")
+	case strings.HasPrefix(said, sessionPrefix) || strings.HasPrefix(said, passPrefix):
+		return "", errors.New("a session or the token of a task cannot log in: use an access token")
+	}
+	s := session{Expires: k.now().Add(SessionLifetime).UnixMicro()}
+	if who.Name != secretName {
+		s.Hash = hash(said)
+	}
+	text, err := json.Marshal(s)
+	return sessionPrefix + k.sign(sessionPurpose, text), err
+}
+
+// resume returns whose session it is.
+func (k *Keeper) resume(said string) (Caller, error) {
+	var s session
+	switch {
+	case !k.verify(sessionPurpose, strings.TrimPrefix(said, sessionPrefix), &s):
+		return Caller{}, errors.New("this session is not of this cluster")
+	case k.now().UnixMicro() >= s.Expires:
+		return Caller{}, errors.New("this session has expired")
+	case s.Hash == "":
+		return Caller{secretName, Admin}, nil
+	}
+	return k.holder(s.Hash)
+}
