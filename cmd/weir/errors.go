@@ -103,7 +103,9 @@ func (c *client) selectLetters(q *deadletter.Queue, f api.DeadLetterFilter) ([]f
 	for _, x := range all {
 		others[x.Step] = true
 	}
-	if len(others) > 0 {
+	if f.Cause != "" && len(others) > 0 {
+		c.said.Linef("no selected dead letter has the cause %q: the web console lists the causes", f.Cause)
+	} else if len(others) > 0 {
 		c.said.Linef("no pending dead letter is from %q; these steps have some: %s", f.Step, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	}
 	return some, err
@@ -186,7 +188,7 @@ the key and the stack of a panic.`,
 }
 
 func (c *client) errorsReplay() *cobra.Command {
-	var step, at string
+	var step, cause, record, at string
 	var apart, cancel bool
 	cmd := &cobra.Command{
 		Use: "replay JOB [ID...] [-- KEY=VALUE ...]", Short: "Replay dead letters through the current version of a job", Args: cobra.MinimumNArgs(1),
@@ -209,9 +211,17 @@ that cannot be replayed stays pending, and the command says why.`,
 			if err != nil {
 				return err
 			}
-			some, err := c.selectLetters(q, api.DeadLetterFilter{IDs: ids, Step: step})
+			some, err := c.selectLetters(q, api.DeadLetterFilter{IDs: ids, Step: step, Cause: cause})
 			if err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("record") {
+				if len(ids) != 1 || len(some) != 1 {
+					return errors.New("--record replaces the record of one dead letter: give exactly one ID")
+				}
+				if err := q.Edit(&some[0], record); err != nil {
+					return err
+				}
 			}
 			done, err := q.Replay(cmd.Context(), some, at, apart)
 			if err != nil {
@@ -226,10 +236,12 @@ that cannot be replayed stays pending, and the command says why.`,
 		},
 	}
 	cmd.Flags().StringVar(&step, "step", "", "replay only the records that this step rejected")
+	cmd.Flags().StringVar(&cause, "cause", "", "replay only the records with this cause, as the web console groups them")
+	cmd.Flags().StringVar(&record, "record", "", "corrected record to replay in place of the stored one; needs exactly one ID")
 	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead, such as one that was renamed; they must be input of that step")
 	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which see only the replayed records, and old changes to reach keyed sinks")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "withdraw a replay on which a Go job keeps failing; its records stay pending")
-	for _, other := range []string{"step", "at", "apart"} {
+	for _, other := range []string{"step", "cause", "record", "at", "apart"} {
 		cmd.MarkFlagsMutuallyExclusive("cancel", other)
 	}
 	return cmd

@@ -93,8 +93,14 @@ func putBack(t *testing.T, output, brokers string) {
 	if said := run("errors", "done", "prices", again[0].ID); said != "marked as done: 1, pending: 1\n" || len(listed()) != 1 {
 		t.Error(said)
 	}
+	if said := run("errors", "replay", file, "--cause", "another cause"); said != "replayed: 0, pending: 1\n" {
+		t.Error(said)
+	}
+	if said := run("errors", "replay", file, again[1].ID, "--record", `{"sku":"c","price":"3"}`); said != "replayed: 1, pending: 0\n" {
+		t.Error(said)
+	}
 	rows := linesIn(t, filepath.Join(dir, "out"))
-	if want := []string{`{"sku":"a","price":1.50}`, `{"sku":"b","price":2.50}`}; !slices.Equal(rows, want) {
+	if want := []string{`{"sku":"a","price":1.50}`, `{"sku":"b","price":2.50}`, `{"sku":"c","price":3.00}`}; !slices.Equal(rows, want) {
 		t.Errorf("got %v, want %v", rows, want)
 	}
 }
