@@ -34,6 +34,7 @@ type LineageJob struct {
 	Name        dataflow.Pipeline `json:"name"`
 	ID          dataflow.JobID    `json:"id"`
 	Project     string            `json:"project,omitempty"`
+	Language    string            `json:"language" enum:"flow,sql,go"`
 	Phase       fsm.Phase         `json:"phase"`
 	Changed     time.Time         `json:"changed" doc:"When its phase last changed."`
 	Restarts    int               `json:"restarts"`

@@ -20,8 +20,8 @@ type Names struct {
 
 // A Column describes a column of a table or of a result.
 type Column struct {
-	Name    string `json:"name"`
-	Type    string `json:"type" doc:"As Delta Lake names it for a table, and as DuckDB does for a statement."`
+	Name    string `json:"name" required:"true"`
+	Type    string `json:"type" required:"true" doc:"As Delta Lake names it for a table, and as DuckDB does for a statement."`
 	NotNull bool   `json:"not_null,omitempty"`
 }
 

@@ -112,7 +112,7 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 			continue
 		}
 		outline := o.outlines.Of(soon, &j)
-		d := status.JobDetails{Datasets: outline.Datasets}
+		d := status.JobDetails{Datasets: outline.Datasets, Language: outline.Language()}
 		if len(j.Slowest) > 0 {
 			d.Bottleneck = outline.Bottleneck(&j, o.c.Jobs.SubtasksOf(j.ID))
 		}

@@ -57,6 +57,7 @@ func datasetsOf(r *api.Resource) (all []api.Dataset) {
 type JobDetails struct {
 	Datasets   map[dataflow.OperatorID][]api.Dataset // as steps.Outline has them
 	Bottleneck string
+	Language   string
 }
 
 // Lineage returns the graph of some projects, of which one may be Unowned, without the counts of dead letters. It does no
@@ -107,7 +108,8 @@ func (b *lineageBuilder) add(project string, r *api.Resource, f Facts, details m
 	reads, writes, queue := b.addEdges(r)
 	if j := f.Jobs[r.Name]; r.Kind == api.JobResource && j.ID != "" {
 		job := summarize(&j)
-		job.Project, job.Reads, job.Writes, job.Queue, job.Bottleneck = project, reads, writes, queue, details[r.Name].Bottleneck
+		job.Project, job.Reads, job.Writes, job.Queue = project, reads, writes, queue
+		job.Bottleneck, job.Language = details[r.Name].Bottleneck, details[r.Name].Language
 		b.Jobs = append(b.Jobs, job)
 		b.addRates(&j, details[r.Name].Datasets)
 	}

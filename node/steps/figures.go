@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // A reading is the figures of a job at one time, by step.
@@ -68,6 +69,9 @@ func (o *Outline) Bottleneck(j *jobmanager.Info, reports []jobmanager.SubtaskInf
 // bottleneck returns the busiest of the steps that have one of the job's slowest operators, or -1.
 func (r *reading) bottleneck() int {
 	found, most := -1, 0.0
+	if r.job.Phase != fsm.Running { // its last reports are of a failure or of its end
+		return found
+	}
 	for _, op := range r.job.Slowest {
 		if i, ok := r.stepOf[op]; ok {
 			for _, s := range r.subtasks[i] {

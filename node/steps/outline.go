@@ -33,6 +33,9 @@ type Outline struct {
 	stepOf   map[dataflow.OperatorID]int
 }
 
+// Language says how the job is written, as api.JobSteps does.
+func (o *Outline) Language() string { return o.language }
+
 // A step is an api.Step without figures.
 type step struct {
 	api.Step

@@ -28,6 +28,10 @@ func (r *reading) explain(steps []api.Step, edges []jobmanager.EdgeInfo) {
 	subtasks := slices.Concat(r.subtasks...)
 	for i := range steps {
 		s := &steps[i]
+		if s.Bottleneck && s.Kind == "limit" { // to the engine, its pauses are calls that take long
+			s.Why = append(s.Why, sentence(fmt.Sprintf("%s is the bottleneck: it lets rows pass only at its configured rate", r.steps[i].title)))
+			continue
+		}
 		first := r.silence(steps, i)
 		s.Silent = first != nil
 		for _, text := range jobmanager.WhyOfStep(j, subtasks, r.steps[i].title, first...) {
