@@ -18,8 +18,8 @@ PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
 # -w leaves out debug information, which is a sixth of the size. For a debugger: make LDFLAGS_GO=
 LDFLAGS_GO ?= -w
-SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
-	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
+SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
+	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
 export CGO_ENABLED = 1
@@ -28,7 +28,7 @@ export CGO_ENABLED = 1
 export GOFLAGS = -trimpath -tags=pebblegozstd
 export GO
 
-.PHONY: help build packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
+.PHONY: help build console packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
 
 help: ## this list
 	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-20s %s\n", $$1, $$2}'
@@ -51,6 +51,9 @@ $(BIN)/faults.wj: $(BIN)/weir
 
 $(BIN)/bad.wj: $(BIN)/weir
 	@$(BIN)/weir build ./test/faults/bad -o $@
+
+console: tools ## build web/console/dist after a change to the web console or to the API that it uses (needs Node)
+	@deploy/console.sh build
 
 dist: tools ## a release archive with both programs, and its checksum, in dist/ (VERSION=v1.2.3 names it)
 	@deploy/dist.sh "$(DIST_DIR)" $(VERSION)

@@ -63,6 +63,16 @@ func (c *Client) Me(ctx context.Context, p MeParams) (Me, error) {
 	return call[Me](ctx, c, to("GET", "/me").withQuery(p))
 }
 
+// LogIn records a login in the audit log. The session cookie of its response is for browsers.
+func (c *Client) LogIn(ctx context.Context) error {
+	return c.do(ctx, to("POST", "/session").ifSupported())
+}
+
+// LogOut is the counterpart of LogIn.
+func (c *Client) LogOut(ctx context.Context) error {
+	return c.do(ctx, to("DELETE", "/session").ifSupported())
+}
+
 // Tokens lists the access tokens.
 func (c *Client) Tokens(ctx context.Context) (Tokens, error) {
 	return call[Tokens](ctx, c, to("GET", "/tokens"))

@@ -128,12 +128,18 @@ func (rt *router) checkSite(r *http.Request) *api.Error {
 }
 
 // tokenOf returns the token of a request. Programs send it as a bearer token, and browsers as the password of any user.
+// The console sends a session cookie instead.
 func tokenOf(r *http.Request) string {
 	if bearer, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		return bearer
 	}
-	_, password, _ := r.BasicAuth()
-	return password
+	if _, password, ok := r.BasicAuth(); ok {
+		return password
+	}
+	if c, err := r.Cookie(sessionCookie(r)); err == nil {
+		return c.Value
+	}
+	return ""
 }
 
 // challenge makes a browser ask for a password where a person went to an address. The console asks by itself.

@@ -65,11 +65,11 @@ func TestRoles(t *testing.T) {
 	give("expired", token.Admin, 1)
 	noError(t, keeper.Revoke("revoked"))
 
-	open := map[string]bool{"/{$}": true, "/openapi.json": true, "/healthz": true, "/readyz": true}
+	open := map[string]bool{"/{$}": true, "/assets/{file}": true, "/openapi.json": true, "/healthz": true, "/readyz": true}
 	wildcards := regexp.MustCompile(`\{\w+\}`)
 	for _, op := range new(server).operations() {
 		method, path := op.methodAndPath()
-		if (op.role == token.Anyone) != open[path] || method != "GET" && !op.role.Allows(token.Operator) {
+		if (op.role == token.Anyone) != open[path] || method != "GET" && path != "/session" && !op.role.Allows(token.Operator) {
 			t.Errorf("%s is open to the role %q", op.route, op.role)
 		}
 		if (op.viewer != nil) != (op.role == token.Viewer) {

@@ -93,7 +93,7 @@ func Front(o Options, readiness func() health.State) http.Handler {
 
 // operations returns the whole API. It only names the handlers, so it also works on a zero server.
 func (s *server) operations() []operation {
-	return slices.Concat(s.pageOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
+	return slices.Concat(consoleOperations(), s.sessionOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
 		s.lineageOperations(), s.stepOperations(),

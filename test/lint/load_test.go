@@ -71,7 +71,7 @@ func noteFolders() error {
 		if err != nil || !d.IsDir() {
 			return err
 		}
-		if name := d.Name(); path != top && (strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" || name == "bin" || name == "demo-data") {
+		if name := d.Name(); path != top && (strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" || name == "node_modules" || name == "bin" || name == "demo-data") {
 			return filepath.SkipDir
 		}
 		return nil

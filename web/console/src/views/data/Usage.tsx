@@ -1,0 +1,81 @@
+import type { ReactNode } from "react";
+import type { Schema } from "../../api/client";
+import { useLineage } from "../../api/queries";
+import { dagHref, datasetHref, jobHref } from "../../route";
+import { Badge, toneOfTask } from "../../ui/Badge";
+import { List } from "../../ui/List";
+import { Card } from "../../ui/Page";
+import { Empty, Load, Notice } from "../../ui/States";
+import { Name } from "../../ui/Text";
+import { around } from "../home/lineage";
+import { LineageGraph } from "../home/LineageGraph";
+
+type Dataset = Schema["LineageDataset"];
+
+/** Returns the node of the lineage whose page this is, if a job or a DAG uses it. */
+export const useDataset = (page: string): Dataset | undefined =>
+  useLineage().data?.datasets.find((d) => datasetHref(d.dataset) === page);
+
+/** Says why a dataset is broken or stale. */
+export function Trouble({ dataset }: { dataset?: Dataset }): ReactNode {
+  const problem = useLineage().data?.problems.find(({ id }) => id === dataset?.because);
+  if (!problem) return null;
+  return (
+    <Notice tone="warn" action={<a href="#">See the problem</a>}>
+      This {dataset?.dataset.kind} is {dataset?.state}: {problem.summary}.
+    </Notice>
+  );
+}
+
+function usersOf(
+  { jobs, dags }: Schema["Lineage"],
+  id: string,
+): { does: string; kind: string; name: string; page: string; state: ReactNode }[] {
+  const all = [
+    ...jobs.map((job) => ({ ...job, kind: "job", page: jobHref(job.name), state: <Badge state={job.phase} /> })),
+    ...dags.map((dag) => ({
+      ...dag,
+      kind: "DAG",
+      page: dagHref(dag.name),
+      state: dag.phase && <Badge state={dag.phase} tone={toneOfTask(dag.phase)} />,
+    })),
+  ];
+  return (["writes", "reads"] as const).flatMap((does) =>
+    all.filter((user) => user[does]?.includes(id)).map((user) => ({ ...user, does })),
+  );
+}
+
+/** Who writes and reads a dataset, and its part of the lineage. */
+export function Usage({ dataset }: { dataset?: Dataset }): ReactNode {
+  return (
+    <Load query={useLineage()}>
+      {(lineage) => {
+        if (!dataset) return <Empty title="No job or DAG of this cluster reads or writes it" />;
+        const related = around(lineage, [dataset]);
+        return (
+          <>
+            <Card title="Writers and readers" flush>
+              <List
+                label="Writers and readers"
+                rows={usersOf(lineage, dataset.id)}
+                empty={<Empty title="No job or DAG reads or writes it" />}
+                columns={[
+                  { title: "Name", cell: (user) => <Name text={user.name} to={user.page} /> },
+                  { title: "Kind", cell: (user) => user.kind },
+                  { title: "Access", cell: (user) => user.does },
+                  { title: "State", cell: (user) => user.state },
+                ]}
+              />
+            </Card>
+            <Card title="Lineage" flush>
+              <LineageGraph
+                lineage={lineage}
+                datasets={lineage.datasets.filter((d) => d === dataset || (related.has(d.id) && !d.dead_letter_queue))}
+              />
+            </Card>
+          </>
+        );
+      }}
+    </Load>
+  );
+}

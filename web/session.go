@@ -1,0 +1,51 @@
+package web
+
+import (
+	"net"
+	"net/http"
+	"reflect"
+	"strings"
+
+	"github.com/weirstream/weir/cluster/token"
+)
+
+func (s *server) sessionOperations() []operation {
+	return []operation{
+		{name: "LogIn", route: "POST /session", role: token.Viewer, viewer: everything, handler: settingCookie(s.logIn),
+			summary: "Exchange the caller's token for a session cookie, which a browser sends in its place"},
+		{name: "LogOut", route: "DELETE /session", role: token.Viewer, viewer: everything, handler: settingCookie(logOut),
+			summary: "Remove the session cookie"},
+	}
+}
+
+func (s *server) logIn(r *http.Request, c *http.Cookie) (err error) {
+	c.Value, err = s.tokens.Session(tokenOf(r))
+	c.MaxAge = int(token.SessionLifetime.Seconds())
+	return err
+}
+
+func logOut(_ *http.Request, c *http.Cookie) error {
+	c.MaxAge = -1
+	return nil
+}
+
+// settingCookie makes a handler whose result is the session cookie.
+func settingCookie(fill func(*http.Request, *http.Cookie) error) handler {
+	return handler{out: reflect.TypeFor[empty](), serve: func(w http.ResponseWriter, r *http.Request, show view) error {
+		// Only the origin knows of TLS that ends at a proxy, or at the job manager that forwarded the request.
+		c := &http.Cookie{Name: sessionCookie(r), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode,
+			Secure: strings.HasPrefix(r.Header.Get("Origin"), "https://")}
+		if err := fill(r, c); err != nil {
+			return err
+		}
+		http.SetCookie(w, c)
+		return respond(w, jsonText, []byte("{}\n"), show)
+	}}
+}
+
+// sessionCookie returns the name of the cookie. It has the port, because browsers share cookies between the ports of
+// a host, which may be different clusters.
+func sessionCookie(r *http.Request) string {
+	_, port, _ := net.SplitHostPort(r.Host)
+	return "weir_session" + port
+}
