@@ -2,14 +2,14 @@
 # A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
 
 # Every commit runs these, after make lint and make test.
-CI_PARTS := plugins faults-quick race compat postgres readers views projects python
+CI_PARTS := plugins faults-quick race compat postgres readers views projects python console-quick
 
 INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed api cookbook lineage
+	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -72,7 +72,14 @@ test-projects: build ## weir apply and weir dev for projects, on real processes
 test-python: ## Python functions in real processes
 	$(PART)
 
+test-console-quick: build ## the web console's types, lint and reproducible build, and its main tests in Chromium
+	deploy/console.sh check
+	deploy/console.sh test --project short
+
 # Parts of make test-all
+
+test-console: build ## all tests of the web console in Chromium: also axe on every view, a leader change and a minute offline
+	deploy/console.sh test --project short --project long
 
 test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes, and their slow variants
 	$(TEST) -timeout 30m $(EVERY_PACKAGE)

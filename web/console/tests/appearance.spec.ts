@@ -1,0 +1,55 @@
+// Every view passes axe in both themes, and fits a desktop and a phone. The long form keeps screenshots of all.
+import { expect, logIn, test } from "./fixtures";
+import { open, overflow, seriousFindings, views } from "./views";
+
+const short = ["home", "job", "table", "sql", "dag", "replay", "canvas"];
+const screenshots = process.env.WEIR_SCREENSHOTS ?? "test-results/screenshots";
+
+for (const view of views) {
+  const [name] = view;
+  test(`${name} is accessible and fits${short.includes(name) ? "" : " @long"}`, async ({ page, shop }) => {
+    await logIn(page, shop, "admin");
+    await open(page, shop, view);
+    for (const colorScheme of ["dark", "light"]) {
+      await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+      await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+      expect.soft(await seriousFindings(page), colorScheme).toEqual([]);
+      await page.screenshot({ path: `${screenshots}/${name}-${colorScheme}.png` });
+    }
+    expect(await overflow(page)).toBe(0);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await expect.poll(() => overflow(page)).toBe(0);
+    await page.screenshot({ path: `${screenshots}/${name}-phone.png`, fullPage: true });
+  });
+}
+
+test("the login is accessible, and axe notices a fault", async ({ page, shop }) => {
+  await page.goto(shop.url);
+  await expect(page.getByLabel("Access token")).toBeFocused();
+  for (const colorScheme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme });
+    await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+    expect(await seriousFindings(page)).toEqual([]);
+  }
+  await page.screenshot({ path: `${screenshots}/login-light.png` });
+  await page.locator("h1").evaluate((heading) => (heading.style.color = "#eee"));
+  expect(await seriousFindings(page)).toHaveLength(1);
+});
+
+test("the keyboard alone finds a job and opens and closes an action", async ({ page, shop }) => {
+  await logIn(page, shop, "admin");
+  await expect(page.getByRole("heading", { name: "Lineage" })).toBeVisible();
+  await page.keyboard.press("Control+k");
+  await expect(page.getByRole("combobox")).toBeFocused();
+  await page.keyboard.type("job visits");
+  await expect(page.getByRole("option")).toHaveCount(1);
+  await page.keyboard.press("Enter");
+  const savepoint = page.getByRole("button", { name: "Savepoint" });
+  await expect(savepoint).toBeVisible();
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
+  await expect(page.getByRole("dialog")).toContainText("weir savepoint visits");
+  await page.keyboard.press("Escape");
+  await expect(savepoint).toBeFocused();
+});
