@@ -55,6 +55,9 @@ $(BIN)/bad.wj: $(BIN)/weir
 console: tools ## build web/console/dist after a change to the web console or to the API that it uses (needs Node)
 	@deploy/console.sh build
 
+# make console renames files that are already in SOURCES.
+web/console/dist/%: ;
+
 dist: tools ## a release archive with both programs, and its checksum, in dist/ (VERSION=v1.2.3 names it)
 	@deploy/dist.sh "$(DIST_DIR)" $(VERSION)
 
