@@ -58,6 +58,8 @@ type CompiledJob struct {
 	Warnings []Fault `json:"warnings,omitempty"`
 	Verdict  string  `json:"verdict,omitempty" doc:"One sentence on whether its records count exactly once."`
 
+	BreaksProject bool `json:"breaks_project,omitempty" doc:"The project of weir dev could not be applied with this file. The warnings say why."`
+
 	Params map[string]string `json:"params,omitempty" doc:"The values for the field params of that request: those given, and those of the project."`
 
 	Reads  []Dataset `json:"reads,omitempty"`

@@ -80,6 +80,7 @@ type GridRun struct {
 	ID    string     `json:"run"`
 	Phase book.Phase `json:"phase"`
 	Tasks []GridTask `json:"tasks"`
+	Day   string     `json:"day"`
 }
 
 // A GridTask is one cell of a grid.

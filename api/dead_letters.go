@@ -78,6 +78,8 @@ type DeadLetterOutcome struct {
 	Count   int      `json:"count" doc:"How many were replayed or marked."`
 	Pending int      `json:"pending" doc:"How many are pending now, with those that were rejected again."`
 	Stay    []string `json:"stay,omitempty" doc:"Why some could not be replayed."`
+
+	Rejected string `json:"rejected,omitempty" doc:"If records were rejected again, the reason of the first."`
 }
 
 // DeadLetterGroups groups the pending dead letters of a job by step and cause.

@@ -20,6 +20,10 @@ import (
 // Replay replays those of some pending letters that can be, waits for the commit, and reads the queue again. For a
 // flow, at names another step to enter at, and apart lets the records pass stateful steps.
 func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apart bool) (api.DeadLetterOutcome, error) {
+	before := map[string]bool{}
+	for _, letter := range q.Pending {
+		before[letter.ID] = true
+	}
 	some, stay, err := q.replayable(some, at, apart)
 	switch {
 	case err != nil:
@@ -30,7 +34,25 @@ func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apar
 	case len(stay) > 0:
 		err = errors.New(strings.Join(stay, "\n"))
 	}
-	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay}, err
+	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay, Rejected: q.rejectedAgain(some, before)}, err
+}
+
+// rejectedAgain returns the reason of the first new letter that has the record or the origin of a replayed one, or "".
+func (q *Queue) rejectedAgain(replayed []flow.Refusal, old map[string]bool) string {
+	type origin struct {
+		split  string
+		offset int64
+	}
+	records, origins := map[string]bool{}, map[origin]bool{}
+	for _, letter := range replayed {
+		records[letter.Record], origins[origin{letter.Split, letter.Offset}] = true, letter.Split != ""
+	}
+	for _, letter := range q.Pending {
+		if !old[letter.ID] && (records[letter.Record] || origins[origin{letter.Split, letter.Offset}]) {
+			return letter.Reason
+		}
+	}
+	return ""
 }
 
 // Edit replaces the record of a letter that Select has returned, for Replay. The queue keeps the original.

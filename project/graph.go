@@ -28,17 +28,17 @@ type writer struct {
 
 // checkDatasets reports tables with two writers, and datasets that the project neither writes nor declares.
 func (l *loader) checkDatasets() {
-	writers := map[api.Dataset]*writer{}
+	l.writers = map[api.Dataset]*writer{}
 	check := func(w *writer, outputs []api.Output, reads []api.Dataset) {
 		for _, o := range outputs {
-			d, first := o.Dataset, writers[o.Dataset]
+			d, first := o.Dataset, l.writers[o.Dataset]
 			switch {
 			case d.Kind == api.TopicDataset:
 				reads = append(reads, d)
 			case d.Kind != api.TableDataset || o.Mode == api.WriteDeadLetters:
 			case first == nil:
-				writers[d] = w
-			case first != w && (!l.declared[d].shared || o.Mode == api.WriteView):
+				l.writers[d] = w
+			case first != w && l.isExclusive(o):
 				other := first.sourceOf(d).fault(spellings(d), "")
 				l.report(w.sourceOf(d).fault(spellings(d), "%s has two writers, %s and %s (%s:%d): give one of them another table, or declare it under tables in %s with shared: true",
 					d, w.name, first.name, other.File, other.Line, config.FileName))
@@ -65,6 +65,11 @@ func (l *loader) checkDatasets() {
 			l.report(l.Config.Fault(declared.at, "nothing in the project writes %s, and it has no columns: declare them, or move it to external", d))
 		}
 	}
+}
+
+// isExclusive reports whether an output is a table that can have no other writer.
+func (l *loader) isExclusive(o api.Output) bool {
+	return o.Mode != api.WriteDeadLetters && (!l.declared[o.Dataset].shared || o.Mode == api.WriteView)
 }
 
 func (l *loader) isKnown(d api.Dataset) bool {

@@ -49,6 +49,7 @@ type loader struct {
 
 	declared map[api.Dataset]declaration
 	tables   map[api.Dataset]*streaming.LakeTable // those that the project writes; nil if the columns are not known
+	writers  map[api.Dataset]*writer              // the first of each table
 	mirrors  []string                             // the names with mirrorMark among them
 }
 

@@ -87,11 +87,15 @@ func (k knownTables) Table(name string) (*streaming.LakeTable, error) {
 	return t, err
 }
 
-// Undeclared returns a fault for each dataset of a job that would keep the project from being applied with its file.
-func (p *Project) Undeclared(file api.JobSource, outputs []api.Output) (faults yamlfile.Faults) {
+// Conflicts returns a fault for each dataset of a job that would keep the project from being applied with its file.
+func (p *Project) Conflicts(job string, file api.JobSource, outputs []api.Output) (faults yamlfile.Faults) {
 	s, done := source{File: file.File, Path: file.File, text: []byte(file.Text)}, map[api.Dataset]bool{}
 	for _, o := range outputs {
 		done[o.Dataset] = o.Dataset.Kind == api.TableDataset
+		w := p.loader.writers[o.Dataset]
+		if w != nil && w.name != "the job "+job && w.sourceOf(o.Dataset).File != file.File && p.loader.isExclusive(o) {
+			faults = append(faults, s.fault(spellings(o.Dataset), "%s writes %s already: choose another table", w.name, o.Dataset))
+		}
 	}
 	for _, d := range datasetsOf(outputs) {
 		if !done[d] && !p.loader.isKnown(d) {

@@ -163,6 +163,9 @@ func (t *Times) Backfill(fromText, toText string, now time.Time) (first, last ti
 	} else if t.timetable != "" {
 		to = to.Add(time.Microsecond) // Airflow includes the last logical date
 	}
+	if to.Before(from) || to.Equal(from) && len(toText) == len(time.DateOnly) {
+		return first, last, fmt.Errorf("the first day %s is after the last day %s: swap them", fromText, toText)
+	}
 	b := t.ForBackfill(from)
 	first, last = b.firstFrom(from), b.lastBefore(to)
 	if last.After(now) {

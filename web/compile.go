@@ -91,7 +91,8 @@ func (s *server) examine(d jobfile.Definition, in api.CompileRequest) (out api.C
 		warnings = append(warnings, inTests)
 	}
 	if p := s.Workspace.Project(); p != nil {
-		warnings = append(warnings, p.Undeclared(in.JobSource, outputs))
+		conflicts := p.Conflicts(out.Name, in.JobSource, outputs)
+		warnings, out.BreaksProject = append(warnings, conflicts), len(conflicts) > 0
 	}
 	out.Warnings = jobfile.Faults(in.File, warnings...)
 	return out, err

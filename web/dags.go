@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/schedule/runner"
 )
 
 // dagAPI has the handlers for DAGs, their runs and their pools.
@@ -109,7 +110,8 @@ func viewDAG(s *book.State, name string, d *book.DAG) api.DAG {
 }
 
 func viewGrid(s *book.State, r *book.Run) api.GridRun {
-	v := api.GridRun{ID: r.ID, Phase: r.Phase}
+	values := runner.Values(s, r)
+	v := api.GridRun{ID: r.ID, Phase: r.Phase, Day: values.Day()}
 	for _, t := range s.Definitions[r.Definition].Tasks {
 		v.Tasks = append(v.Tasks, api.GridTask{Name: t.Name, Phase: r.Tasks[t.Name].Phase})
 	}

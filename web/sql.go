@@ -44,7 +44,7 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 		return result, err
 	}
 	if n := len(syntax.Split(in.Statement, grammar)); n != 1 {
-		return result, api.Errorf(api.InvalidRequest, "the text has %d statements: send one in each request", n)
+		return result, api.Errorf(api.InvalidRequest, "the text has %d statements: run one at a time", n)
 	}
 	in.Limit, in.Timeout = cmp.Or(in.Limit, defaultPage), cmp.Or(in.Timeout, defaultSQLTimeout)
 	executable, err := sqlproc.Executable(s.Version)

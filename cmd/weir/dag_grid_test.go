@@ -27,7 +27,7 @@ func TestGrid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const grid = `"grid":[{"run":"manual-1","phase":"failed","tasks":[{"task":"a","phase":"success"},{"task":"b","phase":"failed"}]}]`
+	const grid = `"grid":[{"run":"manual-1","phase":"failed","tasks":[{"task":"a","phase":"success"},{"task":"b","phase":"failed"}],"day":"2`
 	for path, want := range map[string]string{"/dags?grid=5": grid, "/dags/d?grid=5": grid, "/dags?grid=x": "expected a whole number", "/dags": `"runs":[`} {
 		if got := ask(api, "GET", path, string(token)).Body.String(); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)

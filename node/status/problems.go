@@ -108,6 +108,9 @@ func (in *inspection) job(r *api.Resource) {
 		return
 	case j.Phase.Terminal():
 		p.Kind, p.Summary, p.Help = api.ResourceStopped, "was stopped", "apply"
+		if j.Changed.Sub(failed) < loopOver {
+			p.Summary, p.Cause = "was stopped after a failure", reason
+		}
 	case j.keepsRestarting(in.Now):
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobRestarting, fmt.Sprintf("keeps restarting (%d restarts)", j.Restarts), reason, "log "+r.Name
 		p.Since = j.Failures[len(j.Failures)-1].Since

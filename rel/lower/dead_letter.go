@@ -114,7 +114,7 @@ func (b *builder) reject(out stream.Emitter[Row], step, text string, from *recor
 		if b.sql {
 			return fmt.Errorf("%s, in %.500s: SET 'errors' = 'drop' skips such records, and SET 'errors' = 'files' with 'errors.path' keeps them", why, text)
 		}
-		return fmt.Errorf("%s, in %.500s: errors: drop passes over such records, and errors: {files: {path: ...}} keeps them", why, text)
+		return fmt.Errorf("%s, in %.500s (errors: drop skips such records, and errors: {files: {path: ...}} keeps them)", why, text)
 	case rel.Drop:
 		b.dropped.add(1, step, why)
 	}

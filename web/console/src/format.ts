@@ -12,7 +12,10 @@ export const short = (n: Figure): string =>
 export const rate = (n: Figure): string => (n == null ? missing : `${short(n)}/s`);
 export const percent = (share: Figure): string => (share == null ? missing : `${Math.round(share * 100)}%`);
 export const plural = (n: number, noun: string): string => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
-export const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** Capitalizes a message, unless it starts with a name, as in "etl: ..." or "gold.revenue has ...". */
+export const sentence = (text: string): string =>
+  /^\S*[:._]/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 export function bytes(n: Figure): string {
   if (n == null) return missing;

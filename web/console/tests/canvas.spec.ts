@@ -94,3 +94,10 @@ test("opening a file again brings its draft back", async ({ page, click }) => {
   await click(button(page, "Discard changes"));
   await expect(page.getByRole("heading", { level: 1 })).toHaveText("visits");
 });
+
+test("a record that would fail the job is named before the flow is saved", async ({ page, click }) => {
+  await click(section(page, "Flows"));
+  await click(link(page, /refunds/).first());
+  await click(button(page, "Save"));
+  await expect(dialog(page)).toContainText("a record that would fail the job");
+});

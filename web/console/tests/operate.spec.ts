@@ -36,6 +36,9 @@ test("run a query, with completion and a chart", async ({ page, click }) => {
   await replaceText(editor(page), "SELECT nothing FROM gold.revenue");
   await editor(page).press("Control+Enter");
   await expect(page.getByRole("alert")).toContainText("nothing");
+  await replaceText(editor(page), "SELECT 'not run yet'");
+  await page.reload();
+  await expect(editor(page)).toHaveText("SELECT 'not run yet'");
 });
 
 test("follow a query, and make it a materialized view", async ({ page, click, shop }) => {
@@ -47,6 +50,9 @@ test("follow a query, and make it a materialized view", async ({ page, click, sh
   shop.run(["topic", "write", "orders"], '{"id": 7, "shop": "West", "price": 2, "at": "2026-03-01T12:03:00Z"}\n');
   await expect(cells).toHaveText(["1", "West", "2", ""]);
   await click(button(page, "Create a view"));
+  await page.getByLabel("Name of the view").fill("gold.revenue");
+  await expect(dialog(page)).toContainText("writes gold.revenue already");
+  await expect(button(page, "Create the view")).toBeDisabled();
   await page.getByLabel("Name of the view").fill("gold.west");
   await click(button(page, "Create the view"));
   await expect(page.locator('[data-step="gold.west"]')).toBeVisible();
@@ -81,15 +87,32 @@ test("fix and replay a dead letter", async ({ page, click, shop }) => {
   expect(shop.run(["sql", "SELECT price FROM bronze.orders WHERE id = 5"])).toContain("9.99");
 });
 
+test("a correction outlasts its dialog, and a second rejection is reported", async ({ page, click }) => {
+  await click(link(page, /^\d dead letters?$/));
+  await click(table(page, "Causes").getByRole("link").first());
+  const open = button(page, "Fix and replay").first();
+  await click(open);
+  const record = page.getByLabel("Record", { exact: true });
+  await record.fill('{"id": 6, "price": "7,5"}');
+  await page.keyboard.press("Escape");
+  await click(open);
+  await expect(record).toHaveValue(/7,5/);
+  await click(button(dialog(page), "Replay"));
+  await expect(page.getByText("The record was rejected again")).toBeVisible();
+});
+
 test("backfill a week", async ({ page, click, shop }) => {
   await click(section(page, "Schedules"));
   await click(link(page, "nightly"));
   await click(button(page, "Backfill"));
   await page.getByLabel("First day").fill("2026-03-02");
+  await page.getByLabel("Last day").fill("2026-03-01");
+  await expect(dialog(page)).toContainText("is after the last day");
   await page.getByLabel("Last day").fill("2026-03-08");
   await expect(dialog(page)).toContainText("This starts 7 runs");
   await click(button(page, "Start the backfill"));
   await expect(page.getByRole("link", { name: /^notify in .*: success$/ })).toHaveCount(7);
+  await expect(page.locator(".run-name", { hasText: /^2026-03-0[2-8]$/ })).toHaveCount(7);
   expect((await shop.get("/dags/nightly/runs")).runs.filter((run) => run.kind === "backfill")).toHaveLength(7);
 });
 

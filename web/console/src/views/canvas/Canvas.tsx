@@ -96,6 +96,14 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
   const previewed = selected ?? flow.parts.findLast((part) => stageOf(preview.data, part)) ?? flow.parts[0];
   const complete = flow.parts.some(({ role }) => role === "sink");
 
+  const rejected = preview.data?.stages.flatMap((stage) => stage.rejected ?? [])[0];
+  const warning = rejected && (flow.top.get("errors") ?? "fail") === "fail" && (
+    <Notice tone="bad">
+      The preview has a record that would fail the job: {rejected.reason}. To drop or keep such records, change Bad
+      records in the settings of the flow.
+    </Notice>
+  );
+
   const saved = (job: string): void => {
     discard();
     go(jobHref(job, { starting: project }));
@@ -124,11 +132,26 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
         hidden={opened.path !== undefined}
       >
         {(close) => (
-          <Deploy title={`Run ${name}`} source={source} onDone={project ? undefined : discard} onClose={close} />
+          <Deploy
+            title={`Run ${name}`}
+            source={source}
+            warning={warning}
+            onDone={project ? undefined : discard}
+            onClose={close}
+          />
         )}
       </ActionButton>
       <ActionButton text="Save" icon={SaveIcon} kind="primary" role={needs.SaveWorkspaceFile} hidden={!project}>
-        {(close) => <Save project={project!} source={source} digest={opened.digest} onSaved={saved} onClose={close} />}
+        {(close) => (
+          <Save
+            project={project!}
+            source={source}
+            digest={opened.digest}
+            warning={warning}
+            onSaved={saved}
+            onClose={close}
+          />
+        )}
       </ActionButton>
     </>
   );
@@ -189,6 +212,7 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
             </Form>
           </div>
           <div className="results stack">
+            {warning}
             <Faults
               faults={(complete ? faults : flow.parts.flatMap(faultsOf))?.map((fault) => ({ ...fault, line: 0 }))}
             />

@@ -13,11 +13,12 @@ interface Props extends Closable {
   source: Schema["JobSource"];
   /** Of the text that is replaced. A new file has none. */
   digest?: string;
+  warning?: ReactNode;
   onSaved: (job: string) => void;
 }
 
 /** Saves a flow into the folder of the project that weir dev runs. */
-export function Save({ project, source, digest, onSaved, onClose }: Props): ReactNode {
+export function Save({ project, source, digest, warning, onSaved, onClose }: Props): ReactNode {
   const plan = useQuery({ queryKey: ["plan", source], queryFn: () => planOf(source, { params: {} }), ...onDemand });
   const taken = useWorkspace().data?.flows?.includes(source.file) === true && !digest;
   const loses = Boolean(plan.data?.preview?.refused);
@@ -27,7 +28,12 @@ export function Save({ project, source, digest, onSaved, onClose }: Props): Reac
       command={command("apply")}
       confirm="Save and run"
       danger={loses}
-      disabled={taken || !plan.data || Boolean(plan.data.compiled?.faults?.length)}
+      disabled={
+        taken ||
+        !plan.data ||
+        plan.data.compiled?.breaks_project === true ||
+        Boolean(plan.data.compiled?.faults?.length)
+      }
       run={async () => {
         await body(api.POST("/workspace/save", { body: { path: source.file, text: source.text, digest } }));
         onSaved(plan.data?.name ?? "");
@@ -38,6 +44,7 @@ export function Save({ project, source, digest, onSaved, onClose }: Props): Reac
       <p>
         The flow {digest ? "replaces" : "is saved as"} {source.file} in the project {project}, and weir dev applies it.
       </p>
+      {warning}
       {taken ? (
         <Notice tone="bad">That file exists already. Give the flow another name in its settings.</Notice>
       ) : (

@@ -18,7 +18,8 @@ function RunDetails({ run }: { run: Schema["Run"] }): ReactNode {
         items={[
           ["State", <Badge state={run.queued ? "queued" : run.phase} tone={toneOfTask(run.phase)} />],
           ["Kind", run.kind],
-          ["Data interval", `${dateTime(run.interval_start)} to ${dateTime(run.interval_end)}`],
+          ["Day", run.day],
+          ["Data interval, in your time zone", `${dateTime(run.interval_start)} to ${dateTime(run.interval_end)}`],
           ["Started", dateTime(run.began)],
           run.ended !== undefined && ["Duration", duration((Date.parse(run.ended) - Date.parse(run.began)) / 1000)],
         ]}
@@ -105,7 +106,7 @@ export default function Dag({ name, run }: { name: string; run?: string }): Reac
               {[
                 dag.description,
                 `Schedule: ${dag.schedule}`,
-                dag.next && !dag.paused && `Next run: ${dateTime(dag.next)}`,
+                dag.next && !dag.paused && `Next run: ${dateTime(dag.next)} in your time zone`,
               ]
                 .filter(Boolean)
                 .join(" · ")}

@@ -30,10 +30,10 @@ export function RunGrid({ dag, run: current, task }: Props): ReactNode {
         <thead>
           <tr>
             <th>Run</th>
-            {runs.map(({ run, phase }) => (
+            {runs.map(({ run, phase, day }) => (
               <th key={run} data-current={run === current?.run}>
                 <span className="run-name" aria-hidden>
-                  {run.replace(/^(\D*\d{4}-)?/, "").slice(0, 11)}
+                  {day}
                 </span>
                 <Cell name={run} phase={phase} to={dagHref(dag.dag, run)} />
               </th>

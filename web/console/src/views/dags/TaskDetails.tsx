@@ -55,7 +55,7 @@ export function TaskDetails({ run, task }: { run: Schema["Run"]; task: Schema["T
           ["State", <Badge state={shown.phase} tone={toneOfTask(shown.phase)} />],
           attempt !== undefined && ["Started", dateTime(attempt.began)],
           attempt?.ended !== undefined && ["Duration", duration((attempt.ended - attempt.began) / 1000)],
-          Boolean(shown.node) && ["Task manager", shown.node],
+          Boolean(shown.node) && ["Runs on", shown.node],
           shown.due !== undefined && ["Next try", dateTime(shown.due)],
         ]}
       />

@@ -36,13 +36,13 @@ function rowsOf(messages: Schema["Message"][]): Rows {
   const headersOf = (m: Schema["Message"]): string =>
     m.headers?.map(({ key, value }) => `${key}=${decode(value)}`).join("\n") ?? "";
   return {
-    columns: ["time", "partition", "offset", "key", "value", "headers"].map((name) => ({ name })),
+    columns: ["value", "key", "time", "partition", "offset", "headers"].map((name) => ({ name })),
     rows: messages.map((m) => [
+      decode(m.value),
+      decode(m.key),
       dateTime(m.timestamp),
       m.partition,
       m.offset,
-      decode(m.key),
-      decode(m.value),
       headersOf(m),
     ]),
   };

@@ -22,11 +22,12 @@ interface Props extends Closable {
   job?: string;
   /** The project that owns it. */
   project?: string;
+  warning?: ReactNode;
   onDone?: () => void;
 }
 
 /** Submits a job, or upgrades the running one of its name, after showing the plan. */
-export default function Deploy({ title, source, editable, job, project, onDone, onClose }: Props): ReactNode {
+export default function Deploy({ title, source, editable, job, project, warning, onDone, onClose }: Props): ReactNode {
   const [code, setCode] = useState<Code | undefined>(source);
   const [unreadable, setUnreadable] = useState<Error>();
   const [paramText, setParamText] = useState("");
@@ -75,6 +76,7 @@ export default function Deploy({ title, source, editable, job, project, onDone, 
       }}
       onClose={onClose}
     >
+      {warning}
       {project && (
         <Notice tone="warn">
           This job belongs to the project {project}. The next weir apply replaces a change that is not in the project's

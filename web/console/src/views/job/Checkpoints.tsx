@@ -19,7 +19,7 @@ export function Checkpoints({ job }: { job: Schema["Job"] }): ReactNode {
   );
   return (
     <>
-      <Card title="Savepoints" flush>
+      <Card title="Savepoints and other restore points" flush>
         <List
           label="Savepoints"
           rows={(job.epochs ?? []).filter(({ kind }) => kind !== "checkpoint").reverse()}
@@ -30,6 +30,10 @@ export function Checkpoints({ job }: { job: Schema["Job"] }): ReactNode {
           columns={[
             { title: "Number", cell: (e) => e.epoch },
             { title: "Kind", cell: (e) => e.kind },
+            {
+              title: "Kept",
+              cell: (e) => (e.kind === "savepoint" ? "until you delete it" : "until newer checkpoints replace it"),
+            },
             { title: "Taken", cell: (e) => dateTime(e.at_us / 1000) },
             { title: "Size", kind: "number", cell: (e) => bytes(e.data_bytes) },
             { title: "Location", cell: (e) => <Name text={e.key} /> },

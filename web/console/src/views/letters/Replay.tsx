@@ -7,6 +7,7 @@ import { ActionDialog, type Closable } from "../../ui/Dialog";
 import { Facts } from "../../ui/Page";
 import { Notice } from "../../ui/States";
 import { Code } from "../../ui/Text";
+import { useDraft } from "../../ui/useDraft";
 
 type Letter = Schema["DeadLetter"];
 
@@ -19,11 +20,13 @@ async function replay(job: string, request: Schema["ReplayDeadLettersRequest"]):
     count: replayed,
     pending,
     stay,
+    rejected,
   } = await body(api.POST("/jobs/{id}/dead-letters/replay", { ...ofJob(job), body: request })).finally(
     () => void reload(job),
   );
   if (stay?.length)
     throw new Error([`${plural(replayed, "record")} replayed. The others stay pending.`, ...stay].join("\n"));
+  if (rejected) return `${replayed === 1 ? "The record was" : "Some records were"} rejected again: ${rejected}`;
   return `${plural(replayed, "record")} replayed, ${count(pending)} pending.`;
 }
 
@@ -48,7 +51,7 @@ export function LetterDetails({ letter }: { letter: Letter }): ReactNode {
 }
 
 export function ReplayOne({ job, letter, onClose }: Closable & { job: string; letter: Letter }): ReactNode {
-  const [record, setRecord] = useState(letter.record);
+  const [record, setRecord] = useDraft(`letter.${job}.${letter.id}`, letter.record);
   const [apart, setApart] = useState(false);
   const edited = record === letter.record ? undefined : record;
   return (

@@ -42,7 +42,12 @@ export function CreateView({ query, dialect, onClose }: Closable & { query: stri
       title="Create a materialized view"
       command={project ? command("apply") : command("run", source.file)}
       confirm="Create the view"
-      disabled={!plan.data || taken || Boolean(plan.data.compiled?.faults?.length)}
+      disabled={
+        !plan.data ||
+        taken ||
+        plan.data.compiled?.breaks_project === true ||
+        Boolean(plan.data.compiled?.faults?.length)
+      }
       run={async () => {
         if (project) await body(api.POST("/workspace/save", { body: { path: source.file, text: source.text } }));
         else await deploy(source, { params: {} }, plan.data!, false);
@@ -57,7 +62,7 @@ export function CreateView({ query, dialect, onClose }: Closable & { query: stri
       <Code text={source.text} />
       {dialect === "duckdb" && (
         <Notice tone="warn">
-          You ran this query in DuckDB's dialect, but a view reads it in Spark's. Run it in that dialect first to see
+          The editor has DuckDB's dialect, but a view reads its query in Spark's. Run it in that dialect first to see
           the rows that the view will have.
         </Notice>
       )}

@@ -115,6 +115,10 @@ function Workbench(): ReactNode {
   useEffect(() => {
     if (linked !== null) setText(linked);
   }, [linked, setText]);
+  const edit = (typed: string): void => {
+    setText(typed);
+    if (linked !== null && typed !== linked) setQuery({ q: "" }); // or a reload would bring the link's text back
+  };
   const execute = (live: boolean): void => {
     if (!statement.trim()) return;
     const used = live && dialect === "duckdb" ? "spark" : dialect;
@@ -140,7 +144,7 @@ function Workbench(): ReactNode {
             text={text}
             language={languages[dialect]}
             faults={faults}
-            onChange={setText}
+            onChange={edit}
             onSelect={setSelected}
             onRun={() => execute(false)}
           />
@@ -186,7 +190,7 @@ function Workbench(): ReactNode {
           </Empty>
         )}
       </div>
-      <Catalog dialect={dialect} onChoose={(chosen) => setText(chosen)} />
+      <Catalog dialect={dialect} onChoose={edit} />
     </div>
   );
 }
