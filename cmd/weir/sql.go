@@ -6,9 +6,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 
@@ -72,7 +74,12 @@ func execSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	run := exec.CommandContext(ctx, exe, args...)
 	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
 	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
-	err = run.Run()
+	run.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	starter := child.NewStarter()
+	defer starter.Close()
+	if err = starter.Start(run); err == nil {
+		err = run.Wait()
+	}
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exitError{max(failed.ExitCode(), 1)} // it has said why
 	}
