@@ -55,6 +55,8 @@ type Catalog struct {
 	uri    string // of the lake, without its options
 	clock  clock.Clock
 	sinks  func(context.Context) []Sink // see Protect; nil: no cluster is known
+
+	partitions partitionCache
 }
 
 // An Entry is what is said of a table or a database.
@@ -71,6 +73,8 @@ type Entry struct {
 	// Hive is the table or database as a client of the Hive Metastore said it, in Thrift's
 	// JSON; nil: none did.
 	Hive json.RawMessage `json:"hive,omitempty"`
+	// PartitionLog names the log of the table's partitions; "": the name follows from the fields above.
+	PartitionLog string `json:"partition_log,omitempty"`
 
 	delta bool // there is a Delta table in the lake
 }
@@ -513,6 +517,9 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 		e.Created = c.clock.Now().UTC()
 	}
 	e.From = ""
+	if old.Hive != nil {
+		e.PartitionLog = old.partitionLogID()
+	}
 	if e.Database == database && e.Name == name {
 		return c.replace(ctx, e)
 	}

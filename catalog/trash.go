@@ -38,7 +38,10 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 			return err
 		}
 	}
-	return c.store.Delete(ctx, entryPath(database, name))
+	if err := c.store.Delete(ctx, entryPath(database, name)); err != nil || e.Hive == nil {
+		return err
+	}
+	return c.deletePartitionLog(ctx, e)
 }
 
 // DropTables drops all tables and views of a database.

@@ -109,7 +109,7 @@ func TestCalls(t *testing.T) {
 		{"create_table_with_environment_context", Struct{1: view}, 1},
 		{"get_table", Struct{1: "gold", 2: "BEST"}, 0},
 		{"drop_database", Struct{1: "gold"}, 2},
-		{"get_partitions", Struct{}, -1},
+		{"get_open_txns", Struct{}, -1},
 		{"drop_table", Struct{1: "gold", 2: "other"}, 1},
 		{"get_table_req", Struct{1: Struct{1: "gold", 2: "best"}}, 0},
 	} {

@@ -1,6 +1,6 @@
 // Package hms serves a catalog to programs that ask a Hive Metastore where tables are:
 // Spark, Trino, Java programs, Python. It speaks their Thrift protocol and answers what
-// they are known to call for databases, Delta tables and views.
+// they are known to call for databases, tables, partitions and views.
 //
 // Concurrency: connections are independent. Durability: that of package catalog.
 package hms
@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 
 	"github.com/apache/thrift/lib/go/thrift"
@@ -80,6 +81,9 @@ func (s *Server) reply(ctx context.Context, p thrift.TProtocol, who *caller, nam
 	call, ok := calls[name]
 	if !ok {
 		call, ok = newer[name]
+	}
+	if !ok {
+		call, ok = partitionCalls[strings.TrimSuffix(name, "_with_environment_context")]
 	}
 	if !ok {
 		s.Log.Info("hive metastore: a client asks for what is not known here", "method", name)

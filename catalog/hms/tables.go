@@ -71,7 +71,7 @@ func (r *request) table(database, name string) (Struct, error) {
 	return t, nil
 }
 
-// place says where a Delta table is, in the two ways that clients look for.
+// place says where a table is. For Delta and Spark's other formats, clients look in a second place.
 func place(t Struct, at string) {
 	storage := t.of(tableStorage)
 	if storage == nil {
@@ -79,6 +79,9 @@ func place(t Struct, at string) {
 		t[tableStorage] = storage
 	}
 	storage[storageLocation] = at
+	if t.pairs(tableParameters)[provider] == "" {
+		return
+	}
 	serde := storage.of(storageSerde)
 	if serde == nil {
 		serde = Struct{}
@@ -246,6 +249,9 @@ func alterTable(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if old.Managed && same(e.Location, old.Location) { // Hive's clients leave it to the server to move a renamed table
+		e.Location, e.Managed = "", true
+	}
 	need := catalog.Modify
 	if e.Database != old.Database || !strings.EqualFold(e.Name, old.Name) {
 		need = catalog.Create
@@ -259,6 +265,9 @@ func alterTable(r *request) (any, error) {
 		}
 	}
 	if err := r.checkExpected(old, r.of(4).pairs(1)); err != nil {
+		return nil, err
+	}
+	if err := r.keepsPartitions(old, e, r.of(3)); err != nil {
 		return nil, err
 	}
 	return nil, r.Alter(r, old.Database, old.Name, e)

@@ -67,6 +67,17 @@ func (s Struct) texts(id int16) (out []string) {
 	return out
 }
 
+// structs returns a field that is a list of structs, or one struct.
+func (s Struct) structs(id int16) (out []Struct) {
+	l, _ := s[id].(list)
+	for _, x := range slices.Concat(l.items, []any{s[id]}) {
+		if one, ok := x.(Struct); ok {
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
 // pairs returns a map of texts, to which the Struct does not listen.
 func (s Struct) pairs(id int16) map[string]string {
 	out := map[string]string{}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -13,9 +14,9 @@ import (
 
 // viewType is what a Table says of a view, whose query is in two fields.
 const (
-	viewType                         = "VIRTUAL_VIEW"
-	viewText, viewExpanded           = 10, 11
-	viewSchema, viewWithin, viewCols = "spark.sql.sources.schema", "view.catalogAndNamespace.", "view.query.out."
+	viewType               = "VIRTUAL_VIEW"
+	viewText, viewExpanded = 10, 11
+	viewWithin, viewCols   = "view.catalogAndNamespace.", "view.query.out."
 )
 
 // viewTable describes a view as Spark does one of its own.
@@ -26,7 +27,7 @@ func viewTable(e *catalog.Entry) (Struct, error) {
 	}
 	params := map[string]string{
 		viewWithin + "numParts": "2", viewWithin + "part.0": "spark_catalog", viewWithin + "part.1": cmp.Or(e.View.Within, catalog.Default),
-		viewCols + "numCols": strconv.Itoa(len(schema.Fields)), viewSchema: string(e.View.Schema), "spark.sql.create.version": "4.2.0",
+		viewCols + "numCols": strconv.Itoa(len(schema.Fields)), sparkSchema: string(e.View.Schema), "spark.sql.create.version": "4.2.0",
 	}
 	cols := structs()
 	for i, f := range schema.Fields {
@@ -43,11 +44,26 @@ func viewTable(e *catalog.Entry) (Struct, error) {
 var hiveNames = strings.NewReplacer("timestamp_ntz", "timestamp", "long", "bigint", "integer", "int", "short", "smallint", "byte", "tinyint")
 
 func hiveType(t *deltalake.Type) string {
-	if t.Primitive() {
+	switch t.Kind {
+	case deltalake.KindList:
+		return "array<" + hiveType(t.Elem) + ">"
+	case deltalake.KindMap:
+		return "map<" + hiveType(t.Key) + "," + hiveType(t.Elem) + ">"
+	case deltalake.KindStruct:
+		var fields []string
+		for _, f := range t.Fields {
+			if !plainName.MatchString(f.Name) {
+				return "string" // Hive cannot parse the type, and Spark has it from sparkSchema
+			}
+			fields = append(fields, f.Name+":"+hiveType(f.Type))
+		}
+		return "struct<" + strings.Join(fields, ",") + ">"
+	default:
 		return hiveNames.Replace(t.String())
 	}
-	return "string" // Spark has the columns from viewSchema, others have no use for it
 }
+
+var plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // viewOf returns what a client says of a view.
 func viewOf(t Struct) *catalog.View {
@@ -56,11 +72,7 @@ func viewOf(t Struct) *catalog.View {
 	if text := t.text(viewExpanded); text != "" {
 		v.Spark = text
 	}
-	schema := params[viewSchema]
-	parts, _ := strconv.Atoi(params[viewSchema+".numParts"]) // a long one comes in pieces
-	for i := range parts {
-		schema += params[viewSchema+".part."+strconv.Itoa(i)]
-	}
+	schema := sparkSchemaOf(params)
 	if json.Valid([]byte(schema)) {
 		v.Schema = json.RawMessage(schema)
 	}

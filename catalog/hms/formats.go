@@ -1,0 +1,210 @@
+package hms
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+)
+
+const (
+	parquetSerde = "org.apache.hadoop.hive.ql.io.parquet.serde.ParquetHiveSerDe"
+	textSerde    = "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe"
+	csvSerde     = "org.apache.hadoop.hive.serde2.OpenCSVSerde"
+	textInput    = "org.apache.hadoop.mapred.TextInputFormat"
+
+	sparkSchema       = "spark.sql.sources.schema"
+	partitionProvider = "spark.sql.partitionProvider"
+)
+
+// CSV is the syntax of delimited text. An empty Quote or Escape means that there is none.
+type CSV struct {
+	Delimiter, Quote, Escape string
+	Null                     *string // nil: no text is null
+	HeaderLines              int
+}
+
+// sparkSchemaOf returns the schema that Spark keeps in the parameters of a table, in pieces if it is long.
+func sparkSchemaOf(params map[string]string) string {
+	schema := params[sparkSchema]
+	parts, _ := strconv.Atoi(params[sparkSchema+".numParts"])
+	for i := range min(parts, len(params)) {
+		schema += params[sparkSchema+".part."+strconv.Itoa(i)]
+	}
+	return schema
+}
+
+var boundedText = regexp.MustCompile(`\b(var)?char\(\d+\)`)
+
+// Columns returns the columns of the files, followed by those of Keys.
+func (t *Table) Columns() (fields []deltalake.Field, err error) {
+	schema := &deltalake.Schema{}
+	if text := sparkSchemaOf(t.hive.pairs(tableParameters)); text != "" {
+		err = json.Unmarshal([]byte(boundedText.ReplaceAllString(text, "string")), schema)
+	} else {
+		var specs []string
+		for _, c := range slices.Concat(t.hive.of(tableStorage).structs(storageColumns), t.hive.structs(tablePartitions)) {
+			specs = append(specs, "`"+strings.ReplaceAll(c.text(columnName), "`", "``")+"` "+boundedText.ReplaceAllString(c.text(columnType), "string"))
+		}
+		schema, err = deltalake.ParseColumns(specs...)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the columns of %s: %w", t, err)
+	}
+	fields = slices.DeleteFunc(slices.Clone(schema.Fields), func(f deltalake.Field) bool { return slices.Contains(t.Keys, strings.ToLower(f.Name)) })
+	for _, key := range t.Keys {
+		i := schema.Index(key)
+		if i < 0 {
+			return nil, fmt.Errorf("the schema of %s lacks its partition column %s", t, key)
+		}
+		fields = append(fields, schema.Fields[i])
+	}
+	return fields, nil
+}
+
+// ListsPartitions reports whether the metastore has the table's partitions. Otherwise readers find them by their folders.
+func (t *Table) ListsPartitions() bool {
+	params := t.hive.pairs(tableParameters)
+	return params[provider] == "" || params[partitionProvider] == "catalog"
+}
+
+// Format returns the syntax of the files of a partition, or nil for Parquet. It refuses every other format.
+func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err error) {
+	params, storage := t.hive.pairs(tableParameters), t.hive.of(tableStorage)
+	if p.Format != nil && params[provider] == "" { // Spark reads all partitions of its own tables alike
+		if storage, err = unpacked(ctx, p.Format); err != nil {
+			return nil, err
+		}
+	}
+	serde := storage.of(storageSerde)
+	options := serde.pairs(serdeParameters)
+	format := cmp.Or(params["table_type"], params["storage_handler"], strings.ToLower(params[provider]), serde.text(serdeLibrary))
+	switch input := storage.text(storageInput); {
+	case strings.EqualFold(params["transactional"], "true"):
+		format = "Hive ACID"
+	case format == "parquet", format == parquetSerde && strings.HasSuffix(input, ".MapredParquetInputFormat"):
+		return nil, nil
+	case format == "csv":
+		return sparkCSV(options)
+	case (format == textSerde || format == csvSerde) && input == textInput:
+		maps.Copy(options, params)
+		return hiveCSV(format, options)
+	case format == textSerde || format == parquetSerde:
+		format = input
+	}
+	return nil, fmt.Errorf("weir sql reads Delta, Parquet and CSV tables, but this one has the format %s: query it with Spark or Trino", format)
+}
+
+func unsupportedOption(name, value string) error {
+	return fmt.Errorf("weir sql does not read CSV tables with the option %s = %q: use read_csv on the files", name, value)
+}
+
+func sparkCSV(options map[string]string) (*CSV, error) {
+	c := &CSV{Delimiter: ",", Quote: `"`, Escape: `\`, Null: new("")}
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		value, allowed := options[name], []string(nil)
+		switch strings.ToLower(name) {
+		case "sep", "delimiter":
+			c.Delimiter = strings.ReplaceAll(value, `\t`, "\t")
+		case "quote":
+			c.Quote = value
+		case "escape":
+			c.Escape = value
+		case "nullvalue":
+			c.Null = &value
+		case "header":
+			allowed = []string{"false", "true"}
+			c.HeaderLines = slices.Index(allowed, strings.ToLower(value))
+		case "encoding", "charset":
+			allowed = []string{"utf-8", "utf8"}
+		case "mode": // a malformed line fails in either
+			allowed = []string{"failfast", "permissive"}
+		case "path", "serialization.format", "inferschema", "multiline", "compression", "codec", "quoteall":
+		default:
+			allowed = []string{}
+		}
+		if allowed != nil && !slices.Contains(allowed, strings.ToLower(value)) {
+			return nil, unsupportedOption(name, value)
+		}
+	}
+	return c, nil
+}
+
+func hiveCSV(serde string, options map[string]string) (c *CSV, err error) {
+	for _, only := range [][2]string{{"escape.delim", ""}, {"line.delim", "\n"}, {"skip.footer.line.count", "0"},
+		{"serialization.encoding", "UTF-8"}, {"serialization.last.column.takes.rest", "false"}, {"timestamp.formats", ""}} {
+		if value, ok := options[only[0]]; ok && !strings.EqualFold(value, only[1]) {
+			return nil, unsupportedOption(only[0], value)
+		}
+	}
+	if serde == csvSerde {
+		c = &CSV{Delimiter: cmp.Or(options["separatorChar"], ","), Quote: cmp.Or(options["quoteChar"], `"`), Escape: cmp.Or(options["escapeChar"], `"`)}
+	} else {
+		c = &CSV{Delimiter: cmp.Or(options["field.delim"], options["serialization.format"], "1"), Null: new(`\N`)}
+		if code, err := strconv.ParseUint(c.Delimiter, 10, 7); err == nil {
+			c.Delimiter = string(rune(code))
+		}
+		c.Delimiter = c.Delimiter[:1] // as in Hive
+		if null, ok := options["serialization.null.format"]; ok {
+			c.Null = &null
+		}
+	}
+	const header = "skip.header.line.count"
+	if c.HeaderLines, err = strconv.Atoi(cmp.Or(options[header], "0")); err != nil {
+		return nil, unsupportedOption(header, options[header])
+	}
+	return c, nil
+}
+
+// An External is a table over existing files.
+type External struct {
+	Format          string // parquet or csv
+	Location        string
+	Columns, Keys   []deltalake.Field
+	Options, Params map[string]string // Spark's options of the format, and the properties of the table
+}
+
+// Entry returns the table as Spark would register it, without its name.
+func (x External) Entry(ctx context.Context) (e catalog.Entry, err error) {
+	columns := func(fields []deltalake.Field) list {
+		out := structs()
+		for _, f := range fields {
+			out.items = append(out.items, Struct{columnName: strings.ToLower(f.Name), columnType: hiveType(f.Type)})
+		}
+		return out
+	}
+	schema, err := json.Marshal(&deltalake.Schema{Fields: slices.Concat(x.Columns, x.Keys)})
+	if err != nil {
+		return e, err
+	}
+	params := map[string]string{}
+	maps.Copy(params, x.Params)
+	maps.Copy(params, map[string]string{provider: x.Format, partitionProvider: "catalog", "EXTERNAL": "TRUE", sparkSchema: string(schema)})
+	for i, key := range x.Keys {
+		params[sparkSchema+".numPartCols"], params[sparkSchema+".partCol."+strconv.Itoa(i)] = strconv.Itoa(i+1), key.Name
+	}
+	e.Location = x.Location
+	t := deltaTable(&e)
+	t[tableOf], t[tableParameters], t[tablePartitions] = "EXTERNAL_TABLE", pairs(params), columns(x.Keys)
+	storage := t.of(tableStorage)
+	storage.of(storageSerde)[serdeParameters] = pairs(x.Options)
+	place(t, x.Location)
+	if x.Format == "parquet" {
+		const classes = "org.apache.hadoop.hive.ql.io.parquet.MapredParquet"
+		storage[storageColumns], storage[storageInput], storage[storageOutput] = columns(x.Columns), classes+"InputFormat", classes+"OutputFormat"
+		storage.of(storageSerde)[serdeLibrary] = parquetSerde
+	}
+	if _, err := (&Table{hive: t}).Format(ctx, catalog.Partition{}); err != nil {
+		return e, err
+	}
+	e.Hive, err = t.packed(ctx)
+	return e, err
+}
