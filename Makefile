@@ -19,7 +19,7 @@ BIN       ?= bin
 # -w leaves out debug information, which is a sixth of the size. For a debugger: make LDFLAGS_GO=
 LDFLAGS_GO ?= -w
 SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
-	-o -type f \( -name '*.go' -o -name '*.s' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
+	-o -type f \( -name '*.go' -o -name '*.[sch]' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
 export CGO_ENABLED = 1

@@ -2,9 +2,7 @@ package deltalake
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"math/bits"
 )
 
 // maxBitmapRows bounds the rows of a file whose deleted rows are returned as a bitmap.
@@ -29,22 +27,4 @@ func (t *Table) ReadVector(ctx context.Context, a *AddFile) (RowBitmap, error) {
 		copy(rows[int(k)*chunkWords:], c.bits[:])
 	}
 	return rows, nil
-}
-
-// DeletedBitmap returns the rows that a file's deletion vector removes. Row i is deleted if the bit 0x80>>(i%8) of
-// byte i/8 is set. The bitmap ends with a zero byte, and no row beyond it is deleted.
-func (s *Snapshot) DeletedBitmap(ctx context.Context, a *AddFile) ([]byte, error) {
-	rows, err := s.table.ReadVector(ctx, a)
-	if err != nil {
-		return nil, err
-	}
-	bitmap := make([]byte, 8*len(rows)+1)
-	for i, word := range rows {
-		binary.BigEndian.PutUint64(bitmap[8*i:], bits.Reverse64(word))
-	}
-	end := len(bitmap)
-	for end > 1 && bitmap[end-2] == 0 {
-		end--
-	}
-	return bitmap[:end], nil
 }

@@ -16,7 +16,7 @@ func TestDeletionVectorsApplyWhileScanning(t *testing.T) {
 		exported     bool
 	}{
 		{"an ordinary table", "filename", false},
-		{"a column hides the row number", scannedRow, true},
+		{"a column hides the row number", "file_row_number", true},
 	}[:testenv.Size(1, 2)] {
 		t.Run(tt.name, func(t *testing.T) {
 			s := begin(t, Options{Lake: filepath.Join(t.TempDir(), "it's [a] lake")})

@@ -211,6 +211,9 @@ func (l *lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 	if err == nil && e.View != nil {
 		return nil, &viewError{strings.Join(path, "."), e.View}
 	}
+	if err == nil {
+		err = requireDelta(ctx, c, e)
+	}
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Location == c.Location(e.Database, e.Name) {
 		return nil, not
 	}

@@ -16,6 +16,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -61,7 +62,7 @@ func (s *Session) reaches(path string) bool {
 		return true
 	}
 	path = absolute(path)
-	return slices.Contains(s.paths, path) || slices.ContainsFunc(s.folders, func(f string) bool { return below(path, f) })
+	return below(path, s.temp) || slices.Contains(s.paths, path) || slices.ContainsFunc(s.folders, func(f string) bool { return below(path, f) })
 }
 
 // wild are the characters that make a path a pattern.
@@ -208,7 +209,7 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 // by then, and one that a query of WITH hides may be what that reads.
 func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 	l, key := r.s.lake, strings.ToLower(strings.Join(path, "\x00"))
-	if r.seen[key] || !l.local && path[0] != "delta" { // objects of a store are copied
+	if r.seen[key] || !l.local && path[0] != "delta" { // objects of a store are read through links
 		return
 	}
 	r.seen[key] = !hidden
@@ -224,8 +225,8 @@ func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 		return
 	}
 	if err == nil {
-		if store, ok := t.Store().(*deltalake.FolderStore); ok {
-			r.folders = append(r.folders, absolute(store.Root()))
+		if folder := duckscan.Folder(t.Store()); folder != "" {
+			r.folders = append(r.folders, folder)
 		}
 	} else if at, lost := l.location(ctx, path); lost == nil && errors.Is(err, deltalake.ErrNotFound) {
 		r.folders = append(r.folders, absolute(at))

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -276,47 +277,75 @@ func keepsValue(text, as string) bool {
 	return false
 }
 
-// narrowed makes a table whose WHERE leaves out files a view of the others, under a name of its
-// own, for elsewhere in the statement the same table may need all.
-func (s *Session) narrowed(ctx context.Context, t *ref, f *fragment) (name string, err error) {
-	if t.filter == nil || s.wide || t.to == t.from || f.within != "" || f.deep() || s.declared.has(t.String()) {
+// predicate returns what is understood of a table's filter over some columns, or nil if that is nothing.
+func (s *Session) predicate(of *filter, schema *deltalake.Schema) (e *deltalake.Expr, key string, err error) {
+	if of == nil || s.wide {
+		return nil, "", nil
+	}
+	c := &condition{s: s, of: of, schema: schema, values: map[string]column.Scalar{}}
+	predicate := c.understood(of.where)
+	if predicate == nil {
+		return nil, "", nil
+	}
+	if e, err = (expr.Functions{}).Bind(predicate); err != nil {
+		return nil, "", err
+	}
+	return e.With(c.values), fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, e.Text, c.values))), nil
+}
+
+// narrowed returns the text that replaces t.from to t.to if a query needs only some files of a table, or only its log.
+// That is a view with a name of its own, because elsewhere in the statement the same table may need all.
+func (s *Session) narrowed(ctx context.Context, t *ref, f *fragment) (text string, err error) {
+	if t.filter == nil && t.counting == nil || t.to == t.from || f.deep() || s.declared.has(t.String()) {
 		return "", nil
 	}
+	full := *t
 	if len(t.path) == 1 {
 		if hidden, err := s.hides(ctx, t.path[0]); hidden || err != nil {
 			return "", err
 		}
+		if f.within != "" && !t.top {
+			full.path = inLake([]string{f.within, t.path[0]})
+		}
 	}
-	tbl, snap, err := s.lake.snapshot(ctx, *t)
-	if err != nil || s.lake.may(ctx, t.path, catalog.Select) != nil {
+	s.scratch.scanner.Begin(ctx)
+	tbl, snap, err := s.lake.snapshot(ctx, full)
+	other, isHive := errors.AsType[*notDeltaError](err)
+	if err != nil && !isHive || s.lake.may(ctx, full.path, catalog.Select) != nil {
 		return "", nil // it is for show to say why
 	}
-	c := &condition{s: s, of: t.filter, schema: snap.Schema(), values: map[string]column.Scalar{}}
-	predicate := c.understood(t.filter.where)
-	if predicate == nil {
-		return "", nil
+	full.version = fmt.Sprintf("part%d", len(s.scans)+1)
+	if isHive {
+		return full.view(), showHive(ctx, s, other.table, full, t.filter)
 	}
-	e, err := expr.Functions{}.Bind(predicate)
-	if err != nil {
+	e, key, err := s.predicate(t.filter, snap.Schema())
+	if err != nil || e == nil && t.counting == nil {
 		return "", err
 	}
-	e = e.With(c.values)
-	files, err := snap.FilesFor(e)
-	if err != nil {
+	var files []*deltalake.AddFile
+	if e == nil {
+		files = slices.Collect(snap.AllFiles())
+	} else if files, err = snap.FilesFor(e); err != nil {
 		return "", nil
 	}
-	if len(files) == snap.NumFiles() {
+	view := ""
+	if t.counting != nil {
+		view = t.counting.view(snap, files)
+	}
+	switch {
+	case view != "":
+		files, text, t.from = nil, t.counting.between, t.counting.calls[0].from
+	case len(files) == snap.NumFiles():
 		t.within = e
 		return "", nil
+	default:
+		if view, err = s.viewOf(ctx, tbl, snap, &part{files, e, key}); err != nil {
+			return "", fmt.Errorf("table %s: %w", full, err)
+		}
 	}
 	s.lake.reads.note(tbl, snap, e)
-	view, err := s.viewOf(ctx, tbl.Store(), snap, &part{files, e, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, e.Text, c.values)))})
-	if err != nil {
-		return "", fmt.Errorf("table %s: %w", t, err)
-	}
-	s.scan(*t, snap, files)
-	t.version = fmt.Sprintf("part%d", len(s.scans))
-	return t.view(), s.declare(ctx, *t, view, shownAt{})
+	s.scan(full, snap, files)
+	return text + full.view(), s.declare(ctx, full, view, shownAt{})
 }
 
 // deep tells whether a statement has a name of three parts, which may be a column with its table
@@ -342,10 +371,11 @@ type scan struct {
 	table        string
 	files, of    int
 	bytes, whole int64
+	partitions   bool // files and of count partitions, and whole is not known
 }
 
 func (s *Session) scan(t ref, snap *deltalake.Snapshot, files []*deltalake.AddFile) {
-	r := scan{t.String(), len(files), snap.NumFiles(), 0, snap.SizeBytes()}
+	r := scan{t.String(), len(files), snap.NumFiles(), 0, snap.SizeBytes(), false}
 	for _, f := range files {
 		r.bytes += f.Size
 	}
@@ -360,7 +390,11 @@ type explained struct {
 
 func (e *explained) End() error {
 	for _, r := range slices.Backward(e.s.scans) {
-		if err := e.Row([]any{"files", fmt.Sprintf("%s: %d of %d files, %.1f of %.1f MB", r.table, r.files, r.of, float64(r.bytes)/1e6, float64(r.whole)/1e6)}); err != nil {
+		text := fmt.Sprintf("%s: %d of %d files, %.1f of %.1f MB", r.table, r.files, r.of, float64(r.bytes)/1e6, float64(r.whole)/1e6)
+		if r.partitions {
+			text = fmt.Sprintf("%s: %d of %d partitions, %.1f MB", r.table, r.files, r.of, float64(r.bytes)/1e6)
+		}
+		if err := e.Row([]any{"files", text}); err != nil {
 			return err
 		}
 	}

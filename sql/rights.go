@@ -209,7 +209,7 @@ func (s *Session) renewed(ctx context.Context) error {
 			return errors.New("the rights in this lake have changed since the connection began: connect again")
 		}
 	}
-	return s.copies.forget()
+	return s.scratch.scanner.Reset()
 }
 
 // grant is GRANT rights ON DATABASE name TO people, and REVOKE … FROM.

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/rangecache"
 	"github.com/weirstream/weir/sql/spark"
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
@@ -33,6 +34,8 @@ type Options struct {
 	Threads int               // all that the machine has
 	Temp    string            // folder for what does not fit into memory; the system's
 	Params  map[string]string // values of :name
+	// Cache keeps what is read from object stores, for all sessions that share it; one of the session's own.
+	Cache *rangecache.Cache
 	// Dialect is one of Dialects.
 	Dialect string
 	// External is for the tables with a connector, for topics, and for materialized views.
@@ -92,7 +95,6 @@ type Session struct {
 	db     *sql.DB
 	conn   *sql.Conn
 	temp   string
-	copies copies
 	args   map[string]any     // values of the parameters of what runs
 	once   string             // Options.Once and the number of the statement
 	places map[string][]spot  // of tables whose names differ in the case of letters alone, by the name in small ones
@@ -107,6 +109,7 @@ type Session struct {
 	zone   string             // of the session, if it is another than UTC
 	wide   bool               // no file is left out: values compare otherwise than DuckDB's do at first
 
+	scratch    scratch
 	registered map[string]bool // the functions of flows that DuckDB knows
 	callbacks  *callback.Registry
 	python     *python
@@ -155,12 +158,9 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 		}
 		return s, nil
 	}
-	if s.temp, err = os.MkdirTemp(o.Temp, "weir-sql-*"); err != nil {
+	if s.temp, err = s.scratch.create(o.Temp); err != nil {
 		s.journal.end()
 		return nil, fmt.Errorf("sql: %w", err)
-	}
-	if s.copies, err = newCopies(s.temp); err != nil {
-		return nil, errors.Join(err, s.Close())
 	}
 	connector, err := duckdb.NewConnector("", nil)
 	if err != nil {
@@ -168,6 +168,9 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	}
 	s.db = sql.OpenDB(connector)
 	if s.conn, err = s.db.Conn(ctx); err == nil {
+		err = s.scratch.connect(ctx, s.conn, o.Cache, s.reaches)
+	}
+	if err == nil {
 		s.callbacks, err = callback.NewRegistry(s.conn), s.settle(ctx)
 	}
 	if err != nil {
@@ -230,7 +233,7 @@ func (s *Session) Close() error {
 	if s.db != nil {
 		errs = append(errs, s.db.Close())
 	}
-	return errors.Join(append(errs, os.RemoveAll(s.temp))...)
+	return errors.Join(append(errs, s.scratch.close())...)
 }
 
 // Run runs the statements of a text in order, up to the first that fails. What those

@@ -30,6 +30,7 @@ type ref struct {
 	top      bool            // it says default, or main
 	guessed  bool            // it may be the name of a column or a function
 	filter   *filter         // what its rows must pass; nil: nobody knows
+	counting *counting       // nil if the query does more than count its rows
 	within   *deltalake.Expr // what is understood of filter; nil: all rows may be read
 }
 
@@ -80,7 +81,7 @@ func (s *Session) tables(ctx context.Context, text string, f *fragment) (refs []
 		if a, b := queryIn(text); b > a {
 			refs, err := s.tables(ctx, text[a:b], f)
 			for i := range refs {
-				refs[i].filter = nil // a view stays longer than the files that its rows are in now
+				refs[i].filter, refs[i].counting = nil, nil // a view stays longer than the files that its rows are in now
 				if refs[i].to > 0 {
 					refs[i].from, refs[i].to = refs[i].from+a, refs[i].to+a
 				}
@@ -101,6 +102,9 @@ func (s *Session) tables(ctx context.Context, text string, f *fragment) (refs []
 		case map[string]any:
 			if x["type"] == "SELECT_NODE" && x["where_clause"] != nil {
 				spread(x["from_table"], x["where_clause"])
+			}
+			if table, ok := x["from_table"].(map[string]any); ok && x["type"] == "SELECT_NODE" {
+				table["weir_counting"] = countingOf(x, text)
 			}
 			named, _ := x["cte_map"].(map[string]any)
 			for _, e := range anyList(named["map"]) { // each sees those before it, and itself where it is recursive
@@ -192,6 +196,7 @@ func refOf(x map[string]any, text string) (t ref) {
 		alias, _ := x["alias"].(string)
 		t.filter = &filter{where, cmp.Or(alias, t.path[len(t.path)-1])}
 	}
+	t.counting, _ = x["weir_counting"].(*counting)
 	from, _ := x["query_location"].(float64)
 	if from < float64(len(text)) {
 		t.from = int(from)
@@ -215,6 +220,7 @@ func behind(text string, from, parts int) int {
 // show makes a table of the lake a view. What is no table there is left to DuckDB: it may
 // be a view of the session, a file or a part of the query.
 func (s *Session) show(ctx context.Context, t ref) error {
+	s.scratch.scanner.Begin(ctx)
 	if t.version == "" && s.declared.has(t.String()) {
 		return s.declared.show(ctx, t)
 	}
@@ -229,7 +235,7 @@ func (s *Session) show(ctx context.Context, t ref) error {
 		return s.declare(ctx, t, text, shownAt{})
 	}
 	tbl, snap, err := s.lake.snapshot(ctx, t)
-	if err == nil || errors.As(err, new(*viewError)) {
+	if err == nil || errors.As(err, new(*viewError)) || errors.As(err, new(*notDeltaError)) {
 		err = cmp.Or(s.lake.may(ctx, t.path, catalog.Select), err)
 	}
 	if errors.As(err, new(*catalog.DeniedError)) && t.version == "" && len(t.path) == 1 {
@@ -243,6 +249,9 @@ func (s *Session) show(ctx context.Context, t ref) error {
 		}
 		return nil
 	}
+	if other, ok := errors.AsType[*notDeltaError](err); ok && t.version == "" {
+		return showHive(ctx, s, other.table, t, nil)
+	}
 	if v, ok := errors.AsType[*viewError](err); ok && t.version == "" {
 		return s.showView(ctx, t, v.view)
 	}
@@ -252,7 +261,7 @@ func (s *Session) show(ctx context.Context, t ref) error {
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t, err)
 	}
-	s.scans, s.read = append(s.scans, scan{t.String(), snap.NumFiles(), snap.NumFiles(), snap.SizeBytes(), snap.SizeBytes()}), s.read+snap.SizeBytes()
+	s.scans, s.read = append(s.scans, scan{t.String(), snap.NumFiles(), snap.NumFiles(), snap.SizeBytes(), snap.SizeBytes(), false}), s.read+snap.SizeBytes()
 	if t.version == "" {
 		s.lake.reads.note(tbl, snap, t.within)
 	}
@@ -260,7 +269,7 @@ func (s *Session) show(ctx context.Context, t ref) error {
 	if s.views[t.view()] == at {
 		return nil
 	}
-	text, err := s.viewOf(ctx, tbl.Store(), snap, nil)
+	text, err := s.viewOf(ctx, tbl, snap, nil)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t, err)
 	}
@@ -291,6 +300,9 @@ var (
 func (s *Session) explain(err error) error {
 	if err == nil {
 		return nil
+	}
+	if cause := s.scratch.scanner.Failure(); cause != nil {
+		return cause
 	}
 	if e, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(e.Msg, "IN/ANY/ALL clause") {
 		return &duckdb.Error{Type: e.Type, Msg: strings.Replace(e.Msg, "an explicit cast is required", "say the type of a list, as in = any(:ids::int[])", 1)}

@@ -184,3 +184,6 @@ func TestFilesOfOthers(t *testing.T) {
 		t.Errorf("a table of the lake has %s", got)
 	}
 }
+
+// spelled is a type as results name it.
+func spelled(of string) string { return strings.ReplaceAll(of, ", ", ",") }

@@ -3,130 +3,53 @@ package sql
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
-	"iter"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/duckscan"
 )
 
-// viewOf returns the query that gives the rows of a version. DuckDB reads data files
-// itself where each holds the table's columns under their names;
-// another version is first written to one such file. With a part, nothing else need be there.
-func (s *Session) viewOf(ctx context.Context, store deltalake.Store, snap *deltalake.Snapshot, only *part) (string, error) {
-	fields := snap.Schema().Fields
-	var cols, none []string
-	types := map[string]string{}
-	for _, f := range fields {
-		t := ducksql.TypeName(f.Type)
-		types[f.Name] = t
-		cols = append(cols, ident(f.Name))
-		none = append(none, fmt.Sprintf("CAST(NULL AS %s) AS %s", t, ident(f.Name)))
-	}
-	empty := fmt.Sprintf("SELECT %s WHERE false", strings.Join(none, ", "))
+// viewOf returns the query for the rows of a version, or of a part of it. Files that DuckDB would misread are first
+// exported.
+func (s *Session) viewOf(ctx context.Context, table *deltalake.Table, snap *deltalake.Snapshot, only *part) (string, error) {
 	adds := snap.AllFiles()
 	if only != nil {
 		adds = slices.Values(only.files)
 	}
-	if snap.NumFiles() == 0 || only != nil && len(only.files) == 0 {
-		return empty, nil
-	}
-	files, hive, ok, err := s.files(ctx, store, snap, adds)
-	if err != nil {
+	if err := s.owned(adds); err != nil {
 		return "", err
 	}
-	options := ", hive_partitioning = false"
-	if !ok {
-		if err := s.owned(adds); err != nil {
-			return "", err
-		}
-		if files, err = s.exported(ctx, snap, only); err != nil {
-			return "", err
-		}
-	} else if len(hive) > 0 {
-		of := make([]string, len(hive))
-		for i, name := range hive {
-			of[i] = literal(name) + ": " + literal(types[name])
-		}
-		options = ", hive_partitioning = true, hive_types = {" + strings.Join(of, ", ") + "}"
+	spec := snap.FileSpec()
+	t := &duckscan.Table{ID: snap.Metadata().ID, Fields: snap.Schema().Fields, Partition: spec.PartitionFields()}
+	if mode := snap.Metadata().Configuration["delta.columnMapping.mode"]; mode != "none" {
+		t.Mapping = mode
 	}
-	all, err := parquetScan{snap, options, filepath.Join(s.temp, "deleted")}.of(ctx, files)
-	if err != nil {
-		return "", err
-	}
-	r := &shape{}
-	if err := s.answer(ctx, query{text: "SELECT * FROM " + all + " LIMIT 0"}, r); err != nil {
-		return "", err
-	}
-	for _, f := range fields {
-		if !slices.Contains(r.cols, Column{f.Name, spelled(types[f.Name])}) {
-			// Files from before a column was added, or from before its type was widened.
-			return fmt.Sprintf("SELECT %s FROM (%s UNION ALL BY NAME SELECT * FROM %s)", strings.Join(cols, ", "), empty, all), nil
-		}
-	}
-	return fmt.Sprintf("SELECT %s FROM %s", strings.Join(cols, ", "), all), nil
-}
-
-// spelled is a type as results name it.
-func spelled(of string) string { return strings.ReplaceAll(of, ", ", ",") }
-
-// files returns the data files of a version as local paths, and the partition columns,
-// whose values the paths tell. ok is false where the files do not tell all.
-func (s *Session) files(ctx context.Context, store deltalake.Store, snap *deltalake.Snapshot, adds iter.Seq[*deltalake.AddFile]) (files []dataFile, hive []string, ok bool, err error) {
-	if mode := snap.Metadata().Configuration["delta.columnMapping.mode"]; mode != "" && mode != "none" {
-		return nil, nil, false, nil
-	}
-	hive = snap.Metadata().PartitionColumns
-	for _, f := range snap.FileSpec().PartitionFields() {
-		if f.Type.Kind == column.KindBinary {
-			return nil, nil, false, nil // a path's text is no bytes to DuckDB
-		}
-	}
-	var paths []string
-	var bytes int64
-	hidden := snap.Schema().Index(scannedRow) >= 0 || snap.Schema().Index(scannedFile) >= 0 // by the table's own columns
 	for a := range adds {
-		p, err := url.PathUnescape(a.Path)
-		if err != nil || a.DeletionVector != nil && hidden || strings.Contains(p, "://") || strings.HasPrefix(p, "/") || !tells(p, hive, a.PartitionValues) {
-			return nil, nil, false, nil
+		store, path, err := table.Locate(a)
+		if err != nil {
+			return "", err
 		}
-		paths, files, bytes = append(paths, p), append(files, dataFile{add: a}), bytes+a.Size
-	}
-	if folder, ok := store.(*deltalake.FolderStore); ok && s.reaches(folder.Root()) {
-		for i, p := range paths {
-			paths[i] = filepath.Join(folder.Root(), filepath.FromSlash(p))
+		f := duckscan.File{Store: store, Path: path, Size: a.Size, Modified: a.ModificationTime, Partition: spec.PartitionValues(a)}
+		if a.DeletionVector != nil {
+			f.Vector = plain(a.DeletionVector)
+			f.Deleted = func(ctx context.Context) (deltalake.RowBitmap, error) { return table.ReadVector(ctx, a) }
 		}
-	} else if paths, err = s.copies.of(ctx, store, snap.Metadata().ID, paths, bytes); err != nil {
-		return nil, nil, false, err
+		t.Files = append(t.Files, f)
 	}
-	for i, p := range paths {
-		files[i].path = p
+	text, err := s.scratch.scanner.Query(ctx, t)
+	if !errors.Is(err, duckscan.ErrUnsupported) {
+		return text, s.explain(err)
 	}
-	return files, hive, true, nil
-}
-
-// tells reports whether a path says the value of every partition column, as Hive does.
-func tells(path string, columns []string, values map[string]*string) bool {
-	parts := strings.Split(path, "/")
-	parts = parts[:len(parts)-1]
-	if len(parts) != len(columns) {
-		return false
+	name, err := s.exported(ctx, snap, only)
+	if err != nil {
+		return "", err
 	}
-	for i, name := range columns {
-		key, value, ok := strings.Cut(parts[i], "=")
-		if text, err := url.PathUnescape(value); !ok || err != nil || !strings.EqualFold(key, name) {
-			return false
-		} else if v := values[name]; v == nil && text != "__HIVE_DEFAULT_PARTITION__" || v != nil && text != *v {
-			return false
-		}
-	}
-	return true
+	return s.scratch.scanner.Query(ctx, &duckscan.Table{Fields: t.Fields, Files: []duckscan.File{{Store: deltalake.NewFolderStore(s.temp), Path: filepath.Base(name)}}})
 }
 
 // A part of a table is what a WHERE lets through, and perhaps more.
@@ -137,21 +60,21 @@ type part struct {
 }
 
 // exported writes a version, or a part of it, to one file of the session.
-func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *part) (files []dataFile, err error) {
+func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *part) (string, error) {
 	name := filepath.Join(s.temp, fmt.Sprintf("%x.parquet", sha256.Sum256(fmt.Append(nil, snap.Fingerprint()))))
 	if exists(name) {
-		return []dataFile{{path: name}}, nil
+		return name, nil
 	}
 	var o deltalake.ScanOptions
 	if only != nil {
 		o.Filter = only.where
 		if name = strings.TrimSuffix(name, ".parquet") + "-" + only.name + ".parquet"; exists(name) {
-			return []dataFile{{path: name}}, nil
+			return name, nil
 		}
 	}
 	f, err := os.Create(name + ".part")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	_, err = snap.Export(ctx, f, o)
 	if e := f.Close(); err == nil {
@@ -160,7 +83,7 @@ func (s *Session) exported(ctx context.Context, snap *deltalake.Snapshot, only *
 	if err == nil {
 		err = os.Rename(name+".part", name)
 	}
-	return []dataFile{{path: name}}, err
+	return name, err
 }
 
 func exists(name string) bool {
