@@ -60,6 +60,11 @@ type Commit struct {
 	replaces   map[string]bool // partitions, by FileSpec.partitionOf, whose rows are replaced whole
 	rowsTaken  int64           // row ids below it are in use, whatever the table's mark says
 	system     []DomainMetadata
+
+	// Of a commit that a Stage has squashed:
+	parts     []*Commit // the staged commits, for what they have read
+	txns      []Txn     // their application versions
+	exclusive bool      // it must directly follow Base
 }
 
 type onceKey struct{}
@@ -193,6 +198,9 @@ func (c *Commit) validate() error {
 
 // allowed checks a commit against the rules of the table it would land on.
 func (t *Table) allowed(ctx context.Context, c *Commit, s *Snapshot) error {
+	if stageOf(t) != nil && c.rearranges {
+		return &UnsupportedError{Op: "written", Feature: "compaction in a transaction"}
+	}
 	protocol, meta := s.protocol, s.metadata
 	if c.Protocol != nil {
 		protocol = c.Protocol
@@ -301,6 +309,9 @@ func (t *Table) commitActions(ctx context.Context, c *Commit, latest, base *Snap
 	if c.AppID != "" {
 		actions = append(actions, action{Txn: &Txn{AppID: c.AppID, Version: c.AppVersion, LastUpdated: &now}})
 	}
+	for i := range c.txns {
+		actions = append(actions, action{Txn: &c.txns[i]})
+	}
 	for i := range c.Domains {
 		actions = append(actions, action{Domain: &c.Domains[i]})
 	}
@@ -403,6 +414,9 @@ func (t *Table) committed(ctx context.Context, c *Commit, latest *Snapshot, acti
 	if err := next.finish(); err != nil {
 		return nil, err
 	}
+	if st := stageOf(t); st != nil {
+		return st.record(c, actions, next), nil
+	}
 	moved, err := t.confirm(ctx, latest, data, t.writeChecksum(ctx, next, actions[0].CommitInfo.TxnID))
 	if err != nil {
 		return nil, err
@@ -430,8 +444,11 @@ func (s *Snapshot) isolation() string {
 // checkConflicts looks at the commits after `after` up to latest.
 func (t *Table) checkConflicts(ctx context.Context, c *Commit, after int64, latest *Snapshot) error {
 	reads := map[fileKey]bool{}
-	for _, a := range c.Reads {
-		reads[a.key()] = true
+	all := append([]*Commit{c}, c.parts...)
+	for _, part := range all {
+		for _, a := range part.Reads {
+			reads[a.key()] = true
+		}
 	}
 	removes := map[fileKey]bool{}
 	for _, r := range c.Removes {
@@ -442,8 +459,13 @@ func (t *Table) checkConflicts(ctx context.Context, c *Commit, after int64, late
 		if err != nil {
 			return err
 		}
-		if err := c.conflict(v, actions, latest, reads, removes); err != nil {
-			return err
+		for _, part := range all {
+			if err := part.conflict(v, actions, latest, reads, removes); err != nil {
+				return err
+			}
+		}
+		if c.exclusive {
+			return &ConflictError{ConcurrentAppend, v, "took the row ids or the version that this one has written into its files"}
 		}
 	}
 	return nil
@@ -468,6 +490,8 @@ func (c *Commit) conflict(v int64, actions []action, latest *Snapshot, reads, re
 		case a.Metadata != nil && (c.Base != nil || c.Metadata != nil):
 			return &ConflictError{MetadataChanged, v, "changed the schema or the properties"}
 		case a.Txn != nil && a.Txn.AppID == c.AppID && c.AppID != "" && a.Txn.Version < c.AppVersion && c.Base != nil:
+			return &ConflictError{ConcurrentTransaction, v, fmt.Sprintf("recorded version %d of application %q", a.Txn.Version, a.Txn.AppID)}
+		case a.Txn != nil && slices.ContainsFunc(c.txns, func(x Txn) bool { return x.AppID == a.Txn.AppID }):
 			return &ConflictError{ConcurrentTransaction, v, fmt.Sprintf("recorded version %d of application %q", a.Txn.Version, a.Txn.AppID)}
 		case a.Domain != nil && a.Domain.Domain == clusteringDomain && c.Metadata != nil:
 			return &ConflictError{MetadataChanged, v, "changed the clustering columns"}

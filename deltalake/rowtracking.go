@@ -114,7 +114,7 @@ func (c *Commit) numberRows(latest *Snapshot, p *Protocol, m *Metadata) ([]*AddF
 			mark = max(mark, *a.BaseRowID+n-1)
 		}
 	}
-	version := latest.version + 1
+	version := latest.nextVersion()
 	adds := make([]*AddFile, len(c.Adds))
 	for i, a := range c.Adds {
 		n := *a
