@@ -31,7 +31,7 @@ func TestWithInsert(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t (id int, name string)")
 	const text = "with n as (select 1 as id), m as (select id + 1 as id from n where id in (select 1)) insert into a.t (id) select * from n union all select * from m"
-	if _, _, err := s.Describe(t.Context(), text); err != nil {
+	if _, err := s.Describe(t.Context(), text, nil); err != nil {
 		t.Error(err)
 	}
 	ask(t, s, text+"; with n as (select 3 as id, 'x' as name) insert overwrite table a.t from n")

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
@@ -21,12 +22,16 @@ type Table struct {
 	Bytes        int64 // of its data files
 	Columns      []TableColumn
 	View         string // its query; "": it is a table
+	Comment      string
+
+	MaySelect, MayModify bool // the rights of the session's user
 }
 
 // A TableColumn has a type of DuckDB's.
 type TableColumn struct {
 	Name, Type string
 	Null       bool
+	Comment    string
 }
 
 // Tables returns all tables and views of the lake with their columns.
@@ -45,11 +50,34 @@ func (s *Session) Tables(ctx context.Context) (out []Table, err error) {
 			t.Schema = strings.Join(path[:len(path)-1], ".")
 		}
 		for _, f := range schema.Fields {
-			t.Columns = append(t.Columns, TableColumn{f.Name, ducksql.TypeName(f.Type), f.Nullable})
+			c := TableColumn{Name: f.Name, Type: ducksql.TypeName(f.Type), Null: f.Nullable}
+			_ = json.Unmarshal(f.Metadata["comment"], &c.Comment) // most have none
+			t.Columns = append(t.Columns, c)
 		}
 		out = append(out, t)
 	}
 	return out, nil
+}
+
+// Contents returns the databases and tables that the session's user may see now, with the user's rights.
+func (s *Session) Contents(ctx context.Context) (databases []string, tables []Table, err error) {
+	if err := s.lookAgain(ctx); err != nil {
+		return nil, nil, err
+	}
+	if tables, err = s.Tables(ctx); err != nil {
+		return nil, nil, err
+	}
+	for i := range tables {
+		t := &tables[i]
+		if i > 0 && tables[i-1].Schema == t.Schema { // rights are those of a database
+			t.MaySelect, t.MayModify = tables[i-1].MaySelect, tables[i-1].MayModify
+			continue
+		}
+		path := inLake([]string{t.Schema, t.Name})
+		t.MaySelect, t.MayModify = s.lake.may(ctx, path, catalog.Select) == nil, s.lake.may(ctx, path, catalog.Modify) == nil
+	}
+	databases, err = s.lake.databases(ctx)
+	return databases, tables, err
 }
 
 // head reads the columns of a table or view and little else.
@@ -63,9 +91,12 @@ func (l *lake) head(ctx context.Context, name string) (t Table, schema *deltalak
 		if err != nil {
 			return err
 		}
+		if staged := l.tx.staged(catalog.Canonical(at)); staged != nil {
+			store = staged.Store()
+		}
 		head, err := deltalake.ReadHead(ctx, store, deltalake.TableOptions{})
 		if err == nil {
-			t.Bytes, schema = head.Bytes, head.Schema
+			t.Bytes, t.Comment, schema = head.Bytes, head.Metadata.Description, head.Schema
 		}
 		return err
 	}

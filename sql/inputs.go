@@ -46,11 +46,8 @@ type loader struct {
 	sequence int64 // of the last row, in any table
 }
 
-// forget drops the tables. A transaction keeps them, because one that has failed takes nothing but ROLLBACK.
+// forget drops the tables.
 func (l *loader) forget(ctx context.Context) error {
-	if l.s.transaction {
-		return nil
-	}
 	for _, name := range l.tables {
 		if err := l.s.exec(ctx, query{text: "DROP TABLE IF EXISTS " + name}); err != nil {
 			return err

@@ -73,61 +73,6 @@ func (s *Session) insert(ctx context.Context, f *fragment, n *syntax.Insert, out
 	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, r.n), r.n)
 }
 
-// inserting returns the types of the parameters that stand alone as values of an INSERT:
-// those of their columns.
-func (s *Session) inserting(ctx context.Context, f *fragment, n *syntax.Insert) (types map[string]string, err error) {
-	_, t, err := s.target(ctx, f, n.Table, catalog.Modify)
-	values, ok := n.Query.Body.(*syntax.Values)
-	if err != nil || !ok {
-		return nil, err
-	}
-	into := newTarget(t, n)
-	names := into.columns
-	types = map[string]string{}
-	for _, row := range values.Rows {
-		for i, x := range row.Items[:min(len(row.Items), len(names))] {
-			param, ok := x.(*syntax.Param)
-			if !ok {
-				continue
-			}
-			field, err := into.field(names[i])
-			if err != nil {
-				return nil, err
-			}
-			types[param.Name] = ducksql.TypeName(field.Type)
-		}
-	}
-	return types, nil
-}
-
-// comparing returns the types of the parameters that an UPDATE or DELETE compares with a
-// column, or gives to one.
-func (s *Session) comparing(ctx context.Context, f *fragment, table syntax.Name, statement syntax.Statement) (map[string]string, error) {
-	_, t, err := s.target(ctx, f, table, catalog.Modify)
-	if err != nil {
-		return nil, err
-	}
-	schema, types := t.Latest().Schema(), map[string]string{}
-	note := func(column syntax.Name, value syntax.Expr) {
-		param, ok := value.(*syntax.Param)
-		if i := schema.Index(column[len(column)-1].Name); ok && i >= 0 {
-			types[param.Name] = ducksql.TypeName(schema.Fields[i].Type)
-		}
-	}
-	syntax.Walk(statement, func(n syntax.Node) bool {
-		switch n := n.(type) {
-		case *syntax.Assignment:
-			note(n.Column, n.Value)
-		case *syntax.Binary:
-			if left, ok := n.Left.(*syntax.Column); ok && strings.Trim(n.Op, "<=>") == "" {
-				note(left.Name, n.Right)
-			}
-		}
-		return true
-	})
-	return types, nil
-}
-
 // A target says which columns the rows of an INSERT are for, and which rows they replace.
 type target struct {
 	fields  []deltalake.Field

@@ -31,9 +31,9 @@ type lake struct {
 	guard   guard
 	sinks   func(context.Context) []catalog.Sink // of Options
 
-	seen       map[*deltalake.Table]*deltalake.Snapshot // the one version of each table that the statement sees
-	reads      reads
-	repeatable bool // now and seen outlast the statement
+	seen  map[*deltalake.Table]*deltalake.Snapshot // the one version of each table that the statement sees
+	reads reads
+	tx    *Transaction // nil without a session
 }
 
 func openLake(root string, alone bool) (*lake, error) {
@@ -63,9 +63,7 @@ func (l *lake) shown() string { return l.root }
 // begin forgets what a statement has seen: the next sees what is new.
 func (l *lake) begin() {
 	l.letters, l.reads = map[string]spot{}, reads{}
-	if !l.repeatable {
-		l.now, l.seen = map[string]*deltalake.Table{}, map[*deltalake.Table]*deltalake.Snapshot{}
-	}
+	l.now, l.seen = map[string]*deltalake.Table{}, map[*deltalake.Table]*deltalake.Snapshot{}
 }
 
 // A spot is a table's, below the lake.
@@ -148,6 +146,40 @@ func (l *lake) reopen(ctx context.Context, at string, path []string) (*deltalake
 // statement notices when it writes what it has read.
 func (l *lake) openAt(ctx context.Context, at string) (*deltalake.Table, error) {
 	key := catalog.Canonical(at)
+	if staged := l.tx.staged(key); staged != nil {
+		t := staged.Table()
+		if t == nil || staged.dropped != nil {
+			return nil, deltalake.ErrNotFound
+		}
+		l.seen[t] = t.Latest()
+		return t, nil
+	}
+	t, err := l.openCommitted(ctx, at, key)
+	if err == nil && l.tx.Open() && (l.guard.stages() || l.tx.repeatable()) {
+		t = l.tx.stage(key, l.seen[t])
+		l.seen[t] = t.Latest()
+	}
+	return t, err
+}
+
+// storeAt returns the store in which a statement creates a table. In a transaction its commits are staged.
+func (l *lake) storeAt(ctx context.Context, at string) (deltalake.Store, error) {
+	store, err := cloud.Open(ctx, at)
+	if err != nil || !l.tx.Open() {
+		return store, err
+	}
+	if _, err := l.openAt(ctx, at); err != nil && !errors.Is(err, deltalake.ErrNotFound) {
+		return nil, err
+	}
+	key := catalog.Canonical(at)
+	if staged := l.tx.staged(key); staged != nil {
+		return staged.Store(), nil
+	}
+	return l.tx.stageNew(key, store), nil
+}
+
+// openCommitted is openAt without what a transaction has staged.
+func (l *lake) openCommitted(ctx context.Context, at, key string) (*deltalake.Table, error) {
 	if t := l.tables[key]; t != nil {
 		if l.seen[t] != nil {
 			return t, nil
@@ -293,6 +325,7 @@ func (l *lake) listOf(ctx context.Context, wanted func(name string) bool) (seen 
 			names = append(names, name)
 		}
 	}
+	names = l.tx.listed(names)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if cut := len(name) - len(trinosEnd.FindString(name)); cut < len(name) && slices.Contains(names, name[:cut]) {

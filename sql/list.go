@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -119,46 +118,4 @@ func bound(v any) (any, error) {
 	}
 	text, err := json.Marshal(l.Values)
 	return string(text), err
-}
-
-// lists returns the types of the parameters that a query compares as = ANY ($1) or IN $1 with a column
-// of the tables that it names, or casts as $1::int[].
-func (s *Session) lists(ctx context.Context, f *fragment, types map[string]string) error {
-	for i, t := range f.toks {
-		if t.Kind != syntax.ParamToken {
-			continue
-		}
-		after := f.toks[i+1:]
-		if len(after) > 3 && after[0].Is("::") && after[1].IsName() && after[2].Is("[") && after[3].Is("]") {
-			var of string
-			if err := s.conn.QueryRowContext(ctx, "SELECT typeof(CAST(NULL AS "+ident(strings.ToLower(after[1].Text))+"))").Scan(&of); err != nil {
-				return s.explain(err)
-			}
-			types[t.Text] = of + "[]"
-			continue
-		}
-		at := -1
-		switch placeOf(f.toks, i) {
-		case afterIn:
-			if at = i - 2; at > 0 && f.toks[at].Is("not") {
-				at--
-			}
-		case ofAny:
-			at = i - 4
-		}
-		if at < 0 || !f.toks[at].IsName() {
-			continue
-		}
-		name := f.toks[at].Text
-		for _, r := range s.named {
-			_, snap, err := s.lake.snapshot(ctx, r)
-			if err != nil {
-				continue // no table of the lake
-			}
-			if f, err := (&target{fields: snap.Schema().Fields}).field(name); err == nil {
-				types[t.Text] = ducksql.TypeName(f.Type) + "[]"
-			}
-		}
-	}
-	return nil
 }

@@ -46,13 +46,3 @@ func (s *Session) retry(tries int, run func() error) error {
 		s.lake.begin()
 	}
 }
-
-// Repeatable makes the following statements see each table as the first of them saw it, until it is turned off.
-// It is for a transaction, in which no statement writes.
-func (s *Session) Repeatable(on bool) {
-	if on != s.lake.repeatable {
-		s.lake.repeatable = false
-		s.lake.begin()
-		s.lake.repeatable = on
-	}
-}

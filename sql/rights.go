@@ -21,6 +21,22 @@ type guard struct {
 	writer func(context.Context) (catalog.Person, error) // as Options.Writer; nil: nobody is asked
 	rights *catalog.Rights                               // those that hold for what runs; nil: nobody has looked
 	verb   string                                        // of what runs in a transaction; "": it is in none
+
+	readOnly bool
+}
+
+// stages reports whether the statement runs in a transaction that can stage its commits.
+func (g *guard) stages() bool { return slices.Contains(stagedVerbs, g.verb) }
+
+// alone refuses a change that takes effect at once, if the statement runs in a transaction or may only read.
+func (g *guard) alone() error {
+	switch {
+	case g.readOnly:
+		return ErrReadOnly
+	case g.verb != "":
+		return &TransactionError{g.verb}
+	}
+	return nil
 }
 
 // who returns who runs the statements.
@@ -40,6 +56,9 @@ func (l *lake) may(ctx context.Context, path []string, need ...catalog.Right) er
 
 // naming returns the catalog, to make, rename or drop what is at some paths.
 func (l *lake) naming(ctx context.Context, paths ...[]string) (*catalog.Catalog, error) {
+	if err := l.guard.alone(); err != nil {
+		return nil, err
+	}
 	for _, path := range paths {
 		if err := l.may(ctx, path, catalog.Create); err != nil {
 			return nil, err
@@ -61,7 +80,7 @@ func (l *lake) look(ctx context.Context) error {
 }
 
 func (l *lake) mayIn(ctx context.Context, database string, need ...catalog.Right) error {
-	if catalog.Writes(need...) {
+	if catalog.Writes(need...) && (l.guard.readOnly || !l.guard.stages()) {
 		if err := l.guard.alone(); err != nil {
 			return err
 		}

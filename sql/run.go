@@ -39,14 +39,13 @@ func (s *Session) run(ctx context.Context, f *fragment, out Output) error {
 			s.zone = ""
 		}
 	}
-	if s.transaction {
-		s.lake.guard.verb = f.verb
-		defer func() { s.lake.guard.verb = "" }()
-	}
 	return s.python.run(ctx, f, statement, out)
 }
 
 func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+	if done, err := s.lake.tx.intercept(ctx, f, statement, out); done || err != nil {
+		return err
+	}
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Raw:
 		return s.pass(ctx, f, n, out)
@@ -92,8 +91,6 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 		return s.plan(ctx, f, n, out)
 	case *syntax.Cancel:
 		return s.cancel(ctx, f, n, out)
-	case *syntax.Transaction:
-		return s.transact(ctx, f, n, out)
 	case *syntax.Local:
 		return s.local(ctx, f, n, out)
 	case *syntax.Copy:

@@ -128,9 +128,9 @@ type Session struct {
 	journal *journal
 	timeout time.Duration
 	within  string // the database in use; "" for default
+	cursors int    // how many have had a temporary table
 
-	transaction bool               // one has begun: what writes to the lake is refused
-	before      map[string]shownAt // views when it did
+	translators map[string]*translator // of the dialects that were in use, with their temporary views
 }
 
 // New opens a session.
@@ -147,7 +147,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 		return nil, err
 	}
 	s.lake.guard.identify(o)
-	s.lake.sinks = o.Sinks
+	s.lake.sinks, s.lake.tx = o.Sinks, &Transaction{s: s}
 	if s.journal, err = s.lake.journal(ctx, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (s *Session) settle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.setAll(ctx, "SET lock_configuration = true")
+	return s.setAll(ctx, "SET allowed_configs = ['TimeZone']", "SET lock_configuration = true")
 }
 
 func (s *Session) setAll(ctx context.Context, settings ...string) error {
@@ -219,9 +219,9 @@ func literals(texts []string) string {
 	return "[" + strings.Join(out, ", ") + "]"
 }
 
-// Close ends the session.
+// Close ends the session. It rolls back an open transaction, which is an error if that has written.
 func (s *Session) Close() error {
-	var errs []error
+	errs := []error{s.lake.tx.abandon()}
 	s.journal.end()
 	s.python.release()
 	if s.spark != nil {
@@ -262,21 +262,66 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 			s.once = fmt.Sprintf("%s/%x.%d", s.opts.Once, sha256.Sum256([]byte(text)), times[text])
 			ctx = deltalake.Once(ctx, s.once, 1)
 		}
-		if err := s.noted(ctx, text, out, func(ctx context.Context, out Output) error {
-			if s.spark != nil {
-				return s.remote(ctx, text, out)
-			}
-			defer s.python.begin(ctx)()
-			if s.translator != nil {
-				return s.translator.run(ctx, s.fragment(src, span), out)
-			}
-			return s.run(ctx, s.fragment(src, span), out)
-		}); err != nil {
+		control, err := syntax.ParseControl(text)
+		switch {
+		case s.spark != nil:
+			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.remote(ctx, text, out) })
+		case err != nil:
+			err = s.fragment(src, span).located(err)
+		case control != nil:
+			err = s.lake.tx.control(ctx, control, out)
+		default:
+			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.statement(ctx, src, span, out) })
+		}
+		if err != nil {
 			if len(all) > 1 {
 				return fmt.Errorf("statement %d: %w", i+1, err)
 			}
 			return err
 		}
+	}
+	return nil
+}
+
+// statement runs one statement of a script in the session's dialect.
+func (s *Session) statement(ctx context.Context, script string, span syntax.Span, out Output) error {
+	script, err := s.lake.withoutCatalog(ctx, script, span, s.grammar())
+	if err != nil {
+		return err
+	}
+	defer s.python.begin(ctx)()
+	f := s.fragment(script, span)
+	return s.lake.tx.around(ctx, f.toks[0].Text, out, func(out Output) error {
+		if s.translator != nil {
+			return s.translator.run(ctx, f, out)
+		}
+		return s.run(ctx, f, out)
+	})
+}
+
+// SetDialect makes one of Dialects that of the following statements, and returns how they are written.
+func (s *Session) SetDialect(name string) (_ syntax.Dialect, err error) {
+	if s.translators == nil {
+		s.translators = map[string]*translator{s.opts.Dialect: s.translator}
+	}
+	t, ok := s.translators[name]
+	if !ok {
+		if t, err = newTranslator(s, name); err != nil {
+			return s.grammar(), err
+		}
+	}
+	s.translator, s.translators[name] = t, t
+	return s.grammar(), nil
+}
+
+// SetTimeZone sets the zone in which a Confined session computes dates and times.
+func (s *Session) SetTimeZone(ctx context.Context, name string) error {
+	if err := s.setAll(ctx, "SET TimeZone = "+literal(name)); err != nil {
+		return err
+	}
+	s.zone, s.wide = "", name != "UTC"
+	if s.wide {
+		s.zone = name
 	}
 	return nil
 }
@@ -317,8 +362,8 @@ func (s *Session) sendParquet(ctx context.Context, q query, out Output) error {
 	return out.Done(fmt.Sprintf("%d rows", n), n)
 }
 
-// answer runs a query and gives its rows to out.
-func (s *Session) answer(ctx context.Context, q query, out Output) error {
+// stream runs a query and gives its rows to out.
+func (s *Session) stream(ctx context.Context, q query, out Output) error {
 	rows, err := s.conn.QueryContext(ctx, q.text, q.args...)
 	if err != nil {
 		return s.explain(err)
@@ -351,84 +396,6 @@ func (s *Session) answer(ctx context.Context, q query, out Output) error {
 	return out.End()
 }
 
-// Describe returns the columns of a statement's result without running it, none where it has
-// no result, and the types of its parameters where DuckDB knows them, by name.
-func (s *Session) Describe(ctx context.Context, src string) (cols []Column, params map[string]string, err error) {
-	all := syntax.Split(src, syntax.DuckDB)
-	if len(all) != 1 {
-		return nil, nil, nil
-	}
-	s.lake.begin()
-	if err := s.renewed(ctx); err != nil {
-		return nil, nil, err
-	}
-	s.args = map[string]any{}
-	f := s.fragment(src, all[0])
-	for _, name := range paramNames(f.toks) {
-		s.args[name] = nil
-	}
-	statement, err := f.parse()
-	if err != nil && f.declaration() != nil {
-		return nil, nil, nil
-	} else if err != nil {
-		return nil, nil, err
-	}
-	switch n := statement.(type) {
-	case *syntax.Insert:
-		params, err = s.inserting(ctx, f, n)
-		return nil, params, err
-	case *syntax.Update:
-		params, err = s.comparing(ctx, f, n.Table, n)
-		return nil, params, err
-	case *syntax.Delete:
-		params, err = s.comparing(ctx, f, n.Table, n)
-		return nil, params, err
-	}
-	if !isQuery(f, statement) {
-		return columnsKnown(statement), nil, nil
-	}
-	q, err := s.prepare(ctx, f)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(s.args) > 0 {
-		if params, err = s.params(ctx, q.text); err == nil {
-			err = s.lists(ctx, f, params)
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-	q.text = "SELECT * FROM (" + q.text + "\n) LIMIT 0"
-	r := &shape{}
-	err = s.answer(ctx, q, r)
-	return r.cols, params, err
-}
-
-var paramTypes = map[duckdb.Type]string{
-	duckdb.TYPE_BOOLEAN: "BOOLEAN", duckdb.TYPE_TINYINT: "TINYINT", duckdb.TYPE_SMALLINT: "SMALLINT", duckdb.TYPE_INTEGER: "INTEGER", duckdb.TYPE_BIGINT: "BIGINT",
-	duckdb.TYPE_FLOAT: "FLOAT", duckdb.TYPE_DOUBLE: "DOUBLE", duckdb.TYPE_DECIMAL: "DECIMAL", duckdb.TYPE_HUGEINT: "HUGEINT", duckdb.TYPE_DATE: "DATE",
-	duckdb.TYPE_TIMESTAMP: "TIMESTAMP", duckdb.TYPE_TIMESTAMP_TZ: "TIMESTAMPTZ", duckdb.TYPE_TIME: "TIME", duckdb.TYPE_BLOB: "BLOB", duckdb.TYPE_UUID: "UUID",
-}
-
-// params returns the types that DuckDB finds for the parameters of a query.
-func (s *Session) params(ctx context.Context, text string) (types map[string]string, err error) {
-	types = map[string]string{}
-	err = s.examined(ctx, text, func(st *duckdb.Stmt) error {
-		for n := 1; n <= st.NumInput(); n++ {
-			name, err := st.ParamName(n)
-			if err != nil {
-				return err
-			}
-			if t, err := st.ParamType(n); err == nil {
-				types[strings.TrimPrefix(name, "p_")] = paramTypes[t]
-			}
-		}
-		return nil
-	})
-	return types, err
-}
-
 // examined looks at a query that DuckDB has read and not run.
 func (s *Session) examined(ctx context.Context, text string, look func(*duckdb.Stmt) error) error {
 	return s.conn.Raw(func(c any) error {
@@ -439,30 +406,6 @@ func (s *Session) examined(ctx context.Context, text string, look func(*duckdb.S
 		defer prepared.Close()
 		return look(prepared.(*duckdb.Stmt))
 	})
-}
-
-// isQuery tells whether DuckDB can describe the answer of a statement as that of a subquery.
-func isQuery(f *fragment, statement syntax.Statement) bool {
-	switch n := statement.(type) {
-	case *syntax.Query:
-		return true
-	case *syntax.Describe:
-		return n.What == "TABLE" && f.verb == "DESCRIBE"
-	case *syntax.Raw:
-		return slices.Contains([]string{"SELECT", "WITH", "FROM", "VALUES", "(", "TABLE", "DESCRIBE", "SUMMARIZE"}, f.verb)
-	}
-	return false
-}
-
-// columnsKnown returns the columns of what is not DuckDB's.
-func columnsKnown(statement syntax.Statement) []Column {
-	if n, ok := statement.(*syntax.Show); ok && n.What == "TABLES" {
-		return tableColumns
-	}
-	if n, ok := statement.(*syntax.Describe); ok && n.What == "HISTORY" {
-		return historyColumns
-	}
-	return nil
 }
 
 // A shape is an Output that takes columns alone.

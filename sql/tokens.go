@@ -3,7 +3,6 @@ package sql
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/sql/syntax"
@@ -45,16 +44,6 @@ func Unused(src string, params map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(params)), func(name string) bool { return slices.Contains(used, name) })
 }
 
-// Positions returns how many parameters a text has that are called $1, $2 and so on.
-func Positions(src string) (most int) {
-	for _, name := range paramNames(lex(src)) {
-		if n, err := strconv.Atoi(name); err == nil {
-			most = max(most, n)
-		}
-	}
-	return most
-}
-
 // rewritten returns a text with each token replaced by what as returns for it and for the way it is written.
 func rewritten(src string, as func(t syntax.Token, written string) string) string {
 	var b strings.Builder
@@ -67,19 +56,4 @@ func rewritten(src string, as func(t syntax.Token, written string) string) strin
 		at = t.To
 	}
 	return b.String()
-}
-
-// OutsideStrings applies rewrite to a text whose string literals are replaced by numbered
-// stand-ins, and then puts the literals back as they were written.
-func OutsideStrings(src string, rewrite func(string) string) string {
-	var pairs []string
-	masked := rewritten(src, func(t syntax.Token, written string) string {
-		if t.Kind != syntax.StringToken {
-			return written
-		}
-		standIn := "'\x00" + strconv.Itoa(len(pairs)) + "'" // the protocols end a statement at a NUL
-		pairs = append(pairs, standIn, written)
-		return standIn
-	})
-	return strings.NewReplacer(pairs...).Replace(rewrite(masked))
 }

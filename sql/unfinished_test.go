@@ -73,7 +73,8 @@ func TestUnfinished(t *testing.T) {
 		n++
 		s.within = ""
 		for _, err := range []error{
-			Unbroken(func() error { _, _, err := s.Describe(t.Context(), text); return err }),
+			Unbroken(func() error { _, err := s.Describe(t.Context(), text, nil); return err }),
+			Unbroken(func() error { _, err := s.ParamTypes(t.Context(), text); return err }),
 			Unbroken(func() error { return limited.Limit(t.Context(), text) }),
 			s.Run(t.Context(), text, &record{}),
 		} {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -191,7 +190,7 @@ func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable
 	if elsewhere != "" {
 		return s.createAt(ctx, path, elsewhere, o, r, out)
 	}
-	store, err := cloud.Open(ctx, at)
+	store, err := s.lake.storeAt(ctx, at)
 	if err != nil {
 		return err
 	}
@@ -217,7 +216,6 @@ func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable
 	if err != nil {
 		return err
 	}
-	s.lake.tables[catalog.Canonical(at)] = t
 	return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), t.Latest().Version()), 0)
 }
 

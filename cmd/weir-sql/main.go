@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -91,8 +92,8 @@ weir sql --follow --help lists the flags of that.`,
 			if listen != "" && len(allow) > 0 {
 				return errors.New("--allow is for the statements of one call: a server keeps to the lake")
 			}
-			if o.Dialect != sql.Dialects[0] && (listen != "" || o.Spark != "") {
-				return errors.New("--dialect is for statements that run in this process: leave it out with --listen and --engine spark")
+			if o.Dialect != sql.Dialects[0] && o.Spark != "" {
+				return errors.New("--dialect is for statements that run in this process: leave it out with --engine spark")
 			}
 			if escapeFormulas && (format != "csv" || listen != "") {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
@@ -176,6 +177,9 @@ func findFunctions(cmd *cobra.Command, o *sql.Options, files ...string) (err err
 
 // serve answers PostgreSQL's clients until the process is told to end.
 func serve(cmd *cobra.Command, door *people.Door, address string, connections int, o sql.Options) error {
+	if !slices.Contains(sql.Dialects, o.Dialect) {
+		return fmt.Errorf("there is no dialect %q: use %s", o.Dialect, strings.Join(sql.Dialects, ", "))
+	}
 	l, sealed, err := door.Listen(cmd.Context(), address)
 	if err != nil {
 		return err

@@ -5,105 +5,148 @@ import (
 	_ "embed"
 	"fmt"
 	"hash/fnv"
-	"regexp"
+	"slices"
 	"strings"
+	"sync"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
-// catalogTables are the tables and functions of PostgreSQL's catalog that its clients ask
-// for, as far as a lake has something to say.
+// catalogSQL defines the tables and functions of PostgreSQL's catalog that its clients ask for.
 //
 //go:embed catalog.sql
-var catalogTables string
+var catalogSQL string
 
 // serverVersion is what clients go by: what they may ask for.
 const serverVersion = "16.0"
 
-var asksDatabase = regexp.MustCompile(`(?i)\bcurrent_(database|catalog)\(\)`)
-
-var asksVersion = regexp.MustCompile(`(?i)\b(pg_catalog\s*\.\s*)?version\(\)`)
-
-var asksCatalog = regexp.MustCompile(`(?i)\b(pg_[a-z_]+|information_schema|regclass)\b`)
-
-// spelling is how PostgreSQL's clients write what DuckDB writes otherwise.
-var spelling = []struct {
-	from *regexp.Regexp
-	to   string
-}{
-	{regexp.MustCompile(`(?i)\bOPERATOR\s*\(\s*pg_catalog\s*\.\s*([^)\s]+)\s*\)`), "$1"},
-	{regexp.MustCompile(`(?i)\bCOLLATE\s+(pg_catalog\s*\.\s*)?"?(default|C)"?`), ""},
-	{regexp.MustCompile(`(?i)::\s*(pg_catalog\s*\.\s*)?(regclass|regproc|regprocedure|regnamespace|oid|xid)\b(\[\])?`), "::BIGINT$3"},
-	{regexp.MustCompile(`(?i)::\s*(pg_catalog\s*\.\s*)?(regtype|name|"char"|text|cstring)(\[\])?`), "::VARCHAR$3"},
-	{regexp.MustCompile(`(?i)\bAS\s+(regclass|oid)\s*\)`), "AS BIGINT)"},
-	{regexp.MustCompile(`(?i)\bjson_build_object\(`), "json_object("},
-	{regexp.MustCompile(`(?i)::\s*pg_catalog\s*\.\s*`), "::"},
-	{regexp.MustCompile(`(?i)\b(?:pg_catalog|information_schema)\s*\.\s*([a-z_0-9]+)\s*\(`), "$1("},
-	{regexp.MustCompile(`(?i)\b(?:pg_catalog\s*\.\s*)?(pg_(?:class|namespace|attribute|type|database|roles|user|am|description|attrdef|index|constraint|proc|inherits|policy|statistic_ext|publication|publication_rel|publication_namespace|auth_members|settings|trigger|rewrite|collation|enum|range|tablespace|foreign_server|foreign_table|depend|sequence|matviews|tables|views|shdescription|extension|stat_user_tables))\b([^(]|$)`), "pgc.$1$2"},
-	{regexp.MustCompile(`(?i)\binformation_schema\s*\.\s*(tables|columns|schemata|views)\b`), "pgi.$1"},
+// A definition is one statement of catalogSQL.
+type definition struct {
+	kind, text string   // TABLE, VIEW or MACRO
+	uses       []string // other definitions
 }
 
-// translate writes a question to the catalog as DuckDB reads it, and answers others as
-// they are.
-func (c *conn) translate(ctx context.Context, text string) (string, error) {
-	catalog := false
-	text = sql.OutsideStrings(text, func(text string) string {
-		text = asksDatabase.ReplaceAllString(text, "'lake'")
-		text = asksVersion.ReplaceAllString(text, "'PostgreSQL "+serverVersion+" (Weir)'")
-		catalog = asksCatalog.MatchString(text)
-		if catalog {
-			for _, s := range spelling {
-				text = s.from.ReplaceAllString(text, s.to)
-			}
-		}
-		return text
-	})
-	if catalog {
-		return text, c.fill(ctx)
+// definitions returns those of catalogSQL by their names, such as pgc.pg_class.
+var definitions = sync.OnceValue(func() map[string]definition {
+	all := map[string]definition{}
+	for _, text := range sql.Split(catalogSQL) {
+		names := mentioned(text)
+		all[names[0]] = definition{strings.Fields(text)[1], text, names[1:]}
 	}
-	return text, nil
+	return all
+})
+
+// mentioned returns the names in a text that are in the schemas of catalogSQL.
+func mentioned(text string) (names []string) {
+	toks := syntax.Lex(text, syntax.DuckDB)
+	for i, t := range toks {
+		if (t.Is("pgc") || t.Is("pgi")) && toks[i+1].Is(".") {
+			names = append(names, t.Text+"."+toks[i+2].Text)
+		}
+	}
+	return names
 }
 
-// fill writes what the lake has into the catalog.
-func (c *conn) fill(ctx context.Context) error {
-	tables, err := c.sql.Tables(ctx)
+// A systemCatalog is PostgreSQL's catalog in a session's DuckDB. Each object is created when a statement first needs it.
+type systemCatalog struct {
+	sql     *sql.Session
+	created map[string]bool
+	rows    map[string]string // what the tables were last filled with
+}
+
+// prepare creates the objects that a statement uses. With fill it also brings their rows up to date.
+func (c *systemCatalog) prepare(ctx context.Context, text string, settings *settings, fill bool) error {
+	if c.created == nil {
+		if err := c.sql.Declare(ctx, "CREATE SCHEMA IF NOT EXISTS pgc; CREATE SCHEMA IF NOT EXISTS pgi"); err != nil {
+			return err
+		}
+		c.created, c.rows = map[string]bool{}, map[string]string{}
+	}
+	used := map[string]bool{}
+	if err := c.create(ctx, mentioned(text), used); err != nil || !fill {
+		return err
+	}
+	rows := map[string][]string{}
+	for _, name := range settings.names() {
+		value, _ := settings.get(name)
+		rows["pgc.settings"] = append(rows["pgc.settings"], "("+quote(name)+", "+quote(value)+")")
+	}
+	if used["pgc.spaces"] || used["pgc.classes"] || used["pgc.columns"] {
+		if err := c.addContents(ctx, rows); err != nil {
+			return err
+		}
+	}
+	for _, table := range []string{"pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns"} {
+		text := "DELETE FROM " + table
+		if len(rows[table]) > 0 {
+			text += "; INSERT INTO " + table + " VALUES " + strings.Join(rows[table], ", ")
+		}
+		if !used[table] || c.rows[table] == text {
+			continue
+		}
+		delete(c.rows, table)
+		if err := c.sql.Declare(ctx, text); err != nil {
+			return err
+		}
+		c.rows[table] = text
+	}
+	return nil
+}
+
+// create makes some objects and those that they depend on, and adds all of them to used.
+func (c *systemCatalog) create(ctx context.Context, names []string, used map[string]bool) error {
+	for _, name := range names {
+		d, ok := definitions()[name]
+		if !ok || used[name] {
+			continue
+		}
+		used[name] = true
+		if err := c.create(ctx, d.uses, used); err != nil {
+			return err
+		}
+		if c.created[name] {
+			continue
+		}
+		if err := c.sql.Declare(context.WithoutCancel(ctx), d.text); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		c.created[name] = true
+	}
+	return nil
+}
+
+// addContents adds the rows that describe the lake.
+func (c *systemCatalog) addContents(ctx context.Context, rows map[string][]string) error {
+	schemas, tables, err := c.sql.Contents(ctx)
 	if err != nil {
 		return err
 	}
-	if !c.catalog {
-		if err := c.sql.Declare(ctx, catalogTables); err != nil {
-			return err
-		}
-		c.catalog = true
+	add := func(table, format string, values ...any) {
+		rows[table] = append(rows[table], fmt.Sprintf(format, values...))
 	}
-	var spaces, classes, columns []string
-	seen := map[string]bool{}
+	schemas = append(slices.DeleteFunc(schemas, func(s string) bool { return s == catalog.Default }), "main")
+	taken := map[uint32]bool{}
 	for _, t := range tables {
-		if !seen[t.Schema] {
-			seen[t.Schema] = true
-			spaces = append(spaces, fmt.Sprintf("(%d, %s)", number(t.Schema), quote(t.Schema)))
-		}
+		schemas = append(schemas, t.Schema)
 		id := number(t.Schema + "\x00" + t.Name)
-		classes = append(classes, fmt.Sprintf("(%d, %s, %d, %d, %d, %s)", id, quote(t.Name), number(t.Schema), len(t.Columns), t.Bytes, quote(t.View)))
+		for taken[id] {
+			id++
+		}
+		taken[id] = true
+		add("pgc.classes", "(%d, %s, %d, %s, %d, %d, %s, %s, %t, %t, %t)", id, quote(t.Name), number(t.Schema), quote(t.Schema), len(t.Columns), t.Bytes,
+			quote(t.View), quote(t.Comment), strings.EqualFold(t.Schema, c.sql.Within()), t.MaySelect, t.MayModify)
 		for i, col := range t.Columns {
-			columns = append(columns, fmt.Sprintf("(%d, %s, %d, %d, %t, %s)", id, quote(col.Name), i+1, oidOf(kindOf(col.Type)), !col.Null, quote(col.Type)))
+			add("pgc.columns", "(%d, %s, %d, %d, %d, %t, %s)", id, quote(col.Name), i+1, oidOf(col.Type), modifierOf(col.Type), !col.Null, quote(col.Comment))
 		}
 	}
-	var text strings.Builder
-	for _, part := range []struct {
-		into string
-		rows []string
-	}{{"pgc.spaces", spaces}, {"pgc.classes", classes}, {"pgc.columns", columns}} {
-		fmt.Fprintf(&text, "DELETE FROM %s;", part.into)
-		if len(part.rows) > 0 {
-			fmt.Fprintf(&text, "INSERT INTO %s VALUES %s;", part.into, strings.Join(part.rows, ", "))
-		}
+	slices.Sort(schemas)
+	for _, name := range slices.Compact(schemas) {
+		add("pgc.spaces", "(%d, %s)", number(name), quote(name))
 	}
-	return c.sql.Declare(ctx, text.String())
+	return nil
 }
-
-// kindOf is a type as results name it.
-func kindOf(of string) string { return strings.ReplaceAll(of, ", ", ",") }
 
 // number is the id of a name, the same on every connection.
 func number(name string) uint32 {
@@ -112,6 +155,4 @@ func number(name string) uint32 {
 	return h.Sum32()>>2 + 20_000
 }
 
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-
-var _ = sql.Table{}
+func quote(s string) string { return syntax.QuoteString(s, syntax.DuckDB) }

@@ -140,7 +140,7 @@ func TestServerRefuses(t *testing.T) {
 	if got := ask[int32](t, c, "select a from t"); !slices.Equal(got, []int32{1}) {
 		t.Errorf("%v", got)
 	}
-	refused("/* all */ delete from templates", "25001", "DELETE commits by itself")
+	refused("/* all */ vacuum templates", "25001", "VACUUM statement cannot be rolled back")
 	refused("select 1", "25P02", "the transaction has failed")
 	refused("delete from t", "25P02", "the transaction has failed")
 	if _, err := c.Exec(t.Context(), "rollback"); err != nil {
@@ -213,7 +213,7 @@ func TestCopy(t *testing.T) {
 			t.Errorf("%s: %v, %v\n%q, want\n%q", tt.text, tag, err, out.String(), tt.want)
 		}
 	}
-	if _, err := c.PgConn().CopyTo(t.Context(), &strings.Builder{}, "copy a.t to stdout (format binary)"); err == nil || !strings.Contains(err.Error(), "not format binary") {
+	if _, err := c.PgConn().CopyTo(t.Context(), &strings.Builder{}, "copy a.t to stdout (format parquet)"); err == nil || !strings.Contains(err.Error(), "not format parquet") {
 		t.Errorf("%v", err)
 	}
 }

@@ -2,9 +2,9 @@
 // Python, BI programs. It speaks their protocol, version 3, and answers what they ask of
 // the catalog.
 //
-// Each connection has a session of its own. A transaction of the client reads the newest
-// versions statement by statement; what writes commits by itself and is refused inside
-// one.
+// Each connection has a session of its own. A statement passes through rewrite.go, which
+// translates what is specific to PostgreSQL, and params.go, which types its parameters.
+// Describe and Execute share that path, so they agree.
 //
 // Concurrency: connections are independent. Durability: that of package sql.
 package pgwire
@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Server answers connections.
@@ -108,6 +109,8 @@ type coded struct {
 
 func fault(code string, err error) error { return coded{code, err} }
 
+func faultf(code, format string, args ...any) error { return coded{code, fmt.Errorf(format, args...)} }
+
 // duckCodes are PostgreSQL's codes for the kinds of DuckDB's errors.
 var duckCodes = map[duckdb.ErrorType]string{
 	duckdb.ErrorTypeParser: "42601", duckdb.ErrorTypeBinder: "42703", duckdb.ErrorTypeCatalog: "42883", duckdb.ErrorTypeConversion: "22P02",
@@ -127,7 +130,19 @@ func codeOf(err error) string {
 	if errors.As(err, new(*sql.TransactionError)) {
 		return "25001"
 	}
-	if errors.As(err, new(*deltalake.ConflictError)) {
+	if errors.Is(err, sql.ErrReadOnly) {
+		return "25006"
+	}
+	if errors.Is(err, sql.ErrNoSavepoint) {
+		return "3B001"
+	}
+	if errors.As(err, new(*syntax.Error)) {
+		return "42601"
+	}
+	if errors.As(err, new(*deltalake.ConstraintError)) {
+		return "23514"
+	}
+	if errors.Is(err, sql.ErrSerialization) || errors.As(err, new(*deltalake.ConflictError)) {
 		return "40001"
 	}
 	if errors.As(err, new(*catalog.InUseError)) {

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/syntax"
@@ -23,6 +26,9 @@ var defaults = map[string]string{
 	"server_version": serverVersion, "server_encoding": "UTF8", "client_encoding": "UTF8", "datestyle": "ISO, MDY", "intervalstyle": "postgres",
 	"integer_datetimes": "on", "standard_conforming_strings": "on", "timezone": "UTC", "max_identifier_length": "63", "bytea_output": "hex",
 	"transaction_isolation": "read committed", "default_transaction_isolation": "read committed",
+	"server_version_num": "160000", "application_name": "", "statement_timeout": "0", "lock_timeout": "0", "extra_float_digits": "1",
+	"jit": "off", "max_index_keys": "32", "lc_collate": "C", "lc_ctype": "C", "is_superuser": "off", "in_hot_standby": "off",
+	"default_table_access_method": "delta", "default_tablespace": "", "client_min_messages": "notice",
 	"transaction_read_only": "off", "default_transaction_read_only": "off",
 }
 
@@ -33,8 +39,10 @@ var fixed = map[string]*regexp.Regexp{
 	"intervalstyle":               regexp.MustCompile(`^postgres$`),
 	"standard_conforming_strings": regexp.MustCompile(`^(on|true|yes|1)$`),
 	"bytea_output":                regexp.MustCompile(`^hex$`),
-	"timezone":                    regexp.MustCompile(`^(local|(etc/)?(utc|uct|gmt|zulu|z)?([+-]?0+(:00)?)?)$`),
 }
+
+// utc matches the spellings of the default time zone.
+var utc = regexp.MustCompile(`^(local|(etc/)?(utc|uct|gmt|zulu|z)?([+-]?0+(:00)?)?)$`)
 
 // harmless matches the settings that change neither a result nor what is written. They concern PostgreSQL's planner,
 // locks, logs and connections. Floating-point numbers always have all their digits.
@@ -44,14 +52,15 @@ var harmless = regexp.MustCompile(`^(application_name|fallback_application_name|
 	`check_function_bodies|escape_string_warning|xmloption|ssl_renegotiation_limit|(default_)?transaction_deferrable)$`)
 
 var (
-	setStatement = regexp.MustCompile(`(?is)^SET\s+(?:(SESSION|LOCAL)\s+)?(?:(TIME\s+ZONE|SCHEMA|NAMES)\s+|"?([\w.]+)"?\s*(?:=|\sTO\b))\s*(.*)$`)
+	setStatement = regexp.MustCompile(`(?is)^SET\s+(?:(SESSION|LOCAL)\s+)?(?:(TIME\s+ZONE|SCHEMA|NAMES)\s+|["']?([\w.]+)["']?\s*(?:=|\sTO\b))\s*(.*)$`)
 	setModes     = regexp.MustCompile(`(?is)^SET\s+(?:LOCAL\s+)?(SESSION\s+CHARACTERISTICS\s+AS\s+)?TRANSACTION\s+(.*)$`)
-	modeWords    = regexp.MustCompile(`(?i)ISOLATION\s+LEVEL\s+(SERIALIZABLE|REPEATABLE\s+READ|READ\s+(?:UN)?COMMITTED)|READ\s+(ONLY|WRITE)|\bSNAPSHOT\b`)
+	sparkSetting = regexp.MustCompile(`^(spark|hive)(\.\w+)+$`)
 	timeoutValue = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*(us|ms|s|min|h|d|)$`)
 )
 
-// spelledOut are the settings that SET has words for.
-var spelledOut = map[string]string{"time zone": "timezone", "schema": "search_path", "names": "client_encoding"}
+// spelledOut are other names of settings.
+var spelledOut = map[string]string{"time zone": "timezone", "schema": "search_path", "names": "client_encoding",
+	"transaction isolation level": "transaction_isolation", "sql.dialect": "dialect"}
 
 // timeUnits are PostgreSQL's.
 var timeUnits = map[string]time.Duration{"": time.Millisecond, "us": time.Microsecond, "ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
@@ -62,23 +71,53 @@ type settings struct {
 	initial map[string]string // as the client connected with them
 	values  map[string]string // that differ from the defaults
 	outside map[string]string // values that hold again when the transaction ends
+	before  map[string]string // values at BEGIN, which a rollback restores
+	heard   map[string]string // what the client was told last
+
+	user, serverDialect string
+	grammar             syntax.Dialect
+	zone                *time.Location
 }
 
-func newSettings(s *sql.Session) *settings {
-	return &settings{sql: s, initial: map[string]string{}, values: map[string]string{}, outside: map[string]string{}}
+func newSettings(s *sql.Session, user, dialect string) *settings {
+	return &settings{
+		sql: s, user: user, serverDialect: cmp.Or(dialect, sql.Dialects[0]), zone: time.UTC,
+		initial: map[string]string{}, values: map[string]string{}, outside: map[string]string{}, heard: map[string]string{},
+	}
+}
+
+// report tells the client of changes to the settings that drivers follow.
+func (s *settings) report(send func(pgproto3.BackendMessage)) {
+	for _, name := range told {
+		if value, _ := s.get(strings.ToLower(name)); value != s.heard[name] {
+			s.heard[name] = value
+			send(&pgproto3.ParameterStatus{Name: name, Value: value})
+		}
+	}
+}
+
+func (s *settings) dialect() string { return cmp.Or(s.values["dialect"], s.serverDialect) }
+
+// names returns those of all settings that have a value, in order.
+func (s *settings) names() []string {
+	names := slices.AppendSeq([]string{"dialect", "search_path", "session_authorization"}, maps.Keys(defaults))
+	names = slices.AppendSeq(names, maps.Keys(s.values))
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func plainWords(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), " ")) }
 
 // get returns a setting's value.
 func (s *settings) get(name string) (value string, ok bool) {
+	name = cmp.Or(spelledOut[name], name)
 	switch name {
 	case "search_path":
 		return s.sql.Within(), true
-	case "transaction isolation level":
-		name = "transaction_isolation"
-	case "time zone":
-		name = "timezone"
+	case "dialect":
+		return s.dialect(), true
+	case "session_authorization":
+		return s.user, true
 	}
 	if value, ok = s.values[name]; !ok && strings.HasPrefix(name, "transaction_") {
 		value, ok = s.values["default_"+name]
@@ -89,25 +128,63 @@ func (s *settings) get(name string) (value string, ok bool) {
 	return value, ok
 }
 
-// readOnly tells whether statements that write are refused.
-func (s *settings) readOnly() bool {
-	value, _ := s.get("transaction_read_only")
-	return value == "on"
+// modes returns those of the current transaction or statement.
+func (s *settings) modes() sql.Modes {
+	isolation, _ := s.get("transaction_isolation")
+	readOnly, _ := s.get("transaction_read_only")
+	return sql.Modes{Isolation: isolation, ReadOnly: readOnly == "on"}
 }
 
-// repeatable tells whether a transaction sees one version of each table.
-func (s *settings) repeatable() bool {
-	value, _ := s.get("transaction_isolation")
-	return value == "repeatable read" || value == "serializable"
+// setZone changes the time zone, and returns its name. Offsets are refused, because PostgreSQL and DuckDB read their
+// signs differently.
+func (s *settings) setZone(ctx context.Context, name string) (string, error) {
+	if utc.MatchString(strings.ToLower(name)) {
+		name = "UTC"
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return "", faultf("22023", "%s is not a time zone that this server knows: use a name such as 'Europe/Oslo'", name)
+	}
+	if err := s.sql.SetTimeZone(ctx, name); err != nil {
+		return "", fault("22023", err)
+	}
+	s.zone = zone
+	return name, nil
+}
+
+// setSpark leaves one of Spark's settings to the session.
+func (s *settings) setSpark(ctx context.Context, name, value string) error {
+	text := "RESET " + name
+	if value != "" {
+		text = "SET " + name + " = " + syntax.QuoteString(value, s.grammar)
+	}
+	if err := s.sql.Run(ctx, text, &sql.Cursor{}); err != nil {
+		return fault("42704", err)
+	}
+	return nil
 }
 
 // set gives a setting a value; "" is its default.
-func (s *settings) set(ctx context.Context, name, value string) error {
+func (s *settings) set(ctx context.Context, name, value string) (err error) {
+	name = cmp.Or(spelledOut[name], name)
 	word := plainWords(strings.Trim(value, `'"`))
 	switch short := strings.TrimPrefix(name, "default_"); {
 	case name == "search_path":
 		if err := s.sql.UseFirst(ctx, value); err != nil {
 			return fault("3F000", err)
+		}
+	case name == "dialect":
+		if s.grammar, err = s.sql.SetDialect(cmp.Or(word, s.serverDialect)); err != nil {
+			return fault("22023", err)
+		}
+	case name == "timezone":
+		if word, err = s.setZone(ctx, strings.Trim(value, `'"`)); err != nil {
+			return err
+		}
+	case sparkSetting.MatchString(name):
+		word = strings.Trim(value, `'"`)
+		if err := s.setSpark(ctx, name, word); err != nil {
+			return err
 		}
 	case name == "statement_timeout":
 		m := timeoutValue.FindStringSubmatch(word)
@@ -137,11 +214,7 @@ func (s *settings) set(ctx context.Context, name, value string) error {
 		if fixed[name].MatchString(word) {
 			return nil
 		}
-		cure := "remove the setting from the client"
-		if name == "timezone" {
-			cure = "convert values with AT TIME ZONE"
-		}
-		return fault("0A000", fmt.Errorf("this server always uses %s = '%s' and cannot change it to %s: %s", name, defaults[name], value, cure))
+		return faultf("0A000", "this server always uses %s = '%s' and cannot change it to %s: remove the setting from the client", name, defaults[name], value)
 	case !harmless.MatchString(name):
 		return unknownSetting(name)
 	}
@@ -155,11 +228,20 @@ func (s *settings) set(ctx context.Context, name, value string) error {
 }
 
 func unknownSetting(name string) error {
-	cure := "remove it"
-	if name == "spark.sql.sources.partitionoverwritemode" {
-		cure = "to replace only the partitions that get new rows, write INSERT OVERWRITE t PARTITION (column) SELECT …"
+	return faultf("42704", "this server does not have the setting %s, or cannot change it: remove it", name)
+}
+
+// assign is SET, or SET LOCAL, which outside of a transaction only checks the value.
+func (s *settings) assign(ctx context.Context, name, value string, local bool) error {
+	name = cmp.Or(spelledOut[name], name)
+	if !local && !strings.HasPrefix(name, "transaction_") {
+		delete(s.outside, name)
+		return s.set(ctx, name, value)
 	}
-	return fault("42704", fmt.Errorf("this server does not have the setting %s: %s", name, cure))
+	if err := s.setLocal(ctx, name, value); err != nil || s.sql.Transaction().Open() {
+		return err
+	}
+	return s.endTransaction(ctx, true)
 }
 
 // setLocal is set until the transaction ends.
@@ -175,8 +257,21 @@ func (s *settings) setLocal(ctx context.Context, name, value string) error {
 	return err
 }
 
-// endTransaction takes back what was set for a transaction.
-func (s *settings) endTransaction(ctx context.Context) error {
+// beginTransaction notes the values for a rollback.
+func (s *settings) beginTransaction() {
+	s.values["search_path"] = s.sql.Within()
+	s.before = maps.Clone(s.values)
+}
+
+// endTransaction takes back what was set for a transaction, and after a rollback all that was set in it.
+func (s *settings) endTransaction(ctx context.Context, committed bool) error {
+	if !committed {
+		for _, name := range slices.AppendSeq(s.names(), maps.Keys(s.before)) {
+			if _, local := s.outside[name]; local || s.values[name] != s.before[name] {
+				s.outside[name] = s.before[name]
+			}
+		}
+	}
 	var errs []error
 	for name, value := range s.outside {
 		errs = append(errs, s.set(ctx, name, value))
@@ -186,23 +281,14 @@ func (s *settings) endTransaction(ctx context.Context) error {
 }
 
 // setModes takes the isolation level and the access mode of a transaction, or with the prefix default_ of all.
-func (s *settings) setModes(ctx context.Context, prefix, modes string) error {
-	set := s.setLocal
-	if prefix != "" {
-		set = s.set
+func (s *settings) setModes(ctx context.Context, prefix string, modes *syntax.Control) (err error) {
+	if modes.Isolation != "" {
+		err = s.assign(ctx, prefix+"transaction_isolation", modes.Isolation, false)
 	}
-	for _, m := range modeWords.FindAllStringSubmatch(modes, -1) {
-		err := fault("0A000", errors.New("this server cannot share a snapshot between connections: use VERSION AS OF"))
-		if m[1] != "" {
-			err = set(ctx, prefix+"transaction_isolation", m[1])
-		} else if m[2] != "" {
-			err = set(ctx, prefix+"transaction_read_only", strconv.FormatBool(strings.EqualFold(m[2], "only")))
-		}
-		if err != nil {
-			return err
-		}
+	if modes.Access != "" && err == nil {
+		err = s.assign(ctx, prefix+"transaction_read_only", strconv.FormatBool(modes.Access == "read only"), false)
 	}
-	return nil
+	return err
 }
 
 // run runs a SET, a RESET or a DISCARD.
@@ -222,10 +308,15 @@ func (s *settings) run(ctx context.Context, text string) error {
 	} else if strings.HasPrefix(words, "discard ") || words == "set session authorization default" || strings.HasPrefix(words, "set constraints ") {
 		return nil // there are no cached plans, sequences, other roles or deferred constraints
 	}
-	if m := setModes.FindStringSubmatch(text); m != nil && m[1] != "" {
-		return s.setModes(ctx, "default_", m[2])
-	} else if m != nil {
-		return s.setModes(ctx, "", m[2])
+	if m := setModes.FindStringSubmatch(text); m != nil {
+		modes, err := syntax.ParseControl("BEGIN " + m[2])
+		if err != nil {
+			return faultf("0A000", "SET TRANSACTION takes ISOLATION LEVEL, READ ONLY and READ WRITE, not %s", m[2])
+		}
+		if m[1] != "" {
+			return s.setModes(ctx, "default_", modes)
+		}
+		return s.setModes(ctx, "", modes)
 	}
 	m := setStatement.FindStringSubmatch(text)
 	if m == nil {
@@ -235,10 +326,7 @@ func (s *settings) run(ctx context.Context, text string) error {
 	if strings.EqualFold(value, "default") {
 		value = s.initial[name]
 	}
-	if strings.EqualFold(m[1], "local") || strings.HasPrefix(name, "transaction_") {
-		return s.setLocal(ctx, name, value)
-	}
-	return s.set(ctx, name, value)
+	return s.assign(ctx, name, value, strings.EqualFold(m[1], "local"))
 }
 
 // commandOption is a setting in the parameter options, which is what PGOPTIONS sends.
@@ -247,19 +335,23 @@ var commandOption = regexp.MustCompile(`(?:^|\s)(?:-c\s*|--)([\w.-]+)=((?:\\.|\S
 // start takes the settings that a client connects with. Drivers send their machine's time zone and encoding unasked,
 // and are told the real values in return. So those give a warning, where others end the connection.
 func (s *settings) start(ctx context.Context, parameters map[string]string) (warnings []error, err error) {
-	given := map[string]string{}
+	given := map[string]string{"dialect": ""}
 	for name, value := range parameters {
 		if !slices.Contains([]string{"user", "database", "options"}, name) && !strings.HasPrefix(name, "_pq_.") {
 			given[strings.ToLower(name)] = value
 		}
 	}
+	if zone := given["timezone"]; !utc.MatchString(strings.ToLower(zone)) {
+		warnings = append(warnings, fmt.Errorf("the time zone is UTC, not the client's %[1]s: SET TIME ZONE '%[1]s' changes it", zone))
+	}
+	delete(given, "timezone")
 	for _, m := range commandOption.FindAllStringSubmatch(parameters["options"], -1) {
 		given[strings.ToLower(strings.ReplaceAll(m[1], "-", "_"))] = strings.ReplaceAll(m[2], `\ `, " ")
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		switch err := s.set(ctx, name, given[name]); {
 		case err == nil:
-			s.initial[name] = given[name]
+			s.initial[cmp.Or(spelledOut[name], name)] = given[name]
 		case fixed[name] != nil:
 			warnings = append(warnings, err)
 		default:

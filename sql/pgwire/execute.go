@@ -1,0 +1,182 @@
+package pgwire
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+var errFailed = faultf("25P02", "the transaction has failed: end it first")
+
+// query runs the statements of a simple query.
+func (c *conn) query(ctx context.Context, text string) error {
+	grammar := c.settings.grammar
+	all := syntax.Split(text, grammar)
+	if len(all) == 0 {
+		c.Send(&pgproto3.EmptyQueryResponse{})
+	}
+	for len(all) > 0 {
+		st := c.newStatement(all[0].Of(text))
+		st.simple = true
+		if err := c.execute(ctx, &portal{of: st}, 0); err != nil {
+			return err
+		}
+		if grammar == c.settings.grammar {
+			all = all[1:]
+			continue
+		}
+		text, grammar = text[all[0].To:], c.settings.grammar // strings end elsewhere in the new dialect
+		all = syntax.Split(text, grammar)
+	}
+	return nil
+}
+
+// execute runs a portal, or continues it. A positive limit bounds the rows that it sends.
+func (c *conn) execute(ctx context.Context, p *portal, limit int64) error {
+	if p.of.text == "" {
+		c.Send(&pgproto3.EmptyQueryResponse{})
+		return nil
+	}
+	out, command := &answer{c: c, of: p.of, formats: p.formats}, p.of.command
+	control, err := syntax.ParseControl(p.of.text)
+	if err != nil {
+		return err
+	}
+	c.sql.Transaction().Modes = c.settings.modes()
+	err = c.during(ctx, func(ctx context.Context) (err error) {
+		switch {
+		case control != nil:
+			command, err = c.control(ctx, control)
+			return err
+		case c.failed:
+			return errFailed
+		case sql.HasResult(command):
+			return c.read(ctx, p, limit, out)
+		case p.rows != nil:
+			return faultf("55000", "the portal has been executed: bind the statement again")
+		}
+		p.rows = &sql.Cursor{}
+		return c.command(ctx, p, out)
+	})
+	switch {
+	case err != nil:
+		return err
+	case p.rows != nil && p.rows.More():
+		c.Send(&pgproto3.PortalSuspended{})
+	default:
+		out.complete(command)
+	}
+	return nil
+}
+
+// read sends rows of a statement that has a result.
+func (c *conn) read(ctx context.Context, p *portal, limit int64, out *answer) (err error) {
+	r := request{text: p.of.text, params: p.params}
+	if p.rows == nil && limit <= 0 {
+		err = c.run(ctx, r, out)
+		p.rows = &sql.Cursor{Cols: out.cols}
+		return err
+	}
+	if p.rows == nil {
+		if p.rows, err = c.open(ctx, r); err != nil {
+			return err
+		}
+	}
+	if limit <= 0 {
+		limit = math.MaxInt64
+	}
+	return out.page(ctx, p.rows, limit)
+}
+
+// command runs a statement that is neither a query nor about the transaction.
+func (c *conn) command(ctx context.Context, p *portal, out *answer) error {
+	st := p.of
+	switch st.command {
+	case "SET", "RESET", "DISCARD":
+		return c.settings.run(ctx, st.text)
+	case "LISTEN", "NOTIFY":
+		return faultf("0A000", "this server sends no notifications: poll the table, or follow it with weir table follow")
+	case "UNLISTEN":
+		return nil
+	case "CLOSE", "DEALLOCATE":
+		return c.release(ctx, st)
+	case "DECLARE":
+		return c.declare(ctx, st.text, p.params)
+	case "FETCH", "MOVE":
+		return c.fetch(ctx, st, out)
+	case "COPY":
+		if !syntax.Lex(st.text, syntax.DuckDB)[1].Is("into") {
+			return c.copy(ctx, st.text, p, out)
+		}
+	}
+	return c.run(ctx, request{text: st.text, params: p.params}, out)
+}
+
+// run lets the session run a statement.
+func (c *conn) run(ctx context.Context, r request, out sql.Output) error {
+	return c.translated(ctx, r, func(r request) error {
+		if r.catalog {
+			out = catalogOutput{out, r}
+		}
+		text, args := r.bound()
+		return c.sql.RunWith(ctx, text, args, out)
+	})
+}
+
+// open runs a query and keeps its rows.
+func (c *conn) open(ctx context.Context, r request) (*sql.Cursor, error) {
+	if d := c.settings.grammar; !r.native && (!sql.HasResult(sql.Command(r.text, d)) || len(syntax.Split(r.text, d)) != 1) {
+		return nil, faultf("42601", "expected a query, found %.40q", r.text)
+	}
+	rows := &sql.Cursor{}
+	if err := c.run(ctx, r, rows); err != nil {
+		return nil, errors.Join(err, rows.Close(ctx))
+	}
+	return rows, nil
+}
+
+// control runs a statement about the transaction, and returns its command tag.
+func (c *conn) control(ctx context.Context, n *syntax.Control) (tag string, err error) {
+	tx := c.sql.Transaction()
+	switch {
+	case n.Action == "COMMIT" && !c.failed:
+		return "COMMIT", c.endTransaction(ctx, true)
+	case n.Action == "COMMIT", n.Action == "ROLLBACK":
+		return "ROLLBACK", c.endTransaction(ctx, false)
+	case n.Action != "BEGIN" && !tx.Open():
+		return "", faultf("25P01", "%s needs a transaction: BEGIN starts one", n.Action)
+	case n.Action == "ROLLBACK TO":
+		c.failed = false
+		return "ROLLBACK", tx.RollbackTo(ctx, n.Savepoint)
+	case c.failed:
+		return "", errFailed
+	case n.Action == "SAVEPOINT":
+		tx.Savepoint(n.Savepoint)
+		return n.Action, nil
+	case n.Action == "RELEASE":
+		return n.Action, tx.Release(n.Savepoint)
+	case !tx.Open():
+		tx.Begin()
+		c.settings.beginTransaction()
+	}
+	return n.Action, c.settings.setModes(ctx, "", n)
+}
+
+func (c *conn) endTransaction(ctx context.Context, commit bool) (err error) {
+	tx := c.sql.Transaction()
+	switch {
+	case !tx.Open():
+		return nil
+	case commit:
+		_, err = tx.Commit(ctx)
+	default:
+		err = tx.Rollback(ctx)
+	}
+	c.failed, ctx = false, context.WithoutCancel(ctx)
+	return errors.Join(err, c.settings.endTransaction(ctx, commit && err == nil), c.closePortals(ctx, func(p *portal) bool { return !p.hold }))
+}

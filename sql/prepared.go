@@ -1,0 +1,121 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// queryVerbs begin the statements that DuckDB also takes as a subquery.
+var queryVerbs = []string{"SELECT", "WITH", "FROM", "VALUES", "TABLE", "PIVOT", "UNPIVOT", "SUMMARIZE"}
+
+// Command returns the verb of a statement, which for one that writes may follow WITH. That of a query is SELECT.
+func Command(text string, d syntax.Dialect) string {
+	verb := syntax.Verb(text)
+	if verb == "WITH" || verb == "FROM" {
+		switch statement, _ := syntax.Parse(text, d); statement.(type) {
+		case nil, *syntax.Query, *syntax.Raw:
+		case *syntax.Update:
+			return "UPDATE"
+		case *syntax.Delete:
+			return "DELETE"
+		case *syntax.Merge:
+			return "MERGE"
+		default:
+			return "INSERT"
+		}
+	}
+	if slices.Contains(queryVerbs, verb) {
+		return "SELECT"
+	}
+	return verb
+}
+
+// HasResult reports whether the statements of a Command answer with rows. None of them changes the lake.
+func HasResult(command string) bool {
+	return slices.Contains([]string{"SELECT", "SHOW", "DESCRIBE", "DESC", "EXPLAIN", "PRAGMA", "CALL"}, command)
+}
+
+// Describe returns the columns that RunWith would answer one statement with, and none if it has no result. It takes
+// the same path as RunWith, but computes no rows of a query.
+func (s *Session) Describe(ctx context.Context, text string, args map[string]any) ([]Column, error) {
+	all, command := syntax.Split(text, s.grammar()), Command(text, s.grammar())
+	switch {
+	case len(all) != 1 || !HasResult(command):
+		return nil, nil
+	case command == "EXPLAIN": // ANALYZE would run the query
+		return []Column{{"explain_key", "VARCHAR"}, {"explain_value", "VARCHAR"}}, nil
+	}
+	if err := s.lookAgain(ctx); err != nil {
+		return nil, err
+	}
+	s.args = args
+	p := &probe{}
+	err := s.statement(ctx, text, all[0], p)
+	return p.cols, err
+}
+
+// lookAgain forgets what the last statement saw, for work that is not part of the query history.
+func (s *Session) lookAgain(ctx context.Context) error {
+	s.read, s.scans = 0, nil
+	s.lake.begin()
+	s.declared.begin()
+	return errors.Join(s.renewed(ctx), s.loader.forget(ctx))
+}
+
+// A taker is an Output that handles a query itself, instead of getting all its rows. take returns their number.
+type taker interface {
+	take(ctx context.Context, s *Session, q query, cols []Column) (int64, error)
+}
+
+// A probe takes only the columns of a result.
+type probe struct{ shape }
+
+func (p *probe) take(_ context.Context, _ *Session, _ query, cols []Column) (int64, error) {
+	return 0, p.Columns(cols)
+}
+
+// answer gives the result of a query to out.
+func (s *Session) answer(ctx context.Context, q query, out Output) error {
+	inner, history := out, &Statement{}
+	if staged, ok := inner.(*stagedOutput); ok {
+		inner = staged.Output
+	}
+	if c, ok := inner.(*counted); ok {
+		inner, history = c.Output, c.of
+	}
+	t, ok := inner.(taker)
+	if !ok || !slices.Contains(queryVerbs, syntax.Verb(q.text)) {
+		return s.stream(ctx, q, out)
+	}
+	cols, err := s.resultColumns(ctx, q)
+	if err != nil {
+		return withoutLine(err)
+	}
+	history.Rows, err = t.take(ctx, s, q, cols)
+	return err
+}
+
+// renamed matches the name that a subquery gives to a column whose name is taken.
+var renamed = regexp.MustCompile(`[_:]\d+$`)
+
+// resultColumns returns the columns of a query without computing its rows.
+func (s *Session) resultColumns(ctx context.Context, q query) ([]Column, error) {
+	r := &shape{}
+	if err := s.stream(ctx, query{"SELECT * FROM (" + q.text + "\n) LIMIT 0", q.args}, r); err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(r.cols, func(c Column) bool { return renamed.MatchString(c.Name) }) {
+		return r.cols, nil
+	}
+	names := &Cursor{}
+	if s.stream(ctx, query{"DESCRIBE " + q.text, q.args}, names) == nil && len(names.page) == len(r.cols) { // not every query can follow DESCRIBE
+		for i, row := range names.page {
+			r.cols[i].Name, _ = row[0].(string)
+		}
+	}
+	return r.cols, nil
+}
