@@ -130,7 +130,7 @@ func (c *compiler) statement(statement syntax.Statement) {
 	case *syntax.DeclareTable:
 		c.declare(s)
 	case *syntax.CreateTable:
-		if s.Like == nil || s.Using.Name != "" || s.PartitionBy != nil || s.ClusterBy != nil || s.Location != nil || s.Properties != nil {
+		if s.Like == nil || s.Using.Name != "" || s.PartitionBy != nil || s.ClusterBy != nil || s.Location != nil || s.Properties != nil || s.Options != nil {
 			c.refuse(s, "a table of a job needs WITH ('connector' = ..); for a table in the lake that holds the result of a query, write CREATE MATERIALIZED VIEW")
 		}
 		c.declare(&syntax.DeclareTable{Span: s.Span, Replace: s.Replace, IfNotExists: s.IfNotExists, Table: s.Table, Like: s.Like, Comment: s.Comment})

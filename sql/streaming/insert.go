@@ -116,6 +116,8 @@ func (c *compiler) insert(s *syntax.Insert) {
 	switch {
 	case s.Overwrite, s.ReplaceWhere != nil:
 		c.refuse(s, "a streaming job cannot replace the rows of a table: write INSERT INTO, or CREATE MATERIALIZED VIEW")
+	case s.EvolveSchema:
+		c.refuse(s, "a streaming job does not change the columns of a table: leave out WITH SCHEMA EVOLUTION")
 	case s.Partition != nil:
 		c.refuse(s.Partition[0], "PARTITION is not supported: select the values of the partition columns like the others")
 	}

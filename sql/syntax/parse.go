@@ -302,7 +302,15 @@ func (p *parser) name(what string) Name {
 }
 
 func (p *parser) columnName() Ident { return p.ident("the name of a column") }
-func (p *parser) tableName() Name   { return p.name("the name of a table") }
+
+// tableName reads the name of a table, and leaves out Spark's default catalog before it.
+func (p *parser) tableName() Name {
+	name := p.name("the name of a table")
+	if p.dialect == Spark && len(name) == 3 && IsSessionCatalog(name[0].Name) {
+		return name[1:]
+	}
+	return name
+}
 
 // distinctColumns reads (a, b, c), in which no column may be named twice.
 func (p *parser) distinctColumns() []Ident {

@@ -15,7 +15,7 @@ func (p *parser) create(start int) Statement {
 		p.accept("RECURSIVE")
 		return p.local(start, strings.ToUpper(p.take().Text))
 	case p.accept("TABLE"):
-		return p.createTable(replace)
+		return p.createTable(&CreateTable{Replace: replace})
 	case p.accept("VIEW"):
 		return p.createView(&CreateView{Replace: replace})
 	}
@@ -23,7 +23,7 @@ func (p *parser) create(start int) Statement {
 }
 
 func (p *parser) createView(s *CreateView) Statement {
-	s.IfNotExists, s.View = p.accept("IF NOT EXISTS"), p.name("the name of a view")
+	s.IfNotExists, s.View = p.accept("IF NOT EXISTS"), p.tableName()
 	if p.at("(") {
 		s.Columns = p.distinctColumns()
 	}
@@ -35,9 +35,13 @@ func (p *parser) createView(s *CreateView) Statement {
 	return s
 }
 
-func (p *parser) createTable(replace bool) Statement {
-	s := &CreateTable{Replace: replace, IfNotExists: p.accept("IF NOT EXISTS"), Table: p.tableName()}
+func (p *parser) createTable(s *CreateTable) Statement {
+	s.IfNotExists, s.Table = p.accept("IF NOT EXISTS"), p.tableName()
 	switch {
+	case p.accept("SHALLOW CLONE"):
+		return p.clone(s, true)
+	case p.oneOf("DEEP CLONE", "CLONE") != "":
+		return p.clone(s, false)
 	case p.accept("LIKE"):
 		s.Like = p.tableName()
 	case p.at("("):
@@ -48,7 +52,9 @@ func (p *parser) createTable(replace bool) Statement {
 		case s.Using.Name == "" && p.accept("USING"):
 			s.Using = p.ident("DELTA")
 		case s.PartitionBy == nil && p.accept("PARTITIONED BY"):
-			s.PartitionBy = p.distinctColumns()
+			p.partitionColumns(s)
+		case p.accept("OPTIONS"):
+			p.tableOptions(s)
 		case s.ClusterBy == nil && p.accept("CLUSTER BY"):
 			s.ClusterBy = p.distinctColumns()
 		case s.Comment == nil && p.accept("COMMENT"):
@@ -69,9 +75,33 @@ func (p *parser) createTable(replace bool) Statement {
 	}
 }
 
+func (p *parser) partitionColumns(s *CreateTable) {
+	if p.ahead(2).Kind != WordToken {
+		s.PartitionBy = p.distinctColumns()
+		return
+	}
+	for _, def := range p.distinctDefinitions() {
+		s.Columns, s.PartitionBy = append(s.Columns, def), append(s.PartitionBy, def.Name)
+	}
+}
+
+func (p *parser) tableOptions(s *CreateTable) {
+	from := p.pos()
+	for _, o := range parenList(p, p.property) {
+		if strings.EqualFold(o.Key, "path") && s.Location == nil {
+			s.Location = &Literal{Span: p.since(from), Kind: String, Value: o.Value}
+		} else {
+			s.Options = append(s.Options, o)
+		}
+	}
+}
+
 func (p *parser) property() Property {
 	key := p.propertyKey()
-	p.expect("=")
+	p.accept("=")
+	if word := p.oneOf("true", "false"); word != "" {
+		return Property{key, word}
+	}
 	if t := p.peek(); !t.IsName() && t.Kind != StringToken && t.Kind != NumberToken {
 		p.expected("a value in quotes")
 	}
@@ -110,10 +140,12 @@ func (p *parser) alter() Statement {
 func (p *parser) columnPath() Name { return p.name("the name of a column") }
 
 func (p *parser) alteration() Alteration {
-	p.refuse("REPLACE COLUMNS", "SET LOCATION", "ADD PARTITION", "DROP PARTITION", "RECOVER PARTITIONS", "PARTITION", "DROP FEATURE", "ADD FEATURE")
+	p.refuse("SET LOCATION", "ADD PARTITION", "DROP PARTITION", "RECOVER PARTITIONS", "PARTITION", "DROP FEATURE", "ADD FEATURE")
 	switch {
 	case p.accept("RENAME TO"):
 		return &RenameTable{To: p.tableName()}
+	case p.accept("REPLACE COLUMNS"):
+		return &ReplaceColumns{Columns: p.distinctDefinitions()}
 	case p.accept("ADD CONSTRAINT"):
 		c := &AddConstraint{Name: p.ident("the name of a constraint")}
 		p.refuse("PRIMARY KEY", "FOREIGN KEY", "UNIQUE")
@@ -160,32 +192,39 @@ func (p *parser) maybeInParens(rule func()) {
 
 func (p *parser) addColumns() Alteration {
 	c := &AddColumns{IfNotExists: p.accept("IF NOT EXISTS")}
-	count := 0
-	p.maybeInParens(func() {
-		c.Columns = commaList(p, func() *ColumnDef {
-			from := p.pos()
-			for p.peek().IsName() && p.ahead(1).Is(".") {
-				c.Parent = append(c.Parent, p.columnName())
-				p.take()
-			}
-			if count++; count > 1 && c.Parent != nil {
-				p.fail(Unexpected, from, "fields of a struct are added one by one: ADD COLUMN s.field int")
-			}
-			return p.columnDef()
-		})
-	})
+	p.maybeInParens(func() { c.Columns = commaList(p, p.newColumn) })
 	return c
+}
+
+func (p *parser) newColumn() *NewColumn {
+	c, from := &NewColumn{}, p.pos()
+	for p.peek().IsName() && p.ahead(1).Is(".") {
+		c.Parent = append(c.Parent, p.columnName())
+		p.take()
+	}
+	c.Def = p.definition(precArrow, func(*ColumnDef) bool {
+		position := p.oneOf("FIRST", "AFTER")
+		if position == "AFTER" {
+			c.After = p.columnName()
+		}
+		c.First = c.First || position == "FIRST"
+		return position != ""
+	})
+	return finish(p, from, c)
 }
 
 func (p *parser) alterColumn() Alteration {
 	c := &AlterColumn{Column: p.columnPath()}
-	if t := p.peek(); t.IsName() && strings.EqualFold(t.Text, c.Column.String()) && p.ahead(1).Kind == WordToken {
+	if t := p.peek(); t.IsName() && strings.EqualFold(t.Text, c.Column[len(c.Column)-1].Name) && p.ahead(1).Kind == WordToken {
 		p.take()
 		c.Type = p.dataType()
 	}
 	for changes := 0; !p.atEnd() || changes == 0 && c.Type == nil && p.err == nil; changes++ {
-		p.refuse("SET DEFAULT", "DROP DEFAULT")
 		switch {
+		case p.accept("SET DEFAULT"):
+			c.Default = p.exprOrRaw()
+		case p.accept("DROP DEFAULT"):
+			c.DropDefault = true
 		case p.accept("TYPE"), p.accept("SET DATA TYPE"):
 			c.Type = p.dataType()
 		case p.accept("COMMENT"):
@@ -206,7 +245,7 @@ func (p *parser) alterColumn() Alteration {
 		case p.accept("AFTER"):
 			c.After = p.columnPath()
 		default:
-			p.expected("TYPE, COMMENT, DROP NOT NULL, FIRST, AFTER or SYNC IDENTITY")
+			p.expected("TYPE, COMMENT, SET or DROP DEFAULT, DROP NOT NULL, FIRST, AFTER or SYNC IDENTITY")
 		}
 	}
 	return c

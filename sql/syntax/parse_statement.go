@@ -7,6 +7,9 @@ func (p *parser) statement() Statement {
 	if s := p.createFunction(); s != nil {
 		return finish(p, from, s)
 	}
+	if s := p.batchStatement(); s != nil {
+		return finish(p, from, s)
+	}
 	if s := p.streamingStatement(); s != nil {
 		return finish(p, from, s)
 	}
@@ -54,7 +57,7 @@ func (p *parser) rest() string {
 func (p *parser) command() Statement {
 	start := p.i
 	switch verb := p.oneOf("CREATE", "ALTER", "DROP", "SHOW", "DESCRIBE", "DESC", "GRANT", "REVOKE", "USE", "OPTIMIZE", "VACUUM",
-		"RESTORE", "TRUNCATE TABLE", "REFRESH TABLE", "ANALYZE TABLE", "CANCEL", "EXPLAIN", "COPY", "SET", "RESET", "PRAGMA",
+		"RESTORE", "TRUNCATE TABLE", "TRUNCATE", "REFRESH TABLE", "ANALYZE TABLE", "CANCEL", "EXPLAIN", "COPY", "SET", "RESET", "PRAGMA",
 		"REFRESH MATERIALIZED VIEW", "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT"); verb {
 	case "CREATE":
 		return p.create(start)
@@ -74,16 +77,16 @@ func (p *parser) command() Statement {
 		}
 		return &Use{Database: p.databaseName()}
 	case "OPTIMIZE":
-		s := &Optimize{Table: p.tableName(), Where: p.where("ZORDER")}
+		s := &Optimize{Table: p.tableOrPath(), Full: p.accept("FULL"), Where: p.where("ZORDER")}
 		if p.accept("ZORDER BY") {
-			s.ZOrder = p.distinctColumns()
+			s.ZOrder = p.zOrder()
 		}
 		return s
 	case "VACUUM":
 		return p.vacuum()
 	case "RESTORE":
 		return p.restore()
-	case "TRUNCATE TABLE":
+	case "TRUNCATE TABLE", "TRUNCATE":
 		return &Truncate{Table: p.tableName()}
 	case "REFRESH TABLE", "ANALYZE TABLE":
 		s := &Refresh{Analyze: verb == "ANALYZE TABLE", Table: p.tableName()}
@@ -135,6 +138,9 @@ func (p *parser) database() bool { return p.oneOf("DATABASE", "SCHEMA", "NAMESPA
 
 func (p *parser) databaseName() Ident {
 	name := p.name("the name of a database")
+	if len(name) == 2 && IsSessionCatalog(name[0].Name) {
+		name = name[1:]
+	}
 	if len(name) > 1 {
 		p.fail(Unexpected, name[0].From, "%s: the name of a database has no dots", name)
 	}
@@ -163,17 +169,18 @@ func (p *parser) drop(start int) Statement {
 }
 
 func (p *parser) show() Statement {
-	s := &Show{What: p.oneOf("TABLES", "VIEWS", "DATABASES", "SCHEMAS", "NAMESPACES", "STATEMENTS", "GRANTS", "COLUMNS",
+	s := &Show{What: p.oneOf("TABLES", "VIEWS", "DATABASES", "SCHEMAS", "NAMESPACES", "STATEMENTS", "GRANTS", "COLUMNS", "USER FUNCTIONS",
 		"PARTITIONS", "TBLPROPERTIES", "CREATE TABLE", "CREATE VIEW", "CREATE MATERIALIZED VIEW")}
 	switch s.What {
 	case "":
 		return p.describeTable()
-	case "TABLES", "VIEWS":
+	case "TABLES", "VIEWS", "USER FUNCTIONS":
 		if p.oneOf("IN", "FROM") != "" {
 			s.Name = p.name("the name of a database")
 		}
-	case "SCHEMAS", "NAMESPACES":
-		s.What = "DATABASES"
+		s.Like = p.namePattern()
+	case "DATABASES", "SCHEMAS", "NAMESPACES":
+		s.What, s.Like = "DATABASES", p.namePattern()
 	case "GRANTS":
 		if p.accept("ON") {
 			s.Name = Name{p.grantedDatabase()}
@@ -188,6 +195,9 @@ func (p *parser) show() Statement {
 		}
 	case "PARTITIONS":
 		s.Name = p.tableName()
+		if p.accept("PARTITION") {
+			s.Partition = parenList(p, p.partitionValue)
+		}
 	case "TBLPROPERTIES":
 		s.Name = p.tableName()
 		if p.accept("(") {
@@ -200,13 +210,33 @@ func (p *parser) show() Statement {
 	return s
 }
 
+func (p *parser) namePattern() *Literal {
+	if p.accept("LIKE") || p.peek().Kind == StringToken {
+		return p.stringLiteral("a pattern in quotes")
+	}
+	return nil
+}
+
+func (p *parser) zOrder() []Ident {
+	if p.at("(") {
+		return p.distinctColumns()
+	}
+	return commaList(p, p.columnName)
+}
+
 func (p *parser) describe() Statement {
 	switch {
 	case p.database():
 		p.accept("EXTENDED")
 		return &Describe{What: "DATABASE", Name: Name{p.databaseName()}}
 	case !p.ahead(1).Is(".") && p.accept("HISTORY"):
-		return &Describe{What: "HISTORY", Name: p.tableName(), Limit: p.exprAfter("LIMIT")}
+		return &Describe{What: "HISTORY", Name: p.tableOrPath(), Limit: p.exprAfter("LIMIT")}
+	case (p.ahead(1).IsName() || p.ahead(1).Kind == StringToken) && p.accept("DETAIL"):
+		return &Describe{What: "DETAIL", Name: p.tableOrPath()}
+	case p.ahead(1).IsName() && p.oneOf("FUNCTION EXTENDED", "FUNCTION") != "":
+		return &Describe{What: "FUNCTION", Name: p.tableName()}
+	case p.dialect == Spark && (p.ahead(1).IsName() && p.accept("QUERY") || p.at("SELECT") || p.at("WITH")):
+		return &Describe{What: "QUERY", Query: p.query()}
 	}
 	p.accept("TABLE")
 	if p.ahead(1).IsName() && p.oneOf("EXTENDED", "FORMATTED") != "" {
@@ -255,7 +285,8 @@ func (p *parser) grantedDatabase() Ident {
 }
 
 func (p *parser) vacuum() Statement {
-	s := &Vacuum{Table: p.tableName()}
+	s := &Vacuum{Table: p.tableOrPath(), Lite: p.oneOf("LITE", "FULL") == "LITE"}
+	p.refuse("USING INVENTORY")
 	if from := p.pos(); p.accept("RETAIN") {
 		s.Hours = p.primary()
 		if !p.accept("HOURS") {
@@ -269,7 +300,7 @@ func (p *parser) vacuum() Statement {
 func (p *parser) restore() Statement {
 	p.accept("TABLE")
 	s := &Restore{Table: p.tableName()}
-	p.expect("TO")
+	p.accept("TO")
 	if s.To = p.asOf(); s.To == nil {
 		p.expected("VERSION AS OF or TIMESTAMP AS OF")
 	}

@@ -6,7 +6,7 @@ import "slices"
 func (p *parser) write() Statement {
 	with := p.with()
 	switch {
-	case p.at("INSERT INTO"), p.at("INSERT OVERWRITE"):
+	case p.at("INSERT INTO"), p.at("INSERT OVERWRITE"), p.at("INSERT WITH SCHEMA EVOLUTION"):
 		return p.insert(with)
 	case p.accept("UPDATE"):
 		return p.update(with)
@@ -38,10 +38,15 @@ func (p *parser) where(stops ...string) Expr {
 }
 
 func (p *parser) insert(with *With) *Insert {
-	s := &Insert{With: with, Overwrite: p.oneOf("INSERT INTO", "INSERT OVERWRITE") == "INSERT OVERWRITE"}
+	p.take()
+	s := &Insert{With: with, EvolveSchema: p.accept("WITH SCHEMA EVOLUTION"), Overwrite: p.accept("OVERWRITE")}
+	if !s.Overwrite {
+		p.expect("INTO")
+	}
 	p.accept("TABLE")
 	s.Table, s.Hints = p.tableName(), p.hints()
 	for {
+		p.refuse("REPLACE USING", "REPLACE ON")
 		switch {
 		case s.Partition == nil && p.accept("PARTITION"):
 			s.Partition = parenList(p, p.partitionValue)
@@ -148,7 +153,10 @@ func (p *parser) mergeClause() *MergeClause {
 
 // insertedValues reads (a, b) VALUES (x, y). Each assignment has the span of its value.
 func (p *parser) insertedValues() []*Assignment {
-	columns := p.distinctColumns()
+	columns, seen := parenList(p, p.columnPath), map[string]bool{}
+	for _, c := range columns {
+		p.once(seen, c.String(), c[0].From)
+	}
 	p.expect("VALUES")
 	from := p.pos()
 	values := parenList(p, func() Expr { return p.exprOrRaw(",") })
@@ -158,7 +166,7 @@ func (p *parser) insertedValues() []*Assignment {
 	}
 	set := make([]*Assignment, len(columns))
 	for i, v := range values {
-		set[i] = &Assignment{Span: v.Pos(), Column: Name{columns[i]}, Value: v}
+		set[i] = &Assignment{Span: v.Pos(), Column: columns[i], Value: v}
 	}
 	return set
 }

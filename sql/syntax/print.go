@@ -129,6 +129,11 @@ func (p *printer) node(n Node) {
 		p.alteration(n)
 	case *Type:
 		p.dataType(n)
+	case *NewColumn:
+		p.when(n.Parent != nil, n.Parent, ".")
+		p.write(n.Def)
+		p.when(n.First, " FIRST")
+		p.when(n.After.Name != "", " AFTER ", n.After)
 	case *ColumnDef:
 		p.columnDef(n)
 	default:

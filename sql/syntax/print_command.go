@@ -13,13 +13,16 @@ func (p *printer) command(statement Statement) {
 	case *Show:
 		p.write("SHOW ", s.What)
 		p.when(s.What == "GRANTS" && s.Name != nil, " ON DATABASE")
-		p.when(s.What == "COLUMNS" || s.Name != nil && (s.What == "TABLES" || s.What == "VIEWS"), " IN")
+		p.when(s.What == "COLUMNS" || s.Name != nil && (s.What == "TABLES" || s.What == "VIEWS" || s.What == "USER FUNCTIONS"), " IN")
 		p.when(s.Name != nil, " ", s.Name)
 		p.when(s.Property != "", " (", p.quoted(s.Property), ")")
+		p.clause(" LIKE ", s.Like)
+		list(p, " PARTITION (", s.Partition, ")")
 	case *Describe:
 		p.write("DESCRIBE ", s.What, " ", s.Name)
 		p.clause(" ", s.AsOf)
 		p.clause(" LIMIT ", s.Limit)
+		p.clause("", s.Query)
 	case *Grant:
 		verb, preposition := "GRANT ", " TO "
 		if s.Revoke {
@@ -29,10 +32,12 @@ func (p *printer) command(statement Statement) {
 		list(p, preposition, s.People, "")
 	case *Optimize:
 		p.write("OPTIMIZE ", s.Table)
+		p.when(s.Full, " FULL")
 		p.clause(" WHERE ", s.Where)
 		list(p, " ZORDER BY (", s.ZOrder, ")")
 	case *Vacuum:
 		p.write("VACUUM ", s.Table)
+		p.when(s.Lite, " LITE")
 		p.when(s.Hours != nil, " RETAIN ", primary{s.Hours}, " HOURS")
 		p.when(s.DryRun, " DRY RUN")
 	case *Restore:
@@ -80,8 +85,7 @@ func (p *printer) definition(statement Statement) {
 	}
 	switch s := statement.(type) {
 	case *CreateTable:
-		create(s.Replace, "TABLE", s.IfNotExists)
-		p.write(s.Table)
+		p.createHead(s)
 		p.when(s.Like != nil, " LIKE ", s.Like)
 		list(p, " (", s.Columns, ")")
 		p.when(s.Using.Name != "", " USING ", s.Using)
@@ -89,6 +93,7 @@ func (p *printer) definition(statement Statement) {
 		list(p, " CLUSTER BY (", s.ClusterBy, ")")
 		p.clause(" COMMENT ", s.Comment)
 		p.clause(" LOCATION ", s.Location)
+		list(p, " OPTIONS (", s.Options, ")")
 		list(p, " TBLPROPERTIES (", s.Properties, ")")
 		p.clause(" AS ", s.Query)
 	case *CreateView:
@@ -105,7 +110,10 @@ func (p *printer) definition(statement Statement) {
 		create(false, "DATABASE", s.IfNotExists)
 		p.write(s.Database)
 	case *AlterTable:
-		p.write("ALTER TABLE ", s.Table, " ", s.Change)
+		_, comment := s.Change.(*SetComment)
+		p.when(comment, "COMMENT ON")
+		p.when(!comment, "ALTER")
+		p.write(" TABLE ", s.Table, " ", s.Change)
 	case *AlterView:
 		p.write("ALTER VIEW ", s.View)
 		p.when(s.RenameTo != nil, " RENAME TO ", s.RenameTo)
@@ -118,7 +126,7 @@ func (p *printer) definition(statement Statement) {
 		p.write(s.Name)
 		p.when(s.Cascade, " CASCADE")
 	default:
-		p.streamingStatement(statement)
+		p.batchStatement(statement)
 	}
 }
 
@@ -129,9 +137,11 @@ func (p *printer) alteration(change Alteration) {
 	case *AddColumns:
 		p.write("ADD COLUMNS ")
 		p.when(c.IfNotExists, "IF NOT EXISTS ")
-		p.write("(")
-		p.when(c.Parent != nil, c.Parent, ".")
-		list(p, "", c.Columns, ")")
+		list(p, "(", c.Columns, ")")
+	case *ReplaceColumns:
+		list(p, "REPLACE COLUMNS (", c.Columns, ")")
+	case *SetComment:
+		p.write("IS ", c.Comment)
 	case *DropColumns:
 		p.write("DROP COLUMNS ")
 		p.when(c.IfExists, "IF EXISTS ")
@@ -147,6 +157,8 @@ func (p *printer) alteration(change Alteration) {
 		p.when(c.SyncIdentity, " SYNC IDENTITY")
 		p.when(c.First, " FIRST")
 		p.when(c.After != nil, " AFTER ", c.After)
+		p.when(c.DropDefault, " DROP DEFAULT")
+		p.clause(" SET DEFAULT ", c.Default)
 	case *SetProperties:
 		list(p, "SET TBLPROPERTIES (", c.Properties, ")")
 	case *UnsetProperties:

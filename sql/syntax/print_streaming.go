@@ -36,7 +36,8 @@ func (p *printer) streamingStatement(statement Statement) {
 		join(p, "; ", s.Inserts)
 		p.write("; END")
 	case *Set:
-		p.write("SET ", s.Option)
+		p.when(p.dialect == DuckDB, "SET ", s.Option.Key, " = ", p.quoted(s.Option.Value))
+		p.when(p.dialect != DuckDB, "SET ", s.Option)
 	default:
 		panic(fmt.Sprintf("syntax: cannot print a %T", statement))
 	}

@@ -4,8 +4,10 @@ func (p *printer) statement(statement Statement) {
 	switch s := statement.(type) {
 	case *Insert:
 		p.when(s.With != nil, s.With, " ")
-		p.when(s.Overwrite, "INSERT OVERWRITE ")
-		p.when(!s.Overwrite, "INSERT INTO ")
+		p.write("INSERT ")
+		p.when(s.EvolveSchema, "WITH SCHEMA EVOLUTION ")
+		p.when(s.Overwrite, "OVERWRITE ")
+		p.when(!s.Overwrite, "INTO ")
 		p.write(s.Table)
 		p.hints(s.Hints)
 		list(p, " PARTITION (", s.Partition, ")")

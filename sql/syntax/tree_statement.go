@@ -1,7 +1,7 @@
 package syntax
 
 // An Alteration is what an AlterTable does: *RenameTable, *AddColumns, *DropColumns, *RenameColumn, *AlterColumn,
-// *SetProperties, *UnsetProperties, *AddConstraint, *DropConstraint or *ClusterBy.
+// *SetProperties, *UnsetProperties, *AddConstraint, *DropConstraint, *ClusterBy, *ReplaceColumns or *SetComment.
 type Alteration interface {
 	Node
 	isAlteration()
@@ -13,10 +13,13 @@ type (
 	CreateTable struct {
 		Span
 		Replace, IfNotExists bool
+		MustExist            bool // REPLACE TABLE, without CREATE OR
+		External             bool
 		Table, Like          Name
 		Columns              []*ColumnDef
 		Using                Ident
-		PartitionBy          []Ident
+		Options              []Property // without path, which is read as LOCATION
+		PartitionBy          []Ident    // those that have a type there are appended to Columns
 		ClusterBy            []Ident
 		Comment, Location    *Literal
 		Properties           []Property
@@ -57,7 +60,7 @@ type (
 		Database, Owner Ident
 	}
 
-	// Drop is DROP TABLE, VIEW, MATERIALIZED VIEW or DATABASE.
+	// Drop is DROP TABLE, VIEW, MATERIALIZED VIEW, DATABASE, FUNCTION, TEMPORARY FUNCTION or TEMPORARY VARIABLE.
 	Drop struct {
 		Span
 		Kind     string
@@ -72,22 +75,26 @@ type (
 		Database Ident
 	}
 
-	// Show lists DATABASES or STATEMENTS; the TABLES, VIEWS or GRANTS of an optional database; or the COLUMNS,
+	// Show lists DATABASES or STATEMENTS; the TABLES, VIEWS, USER FUNCTIONS or GRANTS of an optional database; or the COLUMNS,
 	// PARTITIONS, TBLPROPERTIES or the CREATE TABLE statement of a table. SHOW CREATE [MATERIALIZED] VIEW is read as the last.
 	Show struct {
 		Span
-		What     string
-		Name     Name
-		Property string // the one that TBLPROPERTIES asks for
+		What      string
+		Name      Name
+		Property  string        // the one that TBLPROPERTIES asks for
+		Like      *Literal      // a pattern for the names that are listed
+		Partition []*Assignment // the values that PARTITIONS asks for
 	}
 
-	// Describe is DESCRIBE TABLE, EXTENDED, HISTORY or DATABASE. DESCRIBE name and SHOW name are read as the first.
+	// Describe is DESCRIBE TABLE, EXTENDED, HISTORY, DETAIL, DATABASE, FUNCTION or QUERY. DESCRIBE name and SHOW name
+	// are read as the first.
 	Describe struct {
 		Span
 		What  string
 		Name  Name
 		AsOf  *AsOf // of TABLE
 		Limit Expr  // of HISTORY
+		Query *Query
 	}
 
 	// Grant is GRANT rights ON DATABASE name TO people, or REVOKE .. FROM people.
@@ -99,20 +106,22 @@ type (
 		People   []Ident
 	}
 
-	// Optimize is OPTIMIZE table [WHERE ..] [ZORDER BY (columns)].
+	// Optimize is OPTIMIZE table [FULL] [WHERE ..] [ZORDER BY (columns)].
 	Optimize struct {
 		Span
 		Table  Name
 		Where  Expr
 		ZOrder []Ident
+		Full   bool
 	}
 
-	// Vacuum is VACUUM table [RETAIN hours HOURS] [DRY RUN].
+	// Vacuum is VACUUM table [LITE] [RETAIN hours HOURS] [DRY RUN].
 	Vacuum struct {
 		Span
 		Table  Name
 		Hours  Expr
 		DryRun bool
+		Lite   bool
 	}
 
 	// Restore is RESTORE [TABLE] table TO a version or time.
@@ -199,12 +208,32 @@ type (
 		To Name
 	}
 
-	// AddColumns is ADD COLUMNS (..), or ADD COLUMN parent.field type for one field of a struct.
+	// AddColumns is ADD COLUMNS (..).
 	AddColumns struct {
 		Span
 		IfNotExists bool
-		Parent      Name
-		Columns     []*ColumnDef
+		Columns     []*NewColumn
+	}
+
+	// NewColumn is [parent.]name type [FIRST | AFTER other].
+	NewColumn struct {
+		Span
+		Parent Name
+		Def    *ColumnDef
+		First  bool
+		After  Ident
+	}
+
+	// ReplaceColumns is REPLACE COLUMNS (..).
+	ReplaceColumns struct {
+		Span
+		Columns []*ColumnDef
+	}
+
+	// SetComment is what COMMENT ON TABLE does.
+	SetComment struct {
+		Span
+		Comment *Literal
 	}
 
 	// DropColumns is DROP COLUMNS (..).
@@ -226,6 +255,8 @@ type (
 		Column                  Name
 		Type                    *Type
 		Comment                 Expr
+		Default                 Expr
+		DropDefault             bool
 		SetNotNull, DropNotNull bool
 		SyncIdentity, First     bool
 		After                   Name
@@ -298,3 +329,5 @@ func (*UnsetProperties) isAlteration() {}
 func (*AddConstraint) isAlteration()   {}
 func (*DropConstraint) isAlteration()  {}
 func (*ClusterBy) isAlteration()       {}
+func (*ReplaceColumns) isAlteration()  {}
+func (*SetComment) isAlteration()      {}

@@ -22,6 +22,7 @@ type (
 		Span
 		With         *With
 		Overwrite    bool
+		EvolveSchema bool // WITH SCHEMA EVOLUTION
 		Table        Name
 		Hints        []*Hint
 		Partition    []*Assignment // the value is nil for a column whose values the query supplies
