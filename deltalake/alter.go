@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -179,15 +180,7 @@ func (t *Table) DropColumn(ctx context.Context, name string) (*Snapshot, error) 
 // DropColumns removes top-level columns. The table needs column mapping; their values stay
 // in old files until they are rewritten.
 func (t *Table) DropColumns(ctx context.Context, names ...string) (*Snapshot, error) {
-	return t.changeMetadata(ctx, "DROP COLUMNS", map[string]string{"columns": plainjson.Text(names)}, func(m *Metadata) (*Metadata, error) {
-		var err error
-		for _, name := range names {
-			if m, err = t.withoutColumn(m, name); err != nil {
-				return nil, err
-			}
-		}
-		return m, nil
-	})
+	return t.DropFields(ctx, slices.Collect(slices.Chunk(names, 1))...)
 }
 
 func (t *Table) withoutColumn(m *Metadata, name string) (*Metadata, error) {

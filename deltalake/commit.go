@@ -60,6 +60,7 @@ type Commit struct {
 	replaces   map[string]bool // partitions, by FileSpec.partitionOf, whose rows are replaced whole
 	rowsTaken  int64           // row ids below it are in use, whatever the table's mark says
 	system     []DomainMetadata
+	inputs     []string // of WriteOptions
 
 	// Of a commit that a Stage has squashed:
 	parts     []*Commit // the staged commits, for what they have read
@@ -73,6 +74,13 @@ type onceKey struct{}
 // Commit.AppID and AppVersion do: one that they were used for before is not made again.
 func Once(ctx context.Context, appID string, appVersion int64) context.Context {
 	return context.WithValue(ctx, onceKey{}, Txn{AppID: appID, Version: appVersion})
+}
+
+type userMetadataKey struct{}
+
+// WithUserMetadata gives a text to the commits under ctx that have no Commit.UserMetadata.
+func WithUserMetadata(ctx context.Context, text string) context.Context {
+	return context.WithValue(ctx, userMetadataKey{}, text)
 }
 
 // CommitResult says what became of a Commit.
@@ -264,6 +272,9 @@ func (t *Table) commitActions(ctx context.Context, c *Commit, latest, base *Snap
 		Timestamp: now, Operation: cmp.Or(c.Operation, "WRITE"), OperationParameters: c.Parameters, OperationMetrics: c.Metrics,
 		UserMetadata: c.UserMetadata, EngineInfo: t.opts.Engine, TxnID: txnID, IsBlindAppend: &blind, IsolationLevel: latest.isolation(),
 	}
+	if text, ok := ctx.Value(userMetadataKey{}).(string); ok && info.UserMetadata == "" {
+		info.UserMetadata = text
+	}
 	if info.OperationParameters == nil {
 		info.OperationParameters = map[string]string{}
 		if c.Operation == "" {
@@ -312,6 +323,11 @@ func (t *Table) commitActions(ctx context.Context, c *Commit, latest, base *Snap
 	for i := range c.txns {
 		actions = append(actions, action{Txn: &c.txns[i]})
 	}
+	inputs, err := latest.inputActions(c.inputs, now)
+	if err != nil {
+		return nil, err
+	}
+	actions = append(actions, inputs...)
 	for i := range c.Domains {
 		actions = append(actions, action{Domain: &c.Domains[i]})
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
 )
@@ -17,6 +18,21 @@ import (
 // is written. Partition columns are taken from folder names such as day=2024-01-01
 // and given with their types.
 func Convert(ctx context.Context, store Store, partition []Field, opts TableOptions) (*Table, error) {
+	return convert(ctx, store, store, partition, opts)
+}
+
+// CloneParquet is Snapshot.CloneWith for a folder that Convert would accept. It writes nothing to that folder.
+func CloneParquet(ctx context.Context, source Store, partition []Field, target Store, o CloneOptions) (*Table, error) {
+	t, err := convert(ctx, source, NewMemoryStore(time.Now), partition, o.Table)
+	if err != nil {
+		return nil, err
+	}
+	t.store = source // only its data files are read from now on
+	return t.Latest().CloneWith(ctx, target, o)
+}
+
+// convert writes the log for the files of one store to another.
+func convert(ctx context.Context, store, log Store, partition []Field, opts TableOptions) (*Table, error) {
 	if _, err := Open(ctx, store, opts); err == nil {
 		return nil, fmt.Errorf("%w: this is a Delta table already", ErrExists)
 	} else if !errors.Is(err, errNoTable) {
@@ -65,7 +81,7 @@ func Convert(ctx context.Context, store Store, partition []Field, opts TableOpti
 		names = append(names, p.Name)
 	}
 	params["partitionedBy"] = plainjson.Text(names)
-	return create(ctx, store, CreateOptions{Schema: schema, PartitionColumns: names, Table: opts}, Commit{Operation: "CONVERT", Parameters: params, Adds: adds}, nil)
+	return create(ctx, log, CreateOptions{Schema: schema, PartitionColumns: names, Table: opts}, Commit{Operation: "CONVERT", Parameters: params, Adds: adds}, nil)
 }
 
 // folderValues reads the partition values in a path. Names are the same in any letter

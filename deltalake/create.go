@@ -16,18 +16,7 @@ import (
 
 // newMetadata builds version 0's metadata and the smallest protocol that it needs.
 func newMetadata(o *CreateOptions, now time.Time) (*Metadata, *Protocol, error) {
-	errs := []error{o.Schema.Validate()}
-	for i, c := range o.PartitionColumns {
-		j := o.Schema.Index(c)
-		switch {
-		case j < 0:
-			errs = append(errs, fmt.Errorf("partition column %q is not in the schema", c))
-		case !o.Schema.Fields[j].Type.Primitive():
-			errs = append(errs, fmt.Errorf("partition column %q has type %s, which cannot partition a table", c, o.Schema.Fields[j].Type))
-		case column.ContainsFold(o.PartitionColumns[:i], c):
-			errs = append(errs, fmt.Errorf("partition column %q appears twice", c))
-		}
-	}
+	errs := []error{o.Schema.Validate(), checkPartitions(o.Schema, o.PartitionColumns)}
 	if errs[0] == nil {
 		errs = append(errs, checkIdentities(o.Schema, o.PartitionColumns))
 	}
@@ -69,6 +58,22 @@ func newMetadata(o *CreateOptions, now time.Time) (*Metadata, *Protocol, error) 
 	}
 	m.dropProtocolProperties()
 	return m, p, nil
+}
+
+func checkPartitions(schema *Schema, columns []string) error {
+	var errs []error
+	for i, c := range columns {
+		j := schema.Index(c)
+		switch {
+		case j < 0:
+			errs = append(errs, fmt.Errorf("partition column %q is not in the schema", c))
+		case !schema.Fields[j].Type.Primitive():
+			errs = append(errs, fmt.Errorf("partition column %q has type %s, which cannot partition a table", c, schema.Fields[j].Type))
+		case column.ContainsFold(columns[:i], c):
+			errs = append(errs, fmt.Errorf("partition column %q appears twice", c))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // dropProtocolProperties takes out what only asks for a protocol: the protocol
@@ -195,7 +200,7 @@ func raiseProtocol(p *Protocol, need []string) *Protocol {
 		return &Protocol{MinReaderVersion: reader, MinWriterVersion: writer}
 	}
 	all := append([]string{}, need...)
-	for _, f := range []string{"appendOnly", "invariants", "checkConstraints", "changeDataFeed", "generatedColumns", "columnMapping", "identityColumns"} {
+	for _, f := range legacyFeatures {
 		if p.MinWriterVersion < 7 && p.hasWriter(f) {
 			all = append(all, f)
 		}

@@ -8,12 +8,14 @@ import (
 )
 
 // A Definition is what CREATE OR REPLACE TABLE says of a table besides its columns. It replaces the old definition
-// whole, constraints included. The table keeps its id, history, protocol and partition columns. It also keeps column
+// whole, constraints included. The table keeps its id, history and protocol. It also keeps column
 // mapping, row tracking and in-commit timestamps, because its older versions depend on them.
 type Definition struct {
 	Properties  map[string]string
 	Description string
 	ClusterBy   []string
+	// PartitionColumns replace those of the table, unless they are nil. An empty list leaves it without partitions.
+	PartitionColumns []string
 }
 
 // lastingProperties stay when a table is replaced.
@@ -37,8 +39,11 @@ func (d *Definition) applyTo(m *Metadata) error {
 		}
 	}
 	maps.Copy(m.Configuration, d.Properties)
-	if after := mappingMode(m); after != mapping {
-		errs = append(errs, fmt.Errorf("replacing a table cannot change column mapping from %s to %s: set the property on the existing table first, or drop the table", mapping, after))
+	if after := mappingMode(m); after != mapping && (mapping != "none" || after != "name") {
+		errs = append(errs, fmt.Errorf("replacing a table cannot change column mapping from %s to %s: drop the table first", mapping, after))
+	}
+	if d.PartitionColumns != nil {
+		m.PartitionColumns = d.PartitionColumns
 	}
 	if len(d.ClusterBy) > 0 {
 		m.Configuration["delta.feature.clustering"] = "supported"

@@ -263,6 +263,9 @@ func (f *feedReader) dataFiles(ctx context.Context, actions []action, v, micros 
 	removed := map[string]*RemoveFile{}
 	for i := range actions {
 		if r := actions[i].Remove; r != nil && r.DataChange {
+			if !f.s.spec.partitionedLike(r.PartitionValues) {
+				return fmt.Errorf("deltalake: version %d changed the partition columns, so the change feed cannot tell the rows that it removed; read from version %d", v, v+1)
+			}
 			removed[r.Path] = r
 		}
 	}

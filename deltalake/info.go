@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"iter"
 
 	"github.com/weirstream/weir/deltalake/internal/parquet"
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
@@ -60,13 +61,18 @@ func (s *Snapshot) Export(ctx context.Context, w io.Writer, o ScanOptions) (int6
 	if err != nil {
 		return 0, err
 	}
+	return WriteParquet(w, sc.out, s.Scan(ctx, o))
+}
+
+// WriteParquet writes batches of a schema as one Parquet file, as Snapshot.Export does, and returns the rows written.
+func WriteParquet(w io.Writer, of *Schema, source iter.Seq2[*Batch, error]) (int64, error) {
 	comp, err := parquet.NewCompressor(Snappy)
 	if err != nil {
 		return 0, err
 	}
-	schema := parquet.NewSchema(sc.out.Fields, func(f *Field) (string, int32) { return f.Name, 0 })
+	schema := parquet.NewSchema(of.Fields, func(f *Field) (string, int32) { return f.Name, 0 })
 	pq := parquet.NewWriter(w, schema, comp, 0)
-	for b, err := range s.Scan(ctx, o) {
+	for b, err := range source {
 		if err == nil {
 			err = pq.Write(b.Columns, b.Len)
 		}

@@ -59,11 +59,16 @@ func mapExisting(m *Metadata) error {
 		return err
 	}
 	next := int32(0)
-	fields := annotated(s.Fields, nil, func(f, _ *Field) (id, name json.RawMessage) {
-		next++
-		return json.RawMessage(strconv.Itoa(int(next))), json.RawMessage(plainjson.Text(f.Name))
-	})
+	fields := mapByName(s.Fields, &next)
 	return m.setSchema(&Schema{Fields: fields}, next)
+}
+
+// mapByName is mapFields for fields that keep their names in files.
+func mapByName(fields []Field, next *int32) []Field {
+	return annotated(fields, nil, func(f, _ *Field) (id, name json.RawMessage) {
+		*next++
+		return json.RawMessage(strconv.Itoa(int(*next))), json.RawMessage(plainjson.Text(f.Name))
+	})
 }
 
 // unmapped returns fields without the annotations of column mapping.

@@ -25,12 +25,13 @@ func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opt
 	if err != nil {
 		return nil, err
 	}
-	if len(w.adds) == 0 && opts.AppID == "" && w.meta == nil {
+	if len(w.adds)+len(opts.Inputs) == 0 && opts.AppID == "" && w.meta == nil {
 		return &CommitResult{Version: s.version, Snapshot: s}, nil
 	}
 	c := Commit{
 		Operation: "WRITE", Parameters: map[string]string{"mode": "Append", "partitionBy": plainjson.Text(s.metadata.PartitionColumns)},
 		Metrics: writeMetrics(w.adds, w.rows), UserMetadata: opts.UserMetadata, AppID: opts.AppID, AppVersion: opts.AppVersion, Adds: w.adds, Spec: w.spec,
+		inputs: opts.Inputs,
 	}
 	if w.meta != nil {
 		c.Metadata, c.Base = w.meta, s
@@ -40,7 +41,7 @@ func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opt
 	}
 	opts.Read.addTo(&c)
 	r, err := t.Commit(ctx, c)
-	if conflict, ok := errors.AsType[*ConflictError](err); ok && opts.Read == nil && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
+	if conflict, ok := errors.AsType[*ConflictError](err); ok && opts.Read == nil && opts.Inputs == nil && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
 		return t.appendReserved(ctx, w, c, opts)
 	}
 	if err != nil {
@@ -373,19 +374,6 @@ func (s *Snapshot) succeeded(given *Schema, def *Definition) (*Snapshot, []Domai
 	if err := given.Validate(); err != nil {
 		return nil, nil, err
 	}
-	schema, err := schemaAfter(s.spec.schema, given, s.metadata.PartitionColumns)
-	if err != nil {
-		return nil, nil, err
-	}
-	last := int32(0)
-	if s.spec.mapped {
-		if last, err = s.metadata.lastColumnID(); err != nil {
-			return nil, nil, err
-		}
-		schema.Fields = mapFields(schema.Fields, s.spec.schema.Fields, &last)
-	} else {
-		schema.Fields = unmapped(schema.Fields)
-	}
 	next := *s
 	next.metadata = s.metadata.clone()
 	clustered := s.spec.clustered
@@ -395,7 +383,27 @@ func (s *Snapshot) succeeded(given *Schema, def *Definition) (*Snapshot, []Domai
 		}
 		clustered = def.ClusterBy
 	}
-	next.metadata.PartitionColumns = schema.Spelled(s.metadata.PartitionColumns)
+	partitions := next.metadata.PartitionColumns
+	schema, err := schemaAfter(s.spec.schema, given, partitions)
+	if err == nil {
+		err = checkPartitions(schema, partitions)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	last := int32(0)
+	switch {
+	case s.spec.mapped:
+		if last, err = s.metadata.lastColumnID(); err != nil {
+			return nil, nil, err
+		}
+		schema.Fields = mapFields(schema.Fields, s.spec.schema.Fields, &last)
+	case mappingMode(next.metadata) != "none":
+		schema.Fields = mapByName(schema.Fields, &last)
+	default:
+		schema.Fields = unmapped(schema.Fields)
+	}
+	next.metadata.PartitionColumns = schema.Spelled(partitions)
 	if err := next.metadata.setSchema(schema, last); err != nil {
 		return nil, nil, err
 	}

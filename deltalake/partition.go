@@ -2,6 +2,7 @@ package deltalake
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -111,4 +112,23 @@ func (s *FileSpec) need(i int, has func(column string) bool, needed []bool) erro
 		}
 	}
 	return nil
+}
+
+// hiveFolder returns the folders of a file's partition, with a slash after each.
+func (s *Snapshot) hiveFolder(a *AddFile) (folder string) {
+	for i := range s.spec.partition {
+		name, _ := s.spec.partition[i].Physical(s.spec.mapped)
+		value, _ := s.spec.partitionValue(a.PartitionValues, &s.spec.partition[i])
+		folder += partitionFolder(name, value) + "/"
+	}
+	return folder
+}
+
+// partitionedLike reports whether the partition values of an action are those of the spec's columns. An action may
+// have none at all.
+func (s *FileSpec) partitionedLike(values map[string]*string) bool {
+	return values == nil || len(values) == len(s.partition) && !slices.ContainsFunc(s.partition, func(f Field) bool {
+		_, ok := s.partitionValue(values, &f)
+		return !ok
+	})
 }

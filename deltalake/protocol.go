@@ -67,6 +67,18 @@ func (p *Protocol) hasWriter(name string) bool {
 	return false
 }
 
+// legacyFeatures are those that a writer version below 7 may imply.
+var legacyFeatures = []string{"appendOnly", "invariants", "checkConstraints", "changeDataFeed", "generatedColumns", "columnMapping", "identityColumns"}
+
+// Features returns the table features that the protocol names or implies, in order.
+func (p *Protocol) Features() []string {
+	all := legacyFeatures
+	if p.WriterFeatures != nil {
+		all = *p.WriterFeatures
+	}
+	return slices.DeleteFunc(slices.Sorted(slices.Values(all)), func(name string) bool { return !p.hasWriter(name) })
+}
+
 // writerFeature tells whether this package keeps the promises of a writer
 // feature. Some are only refused once the table makes use of them.
 func writerFeature(name string) bool {
