@@ -230,7 +230,7 @@ func (l *Lake) Table(ctx context.Context, database, name string, version *int64)
 		if e.View.Schema != nil {
 			err = json.Unmarshal(e.View.Schema, &schema)
 		}
-		return api.Table{Database: e.Database, Name: name, View: cmp.Or(e.View.SQL, e.View.Spark), Columns: columnsOf(&schema)}, err
+		return api.Table{Database: e.Database, Name: name, View: e.View.Text(), Columns: columnsOf(&schema)}, err
 	}
 	s, err := snapshot(ctx, store, version)
 	if err != nil {

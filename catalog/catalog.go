@@ -85,6 +85,17 @@ type View struct {
 	Spark  string          `json:"spark,omitempty"`  // as Spark reads it
 	Within string          `json:"within,omitempty"` // database of the names in it that say none; default
 	Schema json.RawMessage `json:"schema,omitempty"` // its columns, as Delta's log has a table's
+	// Dialect is spark for a view that was created in that dialect. Its query is then Spark, and SQL only raises an
+	// error in older versions of Weir, which would give the query DuckDB's meaning.
+	Dialect string `json:"dialect,omitempty"`
+}
+
+// Text returns the query of the view as its author wrote it.
+func (v *View) Text() string {
+	if v.Dialect != "" {
+		return v.Spark
+	}
+	return cmp.Or(v.SQL, v.Spark)
 }
 
 // Open opens the catalog of the lake at a path or a URI.

@@ -59,7 +59,10 @@ func (c *Catalog) DropTables(ctx context.Context, database string) error {
 			err = c.Drop(ctx, database, t, true)
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.dropFunctions(ctx, database)
 }
 
 // DropDatabase forgets a database without tables, and the rights in it.
@@ -75,6 +78,9 @@ func (c *Catalog) DropDatabase(ctx context.Context, name string) error {
 	}
 	if len(tables) > 0 || name == Default {
 		return fmt.Errorf("database %s is %w: drop its %d tables first", name, ErrNotEmpty, len(tables))
+	}
+	if err := c.withoutFunctions(ctx, name); err != nil {
+		return err
 	}
 	if c.folder != "" {
 		if err := os.Remove(filepath.Join(c.folder, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
