@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -35,7 +35,7 @@ func (s *Session) alter(ctx context.Context, f *fragment, n *syntax.AlterTable, 
 		return out.Done(fmt.Sprintf("%s is at version %d", name, t.Latest().Version()), 0)
 	}
 	before := t.Latest().Version()
-	snap, err := altered(ctx, f, n.Change, t)
+	snap, err := altered(ctx, s.printer, f, n.Change, t)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
@@ -46,7 +46,7 @@ func (s *Session) alter(ctx context.Context, f *fragment, n *syntax.AlterTable, 
 }
 
 // altered makes one change to a table.
-func altered(ctx context.Context, f *fragment, change syntax.Alteration, t *deltalake.Table) (*deltalake.Snapshot, error) {
+func altered(ctx context.Context, p *sparkPrinter, f *fragment, change syntax.Alteration, t *deltalake.Table) (*deltalake.Snapshot, error) {
 	switch c := change.(type) {
 	case *syntax.AddConstraint:
 		return addConstraint(ctx, f, c, t)
@@ -60,12 +60,20 @@ func altered(ctx context.Context, f *fragment, change syntax.Alteration, t *delt
 	case *syntax.DropColumns:
 		return dropColumns(ctx, c, t)
 	case *syntax.RenameColumn:
-		if err := topLevel(c.Column, c.To); err != nil {
+		if len(c.To) > 1 {
+			return nil, f.errorAt(c.To[0].Span, "a field stays in its struct: write the new name without dots")
+		}
+		return t.RenameField(ctx, c.Column.Parts(), c.To.String())
+	case *syntax.ReplaceColumns:
+		fields, err := plainFields(f, c.Columns...)
+		if err != nil {
 			return nil, err
 		}
-		return t.RenameColumn(ctx, c.Column.String(), c.To.String())
+		return t.ReplaceColumns(ctx, deltalake.NewSchema(fields...))
+	case *syntax.SetComment:
+		return t.SetDescription(ctx, c.Comment.Value)
 	case *syntax.AlterColumn:
-		return changeColumn(ctx, f, c, t)
+		return changeColumn(ctx, p, f, c, t)
 	case *syntax.SetProperties:
 		props := map[string]*string{}
 		for _, p := range c.Properties {
@@ -80,85 +88,74 @@ func altered(ctx context.Context, f *fragment, change syntax.Alteration, t *delt
 	return nil, f.expected("a change that a Delta table has", change)
 }
 
-// topLevel refuses the names of fields within columns.
-func topLevel(columns ...syntax.Name) error {
-	for _, name := range columns {
-		if len(name) > 1 {
-			return fmt.Errorf("%s is a struct: its fields can be added, and neither renamed, changed nor dropped", name[0].Name)
+// plainFields returns columns for a table that has rows, in which they cannot have values.
+func plainFields(f *fragment, defs ...*syntax.ColumnDef) ([]deltalake.Field, error) {
+	for _, def := range defs {
+		if def.Default != nil || def.Generated != nil || def.Identity != nil {
+			return nil, notAddable(def)
 		}
 	}
-	return nil
+	return f.declaredFields(defs)
 }
 
-// addColumns is ADD COLUMNS (a int COMMENT 'x', b string), or ADD COLUMN s.c int for a field
-// of the struct s.
-func addColumns(ctx context.Context, text *fragment, c *syntax.AddColumns, t *deltalake.Table) (*deltalake.Snapshot, error) {
-	add, err := deltalake.DeclaredSchema(c.Columns, text.src)
-	if err != nil {
-		return nil, text.located(err)
-	}
-	structs := c.Parent.Parts()
-	have := t.Latest().Schema().Fields
-	for _, name := range structs {
-		f, err := (&target{fields: have}).field(name)
-		if err != nil {
-			return nil, err
-		}
-		if have = f.Type.Fields; f.Type.Kind != deltalake.KindStruct {
-			return nil, fmt.Errorf("column %s is %s and has no fields", name, f.Type)
+func notAddable(def *syntax.ColumnDef) error {
+	return fmt.Errorf("column %s is null in the rows that are there: add it with a type and a comment only; ALTER COLUMN can then set a default", def.Name.Name)
+}
+
+// hasField reports whether a path names a column of a table, or a field within one.
+func hasField(t *deltalake.Table, path []string) bool {
+	of := t.Latest().Schema().Struct()
+	for _, name := range path {
+		i := column.FieldIndex(of.Fields, name)
+		if i >= 0 {
+			of = of.Fields[i].Type
+		} else if of = map[string]*deltalake.Type{"key": of.Key, "value": of.Elem, "element": of.Elem}[strings.ToLower(name)]; of == nil {
+			return false
 		}
 	}
-	add.Fields = slices.DeleteFunc(add.Fields, func(f deltalake.Field) bool {
-		exists := slices.ContainsFunc(have, func(h deltalake.Field) bool { return strings.EqualFold(h.Name, f.Name) })
-		_, comment := f.Metadata["comment"]
+	return true
+}
+
+// addColumns is ADD COLUMNS (a int COMMENT 'x', s.b string FIRST).
+func addColumns(ctx context.Context, f *fragment, c *syntax.AddColumns, t *deltalake.Table) (*deltalake.Snapshot, error) {
+	var added []deltalake.NewField
+	for _, n := range c.Columns {
+		fields, err := plainFields(f, n.Def)
 		switch {
-		case exists && !c.IfNotExists:
-			err = cmp.Or(err, fmt.Errorf("there is a column %s already", f.Name))
-		case exists:
-		case !f.Nullable || len(f.Metadata) > 1 || len(f.Metadata) == 1 && !comment:
-			err = cmp.Or(err, fmt.Errorf("column %s is null in the rows that are there: add it with a type and a comment only", f.Name))
+		case c.IfNotExists && hasField(t, append(n.Parent.Parts(), n.Def.Name.Name)):
+		case err != nil:
+			return nil, err
+		case n.Def.NotNull:
+			return nil, notAddable(n.Def)
+		default:
+			added = append(added, deltalake.NewField{Within: n.Parent.Parts(), Field: fields[0], First: n.First, After: n.After.Name})
 		}
-		return exists
-	})
-	if err != nil || len(add.Fields) == 0 {
-		return t.Latest(), err
 	}
-	for _, name := range slices.Backward(structs) {
-		add = deltalake.NewSchema(deltalake.Col(name, add.Struct()))
-	}
-	return t.EvolveSchema(ctx, add)
+	return t.AddFields(ctx, added...)
 }
 
-// dropColumns is DROP COLUMNS (a, b).
+// dropColumns is DROP COLUMNS (a, s.b).
 func dropColumns(ctx context.Context, c *syntax.DropColumns, t *deltalake.Table) (*deltalake.Snapshot, error) {
-	if err := topLevel(c.Columns...); err != nil {
-		return nil, err
-	}
-	var names []string
+	var paths [][]string
 	for _, name := range c.Columns {
-		if !c.IfExists || t.Latest().Schema().Index(name.String()) >= 0 {
-			names = append(names, name.String())
+		if !c.IfExists || hasField(t, name.Parts()) {
+			paths = append(paths, name.Parts())
 		}
 	}
-	if len(names) == 0 {
-		return t.Latest(), nil
-	}
-	return t.DropColumns(ctx, names...)
+	return t.DropFields(ctx, paths...)
 }
 
 // changeColumn is ALTER COLUMN.
-func changeColumn(ctx context.Context, f *fragment, c *syntax.AlterColumn, t *deltalake.Table) (*deltalake.Snapshot, error) {
-	name := c.Column.String()
-	err := topLevel(c.Column, c.After)
+func changeColumn(ctx context.Context, p *sparkPrinter, f *fragment, c *syntax.AlterColumn, t *deltalake.Table) (*deltalake.Snapshot, error) {
+	name, last := c.Column.String(), len(c.Column)-1
+	var err error
 	switch {
-	case err != nil:
-		return nil, err
 	case c.SetNotNull:
 		return nil, fmt.Errorf("rows that are there may lack %[1]s: ADD CONSTRAINT has_%[1]s CHECK (%[1]s IS NOT NULL) looks at them, and at new ones", name)
 	case c.SyncIdentity:
 		return t.SyncIdentity(ctx, name)
 	}
-	change := deltalake.ColumnChange{Nullable: c.DropNotNull, First: c.First, After: c.After.String()}
+	change := deltalake.ColumnChange{Nullable: c.DropNotNull, First: c.First, After: c.After.String(), Within: c.Column[:last].Parts()}
 	if c.Type != nil {
 		if change.Type, err = expr.TypeOf(c.Type); err != nil {
 			return nil, f.located(err)
@@ -171,7 +168,30 @@ func changeColumn(ctx context.Context, f *fragment, c *syntax.AlterColumn, t *de
 		}
 		change.Comment = &comment
 	}
-	return t.ChangeColumn(ctx, name, change)
+	if c.DropDefault || c.Default != nil {
+		text, err := newDefault(ctx, p, f, c, t.Latest())
+		if err != nil {
+			return nil, err
+		}
+		change.Default = &text
+	}
+	return t.ChangeColumn(ctx, c.Column[last].Name, change)
+}
+
+// newDefault returns the text that SET DEFAULT stores, and "" for DROP DEFAULT.
+func newDefault(ctx context.Context, p *sparkPrinter, f *fragment, c *syntax.AlterColumn, snap *deltalake.Snapshot) (string, error) {
+	field, err := (&target{fields: snap.Schema().Fields}).field(c.Column.String())
+	if err != nil || c.Default == nil {
+		return "", err
+	}
+	if f.spark && !slices.Contains(snap.Protocol().Features(), defaultsFeature) {
+		return "", errNoDefaults
+	}
+	text, err := f.storedText(c.Default)
+	if err != nil {
+		return "", err
+	}
+	return text, p.checkDefault(ctx, withMetadata(field, defaultKey, text))
 }
 
 func unsetProperties(ctx context.Context, c *syntax.UnsetProperties, t *deltalake.Table) (*deltalake.Snapshot, error) {
@@ -189,22 +209,11 @@ func unsetProperties(ctx context.Context, c *syntax.UnsetProperties, t *deltalak
 	return t.SetProperties(ctx, props)
 }
 
-// addConstraint stores a condition as it was written, but with Spark's quotes, in which Delta's log holds constraints.
-// A quote within a string stays doubled, because delta-rs does not take a backslash before it.
 func addConstraint(ctx context.Context, f *fragment, c *syntax.AddConstraint, t *deltalake.Table) (*deltalake.Snapshot, error) {
-	check := f.part(c.Check.Pos())
-	if paramNames(check.toks) != nil {
-		return nil, errors.New("a constraint stays in the table, and parameters do not: write the value")
+	stored, err := f.storedText(c.Check)
+	if err != nil {
+		return nil, err
 	}
-	stored := rewritten(syntax.WithoutComments(check.src, syntax.DuckDB), func(t syntax.Token, written string) string {
-		switch t.Kind {
-		case syntax.NameToken:
-			return backticks(t.Text)
-		case syntax.StringToken:
-			return literal(strings.ReplaceAll(t.Text, `\`, `\\`))
-		}
-		return written
-	})
 	return t.AddConstraint(ctx, c.Name.Name, stored)
 }
 

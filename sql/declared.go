@@ -141,7 +141,7 @@ func (d *declarations) show(ctx context.Context, r ref) error {
 	}
 	if t.Projections != nil {
 		all := &syntax.Query{Body: &syntax.Select{Items: []*syntax.SelectItem{{X: &syntax.Star{}}}, From: []syntax.Table{&syntax.TableName{Name: syntax.NewName("t")}}}}
-		printed, err := ducksql.Print(all, ducksql.Options{Readable: true, Table: func(syntax.Table) (*ducksql.Table, error) { return t, nil }})
+		printed, err := d.s.printer.query(all, ducksql.Options{Readable: true, Table: func(syntax.Table) (*ducksql.Table, error) { return t, nil }})
 		if err != nil {
 			return err
 		}

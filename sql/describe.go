@@ -61,13 +61,13 @@ func typeText(f deltalake.Field) string {
 }
 
 // columnText writes a column as CREATE TABLE takes it.
-func columnText(f deltalake.Field) string {
+func columnText(f deltalake.Field, d syntax.Dialect) string {
 	text := plainName(f.Name) + " " + typeText(f)
 	if !f.Nullable {
 		text += " NOT NULL"
 	}
 	if c := said(f, "comment"); c != "" {
-		text += " COMMENT " + literal(c)
+		text += " COMMENT " + syntax.QuoteString(c, d)
 	}
 	switch {
 	case f.Metadata["CURRENT_DEFAULT"] != nil:
@@ -85,7 +85,8 @@ func columnText(f deltalake.Field) string {
 }
 
 // ownProperties are kept by the table itself: nobody sets them.
-var ownProperties = []string{"delta.columnMapping.maxColumnId", "delta.rowTracking.materializedRowIdColumnName", "delta.rowTracking.materializedRowCommitVersionColumnName"}
+var ownProperties = []string{"delta.columnMapping.maxColumnId", "delta.rowTracking.materializedRowIdColumnName", "delta.rowTracking.materializedRowCommitVersionColumnName",
+	"delta.inCommitTimestampEnablementVersion", "delta.inCommitTimestampEnablementTimestamp"}
 
 // properties returns the table's, without its own.
 func properties(snap *deltalake.Snapshot) (pairs [][2]string) {
@@ -100,10 +101,14 @@ func properties(snap *deltalake.Snapshot) (pairs [][2]string) {
 
 // createText is the statement that makes a table like another. What CREATE TABLE does not take
 // follows in statements of its own.
-func createText(name string, snap *deltalake.Snapshot, at string) string {
+func createText(name string, snap *deltalake.Snapshot, at string, grammar syntax.Dialect) string {
 	var cols, props, more []string
+	literal := func(text string) string { return syntax.QuoteString(text, grammar) }
+	if grammar == syntax.Spark && slices.ContainsFunc(snap.Schema().Fields, hasDefault) {
+		props = append(props, "  'delta.feature."+defaultsFeature+"' = 'supported'")
+	}
 	for _, f := range snap.Schema().Fields {
-		cols = append(cols, "  "+columnText(f))
+		cols = append(cols, "  "+columnText(f, grammar))
 	}
 	for _, p := range properties(snap) {
 		if rule, ok := strings.CutPrefix(p[0], "delta.constraints."); ok {
@@ -206,18 +211,13 @@ func (s *Session) describeExtended(ctx context.Context, path []string, out Outpu
 	}
 	var about [][2]string
 	if view != nil {
-		about = [][2]string{{"Name", name}, {"Type", "VIEW"}, {"View Text", cmp.Or(view.SQL, view.Spark)}}
+		about = [][2]string{{"Name", name}, {"Type", "VIEW"}, {"View Text", view.Text()}}
 	} else {
 		t, err := s.existing(ctx, path)
 		if err != nil {
 			return err
 		}
-		at, err := s.lake.location(ctx, path)
-		if err == nil {
-			var other string
-			other, err = s.elsewhereAt(ctx, path)
-			at, _, _ = strings.Cut(cmp.Or(other, at), "?") // options may hold secrets
-		}
+		at, err := s.shownLocation(ctx, path)
 		if err != nil {
 			return err
 		}
@@ -229,7 +229,7 @@ func (s *Session) describeExtended(ctx context.Context, path []string, out Outpu
 			about = append(about, [2]string{"Property " + p[0], p[1]})
 		}
 	}
-	return give(out, []Column{{"col_name", "VARCHAR"}, {"data_type", "VARCHAR"}, {"comment", "VARCHAR"}}, func(row func(...any)) {
+	return give(out, describeColumns, func(row func(...any)) {
 		for _, f := range fields {
 			row(f.Name, typeText(f), said(f, "comment"))
 		}
@@ -241,4 +241,55 @@ func (s *Session) describeExtended(ctx context.Context, path []string, out Outpu
 			}
 		}
 	})
+}
+
+// shownLocation returns where a table is, without the options of a URL, which may hold secrets.
+func (s *Session) shownLocation(ctx context.Context, path []string) (string, error) {
+	at, err := s.lake.location(ctx, path)
+	if err != nil {
+		return "", err
+	}
+	other, err := s.elsewhereAt(ctx, path)
+	at, _, _ = strings.Cut(cmp.Or(other, at), "?")
+	return at, err
+}
+
+// tableURI is shownLocation as Spark writes it.
+func (s *Session) tableURI(ctx context.Context, path []string) (string, error) {
+	at, err := s.shownLocation(ctx, path)
+	if !strings.Contains(at, ":/") {
+		at = "file:" + absolute(at)
+	}
+	return at, err
+}
+
+var describeColumns = []Column{{"col_name", "VARCHAR"}, {"data_type", "VARCHAR"}, {"comment", "VARCHAR"}}
+
+func nullIfEmpty(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+// describeDetail is DESCRIBE DETAIL, with the columns that it has in Spark.
+func (s *Session) describeDetail(ctx context.Context, f *fragment, n *syntax.Describe, out Output) error {
+	name, t, err := s.target(ctx, f, n.Name, catalog.Select)
+	if err != nil {
+		return err
+	}
+	at, err := s.tableURI(ctx, f.table(n.Name))
+	if err != nil {
+		return err
+	}
+	snap := s.lake.seen[t]
+	m, protocol := snap.Metadata(), snap.Protocol()
+	const text = `SELECT 'delta' AS format, $1::VARCHAR AS id, $2::VARCHAR AS name, $3::VARCHAR AS description, $4::VARCHAR AS location,
+		make_timestamptz($5::BIGINT) AS createdAt, make_timestamptz($6::BIGINT) AS lastModified,
+		coalesce($7::JSON::VARCHAR[], []) AS partitionColumns, coalesce($8::JSON::VARCHAR[], []) AS clusteringColumns,
+		$9::BIGINT AS numFiles, $10::BIGINT AS sizeInBytes, $11::JSON::MAP(VARCHAR, VARCHAR) AS properties,
+		$12::INTEGER AS minReaderVersion, $13::INTEGER AS minWriterVersion, $14::JSON::VARCHAR[] AS tableFeatures`
+	return s.answer(ctx, query{text, []any{m.ID, name, nullIfEmpty(m.Description), at, m.CreatedTime * 1000, snap.Timestamp().UnixMicro(),
+		plain(m.PartitionColumns), plain(snap.ClusteringColumns()), snap.NumFiles(), snap.SizeBytes(), plain(m.Configuration),
+		protocol.MinReaderVersion, protocol.MinWriterVersion, plain(protocol.Features())}}, out)
 }

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,16 +22,18 @@ var Dialects = []string{"duckdb", "spark", "flink"}
 
 // A translator runs the statements of a session in Spark's or Flink's dialect.
 type translator struct {
-	s       *Session
-	name    string
-	grammar syntax.Dialect
-	meaning dialect.Dialect
-	views   map[string]*syntax.CreateView // the temporary ones, by their names in lower case
+	s         *Session
+	name      string
+	grammar   syntax.Dialect
+	meaning   dialect.Dialect
+	views     map[string]*temporaryView // by their names in lower case
+	variables variables
 }
 
 // newTranslator returns nil for DuckDB's dialect.
 func newTranslator(s *Session, name string) (*translator, error) {
-	t := &translator{s: s, name: name, views: map[string]*syntax.CreateView{}}
+	t := &translator{s: s, name: name, views: map[string]*temporaryView{}}
+	t.variables = variables{t, map[string]*syntax.Cast{}, map[string]*syntax.Cast{}}
 	switch name {
 	case "", "duckdb":
 		return nil, nil
@@ -46,33 +49,29 @@ func newTranslator(s *Session, name string) (*translator, error) {
 
 func nameKey(name syntax.Name) string { return strings.ToLower(name.String()) }
 
-// run runs one statement. Those without expressions mean the same in all dialects.
+// run runs one statement.
 func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
-	statement, err := syntax.Parse(f.src, t.grammar)
-	if err != nil {
-		return f.located(err)
+	f = f.in(t.grammar)
+	statement, err := f.parseAs(t.grammar)
+	if err == nil {
+		statement, err = t.withConstants(ctx, f, statement)
 	}
-	f.verb = strings.ToUpper(f.toks[0].Text)
+	if err == nil {
+		err = t.dispatch(ctx, f, statement, out)
+	}
+	return evaluatorsError(err)
+}
+
+// dispatch runs the statements that both dialects have. Those without expressions mean what they do in DuckDB's.
+func (t *translator) dispatch(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
 	switch n := statement.(type) {
 	case *syntax.Query:
-		q, err := t.prepare(ctx, f, n)
-		if err != nil {
-			return err
-		}
-		if t.s.opts.Parquet != nil {
-			return t.s.sendParquet(ctx, q, out)
-		}
-		return evaluatorsError(t.s.answer(ctx, q, out))
+		return t.answer(ctx, f, "", n, out)
 	case *syntax.Explain:
 		if n.Query == nil {
-			break
+			return f.errorAt(n.Span, "EXPLAIN takes only a query: give it that of the statement")
 		}
-		q, err := t.prepare(ctx, f, n.Query)
-		if err != nil {
-			return err
-		}
-		q.text = f.src[:n.Query.From] + q.text
-		return evaluatorsError(t.s.answer(ctx, q, &explained{out, t.s}))
+		return t.answer(ctx, f, f.src[:n.Query.From], n.Query, out)
 	case *syntax.CreateFunction:
 		return t.s.python.declare(ctx, f, n, out)
 	case *syntax.DeclareTable:
@@ -82,43 +81,91 @@ func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 			return t.createView(ctx, f, n, out)
 		}
 	case *syntax.Drop:
-		if n.Kind == "VIEW" && t.views[nameKey(n.Name)] != nil {
+		if n.Kind == "TEMPORARY VARIABLE" {
+			return t.variables.drop(f, n, out)
+		}
+		if (n.Kind == "VIEW" || n.Kind == "TABLE") && t.temporary(n.Name) != nil {
 			delete(t.views, nameKey(n.Name))
 			return out.Done(n.Name.String()+" is dropped", 0)
 		}
 		return t.s.dispatch(ctx, f, n, out)
 	case *syntax.Show, *syntax.Describe, *syntax.Use, *syntax.Refresh, *syntax.RefreshView, *syntax.Cancel, *syntax.CreateDatabase, *syntax.AlterDatabase, *syntax.Grant:
-		return t.s.dispatch(ctx, f, n, out)
-	}
-	return f.errorAt(statement.Pos(), "the dialect %s is for queries, temporary views, functions and tables with a connector: run this %s statement without --dialect", t.name, f.verb)
-}
-
-func (t *translator) createView(ctx context.Context, f *fragment, n *syntax.CreateView, out Output) error {
-	key := nameKey(n.View)
-	before := t.views[key]
-	switch {
-	case before != nil && n.IfNotExists:
-		return out.Done(n.View.String()+" is a view already", 0)
-	case before != nil && !n.Replace:
-		return f.errorAt(n.View[0].Span, "the temporary view %s exists: CREATE OR REPLACE replaces it", n.View)
-	}
-	if _, err := t.print(ctx, f, n.Query); err != nil {
-		return err
-	}
-	t.views[key] = n
-	return out.Done(n.View.String()+" is a temporary view", 0)
-}
-
-func (t *translator) print(ctx context.Context, f *fragment, q *syntax.Query) (*ducksql.Query, error) {
-	printed, err := ducksql.Print(q, ducksql.Options{Dialect: t.meaning, Functions: t.s.python.bound(), Params: t.s.opts.Params, Readable: true, Table: func(x syntax.Table) (*ducksql.Table, error) {
-		if name, ok := x.(*syntax.TableName); ok && name.AsOf == nil {
-			if v := t.views[nameKey(name.Name)]; v != nil {
-				return &ducksql.Table{View: v.Query, Names: v.Columns}, nil
-			}
+		if !f.spark {
+			return t.s.dispatch(ctx, f, n, out)
 		}
-		return t.s.printable(ctx, f, x)
-	}})
-	return printed, f.locatedOnce(err)
+	}
+	if !f.spark {
+		return f.errorAt(statement.Pos(), "the dialect %s is for queries, temporary views, functions and tables with a connector: run this %s statement in another dialect", t.name, f.verb)
+	}
+	return t.dispatchSpark(ctx, f, statement, out)
+}
+
+// dispatchSpark runs what Spark's dialect has of its own, and leaves the rest to the session.
+func (t *translator) dispatchSpark(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+	switch n := statement.(type) {
+	case *syntax.CreateFileView:
+		return t.createFileView(ctx, f, n, out)
+	case *syntax.DeclareVariable:
+		return t.variables.declare(ctx, f, n, out)
+	case *syntax.SetVariables:
+		return t.variables.set(ctx, f, n, out)
+	case *syntax.Cache:
+		return t.cache(ctx, f, n, out)
+	case *syntax.UseCatalog:
+		return out.Done(n.Catalog.Name+" is the lake", 0)
+	case *syntax.Refresh:
+		if t.temporary(n.Table) != nil {
+			return t.cache(ctx, f, &syntax.Cache{}, out)
+		}
+	case *syntax.Describe:
+		if n.What == "TABLE" || n.What == "QUERY" || n.What == "EXTENDED" && t.temporary(n.Name) != nil {
+			return t.describe(ctx, f, n, out)
+		}
+	case *syntax.Show:
+		if (n.What == "TABLES" || n.What == "VIEWS") && nameKey(n.Name) == globalViews {
+			return t.showGlobalViews(n, out)
+		}
+	case *syntax.Local, *syntax.Copy, *syntax.Raw:
+		return f.errorAt(n.Pos(), "this %s statement is DuckDB's: run it in the dialect duckdb", f.verb)
+	case *syntax.Update, *syntax.Delete, *syntax.Merge:
+		if err := cmp.Or(checkSpark(f, n), t.s.inUTC()); err != nil {
+			return err
+		}
+	}
+	return t.s.dispatch(ctx, f, statement, out)
+}
+
+// options are those for a statement of the session.
+func (t *translator) options(ctx context.Context, f *fragment) ducksql.Options {
+	o := t.s.printer.options(ctx, f)
+	o.Dialect, o.PadChars, o.Functions, o.Variable = t.meaning, f.spark, t.s.python.bound(), t.variables.find
+	o.Table = func(x syntax.Table) (*ducksql.Table, error) { return t.table(ctx, f, x) }
+	return o
+}
+
+func (t *translator) selection(ctx context.Context, f *fragment, q *syntax.Query, o ducksql.Options) (*selection, error) {
+	printed, err := t.s.printer.query(q, o)
+	if err != nil {
+		return nil, f.locatedOnce(err)
+	}
+	prepared, err := t.s.prepare(ctx, newFragment(printed.Text, f.within))
+	return &selection{prepared, printed.Columns}, err
+}
+
+// answer runs a query, or with a prefix explains it.
+func (t *translator) answer(ctx context.Context, f *fragment, prefix string, q *syntax.Query, out Output) error {
+	o := t.options(ctx, f)
+	o.Readable = true
+	rows, err := t.selection(ctx, f, q, o)
+	switch {
+	case err != nil:
+		return err
+	case prefix != "":
+		return t.s.answer(ctx, query{prefix + rows.text, rows.args}, &explained{out, t.s})
+	case t.s.opts.Parquet != nil:
+		return t.s.sendParquet(ctx, rows.query, out)
+	}
+	return t.s.answer(ctx, rows.query, out)
 }
 
 // locatedOnce is located for an error that may have its line already.
@@ -137,24 +184,23 @@ func plainly(f *fragment, x syntax.Table) error {
 	return nil
 }
 
-func (t *translator) prepare(ctx context.Context, f *fragment, q *syntax.Query) (query, error) {
-	printed, err := t.print(ctx, f, q)
-	if err != nil {
-		return query{}, err
-	}
-	return t.s.preparePrinted(ctx, printed, f.within)
-}
-
 // preparePrinted shows the tables of a printed query, and makes its callbacks the session's.
 func (s *Session) preparePrinted(ctx context.Context, printed *ducksql.Query, within string) (query, error) {
-	if s.zone != "" {
-		return query{}, fmt.Errorf("the time zone of this session is %s, and the query computes in UTC: SET TimeZone = 'UTC' first", s.zone)
+	if err := s.inUTC(); err != nil {
+		return query{}, err
 	}
 	q, err := s.prepare(ctx, newFragment(printed.Text, within))
 	if err != nil {
 		return q, err
 	}
 	return q, s.callbacks.Use(printed)
+}
+
+func (s *Session) inUTC() error {
+	if s.zone != "" {
+		return fmt.Errorf("the time zone of this session is %s, and the query computes in UTC: SET TimeZone = 'UTC' first", s.zone)
+	}
+	return nil
 }
 
 // evaluatorsError removes what DuckDB adds to the error of a query that the user did not write.
@@ -164,7 +210,7 @@ func evaluatorsError(err error) error {
 	}
 	err = withoutLine(err)
 	if e, ok := errors.AsType[*duckdb.Error](err); ok {
-		return &duckdb.Error{Type: e.Type, Msg: callbackPrefixes.Replace(e.Msg)}
+		return &duckdb.Error{Type: e.Type, Msg: callbackPrefixes.Replace(err.Error())}
 	}
 	return err
 }
@@ -186,8 +232,14 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 			return nil, err
 		}
 		r := ref{path: f.table(x.Name), version: version}
+		if isFileSource(r.path) && x.AsOf == nil {
+			return s.external.named(ctx, r.path)
+		}
 		from := syntax.Print(&syntax.TableName{Name: syntax.NewName(x.Name.Parts()...), AsOf: x.AsOf}, syntax.DuckDB)
 		_, snap, err := s.lake.snapshot(ctx, r)
+		if v, ok := errors.AsType[*viewError](err); ok && x.AsOf == nil {
+			return s.printableView(ctx, f, r, v.view, from)
+		}
 		if err != nil { // DuckDB's path knows views, and says what is wrong
 			return s.described(ctx, f, from)
 		}
@@ -196,6 +248,9 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 		return s.described(ctx, f, literal(x.Path))
 	case *syntax.TableFunc:
 		name := nameKey(x.Call.Name)
+		if isFeedFunction(name) {
+			return s.external.printableFeed(ctx, f, x.Call)
+		}
 		if name == topicFunction {
 			name, err := s.declared.call(f, x.Call)
 			if err != nil {
@@ -218,18 +273,32 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 	return nil, f.expected("a table", x)
 }
 
+func (s *Session) printableView(ctx context.Context, f *fragment, r ref, v *catalog.View, from string) (*ducksql.Table, error) {
+	r, err := s.apart(ctx, r)
+	if err := cmp.Or(err, s.lake.may(ctx, r.path, catalog.Select)); err != nil {
+		return nil, err
+	}
+	printed, err := s.printer.view(ctx, r, v)
+	if err != nil {
+		return nil, err
+	}
+	if printed == nil {
+		return s.described(ctx, f, from)
+	}
+	return &ducksql.Table{From: from, Columns: printed.Columns}, nil
+}
+
 // described asks DuckDB for the columns of an item of FROM, and casts them to the types that a table would have.
 func (s *Session) described(ctx context.Context, f *fragment, from string) (*ducksql.Table, error) {
-	q, err := s.prepare(ctx, newFragment("SELECT * FROM "+from+" LIMIT 0", f.within))
+	q, err := s.prepare(ctx, newFragment("SELECT * FROM "+from, f.within))
 	if err != nil {
 		return nil, err
 	}
-	empty, err := s.written(ctx, q)
+	fields, err := s.fieldsOf(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	empty.drop()
-	return &ducksql.Table{From: "(SELECT " + casts(empty.schema.Fields) + " FROM " + from + ")", Columns: empty.schema.Fields}, nil
+	return &ducksql.Table{From: "(SELECT " + casts(fields) + " FROM " + from + ")", Columns: fields}, nil
 }
 
 // casts returns the SELECT list that gives columns their types.

@@ -27,6 +27,7 @@ const (
 // Until load is called the target has no rows, so that expressions can be checked and evaluated cheaply.
 type dml struct {
 	s     *Session
+	f     *fragment
 	table *deltalake.Table
 	snap  *deltalake.Snapshot
 	path  []string // of the table
@@ -38,6 +39,7 @@ type dml struct {
 
 	schema  *deltalake.Schema // of the table after the statement
 	adds    *deltalake.Schema // for schema evolution, or nil
+	evolves bool
 	actions []deltalake.RowAction
 	aliases map[string]bool // of the tables in subqueries, in lower case
 	reads   map[string]bool // the names in expressions, in lower case; nil if any column may be read
@@ -58,11 +60,11 @@ func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Stateme
 	var run func(*dml) (*deltalake.Metrics, error)
 	switch st := st.(type) {
 	case *syntax.Update:
-		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.update(ctx, f.src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.update(ctx, st) }
 	case *syntax.Delete:
-		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, f.src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, st) }
 	case *syntax.Merge:
-		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, f.src, st) }
+		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, st) }
 	default:
 		return fmt.Errorf("a %T changes no rows", st)
 	}
@@ -71,7 +73,7 @@ func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Stateme
 		if err != nil {
 			return err
 		}
-		d := s.newDML(name, t, st)
+		d := s.newDML(f, name, t, st)
 		defer d.close()
 		m, err := run(d)
 		if err != nil {
@@ -81,10 +83,10 @@ func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Stateme
 	})
 }
 
-func (s *Session) newDML(name string, t *deltalake.Table, st syntax.Node) *dml {
+func (s *Session) newDML(f *fragment, name string, t *deltalake.Table, st syntax.Node) *dml {
 	snap := s.lake.seen[t]
-	d := &dml{s: s, table: t, snap: snap, path: strings.Split(name, "."), aliases: map[string]bool{}, reads: map[string]bool{}}
-	d.target = &relation{alias: d.path[len(d.path)-1]}
+	d := &dml{s: s, f: f, table: t, snap: snap, path: strings.Split(name, "."), aliases: map[string]bool{}, reads: map[string]bool{}}
+	d.target = &relation{alias: d.path[len(d.path)-1], name: qualifiers(d.path)}
 	d.useSchema(snap.Schema())
 	syntax.Walk(st, func(n syntax.Node) bool {
 		if q, ok := n.(*syntax.Select); ok {
@@ -101,34 +103,34 @@ func (s *Session) newDML(name string, t *deltalake.Table, st syntax.Node) *dml {
 func (d *dml) begin(with *syntax.With, alias syntax.Ident, others []syntax.Table) {
 	d.with, d.others, d.tables = with, others, with != nil
 	if alias.Name != "" {
-		d.target.alias = alias.Name
+		d.target.alias, d.target.name = alias.Name, []string{alias.Name}
 	}
 	for _, t := range others { // they may be lateral
 		d.noteReads(t)
 	}
 }
 
-func (d *dml) update(ctx context.Context, src string, st *syntax.Update) (*deltalake.Metrics, error) {
+func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.From)
-	in := &scope{d, src, d.joined}
+	in := d.binder(d.target)
 	where, err := in.bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
 	}
-	c, err := d.assign(ctx, in, deltalake.MatchedUpdate, st.Set)
+	c, err := d.assign(ctx, in, deltalake.MatchedUpdate, st.Set, false)
 	if err != nil {
 		return nil, err
 	}
 	if err := d.load(ctx, d.filterFor(ctx, where).rows); err != nil {
 		return nil, err
 	}
-	m, err := d.commit(ctx, "UPDATE", commitParameters(src, st.Where), d.branch(d.positions(), d.joined()+whereSQL(where), c))
+	m, err := d.commit(ctx, "UPDATE", commitParameters(d.f, st.Where), d.branch(d.positions(), d.from(d.target)+whereSQL(where), c))
 	return m, d.explainTwice(ctx, err, "FROM", where)
 }
 
-func (d *dml) delete(ctx context.Context, src string, st *syntax.Delete) (*deltalake.Metrics, error) {
+func (d *dml) delete(ctx context.Context, st *syntax.Delete) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.Using)
-	where, err := (&scope{d, src, d.joined}).bind(ctx, st.Where)
+	where, err := d.binder(d.target).bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
 	}
@@ -136,16 +138,16 @@ func (d *dml) delete(ctx context.Context, src string, st *syntax.Delete) (*delta
 	filtered := map[string]bool{}
 	f.rows.Columns(filtered)
 	if f.exact && d.others == nil && d.unpartitioned(filtered) == "" { // whole files go, and none is read
-		return d.table.Delete(ctx, f.described(predicate(src, st.Where)))
+		return d.table.Delete(ctx, f.described(predicate(d.f, st.Where)))
 	}
 	if err := d.load(ctx, f.rows); err != nil {
 		return nil, err
 	}
-	query := d.branch(d.positions(), d.joined()+whereSQL(where), d.deletion())
+	query := d.branch(d.positions(), d.from(d.target)+whereSQL(where), d.deletion())
 	if d.others != nil { // several of their rows may match one of the target
 		query = "SELECT DISTINCT * FROM (" + query + ")"
 	}
-	return d.commit(ctx, "DELETE", commitParameters(src, st.Where), query)
+	return d.commit(ctx, "DELETE", commitParameters(d.f, st.Where), query)
 }
 
 // unpartitioned returns a column among some names, which are in lower case, that does not partition the table, or "".
@@ -163,9 +165,14 @@ func (d *dml) deletion() clause {
 	return clause{action: len(d.actions) - 1}
 }
 
-// joined is the FROM of an UPDATE or DELETE.
-func (d *dml) joined() string {
-	from := d.target.from()
+func (d *dml) binder(sees ...*relation) binder { return d.s.language(d.f).binder(d, sees...) }
+
+// from is the FROM of some relations, and of the other tables of an UPDATE or DELETE.
+func (d *dml) from(relations ...*relation) string {
+	from := relations[0].from()
+	for _, r := range relations[1:] {
+		from += ", " + r.from()
+	}
 	for _, t := range d.others {
 		from += ", " + duckSQL(t)
 	}
@@ -227,6 +234,7 @@ func (d *dml) commit(ctx context.Context, operation string, parameters map[strin
 		return nil, err
 	}
 	defer rows.drop()
+	rows.retype(d.schema.Fields)
 	return d.table.ChangeRows(ctx, deltalake.RowChanges{
 		Operation: operation, Parameters: parameters, Actions: d.actions, Rows: rows.all, Adds: d.adds, Options: d.s.writing(d.table),
 	})
@@ -259,22 +267,22 @@ func (d *dml) explainTwice(ctx context.Context, err error, keyword string, on sy
 }
 
 // predicate returns a condition as it was written, for the table's history.
-func predicate(src string, condition syntax.Expr) string {
+func predicate(f *fragment, condition syntax.Expr) string {
 	if condition == nil {
 		return ""
 	}
-	return syntax.WithoutComments(condition.Pos().Of(src), syntax.DuckDB)
+	return syntax.WithoutComments(condition.Pos().Of(f.src), f.grammar())
 }
 
 // commitParameters returns the parameters of a commit that a condition led to.
-func commitParameters(src string, condition syntax.Expr) map[string]string {
+func commitParameters(f *fragment, condition syntax.Expr) map[string]string {
 	if condition == nil {
 		return map[string]string{"predicate": "[]"}
 	}
 	var list strings.Builder
 	enc := json.NewEncoder(&list)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode([]string{predicate(src, condition)}) // strings always encode
+	_ = enc.Encode([]string{predicate(f, condition)}) // strings always encode
 	return map[string]string{"predicate": strings.TrimSpace(list.String())}
 }
 

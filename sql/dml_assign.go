@@ -18,18 +18,17 @@ type assignment struct {
 	value syntax.Expr
 }
 
-// assign adds an update or insert action and returns its clause.
-func (d *dml) assign(ctx context.Context, in *scope, kind deltalake.MergeAction, set []*syntax.Assignment) (clause, error) {
-	values := make([]syntax.Expr, len(set))
-	for i, a := range set {
-		values[i] = a.Value
-	}
-	values, err := in.bindAll(ctx, values...)
-	if err != nil {
-		return clause{}, err
-	}
+// assign adds an update or insert action and returns its clause. star says that the assignments stand for *.
+func (d *dml) assign(ctx context.Context, in binder, kind deltalake.MergeAction, set []*syntax.Assignment, star bool) (clause, error) {
 	var all []assignment
-	for i, a := range set {
+	var stored []ducksql.Assignment
+	if kind == deltalake.NotMatchedInsert {
+		var err error
+		if set, err = d.inserted(set); err != nil {
+			return clause{}, err
+		}
+	}
+	for _, a := range set {
 		path, of, err := d.assignable(a.Column.Parts())
 		if err != nil {
 			return clause{}, err
@@ -39,10 +38,32 @@ func (d *dml) assign(ctx context.Context, in *scope, kind deltalake.MergeAction,
 				return clause{}, fmt.Errorf("column %s is named twice", strings.Join(path[:n], "."))
 			}
 		}
-		if err := in.fits(ctx, values[i], of, strings.Join(path, ".")); err != nil {
-			return clause{}, err
+		to := ducksql.Assignment{Value: a.Value, Column: deltalake.Col(strings.Join(path, "."), of), Matching: ducksql.ByName}
+		if len(path) == 1 {
+			to.Column = d.schema.Fields[d.schema.Index(path[0])]
 		}
-		all = append(all, assignment{path, values[i]})
+		if len(path) == 1 && isDefault(a.Value) && !(d.f.spark && d.target.has("default")) {
+			if d.f.spark && d.source != nil && a.Span != (syntax.Span{}) {
+				return clause{}, d.f.errorAt(a.Value.Pos(), "Spark's MERGE into a Delta table has no DEFAULT: write the value, or leave the column out of INSERT")
+			}
+			if to.Value, err = d.s.printer.defaultIn(d.f, a.Value.Pos(), to.Column); err != nil {
+				return clause{}, err
+			}
+		}
+		if d.evolves {
+			to.Matching = ducksql.Evolving
+		}
+		if d.evolves && star && kind == deltalake.MatchedUpdate {
+			to.Old = &syntax.Column{Name: syntax.NewName(d.target.alias, path[0])}
+		}
+		all, stored = append(all, assignment{path: path}), append(stored, to)
+	}
+	values, err := in.values(ctx, stored)
+	if err != nil {
+		return clause{}, err
+	}
+	for i := range all {
+		all[i].value = values[i]
 	}
 	c, action := clause{action: len(d.actions), values: map[string]string{}}, deltalake.RowAction{Action: kind}
 	for _, f := range d.schema.Fields {
@@ -53,6 +74,25 @@ func (d *dml) assign(ctx context.Context, in *scope, kind deltalake.MergeAction,
 	}
 	d.actions = append(d.actions, action)
 	return c, nil
+}
+
+// inserted returns the assignments of an insert, with the defaults that it must compute.
+func (d *dml) inserted(set []*syntax.Assignment) ([]*syntax.Assignment, error) {
+	var given []string
+	for _, a := range set {
+		path, _, err := d.assignable(a.Column.Parts())
+		if err != nil {
+			return nil, err
+		}
+		if len(path) > 1 {
+			return nil, fmt.Errorf("INSERT takes whole columns, and %s is a field: insert the struct %s", a.Column, path[0])
+		}
+		given = append(given, path[0])
+	}
+	for _, c := range omitted(d.f, d.schema.Fields, given) {
+		set = append(slices.Clip(set), &syntax.Assignment{Column: syntax.NewName(c.Name), Value: &syntax.Keyword{Word: "DEFAULT"}})
+	}
+	return set, nil
 }
 
 // assignable returns the column or field that the left side of an assignment names, and its type. Only the changed
@@ -105,6 +145,18 @@ func (d *dml) newValue(path []string, of *deltalake.Type, all []assignment) stri
 		members[i] = ident(f.Name) + " := " + d.newValue(slices.Concat(path, []string{f.Name}), f.Type, all)
 	}
 	return "struct_pack(" + strings.Join(members, ", ") + ")"
+}
+
+func (in *scope) values(ctx context.Context, all []ducksql.Assignment) ([]syntax.Expr, error) {
+	values := make([]syntax.Expr, len(all))
+	for i, a := range all {
+		values[i] = a.Value
+	}
+	values, err := in.bindAll(ctx, values...)
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = in.fits(ctx, values[i], all[i].Column.Type, all[i].Column.Name)
+	}
+	return values, err
 }
 
 // fits refuses a value with a struct field that its column lacks. DuckDB's CAST would drop the field silently.

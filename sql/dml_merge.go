@@ -9,29 +9,31 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
 // merge runs a MERGE as a union of up to three joins: one for matched rows, and an anti join for each side. So the
 // expressions of a clause see only the tables that it has a row of.
-func (d *dml) merge(ctx context.Context, src string, st *syntax.Merge) (*deltalake.Metrics, error) {
+func (d *dml) merge(ctx context.Context, st *syntax.Merge) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, nil)
+	d.evolves = st.EvolveSchema || d.s.settings.is(autoMergeSetting, "true")
 	if err := d.loadSource(ctx, st); err != nil {
 		return nil, err
 	}
-	scopes := map[syntax.Match]*scope{
-		syntax.Matched:            {d, src, func() string { return d.target.from() + ", " + d.source.from() }},
-		syntax.NotMatched:         {d, src, d.source.from},
-		syntax.NotMatchedBySource: {d, src, d.target.from},
+	scopes := map[syntax.Match]binder{
+		syntax.Matched: d.binder(d.target, d.source), syntax.NotMatched: d.binder(d.source), syntax.NotMatchedBySource: d.binder(d.target),
 	}
 	on, err := scopes[syntax.Matched].bind(ctx, st.On)
 	if err != nil {
 		return nil, err
 	}
-	on = d.stringKeys(on)
+	if !d.f.spark {
+		on = d.stringKeys(on)
+	}
 	clauses := map[syntax.Match][]clause{}
 	for _, when := range st.Clauses {
-		c, err := d.mergeClause(ctx, scopes[when.Match], when, st.EvolveSchema)
+		c, err := d.mergeClause(ctx, scopes[when.Match], when)
 		if err != nil {
 			return nil, err
 		}
@@ -52,6 +54,10 @@ func (d *dml) merge(ctx context.Context, src string, st *syntax.Merge) (*deltala
 		branch := d.branch(d.positions(), join(d.target, "INNER", d.source), all...)
 		if len(all) == 1 && all[0].when == nil && all[0].values == nil { // it is all the same which source row deletes
 			branch = d.branch(d.positions(), join(d.target, "SEMI", d.source), all...)
+		} else if d.f.spark && all[len(all)-1].when != nil {
+			if err := d.matchedOnce(ctx, join(d.target, "INNER", d.source)); err != nil {
+				return nil, d.explainTwice(ctx, err, "USING", on)
+			}
 		}
 		branches = append(branches, branch)
 	}
@@ -61,7 +67,7 @@ func (d *dml) merge(ctx context.Context, src string, st *syntax.Merge) (*deltala
 	if all := clauses[syntax.NotMatched]; all != nil {
 		branches = append(branches, d.branch(insertPositions(d.source), join(d.source, "ANTI", d.target), all...))
 	}
-	m, err := d.commit(ctx, "MERGE", commitParameters(src, st.On), strings.Join(branches, " UNION ALL "))
+	m, err := d.commit(ctx, "MERGE", commitParameters(d.f, st.On), strings.Join(branches, " UNION ALL "))
 	return m, d.explainTwice(ctx, err, "USING", on)
 }
 
@@ -71,13 +77,15 @@ func (d *dml) loadSource(ctx context.Context, st *syntax.Merge) error {
 	if d.target.named(source.alias) {
 		return fmt.Errorf("the target and the source are both called %s: give one of them another alias", source.alias)
 	}
-	q, err := d.s.prepareText(ctx, d.withSQL()+"SELECT * FROM "+duckSQL(st.Source))
+	source.name = []string{source.alias}
+	if table, ok := st.Source.(*syntax.TableName); ok && table.Alias.Name.Name == "" {
+		source.name = qualifiers(d.f.table(table.Name))
+	}
+	rows, err := d.s.language(d.f).query(ctx, d.f, st.With, selectAll(st.Source))
 	if err != nil {
 		return err
 	}
-	if source.columns, err = d.s.columns(ctx, q); err != nil {
-		return withoutLine(err)
-	}
+	source.columns, source.fields = fieldNames(rows.columns), rows.columns
 	file, err := d.tempFile()
 	if err != nil {
 		return err
@@ -85,14 +93,41 @@ func (d *dml) loadSource(ctx context.Context, st *syntax.Merge) error {
 	if err := file.Close(); err != nil {
 		return err
 	}
-	if _, err := d.s.copy(ctx, q, file.Name()); err != nil {
+	if _, err := d.s.copy(ctx, rows.query, file.Name()); err != nil {
 		return err
 	}
 	source.sql, d.source = numbered(file.Name(), source), source
-	if st.EvolveSchema && slices.ContainsFunc(st.Clauses, takesAll) {
-		return d.evolve(ctx, file.Name())
+	if !d.evolves {
+		return nil
 	}
-	return nil
+	fields, err := d.s.typed(ctx, &selection{query{text: "FROM " + readParquet(file.Name())}, rows.columns})
+	if err != nil {
+		return err
+	}
+	return d.evolve(slices.DeleteFunc(slices.Clone(fields), func(c deltalake.Field) bool { return !d.assigns(st, c.Name) }))
+}
+
+// assigns reports whether a clause gives a value to the column of a name.
+func (d *dml) assigns(st *syntax.Merge, name string) bool {
+	return slices.ContainsFunc(st.Clauses, func(c *syntax.MergeClause) bool {
+		return takesAll(c) || (d.f.spark || !d.target.has(name)) && slices.ContainsFunc(c.Set, func(a *syntax.Assignment) bool {
+			return column.ContainsFold([]string{name, d.target.alias + "." + name}, a.Column.String())
+		})
+	})
+}
+
+// matchedOnce fails if several rows of a join have the same row of the target. Spark does so whether or not the
+// conditions of the clauses hold for them.
+func (d *dml) matchedOnce(ctx context.Context, join string) error {
+	q, err := d.prepare(ctx, fmt.Sprintf("SELECT %s FROM %s GROUP BY ALL HAVING count(*) > 1 LIMIT 1", d.positions(), join))
+	if err != nil {
+		return err
+	}
+	twice := &oneRow{}
+	if err := d.s.answer(ctx, q, twice); err != nil || twice.row == nil {
+		return err
+	}
+	return &deltalake.ChangedTwiceError{File: int(scalarOf(twice.row[0]).Int), Row: scalarOf(twice.row[1]).Int}
 }
 
 // numbered returns a query for the rows of a Parquet file with a relation's columns, and their numbers.
@@ -112,50 +147,31 @@ func insertPositions(source *relation) string {
 // takesAll tells whether a clause is UPDATE SET * or INSERT *.
 func takesAll(c *syntax.MergeClause) bool { return c.Set == nil && c.Action != "DELETE" }
 
-// evolve gives the table the columns and struct fields of the source that it lacks. Other columns keep their types.
-func (d *dml) evolve(ctx context.Context, file string) error {
-	var names []string
-	for _, name := range d.source.columns {
-		if i := d.schema.Index(name); i < 0 || !d.schema.Fields[i].Type.Primitive() {
-			names = append(names, ident(name))
-		}
+// evolve gives the table the incoming columns and struct fields that it lacks. In DuckDB's dialect, the other columns
+// keep their types even with type widening.
+func (d *dml) evolve(incoming []deltalake.Field) error {
+	incoming = slices.DeleteFunc(slices.Clone(incoming), func(c deltalake.Field) bool { return !d.f.spark && c.Type.Primitive() && d.target.has(c.Name) })
+	adds, after, err := evolved(d.snap.Metadata(), d.schema.Fields, incoming)
+	if err == nil {
+		d.adds = adds
+		d.useSchema(after)
 	}
-	if names == nil {
-		return nil
-	}
-	rows, err := d.s.written(ctx, query{text: fmt.Sprintf("SELECT %s FROM %s LIMIT 0", strings.Join(names, ", "), readParquet(file))})
-	if err != nil {
-		return err
-	}
-	rows.drop()
-	d.adds = deltalake.NewSchema(slices.DeleteFunc(rows.schema.Fields, func(f deltalake.Field) bool {
-		return f.Type.Primitive() && d.schema.Index(f.Name) >= 0
-	})...)
-	meta, err := deltalake.MergeSchema(d.snap.Metadata(), d.adds)
-	if err != nil {
-		return err
-	}
-	spec, err := deltalake.NewFileSpec(meta)
-	if err != nil {
-		return err
-	}
-	d.useSchema(spec.Schema())
-	return nil
+	return err
 }
 
-func (d *dml) mergeClause(ctx context.Context, in *scope, when *syntax.MergeClause, evolves bool) (c clause, err error) {
+func (d *dml) mergeClause(ctx context.Context, in binder, when *syntax.MergeClause) (c clause, err error) {
 	kind, set := deltalake.MatchedUpdate, when.Set
 	if when.Match == syntax.NotMatched {
 		kind = deltalake.NotMatchedInsert
 	}
 	if takesAll(when) {
-		if set, err = d.allColumns(when.Match, evolves); err != nil {
+		if set, err = d.allColumns(when.Match); err != nil {
 			return c, err
 		}
 	}
 	if when.Action == "DELETE" {
 		c = d.deletion()
-	} else if c, err = d.assign(ctx, in, kind, set); err != nil {
+	} else if c, err = d.assign(ctx, in, kind, set, takesAll(when)); err != nil {
 		return c, err
 	}
 	c.when, err = in.bind(ctx, when.If)
@@ -164,21 +180,20 @@ func (d *dml) mergeClause(ctx context.Context, in *scope, when *syntax.MergeClau
 
 // allColumns returns the assignments that * stands for. Without schema evolution the source must have exactly the
 // columns of the table, except those whose values the table knows.
-func (d *dml) allColumns(match syntax.Match, evolves bool) (set []*syntax.Assignment, err error) {
+func (d *dml) allColumns(match syntax.Match) (set []*syntax.Assignment, err error) {
 	if match == syntax.NotMatchedBySource {
 		return nil, errors.New("WHEN NOT MATCHED BY SOURCE has no source row for UPDATE SET *: name the columns and their values")
 	}
 	for _, f := range d.schema.Fields {
-		known := f.Metadata["delta.generationExpression"] != nil || f.Metadata["delta.identity.start"] != nil ||
-			match == syntax.NotMatched && f.Metadata["CURRENT_DEFAULT"] != nil
+		known := isComputed(f) || match == syntax.NotMatched && hasDefault(f)
 		if d.source.has(f.Name) {
 			set = append(set, &syntax.Assignment{Column: syntax.NewName(f.Name), Value: &syntax.Column{Name: syntax.NewName(d.source.alias, f.Name)}})
-		} else if !known && !evolves {
+		} else if !known && !d.evolves {
 			return nil, fmt.Errorf("the source has no column %s: * stands for all of the table, so list those that it has, as in UPDATE SET a = s.a or INSERT (a) VALUES (s.a)", f.Name)
 		}
 	}
 	for _, name := range d.source.columns {
-		if d.schema.Index(name) < 0 && !evolves {
+		if d.schema.Index(name) < 0 && !d.evolves && !d.f.spark { // Spark leaves them out
 			return nil, fmt.Errorf("the table has no column %[1]s: MERGE WITH SCHEMA EVOLUTION INTO adds it, SELECT * EXCLUDE (%[1]s) in USING leaves it out", name)
 		}
 	}

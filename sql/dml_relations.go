@@ -18,6 +18,16 @@ type relation struct {
 	alias   string
 	columns []string // without those for positions
 	sql     string   // a query for its rows
+
+	// For Spark's dialect:
+	name   []string // may qualify its columns
+	fields []deltalake.Field
+}
+
+// qualifiers returns the longest name of a table.
+func qualifiers(path []string) []string {
+	database, name := inCatalog(path)
+	return []string{"spark_catalog", database, name}
 }
 
 func (r *relation) from() string { return "(" + r.sql + ") AS " + ident(r.alias) }
@@ -30,10 +40,7 @@ func (r *relation) has(column string) bool {
 
 // useSchema gives the target the columns of a schema.
 func (d *dml) useSchema(schema *deltalake.Schema) {
-	d.schema, d.target.columns = schema, nil
-	for _, f := range schema.Fields {
-		d.target.columns = append(d.target.columns, f.Name)
-	}
+	d.schema, d.target.columns, d.target.fields = schema, fieldNames(schema.Fields), schema.Fields
 	d.noteReads(nil)
 }
 
@@ -193,7 +200,7 @@ func (d *dml) prepare(ctx context.Context, text string) (query, error) {
 }
 
 func (d *dml) withSQL() string {
-	if d.with == nil {
+	if d.with == nil || d.f.spark { // a sparkBinder gives it to each subquery
 		return ""
 	}
 	return duckSQL(d.with) + " "

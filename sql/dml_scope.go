@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/sql/syntax"
 )
 
-// A scope is the tables that an expression of a statement sees.
+// A scope is the binder of DuckDB's dialect: the tables that an expression of a statement sees.
 type scope struct {
 	d    *dml
 	src  string // the text that the statement was parsed from
@@ -159,7 +159,7 @@ func (in *scope) resolve(ctx context.Context, e syntax.Expr) (_ syntax.Expr, err
 			}
 		}
 		if x, ok := n.(syntax.Expr); ok && outer {
-			return in.typedList(ctx, in.d.fixedTime(sparkSpelling(x, d.s.args)))
+			return in.typedList(ctx, in.d.fixedTime(sparkSpelling(x, d.s.args), "timestamptz"))
 		}
 		return n
 	})
@@ -194,8 +194,8 @@ func wholeRow(r *relation) syntax.Expr {
 }
 
 // fixedTime replaces the current time by the start of the statement, so that the choice of files and the choice of
-// rows agree on it.
-func (d *dml) fixedTime(e syntax.Expr) syntax.Expr {
+// rows agree on it. instant is the dialect's type for a point in time.
+func (d *dml) fixedTime(e syntax.Expr, instant string) syntax.Expr {
 	var name string
 	switch e := e.(type) {
 	case *syntax.Call:
@@ -207,7 +207,7 @@ func (d *dml) fixedTime(e syntax.Expr) syntax.Expr {
 			name = word
 		}
 	}
-	now := castNode(stringNode(d.s.began.UTC().Format("2006-01-02 15:04:05.999999Z")), "timestamptz")
+	now := castNode(stringNode(d.s.began.UTC().Format("2006-01-02 15:04:05.999999Z")), instant)
 	switch name {
 	case "now", "current_timestamp":
 		return now

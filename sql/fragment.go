@@ -12,8 +12,9 @@ import (
 // A fragment is the text of a statement, or of a query or expression within one, with what gives its names a meaning.
 // Spans of its tokens, and of the tree that parse returns, count from the start of src.
 type fragment struct {
-	src  string
-	toks []syntax.Token // the last is the end
+	src   string
+	toks  []syntax.Token // the last is the end
+	spark bool           // it is in Spark's dialect, not in DuckDB's
 
 	script string // the text that src is a part of, for the lines and columns of errors
 	offset int    // of src in script
@@ -39,8 +40,29 @@ func (s *Session) fragment(script string, span syntax.Span) *fragment {
 func (f *fragment) part(span syntax.Span) *fragment {
 	part := *f
 	part.src, part.offset = span.Of(f.src), f.offset+span.From
-	part.toks = lex(part.src)
+	part.toks = syntax.Lex(part.src, f.grammar())
 	return &part
+}
+
+// in returns the fragment as a text of Spark's dialect if that is d, and else as one of DuckDB's.
+func (f *fragment) in(d syntax.Dialect) *fragment {
+	other := *f
+	other.spark = d == syntax.Spark
+	return other.part(syntax.Span{To: len(f.src)})
+}
+
+func (f *fragment) grammar() syntax.Dialect {
+	if f.spark {
+		return syntax.Spark
+	}
+	return syntax.DuckDB
+}
+
+// with returns a text in DuckDB's dialect, with the fragment's database and parameters.
+func (f *fragment) with(text string) *fragment {
+	other := newFragment(text, f.within)
+	other.args = f.args
+	return other
 }
 
 // token returns the i-th token, or the end if there is none.
@@ -52,8 +74,10 @@ func (f *fragment) token(i int) syntax.Token {
 }
 
 // parse reads the fragment as a statement.
-func (f *fragment) parse() (syntax.Statement, error) {
-	n, err := syntax.Parse(f.src, syntax.DuckDB)
+func (f *fragment) parse() (syntax.Statement, error) { return f.parseAs(f.grammar()) }
+
+func (f *fragment) parseAs(d syntax.Dialect) (syntax.Statement, error) {
+	n, err := syntax.Parse(f.src, d)
 	if e, ok := errors.AsType[*syntax.Error](err); ok && e.Code == syntax.Refused {
 		if cure, ok := cures[e.Name]; ok {
 			e.Message = cure
@@ -143,8 +167,12 @@ var cures = map[string]string{
 	"MSCK REPAIR TABLE":   "a Delta table knows its partitions: leave the statement out",
 	"CACHE TABLE":         "nothing is kept in memory between statements: CREATE TEMP TABLE … AS SELECT keeps rows for those of one call",
 	"UNCACHE TABLE":       "nothing is kept in memory between statements: leave it out",
-	"COMMENT ON":          "COMMENT ON is not supported: write COMMENT 'text' in CREATE TABLE, or ALTER TABLE t ALTER COLUMN c COMMENT 'text'",
-	"SHOW FUNCTIONS":      "queries have DuckDB's functions: SELECT * FROM duckdb_functions() lists them",
+	"COMMENT ON":          "only tables and columns have comments: write COMMENT ON TABLE or COMMENT ON COLUMN",
+	"USE CATALOG":         "a session has one catalog, its lake, which is also called spark_catalog: --lake chooses another",
+	"USING INVENTORY":     "VACUUM takes no inventory: VACUUM … LITE avoids listing the table's files",
+	"REPLACE USING":       "REPLACE USING is not supported: use MERGE, REPLACE WHERE or a dynamic partition overwrite",
+	"REPLACE ON":          "REPLACE ON is not supported: use MERGE or REPLACE WHERE",
+	"SHOW FUNCTIONS":      "SHOW USER FUNCTIONS lists the SQL functions, and in DuckDB's dialect SELECT * FROM duckdb_functions() the built-in ones",
 	"PREPARE":             noPrepare,
 	"EXECUTE":             noPrepare,
 	"DEALLOCATE":          noPrepare,
@@ -158,7 +186,6 @@ var cures = map[string]string{
 	"COMMENT":          "a database has no comment here: leave it out; tables have one",
 
 	// ALTER TABLE
-	"REPLACE COLUMNS":    "REPLACE COLUMNS would lose rows' values: write ADD COLUMNS, DROP COLUMN or ALTER COLUMN",
 	"SET LOCATION":       "a table keeps its place: DROP TABLE takes the name away, CREATE TABLE … LOCATION gives it to another",
 	"ADD PARTITION":      "a Delta table has the partitions that its rows fall into: INSERT makes them",
 	"DROP PARTITION":     "a Delta table has the partitions that its rows fall into: DELETE FROM … WHERE takes them away",
@@ -169,13 +196,10 @@ var cures = map[string]string{
 	"PRIMARY KEY":        noKeys,
 	"FOREIGN KEY":        noKeys,
 	"UNIQUE":             noKeys,
-	"SET DEFAULT":        noDefaults,
-	"DROP DEFAULT":       noDefaults,
 }
 
 const (
 	noPrepare  = "PREPARE is for drivers, which do it by PostgreSQL's protocol: here a statement says :day, and --param day=2026-01-31 its value"
 	noLocation = "a database is a folder of the lake: leave out LOCATION; CREATE TABLE takes one"
 	noKeys     = "a Delta table has no keys: MERGE INTO keeps rows single, and CHECK looks at each row"
-	noDefaults = "columns have no defaults here: name the value in INSERT, or GENERATED ALWAYS AS in CREATE TABLE"
 )

@@ -28,38 +28,34 @@ func (s *Session) insert(ctx context.Context, f *fragment, n *syntax.Insert, out
 	if err := into.partition(f, n.Partition); err != nil {
 		return err
 	}
-	replaced, err := into.replaced(n.Overwrite)
+	into.evolves = n.EvolveSchema || s.settings.is(autoMergeSetting, "true")
+	dynamic := s.settings.is(overwriteModeSetting, "dynamic") || !f.spark && into.dynamic && into.fixed == nil
+	replaced, err := into.replaced(f, n.Overwrite, dynamic)
 	if err != nil {
 		return err
 	}
-	var q query
-	switch rows := f.part(n.Query.Span); {
-	case n.With == nil:
-		q, err = s.prepare(ctx, rows)
-	case n.Query.With == nil:
-		q, err = s.prepareText(ctx, n.With.Of(f.src)+" "+rows.src)
-	default:
-		q, err = s.prepareText(ctx, n.With.Of(f.src)+" SELECT * FROM ("+rows.src+")")
-	}
-	if err == nil {
-		q, err = s.shaped(ctx, q, into)
-	}
+	q, err := into.withDefaults(s.printer, f, n.Query)
 	if err != nil {
 		return err
 	}
-	r, err := s.written(ctx, q)
+	selected, err := s.language(f).query(ctx, f, n.With, q)
+	if err != nil {
+		return err
+	}
+	r, err := s.shaped(ctx, f, selected, into)
 	if err != nil {
 		return err
 	}
 	defer r.drop()
 	if into.where != nil {
-		version, err := s.replaceWhere(ctx, name, t, f.src, into.where, r)
+		version, err := s.replaceWhere(ctx, f, name, t, into, r)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
 		return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, version, r.n), r.n)
 	}
 	w := s.writing(t)
+	w.MergeSchema = into.evolves
 	var res *deltalake.CommitResult
 	if replaced != nil {
 		replaced.WriteOptions = w
@@ -79,15 +75,21 @@ type target struct {
 	parts   []string        // the partition columns
 	columns []string        // in the order of the query's
 	byName  bool            // the query's names tell
-	fixed   [][2]string     // columns of PARTITION and their values
+	fixed   [][2]string     // columns of PARTITION, and SQL for their values as strings
 	dynamic bool            // PARTITION names a column without a value
 	inFixed *deltalake.Expr // the rows of the partition that fixed names
 	where   syntax.Expr     // of REPLACE WHERE
+
+	listed   bool // the statement lists the columns
+	evolves  bool // the table gets the columns that it lacks
+	metadata *deltalake.Metadata
+	matching ducksql.Matching
 }
 
 func newTarget(t *deltalake.Table, n *syntax.Insert) *target {
 	to := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns, columns: syntax.Names(n.Columns), byName: n.ByName, where: n.ReplaceWhere}
-	if to.columns != nil {
+	to.listed, to.metadata = to.columns != nil, t.Latest().Metadata()
+	if to.listed {
 		return to
 	}
 	for _, f := range to.fields {
@@ -100,16 +102,58 @@ func newTarget(t *deltalake.Table, n *syntax.Insert) *target {
 
 // replaced returns which rows the INSERT replaces, or nil if it only appends. PARTITION
 // alone never deletes a row: that takes OVERWRITE or REPLACE WHERE.
-func (to *target) replaced(overwrite bool) (*deltalake.OverwriteOptions, error) {
+func (to *target) replaced(f *fragment, overwrite, dynamic bool) (*deltalake.OverwriteOptions, error) {
 	switch {
 	case to.where != nil && (to.dynamic || to.inFixed != nil):
 		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
 	case to.where != nil, !overwrite:
 		return nil, nil
-	case to.dynamic && to.inFixed != nil:
-		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none")
+	case dynamic && len(to.fixed) < len(to.parts):
+		return &deltalake.OverwriteOptions{Dynamic: true}, nil
+	case to.dynamic && !f.spark:
+		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none, or SET " + overwriteModeSetting + " = dynamic")
 	}
-	return &deltalake.OverwriteOptions{Where: to.inFixed, Dynamic: to.dynamic}, nil
+	return &deltalake.OverwriteOptions{Where: to.inFixed}, nil
+}
+
+// withDefaults replaces the word DEFAULT among the values of a query. If there is any, the result has no span.
+func (to *target) withDefaults(p *sparkPrinter, f *fragment, q *syntax.Query) (_ *syntax.Query, err error) {
+	columns := map[syntax.Node]string{}
+	note := func(i int, x syntax.Expr) {
+		if isDefault(x) && !to.byName && i < len(to.columns) {
+			columns[x] = to.columns[i]
+		}
+	}
+	switch body := q.Body.(type) {
+	case *syntax.Values:
+		for _, row := range body.Rows {
+			for i, x := range row.Items {
+				note(i, x)
+			}
+		}
+	case *syntax.Select:
+		for i, item := range body.Items {
+			if _, several := item.X.(*syntax.Star); several {
+				break
+			}
+			note(i, item.X)
+		}
+	}
+	if len(columns) == 0 {
+		return q, nil
+	}
+	q = syntax.Replace(q, func(n syntax.Node) (value syntax.Node) {
+		if columns[n] == "" || err != nil {
+			return nil
+		}
+		var c deltalake.Field
+		if c, err = to.field(columns[n]); err == nil {
+			value, err = p.defaultIn(f, n.Pos(), c)
+		}
+		return value
+	})
+	q.Span = syntax.Span{}
+	return q, err
 }
 
 func (to *target) field(name string) (deltalake.Field, error) {
@@ -142,11 +186,16 @@ func (to *target) partition(f *fragment, clause []*syntax.Assignment) error {
 			to.dynamic = true
 			continue
 		}
-		value, err := f.constant(p.Value, "a string or a number", syntax.String, syntax.Number)
+		if null, ok := p.Value.(*syntax.Literal); ok && null.Kind == syntax.Null {
+			to.fixed = append(to.fixed, [2]string{name, "NULL"})
+			to.inFixed = deltalake.And(to.inFixed, &expr.Expr{Op: "isnull", Args: []*expr.Expr{{Op: "col", Name: []string{name}}}, Text: name + " IS NULL"})
+			continue
+		}
+		value, err := f.constant(p.Value, "a string or a number", syntax.String, syntax.Number, syntax.Bool)
 		if err != nil {
 			return err
 		}
-		to.fixed = append(to.fixed, [2]string{name, value})
+		to.fixed = append(to.fixed, [2]string{name, literal(value)})
 		e := expr.Binary("=", &expr.Expr{Op: "col", Name: []string{name}}, &expr.Expr{Op: "lit", Val: column.TextOf(value)})
 		e.Text = name + " = " + literal(value) // for the table's history alone
 		to.inFixed = deltalake.And(to.inFixed, e)
@@ -180,39 +229,86 @@ func (s *Session) columns(ctx context.Context, q query) ([]string, error) {
 	return names, errors.Join(err, probe.Close())
 }
 
-// shaped gives the columns of a query the names and types of the table's.
-func (s *Session) shaped(ctx context.Context, q query, to *target) (query, error) {
-	have, err := s.columns(ctx, q)
-	if err != nil {
-		return q, err
-	}
+// namesFor returns the column of the table that each column of a query is for.
+func (to *target) namesFor(have []string) ([]string, error) {
 	names := to.columns
 	if to.byName {
 		names = have
+	} else if to.evolves && !to.listed && len(have) > len(names) {
+		names = slices.Concat(names, have[len(names):])
 	}
 	if len(names) != len(have) {
-		return q, fmt.Errorf("the query has %d columns, and %d are wanted: %s", len(have), len(names), strings.Join(names, ", "))
+		return nil, fmt.Errorf("the query has %d columns, and %d are wanted: %s", len(have), len(names), strings.Join(names, ", "))
 	}
-	var cols, as []string
-	add := func(name, from string) error {
-		f, err := to.field(name)
+	return slices.Clone(names), nil
+}
+
+// evolve gives the target the columns that it has after rows with some names and types are written.
+func (to *target) evolve(names []string, types []deltalake.Field) error {
+	var incoming []deltalake.Field
+	for i, name := range names {
+		t := types[i].Type
+		if old, err := to.field(name); err == nil && to.matching == ducksql.ByPosition {
+			t = namedLike(t, old.Type)
+		}
+		incoming = append(incoming, deltalake.Col(name, t))
+	}
+	_, after, err := evolved(to.metadata, to.fields, incoming)
+	if err == nil {
+		to.fields = after.Fields
+	}
+	return err
+}
+
+// shaped runs a query, and gives its columns the names and types of the table's.
+func (s *Session) shaped(ctx context.Context, f *fragment, q *selection, to *target) (*rows, error) {
+	names, err := to.namesFor(fieldNames(q.columns))
+	if err != nil {
+		return nil, err
+	}
+	if to.evolves {
+		if !f.spark {
+			to.matching = ducksql.Evolving // as DuckDB's CAST
+		}
+		types, err := s.typed(ctx, q)
+		if err == nil {
+			err = to.evolve(names, types)
+		}
 		if err != nil {
-			return err
+			return nil, err
 		}
-		cols = append(cols, fmt.Sprintf("CAST(%s AS %s) AS %s", from, ducksql.TypeName(f.Type), ident(f.Name)))
-		return nil
 	}
+	var items, aliases, values []string
+	from := slices.Clone(q.columns)
 	for _, name := range names {
-		as = append(as, ident(name)) // errors say it
-		if err := add(name, ident(name)); err != nil {
-			return q, err
-		}
+		aliases, values = append(aliases, ident(name)), append(values, "q."+ident(name)) // DuckDB's errors have the name
 	}
 	for _, v := range to.fixed {
-		if err := add(v[0], literal(v[1])); err != nil {
-			return q, err
-		}
+		names, values, from = append(names, v[0]), append(values, v[1]), append(from, deltalake.Col(v[0], deltalake.Of(deltalake.KindString)))
 	}
-	q.text = fmt.Sprintf("SELECT %s FROM (%s\n) AS q(%s)", strings.Join(cols, ", "), q.text, strings.Join(as, ", "))
-	return q, nil
+	for i, name := range names {
+		if column.ContainsFold(names[:i], name) {
+			return nil, fmt.Errorf("column %s gets two values: leave out one", name)
+		}
+		c, err := to.field(name)
+		if err == nil {
+			values[i], err = s.language(f).store(values[i], from[i], c, to.matching)
+		}
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, values[i]+" AS "+ident(c.Name))
+	}
+	for _, c := range omitted(f, to.fields, names) {
+		_, value, err := s.printer.defaultOf(c)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, value+" AS "+ident(c.Name))
+	}
+	r, err := s.written(ctx, query{fmt.Sprintf("SELECT %s FROM (%s\n) AS q(%s)", strings.Join(items, ", "), q.text, strings.Join(aliases, ", ")), q.args})
+	if err == nil {
+		r.retype(to.fields)
+	}
+	return r, err
 }

@@ -36,7 +36,7 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 		r.write(path)
 	}
 	for _, span := range syntax.Split(src, s.grammar()) {
-		f := s.fragment(src, span)
+		f := s.fragment(src, span).in(s.grammar())
 		f.within = r.within
 		r.statement(ctx, f, true)
 	}
@@ -193,6 +193,10 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 		case here:
 			path, _ := f.path(i)
 			path = inLake(path)
+			if mine && isFileSource(path) {
+				r.written = append(r.written, toks[i+2])
+				r.read(ctx, path[1])
+			}
 			if len(path) == 2 && strings.EqualFold(path[0], "delta") {
 				r.written = append(r.written, toks[i+2])
 			}
@@ -219,7 +223,9 @@ func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 		t, err = l.open(ctx, path)
 	}
 	if v, ok := errors.AsType[*viewError](err); ok {
-		if src, err := readable(v.view); err == nil {
+		if v.view.Dialect != "" {
+			r.statement(ctx, newFragment(v.view.Spark, v.view.Within).in(syntax.Spark), false)
+		} else if src, err := readable(v.view); err == nil {
 			r.statement(ctx, newFragment(src, v.view.Within), false)
 		}
 		return
@@ -362,9 +368,9 @@ func wholePath(path string) string {
 }
 
 // rooted writes a query so that it reads the same files from every folder.
-func (s *Session) rooted(ctx context.Context, src string) (string, error) {
+func (s *Session) rooted(ctx context.Context, f *fragment) (string, error) {
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
-	r.statement(ctx, newFragment(src, ""), true)
+	r.statement(ctx, newFragment(f.src, "").in(f.grammar()), true)
 	if r.conn != nil {
 		if err := r.conn.Close(); err != nil {
 			return "", err
@@ -373,12 +379,12 @@ func (s *Session) rooted(ctx context.Context, src string) (string, error) {
 	if r.put != "" {
 		return "", fmt.Errorf("a view is read from other folders, too, and %s is a path from this one: write the whole path, which begins with /", r.put)
 	}
-	return rewritten(src, func(t syntax.Token, written string) string {
+	return rewrittenIn(f.grammar(), f.src, func(t syntax.Token, written string) string {
 		if (t.Kind == syntax.StringToken || t.Kind == syntax.NameToken) && strings.ContainsAny(t.Text, "/.") && slices.Contains(r.written, t) {
 			if whole := wholePath(t.Text); whole != t.Text && t.Kind == syntax.StringToken {
-				return literal(whole)
+				return syntax.QuoteString(whole, f.grammar())
 			} else if whole != t.Text {
-				return ident(whole)
+				return syntax.QuoteName(whole, f.grammar())
 			}
 		}
 		return written
@@ -403,7 +409,7 @@ func (r *reach) run(ctx context.Context, f *fragment, do func(text string) error
 	if err := r.s.spell(ctx, f); err != nil {
 		return err
 	}
-	text, _, err := f.translate()
+	text, _, err := f.translate(nil)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -30,14 +31,37 @@ func (s *Session) truncate(ctx context.Context, f *fragment, n *syntax.Truncate,
 
 func (s *Session) optimize(ctx context.Context, f *fragment, n *syntax.Optimize, out Output) error {
 	return s.maintain(ctx, f, n.Table, out, func(name string, t *deltalake.Table) (_ *deltalake.Metrics, err error) {
-		o := deltalake.OptimizeOptions{ZOrder: syntax.Names(n.ZOrder)}
-		if n.Where != nil {
-			if o.Where, err = s.partitionFilter(ctx, name, t, f.src, n.Where); err != nil {
-				return nil, err
-			}
+		o := deltalake.OptimizeOptions{ZOrder: syntax.Names(n.ZOrder), Full: n.Full}
+		if o.Where, err = s.partitionFilter(ctx, f, name, t, n.Where); err != nil {
+			return nil, err
 		}
 		return t.Optimize(ctx, o)
 	})
+}
+
+func (s *Session) reorg(ctx context.Context, f *fragment, n *syntax.Reorg, out Output) error {
+	return s.maintain(ctx, f, n.Table, out, func(name string, t *deltalake.Table) (*deltalake.Metrics, error) {
+		where, err := s.partitionFilter(ctx, f, name, t, n.Where)
+		if err != nil {
+			return nil, err
+		}
+		return t.Purge(ctx, where)
+	})
+}
+
+func (s *Session) manifest(ctx context.Context, f *fragment, n *syntax.GenerateManifest, out Output) error {
+	name, t, err := s.target(ctx, f, n.Table, catalog.Modify)
+	if err := cmp.Or(err, s.lake.guard.alone()); err != nil {
+		return err
+	}
+	root, err := s.tableURI(ctx, f.table(n.Table))
+	if err == nil {
+		err = t.Latest().WriteManifest(ctx, root)
+	}
+	if err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	return out.Done(fmt.Sprintf("the manifest of %s lists version %d", name, t.Latest().Version()), 0)
 }
 
 func (s *Session) restore(ctx context.Context, f *fragment, n *syntax.Restore, out Output) error {
@@ -69,7 +93,7 @@ func (s *Session) vacuum(ctx context.Context, f *fragment, n *syntax.Vacuum, out
 	if err != nil {
 		return err
 	}
-	o := deltalake.VacuumOptions{DryRun: n.DryRun}
+	o := deltalake.VacuumOptions{DryRun: n.DryRun, Lite: n.Lite, Force: s.settings.is(retentionCheckSetting, "false")}
 	if n.Hours != nil {
 		const what = "a number of hours, as in RETAIN 168 HOURS"
 		text, err := f.constant(n.Hours, what, syntax.Number, syntax.String)

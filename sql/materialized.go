@@ -162,7 +162,14 @@ func (s *Session) refreshView(ctx context.Context, f *fragment, n *syntax.Refres
 		o.Description = v.Comment.Value
 	}
 	if r.table != nil {
-		return s.replace(ctx, r.table, r.path, o, rows, out)
+		name := strings.Join(r.path, ".")
+		if have := r.table.Latest().Metadata().PartitionColumns; !slices.EqualFunc(have, o.PartitionColumns, strings.EqualFold) {
+			return fmt.Errorf("the view %s is partitioned by (%s), and a refresh keeps that: drop the view first", name, strings.Join(have, ", "))
+		}
+		if err := s.replace(ctx, r.table, o, rows.all); err != nil {
+			return fmt.Errorf("table %s: %w", name, err)
+		}
+		return out.Done(fmt.Sprintf("%s is at version %d", name, r.table.Latest().Version()), 0)
 	}
 	t, err := deltalake.CreateFrom(ctx, r.store, o, rows.all, deltalake.WriteOptions{TimeZone: time.UTC})
 	if err != nil {

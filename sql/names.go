@@ -6,53 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/sql/syntax"
 )
-
-// createAt is CREATE TABLE with a LOCATION: the table there gets a name in the lake, and is
-// made if there is none.
-func (s *Session) createAt(ctx context.Context, path []string, at string, o deltalake.CreateOptions, r *rows, out Output) error {
-	if s.opts.Confined {
-		return fmt.Errorf("this server keeps to the lake, and makes no table at %s", at)
-	}
-	if !strings.Contains(at, "://") {
-		abs, err := filepath.Abs(strings.TrimPrefix(at, "file:"))
-		if err != nil {
-			return err
-		}
-		at = abs
-	}
-	store, err := cloud.Open(ctx, at)
-	if err != nil {
-		return err
-	}
-	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir-sql"})
-	switch {
-	case errors.Is(err, deltalake.ErrNotFound) && r != nil:
-		t, err = deltalake.CreateFrom(ctx, store, o, r.all, deltalake.WriteOptions{TimeZone: time.UTC})
-	case errors.Is(err, deltalake.ErrNotFound) && o.Schema != nil:
-		t, err = deltalake.Create(ctx, store, o)
-	case errors.Is(err, deltalake.ErrNotFound):
-		return fmt.Errorf("there is no Delta table at %s: say its columns, or AS and a query", at)
-	case err == nil && (r != nil || o.Schema != nil) && !o.IfNotExists:
-		return fmt.Errorf("there is a Delta table at %s already: leave out its columns or query to name it", at)
-	}
-	if err != nil {
-		return err
-	}
-	if err := s.enter(ctx, path, catalog.Entry{Location: at}); err != nil && (!o.IfNotExists || !errors.Is(err, catalog.ErrExists)) {
-		return err
-	}
-	return out.Done(fmt.Sprintf("%s is at version %d of %s", strings.Join(path, "."), t.Latest().Version(), at), 0)
-}
 
 // enter makes an entry of the catalog, and its database if there is none.
 func (s *Session) enter(ctx context.Context, path []string, e catalog.Entry) error {
@@ -165,6 +124,9 @@ func (s *Session) temporaryName(ctx context.Context, name syntax.Name) (string, 
 
 // notTemporary refuses to change the lake's table under a name that means a temporary one.
 func (s *Session) notTemporary(ctx context.Context, f *fragment, table syntax.Name) error {
+	if s.translator.temporary(table) != nil {
+		return fmt.Errorf("%s is a temporary view, and %s needs a table of the lake: name that with its database", table, f.verb)
+	}
 	name, err := s.temporaryName(ctx, table)
 	if name == "" {
 		return err

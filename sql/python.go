@@ -77,8 +77,8 @@ func (p *python) run(ctx context.Context, f *fragment, statement syntax.Statemen
 		return p.s.dispatch(ctx, f, statement, out)
 	}
 	switch statement.(type) {
-	case *syntax.CreateView, *syntax.AlterView:
-		return f.errorAt(statement.Pos(), "a view in the lake cannot call the Python function %s, which its readers lack: use a temporary or a materialized view", named[0].Name)
+	case *syntax.CreateView, *syntax.AlterView, *syntax.CreateSQLFunction:
+		return f.errorAt(statement.Pos(), "an SQL function or a view in the lake cannot call the Python function %s, which its readers lack: use a temporary or a materialized view", named[0].Name)
 	}
 	for _, function := range named {
 		if err := p.define(ctx, function); err != nil {

@@ -200,6 +200,11 @@ func refused(format string, args ...any) error {
 
 // renewed begins a statement with the rights of now. What was shown before under others is forgotten.
 func (s *Session) renewed(ctx context.Context) error {
+	s.printer.begin()
+	s.routines.begin()
+	if err := s.external.begin(); err != nil {
+		return err
+	}
 	before := s.lake.guard.rights
 	if s.lake.guard.rights = nil; before == nil {
 		return nil

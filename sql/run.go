@@ -46,13 +46,26 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 	if done, err := s.lake.tx.intercept(ctx, f, statement, out); done || err != nil {
 		return err
 	}
+	ctx = deltalake.WithUserMetadata(ctx, s.settings[userMetadataSetting])
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Raw:
 		return s.pass(ctx, f, n, out)
 	case *syntax.Insert:
-		return s.retry(statementTries, func() error { return s.insert(ctx, f, n, out) })
+		return s.settings.idempotent(ctx, func(ctx context.Context) error {
+			return s.retry(statementTries, func() error { return s.insert(ctx, f, n, out) })
+		})
 	case *syntax.Update, *syntax.Delete, *syntax.Merge:
-		return s.changeRows(ctx, f, n, out)
+		return s.settings.idempotent(ctx, func(ctx context.Context) error { return s.changeRows(ctx, f, n, out) })
+	case *syntax.CopyInto:
+		return s.copyInto(ctx, f, n, out)
+	case *syntax.Clone:
+		return s.retry(statementTries, func() error { return s.clone(ctx, f, n, out) })
+	case *syntax.Convert:
+		return s.convert(ctx, f, n, out)
+	case *syntax.Reorg:
+		return s.reorg(ctx, f, n, out)
+	case *syntax.GenerateManifest:
+		return s.manifest(ctx, f, n, out)
 	case *syntax.Truncate:
 		return s.truncate(ctx, f, n, out)
 	case *syntax.Optimize:
@@ -79,12 +92,25 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 		return s.alterDatabase(ctx, n, out)
 	case *syntax.Drop:
 		return s.drop(ctx, f, n, out)
+	case *syntax.CreateSQLFunction:
+		return s.routines.create(ctx, f, n, out)
+	}
+	return s.dispatchSession(ctx, f, statement, out)
+}
+
+// dispatchSession is dispatch for the statements that change no table.
+func (s *Session) dispatchSession(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+	switch n := statement.(type) {
+	case *syntax.Set:
+		return s.settings.set(f, n.Option, out)
+	case *syntax.Reset:
+		return s.settings.reset(n, out)
 	case *syntax.Use:
 		return s.use(ctx, n.Database.Name, out)
 	case *syntax.Grant:
 		return s.grant(ctx, n, out)
 	case *syntax.Show:
-		return s.listing(ctx, f, n, out)
+		return s.listing(ctx, f, n, matching(n, out))
 	case *syntax.Describe:
 		return s.description(ctx, f, n, out)
 	case *syntax.Explain:
@@ -113,6 +139,8 @@ func (s *Session) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Out
 		return s.dropTable(ctx, f, n, out)
 	case "MATERIALIZED VIEW":
 		return s.dropMaterialized(ctx, f, n, out)
+	case "FUNCTION", "TEMPORARY FUNCTION":
+		return s.routines.drop(ctx, f, n, out)
 	case "VIEW":
 		return s.dropView(ctx, f, n, out)
 	case "DATABASE":
@@ -130,6 +158,8 @@ func (s *Session) listing(ctx context.Context, f *fragment, n *syntax.Show, out 
 		return s.showViews(ctx, n, out)
 	case "DATABASES":
 		return s.showDatabases(ctx, out)
+	case "USER FUNCTIONS":
+		return s.routines.list(ctx, f, n, out)
 	case "GRANTS":
 		return s.showGrants(ctx, n, out)
 	case "COLUMNS":
@@ -139,7 +169,7 @@ func (s *Session) listing(ctx context.Context, f *fragment, n *syntax.Show, out 
 	case "TBLPROPERTIES":
 		return s.showProperties(ctx, f, n, out)
 	case "CREATE TABLE":
-		return s.showCreate(ctx, f.table(n.Name), out)
+		return s.showCreate(ctx, f.table(n.Name), f.grammar(), out)
 	case "STATEMENTS":
 		return s.answerText(ctx, "SELECT * FROM information_schema.statements LIMIT 100", out)
 	}
@@ -156,6 +186,10 @@ func (s *Session) description(ctx context.Context, f *fragment, n *syntax.Descri
 		return s.pass(ctx, f, n, out)
 	case "EXTENDED":
 		return s.describeExtended(ctx, f.table(n.Name), out)
+	case "DETAIL":
+		return s.describeDetail(ctx, f, n, out)
+	case "FUNCTION":
+		return s.routines.describe(ctx, f, n.Name, out)
 	case "HISTORY":
 		return s.history(ctx, f, n, out)
 	case "DATABASE":

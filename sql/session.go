@@ -115,6 +115,10 @@ type Session struct {
 	python     *python
 	loader     *loader
 	declared   *declarations
+	printer    *sparkPrinter
+	routines   *routines
+	external   *external
+	settings   sparkSettings
 	translator *translator // nil for DuckDB's dialect
 
 	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
@@ -140,6 +144,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
 	s.loader, s.declared = &loader{s: s}, &declarations{s, map[string]*declaration{}}
 	s.python = newPython(s)
+	s.printer, s.routines, s.external, s.settings = &sparkPrinter{s: s}, &routines{s: s, temporary: map[string]*routine{}}, &external{s: s}, sparkSettings{}
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
 	}
@@ -441,7 +446,7 @@ func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error)
 	if f, err = s.declared.named(f); err != nil {
 		return q, err
 	}
-	text, asked, err := f.translate()
+	text, asked, err := f.translate(func(name syntax.Name) (*ref, error) { return s.routines.called(ctx, f, name) })
 	if err != nil {
 		return q, err
 	}
@@ -480,6 +485,11 @@ func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error)
 		if _, ok := s.views[t.view()]; ok && !slices.ContainsFunc(shown, func(o ref) bool { return o.view() == t.view() }) {
 			t.within = nil // a temporary view keeps these, and may read the table more than once
 			shown = append(shown, t)
+		}
+	}
+	for _, t := range asked {
+		if t.perStatement() {
+			show(t)
 		}
 	}
 	slices.SortFunc(named, func(a, b ref) int { return b.from - a.from })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,7 +56,15 @@ func (s *Session) showPartitions(ctx context.Context, f *fragment, n *syntax.Sho
 		files, bytes int64
 	}
 	parts := map[string]*part{}
-	for a := range t.Latest().AllFiles() {
+	chosen := newTarget(t, &syntax.Insert{})
+	if err := chosen.partition(f, n.Partition); err != nil {
+		return err
+	}
+	files, err := t.Latest().FilesFor(cmp.Or(chosen.inFixed, truth(true).rows))
+	if err != nil {
+		return err
+	}
+	for _, a := range files {
 		key := a.PartitionKey()
 		if parts[key] == nil {
 			parts[key] = &part{}
@@ -87,28 +96,28 @@ func (s *Session) showPartitions(ctx context.Context, f *fragment, n *syntax.Sho
 	})
 }
 
-// createLike is CREATE TABLE name LIKE other: its columns, partitions and properties, and no rows.
-func (s *Session) createLike(ctx context.Context, f *fragment, n *syntax.CreateTable, elsewhere string, out Output) error {
-	if n.Replace {
-		return errors.New("CREATE TABLE … LIKE makes a new table: DROP TABLE takes the old one away first")
+// matching returns an Output that keeps the names that match the pattern of a SHOW. In that, * stands for any
+// characters, and | separates alternatives.
+func matching(n *syntax.Show, out Output) Output {
+	if n.Like == nil {
+		return out
 	}
-	_, t, err := s.target(ctx, f, n.Like, catalog.Select)
-	if err != nil {
-		return err
+	pattern := strings.NewReplacer(`\*`, "[^.]*", `\|`, "|", `\.`, ".").Replace(regexp.QuoteMeta(strings.ToValidUTF8(strings.TrimSpace(n.Like.Value), "")))
+	names, err := regexp.Compile(`(?i)(^|\.)(` + pattern + ")$")
+	return &matchingNames{out, names, err}
+}
+
+type matchingNames struct {
+	Output
+	pattern *regexp.Regexp
+	invalid error
+}
+
+func (m *matchingNames) Row(values []any) error {
+	if m.invalid != nil || !m.pattern.MatchString(fmt.Sprint(values[0])) {
+		return m.invalid
 	}
-	if n.PartitionBy != nil || n.ClusterBy != nil || n.Comment != nil || n.Properties != nil {
-		return errors.New("a table that is LIKE another has its partitions, comment and properties: ALTER TABLE changes them then")
-	}
-	path := f.table(n.Table)
-	if _, err := s.lake.open(ctx, path); err == nil && n.IfNotExists {
-		return out.Done(strings.Join(path, ".")+" is a table already", 0)
-	}
-	for _, text := range Split(createText(nameOf(path), t.Latest(), elsewhere)) {
-		if err := s.run(ctx, newFragment(text, ""), out); err != nil {
-			return err
-		}
-	}
-	return nil
+	return m.Output.Row(values)
 }
 
 // describeDatabase is DESCRIBE DATABASE name, in the rows that Spark has for it.

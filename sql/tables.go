@@ -65,6 +65,11 @@ func inLake(path []string) []string {
 	return path
 }
 
+// perStatement reports whether the ref is a function or a change feed, which DuckDB knows only for one statement.
+func (r ref) perStatement() bool {
+	return r.version == routineVersion || strings.HasPrefix(r.version, feedPrefix)
+}
+
 func (r ref) String() string { return strings.Join(r.path, ".") }
 
 // tables returns what a query names as tables.
@@ -220,6 +225,14 @@ func behind(text string, from, parts int) int {
 // show makes a table of the lake a view. What is no table there is left to DuckDB: it may
 // be a view of the session, a file or a part of the query.
 func (s *Session) show(ctx context.Context, t ref) error {
+	switch {
+	case t.version == routineVersion:
+		return s.routines.show(ctx, t)
+	case strings.HasPrefix(t.version, feedPrefix):
+		return s.external.showFeed(ctx, t)
+	case t.version == "" && isFileSource(t.path):
+		return s.external.showFiles(ctx, t)
+	}
 	s.scratch.scanner.Begin(ctx)
 	if t.version == "" && s.declared.has(t.String()) {
 		return s.declared.show(ctx, t)

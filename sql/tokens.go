@@ -46,9 +46,13 @@ func Unused(src string, params map[string]string) []string {
 
 // rewritten returns a text with each token replaced by what as returns for it and for the way it is written.
 func rewritten(src string, as func(t syntax.Token, written string) string) string {
+	return rewrittenIn(syntax.DuckDB, src, as)
+}
+
+func rewrittenIn(d syntax.Dialect, src string, as func(t syntax.Token, written string) string) string {
 	var b strings.Builder
 	at := 0
-	for _, t := range lex(src) {
+	for _, t := range syntax.Lex(src, d) {
 		b.WriteString(src[at:t.From])
 		if t.Kind != syntax.EndToken {
 			b.WriteString(as(t, t.Of(src)))

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,10 +15,11 @@ import (
 // of tables, backticks and a few forms of Spark's. It needs no tree, so it also serves text that only DuckDB parses.
 type translation struct {
 	*fragment
-	out    strings.Builder
-	copied int             // the offset up to which src is in out
-	ends   map[int]viewEnd // of each LATERAL VIEW, by the token after its call
-	asked  []ref           // the tables that a version or time was asked of
+	out     strings.Builder
+	copied  int             // the offset up to which src is in out
+	ends    map[int]viewEnd // of each LATERAL VIEW, by the token after its call
+	asked   []ref           // the tables that a version or time was asked of, change feeds and SQL functions
+	routine func(syntax.Name) (*ref, error)
 }
 
 // A viewEnd is the text that replaces the aliases of a LATERAL VIEW, and the token after them.
@@ -26,9 +28,10 @@ type viewEnd struct {
 	next int
 }
 
-// translate returns the fragment as DuckDB reads it, and the tables that a version or time was asked of.
-func (f *fragment) translate() (text string, asked []ref, err error) {
-	t := &translation{fragment: f, ends: map[int]viewEnd{}}
+// translate returns the fragment as DuckDB reads it, and what it names that DuckDB cannot find by itself. routine,
+// which may be nil, finds the SQL function of a name.
+func (f *fragment) translate(routine func(syntax.Name) (*ref, error)) (text string, asked []ref, err error) {
+	t := &translation{fragment: f, ends: map[int]viewEnd{}, routine: routine}
 	for i := 0; f.toks[i].Kind != syntax.EndToken; {
 		if i, err = t.step(i); err != nil {
 			return "", nil, err
@@ -92,6 +95,9 @@ func (t *translation) name(first int) (int, error) {
 		t.asked = append(t.asked, r)
 		return t.replace(first, next, r.view()), nil
 	}
+	if next, err := t.call(first); next > 0 || err != nil {
+		return next, err
+	}
 	call := len(path) == 1 && t.toks[first].Kind == syntax.WordToken && t.token(behind).Is("(")
 	if as := sparkCalls[strings.ToLower(path[0])]; as != "" && call && !t.token(behind+1).Is("select") && !t.token(behind+1).Is("with") {
 		return t.replace(first, behind, as), nil
@@ -102,6 +108,57 @@ func (t *translation) name(first int) (int, error) {
 		}
 	}
 	return behind, nil
+}
+
+// beforeDefinition are the tokens after which name(..) is no call.
+var beforeDefinition = []string{"as", "with", "recursive", "table", "view", "macro", "function", "exists", "copy"}
+
+// call translates a call of table_changes or of an SQL function. It returns 0 if none starts at a token.
+func (t *translation) call(first int) (int, error) {
+	path, open := t.path(first)
+	if t.routine == nil || !t.token(open).Is("(") || slices.ContainsFunc(beforeDefinition, t.token(first-1).Is) {
+		return 0, nil
+	}
+	if name := syntax.NewName(path...); !isFeedFunction(name.String()) {
+		r, err := t.routine(name)
+		if r == nil || t.token(t.afterParentheses(open)).Is("as") && t.token(t.afterParentheses(open)+1).Is("(") { // of WITH
+			return 0, err
+		}
+		return t.replace(first, open, t.ask(*r)), nil
+	}
+	next := t.afterParentheses(open)
+	text := t.part(syntax.Span{From: t.toks[first].From, To: t.toks[next-1].To})
+	x, err := syntax.ParseExpr(text.src, syntax.DuckDB)
+	call, ok := x.(*syntax.Call)
+	if !ok {
+		return 0, text.located(err)
+	}
+	r, err := text.feed(call)
+	if err != nil {
+		return 0, err
+	}
+	return t.replace(first, next, t.ask(r)), nil
+}
+
+// ask returns DuckDB's name for a ref, and notes that it is needed.
+func (t *translation) ask(r ref) string {
+	if !slices.ContainsFunc(t.asked, func(other ref) bool { return other.view() == r.view() }) {
+		t.asked = append(t.asked, r)
+	}
+	return r.view()
+}
+
+// afterParentheses returns the index of the token after the parentheses that a token opens.
+func (f *fragment) afterParentheses(open int) int {
+	next := open + 1
+	for depth := 1; depth > 0 && f.token(next).Kind != syntax.EndToken; next++ {
+		if f.toks[next].Is("(") {
+			depth++
+		} else if f.toks[next].Is(")") {
+			depth--
+		}
+	}
+	return next
 }
 
 // sparkCalls are functions of Spark's that DuckDB has by another name, or with brackets. ARRAY(SELECT …) is
@@ -125,14 +182,7 @@ func (t *translation) lateralView(first int) (int, error) {
 	if !t.token(open-1).Is("explode") || !t.token(open).Is("(") {
 		return 0, errLateralView
 	}
-	behind := open + 1
-	for depth := 1; depth > 0 && t.token(behind).Kind != syntax.EndToken; behind++ {
-		if t.toks[behind].Is("(") {
-			depth++
-		} else if t.toks[behind].Is(")") {
-			depth--
-		}
-	}
+	behind := t.afterParentheses(open)
 	next, table, column := behind, "", "col"
 	if tok := t.token(next); tok.IsName() && !tok.Is("as") {
 		next, table = next+1, " AS "+ident(tok.Text)
@@ -154,7 +204,7 @@ func (f *fragment) version(asOf *syntax.AsOf) (string, error) {
 	}
 	if asOf.Kind == "VERSION" {
 		const what = "the number of a version"
-		text, err := f.constant(asOf.Value, what, syntax.Number)
+		text, err := f.constant(asOf.Value, what, syntax.Number, syntax.String)
 		if err != nil {
 			return "", err
 		}

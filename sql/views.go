@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -65,13 +64,19 @@ func (s *Session) found(ctx context.Context, t ref, within string) (ref, error) 
 // showView makes a view of the catalog one of DuckDB's, each time anew: the tables that it
 // reads may have others columns than before.
 func (s *Session) showView(ctx context.Context, t ref, v *catalog.View) error {
-	name := t.view()
-	if slices.Contains(s.open, name) {
-		return fmt.Errorf("view %s reads itself", t)
+	printed, err := s.printer.view(ctx, t, v)
+	if err != nil {
+		return err
 	}
-	s.open = append(s.open, name)
-	defer func() { s.open = s.open[:len(s.open)-1] }()
+	leave, err := s.entering("view", t)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	text, err := readable(v)
+	if printed != nil {
+		text, err = printed.Text, nil
+	}
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}
@@ -86,8 +91,20 @@ func (s *Session) showView(ctx context.Context, t ref, v *catalog.View) error {
 	return s.declare(ctx, t, q.text, shownAt{})
 }
 
+// entering notes that the text of a view or a function is being read, until leave is called.
+func (s *Session) entering(kind string, t ref) (leave func(), err error) {
+	if slices.Contains(s.open, t.view()) {
+		return nil, fmt.Errorf("%s %s reads itself", kind, t)
+	}
+	s.open = append(s.open, t.view())
+	return func() { s.open = s.open[:len(s.open)-1] }, nil
+}
+
 // readable returns the query of a view as DuckDB reads it.
 func readable(v *catalog.View) (string, error) {
+	if v.Dialect != "" {
+		return "", fmt.Errorf("it has the dialect %s", v.Dialect)
+	}
 	if v.SQL != "" {
 		return v.SQL, nil
 	}
@@ -147,7 +164,7 @@ func (s *Session) saveView(ctx context.Context, f *fragment, n *syntax.CreateVie
 	_, err = s.lake.open(ctx, path)
 	old, exists := errors.AsType[*viewError](err)
 	said := body.src
-	text, rerr := s.rooted(ctx, said)
+	text, rerr := s.rooted(ctx, body)
 	switch {
 	case rerr != nil:
 		return rerr
@@ -155,29 +172,19 @@ func (s *Session) saveView(ctx context.Context, f *fragment, n *syntax.CreateVie
 		return fmt.Errorf("%s is a table: a view needs a name of its own", called)
 	case !exists && !errors.Is(err, deltalake.ErrNotFound):
 		return err
-	case exists && (n.IfNotExists || names == nil && (old.view.SQL == text || old.view.SQL == said) && old.view.Within == f.within): // a script may say it every night
+	case exists && (n.IfNotExists || !f.spark && names == nil && (old.view.SQL == text || old.view.SQL == said) && old.view.Within == f.within): // a script may say it every night
 		return out.Done(called+" is a view already", 0)
 	case exists && !n.Replace:
 		return fmt.Errorf("view %s exists: CREATE OR REPLACE VIEW replaces it, IF NOT EXISTS leaves it", old.name)
 	}
-	s.open = append(s.open, r.view()) // it cannot read itself
-	q, err := s.prepare(ctx, body)
-	s.open = s.open[:len(s.open)-1]
+	fields, err := s.viewColumns(ctx, r, body, names == nil)
 	if err != nil {
 		return err
 	}
-	shape, err := s.written(ctx, query{text: "SELECT * FROM (" + q.text + "\n) LIMIT 0"})
-	if err != nil {
-		return err
-	}
-	shape.drop()
-	if names == nil {
-		if err := s.distinct(ctx, q); err != nil {
-			return err
-		}
-	}
-	fields := slices.Clone(shape.schema.Fields)
 	v := &catalog.View{SQL: text, Spark: forSpark(text), Within: f.within}
+	if f.spark {
+		v.Spark = text
+	}
 	if names != nil {
 		if len(names) != len(fields) {
 			return fmt.Errorf("the query has %d columns, and %d are named", len(fields), len(names))
@@ -186,6 +193,9 @@ func (s *Session) saveView(ctx context.Context, f *fragment, n *syntax.CreateVie
 			fields[i].Name = name
 		}
 		v.SQL, v.Spark = columnsAs(v.SQL, fields, ident), columnsAs(v.Spark, fields, backticks)
+	}
+	if f.spark {
+		v.Dialect, v.SQL = "spark", `SELECT error('this view has the dialect spark: read it with a newer Weir')`
 	}
 	if v.Schema, err = json.Marshal(deltalake.NewSchema(fields...)); err != nil {
 		return err
@@ -202,9 +212,42 @@ func (s *Session) saveView(ctx context.Context, f *fragment, n *syntax.CreateVie
 	return out.Done(called+" is a view", 0)
 }
 
+// viewColumns checks the query of a new view, which sees neither itself nor what only the session has.
+func (s *Session) viewColumns(ctx context.Context, view ref, body *fragment, distinct bool) (fields []deltalake.Field, err error) {
+	leave, err := s.entering("view", view)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	if body.spark {
+		tree, err := syntax.ParseQuery(body.src, syntax.Spark)
+		if err != nil {
+			return nil, body.located(err)
+		}
+		printed, err := s.printer.query(tree, s.printer.defining(ctx, body))
+		if err != nil {
+			return nil, body.locatedOnce(err)
+		}
+		body, fields = body.with(printed.Text), printed.Columns
+	}
+	q, err := s.prepare(ctx, body)
+	if err == nil && fields == nil {
+		fields, err = s.fieldsOf(ctx, q)
+	} else if err == nil {
+		err = storable(fields)
+	}
+	if err == nil && distinct {
+		err = s.distinct(ctx, q)
+	}
+	return fields, err
+}
+
 // alterView is ALTER VIEW name AS query, or RENAME TO.
 func (s *Session) alterView(ctx context.Context, f *fragment, n *syntax.AlterView, out Output) error {
 	path := f.table(n.View)
+	if s.translator.temporary(n.View) != nil {
+		return fmt.Errorf("%s is a temporary view: CREATE OR REPLACE TEMPORARY VIEW changes it", n.View)
+	}
 	if _, err := s.lake.view(ctx, path); err != nil {
 		return err
 	}
@@ -276,14 +319,14 @@ func (s *Session) showViews(ctx context.Context, n *syntax.Show, out Output) err
 }
 
 // showCreate answers with the statement that makes a table or view.
-func (s *Session) showCreate(ctx context.Context, path []string, out Output) error {
+func (s *Session) showCreate(ctx context.Context, path []string, grammar syntax.Dialect, out Output) error {
 	if err := s.lake.may(ctx, path, catalog.Select); err != nil {
 		return err
 	}
 	var text string
 	_, err := s.lake.open(ctx, path)
 	if v, ok := errors.AsType[*viewError](err); ok {
-		text = "CREATE VIEW " + nameOf(path) + " AS " + cmp.Or(v.view.SQL, v.view.Spark)
+		text = "CREATE VIEW " + nameOf(path) + " AS " + v.view.Text()
 	} else {
 		t, err := s.existing(ctx, path)
 		if err != nil {
@@ -293,7 +336,7 @@ func (s *Session) showCreate(ctx context.Context, path []string, out Output) err
 		if err != nil {
 			return err
 		}
-		text = createText(nameOf(path), t.Latest(), at)
+		text = createText(nameOf(path), t.Latest(), at, grammar)
 		if info, err := materialized("", t.Latest()); err == nil {
 			text = strings.TrimSpace(info.Definition)
 		}

@@ -11,12 +11,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -67,6 +66,56 @@ func (s *Session) written(ctx context.Context, q query) (*rows, error) {
 		break
 	}
 	return r, nil
+}
+
+// retype gives columns the types that they have in some fields. In the file, a variant is only the struct of its bytes.
+func (r *rows) retype(fields []deltalake.Field) {
+	r.schema = deltalake.NewSchema(slices.Clone(r.schema.Fields)...)
+	for i, c := range r.schema.Fields {
+		if k := column.FieldIndex(fields, c.Name); k >= 0 {
+			r.schema.Fields[i].Type = withVariants(c.Type, fields[k].Type)
+		}
+	}
+	all := r.all
+	r.all = func(yield func(*deltalake.Batch, error) bool) {
+		all(func(b *deltalake.Batch, err error) bool {
+			if err != nil {
+				return yield(nil, err)
+			}
+			typed := &deltalake.Batch{Schema: r.schema, Len: b.Len}
+			for i, v := range b.Columns {
+				typed.Columns = append(typed.Columns, withType(*v, r.schema.Fields[i].Type))
+			}
+			return yield(typed, nil)
+		})
+	}
+}
+
+// withVariants returns a type with variants where another of the same shape has them.
+func withVariants(t, like *deltalake.Type) *deltalake.Type {
+	switch {
+	case t == nil || t.Primitive() || t.Kind != like.Kind || len(t.Fields) != len(like.Fields):
+		return t
+	case like.IsVariant():
+		return like
+	}
+	c := *t
+	c.Elem, c.Fields = withVariants(t.Elem, like.Elem), slices.Clone(t.Fields)
+	for i, f := range c.Fields {
+		c.Fields[i].Type = withVariants(f.Type, like.Fields[i].Type)
+	}
+	return &c
+}
+
+func withType(v deltalake.Vector, t *deltalake.Type) *deltalake.Vector {
+	v.Type, v.Children = t, slices.Clone(v.Children)
+	for i, f := range t.Fields {
+		v.Children[i] = withType(*v.Children[i], f.Type)
+	}
+	if last := len(v.Children) - 1; t.Elem != nil {
+		v.Children[last] = withType(*v.Children[last], t.Elem)
+	}
+	return &v
 }
 
 // copy writes the rows of a query to a file and returns how many they are.
@@ -125,120 +174,8 @@ func (s *Session) exact(ctx context.Context, q query) (query, error) {
 	return q, nil
 }
 
-// createOptions returns what the clauses of CREATE TABLE say, apart from its location.
-func createOptions(f *fragment, n *syntax.CreateTable) (o deltalake.CreateOptions, err error) {
-	if n.Using.Name != "" && !strings.EqualFold(n.Using.Name, "delta") {
-		return o, f.errorAt(n.Using.Span, "a table is a Delta table: write USING DELTA, or leave it out")
-	}
-	o = deltalake.CreateOptions{IfNotExists: n.IfNotExists, Table: deltalake.TableOptions{Engine: "weir-sql"},
-		PartitionColumns: syntax.Names(n.PartitionBy), ClusterBy: syntax.Names(n.ClusterBy)}
-	if n.Comment != nil {
-		o.Description = n.Comment.Value
-	}
-	if n.Properties != nil {
-		o.Properties = map[string]string{}
-		for _, p := range n.Properties {
-			o.Properties[p.Key] = p.Value
-		}
-	}
-	if n.Columns != nil {
-		o.Schema, err = deltalake.DeclaredSchema(n.Columns, f.src)
-	}
-	return o, f.located(err)
-}
-
-// create is CREATE [OR REPLACE] TABLE.
-func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable, out Output) error {
-	o, err := createOptions(f, n)
-	if err != nil {
-		return err
-	}
-	path, elsewhere := f.table(n.Table), ""
-	if n.Location != nil {
-		if elsewhere = n.Location.Value; elsewhere == "" {
-			return f.expected("a folder or URL", n.Location)
-		}
-	}
-	if n.Like != nil {
-		return s.createLike(ctx, f, n, elsewhere, out)
-	}
-	at, err := s.lake.location(ctx, path)
-	if err == nil {
-		err = s.lake.may(ctx, path, catalog.Create)
-	}
-	if err != nil {
-		return err
-	}
-	var r *rows
-	if n.Query != nil {
-		if o.Schema != nil {
-			return errors.New("a table is made from columns or from a query: leave out one of them")
-		}
-		q, err := s.prepare(ctx, f.part(n.Query.Span))
-		if err == nil {
-			err = s.distinct(ctx, q)
-		}
-		if err == nil {
-			r, err = s.written(ctx, q)
-		}
-		if err != nil {
-			return err
-		}
-		defer r.drop()
-		o.Schema = r.schema
-	}
-	if elsewhere != "" {
-		return s.createAt(ctx, path, elsewhere, o, r, out)
-	}
-	store, err := s.lake.storeAt(ctx, at)
-	if err != nil {
-		return err
-	}
-	switch t, err := s.lake.open(ctx, path); {
-	case err == nil && n.Replace:
-		return s.replace(ctx, t, path, o, r, out)
-	case err == nil && !o.IfNotExists && !s.did(t):
-		return fmt.Errorf("table %s exists: CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it", strings.Join(path, "."))
-	case err == nil:
-		return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), t.Latest().Version()), 0)
-	case !errors.Is(err, deltalake.ErrNotFound):
-		return err
-	}
-	var t *deltalake.Table
-	if r == nil {
-		t, err = deltalake.Create(ctx, store, o)
-	} else {
-		t, err = deltalake.CreateFrom(ctx, store, o, r.all, deltalake.WriteOptions{TimeZone: time.UTC})
-	}
-	if errors.Is(err, deltalake.ErrExists) {
-		return fmt.Errorf("table %s exists: CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it", strings.Join(path, "."))
-	}
-	if err != nil {
-		return err
-	}
-	return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), t.Latest().Version()), 0)
-}
-
 // did tells whether the statement that runs wrote to t before.
 func (s *Session) did(t *deltalake.Table) bool {
 	_, ok := t.Latest().TxnVersion(s.once)
 	return ok && s.once != ""
-}
-
-// replace gives a table other columns, properties and rows in one commit.
-func (s *Session) replace(ctx context.Context, t *deltalake.Table, path []string, o deltalake.CreateOptions, r *rows, out Output) error {
-	if have := t.Latest().Metadata().PartitionColumns; !slices.EqualFunc(have, o.PartitionColumns, strings.EqualFold) {
-		return fmt.Errorf("table %s is partitioned by (%s): CREATE OR REPLACE keeps that, so say PARTITIONED BY (%s), or use another name",
-			strings.Join(path, "."), strings.Join(have, ", "), strings.Join(have, ", "))
-	}
-	source := deltalake.Batches()
-	if r != nil {
-		source = r.all
-	}
-	def := &deltalake.Definition{Properties: o.Properties, Description: o.Description, ClusterBy: o.ClusterBy}
-	res, err := t.Overwrite(ctx, source, deltalake.OverwriteOptions{Schema: o.Schema, Definition: def, WriteOptions: s.writing(t)})
-	if err != nil {
-		return fmt.Errorf("table %s: %w", strings.Join(path, "."), err)
-	}
-	return out.Done(fmt.Sprintf("%s is at version %d", strings.Join(path, "."), res.Version), 0)
 }

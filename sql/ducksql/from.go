@@ -62,6 +62,8 @@ func (p *printer) tableFunction(t *syntax.TableFunc, outer *scope) relation {
 		p.unsupported(t, "WITH ORDINALITY is only for UNNEST")
 	case dialect.IsWindowTable(t.Call):
 		return p.windowTable(t, outer)
+	case p.routine(t.Call) != nil:
+		return p.routineTable(t.Call, outer)
 	}
 	return p.lookup(t)
 }
@@ -136,7 +138,7 @@ func (p *printer) lookup(x syntax.Table) relation {
 	alias := p.alias()
 	r := relation{from: from + " " + alias}
 	for _, f := range fields {
-		r.columns = append(r.columns, named{name: f.Name, value: value{text: alias + "." + quote(f.Name), typ: f.Type, origin: &origin{f.Name}}})
+		r.columns = append(r.columns, named{name: f.Name, value: p.stored(alias+"."+quote(f.Name), f)})
 	}
 	for _, op := range t.Projections {
 		r = p.project(x, r, op, len(fields)-len(t.Columns))

@@ -27,6 +27,12 @@ type Options struct {
 	// that the printer does not know. Print returns its error as it is.
 	Table  func(syntax.Table) (*Table, error)
 	Params map[string]string // the values of :name
+	// Variable returns the constant that a name means if no column has it, and Routine the SQL function that a name
+	// means. Both return nil for other names, and may be nil.
+	Variable func(syntax.Name) syntax.Expr
+	Routine  func(syntax.Name) (*Routine, error)
+	Rows     []Row
+	PadChars bool // columns of the type CHAR(n) are read and compared as in Spark
 
 	// Readable turns the result's variants into JSON and its intervals into text.
 	Readable bool
@@ -69,32 +75,24 @@ type Query struct {
 }
 
 // Print returns a query as DuckDB's SQL. A mistake in the query is a *syntax.Error without line and column.
-func Print(q *syntax.Query, o Options) (out *Query, err error) {
-	p := &printer{Options: o, known: map[string]int{}}
-	defer func() {
-		switch stop := recover().(type) {
-		case nil:
-		case stopped:
-			out, err = nil, stop.err
-		default:
-			panic(stop)
-		}
-	}()
-	s := p.query(q, nil)
-	out = &Query{Ranking: p.ranking(s)}
+func Print(q *syntax.Query, o Options) (*Query, error) { return new(Statement).Print(q, o) }
+
+func (p *printer) result(q *syntax.Query) *Query {
+	s := p.query(q, p.rows())
+	out := &Query{Ranking: p.ranking(s)}
 	names := make([]string, len(s.columns))
 	for i, c := range s.columns {
-		if o.Readable && (c.typ.IsVariant() || c.typ.IsInterval()) {
+		if p.Readable && (c.typ.IsVariant() || c.typ.IsInterval()) {
 			s.columns[i].value = p.readable(c.value)
 		}
 		names[i], out.Aggregated = c.name, append(out.Aggregated, c.has(readsRows|readsRank))
 		out.Columns = append(out.Columns, column.Col(c.name, s.columns[i].typ))
 	}
 	out.Text, out.Callbacks, out.Volatile = s.text(names), p.callbacks, p.volatile
-	return out, nil
+	return out
 }
 
-// A printer prints one statement. Its methods stop at the first mistake by a panic, which Print recovers.
+// A printer prints one statement. Its methods stop at the first mistake by a panic, which Statement.run recovers.
 type printer struct {
 	Options
 	ctes    []*cte // innermost last

@@ -41,7 +41,7 @@ func (p *printer) relationOver(item string, columns []named) relation {
 	for i, c := range columns {
 		c.value = value{text: alias + "." + columnName(i), typ: c.typ, traits: c.traits & ofColumn, origin: c.origin}
 		if c.origin == nil {
-			c.origin = &origin{c.name}
+			c.origin = &origin{name: c.name}
 		}
 		r.columns = append(r.columns, c)
 	}

@@ -107,6 +107,9 @@ func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
 	if word := x.Name[0]; len(x.Name) == 1 && !word.Quoted && column.ContainsFold(bareFunctions, word.Name) {
 		return &syntax.Call{Span: x.Span, Name: x.Name}
 	}
+	if s.Variable != nil && s.Variable(x.Name) != nil {
+		return s.Variable(x.Name)
+	}
 	var names []string
 	for _, c := range s.columns {
 		names = append(names, c.name)
@@ -151,6 +154,9 @@ func (s *scope) resolve(in *inputs, x syntax.Expr, root syntax.Node) syntax.Expr
 		if v, ok := s.computed(x); ok {
 			return in.ref(x, syntax.Print(x, syntax.Spark), v)
 		}
+		if padded := s.padded(x); padded != nil {
+			return s.resolve(in, padded, nil)
+		}
 		return nil
 	})
 }
@@ -165,6 +171,8 @@ func (s *scope) computed(x syntax.Expr) (value, bool) {
 	switch {
 	case !ok:
 		return s.subquery(x)
+	case s.routine(call) != nil:
+		return s.callRoutine(call, false), true
 	case isGroupWindow(call):
 		return s.windowProperty(call), true
 	case nameOf(call) == "window_time" && len(call.Args) == 1:

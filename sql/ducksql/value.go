@@ -17,7 +17,10 @@ type value struct {
 }
 
 // An origin identifies a column through the queries that select it.
-type origin struct{ name string }
+type origin struct {
+	name  string
+	width int // of a CHAR(n) column
+}
 
 // traits say what an expression contains.
 type traits uint8

@@ -1,0 +1,215 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+)
+
+// external gives one statement the rows that are in no version of a table: those of files and of change feeds.
+type external struct {
+	s      *Session
+	folder string            // of the copies; "" until there is one
+	copies map[string]string // their paths, by what they are copies of
+}
+
+// begin deletes the copies of the last statement.
+func (e *external) begin() error {
+	folder := e.folder
+	e.folder, e.copies = "", map[string]string{}
+	return os.RemoveAll(folder)
+}
+
+// copyOf returns a file that DuckDB may read, whose path ends with name. It is written once for each key.
+func (e *external) copyOf(key, name string, write func(io.Writer) error) (_ string, err error) {
+	if e.copies[key] != "" {
+		return e.copies[key], nil
+	}
+	if e.folder == "" {
+		if e.folder, err = os.MkdirTemp(e.s.temp, "external-*"); err != nil {
+			return "", err
+		}
+	}
+	file := filepath.Join(e.folder, strconv.Itoa(len(e.copies)), filepath.Clean("/"+name))
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return "", err
+	}
+	w, err := os.Create(file)
+	if err != nil {
+		return "", err
+	}
+	if err := errors.Join(write(w), w.Close()); err != nil {
+		return "", err
+	}
+	e.copies[key] = file
+	return file, nil
+}
+
+// A fileList is data files below a folder.
+type fileList struct {
+	store deltalake.Store
+	root  string // an absolute path, or a URL without its options
+	files []deltalake.ObjectInfo
+}
+
+func (l *fileList) location(file deltalake.ObjectInfo) string {
+	return strings.TrimSuffix(l.root, "/") + "/" + file.Path
+}
+
+// mayCopy reports whether the user has named the files of the current text, and may read them wherever they are. The
+// files of a server or of a stored view are read only by DuckDB, within its limits.
+func (e *external) mayCopy() bool {
+	return !e.s.opts.Confined && (len(e.s.open) == 0 || !e.s.limited)
+}
+
+// list finds the files that a path means: a file, all below a folder, or those of a pattern.
+func (e *external) list(ctx context.Context, at string) (*fileList, error) {
+	options := ""
+	if strings.HasPrefix(at, "file:") || !strings.Contains(at, "://") {
+		at = absolute(strings.TrimPrefix(at, "file:"))
+	} else if i := strings.IndexByte(at, '?'); i >= 0 {
+		at, options = at[:i], at[i:]
+	}
+	at = strings.TrimRight(at, "/")
+	fixed := strings.IndexAny(at+"/*", wild+"{")
+	cut := strings.LastIndexByte((at + "/")[:fixed], '/')
+	l, pattern := &fileList{root: cmp.Or(at[:cut], "/")}, strings.TrimPrefix(at[cut:], "/")
+	if !e.mayCopy() && !e.s.reaches(l.root) {
+		if e.s.opts.Confined {
+			return nil, cmp.Or(e.s.lake.shut(ctx, at), refused("%s is outside of what this server reads: run the statement with weir sql", at))
+		}
+		return nil, closed(at)
+	}
+	open := func(root string) (deltalake.Store, error) {
+		return cloud.Open(ctx, catalog.Reach(e.s.lake.root+e.s.lake.query, root+options))
+	}
+	if folder, name := path.Split(at); pattern == "" && !strings.HasSuffix(folder, "//") && !isFolder(at) {
+		store, err := open(folder)
+		if err != nil {
+			return nil, err
+		}
+		if info, err := store.Stat(ctx, name); err == nil && info.Size > 0 {
+			return &fileList{store, folder, []deltalake.ObjectInfo{info}}, nil
+		} else if at[0] == '/' {
+			return nil, fmt.Errorf("there is no data at %s: check the path", at)
+		}
+	}
+	var err error
+	if l.store, err = open(l.root); err != nil {
+		return nil, err
+	}
+	for info, err := range l.store.List(ctx, "", "") {
+		switch {
+		case err != nil:
+			return nil, err
+		case strings.HasPrefix(info.Path, "_delta_log/"):
+			return nil, fmt.Errorf("%s is a Delta table, whose files also hold deleted rows: read it as delta.`%[1]s`", l.root)
+		case info.Size > 0 && !hiddenFile.MatchString(info.Path):
+			l.files = append(l.files, info)
+		}
+	}
+	return l, l.keep(cmp.Or(pattern, "*"))
+}
+
+func isFolder(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// hiddenFile matches the paths that Spark skips, such as _SUCCESS and .part.crc.
+var hiddenFile = regexp.MustCompile(`(^|/)(\.|_[^=/]*(/|$))`)
+
+// keep removes the files that neither match a pattern of Hadoop's nor lie in a folder that does.
+func (l *fileList) keep(pattern string) error {
+	var text strings.Builder
+	braces := 0
+	for _, c := range strings.ReplaceAll(pattern, "[!", "[^") {
+		switch {
+		case c == '*':
+			text.WriteString("[^/]*")
+		case c == '?':
+			text.WriteString("[^/]")
+		case c == '{':
+			braces++
+			text.WriteString("(")
+		case c == '}':
+			braces--
+			text.WriteString(")")
+		case c == ',' && braces > 0:
+			text.WriteString("|")
+		case strings.ContainsRune(`[]^\`, c):
+			text.WriteRune(c)
+		default:
+			text.WriteString(regexp.QuoteMeta(string(c)))
+		}
+	}
+	matcher, err := regexp.Compile("^" + text.String() + "(/|$)")
+	if err != nil {
+		return fmt.Errorf("%q is not a pattern for files: check its brackets", pattern)
+	}
+	l.files = slices.DeleteFunc(l.files, func(f deltalake.ObjectInfo) bool { return !matcher.MatchString(f.Path) })
+	return nil
+}
+
+var globEscaper = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
+
+// paths returns the files as DuckDB can open them.
+func (e *external) paths(ctx context.Context, l *fileList) (paths []string, err error) {
+	const chunkBytes = 16 << 20
+	for _, file := range l.files {
+		at := l.location(file)
+		if e.mayCopy() && (at[0] != '/' || !e.s.reaches(at)) {
+			at, err = e.copyOf(at, file.Path, func(w io.Writer) (err error) {
+				for from := int64(0); from < file.Size && err == nil; from += chunkBytes {
+					var chunk []byte
+					if chunk, err = l.store.GetRange(ctx, file.Path, from, min(chunkBytes, file.Size-from)); err == nil {
+						_, err = w.Write(chunk)
+					}
+				}
+				return err
+			})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", l.location(file), err)
+		}
+		paths = append(paths, globEscaper.Replace(at))
+	}
+	return paths, nil
+}
+
+// partitions returns the columns that folders such as day=2026-01-31 stand for.
+func (l *fileList) partitions() (fields []deltalake.Field) {
+	var names []string
+	values := map[string][]string{}
+	for _, file := range l.files {
+		for folder := range strings.SplitSeq(path.Dir(file.Path), "/") {
+			name, value, ok := strings.Cut(folder, "=")
+			if ok && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+			if ok && value != "__HIVE_DEFAULT_PARTITION__" {
+				values[name] = append(values[name], strings.ReplaceAll(value, "%3A", ":"))
+			}
+		}
+	}
+	for _, name := range names {
+		i := slices.IndexFunc(textTypes, func(t textType) bool {
+			return t.kind != deltalake.KindBoolean && !slices.ContainsFunc(values[name], func(v string) bool { return !t.holds(v) })
+		})
+		fields = append(fields, deltalake.Col(name, deltalake.Of(textTypes[i].kind)))
+	}
+	return fields
+}

@@ -1,0 +1,250 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A fileSource is files as Spark's data sources read them: in parquet.`path`, in a view with USING, and in COPY INTO.
+// Unlike in Spark, a malformed record fails the statement.
+type fileSource struct {
+	format, path string
+	options      map[string]string // by their names in lower case, with the defaults
+	columns      []deltalake.Field // nil: those of the files
+}
+
+// fileOptions has the options of each format with their defaults.
+var fileOptions = map[string]map[string]string{
+	"parquet": {"mergeschema": "true"},
+	"text":    {},
+	"json":    {"mergeschema": "true", "inferschema": "true", "multiline": "false", "mode": "failfast", "encoding": "utf-8"},
+	"csv": {"mergeschema": "true", "inferschema": "false", "multiline": "false", "mode": "failfast", "encoding": "utf-8",
+		"header": "false", "sep": ",", "quote": `"`, "escape": `\`, "nullvalue": "", "comment": ""},
+}
+
+// isFileSource reports whether a name is format.`path`.
+func isFileSource(path []string) bool {
+	return len(path) == 2 && fileOptions[strings.ToLower(path[0])] != nil && strings.ContainsAny(path[1], "/.")
+}
+
+// newFileSource checks a format and its options. Without a path, that is one of the options.
+func newFileSource(format, path string, options []syntax.Property) (*fileSource, error) {
+	defaults := fileOptions[strings.ToLower(format)]
+	if defaults == nil {
+		return nil, fmt.Errorf("the file format %s is not supported: use CSV, JSON, PARQUET or TEXT", format)
+	}
+	src := &fileSource{format: strings.ToLower(format), path: path, options: maps.Clone(defaults)}
+	for _, o := range options {
+		key := strings.Replace(strings.ToLower(o.Key), "delimiter", "sep", 1)
+		switch usual, known := defaults[key]; {
+		case key == "path" && path == "":
+			src.path = o.Value
+		case !known:
+			return nil, fmt.Errorf("the option %s is not supported for %s, which has these: %s", o.Key, format, strings.Join(slices.Sorted(maps.Keys(defaults)), ", "))
+		case (key == "mode" || key == "encoding") && !strings.EqualFold(o.Value, usual):
+			return nil, fmt.Errorf("the option %s can only be %s here, not %q", o.Key, usual, o.Value)
+		case slices.Contains(trueOrFalse, usual) && !column.ContainsFold(trueOrFalse, o.Value):
+			return nil, fmt.Errorf("the option %s is true or false, not %q", o.Key, o.Value)
+		default:
+			src.options[key] = o.Value
+		}
+	}
+	if src.path == "" {
+		return nil, errors.New("the path of the files is missing")
+	}
+	return src, nil
+}
+
+func (src *fileSource) has(option string) bool { return strings.EqualFold(src.options[option], "true") }
+
+// positional reports whether the files have no names for their columns.
+func (src *fileSource) positional() bool { return src.format == "csv" && !src.has("header") }
+
+// named returns the rows of format.`path`.
+func (e *external) named(ctx context.Context, path []string) (*ducksql.Table, error) {
+	src, err := newFileSource(path[0], path[1], nil)
+	if err != nil {
+		return nil, err
+	}
+	return e.read(ctx, src)
+}
+
+// showFiles makes format.`path` a view of DuckDB's.
+func (e *external) showFiles(ctx context.Context, r ref) error {
+	rows, err := e.named(ctx, r.path)
+	if err != nil {
+		return err
+	}
+	return e.s.declare(ctx, r, "SELECT * FROM "+rows.From, shownAt{})
+}
+
+func (e *external) read(ctx context.Context, src *fileSource) (*ducksql.Table, error) {
+	l, err := e.list(ctx, src.path)
+	if err != nil {
+		return nil, err
+	}
+	if len(l.files) == 0 {
+		return nil, fmt.Errorf("no data file in %s matches: check the path", l.root)
+	}
+	return e.readList(ctx, src, l)
+}
+
+// readList returns the rows of some files, of which there is at least one.
+func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (*ducksql.Table, error) {
+	paths, err := e.paths(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	call, err := e.reader(ctx, src, literals(paths))
+	if err != nil {
+		return nil, err
+	}
+	from := call + ", hive_partitioning = false)"
+	found, err := e.s.fieldsOf(ctx, query{text: "FROM " + from})
+	if err != nil {
+		return nil, err
+	}
+	wanted, partitions := src.columns, l.partitions()
+	found = slices.DeleteFunc(found, func(f deltalake.Field) bool { return column.FieldIndex(partitions, f.Name) >= 0 })
+	if wanted == nil {
+		if wanted, err = e.inferred(ctx, src, from, found); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range partitions {
+		from = call + ", hive_partitioning = true, hive_types_autocast = false)"
+		found = append(found, deltalake.Col(p.Name, deltalake.Of(deltalake.KindString)))
+		if column.FieldIndex(wanted, p.Name) < 0 {
+			wanted = append(slices.Clip(wanted), p)
+		}
+	}
+	if src.format == "csv" && len(found) != len(wanted) {
+		return nil, fmt.Errorf("the files in %s have %d columns, and %d are declared: check the option sep", l.root, len(found), len(wanted))
+	}
+	items, next := make([]string, len(wanted)), 0
+	for i, to := range wanted {
+		value, at := castSQL("NULL", to.Type), column.FieldIndex(found, to.Name)
+		if src.format == "csv" && column.FieldIndex(partitions, to.Name) < 0 {
+			at, next = next, next+1
+		}
+		if at >= 0 {
+			if value, err = e.s.printer.store(castSQL("f."+ident(found[at].Name), found[at].Type), found[at], to, ducksql.Projecting); err != nil {
+				return nil, err
+			}
+		}
+		items[i] = value + " AS " + ident(to.Name)
+	}
+	return &ducksql.Table{From: "(SELECT " + strings.Join(items, ", ") + " FROM " + from + " AS f)", Columns: wanted}, nil
+}
+
+// reader returns the call of DuckDB's function for the files, without its closing parenthesis.
+func (e *external) reader(ctx context.Context, src *fileSource, paths string) (string, error) {
+	switch o := src.options; src.format {
+	case "parquet":
+		return "read_parquet(" + paths + ", union_by_name = true", nil
+	case "text":
+		return "read_csv(" + paths + ", columns = {'value': 'VARCHAR'}, force_not_null = ['value'], auto_detect = false, header = false, delim = chr(0), quote = '', escape = ''", nil
+	case "csv":
+		return fmt.Sprintf("read_csv(%s, all_varchar = true, union_by_name = true, skip = 0, header = %t, delim = %s, quote = %s, escape = %s, comment = %s, nullstr = %s",
+			paths, src.has("header"), literal(o["sep"]), literal(o["quote"]), literal(o["escape"]), literal(o["comment"]), literals([]string{"", o["nullvalue"]})), nil
+	}
+	var structure any
+	err := e.s.conn.QueryRowContext(ctx, "SELECT json_group_structure(json) FROM read_json_objects("+paths+", format = 'auto', hive_partitioning = false)").Scan(&structure)
+	if err != nil {
+		return "", withoutLine(e.s.explain(err))
+	}
+	var columns []string
+	for _, f := range jsonType(structure).Fields {
+		columns = append(columns, literal(f.Name)+": "+literal(ducksql.TypeName(f.Type)))
+	}
+	if columns == nil {
+		return "", errors.New("the JSON files must hold objects: read others with the format text")
+	}
+	return "read_json(" + paths + ", format = 'auto', records = true, columns = {" + strings.Join(columns, ", ") + "}", nil
+}
+
+// jsonType returns the type that Spark infers for what json_structure describes. Strings stay strings, whatever they
+// look like, and fields are in the order of their names.
+func jsonType(structure any) *deltalake.Type {
+	switch s := structure.(type) {
+	case []any:
+		return deltalake.ListOf(jsonType(s[0]))
+	case map[string]any:
+		t := deltalake.StructOf()
+		for _, name := range slices.Sorted(maps.Keys(s)) {
+			t.Fields = append(t.Fields, deltalake.Col(name, jsonType(s[name])))
+		}
+		return t
+	}
+	switch structure {
+	case "BIGINT", "UBIGINT", "HUGEINT":
+		return deltalake.Of(deltalake.KindLong)
+	case "DOUBLE":
+		return deltalake.Of(deltalake.KindDouble)
+	case "BOOLEAN":
+		return deltalake.Of(deltalake.KindBoolean)
+	}
+	return deltalake.Of(deltalake.KindString)
+}
+
+// A textType is a type that Spark infers for a CSV column or a partition column whose values all have some form.
+type textType struct {
+	kind deltalake.Kind
+	form *regexp.Regexp
+	bits int // of an integer
+}
+
+// textTypes are tried in order.
+var textTypes = []textType{
+	{deltalake.KindInteger, regexp.MustCompile(`^[+-]?\d+$`), 32},
+	{deltalake.KindLong, regexp.MustCompile(`^[+-]?\d+$`), 64},
+	{deltalake.KindDouble, regexp.MustCompile(`^[+-]?(\d{1,18}|\d+\.\d*|\.\d+)([eE][+-]?\d+)?$`), 0},
+	{deltalake.KindDate, regexp.MustCompile(`^\d{4}-\d\d-\d\d$`), 0},
+	{deltalake.KindTimestamp, regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$`), 0},
+	{deltalake.KindBoolean, regexp.MustCompile(`^(?i:true|false)$`), 0},
+	{deltalake.KindString, regexp.MustCompile(``), 0},
+}
+
+func (t textType) holds(text string) bool {
+	_, err := strconv.ParseInt(text, 10, t.bits)
+	return t.form.MatchString(text) && (t.bits == 0 || err == nil)
+}
+
+// inferred returns the columns of files with the names and types that Spark gives them.
+func (e *external) inferred(ctx context.Context, src *fileSource, from string, found []deltalake.Field) ([]deltalake.Field, error) {
+	fields, choices := slices.Clone(found), make([]string, len(found))
+	for i, f := range found {
+		if src.positional() {
+			fields[i].Name = fmt.Sprint("_c", i)
+		}
+		for k, t := range textTypes {
+			choices[i] += fmt.Sprintf(" WHEN bool_and(regexp_matches(%[1]s, %[2]s)) AND count(TRY_CAST(%[1]s AS %[3]s)) = count(%[1]s) THEN %[4]d",
+				ident(f.Name), literal(t.form.String()), ducksql.TypeName(deltalake.Of(t.kind)), k)
+		}
+		choices[i] = "CASE" + choices[i] + " END"
+	}
+	if src.format != "csv" || !src.has("inferschema") {
+		return fields, nil
+	}
+	result := &oneRow{}
+	if err := e.s.answer(ctx, query{text: "SELECT " + strings.Join(choices, ", ") + " FROM " + from}, result); err != nil {
+		return nil, withoutLine(err)
+	}
+	for i, choice := range result.row {
+		if k, ok := choice.(int32); ok {
+			fields[i].Type = deltalake.Of(textTypes[k].kind)
+		}
+	}
+	return fields, nil
+}

@@ -1,0 +1,303 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// The ref of an SQL function has the version routineVersion, and a path of a database and a name in lower case.
+const (
+	routineVersion   = "function"
+	sessionsDatabase = "weir: session" // of the temporary functions
+)
+
+// routines are the SQL functions that a session can call. A function keeps the dialect that it was created in. It
+// becomes a macro of DuckDB's for each statement that calls it, so both dialects call it in the same way.
+type routines struct {
+	s         *Session
+	temporary map[string]*routine
+
+	// What the current statement has seen of the lake.
+	stored map[string][]string // the names in each database; nil until they are needed
+	loaded map[string]*routine
+}
+
+type routine struct {
+	*syntax.CreateSQLFunction
+	text               *fragment
+	parameters, result []deltalake.Field
+	required           int
+}
+
+func (r *routines) begin() { r.stored, r.loaded = nil, map[string]*routine{} }
+
+func routineRef(f *fragment, name syntax.Name, temporary bool) ref {
+	database, last := inCatalog(f.table(name))
+	if temporary && len(name) == 1 {
+		database = sessionsDatabase
+	}
+	return ref{path: []string{strings.ToLower(database), strings.ToLower(last)}, version: routineVersion}
+}
+
+// names returns those of the functions in a database.
+func (r *routines) names(ctx context.Context, database string) ([]string, error) {
+	if database == sessionsDatabase {
+		if slices.ContainsFunc(r.s.open, func(name string) bool { return !strings.HasPrefix(name, `"`+sessionsDatabase) }) {
+			return nil, nil // what is stored in the lake cannot call them
+		}
+		return slices.Sorted(maps.Keys(r.temporary)), nil
+	}
+	c, err := r.s.lake.catalog(ctx)
+	if err == nil && r.stored == nil {
+		r.stored, err = c.Functions(ctx)
+	}
+	return r.stored[database], err
+}
+
+// find returns the function that a name means, or nil. A temporary one hides one of the lake.
+func (r *routines) find(ctx context.Context, f *fragment, name syntax.Name) (*ref, error) {
+	for _, temporary := range []bool{true, false} {
+		at := routineRef(f, name, temporary)
+		names, err := r.names(ctx, at.path[0])
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(names, at.path[1]) {
+			return &at, nil
+		}
+	}
+	return nil, nil
+}
+
+// called is find for a call in DuckDB's dialect, in which DuckDB's own words and the session's macros come first.
+func (r *routines) called(ctx context.Context, f *fragment, name syntax.Name) (*ref, error) {
+	at, err := r.find(ctx, f, name)
+	if at == nil || len(name) > 1 {
+		return at, err
+	}
+	if taken, err := r.isDuckDBs(ctx, at.path[1]); taken || err != nil {
+		return nil, err
+	}
+	return at, nil
+}
+
+func (r *routines) isDuckDBs(ctx context.Context, name string) (taken bool, err error) {
+	const text = `SELECT $1 IN (SELECT lower(function_name) FROM duckdb_functions() WHERE schema_name NOT LIKE '%@` + routineVersion + `'
+		UNION ALL SELECT keyword_name FROM duckdb_keywords() UNION ALL SELECT lower(type_name) FROM duckdb_types() UNION ALL VALUES ('ifnull'))`
+	err = r.s.conn.QueryRowContext(ctx, text, name).Scan(&taken)
+	return taken, err
+}
+
+// load returns a function that find has found.
+func (r *routines) load(ctx context.Context, at ref) (*routine, error) {
+	if fn := r.temporary[at.path[1]]; fn != nil && at.path[0] == sessionsDatabase {
+		return fn, nil
+	}
+	if err := r.s.lake.may(ctx, at.path, catalog.Select); err != nil || r.loaded[at.view()] != nil {
+		return r.loaded[at.view()], err
+	}
+	c, err := r.s.lake.catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := c.Function(ctx, at.path[0], at.path[1])
+	if err != nil {
+		return nil, err
+	}
+	var result deltalake.Schema
+	fn, err := parseRoutine(stored)
+	if err := errors.Join(err, json.Unmarshal(stored.Result, &result)); err != nil || len(result.Fields) == 0 {
+		return nil, errors.Join(fmt.Errorf("function %s is damaged or needs a newer Weir: CREATE OR REPLACE FUNCTION replaces it", at), err)
+	}
+	fn.result, r.loaded[at.view()] = result.Fields, fn
+	return fn, nil
+}
+
+// parseRoutine reads a definition. The result is nil unless that declares it.
+func parseRoutine(stored *catalog.Function) (*routine, error) {
+	grammar, known := map[string]syntax.Dialect{"duckdb": syntax.DuckDB, "spark": syntax.Spark}[stored.Dialect]
+	statement, err := syntax.Parse(stored.SQL, grammar)
+	n, ok := statement.(*syntax.CreateSQLFunction)
+	if !ok || !known {
+		return nil, cmp.Or(err, errors.New("it is no SQL function of a known dialect"))
+	}
+	fn := &routine{CreateSQLFunction: n, text: newFragment(stored.SQL, stored.Within).in(grammar)}
+	var parameters []*syntax.ColumnDef
+	for i, p := range n.Parameters {
+		switch {
+		case p.NotNull || p.Generated != nil || p.Identity != nil:
+			return nil, fmt.Errorf("the parameter %s can have only a type, a default and a comment", p.Name.Name)
+		case p.Default == nil && fn.required < i:
+			return nil, fmt.Errorf("the parameter %s follows one with a default, and needs one too", p.Name.Name)
+		case p.Default == nil:
+			fn.required++
+		}
+		parameters = append(parameters, &syntax.ColumnDef{Name: p.Name, Type: p.Type})
+	}
+	if fn.parameters, err = fn.text.declaredFields(parameters); err != nil {
+		return nil, err
+	}
+	result := n.Columns
+	if n.Returns != nil {
+		result = []*syntax.ColumnDef{{Name: syntax.Ident{Name: "result"}, Type: n.Returns}}
+	}
+	fn.result, err = fn.text.declaredFields(result)
+	return fn, err
+}
+
+// signature is ducksql.Options.Routine.
+func (r *routines) signature(ctx context.Context, f *fragment, name syntax.Name) (*ducksql.Routine, error) {
+	at, err := r.find(ctx, f, name)
+	if at == nil {
+		return nil, err
+	}
+	fn, err := r.load(ctx, *at)
+	if err != nil {
+		return nil, err
+	}
+	return &ducksql.Routine{SQL: ident(at.path[0]) + "." + ident(at.path[1]), Parameters: fn.parameters, Required: fn.required, Result: fn.result, Table: fn.Query != nil}, nil
+}
+
+// create is CREATE FUNCTION .. RETURN.
+func (r *routines) create(ctx context.Context, f *fragment, n *syntax.CreateSQLFunction, out Output) error {
+	at, stored := routineRef(f, n.Name, n.Temporary), catalog.Function{SQL: f.src, Dialect: "spark", Within: f.within}
+	names, err := r.names(ctx, at.path[0])
+	if err == nil && !n.Temporary {
+		_, err = r.s.lake.naming(ctx, at.path)
+	}
+	builtin := dialect.IsBuiltin(at.path[1])
+	if err == nil && !f.spark {
+		stored.Dialect = "duckdb"
+		builtin, err = r.isDuckDBs(ctx, at.path[1])
+	}
+	switch exists := slices.Contains(names, at.path[1]); {
+	case err != nil:
+		return err
+	case builtin:
+		return f.errorAt(n.Name[0].Span, "%s is a built-in function or a keyword: choose another name", at.path[1])
+	case n.Temporary && len(n.Name) > 1:
+		return f.errorAt(n.Name[0].Span, "a temporary function is in no database: call it %s", at.path[1])
+	case paramNames(f.toks) != nil:
+		return fmt.Errorf("a function stays, and the value of :%s does not: pass it as an argument", paramNames(f.toks)[0])
+	case exists && n.IfNotExists:
+		return out.Done(n.Name.String()+" is a function already", 0)
+	case exists && !n.Replace:
+		return f.errorAt(n.Name[0].Span, "the function %s exists: CREATE OR REPLACE FUNCTION replaces it", n.Name)
+	}
+	if !n.Temporary {
+		if stored.SQL, err = r.s.rooted(ctx, f); err != nil {
+			return err
+		}
+	}
+	fn, err := parseRoutine(&stored)
+	if err == nil {
+		err = (&macro{r.s, at, fn, true}).check(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if n.Temporary {
+		r.temporary[at.path[1]] = fn
+		return out.Done(n.Name.String()+" is a function of this session", 0)
+	}
+	if stored.Result, err = json.Marshal(deltalake.NewSchema(fn.result...)); err != nil {
+		return err
+	}
+	if err := r.s.lake.names.PutFunction(ctx, at.path[0], at.path[1], stored, n.Replace); err != nil {
+		return err
+	}
+	return out.Done(n.Name.String()+" is a function", 0)
+}
+
+func noRoutine(f *fragment, name syntax.Name) error {
+	return f.errorAt(name[0].Span, "there is no SQL function %s: SHOW USER FUNCTIONS lists them", name)
+}
+
+func (r *routines) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
+	at, err := r.find(ctx, f, n.Name)
+	switch {
+	case err != nil:
+	case at != nil && at.path[0] == sessionsDatabase:
+		delete(r.temporary, at.path[1])
+	case at != nil && n.Kind == "FUNCTION":
+		var c *catalog.Catalog
+		if c, err = r.s.lake.naming(ctx, at.path); err == nil {
+			err = c.DropFunction(ctx, at.path[0], at.path[1])
+		}
+	case !f.spark && n.Kind == "FUNCTION": // DuckDB's word for DROP MACRO
+		return r.s.pass(ctx, f, n, out)
+	case n.IfExists:
+		return out.Done("there is no function "+n.Name.String(), 0)
+	default:
+		err = noRoutine(f, n.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Done(n.Name.String()+" is dropped", 0)
+}
+
+var (
+	functionColumns         = []Column{{"function", "VARCHAR"}}
+	describeFunctionColumns = []Column{{"function_desc", "VARCHAR"}}
+)
+
+// list is SHOW USER FUNCTIONS.
+func (r *routines) list(ctx context.Context, f *fragment, n *syntax.Show, out Output) error {
+	database := strings.ToLower(cmp.Or(n.Name.String(), f.within, catalog.Default))
+	names, err := r.names(ctx, database)
+	if err := cmp.Or(err, r.s.lake.mayIn(ctx, database, catalog.See)); err != nil {
+		return err
+	}
+	return give(out, functionColumns, func(row func(...any)) {
+		for _, name := range slices.Sorted(maps.Keys(r.temporary)) {
+			row(name)
+		}
+		for _, name := range names {
+			row(database + "." + name)
+		}
+	})
+}
+
+// describe is DESCRIBE FUNCTION.
+func (r *routines) describe(ctx context.Context, f *fragment, name syntax.Name, out Output) error {
+	at, err := r.find(ctx, f, name)
+	if at == nil {
+		return cmp.Or(err, noRoutine(f, name))
+	}
+	fn, err := r.load(ctx, *at)
+	if err != nil {
+		return err
+	}
+	kind, returns := "SCALAR", fn.result[0].Type
+	if fn.Query != nil {
+		kind, returns = "TABLE", deltalake.StructOf(fn.result...)
+	}
+	return give(out, describeFunctionColumns, func(row func(...any)) {
+		row("Function: " + name.String())
+		row("Type: " + kind)
+		row("Returns: " + sqlType(returns))
+		row("Definition: " + fn.text.src)
+	})
+}
+
+// show makes a function a macro of DuckDB's.
+func (r *routines) show(ctx context.Context, at ref) error {
+	fn, err := r.load(ctx, at)
+	if err != nil {
+		return err
+	}
+	return (&macro{r.s, at, fn, false}).define(ctx)
+}

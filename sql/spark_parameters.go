@@ -1,0 +1,105 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// withConstants replaces the parameters of a statement by their values. It also computes the expressions that choose
+// versions and partitions, because those must be known before the statement is planned.
+func (t *translator) withConstants(ctx context.Context, f *fragment, statement syntax.Statement) (_ syntax.Statement, err error) {
+	compute := func(x *syntax.Expr) {
+		if _, known := (*x).(*syntax.Literal); !known && *x != nil && err == nil {
+			*x, err = t.literal(ctx, f, *x)
+		}
+	}
+	statement = syntax.Rewrite(statement, func(n syntax.Node) syntax.Node {
+		switch n := n.(type) {
+		case *syntax.Param:
+			value, failure := f.parameter(n)
+			if err = cmp.Or(err, failure); err == nil {
+				return value
+			}
+		case *syntax.AsOf:
+			if n.Kind != "SYSTEM_TIME" {
+				compute(&n.Value)
+			}
+		case *syntax.Insert:
+			for _, p := range n.Partition {
+				compute(&p.Value)
+			}
+		case *syntax.TableFunc:
+			for i := 0; isFeedFunction(n.Call.Name.String()) && i < len(n.Call.Args); i++ {
+				compute(&n.Call.Args[i])
+			}
+		}
+		return n
+	})
+	return statement, err
+}
+
+// literal computes an expression, and returns its value as a string or as NULL.
+func (t *translator) literal(ctx context.Context, f *fragment, x syntax.Expr) (syntax.Expr, error) {
+	row, err := t.evaluate(ctx, f, selectValues(castNode(x, "string")))
+	if err != nil {
+		return x, err
+	}
+	value := row[0].X.(*syntax.Literal)
+	value.Span = x.Pos()
+	return value, nil
+}
+
+// parameter returns the value of a parameter as a constant of its type.
+func (f *fragment) parameter(p *syntax.Param) (syntax.Expr, error) {
+	value, ok := f.args[p.Name]
+	if !ok {
+		return nil, f.located(&syntax.Error{Code: expr.MissingParameter, Pos: p.From, Message: noValue(p.Name).Error()})
+	}
+	var x syntax.Expr = &syntax.Literal{Span: p.Span, Kind: syntax.String, Value: fmt.Sprint(value)}
+	as := &syntax.Type{}
+	switch v := value.(type) {
+	case nil:
+		return &syntax.Literal{Span: p.Span}, nil
+	case string:
+		return x, nil
+	case bool:
+		as.Name = "boolean"
+	case int16:
+		as.Name = "smallint"
+	case int32:
+		as.Name = "int"
+	case int, int64:
+		as.Name = "bigint"
+	case float32:
+		as.Name = "float"
+	case float64:
+		as.Name = "double"
+	case []byte:
+		x, as.Name = bytesNode(v), "binary"
+	case time.Time:
+		x, as.Name = stringNode(v.UTC().Format("2006-01-02 15:04:05.999999")), "timestamp"
+	case List:
+		return listParameter(p, v)
+	default:
+		return nil, f.errorAt(p.Span, "the parameter :%s is a %T, which this dialect does not take: pass a string, and cast it", p.Name, v)
+	}
+	return &syntax.Cast{Span: p.Span, X: x, Type: as}, nil
+}
+
+func listParameter(p *syntax.Param, l List) (syntax.Expr, error) {
+	of, err := syntax.ParseType(l.Of, syntax.DuckDB)
+	array := &syntax.Call{Span: p.Span, Name: syntax.NewName("array")}
+	for _, text := range l.Values {
+		element := &syntax.Literal{}
+		if text != nil {
+			element = stringNode(*text)
+		}
+		array.Args = append(array.Args, &syntax.Cast{Span: p.Span, X: element, Type: of})
+	}
+	return &syntax.Cast{Span: p.Span, X: array, Type: &syntax.Type{Name: "array", Elem: of}}, err
+}
