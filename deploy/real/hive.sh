@@ -42,3 +42,4 @@ echo "Hive's client for Java and pyiceberg: $(wc -l <"$tmp/said") lines as expec
 WEIR=$weir "$root/deploy/real/spark.sh" run "$root/deploy/real/hive/client.py" "$address" "$tmp/lake" >"$tmp/said" 2>"$tmp/err" || { tail -n 30 "$tmp/err"; exit 1; }
 sed "s#$tmp#TMP#g" "$tmp/said" | diff "$root/deploy/real/hive/expected.txt" -
 echo "Spark: $(grep -c ';$' "$tmp/said") statements as expected"
+WEIR=$weir "$root/deploy/real/spark.sh" run "$root/deploy/real/hive/partitions.py" "$address" "$tmp/lake" 2>"$tmp/err" || { tail -n 30 "$tmp/err"; exit 1; }

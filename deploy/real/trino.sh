@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# trino.sh lets a real Trino find, read, change and make Delta tables through weir catalog serve, in a lake on an S3
-# server, and weir sql read what it made.
+# trino.sh lets a real Trino find, read, change and make Delta and Hive tables through weir catalog serve, in a lake on
+# an S3 server, and weir sql read what it made.
 #
 #	deploy/real/trino.sh WEIR
 #
@@ -13,17 +13,17 @@ root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 [ $# -eq 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }
 weir=$(realpath "$1")
 here=$root/.real/trino
-if [ "$(cat "$here/.pins" 2>/dev/null)" != "$VERSION $CLIENT" ]; then
+if [ "$(cat "$here/.pins" 2>/dev/null)" != "$VERSION $CLIENT hive" ]; then
 	echo "trino.sh: fetching Trino $VERSION" >&2
 	rm -rf "$here"
 	mkdir -p "$here"
 	mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dartifact=io.trino:trino-server:$VERSION:tar.gz -DoutputDirectory="$here" >&2
 	tar xzf "$here/trino-server-$VERSION.tar.gz" -C "$here" --exclude='*/secrets-plugin' && rm "$here/trino-server-$VERSION.tar.gz"
-	find "$here/trino-server-$VERSION/plugin" -mindepth 1 -maxdepth 1 ! -name delta-lake -exec rm -r {} +
+	find "$here/trino-server-$VERSION/plugin" -mindepth 1 -maxdepth 1 ! -name delta-lake ! -name hive -exec rm -r {} +
 	micromamba create -q -y -p "$here/java" -c conda-forge openjdk=25 >&2
 	python3 -m venv "$here/py"
 	"$here/py/bin/pip" install -q --disable-pip-version-check --no-input trino==$CLIENT >&2
-	printf %s "$VERSION $CLIENT" >"$here/.pins"
+	printf %s "$VERSION $CLIENT hive" >"$here/.pins"
 fi
 free() { python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 tmp=$(mktemp -d) s3=$(free) http=$(free)
@@ -58,12 +58,13 @@ cat >"$tmp/etc/catalog/weir.properties" <<-CONF
 	s3.aws-access-key=$AWS_ACCESS_KEY_ID
 	s3.aws-secret-key=$AWS_SECRET_ACCESS_KEY
 CONF
+sed s/=delta_lake/=hive/ "$tmp/etc/catalog/weir.properties" >"$tmp/etc/catalog/hive.properties"
 PATH=$here/java/bin:$PATH JAVA_HOME=$here/java "$here/trino-server-$VERSION/bin/launcher" run --etc-dir "$tmp/etc" >"$tmp/trino" 2>&1 &
 trino=$!
 until grep -q "SERVER STARTED" "$tmp/trino"; do kill -0 "$trino" || { tail -n 20 "$tmp/trino"; exit 1; }; sleep 0.5; done
 {
 	"$here/py/bin/python" "$root/deploy/real/trino/client.py" "$http"
-	"$weir" sql -o csv "show tables; select * from silver.orders order by id; select * from gold.days"
+	"$weir" sql -o csv "show tables; select * from silver.orders order by id; select * from gold.days; from gold.visits order by id; from gold.lines"
 } >"$tmp/said"
 diff "$root/deploy/real/trino/expected.txt" "$tmp/said"
 echo "Trino: $(grep -c ';$' "$tmp/said") statements as expected"

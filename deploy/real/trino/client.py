@@ -24,6 +24,13 @@ drop view gold.large;
 drop table gold.copied;
 select * from nothing;
 show tables from gold;
+create table hive.gold.visits (id bigint, shop varchar) with (format = 'PARQUET', partitioned_by = array['shop']);
+insert into hive.gold.visits values (1, 'a/b'), (2, 'west'), (3, null);
+insert into hive.gold.visits values (4, 'a/b');
+delete from hive.gold.visits where shop = 'west';
+select * from hive.gold."visits$partitions" order by 1;
+select * from hive.gold.visits where shop = 'a/b' order by id;
+create table hive.gold.lines with (format = 'CSV', partitioned_by = array['n']) as select varchar 'a, "b"' as line, 7 as n;
 """
 
 
