@@ -48,6 +48,10 @@ func (s *Session) alter(ctx context.Context, f *fragment, n *syntax.AlterTable, 
 // altered makes one change to a table.
 func altered(ctx context.Context, p *sparkPrinter, f *fragment, change syntax.Alteration, t *deltalake.Table) (*deltalake.Snapshot, error) {
 	switch c := change.(type) {
+	case *syntax.ChangePartitions:
+		return nil, errors.New("a Delta table has the partitions that its rows fall into: INSERT makes them, and DELETE FROM … WHERE removes them")
+	case *syntax.RepairPartitions:
+		return nil, errors.New("a Delta table knows its partitions: leave the statement out")
 	case *syntax.AddConstraint:
 		return addConstraint(ctx, f, c, t)
 	case *syntax.DropConstraint:

@@ -229,6 +229,11 @@ func (s *Session) describeExtended(ctx context.Context, path []string, out Outpu
 			about = append(about, [2]string{"Property " + p[0], p[1]})
 		}
 	}
+	return describeWith(out, fields, about)
+}
+
+// describeWith answers with some columns, and then with facts about their table.
+func describeWith(out Output, fields []deltalake.Field, about [][2]string) error {
 	return give(out, describeColumns, func(row func(...any)) {
 		for _, f := range fields {
 			row(f.Name, typeText(f), said(f, "comment"))

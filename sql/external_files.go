@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/sql/duckscan"
 )
 
 // external gives one statement the rows that are in no version of a table: those of files and of change feeds.
@@ -167,27 +168,21 @@ func (l *fileList) keep(pattern string) error {
 var globEscaper = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
 
 // paths returns the files as DuckDB can open them.
-func (e *external) paths(ctx context.Context, l *fileList) (paths []string, err error) {
-	const chunkBytes = 16 << 20
+func (e *external) paths(ctx context.Context, l *fileList, parquet bool) (paths []string, err error) {
+	t, direct := &duckscan.Table{ID: l.root}, true
 	for _, file := range l.files {
 		at := l.location(file)
-		if e.mayCopy() && (at[0] != '/' || !e.s.reaches(at)) {
-			at, err = e.copyOf(at, file.Path, func(w io.Writer) (err error) {
-				for from := int64(0); from < file.Size && err == nil; from += chunkBytes {
-					var chunk []byte
-					if chunk, err = l.store.GetRange(ctx, file.Path, from, min(chunkBytes, file.Size-from)); err == nil {
-						_, err = w.Write(chunk)
-					}
-				}
-				return err
-			})
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", l.location(file), err)
-		}
-		paths = append(paths, globEscaper.Replace(at))
+		paths, direct = append(paths, at), direct && at[0] == '/' && e.s.reaches(at)
+		t.Files = append(t.Files, duckscan.File{Store: l.store, Path: file.Path, Size: file.Size, Modified: file.Modified.UnixNano()})
 	}
-	return paths, nil
+	if !direct && e.mayCopy() {
+		e.s.scratch.scanner.Begin(ctx)
+		paths, err = e.s.scratch.scanner.Mirror(ctx, t, parquet)
+	}
+	for i, at := range paths {
+		paths[i] = globEscaper.Replace(at)
+	}
+	return paths, err
 }
 
 // partitions returns the columns that folders such as day=2026-01-31 stand for.

@@ -102,7 +102,7 @@ func (e *external) read(ctx context.Context, src *fileSource) (*ducksql.Table, e
 
 // readList returns the rows of some files, of which there is at least one.
 func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (*ducksql.Table, error) {
-	paths, err := e.paths(ctx, l)
+	paths, err := e.paths(ctx, l, src.format == "parquet")
 	if err != nil {
 		return nil, err
 	}

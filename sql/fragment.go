@@ -164,7 +164,6 @@ func (f *fragment) value(t syntax.Token) string {
 // cures say what to write instead of the forms that the parser refuses, by the keywords that it reports.
 var cures = map[string]string{
 	"SHOW TABLE EXTENDED": "DESCRIBE EXTENDED tells of one table, SHOW TABLES lists them",
-	"MSCK REPAIR TABLE":   "a Delta table knows its partitions: leave the statement out",
 	"CACHE TABLE":         "nothing is kept in memory between statements: CREATE TEMP TABLE … AS SELECT keeps rows for those of one call",
 	"UNCACHE TABLE":       "nothing is kept in memory between statements: leave it out",
 	"COMMENT ON":          "only tables and columns have comments: write COMMENT ON TABLE or COMMENT ON COLUMN",
@@ -186,16 +185,13 @@ var cures = map[string]string{
 	"COMMENT":          "a database has no comment here: leave it out; tables have one",
 
 	// ALTER TABLE
-	"SET LOCATION":       "a table keeps its place: DROP TABLE takes the name away, CREATE TABLE … LOCATION gives it to another",
-	"ADD PARTITION":      "a Delta table has the partitions that its rows fall into: INSERT makes them",
-	"DROP PARTITION":     "a Delta table has the partitions that its rows fall into: DELETE FROM … WHERE takes them away",
-	"RECOVER PARTITIONS": "a Delta table knows its partitions: leave the statement out",
-	"PARTITION":          "a Delta table has the partitions that its rows fall into: UPDATE changes them",
-	"DROP FEATURE":       "features of a table stay: CREATE TABLE … AS SELECT makes one without them",
-	"ADD FEATURE":        "a feature comes with its property: SET TBLPROPERTIES ('delta.feature.NAME' = 'supported')",
-	"PRIMARY KEY":        noKeys,
-	"FOREIGN KEY":        noKeys,
-	"UNIQUE":             noKeys,
+	"SET LOCATION": "a table keeps its place: DROP TABLE takes the name away, CREATE TABLE … LOCATION gives it to another",
+	"PARTITION":    "a Delta table has the partitions that its rows fall into: UPDATE changes them",
+	"DROP FEATURE": "features of a table stay: CREATE TABLE … AS SELECT makes one without them",
+	"ADD FEATURE":  "a feature comes with its property: SET TBLPROPERTIES ('delta.feature.NAME' = 'supported')",
+	"PRIMARY KEY":  noKeys,
+	"FOREIGN KEY":  noKeys,
+	"UNIQUE":       noKeys,
 }
 
 const (

@@ -58,23 +58,26 @@ type folder struct {
 	prefix   string // within store
 }
 
-// permit refuses a location that the session may not read. Any file can be read as text, so a CSV table that somebody
+// mayReadFolder refuses a location that the session may not read. Any file can be read as text, so a CSV table that somebody
 // else has registered must not reach the user's local files.
-func (h *hiveTable) permit(ctx context.Context, location string, text bool) error {
-	l := h.s.lake
+func mayReadFolder(ctx context.Context, s *Session, location string, text bool) error {
+	l := s.lake
 	if strings.Contains(location+"/", "/../") || strings.Contains(location, "?") {
-		return fmt.Errorf("the location %s has .. or options: register the table with a plain path", location)
+		return refused("a location has .. or options: register the table with a plain path or URL")
 	}
 	rest, inside := strings.CutPrefix(location+"/", catalog.Canonical(l.root)+"/")
 	top, _, _ := strings.Cut(rest, "/")
 	switch {
 	case inside && (top == "" || top[0] == '_' || top[0] == '.'):
 		return refused("%s has the lake's own files, which no statement reads", location)
-	case inside && (top != h.Name || h.Database != catalog.Default):
+	case inside:
+		if _, err := l.names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
+			return cmp.Or(l.mayIn(ctx, catalog.Default, catalog.Select), l.mayIn(ctx, top, catalog.Select))
+		}
 		return l.mayIn(ctx, top, catalog.Select)
-	case !inside && l.alone:
+	case l.alone:
 		return refused("%s is outside the lake, and this server reads only the lake", location)
-	case !inside && text && path.IsAbs(location) && !h.s.reaches(location):
+	case text && path.IsAbs(location) && !s.reaches(location):
 		return closed(location)
 	}
 	return nil
@@ -83,10 +86,13 @@ func (h *hiveTable) permit(ctx context.Context, location string, text bool) erro
 // open returns the folder at a location. That is a path of Hadoop's, in which a percent sign stands for itself.
 func (h *hiveTable) open(ctx context.Context, location string, text bool) (f folder, err error) {
 	f.location = catalog.Canonical(location)
-	if err := h.permit(ctx, f.location, text); err != nil {
+	if err := mayReadFolder(ctx, h.s, f.location, text); err != nil {
 		return f, err
 	}
 	if path.IsAbs(f.location) {
+		if exists(f.location) && !isFolder(f.location) {
+			return f, fmt.Errorf("%s is a file: give the table its folder", f.location)
+		}
 		f.store = deltalake.NewFolderStore(f.location)
 		return f, nil
 	}
@@ -105,9 +111,6 @@ func (h *hiveTable) open(ctx context.Context, location string, text bool) (f fol
 
 // dataFiles lists the files at any depth, except empty ones and those that writers hide, such as _SUCCESS.
 func (f folder) dataFiles(ctx context.Context) (files []deltalake.ObjectInfo, err error) {
-	hidden := func(name string) bool {
-		return name == "" || name[0] == '.' || name[0] == '_' && !strings.Contains(name, "=") || strings.HasSuffix(name, "._COPYING_")
-	}
 	for info, err := range f.store.List(ctx, f.prefix, "") {
 		if err != nil {
 			return nil, err
@@ -116,7 +119,7 @@ func (f folder) dataFiles(ctx context.Context) (files []deltalake.ObjectInfo, er
 		if strings.HasPrefix(name, "_delta_log/") {
 			return nil, fmt.Errorf("%s has a Delta table, whose files include deleted rows: register it with USING DELTA", f.location)
 		}
-		if info.Size > 0 && !slices.ContainsFunc(strings.Split(name, "/"), hidden) {
+		if info.Size > 0 && !hiddenFile.MatchString(name) {
 			files = append(files, info)
 		}
 	}

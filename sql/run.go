@@ -46,6 +46,9 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 	if done, err := s.lake.tx.intercept(ctx, f, statement, out); done || err != nil {
 		return err
 	}
+	if done, err := runOnHive(ctx, s, f, statement, out); done {
+		return err
+	}
 	ctx = deltalake.WithUserMetadata(ctx, s.settings[userMetadataSetting])
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Raw:

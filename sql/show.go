@@ -162,6 +162,10 @@ func (s *Session) describeDatabase(ctx context.Context, name string, out Output)
 // columnsOf returns the columns of a table or view, and that view.
 func (s *Session) columnsOf(ctx context.Context, path []string) ([]deltalake.Field, *catalog.View, error) {
 	_, err := s.lake.open(ctx, path)
+	if other, ok := errors.AsType[*notDeltaError](err); ok {
+		fields, err := other.table.Columns()
+		return fields, nil, err
+	}
 	if v, ok := errors.AsType[*viewError](err); ok {
 		fields, err := v.fields()
 		return fields, v.view, err

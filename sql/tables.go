@@ -317,6 +317,9 @@ func (s *Session) explain(err error) error {
 	if cause := s.scratch.scanner.Failure(); cause != nil {
 		return cause
 	}
+	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		e.Msg = s.scratch.scanner.WithFileNames(e.Msg)
+	}
 	if e, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(e.Msg, "IN/ANY/ALL clause") {
 		return &duckdb.Error{Type: e.Type, Msg: strings.Replace(e.Msg, "an explicit cast is required", "say the type of a list, as in = any(:ids::int[])", 1)}
 	}

@@ -76,6 +76,23 @@ func (t *Table) ListsPartitions() bool {
 	return params[provider] == "" || params[partitionProvider] == "catalog"
 }
 
+// Provider names the format of the table, as Spark does.
+func (t *Table) Provider() string { return cmp.Or(t.hive.pairs(tableParameters)[provider], "hive") }
+
+// BecomeDelta registers the table as a Delta table, after its folder has got a log.
+func (t *Table) BecomeDelta(ctx context.Context) (err error) {
+	e, hive := *t.Entry, deltaTable(t.Entry)
+	if e.Managed {
+		e.Location = ""
+	} else {
+		hive[tableOf], hive[tableParameters] = "EXTERNAL_TABLE", pairs(map[string]string{provider: "delta", "EXTERNAL": "TRUE"})
+	}
+	if e.Hive, err = hive.packed(ctx); err != nil {
+		return err
+	}
+	return t.names.Alter(ctx, e.Database, e.Name, e)
+}
+
 // Format returns the syntax of the files of a partition, or nil for Parquet. It refuses every other format.
 func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err error) {
 	params, storage := t.hive.pairs(tableParameters), t.hive.of(tableStorage)

@@ -116,11 +116,11 @@ func escape(text *string) string {
 	return string(out)
 }
 
-// linkPaths returns a link for each file. It fetches the footers of new objects, which DuckDB would ask for in turn.
+// linkPaths returns a link for each file.
 func (s *Scanner) linkPaths(ctx context.Context, t *Table, files []File) (paths []string, err error) {
 	fresh := map[string]*object{}
 	for _, f := range files {
-		key := fmt.Sprintf("%x", sha256.Sum224(fmt.Appendf(nil, "%q %q %q %d %d", t.ID, Folder(f.Store), f.Path, f.Size, f.Modified)))
+		key := t.key(f)
 		dir, err := s.linkFolder(t, f, key)
 		if err != nil {
 			return nil, err
@@ -131,25 +131,49 @@ func (s *Scanner) linkPaths(ctx context.Context, t *Table, files []File) (paths 
 			fresh[link] = &object{File: f, key: key}
 		}
 	}
+	return paths, s.linkAll(ctx, fresh, t.CSV == nil)
+}
+
+// Mirror returns a link for each file of a table, whose path ends like the file's own.
+func (s *Scanner) Mirror(ctx context.Context, t *Table, parquet bool) (paths []string, err error) {
+	fresh := map[string]*object{}
+	for _, f := range t.Files {
+		o := &object{File: f, key: t.key(f)}
+		link := filepath.Join(s.opts.Dir, fmt.Sprint(o.key, parquet), filepath.Clean("/"+f.Path))
+		paths = append(paths, link)
+		if _, ok := s.links[link]; !ok {
+			fresh[link] = o
+		}
+	}
+	return paths, s.linkAll(ctx, fresh, parquet)
+}
+
+// key identifies the bytes of a file.
+func (t *Table) key(f File) string {
+	return fmt.Sprintf("%x", sha256.Sum224(fmt.Appendf(nil, "%q %q %q %d %d", t.ID, Folder(f.Store), f.Path, f.Size, f.Modified)))
+}
+
+// linkAll makes new links. It fetches the footers of objects together, which DuckDB would ask for in turn.
+func (s *Scanner) linkAll(ctx context.Context, fresh map[string]*object, parquet bool) error {
 	footers, ctx := errgroup.WithContext(ctx)
 	footers.SetLimit(footersAtOnce)
 	for _, o := range fresh {
 		if Folder(o.Store) == "" {
 			o.cache = s.opts.Cache
 		}
-		if o.cache != nil && t.CSV == nil {
+		if o.cache != nil && parquet {
 			footers.Go(func() error { return o.findFooter(ctx) })
 		}
 	}
 	if err := footers.Wait(); err != nil {
-		return nil, err
+		return err
 	}
 	for link, o := range fresh {
 		if err := s.link(link, o); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return paths, nil
+	return nil
 }
 
 func (s *Scanner) linkFolder(t *Table, f File, key string) (string, error) {
@@ -191,7 +215,7 @@ func (s *Scanner) link(link string, o *object) (err error) {
 		})
 	}
 	if err == nil {
-		s.links[link] = lazy
+		s.links[link] = target{lazy, path.Join(Folder(o.Store), o.Path)}
 	}
 	return err
 }

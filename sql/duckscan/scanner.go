@@ -12,6 +12,7 @@ import (
 	"database/sql"
 	"errors"
 	"os"
+	"strings"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/deltalake"
@@ -62,16 +63,22 @@ type Options struct {
 type Scanner struct {
 	opts    Options
 	conn    *sql.Conn
-	links   map[string]*lazyfile.File // by path; nil for a symbolic link
+	links   map[string]target // by path
 	vectors *vectors
 
 	statement atomic.Pointer[context.Context]
 	failure   atomic.Pointer[error] // the first of a fetch
 }
 
+// A target is what a link stands for.
+type target struct {
+	lazy *lazyfile.File // nil for a symbolic link
+	name string
+}
+
 // New returns the scanner of a database, which is not in a transaction.
 func New(ctx context.Context, conn *sql.Conn, o Options) (s *Scanner, err error) {
-	s = &Scanner{opts: o, conn: conn, links: map[string]*lazyfile.File{}}
+	s = &Scanner{opts: o, conn: conn, links: map[string]target{}}
 	s.Begin(ctx)
 	// Otherwise DuckDB also reads the columns between those that it needs, the more the slower a store answers.
 	if _, err := conn.ExecContext(ctx, "SET parquet_prefetch_column_gap = 1024"); err != nil {
@@ -97,11 +104,22 @@ func (s *Scanner) Failure() error {
 	return nil
 }
 
+// WithFileNames replaces the links in a message of DuckDB's by the files that they stand for.
+func (s *Scanner) WithFileNames(message string) string {
+	for link, to := range s.links {
+		if !strings.Contains(message, s.opts.Dir) {
+			break
+		}
+		message = strings.ReplaceAll(message, link, to.name)
+	}
+	return message
+}
+
 // Reset removes all links. The texts from Query no longer run afterwards.
 func (s *Scanner) Reset() (err error) {
 	for _, f := range s.links {
-		if f != nil {
-			err = errors.Join(err, f.Close())
+		if f.lazy != nil {
+			err = errors.Join(err, f.lazy.Close())
 		}
 	}
 	clear(s.links)

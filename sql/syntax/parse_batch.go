@@ -11,6 +11,8 @@ func (p *parser) batchStatement() Statement {
 		return p.batchCreate()
 	case p.accept("REPLACE TABLE"):
 		return p.createTable(&CreateTable{Replace: true, MustExist: true})
+	case p.oneOf("MSCK REPAIR TABLE", "REPAIR TABLE") != "":
+		return p.repair()
 	case p.accept("COPY INTO"):
 		return p.copyInto()
 	case p.oneOf("REORG TABLE", "REORG") != "":

@@ -49,7 +49,7 @@ func (p *parser) createTable(s *CreateTable) Statement {
 	}
 	for {
 		switch {
-		case s.Using.Name == "" && p.accept("USING"):
+		case s.Using.Name == "" && p.oneOf("USING", "STORED AS") != "":
 			s.Using = p.ident("DELTA")
 		case s.PartitionBy == nil && p.accept("PARTITIONED BY"):
 			p.partitionColumns(s)
@@ -140,7 +140,10 @@ func (p *parser) alter() Statement {
 func (p *parser) columnPath() Name { return p.name("the name of a column") }
 
 func (p *parser) alteration() Alteration {
-	p.refuse("SET LOCATION", "ADD PARTITION", "DROP PARTITION", "RECOVER PARTITIONS", "PARTITION", "DROP FEATURE", "ADD FEATURE")
+	if c := p.partitionAlteration(); c != nil {
+		return c
+	}
+	p.refuse("SET LOCATION", "PARTITION", "DROP FEATURE", "ADD FEATURE")
 	switch {
 	case p.accept("RENAME TO"):
 		return &RenameTable{To: p.tableName()}

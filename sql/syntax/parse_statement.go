@@ -13,7 +13,7 @@ func (p *parser) statement() Statement {
 	if s := p.streamingStatement(); s != nil {
 		return finish(p, from, s)
 	}
-	p.refuse("SHOW TABLE EXTENDED", "MSCK REPAIR TABLE", "CACHE TABLE", "UNCACHE TABLE", "COMMENT ON", "SHOW FUNCTIONS",
+	p.refuse("SHOW TABLE EXTENDED", "CACHE TABLE", "UNCACHE TABLE", "COMMENT ON", "SHOW FUNCTIONS",
 		"PREPARE", "EXECUTE", "DEALLOCATE", "INSTALL", "LOAD", "ATTACH")
 	var s Statement
 	if p.at("WITH") || p.at("INSERT") || p.at("UPDATE") || p.at("DELETE") || p.at("MERGE") {

@@ -126,7 +126,7 @@ func TestErrors(t *testing.T) {
 		{"update t set a = (1, b = 2", Unexpected, `line 1, column 27: ")" is missing`},
 		{"update t set a = 1, A = 2", Duplicate, "line 1, column 21: column A is named twice"},
 		{"drop table t; drop table u", Unexpected, `line 1, column 15: "drop" is not expected here`},
-		{"alter table t drop partition (a = 1)", Refused, "line 1, column 15: DROP PARTITION is not supported"},
+		{"alter table t set location 'a'", Refused, "line 1, column 15: SET LOCATION is not supported"},
 		{"merge into t using u on a when not matched then delete", Unexpected, `line 1, column 49: expected INSERT, found "delete"`},
 		{"create table t (a int) comment 'a' comment 'b'", Unexpected, `line 1, column 36: "comment" is not expected here`},
 	} {

@@ -110,6 +110,10 @@ func (p *printer) definition(statement Statement) {
 		create(false, "DATABASE", s.IfNotExists)
 		p.write(s.Database)
 	case *AlterTable:
+		if _, ok := s.Change.(*RepairPartitions); ok {
+			p.write("REPAIR TABLE ", s.Table, " ", s.Change)
+			break
+		}
 		_, comment := s.Change.(*SetComment)
 		p.when(comment, "COMMENT ON")
 		p.when(!comment, "ALTER")
@@ -138,6 +142,10 @@ func (p *printer) alteration(change Alteration) {
 		p.write("ADD COLUMNS ")
 		p.when(c.IfNotExists, "IF NOT EXISTS ")
 		list(p, "(", c.Columns, ")")
+	case *ChangePartitions:
+		p.changePartitions(c)
+	case *RepairPartitions:
+		p.write(c.Mode, " PARTITIONS")
 	case *ReplaceColumns:
 		list(p, "REPLACE COLUMNS (", c.Columns, ")")
 	case *SetComment:

@@ -100,7 +100,7 @@ def check(both: Both, name: str, stored: str, draw: random.Random) -> None:
     run(f"msck repair table {table}_3")
     both.has(f"{table}_3", 7, 11)
     run(f"drop table {table}_3")
-    if stored.startswith("using") and not os.environ.get("EARLY"):
+    if stored.startswith("using"):
         both.weir(f"create table {table}_4 {definition}; msck repair table {table}_4")
         both.has(f"{table}_4", 6, 11)
 
