@@ -240,6 +240,10 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 		if v, ok := errors.AsType[*viewError](err); ok && x.AsOf == nil {
 			return s.printableView(ctx, f, r, v.view, from)
 		}
+		if other, ok := errors.AsType[*notDeltaError](err); ok {
+			columns, err := other.table.Columns()
+			return &ducksql.Table{From: from, Columns: columns}, cmp.Or(s.lake.may(ctx, r.path, catalog.Select), err)
+		}
 		if err != nil { // DuckDB's path knows views, and says what is wrong
 			return s.described(ctx, f, from)
 		}
