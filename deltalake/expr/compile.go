@@ -63,6 +63,11 @@ func (c *compiler) compile(e *Expr) *node {
 		return c.column(e)
 	case "or":
 		return c.disjunction(e)
+	case "lambda", "var":
+		return c.misplaced(e)
+	}
+	if e.fn != nil && e.fn.columns != nil {
+		return c.columnCall(e)
 	}
 	args := make([]*node, len(e.Args))
 	for i, a := range e.Args {

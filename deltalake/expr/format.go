@@ -74,6 +74,10 @@ func (e *Expr) format(b *strings.Builder) {
 			}
 			b.WriteString(formatName(name))
 		}
+	case e.Op == "lambda":
+		e.Args[0].operand(b, "($"+strings.Join(e.Name, ", $")+") -> ", 0, "")
+	case e.Op == "var":
+		b.WriteString("$" + e.Name[0])
 	case e.Op == "param":
 		b.WriteString(":" + e.Name[0])
 	case e.Op == "not":

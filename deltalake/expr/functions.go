@@ -22,7 +22,8 @@ type Function struct {
 	kernel func(args []*column.Type, returns *column.Type) *Kernel // see WithKernels
 	owner  *Function                                               // that kernel belongs to
 
-	external *External // computes it in place of Row
+	external *External               // computes it in place of Row
+	columns  func(*ColumnCall) error // does too; see OfColumns
 }
 
 // Functions are those that expressions can call, by their names in small letters.

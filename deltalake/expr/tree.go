@@ -19,7 +19,7 @@ type Tree struct {
 	Strict bool
 }
 
-// binaryOperators and unaryOperators are the values of Expr.Op beside "col", "lit", "case" and calls.
+// binaryOperators and unaryOperators are the values of Expr.Op beside "col", "lit", "case", "lambda", "var" and calls.
 var (
 	binaryOperators = []string{"and", "or", "=", "!=", "<", "<=", ">", ">=", "<=>", "+", "-", "*", "/", "%", "||", "like", "index"}
 	unaryOperators  = []string{"not", "isnull", "neg", "cast", "try_cast"}
@@ -70,6 +70,10 @@ func (f Functions) FromTree(t Tree) (*Expr, error) {
 		fits = n == 0 && len(t.Name) > 0
 	case t.Op == "lit":
 		fits = n == 0
+	case t.Op == "lambda":
+		fits = n == 1
+	case t.Op == "var":
+		fits = n == 0 && len(t.Name) == 1 && t.Type != nil
 	case t.Op == "case":
 		fits = n >= 3 && n%2 == 1
 	case slices.Contains(unaryOperators, t.Op):
