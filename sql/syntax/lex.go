@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -110,7 +111,7 @@ type lexer struct {
 // operators are the symbols of several characters, longest first.
 var operators = [...][]string{
 	Flink: {"<=>", "->", "::", "=>", "<=", ">=", "<>", "!=", "==", "||", "&&", "<<", ">>"},
-	Spark: {"<=>", "->", "::", "=>", "<=", ">=", "<>", "!=", "==", "||", "&&", "<<", ">>"},
+	Spark: {"<=>", ">>>", "->", "::", "=>", "<=", ">=", "<>", "!=", "==", "||", "&&", "<<", ">>"},
 	DuckDB: {"!~~*", "!~~", "~~*", "~~~", "->>", "<=>", "<->", "~~", "!~", "->", "::", ":=", "=>", "<=", ">=", "<>",
 		"!=", "==", "||", "&&", "<<", ">>", "**", "//", "^@", "@>", "<@"},
 }
@@ -315,7 +316,28 @@ func quoted(kind TokenKind, s string, open int, escape func(string) (string, int
 	return kind, -1, ""
 }
 
+// codeAt reads the number in s[from:to].
+func codeAt(s string, from, to, base int) (rune, bool) {
+	if to > len(s) {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(s[from:to], base, 31)
+	return rune(n), err == nil
+}
+
 func sparkEscape(s string) (string, int) {
+	if r, ok := codeAt(s, 1, 5, 16); ok && s[0] == 'u' {
+		if low, ok := codeAt(s, 7, 11, 16); ok && s[5:7] == `\u` && utf16.IsSurrogate(r) {
+			return string(utf16.DecodeRune(r, low)), 11
+		}
+		return string(r), 5
+	}
+	if r, ok := codeAt(s, 1, 9, 16); ok && s[0] == 'U' {
+		return string(r), 9
+	}
+	if r, ok := codeAt(s, 0, 3, 8); ok && r < utf8.RuneSelf {
+		return string(r), 3
+	}
 	if i := strings.IndexByte("nrtb0Z", s[0]); i >= 0 {
 		return "\n\r\t\b\x00\x1a"[i : i+1], 1
 	}

@@ -91,6 +91,8 @@ type parser struct {
 	inMatch  bool         // RUNNING and FINAL are operators
 	hinted   map[int]bool // the tokens before which hints were read
 	err      *Error
+
+	variables []Ident // the parameters of the enclosing lambdas of Spark
 }
 
 type bracket struct {

@@ -5,6 +5,7 @@ import "strings"
 // argumentKeywords are the keywords that separate the arguments of the standard's special functions.
 var argumentKeywords = map[string][]string{
 	"substring": {"FROM", "FOR"},
+	"substr":    {"FROM", "FOR"},
 	"position":  {"IN"},
 	"trim":      {"FROM"},
 	"overlay":   {"PLACING", "FROM", "FOR"},
@@ -18,7 +19,7 @@ func (p *parser) call(name Name) *Call {
 		c.Distinct = p.quantifier()
 		c.Args = p.arguments(strings.ToLower(name.String()))
 		c.OrderBy = p.orderBy()
-		c.IgnoreNulls = p.dialect == DuckDB && p.ignoreNulls()
+		c.IgnoreNulls = p.ignoreNulls()
 	}
 	p.expect(")")
 	if p.accept("WITHIN GROUP (") {
@@ -32,7 +33,7 @@ func (p *parser) call(name Name) *Call {
 		c.Filter = p.expr()
 		p.expect(")")
 	}
-	if p.dialect != DuckDB {
+	if p.dialect != DuckDB && !c.IgnoreNulls {
 		c.IgnoreNulls = p.ignoreNulls()
 	}
 	if p.accept("OVER") {
@@ -73,6 +74,9 @@ func (p *parser) arguments(function string) []Expr {
 		args = []Expr{finish(p, from, side)}
 	case p.dialect != DuckDB && flinkArguments(function) != nil:
 		return flinkArguments(function)(p)
+	case p.dialect != DuckDB && sparkArguments(function) != nil:
+		return sparkArguments(function)(p)
+	case function == "trim" && p.inQuery && p.dialect == Spark && p.at("FROM"):
 	case function == "position":
 		args = commaList(p, func() Expr { return p.exprFrom(precIn + 1) })
 	default:
@@ -102,13 +106,16 @@ var windowWords = wordSet("partition order rows range groups")
 func (p *parser) window() *Window {
 	w, from := &Window{}, p.pos()
 	p.expect("(")
-	if p.peek().IsName() && !windowWords.has(p.peek()) {
+	if p.peek().IsName() && !windowWords.has(p.peek()) && !p.atDistribution() {
 		w.Base = p.ident("a window")
 	}
-	if p.accept("PARTITION BY") {
+	if p.accept("PARTITION BY") || p.dialect == Spark && p.accept("DISTRIBUTE BY") {
 		w.PartitionBy = commaList(p, p.expr)
 	}
 	w.OrderBy = p.orderBy()
+	if w.OrderBy == nil && p.dialect == Spark && p.accept("SORT BY") {
+		w.OrderBy = commaList(p, p.order)
+	}
 	if w.Unit = p.oneOf("ROWS", "RANGE", "GROUPS"); w.Unit != "" {
 		between := p.accept("BETWEEN")
 		w.Start = p.bound()

@@ -60,7 +60,7 @@ func (d Dialect) precedence(op string) int {
 		return pick(precBitAnd, precShift)
 	case "^":
 		return pick(precBitXor, precPower)
-	case "<<", ">>":
+	case "<<", ">>", ">>>":
 		return precShift
 	case "||":
 		return pick(precAdd, precOther)
@@ -190,7 +190,7 @@ func (p *parser) infix(x Expr, op string, not bool, prec int) Expr {
 		if op == "REGEXP" {
 			op = "RLIKE"
 		}
-		like := &Like{X: x, Not: not, Op: op, Pattern: p.exprFrom(prec + 1)}
+		like := &Like{X: x, Not: not, Op: op, Pattern: p.likePattern(prec + 1)}
 		if p.accept("ESCAPE") {
 			like.Escape = p.exprFrom(prec + 1)
 		}
@@ -232,6 +232,8 @@ func (p *parser) postfixed() Expr {
 		switch {
 		case p.accept("::"):
 			x = &Cast{X: x, Type: p.dataType(), Shorthand: true}
+		case p.atVariantPath(x):
+			x = p.variantPath(x)
 		case p.accept("["):
 			x = p.subscript(x)
 		case p.accept("."):
@@ -274,7 +276,7 @@ func (p *parser) primary() Expr {
 	case t.Kind == NumberToken:
 		x = &Literal{Kind: Number, Value: p.take().Text}
 	case t.Kind == StringToken:
-		x = &Literal{Kind: String, Value: p.take().Text, DoubleQuoted: p.src[from] == '"'}
+		x = &Literal{Kind: String, Value: p.adjacentStrings(), DoubleQuoted: p.src[from] == '"'}
 	case t.Kind == ParamToken:
 		x = &Param{Name: p.take().Text}
 	case t.Is(":") && (p.ahead(1).Kind == WordToken || p.ahead(1).Kind == NumberToken) && p.ahead(1).From == t.To: // as in THEN:name
@@ -374,7 +376,8 @@ func (p *parser) named() Expr {
 	t, next := p.peek(), p.ahead(1)
 	callable := next.Is("(") && (t.Is("ARRAY") || p.dialect != DuckDB && (t.Is("ANY") || t.Is("SOME")))
 	window := p.dialect != DuckDB && t.Is("WINDOW") // the column that Spark's window() makes
-	if p.inQuery && reserved.has(t) && !callable && !window && !p.at("DEFAULT .") {
+	plain := p.dialect == Spark && sparkNames.has(t) && !next.Is("BY")
+	if p.inQuery && reserved.has(t) && !plain && !callable && !window && !p.at("DEFAULT .") {
 		p.expected("a value")
 	}
 	name := Name{p.ident("a value")}
@@ -386,6 +389,9 @@ func (p *parser) named() Expr {
 	}
 	if p.at("(") {
 		return p.call(name)
+	}
+	if p.isVariable(name[0].Name) {
+		return &Variable{Name: name}
 	}
 	return &Column{Name: name}
 }

@@ -212,13 +212,16 @@ func (p *parser) atWatermark() bool { return p.at("WATERMARK") && plainName(p.ah
 
 // atTableClause reports whether the next word starts a clause after a table, and so is no alias.
 func (p *parser) atTableClause() bool {
-	return p.dialect != DuckDB && (p.at("MATCH_RECOGNIZE (") || p.atWatermark())
+	return p.dialect != DuckDB && (p.at("MATCH_RECOGNIZE (") || p.atWatermark() || p.atDistribution())
 }
 
-// tableClauses reads the WATERMARK and MATCH_RECOGNIZE that may follow a table that began at an offset.
+// tableClauses reads the TABLESAMPLE, WATERMARK and MATCH_RECOGNIZE that may follow a table that began at an offset.
 func (p *parser) tableClauses(from int, t Table) Table {
 	if p.dialect == DuckDB {
 		return t
+	}
+	if p.dialect == Spark && p.accept("TABLESAMPLE (") {
+		t = finish(p, from, p.sample(t))
 	}
 	if p.atWatermark() {
 		p.take()

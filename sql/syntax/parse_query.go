@@ -19,9 +19,9 @@ func (p *parser) startsQuery(i int) bool {
 	case t.Is("SELECT"):
 		return p.dialect == DuckDB || p.startsValue(i+1) || next.Is("*") || next.Is("-") || next.Is("+") || next.Is("~") || next.Is("?") || next.Is("NOT")
 	case t.Is("VALUES"):
-		return next.Is("(") || p.dialect != DuckDB && next.Is("ROW")
+		return next.Is("(") || p.dialect != DuckDB && next.Is("ROW") || p.atBareValues(i)
 	}
-	return (t.Is("WITH") || p.dialect == DuckDB && duckdbQueries.has(t)) && p.startsValue(i+1)
+	return (t.Is("WITH") || p.dialect == DuckDB && duckdbQueries.has(t) || p.dialect == Spark && t.Is("FROM") && !p.token(max(i-2, 0)).Is("TRIM")) && p.startsValue(i+1)
 }
 
 func (p *parser) atSubquery() bool { return p.brackets[p.i].query }
@@ -49,6 +49,9 @@ func (p *parser) query() *Query {
 	defer func(was bool) { p.inQuery = was }(p.inQuery)
 	p.inQuery = true
 	q := &Query{With: p.with(), Body: p.setOperations(false), OrderBy: p.orderBy()}
+	if q.OrderBy == nil && p.atDistribution() {
+		q.DistributeBy, q.OrderBy = p.distribution()
+	}
 	for {
 		switch {
 		case q.Limit == nil && p.accept("LIMIT"):
@@ -114,8 +117,12 @@ func (p *parser) queryTerm() QueryBody {
 	switch {
 	case p.at("("):
 		return p.subquery()
-	case p.accept("VALUES"):
-		return finish(p, from, &Values{Rows: commaList(p, p.row)})
+	case p.at("VALUES"):
+		values := p.values()
+		if p.dialect == Spark && (p.at("AS") || p.atAlias() && p.ahead(1).Is("(")) {
+			return finish(p, from, &Select{Items: allColumns(from), From: []Table{p.inlineTable(values)}})
+		}
+		return values
 	case p.accept("TABLE"):
 		table := finish(p, p.pos(), &TableName{Name: p.tableName()})
 		return finish(p, from, &Select{Items: allColumns(from), From: []Table{table}})
@@ -130,6 +137,9 @@ func (p *parser) row() *Row {
 	from := p.pos()
 	if p.dialect != DuckDB {
 		p.accept("ROW")
+	}
+	if p.dialect == Spark && !p.at("(") {
+		return finish(p, from, &Row{Items: []Expr{p.expr()}})
 	}
 	return finish(p, from, &Row{Items: parenList(p, p.expr)})
 }
@@ -160,6 +170,8 @@ func (p *parser) selectBody() *Select {
 		if with := p.oneOf("WITH ROLLUP", "WITH CUBE"); with != "" {
 			name := Name{{Span: p.toks[p.i-1].Span, Name: strings.TrimPrefix(with, "WITH ")}}
 			s.GroupBy = []Expr{finish(p, from, &Call{Name: name, Args: s.GroupBy})}
+		} else if p.dialect == Spark && p.accept("GROUPING SETS") {
+			s.GroupBy = []Expr{finish(p, from, &GroupingSets{Keys: s.GroupBy, Sets: parenList(p, p.grouping)})}
 		}
 	}
 	s.Having = p.exprAfter("HAVING")
@@ -209,10 +221,17 @@ func (p *parser) selectItem() *SelectItem {
 		p.take()
 		return finish(p, from, &SelectItem{Alias: alias, X: p.expr()})
 	}
-	return finish(p, from, &SelectItem{X: p.expr(), Alias: p.alias()})
+	x := p.expr()
+	if p.dialect == Spark && p.at("AS (") {
+		p.take()
+		return finish(p, from, &SelectItem{X: finish(p, from, &Aliased{X: x, Names: parenList(p, p.columnName)})})
+	}
+	return finish(p, from, &SelectItem{X: x, Alias: p.alias()})
 }
 
-func (p *parser) atAlias() bool { return plainName(p.peek()) && !p.atTableClause() }
+func (p *parser) atAlias() bool {
+	return plainName(p.peek()) && !p.atTableClause() || p.dialect == Spark && p.at("AT") && !p.at("AT TIME") && !p.at("AT (")
+}
 
 // alias reads an optional [AS] name.
 func (p *parser) alias() Ident {
@@ -242,6 +261,10 @@ func (p *parser) joins() Table {
 		switch {
 		case p.accept("LATERAL VIEW"):
 			t = finish(p, from, p.lateralView(t))
+		case p.dialect == Spark && p.accept("PIVOT ("):
+			t = finish(p, from, p.pivot(t))
+		case p.dialect == Spark && p.accept("UNPIVOT"):
+			t = finish(p, from, p.unpivot(t))
 		case joinWords.has(p.peek()):
 			t = finish(p, from, p.join(t))
 		default:
@@ -263,6 +286,9 @@ func (p *parser) join(left Table) *Join {
 	}
 	p.expect("JOIN")
 	j.Right = p.table()
+	if p.dialect == Spark && j.Kind == "CROSS" && p.inQuery && p.at("ON") {
+		j.Kind = "INNER"
+	}
 	switch {
 	case j.Method == "NATURAL" || j.Kind == "CROSS" || j.Kind == "POSITIONAL":
 	case p.accept("ON"):
@@ -280,7 +306,7 @@ func (p *parser) lateralView(left Table) *LateralView {
 	if p.atAlias() {
 		v.Alias.Name = p.ident("an alias")
 	}
-	if p.accept("AS") {
+	if p.accept("AS") || p.dialect == Spark && p.atAlias() {
 		v.Alias.Columns = commaList(p, p.columnName)
 	}
 	return v
@@ -309,9 +335,8 @@ func (p *parser) plainTable() Table {
 		joined := p.joins()
 		p.expect(")")
 		return joined
-	case p.at("VALUES ("):
-		values := p.queryTerm()
-		return finish(p, from, &DerivedTable{Query: &Query{Span: values.Pos(), Body: values}, Alias: p.tableAlias()})
+	case p.at("VALUES ("), p.atBareValues(p.i):
+		return p.inlineTable(p.values())
 	case t.Kind == StringToken:
 		return finish(p, from, &TableFile{Path: p.take().Text, Alias: p.tableAlias()})
 	case p.inQuery && reserved.has(t) && !p.at("DEFAULT ."):

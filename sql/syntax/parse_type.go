@@ -33,6 +33,8 @@ func (p *parser) dataType() *Type {
 		p.typeArguments(func() {
 			t.Fields = commaList(p, func() *ColumnDef { return p.definition(precAdd, nil) })
 		})
+	case t.Name == "interval" && p.dialect == Spark && unitOf(p.peek()) != "":
+		t.Name += p.intervalFields()
 	case p.at("("):
 		t.Args = parenList(p, p.digits)
 	case t.Name == "timestamp" || t.Name == "time":
@@ -68,7 +70,7 @@ func (p *parser) typeArguments(rule func()) {
 
 // closeAngle takes a >, which the lexer may have joined with the next character, as in array<array<int>>.
 func (p *parser) closeAngle() {
-	if t := &p.toks[p.i]; t.Is(">>") || t.Is(">=") {
+	if t := &p.toks[p.i]; t.Is(">>") || t.Is(">>>") || t.Is(">=") {
 		p.toks[p.i-1].To = t.From + 1 // so that spans end after the bracket
 		t.From, t.Text = t.From+1, t.Text[1:]
 		return
@@ -133,7 +135,7 @@ func (p *parser) definition(least int, more func(*ColumnDef) bool) *ColumnDef {
 
 func (p *parser) defaultValue(least int) Expr {
 	var x Expr
-	if raw := p.orRaw(func() { x = p.exprFrom(least) }, ",", "NOT", "NULL", "COMMENT", "GENERATED", ">", ">>"); raw != nil {
+	if raw := p.orRaw(func() { x = p.exprFrom(least) }, ",", "NOT", "NULL", "COMMENT", "GENERATED", ">", ">>", ">>>"); raw != nil {
 		return raw
 	}
 	return x

@@ -185,7 +185,7 @@ func (p *printer) primary(x Expr) {
 // base writes the expression before a subscript or a field.
 func (p *printer) base(x Expr) {
 	switch x.(type) {
-	case *Column, *Param, *Call, *Index, *Slice, *Field, *List, *Subquery:
+	case *Column, *Variable, *Param, *Call, *Index, *Slice, *Field, *List, *Subquery:
 		p.write(x)
 	default:
 		p.operand(operand{x, precPostfix + 1})
@@ -252,9 +252,10 @@ func (p *printer) expr(x Expr) {
 		list(p, " REPLACE (", x.Replace, ")")
 	case *Quantified:
 		p.write(x.Quantifier, " ")
-		if _, ok := x.X.(*Subquery); ok {
+		switch x.X.(type) {
+		case *Subquery, *Row:
 			p.write(x.X)
-		} else {
+		default:
 			p.write(operand{x.X, precPostfix + 1})
 		}
 	case *Exists:
@@ -304,9 +305,19 @@ func (p *printer) expr(x Expr) {
 		p.clause(" ", x.High)
 		p.write("]")
 	case *Lambda:
-		list(p, "LAMBDA ", x.Params, ": ")
+		if p.dialect == DuckDB {
+			list(p, "LAMBDA ", x.Params, ": ")
+		} else {
+			list(p, "(", x.Params, ") -> ")
+		}
 		p.write(x.Body)
+	case *Variable:
+		p.write(x.Name)
+	case *Aliased:
+		p.write(x.X)
+		list(p, " AS (", x.Names, ")")
 	case *GroupingSets:
+		list(p, "", x.Keys, " ")
 		list(p, "GROUPING SETS (", x.Sets, ")")
 	default:
 		panic(fmt.Sprintf("syntax: cannot print a %T", x))
@@ -379,6 +390,10 @@ func (p *printer) call(c *Call) {
 		_, keyword := arg.(*KeywordArg)
 		p.when(i > 0 && !keyword, ",")
 		p.when(i > 0, " ")
+		if field, ok := arg.(*Aliased); ok && len(field.Names) == 1 {
+			p.write(field.X, " AS ", field.Names[0])
+			continue
+		}
 		p.write(operand{arg, least})
 	}
 	list(p, " ORDER BY ", c.OrderBy, "")

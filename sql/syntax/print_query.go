@@ -7,7 +7,12 @@ func (p *printer) queryBody(body QueryBody) {
 	case *Query:
 		p.when(q.With != nil, q.With, " ")
 		p.queryOperand(q.Body)
-		list(p, " ORDER BY ", q.OrderBy, "")
+		if q.DistributeBy != nil {
+			list(p, " DISTRIBUTE BY ", q.DistributeBy, "")
+			list(p, " SORT BY ", q.OrderBy, "")
+		} else {
+			list(p, " ORDER BY ", q.OrderBy, "")
+		}
 		p.clause(" LIMIT ", q.Limit)
 		p.clause(" OFFSET ", q.Offset)
 	case *Select:
@@ -94,6 +99,22 @@ func (p *printer) table(table Table) {
 		p.write(t.Call)
 		p.when(t.Alias.Name.Name != "", " ", t.Alias.Name)
 		list(p, " AS ", t.Alias.Columns, "")
+	case *Pivot:
+		p.write(t.Table)
+		list(p, " PIVOT (", t.Aggregates, "")
+		list(p, " FOR (", t.For, ")")
+		list(p, " IN (", t.In, "))")
+		p.tableAlias(t.Alias)
+	case *Unpivot:
+		p.write(t.Table, " UNPIVOT ")
+		p.when(t.IncludeNulls, "INCLUDE NULLS ")
+		list(p, "((", t.Values, ") FOR ")
+		p.write(t.For)
+		list(p, " IN (", t.In, "))")
+		p.tableAlias(t.Alias)
+	case *Sample:
+		p.singleTable(t.Table)
+		p.write(" TABLESAMPLE (", t.Size, " ", t.Unit, ")")
 	case *Watermarked:
 		p.singleTable(t.Table)
 		p.write(" WATERMARK ", t.X)
@@ -109,7 +130,7 @@ func (p *printer) table(table Table) {
 // singleTable writes a table where a join needs parentheses.
 func (p *printer) singleTable(t Table) {
 	switch t.(type) {
-	case *Join, *LateralView:
+	case *Join, *LateralView, *Pivot, *Unpivot:
 		p.write("(", t, ")")
 	default:
 		p.write(t)

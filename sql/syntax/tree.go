@@ -180,7 +180,8 @@ type (
 		Value Expr
 	}
 
-	// Quantified is ANY (x) or ALL (x) to the right of a comparison. X is a Subquery or a list value.
+	// Quantified is ANY (x) or ALL (x) to the right of a comparison. X is a Subquery or a list value. After LIKE
+	// it is a pattern or a Row of them.
 	Quantified struct {
 		Span
 		Quantifier string
@@ -289,11 +290,24 @@ type (
 		Name Name
 	}
 
-	// Lambda is DuckDB's LAMBDA x, y: body.
+	// Lambda is DuckDB's LAMBDA x, y: body, or (x, y) -> body as an argument of one of Spark's higher-order functions.
 	Lambda struct {
 		Span
 		Params []Ident
 		Body   Expr
+	}
+
+	// Variable is a parameter of an enclosing Lambda, and fields within it. DuckDB's dialect has a Column instead.
+	Variable struct {
+		Span
+		Name Name
+	}
+
+	// Aliased is x AS name as an argument of struct, or x AS (a, b) for a generator in the SELECT list.
+	Aliased struct {
+		Span
+		X     Expr
+		Names []Ident
 	}
 
 	// Row is (a, b), a row of VALUES, or the empty grouping set ().
@@ -325,6 +339,7 @@ type (
 	// GroupingSets is GROUPING SETS (..) in GROUP BY.
 	GroupingSets struct {
 		Span
+		Keys []Expr // of Spark's GROUP BY a, b GROUPING SETS (..)
 		Sets []Expr
 	}
 )
@@ -357,6 +372,8 @@ func (*Index) isExpr()        {}
 func (*Slice) isExpr()        {}
 func (*Collate) isExpr()      {}
 func (*Lambda) isExpr()       {}
+func (*Variable) isExpr()     {}
+func (*Aliased) isExpr()      {}
 func (*Row) isExpr()          {}
 func (*List) isExpr()         {}
 func (*Struct) isExpr()       {}

@@ -7,7 +7,7 @@ type QueryBody interface {
 }
 
 // A Table is an item of FROM: *TableName, *TableFile, *TableFunc, *DerivedTable, *Join, *LateralView,
-// *Watermarked or *MatchRecognize.
+// *Pivot, *Unpivot, *Sample, *Watermarked or *MatchRecognize.
 type Table interface {
 	Node
 	isTable()
@@ -19,7 +19,8 @@ type (
 		Span
 		With          *With
 		Body          QueryBody
-		OrderBy       []*Order
+		DistributeBy  []Expr   // also of CLUSTER BY
+		OrderBy       []*Order // also of SORT BY and CLUSTER BY, because a result has one partition
 		Limit, Offset Expr
 	}
 
@@ -166,6 +167,35 @@ type (
 		Using       []Ident
 	}
 
+	// Pivot is Spark's table PIVOT (aggregates FOR columns IN (values)).
+	Pivot struct {
+		Span
+		Table      Table
+		Aggregates []*SelectItem
+		For        []Expr
+		In         []*SelectItem
+		Alias      Alias
+	}
+
+	// Unpivot is Spark's table UNPIVOT [INCLUDE NULLS] (values FOR name IN (columns)).
+	Unpivot struct {
+		Span
+		Table        Table
+		IncludeNulls bool
+		Values       []Ident
+		For          Ident
+		In           []*SelectItem
+		Alias        Alias
+	}
+
+	// Sample is Spark's table TABLESAMPLE (size PERCENT|ROWS).
+	Sample struct {
+		Span
+		Table Table
+		Size  Expr
+		Unit  string
+	}
+
 	// LateralView is Spark's table LATERAL VIEW [OUTER] call [alias] [AS columns].
 	LateralView struct {
 		Span
@@ -188,3 +218,6 @@ func (*TableFunc) isTable()    {}
 func (*DerivedTable) isTable() {}
 func (*Join) isTable()         {}
 func (*LateralView) isTable()  {}
+func (*Pivot) isTable()        {}
+func (*Unpivot) isTable()      {}
+func (*Sample) isTable()       {}
