@@ -1,7 +1,6 @@
 package functions
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,12 +10,19 @@ import (
 // A sign is a run of one letter of a date pattern, or text that stands for itself.
 type sign struct {
 	letter byte // 0: text
-	n      int
+	n      int  // letters; of [, the signs of the optional section
 	text   string
 }
 
 // signLengths are the letters that patterns know, with the most of each.
-var signLengths = map[byte]int{'y': 4, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 3, 'D': 3, 'Q': 1}
+var signLengths = map[byte]int{
+	'y': 6, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 3, 'D': 3, 'Q': 4,
+	'L': 4, 'q': 4, 'k': 2, 'K': 2, 'F': 1, 'G': 3, 'x': 3, 'Z': 3, 'z': 3, 'V': 2, 'O': 1,
+}
+
+func (s sign) isNumber() bool {
+	return strings.IndexByte("ydDHhkKmsS", s.letter) >= 0 || s.letter == 'M' && s.n <= 2
+}
 
 // datePattern reads a pattern such as yyyy-MM-dd'T'HH:mm.
 func datePattern(p string) ([]sign, error) { return patternOf(p, "") }
@@ -30,9 +36,18 @@ func patternOf(p, more string) (signs []sign, err error) {
 			signs = append(signs, sign{text: t})
 		}
 	}
+	var open []int // the optional sections
 	for i := 0; i < len(p); {
 		c := p[i]
 		switch {
+		case c == '[':
+			open, signs = append(open, len(signs)), append(signs, sign{letter: c})
+			i++
+		case c == ']' && len(open) > 0:
+			start := open[len(open)-1]
+			signs[start].n = len(signs) - start
+			open, signs = open[:len(open)-1], append(signs, sign{letter: c})
+			i++
 		case c == '\'':
 			end := strings.IndexByte(p[i+1:], '\'')
 			switch {
@@ -44,6 +59,9 @@ func patternOf(p, more string) (signs []sign, err error) {
 				literal(p[i+1 : i+1+end])
 			}
 			i += end + 2
+			if end > 0 && strings.HasPrefix(p[i:], "'") { // a doubled quote within quotes
+				literal("'")
+			}
 		case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
 			n := 1
 			for i+n < len(p) && p[i+n] == c {
@@ -52,7 +70,14 @@ func patternOf(p, more string) (signs []sign, err error) {
 			if n > signLengths[c] && strings.IndexByte(more, c) < 0 {
 				return nil, fmt.Errorf("date pattern %q: %s is not known; text stands in quotes, 'T'", p, p[i:i+n])
 			}
-			signs = append(signs, sign{letter: c, n: n})
+			s := sign{letter: c, n: n}
+			switch c {
+			case 'L':
+				s.letter = 'M'
+			case 'Z':
+				s = sign{letter: 'x', n: 2}
+			}
+			signs = append(signs, s)
 			i += n
 		default:
 			literal(p[i : i+1])
@@ -70,9 +95,14 @@ func appendTime(b []byte, t time.Time, signs []sign) []byte {
 		case 0:
 			b = append(b, s.text...)
 		case 'y':
-			if s.n == 2 {
-				b = appendPadded(b, year%100, s.n)
-			} else {
+			switch {
+			case s.n == 2:
+				b = appendPadded(b, max(year, -year)%100, s.n)
+			case year < 0:
+				b = appendPadded(append(b, '-'), -year, s.n)
+			case year > 9999 && s.n == 4:
+				b = appendPadded(append(b, '+'), year, s.n)
+			default:
 				b = appendPadded(b, year, s.n)
 			}
 		case 'M':
@@ -93,8 +123,6 @@ func appendTime(b []byte, t time.Time, signs []sign) []byte {
 			b = appendPadded(b, weekYear, s.n)
 		case 'w':
 			b = appendPadded(b, (t.AddDate(0, 0, int(time.Saturday-t.Weekday())).YearDay()+6)/7, s.n)
-		case 'Q':
-			b = appendPadded(b, (int(month)+2)/3, s.n)
 		case 'H':
 			b = appendPadded(b, t.Hour(), s.n)
 		case 'h':
@@ -113,11 +141,46 @@ func appendTime(b []byte, t time.Time, signs []sign) []byte {
 			} else {
 				b = t.AppendFormat(b, "Mon")
 			}
-		case 'X':
-			b = append(b, 'Z') // times are in UTC
+		default:
+			b = appendRareField(b, t, s)
 		}
 	}
 	return b
+}
+
+// appendRareField writes the fields that appendTime leaves out. Times are in UTC.
+func appendRareField(b []byte, t time.Time, s sign) []byte {
+	switch s.letter {
+	case 'Q', 'q':
+		quarter := (int(t.Month()) + 2) / 3
+		switch s.n {
+		case 3:
+			return appendPadded(append(b, 'Q'), quarter, 1)
+		case 4:
+			return append(b, [...]string{"1st", "2nd", "3rd", "4th"}[quarter-1]+" quarter"...)
+		}
+		return appendPadded(b, quarter, s.n)
+	case 'k':
+		return appendPadded(b, (t.Hour()+23)%24+1, s.n)
+	case 'K':
+		return appendPadded(b, t.Hour()%12, s.n)
+	case 'F':
+		return appendPadded(b, (t.Day()-1)%7+1, s.n)
+	case 'G':
+		if t.Year() < 1 {
+			return append(b, "BC"...)
+		}
+		return append(b, "AD"...)
+	case 'X':
+		return append(b, 'Z')
+	case 'x':
+		return append(b, [...]string{"+00", "+0000", "+00:00"}[s.n-1]...)
+	case 'z', 'V':
+		return append(b, "UTC"...)
+	case 'O':
+		return append(b, "GMT"...)
+	}
+	return b // a bracket
 }
 
 // appendPadded writes a number with leading zeros, so that it has at least width characters.
@@ -131,98 +194,4 @@ func appendPadded(b []byte, x, width int) []byte {
 		}
 	}
 	return strconv.AppendInt(b, int64(x), 10)
-}
-
-var errPattern = errors.New("it is of another form")
-
-// parseTime reads a time by a pattern, all of the text.
-func parseTime(text, pattern string) (time.Time, error) {
-	signs, err := datePattern(pattern)
-	if err != nil {
-		return time.Time{}, err
-	}
-	return parseSigns(text, pattern, signs)
-}
-
-func parseSigns(text, pattern string, signs []sign) (time.Time, error) {
-	part := map[byte]int{'y': 1970, 'M': 1, 'd': 1}
-	rest, zone, afternoon := text, 0, -1
-	wrong := func(why error) (time.Time, error) {
-		return time.Time{}, fmt.Errorf("%q cannot be read by %q: %w", text, pattern, why)
-	}
-	for i, s := range signs {
-		switch {
-		case s.letter == 0:
-			var ok bool
-			if rest, ok = strings.CutPrefix(rest, s.text); !ok {
-				return wrong(errPattern)
-			}
-		case s.letter == 'a':
-			if len(rest) < 2 || !strings.EqualFold(rest[:2], "am") && !strings.EqualFold(rest[:2], "pm") {
-				return wrong(errPattern)
-			}
-			afternoon = strings.Index("ap", strings.ToLower(rest[:1]))
-			rest = rest[2:]
-		case s.letter == 'M' && s.n > 2:
-			m := 1
-			name := func() string { return time.Month(m).String() }
-			if s.n == 3 {
-				name = func() string { return time.Month(m).String()[:3] }
-			}
-			for m <= 12 && !strings.HasPrefix(rest, name()) {
-				m++
-			}
-			if m > 12 {
-				return wrong(errPattern)
-			}
-			part['M'], rest = m, rest[len(name()):]
-		case s.letter == 'X':
-			n := min(len(rest), []int{0, 3, 5, 6}[s.n])
-			if strings.HasPrefix(rest, "Z") {
-				n = 1
-			}
-			t, err := time.Parse([]string{"", "Z07", "Z0700", "Z07:00"}[s.n], rest[:n])
-			if err != nil {
-				return wrong(errPattern)
-			}
-			_, zone = t.Zone()
-			rest = rest[n:]
-		case strings.IndexByte("EDQ", s.letter) >= 0:
-			return wrong(fmt.Errorf("%c is only for writing", s.letter))
-		default:
-			n := 0
-			for n < len(rest) && rest[n] >= '0' && rest[n] <= '9' {
-				n++
-			}
-			next := i+1 < len(signs) && signs[i+1].letter != 0
-			if n < s.n || n > s.n && !next && (s.n > 1 || n > 4) {
-				return wrong(errPattern)
-			}
-			if next {
-				n = s.n
-			}
-			part[s.letter], _ = strconv.Atoi(rest[:n]) //nolint:errcheck // digits
-			if rest = rest[n:]; s.letter == 'S' {
-				for ; n < 9; n++ {
-					part['S'] *= 10
-				}
-			} else if s.letter == 'y' && s.n == 2 {
-				part['y'] += 2000
-			}
-		}
-	}
-	if rest != "" {
-		return wrong(errPattern)
-	}
-	if h, ok := part['h']; ok {
-		if h < 1 || h > 12 {
-			return wrong(fmt.Errorf("there is no hour %d of 12", h))
-		}
-		part['H'] = h%12 + 12*max(0, afternoon)
-	}
-	t := time.Date(part['y'], time.Month(part['M']), part['d'], part['H'], part['m'], part['s'], part['S'], time.UTC)
-	if t.Month() != time.Month(part['M']) || t.Day() != part['d'] || t.Hour() != part['H'] || t.Minute() != part['m'] || t.Second() != part['s'] {
-		return wrong(errors.New("there is no such day or time"))
-	}
-	return t.Add(-time.Duration(zone) * time.Second), nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -53,7 +54,7 @@ func (s set) numbers() {
 		}
 		return x
 	})
-	for name, fn := range map[string]func(float64) float64{"ln": math.Log, "log10": math.Log10, "log2": math.Log2} {
+	for name, fn := range map[string]func(float64) float64{"ln": math.Log, "log10": log10, "log2": math.Log2} {
 		s.kernel(name, "n", double, func(c *expr.Call) error {
 			if c.Float(0) <= 0 {
 				return c.SetNull() // as in Spark
@@ -220,9 +221,9 @@ func roundInt(n, digits int64) (int64, error) {
 }
 
 func roundFloat(x float64, digits int64) float64 {
-	if digits < 0 {
-		p := math.Pow(10, float64(-digits))
-		return math.Round(x/p) * p
+	if digits < 0 && isFinite(x) {
+		x, _ = roundRational(rationalOf(ofFloat(x)), int(max(digits, -400)), big.ToNearestAway).Float64()
+		return x
 	}
 	scale := int(min(digits, column.MaxPrecision))
 	if d, ok := column.DecimalFromFloat(x, scale); ok {

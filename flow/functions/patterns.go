@@ -10,28 +10,38 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-// compiled keeps the regular expressions of late, as most have the same one for all rows.
-var compiled struct {
-	sync.Mutex // guards all
-	all        map[string]*regexp.Regexp
+// A patternCache keeps the patterns that were compiled of late, as most calls have the same one for all rows.
+type patternCache[T any] struct {
+	mu  sync.Mutex // guards all
+	all map[string]T
 }
 
 const maxCompiled = 256
 
-func pattern(text string) (*regexp.Regexp, error) {
-	compiled.Lock()
-	defer compiled.Unlock()
-	if r := compiled.all[text]; r != nil {
-		return r, nil
+func (c *patternCache[T]) get(text string, compile func(string) (T, error)) (T, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p, ok := c.all[text]; ok {
+		return p, nil
 	}
-	r, err := regexp.Compile(text)
+	p, err := compile(text)
+	if err != nil {
+		return p, err
+	}
+	if c.all == nil || len(c.all) == maxCompiled {
+		c.all = map[string]T{}
+	}
+	c.all[text] = p
+	return p, nil
+}
+
+var compiled patternCache[*regexp.Regexp]
+
+func pattern(text string) (*regexp.Regexp, error) {
+	r, err := compiled.get(text, regexp.Compile)
 	if err != nil {
 		return nil, fmt.Errorf("%q is no regular expression: %w", text, err)
 	}
-	if compiled.all == nil || len(compiled.all) == maxCompiled {
-		compiled.all = map[string]*regexp.Regexp{}
-	}
-	compiled.all[text] = r
 	return r, nil
 }
 
@@ -59,7 +69,7 @@ func (s set) patterns() {
 		to, err := replacement(r, a[2].Str)
 		return column.TextOf(replaceAll(r, a[0].Str, to)), err
 	})
-	s.kernel("regexp_extract", "ss?i", text, extract(func(c *expr.Call) error { return c.SetText(nil) }))
+	s.kernel("regexp_extract", "ss?i", text, extract)
 	match("regexp_extract_all", "ss?i", variant, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
 		g, err := group(r, a)
 		var all []column.Scalar

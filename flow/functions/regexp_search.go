@@ -97,27 +97,22 @@ func (s *searcher) group(text []byte, g int) (found []byte, ok bool) {
 	return text[start:end], true
 }
 
-// extract returns the kernel of regexp_extract, which calls missing where the group has no match.
-func extract(missing func(*expr.Call) error) func(*expr.Call) error {
-	return func(c *expr.Call) error {
-		s, err := expr.Prepare(c, 1, newSearcher)
-		if err != nil {
-			return err
-		}
-		wanted := int64(1)
-		if c.Len() == 3 {
-			wanted = c.Int(2)
-		}
-		g, err := checkGroup(s.Regexp, wanted)
-		if err != nil {
-			return err
-		}
-		found, ok := s.group(c.Text(0), g)
-		if !ok {
-			return missing(c)
-		}
-		return c.SetText(found)
+// extract is the kernel of regexp_extract.
+func extract(c *expr.Call) error {
+	s, err := expr.Prepare(c, 1, newSearcher)
+	if err != nil {
+		return err
 	}
+	wanted := int64(1)
+	if c.Len() == 3 {
+		wanted = c.Int(2)
+	}
+	g, err := checkGroup(s.Regexp, wanted)
+	if err != nil {
+		return err
+	}
+	found, _ := s.group(c.Text(0), g)
+	return c.SetText(found)
 }
 
 // replaceAll replaces each match by a template. Java, unlike package regexp, also finds an empty match directly after

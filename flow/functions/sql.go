@@ -12,7 +12,8 @@ import (
 )
 
 // SQL has All and the further functions that package sql/dialect binds SQL to. That package checks the types of their
-// arguments, and declares the result type of those that have none.
+// arguments, and declares the result type of those that have none. Some replace a function of All that takes variants
+// with one that takes typed values.
 //
 // Stored plans refer to these functions by name, so a name keeps its meaning. Where Flink's meaning differs from
 // Spark's, it has a name that starts with "flink_".
@@ -25,6 +26,19 @@ var SQL = func() expr.Functions {
 	s.sqlCasts()
 	s.sqlNested()
 	s.sqlJSON()
+	s.sqlArrays()
+	s.sqlMaps()
+	s.sqlLambdas()
+	s.sqlRegexps()
+	s.sqlStatistics()
+	s.sparkCasts()
+	s.sparkText()
+	s.sparkFormats()
+	s.sparkNumbers()
+	s.sparkHashes()
+	s.sparkTimes()
+	s.sparkJSON()
+	s.sparkCSV()
 	s.volatile()
 	return expr.Functions(s)
 }()

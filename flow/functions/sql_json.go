@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,8 +23,7 @@ func (s set) sqlJSON() {
 				return err
 			}
 			value := path.find(c.Text(0))
-			// Spark returns the text of a null that is not a field.
-			if string(value) == "null" && (name != "get_json_object" || len(path) > 0 && path[len(path)-1].Name != "") {
+			if string(value) == "null" {
 				value = nil
 			}
 			return row(c, value)
@@ -42,12 +42,6 @@ func (s set) sqlJSON() {
 		}
 		return setJSON(c, value, appendBigDecimal)
 	})
-	atPath("get_json_object", text, func(c *expr.Call, value []byte) error {
-		if value == nil {
-			return c.SetNull()
-		}
-		return setJSON(c, value, appendDouble)
-	})
 	// json_start is the first character of a JSON text, and empty for any other text.
 	s.kernel("json_start", "s", text, func(c *expr.Call) error {
 		if !json.Valid(c.Text(0)) {
@@ -64,9 +58,20 @@ func (s set) sqlJSON() {
 // A jsonPath leads to one value.
 type jsonPath []column.Step
 
-var jsonStep = regexp.MustCompile(`^(?:\.([^.\[\]*\s]+)|\['([^']+)'\]|\["([^"]+)"\]|\[(\d{1,9})\])`)
+var jsonStep = regexp.MustCompile(`^(?:\.([^.\[\]*]+)|\['([^']+)'\]|\["([^"]+)"\]|\[(\d{1,9}|\*)\])`)
+
+// everyElement is the step [*].
+var everyElement = column.Step{Index: -1}
 
 func parseJSONPath(text string) (jsonPath, error) {
+	path, err := parseWildcardPath(text)
+	if slices.Contains(path, everyElement) {
+		return nil, fmt.Errorf("the JSON path %q is not supported: only get_json_object takes [*]", text)
+	}
+	return path, err
+}
+
+func parseWildcardPath(text string) (jsonPath, error) {
 	rest := strings.TrimSpace(text)
 	if mode, path, ok := strings.Cut(rest, " "); ok && (strings.EqualFold(mode, "lax") || strings.EqualFold(mode, "strict")) {
 		rest = strings.TrimSpace(path)
@@ -77,7 +82,7 @@ func parseJSONPath(text string) (jsonPath, error) {
 		m := jsonStep.FindStringSubmatch(rest)
 		ok = m != nil
 		if ok {
-			index, _ := strconv.Atoi(m[4]) //nolint:errcheck // digits or nothing
+			index, _ := strconv.Atoi(strings.Replace(m[4], "*", "-1", 1)) //nolint:errcheck // digits or nothing
 			path, rest = append(path, column.Step{Name: m[1] + m[2] + m[3], Index: index}), rest[len(m[0]):]
 		}
 	}
@@ -176,25 +181,30 @@ func setJSON(c *expr.Call, value []byte, number func([]byte, string) []byte) err
 	if value[0] == '"' {
 		return c.SetText(unquote(value))
 	}
+	c.Out = appendCompact(c.Out, value, number)
+	return c.SetText(nil)
+}
+
+func appendCompact(out, value []byte, number func([]byte, string) []byte) []byte {
 	for len(value) > 0 {
 		n := 1
 		switch b := value[0]; {
 		case b == '"':
 			n = jsonLength(value)
-			c.Out = appendJSONString(c.Out, string(unquote(value[:n])))
+			out = appendJSONString(out, string(unquote(value[:n])))
 		case b == '-' || b >= '0' && b <= '9':
 			n = len(value) - len(bytes.TrimLeft(value, "+-.eE0123456789"))
 			if bytes.ContainsAny(value[:n], ".eE") {
-				c.Out = number(c.Out, string(value[:n]))
+				out = number(out, string(value[:n]))
 			} else {
-				c.Out = append(c.Out, value[:n]...)
+				out = append(out, value[:n]...)
 			}
 		case b > ' ':
-			c.Out = append(c.Out, b)
+			out = append(out, b)
 		}
 		value = value[n:]
 	}
-	return c.SetText(nil)
+	return out
 }
 
 func appendJSONString(b []byte, s string) []byte {

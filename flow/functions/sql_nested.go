@@ -43,7 +43,6 @@ func (s set) sqlNested() {
 	s["order_key"].Nested = true
 
 	texts := column.ListOf(text)
-	s.kernel("split_array", "ss?i", texts, splitArray)
 	s.kernel("flink_split", "ss", texts, func(c *expr.Call) error {
 		if len(c.Text(0)) > 0 {
 			for part := range bytes.SplitSeq(c.Text(0), c.Text(1)) {
@@ -92,32 +91,6 @@ func flinkArrayRemove(c *expr.Call) error {
 		if !bytes.Equal(buf, key) {
 			c.Building().Children[0].AppendFrom(elements, i)
 		}
-	}
-	return c.SetBuilt()
-}
-
-func splitArray(c *expr.Call) error {
-	r, err := expr.Prepare(c, 1, pattern)
-	if err != nil {
-		return err
-	}
-	most := -1
-	if c.Len() == 3 && c.Int(2) > 0 {
-		most = int(min(c.Int(2), maxText))
-	}
-	out := c.Building().Children[0]
-	if len(c.Text(0)) == 0 {
-		out.AppendBytes(nil)
-		return c.SetBuilt()
-	}
-	if literal, _ := r.LiteralPrefix(); literal == r.String() && literal != "" && most < 0 {
-		for part := range bytes.SplitSeq(c.Text(0), c.Text(1)) {
-			out.AppendBytes(part)
-		}
-		return c.SetBuilt()
-	}
-	for _, part := range r.Split(string(c.Text(0)), most) {
-		out.AppendString(part)
 	}
 	return c.SetBuilt()
 }

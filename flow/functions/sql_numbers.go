@@ -17,7 +17,7 @@ func (s set) sqlNumbers() {
 		"sin": math.Sin, "cos": math.Cos, "tan": math.Tan, "asin": math.Asin, "acos": math.Acos, "atan": math.Atan,
 		"sinh": math.Sinh, "cosh": math.Cosh, "tanh": math.Tanh, "cbrt": math.Cbrt,
 		"degrees": func(x float64) float64 { return x * (180 / math.Pi) }, "radians": func(x float64) float64 { return x * (math.Pi / 180) },
-		"floor_double": math.Floor, "ceil_double": math.Ceil, "flink_ln": math.Log, "flink_log10": math.Log10, "flink_log2": math.Log2,
+		"floor_double": math.Floor, "ceil_double": math.Ceil, "flink_ln": math.Log, "flink_log10": log10, "flink_log2": math.Log2,
 	} {
 		s.kernel(name, "n", double, func(c *expr.Call) error { return c.SetFloat(fn(c.Float(0))) })
 	}
@@ -82,5 +82,6 @@ func (s set) bits() {
 		})
 	}
 	shift("shiftleft", func(x int64, n, unused uint) int64 { return x << (n + unused) >> unused })
+	shift("shiftrightunsigned", func(x int64, n, unused uint) int64 { return int64(uint64(x)<<unused>>n) >> unused })
 	shift("shiftright", func(x int64, n, _ uint) int64 { return x >> n })
 }

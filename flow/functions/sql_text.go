@@ -64,8 +64,11 @@ func overlay(c *expr.Call, flink bool) error {
 	switch {
 	case flink && (from < 1 || missing > 0 || len(head) == len(t)):
 		return c.SetText(t)
-	case from < 1:
-		return fmt.Errorf("positions count from 1, not from %d", from)
+	case from < 1: // the rest is substring(t, from + length)
+		length += from - 1
+		if length < -1 {
+			length += int64(utf8.RuneCount(t)) + 1
+		}
 	}
 	replaced, _ := prefix(t[len(head):], length)
 	c.Out = append(append(c.Out, head...), c.Text(1)...)
@@ -157,15 +160,6 @@ func flinkInitcap(c *expr.Call) error {
 }
 
 func (s set) sqlPatterns() {
-	s.kernel("flink_regexp_extract", "ssi", text, extract((*expr.Call).SetNull))
-	s.kernel("flink_regexp_replace", "sss", text, func(c *expr.Call) error {
-		r, err := expr.Prepare(c, 1, pattern)
-		if err != nil {
-			return err
-		}
-		c.Out = append(c.Out, replaceAll(r, string(c.Text(0)), strings.ReplaceAll(string(c.Text(2)), "$", "$$"))...)
-		return c.SetText(nil)
-	})
 	s.add("like_pattern", "ss", text, func(a []column.Scalar) (column.Scalar, error) {
 		return translatePattern(a[0].Str, a[1].Str, "%_", func(r rune, escaped bool) string {
 			if escaped || r == '\\' {

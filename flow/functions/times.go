@@ -41,7 +41,12 @@ func (s set) times() {
 	s.alsoKernels("to_date date", withoutPattern("d", 1))
 	s.alsoKernels("to_timestamp", withoutPattern("t", 1))
 	s.alsoKernels("unix_timestamp", withoutPattern("t", second))
-	s.kernel("from_unixtime", "i?s", text, func(c *expr.Call) error { return format(c, time.Unix(c.Int(0), 0), "") })
+	s.kernel("from_unixtime", "i?s", text, func(c *expr.Call) error {
+		if n := c.Int(0); n > math.MaxInt64/second || n < math.MinInt64/second {
+			return fmt.Errorf("%d is no time", n)
+		}
+		return format(c, time.Unix(c.Int(0), 0), "")
+	})
 	for name, micros := range map[string]int64{"seconds": second, "millis": 1000, "micros": 1} {
 		least, most := math.MinInt64/micros, math.MaxInt64/micros
 		s.kernel("timestamp_"+name, "i", moment, func(c *expr.Call) error {
@@ -83,6 +88,9 @@ type formatter struct {
 // format writes a time by the pattern in the second argument, if there is one. The pattern may have more letters.
 func format(c *expr.Call, t time.Time, more string) error {
 	if c.Len() == 1 {
+		if t.Unix()/86_400 > lastDay {
+			c.Out = append(c.Out, '+')
+		}
 		c.Out = t.UTC().AppendFormat(c.Out, time.DateTime)
 		return c.SetText(nil)
 	}
@@ -108,9 +116,15 @@ func readTime(a []column.Scalar) (column.Scalar, error) {
 	return ofTime(t.UnixMicro()), err
 }
 
+var dateMoves = map[string]func(days, n int64) int64{
+	"date_add":   func(days, n int64) int64 { return days + n },
+	"date_sub":   func(days, n int64) int64 { return days - n },
+	"add_months": column.AddMonths,
+}
+
 func (s set) dates() {
-	move := func(names string, by func(days, n int64) int64) {
-		s.kernel(names, "di", date, func(c *expr.Call) error {
+	for name, by := range dateMoves {
+		s.kernel(name, "di", date, func(c *expr.Call) error {
 			n := c.Int(1)
 			d := by(c.Int(0), n)
 			if n > lastDay-firstDay || n < firstDay-lastDay || d < firstDay || d > lastDay {
@@ -119,9 +133,6 @@ func (s set) dates() {
 			return c.SetInt(d)
 		})
 	}
-	move("date_add", func(days, n int64) int64 { return days + n })
-	move("date_sub", func(days, n int64) int64 { return days - n })
-	move("add_months", column.AddMonths)
 	s.kernel("datediff date_diff", "dd", long, func(c *expr.Call) error { return c.SetInt(c.Int(0) - c.Int(1)) })
 	s.kernel("last_day", "d", date, func(c *expr.Call) error {
 		year, month, _ := column.CivilDate(c.Int(0))

@@ -1,6 +1,7 @@
 package functions
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -32,6 +33,15 @@ var (
 	offset = regexp.MustCompile(`^(?:UTC|GMT|UT)?([+-])(\d{1,2})(?::?(\d\d))?$`)
 )
 
+// shortZones are the abbreviations that Java takes for zones.
+var shortZones = map[string]string{
+	"Z": "UTC", "UT": "UTC", "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
+	"AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Harare", "CNT": "America/St_Johns",
+	"CST": "America/Chicago", "CTT": "Asia/Shanghai", "EAT": "Africa/Addis_Ababa", "ECT": "Europe/Paris", "IET": "America/Indiana/Indianapolis",
+	"IST": "Asia/Kolkata", "JST": "Asia/Tokyo", "MIT": "Pacific/Apia", "NET": "Asia/Yerevan", "NST": "Pacific/Auckland", "PLT": "Asia/Karachi",
+	"PNT": "America/Phoenix", "PRT": "America/Puerto_Rico", "PST": "America/Los_Angeles", "SST": "Pacific/Guadalcanal", "VST": "Asia/Ho_Chi_Minh",
+}
+
 func zone(name string) (*time.Location, error) {
 	if z, ok := zones.Load(name); ok {
 		return z.(*time.Location), nil //nolint:forcetypeassert // it holds nothing else
@@ -50,7 +60,7 @@ func zone(name string) (*time.Location, error) {
 		z = time.FixedZone(name, seconds)
 	} else {
 		var err error
-		if z, err = time.LoadLocation(name); err != nil || name == "" || name == "Local" {
+		if z, err = time.LoadLocation(cmp.Or(shortZones[name], name)); err != nil || name == "" || name == "Local" {
 			return nil, fmt.Errorf("there is no time zone %q: want one such as Europe/Berlin or +01:00", name)
 		}
 	}
