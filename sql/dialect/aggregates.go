@@ -26,16 +26,17 @@ type aggregateCall struct {
 }
 
 type aggregateFunction struct {
-	takes   string // as that of a function
-	ordered bool   // it takes ORDER BY
-	bind    func(c *aggregateCall)
+	takes    string // as that of a function
+	ordered  bool   // it takes ORDER BY
+	bind     func(c *aggregateCall)
+	reserved bool // as a function is
 }
 
 var aggregateFunctions = func() map[string]aggregateFunction {
-	all := map[string]aggregateFunction{}
+	all, reserved := map[string]aggregateFunction{}, true
 	add := func(names, takes string, ordered bool, bind func(*aggregateCall)) {
 		for _, name := range strings.Fields(names) {
-			all[name] = aggregateFunction{takes, ordered, bind}
+			all[name] = aggregateFunction{takes, ordered, bind, reserved}
 		}
 	}
 	as := func(function string) func(*aggregateCall) {
@@ -46,32 +47,50 @@ var aggregateFunctions = func() map[string]aggregateFunction {
 	add("count_if", "B", false, func(c *aggregateCall) {
 		c.add("count", operation("case", boolean, c.args[0], literal(column.BoolOf(true)), null(boolean)))
 	})
-	add("sum", "n", false, (*aggregateCall).sum)
-	add("avg mean", "n", false, (*aggregateCall).average)
-	add("min any_value", "x", false, as("min"))
+	add("sum", "N", false, (*aggregateCall).sum)
+	add("avg mean", "N", false, (*aggregateCall).average)
+	add("min", "x", false, as("min"))
+	add("any_value", "x?B", false, func(c *aggregateCall) {
+		if c.batch {
+			c.name = "first"
+			c.firstOrLast()
+		} else {
+			c.add("min", c.args[0])
+		}
+	})
 	add("max", "x", false, as("max"))
 	add("bool_and every", "B", false, as("min"))
 	add("bool_or some any", "B", false, as("max"))
 	add("stddev std stddev_samp stddev_pop variance var_samp var_pop", "n", false, (*aggregateCall).variance)
 	add("min_by max_by", "xx", false, func(c *aggregateCall) {
+		if c.batch {
+			c.comparedAs(c.x, c.args[1], c.args[1])
+			c.name = "at_" + c.name[:3]
+		}
 		c.add(c.name, nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0])))
 	})
 	add("first first_value last last_value", "x?B", true, (*aggregateCall).firstOrLast)
 	add("listagg string_agg", "c?s", true, (*aggregateCall).listagg)
 	add("collect_list collect_set array_agg", "x", true, (*aggregateCall).collectArray)
 	add("collect", "x", false, func(c *aggregateCall) { c.add(c.name, c.entry(true, c.args[0])) })
+	reserved = false
+	sparkAggregates(add)
 	return all
 }()
 
 // IsAggregate reports whether a name is that of an aggregate function.
-func (Dialect) IsAggregate(name syntax.Name) bool {
-	return aggregateFunctions[strings.ToLower(name.String())].bind != nil
+func (d Dialect) IsAggregate(name syntax.Name) bool { return Scope{Dialect: d}.IsAggregate(name) }
+
+// IsAggregate is false for the name of a declared function.
+func (s Scope) IsAggregate(name syntax.Name) bool {
+	key := strings.ToLower(name.String())
+	return aggregateFunctions[key].bind != nil && s.Functions[key] == nil
 }
 
 // Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
-func (d Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
+func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
 	defer catch(&err)
-	c := &aggregateCall{call: call{binder: d.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
+	c := &aggregateCall{call: call{binder: s.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
 	f, orders, args := aggregateFunctions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
 	switch {
 	case f.bind == nil:
@@ -88,14 +107,18 @@ func (d Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 	}
 	c.bindArguments(args, f.takes, "")
 	for i, v := range c.args {
-		if v.t.IsVoid() {
+		if v.t.IsVoid() && !c.batch {
 			c.args[i] = cast(v, text)
 		}
 	}
 	for _, o := range orders {
 		c.order = append(c.order, c.sortKey(o))
 	}
-	f.bind(c)
+	if f.takes == "N" && c.args[0].t.IsInterval() {
+		c.overIntervals()
+	} else {
+		f.bind(c)
+	}
 	return c.result, nil
 }
 
@@ -111,13 +134,11 @@ func (c *aggregateCall) sortKey(o *syntax.Order) value {
 
 // add appends a call of a function of package expr, and returns it until the next add.
 func (c *aggregateCall) add(function string, argument value) *rel.Call {
-	f, err := expr.NewAggregate(expr.AggregateCall{Function: function, Argument: argument.t, Distinct: c.x.Distinct})
-	c.check(c.x, TypeMismatch, err)
 	added := rel.Call{Function: function, Argument: rel.Formatted(argument.e), Distinct: c.x.Distinct}
 	if c.x.Filter != nil {
 		added.Filter = rel.Formatted(c.argument("FILTER", c.bind(c.x.Filter), 'B').e)
 	}
-	c.result.Calls, c.types = append(c.result.Calls, added), append(c.types, f.Type)
+	c.result.Calls, c.types = append(c.result.Calls, added), append(c.types, c.resultType(added, argument.t))
 	return &c.result.Calls[len(c.result.Calls)-1]
 }
 
@@ -225,6 +246,11 @@ func (c *aggregateCall) firstOrLast() {
 	case !skipNull && hasSuffix:
 		skipNull = c.asFlink(c.x, firstNulls)
 	}
+	if c.batch && c.order == nil {
+		c.add(map[string]string{"first": "earliest", "last": "latest"}[name], c.entry(skipNull, c.args[0]))
+		c.finish(func(r []value) value { return c.member(c.x, r[0], textLiteral("_1"), false) })
+		return
+	}
 	if c.order != nil {
 		name = map[string]string{"first": "min_by", "last": "max_by"}[name]
 	}
@@ -246,6 +272,10 @@ func (c *aggregateCall) listagg() {
 
 func (c *aggregateCall) collectArray() {
 	flink, set := c.name == "array_agg" && c.asFlink(c.x, collectedNulls), c.name == "collect_set" || c.x.Distinct
+	if c.batch && c.order == nil {
+		c.add(map[bool]string{false: "values", true: "sorted_values"}[set], c.args[0]).Distinct = set
+		return
+	}
 	name := "collect_list"
 	if c.order != nil || c.name == "collect_set" {
 		name = "sorted_list"

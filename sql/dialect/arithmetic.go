@@ -18,7 +18,7 @@ func (b *binder) unary(x *syntax.Unary) value {
 	case x.Op == "NOT":
 		return condition("not", b.argument("NOT", v, 'B'))
 	case x.Op == "~":
-		v = b.argument("~", v, 'i')
+		v = b.argument("~", v, 'I')
 		return apply("bitwise_not", v.t, v)
 	case x.Op != "-" && x.Op != "+":
 		return b.unsupported(x)
@@ -40,6 +40,9 @@ var (
 )
 
 func (b *binder) binary(x *syntax.Binary) value {
+	if v, ok := b.calendarArithmetic(x); ok {
+		return v
+	}
 	left, right := b.bind(x.Left), b.bind(x.Right)
 	if op := comparisons[x.Op]; op != "" {
 		return negateIf(x.Op == "IS DISTINCT FROM", b.compare(x, op, left, right))
@@ -48,18 +51,20 @@ func (b *binder) binary(x *syntax.Binary) value {
 	case "AND", "OR":
 		return condition(strings.ToLower(x.Op), b.argument(x.Op, left, 'B'), b.argument(x.Op, right, 'B'))
 	case "||":
-		return operation("||", text, b.argument(x.Op, left, 'c'), b.argument(x.Op, right, 'c'))
+		return b.concat(x.Op, []value{left, right}, func(texts []value) value { return operation("||", text, texts...) })
 	case "+", "-", "*", "/", "%":
 		return b.arithmetic(x, x.Op, left, right)
 	case "DIV":
 		return b.div(left, right)
 	case "&", "|", "^":
-		left, right = b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i')
+		left, right = b.argument(x.Op, left, 'I'), b.argument(x.Op, right, 'I')
 		return apply(bitwise[x.Op], b.dialect.CommonType(left.t, right.t), left, right)
 	case "<<":
-		return shift("shiftleft", b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i'))
+		return shift("shiftleft", b.argument(x.Op, left, 'I'), b.argument(x.Op, right, 'I'))
+	case ">>>":
+		return shift("shiftrightunsigned", b.argument(x.Op, left, 'I'), b.argument(x.Op, right, 'I'))
 	case ">>":
-		return shift("shiftright", b.argument(x.Op, left, 'i'), b.argument(x.Op, right, 'i'))
+		return shift("shiftright", b.argument(x.Op, left, 'I'), b.argument(x.Op, right, 'I'))
 	default:
 		return b.unsupported(x)
 	}
@@ -70,6 +75,9 @@ func shift(name string, v, by value) value { return apply(name, Spark.CommonType
 func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value {
 	if isMoment(left.t) || isMoment(right.t) || left.t.IsInterval() || right.t.IsInterval() {
 		return b.timeArithmetic(at, op, left, right)
+	}
+	if b.batch {
+		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
 	switch {
 	case left.t.IsVoid() && isNumber(right.t):
@@ -105,6 +113,12 @@ func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
 // decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
 func (b *binder) decimalOperand(v value) *column.Type {
 	_, wasCast := v.at.(*syntax.Cast)
+	if _, isCall := v.at.(*syntax.Call); b.batch && (isCall || v.t.Kind == column.KindByte) {
+		wasCast = true
+	}
+	if b.batch && !wasCast && v.e.Op == "cast" && v.e.Args[0].Op == "lit" && v.e.Args[0].Val.Kind == column.IntScalar { // as in 12S
+		v.e = v.e.Args[0]
+	}
 	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && b.dialect != Flink {
 		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)
 	}
@@ -128,6 +142,9 @@ func decimalResult(op string, a, b *column.Type) *column.Type {
 }
 
 func (b *binder) div(left, right value) value {
+	if b.batch {
+		left, right = b.beside(left, right.t), b.beside(right, left.t)
+	}
 	operands, t := b.unify("DIV", b.argument("DIV", left, 'n'), b.argument("DIV", right, 'n'))
 	if isFloating(t) {
 		b.fail(left.at, TypeMismatch, "DIV takes integers and decimals, not a %s: cast it", typeName(t))
@@ -143,7 +160,14 @@ func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) va
 	if op == "+" && !isMoment(left.t) && !(left.t.IsInterval() && right.t.IsInterval()) && !isText(left.t) {
 		left, right = right, left
 	}
-	if isText(left.t) && !left.varies {
+	switch {
+	case !b.batch:
+	case isText(left.t) && right.t.IsInterval() && !right.t.CountsMonths() && (op == "+" || op == "-"):
+		return b.to(b.timeArithmetic(at, op, b.to(left, timestamp), right), text)
+	case op == "-" && (isMoment(right.t) || isTimestamp(left.t)):
+		left, right = b.beside(left, right.t), b.beside(right, left.t)
+	}
+	if isText(left.t) && !left.varies && !b.batch {
 		left = b.readAs(left, timestamp)
 	}
 	t := expr.Binary(op, stub(left), stub(right)).Type()

@@ -20,10 +20,18 @@ type binder struct {
 	in        *column.Schema
 	functions functionTable
 	declared  expr.Functions // by users
+	batch     bool           // see Scope.Batch
+
+	variables  []variable // of the enclosing lambdas, innermost last
+	parameters int        // that those have in package expr
 }
 
 // spark returns the binder for a part of an expression that has Spark's meaning in every dialect.
-func (b *binder) spark() *binder { return &binder{Spark, b.in, b.functions, b.declared} }
+func (b *binder) spark() *binder {
+	spark := *b
+	spark.dialect = Spark
+	return &spark
+}
 
 // A value is an expression with what is known of it. The type of the literal NULL is void.
 type value struct {
@@ -51,7 +59,7 @@ func (b *binder) fail(at syntax.Node, code syntax.Code, format string, args ...a
 }
 
 func (b *binder) unsupported(x syntax.Node) value {
-	b.fail(x, expr.Unsupported, "%.80s is not supported in SQL jobs", syntax.Print(x, syntax.Spark))
+	b.fail(x, expr.Unsupported, "%.80s is not supported in this dialect", syntax.Print(x, syntax.Spark))
 	return value{}
 }
 
@@ -97,6 +105,8 @@ func (b *binder) convert(x syntax.Expr) value {
 		return b.leaf(x)
 	case *syntax.Column:
 		return b.column(x, x.Name.Parts())
+	case *syntax.Variable:
+		return b.variable(x)
 	case *syntax.Field:
 		return b.field(x, b.bind(x.X), x.Name.Name)
 	case *syntax.Index:
@@ -108,7 +118,7 @@ func (b *binder) convert(x syntax.Expr) value {
 	case *syntax.Is:
 		return negateIf(x.Not, b.is(x))
 	case *syntax.Like:
-		return negateIf(x.Not, b.like(x))
+		return b.like(x)
 	case *syntax.Between:
 		v := b.repeatable(b.bind(x.X))
 		return negateIf(x.Not, condition("and", b.compare(x, ">=", v, b.bind(x.Low)), b.compare(x, "<=", v, b.bind(x.High))))
@@ -139,6 +149,13 @@ func (b *binder) leaf(x syntax.Expr) value {
 }
 
 func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
+	if t, err := b.dialect.Type(x.Type); b.batch && err == nil && isMoment(t) {
+		read, ok := functions.ReadSparkText(x.Value, t)
+		if !ok {
+			b.fail(x, expr.BadLiteral, "%q is not a %s", x.Value, typeName(t))
+		}
+		return cast(literal(read), t)
+	}
 	v := b.leaf(x)
 	switch x.Type.Name {
 	case "x":
@@ -186,13 +203,21 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 func (b *binder) column(at syntax.Node, names []string) value {
 	e := rel.Col(names...)
 	p, err := rel.Compile(e, b.in)
+	if last := len(names) - 1; err != nil && last > 0 {
+		if of := b.column(at, names[:last]); of.t.Kind == column.KindList {
+			return b.field(at, of, names[last])
+		}
+	}
 	b.check(at, expr.UnknownColumn, err)
 	e.Maybe = p.Type().IsVariant() && len(names) > 1
 	return value{e: e, t: p.Type(), size: 1, varies: true}
 }
 
 func (b *binder) field(at syntax.Node, of value, name string) value {
-	if of.e.Op == "col" {
+	if of.t.Kind == column.KindList && of.t.Elem.Kind == column.KindStruct {
+		return b.each(of, func(element value) value { return b.field(at, element, name) })
+	}
+	if of.e.Op == "col" && of.t.Kind != column.KindList {
 		return b.column(at, append(slices.Clone(of.e.Name), name))
 	}
 	return b.member(at, of, textLiteral(name), true)
@@ -207,17 +232,22 @@ func (b *binder) member(at syntax.Node, of, key value, orNull bool) value {
 	return v
 }
 
+// valueAt returns the value of a map for a key, or null.
+func (b *binder) valueAt(at syntax.Node, of, key value) value {
+	key = b.beside(key, of.t.Key)
+	b.comparedAs(at, null(of.t.Key), key)
+	return b.member(at, of, b.cast(key, of.t.Key, true), false)
+}
+
 func (b *binder) index(x *syntax.Index) value {
 	of, key := b.bind(x.X), b.bind(x.Index)
 	switch {
 	case of.t.Kind == column.KindMap:
-		key = b.beside(key, of.t.Key)
-		b.comparedAs(x, null(of.t.Key), key)
-		return b.member(x, of, b.cast(key, of.t.Key, true), false)
+		return b.valueAt(x, of, key)
 	case of.t.Kind != column.KindList:
 		return b.member(x, of, key, true)
 	}
-	key = b.argument("an array index", key, 'i')
+	key = b.argument("an array index", key, 'I')
 	if !b.asFlink(x, arrayIndex) {
 		return b.member(x, of, key, false)
 	}

@@ -3,6 +3,7 @@ package dialect
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,12 +16,18 @@ import (
 // A function is a scalar function of SQL.
 type function struct {
 	// takes has a letter of parameters for each argument. Those after ? may be left out, and the one before + repeats.
+	// L is a lambda.
 	takes string
 	// keywords are those that may stand among the arguments, between commas.
 	keywords string
 	// rewrite, if it is set, changes the arguments before they are bound. There is at least one.
 	rewrite func(args []syntax.Expr) []syntax.Expr
 	bind    func(c *call) value
+	// reserved says that users cannot declare a function of its name. Any other function yields to theirs, so that
+	// adding one breaks no job.
+	reserved bool
+	// bytewise says that Spark also has it for the bytes of a binary value.
+	bytewise bool
 }
 
 // A call is a call whose arguments are bound and checked.
@@ -28,7 +35,8 @@ type call struct {
 	*binder
 	x        *syntax.Call
 	name     string
-	args     []value
+	args     []value // without the lambdas
+	lambdas  []*syntax.Lambda
 	keywords map[string]*syntax.KeywordArg
 }
 
@@ -36,7 +44,20 @@ type functionTable map[string]*function
 
 // functionGroups are in the order of the manual.
 func functionGroups() []func(functionTable) {
-	return []func(functionTable){conditionalFunctions, textFunctions, numberFunctions, timeFunctions, nestedFunctions, jsonFunctions}
+	group := func(reserved, others func(functionTable)) func(functionTable) {
+		return func(all functionTable) {
+			added := functionTable{}
+			reserved(added)
+			for name, f := range added {
+				all[name], f.reserved = f, true
+			}
+			others(all)
+		}
+	}
+	return []func(functionTable){
+		group(conditionalFunctions, sparkConditions), group(textFunctions, sparkText), group(numberFunctions, sparkNumbers),
+		group(timeFunctions, sparkTimes), group(nestedFunctions, sparkNested), higherOrderFunctions, group(jsonFunctions, sparkJSON),
+	}
 }
 
 // scalarFunctions reaches a binder through its field, because its functions use the binder in turn.
@@ -102,13 +123,17 @@ func isKind(kinds ...column.Kind) func(*column.Type) bool {
 	return func(t *column.Type) bool { return slices.Contains(kinds, t.Kind) && !t.IsVariant() }
 }
 
+var posixClass = regexp.MustCompile(`\[:[a-z]+:\]`)
+
 var epoch = literal(column.Scalar{Kind: column.TimeScalar})
 
 var parameters = map[byte]parameter{
 	'x': {"any value", func(*column.Type) bool { return true }, column.VoidType(), nil},
 	'B': {"a BOOLEAN", isBoolean, boolean, nil},
-	'i': {"an integer", isInteger, integer, nil},
+	'i': {"an integer", isInteger, integer, nil}, // a batch query casts other numbers
+	'I': {"an integer", isInteger, integer, nil},
 	'n': {"a number", isNumber, double, nil},
+	'N': {"a number", func(t *column.Type) bool { return isNumber(t) || t.IsInterval() }, double, nil},
 	's': {"a STRING", isText, text, nil},
 	'c': {"a STRING", (*column.Type).Primitive, text, nil}, // others are cast
 	'b': {"a STRING or BINARY", isKind(column.KindString, column.KindBinary), text, nil},
@@ -126,10 +151,11 @@ var parameters = map[byte]parameter{
 // argument checks a value against a letter of parameters.
 func (b *binder) argument(of string, v value, letter byte) value {
 	p := parameters[letter]
+	v = b.coerced(v, letter)
 	switch {
 	case v.t.IsVoid():
 		return cast(v, p.null)
-	case isText(v.t) && (letter == 'n' || letter == 'i') && !v.varies:
+	case isText(v.t) && isNumber(p.null) && !v.varies:
 		return b.readAs(v, p.null)
 	case isText(v.t) && (letter == 'd' || letter == 't') && !v.varies:
 		return b.readAs(v, p.null)
@@ -137,6 +163,8 @@ func (b *binder) argument(of string, v value, letter byte) value {
 		return b.cast(v, p.null, false)
 	case !p.accepts(v.t):
 		b.fail(v.at, TypeMismatch, "%s needs %s here, not a value of type %s: cast it", of, p.name, typeName(v.t))
+	case letter == 'r' && b.batch && v.isConstant(func(x column.Scalar) bool { return posixClass.MatchString(x.Str) }):
+		b.fail(v.at, InvalidConstant, `Spark reads a class such as [:alpha:] as a list of characters: write \p{Alpha}`)
 	case p.try != nil:
 		b.tryConstant(v, p.try(v))
 	}
@@ -156,7 +184,13 @@ func (b *binder) tryConstant(argument, call value) {
 
 func (b *binder) call(x *syntax.Call) value {
 	c := &call{binder: b, x: x, name: strings.ToLower(x.Name.String())}
-	f := cmp.Or(b.functions[c.name], b.declaredFunction(c.name))
+	if len(x.Args) == 3 && b.declared[c.name] == nil {
+		c.name = cmp.Or(unitVariants[c.name], c.name)
+	}
+	f := b.functions[c.name]
+	if f == nil || !f.reserved {
+		f = cmp.Or(b.declaredFunction(c.name), f)
+	}
 	switch {
 	case f == nil:
 		advice := "docs/reference/streaming-sql/functions.md lists the functions"
@@ -171,7 +205,14 @@ func (b *binder) call(x *syntax.Call) value {
 	if f.rewrite != nil && len(args) > 0 {
 		args = f.rewrite(args)
 	}
-	c.bindArguments(args, f.takes, f.keywords)
+	if !b.batch || !f.bytewise {
+		c.bindArguments(args, f.takes, f.keywords)
+		return f.bind(c)
+	}
+	c.bindArguments(args, strings.NewReplacer("s", "b", "c", "b").Replace(f.takes), f.keywords)
+	if c.args[0].t.Kind == column.KindBinary {
+		return c.bytewise(f.bind)
+	}
 	return f.bind(c)
 }
 
@@ -200,6 +241,22 @@ func (c *call) bindArguments(written []syntax.Expr, takes, keywords string) {
 		c.fail(c.x, expr.WrongArguments, "%s does not take %d arguments", c.name, len(args))
 	}
 	for i, x := range args {
-		c.args = append(c.args, c.argument(c.name, c.bind(x), letters[min(i, len(letters)-1)]))
+		letter := letters[min(i, len(letters)-1)]
+		switch x := x.(type) {
+		case *syntax.Lambda:
+			if letter == 'L' {
+				c.lambdas = append(c.lambdas, x)
+				continue
+			}
+		case *syntax.Aliased:
+			v := c.argument(c.name, c.bind(x.X), letter)
+			v.at = x
+			c.args = append(c.args, v)
+			continue
+		}
+		if letter == 'L' {
+			c.fail(x, expr.WrongArguments, "%s needs a lambda here, such as x -> x + 1", c.name)
+		}
+		c.args = append(c.args, c.argument(c.name, c.bind(x), letter))
 	}
 }

@@ -11,13 +11,16 @@ import (
 )
 
 func jsonFunctions(f functionTable) {
-	f.plain("get_json_object", "sp", text)
+	f.add("get_json_object", "ss", func(c *call) value {
+		c.tryConstant(c.args[1], apply(c.name, text, textLiteral(""), c.args[1]))
+		return apply(c.name, text, c.args...)
+	})
 	f.plain("parse_json", "s", column.VariantType())
-	f.add("to_json", "x", func(c *call) value {
+	f.add("to_json", "x?m", func(c *call) value {
 		if c.args[0].t.Primitive() {
 			c.fail(c.args[0].at, TypeMismatch, "to_json needs an ARRAY, a MAP or a STRUCT, not a value of type %s", typeName(c.args[0].t))
 		}
-		return apply(c.name, text, c.args...)
+		return apply(c.name, text, c.withOptions(1, "ignoreNullFields")...)
 	})
 	f.add("json_value", "sp", (*call).jsonValue).keywords = "RETURNING,NULL ON EMPTY,NULL ON ERROR,DEFAULT ON EMPTY,DEFAULT ON ERROR"
 	f.add("json_query", "sp", func(c *call) value { return apply(c.name, text, c.args...) }).keywords = "WITHOUT WRAPPER,NULL ON EMPTY,NULL ON ERROR"

@@ -31,9 +31,14 @@ func nestedFunctions(f functionTable) {
 		return apply(c.name, text, c.args...)
 	})
 	for names, takes := range map[string]string{"array_distinct array_compact": "a", "sort_array": "a?B", "slice": "aii"} {
-		f.add(names, takes, func(c *call) value { return apply(c.name, c.args[0].t, c.args...) })
+		f.add(names, takes, func(c *call) value {
+			if c.batch && (c.name == "array_distinct" || c.name == "sort_array") {
+				c.ordered(c.args[0])
+			}
+			return apply(c.name, c.args[0].t, c.args...)
+		})
 	}
-	f.add("array_min array_max", "a", func(c *call) value { return apply(c.name, c.args[0].t.Elem, c.args...) })
+	f.add("array_min array_max", "a", func(c *call) value { return apply(c.name, c.args[0].t.Elem, c.ordered(c.args[0])) })
 	f.add("map_keys", "m", func(c *call) value { return apply(c.name, column.ListOf(c.args[0].t.Key), c.args...) })
 	f.add("map_values", "m", func(c *call) value { return apply(c.name, column.ListOf(c.args[0].t.Elem), c.args...) })
 	f.add("map_contains_key", "mx", func(c *call) value {
@@ -71,7 +76,12 @@ func nestedFunctions(f functionTable) {
 // sought returns the second argument, which is compared with values of a type.
 func (c *call) sought(among *column.Type) value {
 	v := c.beside(c.args[1], among)
-	c.comparedAs(c.x, null(among), v)
+	if c.dialect.CommonType(among, v.t) == nil {
+		c.fail(c.x, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(among), typeName(v.t))
+	}
+	if c.name != "array_append" && c.name != "array_prepend" {
+		c.comparedAs(c.x, null(among), v)
+	}
 	return v
 }
 
@@ -113,15 +123,17 @@ func (c *call) makeMap() value {
 func (b *binder) row(at syntax.Node, fields []value) value {
 	names := make([]string, len(fields))
 	for i, f := range fields {
-		names[i] = fmt.Sprint("col", i+1)
-		if b.dialect == Flink {
-			names[i] = fmt.Sprint("EXPR$", i)
-		} else if x, ok := f.at.(*syntax.Column); ok {
-			name, _, _ := strings.Cut(x.Name[len(x.Name)-1].Name, "#") // without what tells equal names of a plan apart
-			if !column.ContainsFold(names[:i], name) {
-				names[i] = name
-			}
+		name := FieldName(f.at)
+		_, aliased := f.at.(*syntax.Aliased)
+		_, isField := f.at.(*syntax.Field)
+		switch {
+		case aliased:
+		case b.dialect == Flink:
+			name = fmt.Sprint("EXPR$", i)
+		case name == "" || isField || column.ContainsFold(names[:i], name):
+			name = fmt.Sprint("col", i+1)
 		}
+		names[i] = name
 	}
 	v := b.makeStruct(at, names, fields)
 	v.fields = fields

@@ -46,11 +46,11 @@ func numberFunctions(f functionTable) {
 		moved := cast(spark.arithmetic(c.x, "%", spark.arithmetic(c.x, "+", rest, divisor), divisor), rest.t)
 		return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})
 	})
-	f.add("floor ceil ceiling", "x?s", (*call).roundToWhole).keywords = "TO"
+	f.add("floor ceil ceiling", "x?x", (*call).roundToWhole).keywords = "TO"
 	f.add("round", "n?i", (*call).round)
 	f.add("truncate", "n?i", (*call).truncate)
-	f.add("shiftleft shiftright", "ii", func(c *call) value { return shift(c.name, c.args[0], c.args[1]) })
-	f.plain("bit_count", "i", integer)
+	f.add("shiftleft shiftright", "Ii", func(c *call) value { return shift(c.name, c.args[0], c.args[1]) })
+	f.plain("bit_count", "I", integer)
 }
 
 func (c *call) logarithm(name string, v value) value {
@@ -63,6 +63,9 @@ func (c *call) logarithm(name string, v value) value {
 // roundToWhole binds floor and ceil. Flink keeps the type of a number.
 func (c *call) roundToWhole() value {
 	name := strings.TrimSuffix(c.name, "ing")
+	if len(c.args) == 2 && isInteger(c.args[1].t) {
+		return c.roundAt(name+"_at", c.asDecimal(c.argument(c.name, c.args[0], 'n')))
+	}
 	if len(c.args) == 2 {
 		return c.roundTime(c.argument(c.name, c.args[0], 't'), c.word(1), name == "ceil")
 	}

@@ -9,14 +9,23 @@ import (
 )
 
 func textFunctions(f functionTable) {
-	f.plain("upper ucase lower lcase reverse url_encode url_decode", "s", text)
-	f.plain("left right repeat", "si", text)
+	f.plain("upper ucase lower lcase url_encode url_decode", "s", text)
+	f.add("reverse", "x", func(c *call) value {
+		if t := c.args[0].t; t.Kind == column.KindList {
+			return apply("array_reverse", t, c.args...)
+		}
+		return apply(c.name, text, c.argument(c.name, c.args[0], 's'))
+	})
+	f.plain("left", "si", text)
+	f.plain("right repeat", "si", text)
 	f.plain("translate", "sss", text)
 	f.plain("split_part split_index substring_index", "ssi", text)
 	f.plain("contains startswith endswith", "ss", boolean)
 	f.plain("instr", "ss", integer)
 	f.plain("octet_length", "b", integer)
-	f.plain("concat", "c+", text)
+	f.add("concat", "x+", func(c *call) value {
+		return c.concat(c.name, c.args, func(texts []value) value { return apply(c.name, text, texts...) })
+	})
 	f.alias("chr char", "chr", "i", text)
 	f.add("length char_length character_length", "b", func(c *call) value {
 		if !isText(c.args[0].t) {
@@ -26,7 +35,9 @@ func textFunctions(f functionTable) {
 	})
 	f.add("concat_ws", "s?x+", func(c *call) value {
 		for i, a := range c.args {
-			if a.t.Kind != column.KindList || !isText(a.t.Elem) {
+			if c.batch && a.t.Kind == column.KindList {
+				c.args[i] = c.to(a, column.ListOf(text))
+			} else if a.t.Kind != column.KindList || !isText(a.t.Elem) {
 				c.args[i] = c.argument(c.name, a, 'c')
 			}
 		}
@@ -59,17 +70,28 @@ func textFunctions(f functionTable) {
 		}
 		return apply("locate", integer, c.args...)
 	}).keywords = "IN"
+	for _, name := range strings.Fields("left lpad substring overlay reverse") {
+		f[name].bytewise = true
+	}
 	trimFunctions(f)
 	patternFunctions(f)
 
 	f.plain("md5 sha sha1 sha256 base64 to_base64", "b", text)
 	f.plain("sha2", "bi", text)
 	f.plain("crc32", "b", bigint)
-	f.plain("xxhash64", "b+", bigint)
-	f.plain("unbase64 unhex", "s", binary)
+	f.add("xxhash64", "x+", func(c *call) value { return c.hash(bigint) })
+	f.plain("unbase64", "s", binary)
+	f.add("unhex", "s", func(c *call) value {
+		if c.batch {
+			return c.as("try_to_binary", c.args...)
+		}
+		return apply(c.name, binary, c.args...)
+	})
 	f.alias("from_base64", "unbase64", "s", text)
 	f.add("hex", "x", func(c *call) value {
-		if !isInteger(c.args[0].t) {
+		if isNumber(c.args[0].t) {
+			c.args[0] = c.argument(c.name, c.args[0], 'i')
+		} else {
 			c.args[0] = c.argument(c.name, c.args[0], 'b')
 		}
 		return apply(c.name, text, c.args...)
@@ -125,6 +147,9 @@ func patternFunctions(f functionTable) {
 	f.plain("regexp_count", "sr", integer)
 	f.plain("regexp_extract_all", "sr?i", column.ListOf(text))
 	f.add("regexp_substr", "sr", func(c *call) value {
+		if c.batch {
+			return c.as("nullif", apply("regexp_extract", text, c.args[0], c.args[1], integerLiteral(0)), textLiteral(""))
+		}
 		return apply("flink_regexp_extract", text, c.args[0], c.args[1], integerLiteral(0))
 	})
 	f.add("regexp_extract", "sr?i", func(c *call) value {
@@ -136,7 +161,9 @@ func patternFunctions(f functionTable) {
 		c.tryConstant(c.args[1], apply(c.name, text, textLiteral(""), c.args[1], c.args[2]))
 		return c.byDialect(c.name, text, noMatch, false)
 	})
-	f.add("regexp_replace", "srs", func(c *call) value { return c.byDialect(c.name, text, replacement, c.args[2].isConstant(lacks(`$\`))) })
+	f.add("regexp_replace", "srs?i", func(c *call) value {
+		return c.byDialect(c.name, text, replacement, len(c.args) == 4 || c.args[2].isConstant(lacks(`$\`)))
+	})
 	f.add("split", "ss?i", func(c *call) value {
 		if len(c.args) == 2 && c.asFlink(c.x, splitting) {
 			return apply("flink_split", column.ListOf(text), c.args...)

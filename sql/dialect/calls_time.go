@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -13,14 +14,26 @@ import (
 var timeParts = map[string]string{
 	"year": "year", "quarter": "quarter", "month": "month", "week": "weekofyear", "day": "day", "dow": "dayofweek",
 	"dayofweek": "dayofweek", "doy": "dayofyear", "hour": "hour", "minute": "minute", "second": "second", "epoch": "unix_seconds",
+	"yearofweek": "yearofweek", "dayofweek_iso": "weekday",
 }
 
 func timeFunctions(f functionTable) {
 	for name, of := range map[string]string{"current_timestamp now localtimestamp current_row_timestamp": "current_timestamp", "proctime": "proctime"} {
-		f.add(name, "", func(*call) value { return changing(apply(of, timestamp)).withDigits(3) })
+		f.add(name, "", func(c *call) value {
+			if c.batch && c.name == "localtimestamp" {
+				return changing(apply(of, timestampNTZ))
+			}
+			return changing(apply(of, timestamp)).withDigits(3)
+		})
 	}
 	f.add("current_date", "", func(c *call) value { return changing(apply(c.name, date)) })
-	f.add("year quarter month weekofyear day dayofmonth dayofweek dayofyear weekday hour minute second", "t", func(c *call) value {
+	f.add("year quarter month weekofyear day dayofmonth dayofweek dayofyear weekday", "x", func(c *call) value {
+		if c.batch {
+			return c.timePart(c.name, c.argument(c.name, c.args[0], 'd'))
+		}
+		return c.timePart(c.name, c.argument(c.name, c.args[0], 't'))
+	})
+	f.add("hour minute second", "t", func(c *call) value {
 		return c.timePart(c.name, c.args[0])
 	})
 	f.add("week", "t", func(c *call) value { return c.timePart("weekofyear", c.args[0]) })
@@ -28,17 +41,28 @@ func timeFunctions(f functionTable) {
 	f.add("timestampadd", "sit", (*call).timestampAdd)
 	f.add("timestampdiff", "stt", (*call).timestampDiff)
 	f.add("date_trunc", "st", func(c *call) value {
+		unit, _ := c.args[0].constant()
+		if u := timeUnits[strings.ToLower(unit.Str)]; u.micros > 0 && u.micros < column.MicrosPerSecond {
+			return apply("truncate_time", timestamp, c.args[1], integerLiteral(u.micros))
+		}
 		c.tryConstant(c.args[0], apply(c.name, timestamp, c.args[0], epoch))
 		return apply(c.name, timestamp, c.args...)
 	})
 	f.plain("trunc", "ds", date)
-	f.plain("date_add date_sub add_months", "di", date)
+	f.plain("date_add date_sub", "dI", date)
+	f.plain("add_months", "di", date)
 	f.plain("datediff date_diff", "dd", integer)
 	f.plain("last_day", "d", date)
 	f.plain("make_date", "iii", date)
 	f.plain("unix_date", "d", integer)
 	f.plain("unix_seconds unix_millis unix_micros", "t", bigint)
-	f.plain("timestamp_seconds timestamp_millis timestamp_micros", "i", timestamp)
+	f.plain("timestamp_millis timestamp_micros", "I", timestamp)
+	f.add("timestamp_seconds", "x", func(c *call) value {
+		if isNumber(c.args[0].t) {
+			return c.to(c.args[0], timestamp)
+		}
+		return apply(c.name, timestamp, c.argument(c.name, c.args[0], 'I'))
+	})
 	f.plain("from_utc_timestamp to_utc_timestamp", "tz", timestamp)
 	f.add("convert_timezone", "zx?x", func(c *call) value {
 		if len(c.args) == 2 {
@@ -57,11 +81,19 @@ func timeFunctions(f functionTable) {
 	})
 	f.plain("convert_tz", "szz", text)
 	f["convert_tz"].rewrite = withoutFraction
-	f.add("to_date date", "x?f", func(c *call) value { return cast(c.readTime(), date) })
+	f.add("to_date date", "x?f", func(c *call) value {
+		if c.batch && len(c.args) == 1 {
+			return c.to(c.args[0], date)
+		}
+		return cast(c.readTime(), date)
+	})
 	f.add("to_timestamp", "x?f", (*call).readTime)
 	f.add("to_timestamp_ltz", "x?x", (*call).toTimestampLTZ)
 	f.add("unix_timestamp", "?xf", func(c *call) value {
 		c.orElse(0, changing(apply("current_timestamp", timestamp)))
+		if c.batch {
+			c.orElse(1, textLiteral("yyyy-MM-dd HH:mm:ss"))
+		}
 		return apply(c.name, bigint, c.readTime())
 	})
 }
@@ -91,7 +123,10 @@ func (b *binder) timePart(function string, v value) value {
 }
 
 func (b *binder) extract(at syntax.Node, part string, v value) value {
-	function := timeParts[strings.TrimSuffix(strings.ToLower(part), "s")]
+	if v.t.IsInterval() {
+		return b.intervalPart(at, partName(part), v)
+	}
+	function := timeParts[partName(part)]
 	if function == "" {
 		b.fail(at, expr.Unsupported, "%s is not a part of a time: use YEAR, QUARTER, MONTH, WEEK, DAY, DOW, DOY, HOUR, MINUTE, SECOND or EPOCH", part)
 	}
@@ -99,6 +134,9 @@ func (b *binder) extract(at syntax.Node, part string, v value) value {
 	if function == "second" && !b.asFlink(at, secondPart) {
 		micros := operation("-", bigint, apply("unix_micros", bigint, v), apply("unix_micros", bigint, apply("date_trunc", timestamp, textLiteral("minute"), v)))
 		return operation("/", nil, micros, integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(8, 6))
+	}
+	if function == "weekday" {
+		return b.arithmetic(at, "+", b.timePart(function, v), integerLiteral(1))
 	}
 	return b.timePart(function, v)
 }
@@ -205,17 +243,24 @@ func (c *call) readTime() value {
 	switch {
 	case isText(v.t) && toTimestamp && (c.dialect == Flink || differs && c.asFlink(c.x, isoTime)):
 		return apply("truncate_time", timestamp, apply("flink_to_timestamp", timestamp, c.args...), integerLiteral(1000)).withDigits(3)
-	case isText(v.t) && len(c.args) == 2:
-		return apply("to_timestamp", timestamp, c.args...)
-	case isInteger(v.t) && toTimestamp:
-		return apply("timestamp_seconds", timestamp, v)
+	case len(c.args) == 2 && (isText(v.t) || c.batch && isNumber(v.t)):
+		return c.parseTime("to_timestamp", timestamp)
+	case isNumber(v.t) && toTimestamp:
+		return c.to(v, timestamp)
 	}
 	return cast(c.argument(c.name, v, 't'), timestamp)
 }
 
+func (c *call) parseTime(function string, t *column.Type) value {
+	if pattern, ok := c.args[1].constant(); ok {
+		c.check(c.x, InvalidConstant, functions.CheckParsePattern(pattern.Str))
+	}
+	return apply(function, t, c.to(c.args[0], text), c.args[1])
+}
+
 func (c *call) toTimestampLTZ() value {
 	v := c.args[0]
-	if !isNumber(v.t) {
+	if !isNumber(v.t) || c.batch && len(c.args) == 1 {
 		if len(c.args) == 2 {
 			c.args[1] = c.argument(c.name, c.args[1], 'f')
 		}

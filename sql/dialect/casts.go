@@ -12,6 +12,9 @@ import (
 
 func (b *binder) explicitCast(x *syntax.Cast) value {
 	t, err := b.dialect.Type(x.Type)
+	if interval := intervalType(x.Type.Name); interval != nil {
+		t, err = interval, nil
+	}
 	b.check(x.Type, expr.UnknownType, err)
 	v := b.bind(x.X)
 	v.at = x
@@ -59,6 +62,8 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 	switch from := v.t; {
 	case from.Equal(t), from.IsVoid(), from.IsVariant(), t.IsVariant():
 		return plain(v)
+	case b.batch && castDiffers(from, t) && sparkCasts(from, t):
+		return sparkCast(v, t, try)
 	case !from.Primitive() || !t.Primitive():
 		if common := b.dialect.CommonType(t, from); castsNested(from, t) && (!try || common != nil && common.Equal(t)) {
 			return apply("cast_nested", t, v)
@@ -78,6 +83,9 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 		return apply("timestamp_seconds", t, v)
 	case isTimestamp(from) && isNumber(t):
 		return plain(operation("/", nil, apply("unix_micros", bigint, v), integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(20, 6)))
+	}
+	if b.dialect == Spark && sparkCasts(v.t, t) {
+		return sparkCast(v, t, try)
 	}
 	b.fail(v.at, TypeMismatch, "there is no cast from %s to %s", typeName(v.t), typeName(t))
 	return v

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -10,7 +11,7 @@ import (
 
 // comparedAs returns the common type of two values, and refuses those that cannot be compared.
 func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
-	t := b.dialect.CommonType(left.t, right.t)
+	t := b.commonType(left.t, right.t)
 	switch {
 	case t == nil:
 		b.fail(at, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(left.t), typeName(right.t))
@@ -20,9 +21,12 @@ func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
 	return t
 }
 
-// beside returns a constant string as a value of the type that it is compared with, and any other value as it is.
+// beside returns a constant string as a value of the type that it is compared with, and any other value as it is. A
+// batch query casts every string.
 func (b *binder) beside(v value, other *column.Type) value {
 	switch {
+	case b.batch && isText(v.t) && promoted(other) != nil:
+		return b.cast(v, promoted(other), false)
 	case !isText(v.t) || v.varies || isText(other) || other.IsVoid():
 		return v
 	case isInteger(other):
@@ -37,6 +41,9 @@ func (b *binder) beside(v value, other *column.Type) value {
 func (b *binder) compare(at syntax.Node, op string, left, right value) value {
 	left, right = b.beside(left, right.t), b.beside(right, left.t)
 	t := b.comparedAs(at, left, right)
+	if b.batch && isDecimal(t) && t.Scale < max(left.t.Scale, right.t.Scale) && (isDecimal(left.t) || left.varies) && (isDecimal(right.t) || right.varies) {
+		left, right = cast(left, t), cast(right, t) // beyond 38 digits, Spark rounds
+	}
 	if t.Primitive() {
 		return condition(op, left, right)
 	}
@@ -62,9 +69,13 @@ func (b *binder) oneOf(x *syntax.In) value {
 	if len(x.List) > 1 {
 		b.repeatable(v)
 	}
-	found := b.compare(x.List[0], "=", v, b.bind(x.List[0]))
-	for _, item := range x.List[1:] {
-		found = condition("or", found, b.compare(item, "=", v, b.bind(item)))
+	all := append([]value{v}, b.all(x.List...)...)
+	if b.batch && slices.ContainsFunc(all, func(v value) bool { return isText(v.t) || isFloating(v.t) }) {
+		all, _ = b.unify("IN", all...)
+	}
+	found := b.compare(x.List[0], "=", all[0], all[1])
+	for i, item := range x.List[1:] {
+		found = condition("or", found, b.compare(item, "=", all[0], all[i+2]))
 	}
 	return found
 }
@@ -90,7 +101,24 @@ func (b *binder) is(x *syntax.Is) value {
 }
 
 func (b *binder) like(x *syntax.Like) value {
-	v, pattern := b.argument(x.Op, b.bind(x.X), 's'), b.argument(x.Op, b.bind(x.Pattern), 's')
+	v, patterns, op := b.argument(x.Op, b.bind(x.X), 's'), []syntax.Expr{x.Pattern}, ""
+	if q, ok := x.Pattern.(*syntax.Quantified); ok {
+		v, patterns[0], op = b.repeatable(v), q.X, map[string]string{"ANY": "or", "ALL": "and"}[q.Quantifier]
+		if row, ok := q.X.(*syntax.Row); ok {
+			patterns = row.Items
+		}
+	}
+	test := func(pattern syntax.Expr) value {
+		return negateIf(x.Not, b.matches(x, v, b.argument(x.Op, b.bind(pattern), 's')))
+	}
+	result := test(patterns[0])
+	for _, pattern := range patterns[1:] {
+		result = condition(op, result, test(pattern))
+	}
+	return result
+}
+
+func (b *binder) matches(x *syntax.Like, v, pattern value) value {
 	escape := textLiteral("")
 	if x.Escape != nil {
 		escape = b.argument("ESCAPE", b.bind(x.Escape), 's')
@@ -176,6 +204,9 @@ func conditionalFunctions(f functionTable) {
 	})
 	f.add("greatest least", "xx+", func(c *call) value {
 		args, t := c.unify(c.name, c.args...)
+		if !t.Primitive() && t.Ordered() && c.dialect == Spark {
+			return c.as(map[string]string{"greatest": "array_max", "least": "array_min"}[c.name], c.as("array", args...))
+		}
 		if !t.Primitive() {
 			c.fail(c.x, expr.Unsupported, "%s does not take values of type %s", c.name, typeName(t))
 		}

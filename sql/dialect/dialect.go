@@ -1,4 +1,4 @@
-// Package dialect gives the expressions of SQL jobs their meaning: that of Spark 4 in ANSI mode, or that of Flink 2.
+// Package dialect gives the expressions of SQL jobs and batch queries the meaning of Spark 4 in ANSI mode or of Flink 2.
 //
 // It gets syntax trees whose names are resolved to the columns of a schema, checks their types, and returns expressions
 // of package expr that call functions.SQL. Casts and result types are explicit in those, so nothing after the binder
@@ -37,12 +37,17 @@ func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
 }
 
 // Convert returns CAST(e AS t) for an expression of the type from. Fields of structs match by position.
-func (d Dialect) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (converted *expr.Expr, err error) {
+func (d Dialect) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (*expr.Expr, error) {
+	return Scope{Dialect: d}.Convert(at, e, from, t)
+}
+
+// Convert is Dialect.Convert with the casts of the scope.
+func (s Scope) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (converted *expr.Expr, err error) {
 	defer catch(&err)
-	if d == Either {
-		d = Spark
+	if s.Dialect == Either {
+		s.Dialect = Spark
 	}
-	return rel.Formatted((&binder{dialect: d}).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
+	return rel.Formatted(s.binder(new(column.Schema)).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
 }
 
 // catch ends the panic by which the binder stops at a mistake.

@@ -23,11 +23,11 @@ func TestMistakes(t *testing.T) {
 		{Spark, TypeMismatch, []string{
 			"§s = i", "§b < 1", "§dt = l", "§m = m", "§a = i", "i IN (1, §s)", "§s + 1", "1 + §b", "§ts + ts", "§ts * 2", "§ts - 1",
 			"CASE WHEN b THEN i ELSE §s END", "CASE WHEN §i THEN 1 END", "coalesce(dt, §1)", "NOT §i", "b AND §s", "upper(§i)",
-			"§i LIKE 'a'", "a[§s]", "§m[1]", "§CAST(dt AS INT)", "§CAST(a AS STRING)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
+			"§i LIKE 'a'", "a[§s]", "§m[1]", "§CAST(dt AS INT)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
 			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§s)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)", "§collect_list(m)",
 		}},
 		{Spark, InvalidConstant, []string{
-			"i = §'seven'", "dt < §'soon'", "regexp_like(s, §'(?<=a)')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'qq')",
+			"i = §'seven'", "dt < §'soon'", "regexp_like(s, §'(a')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'bb')",
 			"json_value(js, §'$..a')", "from_utc_timestamp(ts, §'Mars')", "s LIKE §'a!b' ESCAPE '!'", "date_trunc(§'eon', ts)",
 		}},
 		{Spark, expr.UnknownFunction, []string{"1 + §uper(s)", "1 + §sum(i)"}},

@@ -19,7 +19,7 @@ const (
 
 var parameterNames = map[rune]string{
 	'x': "value", 'B': "boolean", 'i': "integer", 'n': "number", 's': "string", 'c': "value", 'b': "string", 'd': "date", 't': "time",
-	'a': "array", 'm': "map", 'l': "array or map", 'r': "regexp", 'f': "format", 'z': "zone", 'p': "path",
+	'a': "array", 'm': "map", 'l': "array or map", 'r': "regexp", 'f': "format", 'z': "zone", 'p': "path", 'I': "integer", 'N': "number", 'L': "lambda",
 }
 
 // signatures returns a table of the functions, with one row for those that take the same arguments.

@@ -16,6 +16,10 @@ type Scope struct {
 	Dialect
 	// Functions has each external function under its name and under its ID, by which the expressions call it.
 	Functions expr.Functions
+	// Batch is for a query that runs once. In Spark's dialect it gets all implicit casts and the aggregate functions of
+	// BatchAggregateType. A job is checked more strictly, and what it binds an expression to must not change, because
+	// that identifies its state.
+	Batch bool
 }
 
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
@@ -25,7 +29,7 @@ func (s Scope) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) 
 }
 
 func (s Scope) binder(in *column.Schema) *binder {
-	return &binder{s.Dialect, in, scalarFunctions, s.Functions}
+	return &binder{dialect: s.Dialect, in: in, functions: scalarFunctions, declared: s.Functions, batch: s.Batch && s.Dialect == Spark}
 }
 
 // declaredFunction returns the function that a user has declared under a name, or nil.
@@ -57,8 +61,8 @@ var otherBuiltins = strings.Fields(`if nvl2 isnull isnotnull cast try_cast extra
 	row_number rank dense_rank percent_rank cume_dist ntile lag lead nth_value first_value last_value prev next
 	tumble hop cumulate session window session_window descriptor explode posexplode unnest proctime current_watermark`)
 
-// IsBuiltin reports whether SQL jobs or flows have a function of a name.
+// IsBuiltin reports whether SQL jobs or flows have a function of a name that users cannot take for their own.
 func IsBuiltin(name string) bool {
 	name = strings.ToLower(name)
-	return scalarFunctions[name] != nil || aggregateFunctions[name].bind != nil || functions.All[name] != nil || slices.Contains(otherBuiltins, name)
+	return scalarFunctions[name] != nil && scalarFunctions[name].reserved || aggregateFunctions[name].reserved || functions.All[name] != nil || slices.Contains(otherBuiltins, name)
 }

@@ -93,12 +93,18 @@ func (d Dialect) CommonType(a, b *column.Type) *column.Type {
 		return timestampNTZ
 	case a.IsInterval() && b.IsInterval():
 		return expr.CommonType(a, b)
-	case a.Primitive() || a.Kind != b.Kind || a.IsVariant() || b.IsVariant() || len(a.Fields) != len(b.Fields):
+	}
+	return commonNested(a, b, d.CommonType)
+}
+
+// commonNested returns the array, map or struct whose parts have the common types of those of two others, or nil.
+func commonNested(a, b *column.Type, common func(a, b *column.Type) *column.Type) *column.Type {
+	if a.Primitive() || a.Kind != b.Kind || a.IsVariant() || b.IsVariant() || len(a.Fields) != len(b.Fields) {
 		return nil
 	}
 	parts, others := partsOf(a), partsOf(b)
 	for i := range parts {
-		parts[i] = d.CommonType(parts[i], others[i])
+		parts[i] = common(parts[i], others[i])
 		if parts[i] == nil {
 			return nil
 		}
@@ -149,11 +155,11 @@ func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
 func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
 	t, literals := column.VoidType(), false
 	for _, v := range values {
-		if isText(v.t) && !v.varies {
+		if isText(v.t) && !v.varies && !b.batch {
 			literals = true
 			continue
 		}
-		common := b.dialect.CommonType(t, v.t)
+		common := b.commonType(t, v.t)
 		if common == nil {
 			b.fail(v.at, TypeMismatch, "%s cannot combine %s and %s: cast one of them", what, typeName(t), typeName(v.t))
 		}
@@ -164,7 +170,7 @@ func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
 	}
 	unified := make([]value, len(values))
 	for i, v := range values {
-		if isText(v.t) && !isText(t) {
+		if isText(v.t) && !isText(t) && !b.batch {
 			v = b.readAs(v, t)
 		}
 		unified[i] = b.cast(v, t, false)

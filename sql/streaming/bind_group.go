@@ -37,7 +37,7 @@ func isGrouping(x *syntax.Call) bool {
 }
 
 func (b *binder) isAggregate(x *syntax.Call) bool {
-	return x.Over == nil && (b.dialect.IsAggregate(x.Name) || isGrouping(x))
+	return x.Over == nil && (b.bound().IsAggregate(x.Name) || isGrouping(x))
 }
 
 func (s *block) isGrouped() bool {
@@ -124,6 +124,9 @@ func (s *block) groupingSets(g *groups, x syntax.Expr) (sets [][]int) {
 	case *syntax.Row:
 		return s.crossSets(g, x.Items)
 	case *syntax.GroupingSets:
+		if x.Keys != nil {
+			s.refuse(x, "keys before GROUPING SETS are not supported: list them only in the sets")
+		}
 		for _, set := range x.Sets {
 			sets = s.limitSets(x, append(sets, s.groupingSets(g, set)...))
 		}

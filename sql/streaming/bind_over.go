@@ -119,7 +119,7 @@ func (s *block) windowFunction(x *syntax.Call, w syntax.Window) ([]rel.OverCall,
 	if _, own := windowArguments[name]; own {
 		return []rel.OverCall{s.positional(x, name, frame)}, nil
 	}
-	if !s.dialect.IsAggregate(x.Name) {
+	if !s.bound().IsAggregate(x.Name) {
 		s.refuse(x, "there is no window function %s", x.Name)
 	}
 	a := s.aggregation(listedIn(w.OrderBy, x))

@@ -1,0 +1,161 @@
+package dialect
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// A variable is what a parameter of an enclosing lambda stands for.
+type variable struct {
+	name string
+	value
+}
+
+func (b *binder) variable(x *syntax.Variable) value {
+	for _, v := range slices.Backward(b.variables) {
+		if strings.EqualFold(v.name, x.Name[0].Name) {
+			for _, field := range x.Name[1:] {
+				v.value = b.field(x, v.value, field.Name)
+			}
+			return v.value
+		}
+	}
+	return b.unsupported(x)
+}
+
+// lambda makes a lambda with parameters of some types. Its own type is that of its body. Parameters are named by their
+// depth, so that lambdas which differ only in names are equal.
+func (b *binder) lambda(types []*column.Type, body func(parameters []value) value) value {
+	names, parameters := make([]string, len(types)), make([]value, len(types))
+	for i, t := range types {
+		names[i] = fmt.Sprint(b.parameters + i + 1)
+		parameters[i] = value{e: expr.Variable(names[i], t), t: t, size: 1, varies: true}
+	}
+	b.parameters += len(types)
+	v := body(parameters)
+	b.parameters -= len(types)
+	return made(expr.Lambda(names, v.e), nil, []value{v}).as(v.t)
+}
+
+// with calls "with" or "try_with", which compute each operand once, and then an operation on the results.
+func (b *binder) with(function string, operands []value, operation func(operands []value) value) value {
+	var types []*column.Type
+	for _, v := range operands {
+		types = append(types, v.t)
+	}
+	l := b.lambda(types, func(parameters []value) value {
+		for i, v := range operands {
+			if parameters[i].at = v.at; v.e.Op == "lit" && (i > 0 || !isText(v.t)) { // a literal may decide the type
+				parameters[i] = v
+			}
+		}
+		return operation(parameters)
+	})
+	return apply(function, l.t, append(slices.Clip(operands), l)...)
+}
+
+// orNull is null in the rows for which an operation fails. An operand that fails is still an error.
+func (b *binder) orNull(operation func(operands []value) value, operands ...value) value {
+	return b.with("try_with", operands, operation)
+}
+
+// body binds the body of the k-th lambda of a call, which must name at least some of the values.
+func (c *call) body(k, least int, values ...value) value {
+	x, outer := c.lambdas[k], c.variables
+	if len(x.Params) < least || len(x.Params) > len(values) {
+		c.fail(x, expr.WrongArguments, "this lambda of %s takes %d parameters, not %d", c.name, len(values), len(x.Params))
+	}
+	for i, p := range x.Params {
+		c.variables = append(slices.Clip(c.variables), variable{p.Name, values[i]})
+	}
+	v := c.bind(x.Body)
+	c.variables = outer
+	if v.random {
+		c.fail(x, expr.Unsupported, "a lambda cannot draw random values: explode the array")
+	}
+	return v
+}
+
+// overElements binds a lambda of each element and its index, or of each key and its value.
+func (c *call) overElements(result byte) value {
+	t := c.args[0].t
+	return c.lambda(append(partsOf(t), integer)[:2], func(p []value) value {
+		return c.argument(c.name, c.body(0, len(partsOf(t)), p...), result)
+	})
+}
+
+// each returns the array of what an operation makes of each element.
+func (b *binder) each(array value, operation func(element value) value) value {
+	l := b.lambda(partsOf(array.t), func(p []value) value { return operation(p[0]) })
+	return apply("transform", column.ListOf(l.t), array, l)
+}
+
+func higherOrderFunctions(f functionTable) {
+	f.add("transform", "aL", func(c *call) value {
+		l := c.overElements('x')
+		return apply(c.name, column.ListOf(l.t), c.args[0], l)
+	})
+	f.add("transform_keys", "mL", func(c *call) value {
+		l := c.overElements('x')
+		return apply(c.name, c.mapType(l.t, c.args[0].t.Elem), c.args[0], l)
+	})
+	f.add("transform_values", "mL", func(c *call) value {
+		l := c.overElements('x')
+		return apply(c.name, column.MapOf(c.args[0].t.Key, l.t), c.args[0], l)
+	})
+	for name, takes := range map[string]string{"filter": "aL", "map_filter": "mL"} {
+		f.add(name, takes, func(c *call) value { return apply("filter", c.args[0].t, c.args[0], c.overElements('B')) })
+	}
+	f.add("exists forall", "aL", func(c *call) value {
+		results := c.each(c.args[0], func(element value) value { return c.argument(c.name, c.body(0, 1, element), 'B') })
+		return negateIf(c.name == "forall", apply("array_contains", boolean, results, literal(column.BoolOf(c.name == "exists"))))
+	})
+	f.add("aggregate reduce", "axL?L", (*call).reduce)
+	f.add("zip_with", "aaL", func(c *call) value {
+		return c.each(c.zip([]string{"a", "b"}), func(pair value) value { return c.body(0, 2, c.field(c.x, pair, "a"), c.field(c.x, pair, "b")) })
+	})
+	f.add("map_zip_with", "mmL", func(c *call) value {
+		return c.with("with", c.args, func(m []value) value {
+			both, t := c.unify(c.name, mapKeys(m[0]), mapKeys(m[1]))
+			keys := apply("array_union", t, both...)
+			values := c.each(keys, func(key value) value { return c.body(0, 3, key, c.valueAt(c.x, m[0], key), c.valueAt(c.x, m[1], key)) })
+			return apply("map_from_arrays", c.mapType(t.Elem, values.t.Elem), keys, values)
+		})
+	})
+	f.add("array_sort", "a?L", func(c *call) value {
+		t := c.args[0].t
+		if c.lambdas == nil {
+			return apply(c.name, t, c.ordered(c.args[0]))
+		}
+		return apply("array_sort_by", t, c.args[0], c.lambda([]*column.Type{t.Elem, t.Elem}, func(p []value) value {
+			return c.exactly(c.body(0, 2, p...), integer)
+		}))
+	})
+}
+
+// exactly refuses the result of a lambda unless it has a type, apart from the names of fields.
+func (c *call) exactly(v value, t *column.Type) value {
+	var alike func(a, b *column.Type) bool
+	alike = func(a, b *column.Type) bool {
+		return a.Equal(b) || !a.Primitive() && a.Kind == b.Kind && slices.EqualFunc(partsOf(a), partsOf(b), alike)
+	}
+	if !alike(v.t, t) {
+		c.fail(v.at, TypeMismatch, "the lambda of %s must return a value of type %s, not %s: cast it", c.name, typeName(t), typeName(v.t))
+	}
+	return c.cast(v, t, false)
+}
+
+func (c *call) reduce() value {
+	array, start := c.repeatable(c.args[0]), c.args[1]
+	merge := c.lambda([]*column.Type{start.t, array.t.Elem}, func(p []value) value { return c.exactly(c.body(0, 2, p...), start.t) })
+	v := apply("aggregate", start.t, array, start, merge)
+	if len(c.lambdas) == 2 {
+		v = c.with("with", []value{v}, func(p []value) value { return c.body(1, 1, p...) })
+	}
+	return nullWhere(isNull(array), v)
+}
