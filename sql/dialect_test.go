@@ -159,7 +159,7 @@ func (d *differential) check(text string, meaning dialect.Dialect) bool {
 	if err != nil {
 		return false
 	}
-	e, err := meaning.Expr(x, d.rows.Schema)
+	e, err := dialect.Scope{Dialect: meaning, Batch: true}.Expr(x, d.rows.Schema)
 	if err != nil || e.Volatile() {
 		return false
 	}

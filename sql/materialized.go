@@ -48,7 +48,7 @@ func (d *definition) dropsBadRows() bool { return d.Plan.Errors.Action != rel.Fa
 
 // print prints a query over the names of the script. table returns what the script does not define as a temporary view.
 func (d *definition) print(q *syntax.Query, replay ducksql.Replay, table func(syntax.Table) (*ducksql.Table, error)) (*ducksql.Query, error) {
-	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.functions, Replay: replay, Table: func(x syntax.Table) (*ducksql.Table, error) {
+	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.functions, Replay: replay, AsJob: true, Table: func(x syntax.Table) (*ducksql.Table, error) {
 		for _, v := range slices.Backward(d.TemporaryViews) {
 			if names(x, v.View.String()) {
 				return &ducksql.Table{View: v.Query, Names: v.Columns}, nil

@@ -41,6 +41,12 @@ func (p *printer) table(t syntax.Table, outer *scope) relation {
 		return p.attach(left, p.as(t, p.scope(left, outer).generate(t.Call, len(t.Alias.Columns), false), t.Alias, nil), t.Outer || keepsEmpty(t.Call))
 	case *syntax.TableFunc:
 		return p.as(t, p.tableFunction(t, outer), t.Alias, nil)
+	case *syntax.Pivot:
+		return p.as(t, p.pivot(t, outer), t.Alias, nil)
+	case *syntax.Unpivot:
+		return p.as(t, p.unpivot(t, outer), t.Alias, nil)
+	case *syntax.Sample:
+		return p.sample(t, outer)
 	case *syntax.Watermarked:
 		return p.watermarked(t, outer)
 	case *syntax.MatchRecognize:

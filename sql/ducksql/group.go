@@ -1,6 +1,7 @@
 package ducksql
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -35,7 +36,7 @@ func isGrouping(x *syntax.Call) bool { return nameOf(x) == "grouping" || nameOf(
 
 func (p *printer) isAggregate(n syntax.Node) bool {
 	x, ok := n.(*syntax.Call)
-	return ok && x.Over == nil && (isGrouping(x) || p.Dialect.IsAggregate(x.Name))
+	return ok && x.Over == nil && (isGrouping(x) || p.bound().IsAggregate(x.Name))
 }
 
 func (s *scope) isGrouped() bool {
@@ -110,6 +111,9 @@ func (g *groups) element(x syntax.Expr) string {
 	case *syntax.Row:
 		return list("(", x.Items)
 	case *syntax.GroupingSets:
+		for _, key := range x.Keys { // for their order in grouping_id
+			g.element(key)
+		}
 		return list("GROUPING SETS (", x.Sets)
 	case *syntax.Call:
 		if name := nameOf(x); name == "rollup" || name == "cube" {
@@ -241,12 +245,16 @@ func (g *groups) groupingBits(x *syntax.Call) value {
 			keys = append(keys, k.before)
 		}
 	}
-	return g.output(value{text: castText("GROUPING("+joinValues(keys, ", ")+")", long), typ: long})
+	t := long
+	if g.below.isSparkBatch() && nameOf(x) == "grouping" {
+		t = column.Of(column.KindByte)
+	}
+	return g.output(value{text: castText("GROUPING("+joinValues(keys, ", ")+")", t), typ: t})
 }
 
 // aggregation lets the dialect split a call into those of basic aggregate functions.
 func (s *scope) aggregation(x *syntax.Call) (*inputs, dialect.Aggregation) {
-	in, call := s.inputs(), *x
+	in, call := s.inputs(), *cmp.Or(s.spelledOut(x), x)
 	call.Over = nil
 	a, err := s.bound().Aggregate(s.resolve(in, &call, &call).(*syntax.Call), &in.schema)
 	s.must(x, err)
@@ -265,8 +273,7 @@ func (s *scope) combine(x *syntax.Call, a dialect.Aggregation, results []value) 
 
 // aggregateCall prints a basic aggregate function. over follows each call.
 func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c rel.Call, over string) value {
-	f, err := c.Bind(&rel.Node{Schema: &in.schema})
-	s.must(at, err)
+	var conditions []string
 	argument := value{text: "*"}
 	if c.Argument != nil {
 		argument = s.finish(at, in, c.Argument)
@@ -276,14 +283,23 @@ func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c rel.Call, over stri
 		if argument.has(fails | overflows) { // DuckDB computes it for all rows
 			argument.text = "CASE WHEN " + condition + " THEN " + argument.text + " END"
 		}
-		over = " FILTER (WHERE " + condition + ")" + over
+		conditions = append(conditions, condition)
 	}
+	if t := dialect.BatchAggregateType(c.Function, argument.typ); t != nil {
+		return value{text: castText(s.batchAggregate(at, c, argument, conditions, over), t), typ: t}
+	}
+	over = filterText(conditions) + over
+	f, err := c.Bind(&rel.Node{Schema: &in.schema})
+	s.must(at, err)
 	call := func(name string, t *column.Type) value {
 		distinct := ""
 		if c.Distinct {
 			distinct = "DISTINCT "
 		}
 		return value{text: castText(fmt.Sprintf("%s(%s%s)%s", name, distinct, argument.text, over), t), typ: t}
+	}
+	if (c.Function == "min" || c.Function == "max") && !argument.typ.Primitive() {
+		return value{text: "arg_" + c.Function + "(" + argument.text + ", " + s.sortable(at, argument).text + ")" + over, typ: f.Type}
 	}
 	switch c.Function {
 	case "count", "sum", "min", "max", "var_pop", "var_samp", "stddev_pop", "stddev_samp":
@@ -300,4 +316,31 @@ func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c rel.Call, over stri
 	}
 	c.Distinct = false // the fold does that, and keeps the order
 	return s.folded(f, call("list", column.ListOf(argument.typ)))
+}
+
+func filterText(conditions []string) string {
+	if conditions == nil {
+		return ""
+	}
+	return clause(" FILTER (WHERE ", conditions, " AND ") + ")"
+}
+
+// batchAggregate prints one of the functions of dialect.BatchAggregateType.
+func (s *scope) batchAggregate(at *syntax.Call, c rel.Call, v value, conditions []string, over string) string {
+	tail, argument := filterText(append(conditions, v.text+" IS NOT NULL"))+over, v.text
+	if c.Distinct {
+		argument = "DISTINCT " + s.comparable(at, v).text
+	}
+	switch c.Function {
+	case "values":
+		return "COALESCE(list(" + argument + ")" + tail + ", [])"
+	case "sorted_values":
+		return "COALESCE(list_sort(list(" + argument + ")" + tail + "), [])"
+	case "at_min", "at_max":
+		v.text = "arg_" + c.Function[len("at_"):] + "(" + v.text + ", " + s.sortable(at, field(v, 0)).text + ")" + tail
+		return field(v, 1).text
+	case "covariance":
+		return "covar_pop(" + field(v, 0).text + ", " + field(v, 1).text + ")" + tail
+	}
+	return cmp.Or(map[string]string{"earliest": "first", "latest": "last"}[c.Function], c.Function) + "(" + argument + ")" + tail
 }

@@ -25,7 +25,7 @@ func (n native) print() (value, bool) {
 	if n.e.Op == "and" || n.e.Op == "or" {
 		operands = rel.Operands(n.e.Op, n.e)
 	}
-	dynamic := func(e *expr.Expr) bool { return e.Type() == nil || e.Type().IsVariant() }
+	dynamic := func(e *expr.Expr) bool { return e.Type() == nil || e.Type().IsVariant() || e.Op == "lambda" }
 	if len(operands) == 0 || dynamic(n.e) || slices.ContainsFunc(operands, dynamic) {
 		return value{}, false
 	}
@@ -51,6 +51,8 @@ func (n native) print() (value, bool) {
 		return convert(args[0], n.e.Type())
 	case "case":
 		return n.branches(args)
+	case "index", "fn:named_struct", "fn:make_array", "fn:size":
+		return n.nested(args)
 	default:
 		return n.function(args)
 	}
@@ -197,9 +199,28 @@ func (n native) branches(args []value) (value, bool) {
 	return derived("CASE"+b.String()+" END", n.e.Type(), args...), true
 }
 
+// nested prints the operations that make or read arrays and structs without comparing their parts.
+func (n native) nested(args []value) (value, bool) {
+	switch op, t, first := n.e.Op, n.e.Type(), args[0]; {
+	case op == "fn:make_array":
+		return listOf(args, t), true
+	case op == "fn:named_struct":
+		var fields []value
+		for pair := range slices.Chunk(args, 2) {
+			fields = append(fields, pair[1])
+		}
+		return structOf(fields, t), true
+	case op == "fn:size" && first.typ.Kind == column.KindList:
+		return derived(castText("len("+first.text+")", t), t, first), true
+	case op == "index" && first.typ.Kind == column.KindStruct:
+		return field(first, column.FieldIndex(first.typ.Fields, args[1].constant.Str)), true
+	}
+	return value{}, false
+}
+
 // Functions that DuckDB has with the same meaning, for strings and for dates or timestamps.
 var (
-	ofStrings = map[string]string{"fn:length": "length", "fn:char_length": "length", "fn:startswith": "starts_with", "fn:endswith": "ends_with", "fn:contains": "contains"}
+	ofStrings = map[string]string{"fn:length": "length", "fn:char_length": "length", "fn:startswith": "starts_with", "fn:endswith": "ends_with", "fn:contains": "contains", "fn:md5": "md5"}
 	ofMoments = map[string]string{"fn:year": "year", "fn:month": "month", "fn:day": "day", "fn:hour": "hour", "fn:minute": "minute", "fn:second": "second"}
 )
 
@@ -227,6 +248,14 @@ func (n native) function(args []value) (value, bool) {
 		return call(ofMoments[op], "make_timestamp("+micros(args[0].text)+")")
 	case (op == "fn:substring" || op == "fn:substr") && !notString(args[0]) && !slices.ContainsFunc(args[1:], notPositive):
 		return call("substring", joinValues(args, ", "))
+	case strs && (op == "fn:trim" || op == "fn:ltrim" || op == "fn:rtrim"):
+		return call(op[len("fn:"):], args[0].text+", ' '")
+	case strs && op == "fn:replace" && len(args) == 3:
+		return call("replace", joinValues(args, ", "))
+	case strs && (op == "fn:upper" || op == "fn:lower") && len(args[0].text) <= maxRepeated && !args[0].has(isRandom|fails): // of ASCII
+		return derived(fmt.Sprintf("CASE WHEN strlen(%[1]s) > length(%[1]s) THEN %[2]s ELSE %[3]s(%[1]s) END", args[0].text, n.in.evaluated(n.e).text, op[len("fn:"):]), t, args...), true
+	case op == "fn:datediff" && args[0].typ.Kind == column.KindDate && args[1].typ.Kind == column.KindDate:
+		return call("", joinValues(args, " - "))
 	case op == "fn:abs" && isNumber(t) && t.Equal(args[0].typ):
 		return overflowing("abs("+args[0].text+")", t, args...), true
 	default:

@@ -2,6 +2,7 @@ package ducksql
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ func (s *scope) over(x *syntax.Call) value {
 	}
 	var order []sortKey
 	for _, o := range w.OrderBy {
-		order = append(order, sortKey{value: s.comparable(o, args.value(o.X)), order: o})
+		order = append(order, sortKey{value: s.sortable(o, args.value(o.X)), order: o})
 	}
 	name := windowFunction(x)
 	if name == "row_number" && s.versions.takes(partition, order) {
@@ -34,17 +35,21 @@ func (s *scope) over(x *syntax.Call) value {
 		if len(x.Args) > 0 || x.Filter != nil || x.IgnoreNulls {
 			s.invalid(x, "%s takes no arguments", name)
 		}
+		v := value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t, traits: readsRows}
 		if name == "row_number" {
-			return s.rank(partition, order)
+			v = s.rank(partition, order)
 		}
-		return value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t, traits: readsRows}
+		if s.isSparkBatch() && t == long {
+			v.text, v.typ = castText(v.text, integer), integer
+		}
+		return v
 	}
 	frame := s.frame(w, order)
 	if w.Unit == "ROWS" || w.Unit == "" && positional[name] != [2]int{} {
 		frame = s.breakTies(order) + frame
 	}
 	over := " OVER (" + windowText(partition, order) + frame + ")"
-	if !s.Dialect.IsAggregate(x.Name) || positional[name] != [2]int{} {
+	if !s.bound().IsAggregate(x.Name) || positional[name] != [2]int{} {
 		return args.positionalCall(x, over)
 	}
 	in, a := args.aggregation(x)
@@ -138,22 +143,31 @@ func (s *scope) frame(w syntax.Window, order []sortKey) string {
 	if len(order) == 1 {
 		key = order[0].value
 	}
+	var first *column.Type // of the offsets
 	bound := func(b *syntax.Bound) string {
 		if b.Offset == nil {
 			return b.Kind
 		}
 		offset := s.constant(b.Offset)
+		first = cmp.Or(first, offset.typ)
+		if s.Dialect.CommonType(first, offset.typ) == nil {
+			s.invalid(b, "both bounds of a frame must be numbers, months, or days to seconds")
+		}
 		switch {
 		case w.Unit != "RANGE" && isInteger(offset.typ):
 		case w.Unit != "RANGE" || key.typ == nil:
 			s.invalid(b, "ROWS and GROUPS take whole numbers, and a RANGE with a distance needs exactly one sort key")
 		case isMoment(key.typ) && isDuration(offset.typ):
 			order[0].text = micros(key.text)
+		case key.typ.Kind == column.KindDate && isInteger(offset.typ):
+			order[0].text = "(" + key.text + " - DATE '1970-01-01')"
+		case isMoment(key.typ) && offset.typ.CountsMonths():
+			order[0].text, offset.text = "make_timestamp("+micros(key.text)+")", fmt.Sprintf("to_months(%d)", offset.constant.Int)
 		case isNumber(key.typ) && isNumber(offset.typ):
 			t := s.commonType(b, key.typ, offset.typ)
 			order[0].value, offset = s.cast(b, order[0].value, t), s.cast(b, offset, t)
 		default:
-			s.unsupported(b, "a RANGE of %s around a %s is not supported: use numbers, or days to seconds around a time", offset.typ, key.typ)
+			s.unsupported(b, "a RANGE of %s around a %s is not supported: use numbers, or an interval around a time", offset.typ, key.typ)
 		}
 		return offset.text + " " + b.Kind
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	// Readable turns the result's variants into JSON and its intervals into text.
 	Readable bool
 	Replay   Replay
+	// AsJob gives the query exactly the types and the meaning that it has in a job; see dialect.Scope.Batch.
+	AsJob bool
 }
 
 // A Table is either a View or rows that DuckDB can read.
@@ -136,8 +138,10 @@ func (p *printer) must(at syntax.Node, err error) {
 }
 
 func (p *printer) bound() dialect.Scope {
-	return dialect.Scope{Dialect: p.Dialect, Functions: p.Functions}
+	return dialect.Scope{Dialect: p.Dialect, Functions: p.Functions, Batch: !p.AsJob}
 }
+
+func (p *printer) isSparkBatch() bool { return p.Dialect == dialect.Spark && !p.AsJob }
 
 // alias returns a new name for an item of FROM.
 func (p *printer) alias() string {

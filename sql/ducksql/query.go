@@ -242,9 +242,7 @@ func (p *printer) values(x *syntax.Values, outer *scope) relation {
 	s := p.scope(relation{}, outer)
 	rows := make([]selection, len(x.Rows))
 	for i, row := range x.Rows {
-		for _, item := range row.Items {
-			rows[i].columns = append(rows[i].columns, named{value: s.value(item)})
-		}
+		rows[i] = s.row(row.Items)
 	}
 	var columns []named
 	var names, texts []string

@@ -38,7 +38,7 @@ func (in *inputs) add(name string, v value) {
 
 // ref returns the syntax that reads a value, and fields within it.
 func (in *inputs) ref(at syntax.Node, hint string, v value, within ...syntax.Ident) syntax.Expr {
-	if v.typ.IsVoid() {
+	if v.typ.IsVoid() && !v.has(fails) {
 		return &syntax.Literal{Span: at.Pos()}
 	}
 	return &syntax.Column{Span: at.Pos(), Name: append(syntax.NewName(in.name(hint, v)), within...)}
@@ -123,7 +123,7 @@ func (in *inputs) print(e *expr.Expr, depth int) value {
 	if v, ok := folded(e); ok {
 		return v
 	}
-	if depth < maxDepth && !e.Maybe {
+	if depth < maxDepth && (!e.Maybe || e.Op == "index") {
 		if v, ok := (native{in, e, depth + 1}).print(); ok {
 			return v
 		}
@@ -151,14 +151,11 @@ func folded(e *expr.Expr) (value, bool) {
 	if err != nil {
 		return value{}, false
 	}
-	if t.IsVoid() {
-		return literal(column.Scalar{}, t)
-	}
 	v, err := program.Column(&column.Batch{Len: 1}, t, "constant")
 	if err != nil {
 		return value{}, false
 	}
-	return literal(column.ScalarAt(v, 0), t)
+	return literalAt(v, 0)
 }
 
 // apply prints an operation on values.
@@ -177,7 +174,7 @@ func (p *printer) cast(at syntax.Node, v value, t *column.Type) value {
 		return converted
 	}
 	return p.apply(at, func(x []*expr.Expr) *expr.Expr {
-		e, err := p.Dialect.Convert(at, x[0], v.typ, t)
+		e, err := p.bound().Convert(at, x[0], v.typ, t)
 		p.must(at, err)
 		return e
 	}, v)
@@ -192,7 +189,7 @@ func (p *printer) compare(at syntax.Node, a value, op string, b value) value {
 
 // commonType returns the type of a column that holds values of two types.
 func (p *printer) commonType(at syntax.Node, a, b *column.Type) *column.Type {
-	t := p.Dialect.CommonType(a, b)
+	t := p.bound().CommonType(a, b)
 	if t == nil {
 		p.invalid(at, "a column cannot hold both %s and %s: cast one of them", a, b)
 	}
@@ -205,4 +202,23 @@ func (p *printer) comparable(at syntax.Node, v value) value {
 		p.invalid(at, "values of type %s cannot be compared: cast them", v.typ)
 	}
 	return v
+}
+
+// sortable returns a value that DuckDB orders as the dialect orders v. Within an array or a struct, DuckDB takes null as
+// the largest value and the dialect as the smallest.
+func (p *printer) sortable(at syntax.Node, v value) value {
+	if p.comparable(at, v).typ.Primitive() {
+		return v
+	}
+	return p.call("sort key", column.Of(column.KindBinary), []value{v}, func(b *column.Batch) (*column.Vector, error) {
+		out := column.NewVector(column.Of(column.KindBinary))
+		for i := range b.Len {
+			if key, ok := b.Columns[0].AppendKey(nil, i); ok {
+				out.AppendBytes(key)
+			} else {
+				out.AppendNull()
+			}
+		}
+		return out, nil
+	})
 }

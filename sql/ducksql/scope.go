@@ -42,9 +42,10 @@ type scope struct {
 	groups *groups
 	items  []*item // whose aliases are visible
 
-	windows bool      // window functions are allowed
-	guards  *[]string // gets the conditions for Replay.SkipBadRows; may be nil
-	reads   int       // how often a name was found here
+	aliasesFirst bool      // they hide the columns of FROM, as in ORDER BY
+	windows      bool      // window functions are allowed
+	guards       *[]string // gets the conditions for Replay.SkipBadRows; may be nil
+	reads        int       // how often a name was found here
 }
 
 func (p *printer) scope(r relation, outer *scope) *scope {
@@ -89,6 +90,11 @@ func (s *scope) aliased(x *syntax.Column) (found *item) {
 
 // column resolves a name: to a column of FROM, else to an alias, else to a column of an outer query.
 func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
+	if s.aliasesFirst {
+		if it := s.aliased(x); it != nil {
+			return in.ref(x, it.name, s.repeat(x, it))
+		}
+	}
 	for at := s; at != nil; at = at.outer {
 		c, fields := at.find(x)
 		if c != nil {
@@ -103,6 +109,9 @@ func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
 		if c != nil {
 			s.invalid(x, "%s is not in GROUP BY: add it there, or put it into an aggregate function", x.Name)
 		}
+	}
+	if it := s.aliased(&syntax.Column{Span: x.Span, Name: x.Name[:1]}); it != nil {
+		return in.ref(x, it.name, s.repeat(x, it), x.Name[1:]...)
 	}
 	if word := x.Name[0]; len(x.Name) == 1 && !word.Quoted && column.ContainsFold(bareFunctions, word.Name) {
 		return &syntax.Call{Span: x.Span, Name: x.Name}
@@ -157,6 +166,11 @@ func (s *scope) resolve(in *inputs, x syntax.Expr, root syntax.Node) syntax.Expr
 		if padded := s.padded(x); padded != nil {
 			return s.resolve(in, padded, nil)
 		}
+		if call, ok := x.(*syntax.Call); ok {
+			if full := s.spelledOut(call); full != nil {
+				return s.resolve(in, full, full)
+			}
+		}
 		return nil
 	})
 }
@@ -177,6 +191,9 @@ func (s *scope) computed(x syntax.Expr) (value, bool) {
 		return s.windowProperty(call), true
 	case nameOf(call) == "window_time" && len(call.Args) == 1:
 		return s.lastInstant(call, s.value(call.Args[0]), 1), true
+	case nameOf(call) == "monotonically_increasing_id" && call.Args == nil && s.windows:
+		s.block.overs++
+		return value{text: "(row_number() OVER () - 1)", typ: long, traits: readsRows}, true
 	case call.Over != nil && !s.windows:
 		s.invalid(x, "a window function is not allowed here: compute it in the SELECT list of a subquery")
 	case call.Over != nil:

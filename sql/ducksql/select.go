@@ -76,6 +76,9 @@ func (p *printer) selectBlock(x *syntax.Select, q *syntax.Query, from relation, 
 			p.comparable(it.x, b.valueOf(it, s))
 		}
 	}
+	for _, key := range q.DistributeBy { // There is one partition, so they are only checked.
+		s.value(key)
+	}
 	late := s.conjuncts(x.Qualify)
 	qualify, order := filter(late), s.orderBy(out.columns)
 	limit := s.limit(order, &qualify)
@@ -101,10 +104,14 @@ func (s *scope) listItems() {
 		name := it.Alias.Name
 		switch x := it.X.(type) {
 		case *syntax.Star:
-			s.expand(x)
+			s.block.items = append(s.block.items, s.starItems(x)...)
 			continue
 		case *syntax.Column:
 			name = cmp.Or(name, x.Name[len(x.Name)-1].Name)
+		case *syntax.Cast:
+			if s.isSparkBatch() {
+				name = cmp.Or(name, dialect.FieldName(x.X))
+			}
 		case *syntax.Field:
 			name = cmp.Or(name, x.Name.Name)
 		case *syntax.Call:
@@ -126,7 +133,8 @@ func (b *block) itemFor(at syntax.Node, c *named, field ...string) *item {
 	return &item{x: x, name: x.Name[len(x.Name)-1].Name, values: map[*groups]value{}}
 }
 
-func (s *scope) expand(star *syntax.Star) {
+// starItems returns the columns or fields that a star stands for.
+func (s *scope) starItems(star *syntax.Star) []*item {
 	if star.Replace != nil {
 		s.unsupported(star, "* REPLACE is not supported: list the columns")
 	}
@@ -145,16 +153,17 @@ func (s *scope) expand(star *syntax.Star) {
 		}
 	}
 	if items == nil && star.Table != nil {
-		if c, fields := s.find(&syntax.Column{Span: star.Span, Name: star.Table}); c != nil && len(fields) == 0 && !c.typ.IsVariant() {
-			for _, f := range c.typ.Fields {
-				items = append(items, s.block.itemFor(star, c, f.Name))
+		if c, fields := s.find(&syntax.Column{Span: star.Span, Name: star.Table}); c != nil {
+			t := s.scope(s.relation, nil).value(&syntax.Column{Span: star.Span, Name: star.Table}).typ
+			for i := 0; i < len(t.Fields) && !t.IsVariant(); i++ {
+				items = append(items, s.block.itemFor(star, c, append(syntax.Names(fields), t.Fields[i].Name)...))
 			}
 		}
 	}
 	if items == nil {
 		s.invalid(star, "%s stands for no columns: check the name of the table", syntax.Print(star, syntax.Spark))
 	}
-	s.block.items = append(s.block.items, items...)
+	return items
 }
 
 // numbered returns the item that a number in GROUP BY or ORDER BY stands for, or nil for another expression.
@@ -180,6 +189,13 @@ type sortKey struct {
 	order    *syntax.Order
 }
 
+func (s *scope) sortKey(o *syntax.Order, v value, position int) sortKey {
+	if !v.typ.Primitive() {
+		position = 0
+	}
+	return sortKey{s.sortable(o, v), position, o}
+}
+
 // sortTexts prints ORDER BY. Nulls are less than all values, in Spark as in Flink.
 func sortTexts(keys []sortKey) (texts []string) {
 	for _, k := range keys {
@@ -200,7 +216,7 @@ func (s *scope) orderBy(selected []named) (keys []sortKey) {
 	for _, o := range s.block.query.OrderBy {
 		if all, ok := o.X.(*syntax.Keyword); ok && all.Word == "ALL" {
 			for i, c := range selected {
-				keys = append(keys, sortKey{s.comparable(o, c.value), i + 1, o})
+				keys = append(keys, s.sortKey(o, c.value, i+1))
 			}
 			continue
 		}
@@ -219,13 +235,15 @@ func (s *scope) orderBy(selected []named) (keys []sortKey) {
 		if at >= 0 {
 			v = selected[at].value
 		} else {
-			v = s.value(o.X)
+			sorting := *s
+			sorting.aliasesFirst = s.isSparkBatch()
+			v = sorting.value(o.X)
 			at = slices.IndexFunc(selected, func(c named) bool { return c.text == v.text })
 		}
 		if at < 0 && s.block.Distinct {
 			s.invalid(o, "SELECT DISTINCT can be ordered only by its columns: add this one, or name it by its alias")
 		}
-		keys = append(keys, sortKey{s.comparable(o, v), at + 1, o})
+		keys = append(keys, s.sortKey(o, v, at+1))
 	}
 	return keys
 }

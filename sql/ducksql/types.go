@@ -127,6 +127,22 @@ func literal(x column.Scalar, t *column.Type) (v value, ok bool) {
 	return v, true
 }
 
+// literalAt is literal for a row of a vector, which may be a short array.
+func literalAt(v *column.Vector, i int) (value, bool) {
+	if v.Type.Kind != column.KindList || v.Null(i) || v.Offsets[i+1]-v.Offsets[i] > maxDepth {
+		return literal(column.ScalarAt(v, i), v.Type)
+	}
+	var elements []value
+	for k := v.Offsets[i]; k < v.Offsets[i+1]; k++ {
+		element, ok := literalAt(v.Children[0], int(k))
+		if !ok {
+			return element, false
+		}
+		elements = append(elements, element)
+	}
+	return listOf(elements, v.Type), true
+}
+
 func commonYear(t time.Time) bool { return t.UTC().Year() > 1600 && t.UTC().Year() < 9999 }
 
 // convert returns a value as one of another type. ok is false where DuckDB's cast may differ from the evaluator's.
@@ -142,7 +158,7 @@ func convert(v value, to *column.Type) (out value, ok bool) {
 	}
 	out = value{text: castText(v.text, to), typ: to, traits: v.traits}
 	switch {
-	case from.IsVoid():
+	case from.IsVoid() && !v.has(fails):
 		out.text = castText("NULL", to)
 	case isDuration(from) && isDuration(to) && column.Widens(from, to):
 	case isInteger(from) && isInteger(to):

@@ -63,6 +63,18 @@ func field(v value, i int) value {
 	return derived("struct_extract("+v.text+", "+syntax.QuoteString(f.Name, syntax.DuckDB)+")", f.Type, v)
 }
 
+func listOf(elements []value, t *column.Type) value {
+	return derived(castText("list_value("+joinValues(elements, ", ")+")", t), t, elements...)
+}
+
+func structOf(fields []value, t *column.Type) value {
+	parts := make([]string, len(fields))
+	for i, f := range fields {
+		parts[i] = quote(t.Fields[i].Name) + " := " + f.text
+	}
+	return derived("struct_pack("+strings.Join(parts, ", ")+")", t, fields...)
+}
+
 func texts(values []value) []string {
 	all := make([]string, len(values))
 	for i, v := range values {
