@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +28,13 @@ func (p *sparkPrinter) begin() { *p = sparkPrinter{s: p.s, views: map[string]*du
 
 // options are those for a text in Spark's dialect that sees only the lake.
 func (p *sparkPrinter) options(ctx context.Context, f *fragment) ducksql.Options {
+	database, user := cmp.Or(f.within, "default"), cmp.Or(p.s.opts.Who, whoami())
+	if at := strings.LastIndexByte(user, '@'); at >= 0 { // before the host
+		user = user[:at]
+	}
 	return ducksql.Options{
 		Dialect: dialect.Spark, PadChars: true,
+		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},
 		Table:   func(x syntax.Table) (*ducksql.Table, error) { return p.s.printable(ctx, f, x) },
 		Routine: func(name syntax.Name) (*ducksql.Routine, error) { return p.s.routines.signature(ctx, f, name) },
 	}

@@ -25,6 +25,16 @@ func (c cell) field(k int) cell      { return cell{c.v.Children[k], c.i} }
 // key returns a text that orders and identifies the values of one type. Null is the smallest.
 func (c cell) key() string { return string(c.v.AppendSortKey(nil, c.i, column.Order{})) }
 
+// normalized returns 0.0 for -0.0.
+func (c cell) normalized() cell {
+	if kind := c.v.Type.Kind; kind != column.KindFloat && kind != column.KindDouble || c.null() || c.scalar().Real != 0 {
+		return c
+	}
+	zero := column.NewVector(c.v.Type)
+	zero.AppendScalar(ofFloat(0))
+	return cell{v: zero}
+}
+
 // elements returns the elements of an array or the keys of a map, and values returns the values of a map.
 func (c cell) elements() []cell { return c.slots(0) }
 func (c cell) values() []cell   { return c.slots(1) }

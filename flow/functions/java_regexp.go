@@ -101,6 +101,8 @@ func (r *javaRegexp) translate(backtracking bool) (string, error) {
 		token, start := cmp.Or(javaOperator.FindString(rest), javaToken.FindString(rest)), len(out)
 		rest = rest[len(token):]
 		switch last := token[len(token)-1]; {
+		case len(token) == 2 && token[0] == '\\' && strings.IndexByte("CEFIJKLMNOTUXYgijlmoqy", last) >= 0:
+			return "", fmt.Errorf("%s is not an escape", token)
 		case token[0] == '[':
 			members, after, err := translateClass(rest)
 			if err != nil {

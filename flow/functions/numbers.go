@@ -62,7 +62,7 @@ func (s set) numbers() {
 			return c.SetFloat(fn(c.Float(0)))
 		})
 	}
-	s.kernel("pow power", "nn", double, func(c *expr.Call) error { return c.SetFloat(math.Pow(c.Float(0), c.Float(1))) })
+	s.kernel("pow power", "nn", double, func(c *expr.Call) error { return c.SetFloat(power(c.Float(0), c.Float(1))) })
 	s.add("round", "x?i", nil, func(a []column.Scalar) (column.Scalar, error) {
 		digits := int64(0)
 		if len(a) == 2 {

@@ -23,6 +23,11 @@ func (s set) sparkNumbers() {
 		return c.SetInt(new(big.Int).MulRange(1, c.Int(0)).Int64())
 	})
 	s.kernel("width_bucket", "nnni", long, widthBucket)
+	s.cells("round_significant", "xx", func(out *column.Vector, a []cell) error {
+		x := a[0].scalar()
+		excess := len(x.Decimal.Abs().Text(0)) - int(a[1].int())
+		return putScalar(out, column.TextOf(roundRational(rationalOf(x), x.Scale-excess, big.ToNearestEven).FloatString(x.Scale)))
+	})
 	s.cells("getbit", "xx", func(out *column.Vector, a []cell) error {
 		if at := a[1].int(); at < 0 || at >= int64(widthOf(a[0].v.Type)) {
 			return fmt.Errorf("a %s has no bit %d", a[0].v.Type, at)

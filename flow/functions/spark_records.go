@@ -109,8 +109,10 @@ func (s set) sparkCSV() {
 			if err != nil {
 				return err
 			}
-			text = strings.TrimFunc(text, func(r rune) bool { return r <= ' ' })
-			if text == "" || strings.ContainsAny(text, "\"\r\n") || strings.Contains(text, o.separator()) {
+			text = strings.TrimLeftFunc(text, isBlank)
+			quoted := text == "" || k == 0 && text[0] == '#' || strings.ContainsAny(text, "\"\r\n") || strings.Contains(text, o.separator())
+			text = strings.TrimRightFunc(text, isBlank)
+			if quoted {
 				text = `"` + escapes.Replace(text) + `"`
 			}
 			fields[k] = text
@@ -118,6 +120,8 @@ func (s set) sparkCSV() {
 		return putText(out, strings.Join(fields, o.separator()))
 	})
 }
+
+func isBlank(r rune) bool { return r <= ' ' }
 
 func splitCSV(line, separator string) (fields []string, err error) {
 	for rest, more := line, true; more; {

@@ -15,6 +15,9 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"golang.org/x/text/cases"
+	"golang.org/x/text/language"
+
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 )
@@ -29,6 +32,16 @@ func (s set) sparkText() {
 	})
 	s.kernel("find_in_set", "ss", long, func(c *expr.Call) error {
 		return c.SetInt(int64(slices.Index(strings.Split(string(c.Text(1)), ","), string(c.Text(0))) + 1))
+	})
+	s.kernel("initcap", "s", text, func(c *expr.Call) error {
+		if utf8.RuneCount(c.Text(0)) == len(c.Text(0)) {
+			return initcap(c)
+		}
+		for word := range bytes.SplitAfterSeq(cases.Lower(language.Und).Bytes(c.Text(0)), space) { // one letter may become several
+			first, _ := prefix(word, 1)
+			c.Out = append(append(c.Out, cases.Title(language.Und).Bytes(first)...), word[len(first):]...)
+		}
+		return c.SetText(nil)
 	})
 	s.kernel("soundex", "s", text, func(c *expr.Call) error { return c.SetText(soundex(c.Text(0))) })
 	s.kernel("luhn_check", "s", boolean, func(c *expr.Call) error {

@@ -121,7 +121,7 @@ func distinct(all []cell) (kept []cell) {
 	seen := make(map[string]bool, len(all))
 	for _, c := range all {
 		if key := c.key(); !seen[key] {
-			seen[key], kept = true, append(kept, c)
+			seen[key], kept = true, append(kept, c.normalized())
 		}
 	}
 	return kept

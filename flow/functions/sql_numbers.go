@@ -21,7 +21,8 @@ func (s set) sqlNumbers() {
 	} {
 		s.kernel(name, "n", double, func(c *expr.Call) error { return c.SetFloat(fn(c.Float(0))) })
 	}
-	s.kernel("atan2", "nn", double, func(c *expr.Call) error { return c.SetFloat(math.Atan2(c.Float(0), c.Float(1))) })
+	// Adding zero makes -0.0 positive, as Spark does.
+	s.kernel("atan2", "nn", double, func(c *expr.Call) error { return c.SetFloat(math.Atan2(c.Float(0)+0, c.Float(1)+0)) })
 	s.kernel("flink_divide", "nn", double, func(c *expr.Call) error { return c.SetFloat(c.Float(0) / c.Float(1)) })
 	s.declared("div", 2, 2, divKernel)
 	for name, step := range map[string]int{"floor_decimal": -1, "ceil_decimal": 1, "truncate_decimal": 0} {

@@ -242,10 +242,10 @@ func find(part, t []byte, from int64) int64 {
 	t = t[len(skipped):]
 	at := bytes.Index(t, part)
 	switch {
-	case missing > 0 || at < 0:
-		return 0
 	case len(part) == 0:
 		return 1
+	case missing > 0 || at < 0:
+		return 0
 	}
 	_, missing = prefix(t[:at], int64(at))
 	return from + int64(at) - missing

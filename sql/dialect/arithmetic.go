@@ -11,7 +11,9 @@ import (
 
 func (b *binder) unary(x *syntax.Unary) value {
 	if n, ok := x.X.(*syntax.Literal); ok && n.Kind == syntax.Number && x.Op == "-" {
-		return b.number(n, "-")
+		if parenthesized := n.To-n.From >= len(n.Value)+2; !parenthesized || !b.batch {
+			return b.number(n, "-")
+		}
 	}
 	v := b.bind(x.X)
 	switch {
@@ -31,7 +33,24 @@ func (b *binder) unary(x *syntax.Unary) value {
 	case v.t.IsInterval():
 		return operation("neg", v.t, v)
 	}
-	return operation("neg", nil, v).as(v.t)
+	return b.negated(v)
+}
+
+// negatedDigits is the number of digits to which Spark rounds a decimal when it changes its sign.
+const negatedDigits = 34
+
+func (b *binder) roundsNegated(v value) bool {
+	return b.batch && v.t.Precision > negatedDigits && !v.random
+}
+
+func (b *binder) negated(v value) value {
+	exact := operation("neg", nil, v).as(v.t)
+	if !b.roundsNegated(v) {
+		return exact
+	}
+	limit := literal(column.Scalar{Kind: column.DecimalScalar, Decimal: column.Pow10(negatedDigits), Scale: v.t.Scale})
+	rounded := apply("round_significant", v.t, exact, integerLiteral(negatedDigits))
+	return operation("case", nil, condition(">", apply("abs", v.t, v), limit), rounded, exact).as(v.t)
 }
 
 var (
@@ -113,11 +132,10 @@ func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
 // decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
 func (b *binder) decimalOperand(v value) *column.Type {
 	_, wasCast := v.at.(*syntax.Cast)
-	if _, isCall := v.at.(*syntax.Call); b.batch && (isCall || v.t.Kind == column.KindByte) {
-		wasCast = true
-	}
-	if b.batch && !wasCast && v.e.Op == "cast" && v.e.Args[0].Op == "lit" && v.e.Args[0].Val.Kind == column.IntScalar { // as in 12S
-		v.e = v.e.Args[0]
+	if b.batch {
+		_, isCall := v.at.(*syntax.Call)
+		wasCast = wasCast || isCall || v.t.Kind == column.KindByte
+		v.e = v.uncast()
 	}
 	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && b.dialect != Flink {
 		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)

@@ -107,6 +107,9 @@ func (b *binder) convert(x syntax.Expr) value {
 		return b.column(x, x.Name.Parts())
 	case *syntax.Variable:
 		return b.variable(x)
+	case *syntax.VariantPath:
+		c := &call{binder: b, x: &syntax.Call{Span: x.Span}}
+		return c.as("variant_get", b.bind(x.X), textLiteral("$"+x.Steps))
 	case *syntax.Field:
 		return b.field(x, b.bind(x.X), x.Name.Name)
 	case *syntax.Index:
@@ -155,6 +158,9 @@ func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
 			b.fail(x, expr.BadLiteral, "%q is not a %s", x.Value, typeName(t))
 		}
 		return cast(literal(read), t)
+	}
+	if x.Type.Name == "x" && len(x.Value)%2 == 1 && b.dialect == Spark {
+		x = &syntax.TypedLiteral{Span: x.Span, Type: x.Type, Value: "0" + x.Value}
 	}
 	v := b.leaf(x)
 	switch x.Type.Name {
@@ -324,6 +330,14 @@ func cast(v value, t *column.Type) value {
 func (v value) as(t *column.Type) value {
 	v.e, v.t = v.e.As(t), t
 	return v
+}
+
+// uncast returns the expression without the cast by which a literal such as 12S has its type.
+func (v value) uncast() *expr.Expr {
+	if v.e.Op == "cast" && v.e.Args[0].Op == "lit" && v.e.Args[0].Val.Kind == column.IntScalar {
+		return v.e.Args[0]
+	}
+	return v.e
 }
 
 func (v value) withDigits(n int) value {

@@ -29,6 +29,9 @@ func numberFunctions(f functionTable) {
 		if !v.t.IsInterval() {
 			v = c.argument(c.name, v, 'n')
 		}
+		if c.roundsNegated(v) {
+			return c.choose(c.name, []value{condition("<", v, integerLiteral(0))}, []value{c.negated(v), v})
+		}
 		return apply(c.name, v.t, v)
 	})
 	f.add("sign signum", "n", func(c *call) value {

@@ -25,7 +25,8 @@ func (b *binder) variable(x *syntax.Variable) value {
 			return v.value
 		}
 	}
-	return b.unsupported(x)
+	b.fail(x, expr.Unsupported, "the lambda variable %s cannot be passed to a subquery, an aggregate or an SQL function: explode the array", x.Name)
+	return value{}
 }
 
 // lambda makes a lambda with parameters of some types. Its own type is that of its body. Parameters are named by their
@@ -50,7 +51,8 @@ func (b *binder) with(function string, operands []value, operation func(operands
 	}
 	l := b.lambda(types, func(parameters []value) value {
 		for i, v := range operands {
-			if parameters[i].at = v.at; v.e.Op == "lit" && (i > 0 || !isText(v.t)) { // a literal may decide the type
+			parameters[i].at = v.at
+			if v.uncast().Op == "lit" && !isText(v.t) || i > 0 && isText(v.t) && !v.mayBeNull() { // a literal may decide the type
 				parameters[i] = v
 			}
 		}

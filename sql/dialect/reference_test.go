@@ -45,8 +45,15 @@ func signatures(takes map[string]string) string {
 	}
 	table := "| Functions | Arguments |\n|---|---|\n"
 	for _, arguments := range slices.Sorted(maps.Keys(names)) {
-		for row := range slices.Chunk(names[arguments], 6) {
-			table += fmt.Sprintf("| `%s` | `%s` |\n", strings.Join(row, "`, `"), arguments)
+		line := func(row []string) string {
+			return fmt.Sprintf("| `%s` | `%s` |\n", strings.Join(row, "`, `"), arguments)
+		}
+		for rest := names[arguments]; len(rest) > 0; {
+			n := min(len(rest), 6)
+			for n > 1 && len(line(rest[:n])) > 120 {
+				n--
+			}
+			table, rest = table+line(rest[:n]), rest[n:]
 		}
 	}
 	return table

@@ -44,7 +44,12 @@ func sparkAggregates(add func(names, takes string, ordered bool, bind func(*aggr
 	add("percentile_cont percentile_disc", "n", true, func(c *aggregateCall) {
 		c.percentile(c.name, cast(c.argument(c.name, c.withinGroup(), 'n'), double), c.args[0])
 	})
-	add("mode", "x?B", false, func(c *aggregateCall) {
+	add("mode", "?xB", true, func(c *aggregateCall) {
+		if c.args == nil {
+			c.args = []value{c.withinGroup()}
+		} else if c.order != nil {
+			c.fail(c.x, expr.WrongArguments, "mode takes either an argument or WITHIN GROUP")
+		}
 		c.overSorted(c.args[0], func(sorted value) value { return apply(c.name, c.args[0].t, sorted) })
 	})
 	add("skewness kurtosis", "n", false, func(c *aggregateCall) {

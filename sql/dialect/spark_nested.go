@@ -68,6 +68,8 @@ func FieldName(x syntax.Node) string {
 		return x.Name[len(x.Name)-1].Name
 	case *syntax.Field:
 		return x.Name.Name
+	case *syntax.VariantPath:
+		return x.Last
 	case *syntax.Aliased:
 		return x.Names[0].Name
 	}

@@ -43,6 +43,11 @@ func isNaN(v value) value { return condition("<=>", cast(v, double), cast(textLi
 
 // as binds the call as one of another function, with arguments that are checked already.
 func (c *call) as(name string, args ...value) value {
+	for i := range args {
+		if args[i].at == nil {
+			args[i].at = c.x
+		}
+	}
 	return c.functions[name].bind(&call{binder: c.spark(), x: c.x, name: name, args: args})
 }
 
@@ -65,7 +70,7 @@ func (c *call) decode() value {
 	for ; len(rest) > 1; rest = rest[2:] {
 		tests, results = append(tests, c.compare(c.x, "<=>", c.repeatable(c.args[0]), rest[0])), append(results, rest[1])
 	}
-	return c.choose(c.name, tests, append(results, append(rest, null(text))[0]))
+	return c.choose(c.name, tests, append(results, append(rest, c.as("string", null(text)))[0]))
 }
 
 // sparkTypeName returns the name of a type as typeof has it.
@@ -102,7 +107,7 @@ func sparkNumbers(f functionTable) {
 		})
 	}
 	f.add("positive", "n", func(c *call) value { return c.args[0] })
-	f.add("negative", "n", func(c *call) value { return operation("neg", nil, c.args...).as(c.args[0].t) })
+	f.add("negative", "n", func(c *call) value { return c.negated(c.args[0]) })
 	f.add("bround", "n?i", func(c *call) value { return c.roundAt(c.name, c.args[0]) })
 	f.add("randn", "", func(c *call) value { // by the Box-Muller transform
 		times := func(a, b value) value { return operation("*", double, a, b) }

@@ -35,7 +35,11 @@ func (s *scope) generate(x *syntax.Call, aliases int, ordinality bool) relation 
 	if !isGenerator(x) || len(x.Args) != 1 {
 		s.unsupported(x, "%s with %d arguments is not supported: UNNEST, explode, posexplode and inline take one array or map", x.Name, len(x.Args))
 	}
-	name, list, alias := generatorName(x), s.value(x.Args[0]), s.alias()
+	argument := x.Args[0]
+	if named, ok := argument.(*syntax.NamedArg); ok && column.ContainsFold([]string{"collection", "input"}, named.Name.Name) {
+		argument = named.Value
+	}
+	name, list, alias := generatorName(x), s.value(argument), s.alias()
 	t, element := list.typ, alias+".element"
 	var r relation
 	add := func(name, text string, t *column.Type) {
@@ -124,7 +128,7 @@ func (s *scope) generators() {
 			x, names = aliased.X, aliased.Names
 		}
 		call, ok := x.(*syntax.Call)
-		if !ok || !isGenerator(call) || s.isGrouped() {
+		if !ok || !isGenerator(call) {
 			continue
 		}
 		made := s.generate(call, 0, false)
@@ -132,7 +136,11 @@ func (s *scope) generators() {
 		if it.aliased && len(made.columns) > 1 {
 			s.invalid(call, "%s makes %d columns, which one alias cannot name: write AS (a, b)", call.Name, len(made.columns))
 		}
-		s.from = s.attach(s.relation, made, keepsEmpty(call)).from
+		if s.groups == nil {
+			s.from = s.attach(s.relation, made, keepsEmpty(call)).from
+		} else {
+			s.groups.rows = s.attach(s.groups.rows, made, keepsEmpty(call))
+		}
 		items := make([]*item, len(made.columns))
 		for k := range items {
 			if items[k] = b.itemFor(call, &made.columns[k]); it.aliased {

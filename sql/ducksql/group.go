@@ -17,6 +17,7 @@ import (
 type groups struct {
 	below *scope
 	alias string
+	rows  relation // the alias, joined with the generators of the SELECT list; it has only their columns
 	where []string
 	by    []string
 
@@ -36,7 +37,7 @@ func isGrouping(x *syntax.Call) bool { return nameOf(x) == "grouping" || nameOf(
 
 func (p *printer) isAggregate(n syntax.Node) bool {
 	x, ok := n.(*syntax.Call)
-	return ok && x.Over == nil && (isGrouping(x) || p.bound().IsAggregate(x.Name))
+	return ok && x.Over == nil && (isGrouping(x) || p.bound().IsAggregate(x.Name) && p.routine(x) == nil)
 }
 
 func (s *scope) isGrouped() bool {
@@ -54,7 +55,7 @@ func (s *scope) isGrouped() bool {
 // group prints GROUP BY, and returns the scope of the clauses after it.
 func (s *scope) group(where []string) *scope {
 	g := &groups{below: s, alias: s.alias(), where: where}
-	s.guards = &g.where
+	g.rows.from, s.guards = g.alias, &g.where
 	for _, x := range s.block.GroupBy {
 		if text := g.element(x); text != "" {
 			g.by = append(g.by, text)
@@ -75,7 +76,7 @@ func (g *groups) from() string {
 	if g.below.from != "" {
 		from = " FROM " + g.below.from
 	}
-	return "(SELECT " + strings.Join(items, ", ") + from + clause(" WHERE ", g.where, " AND ") + clause(" GROUP BY ", g.by, ", ") + ") " + g.alias
+	return "(SELECT " + strings.Join(items, ", ") + from + clause(" WHERE ", g.where, " AND ") + clause(" GROUP BY ", g.by, ", ") + ") " + g.rows.from
 }
 
 // output returns a value of the inner query as the outer one reads it.
@@ -202,7 +203,7 @@ func (g *groups) grouped(v value) (value, bool) {
 			return k.after, true
 		}
 	}
-	return v, false
+	return v, slices.ContainsFunc(g.rows.columns, func(c named) bool { return c.text == v.text })
 }
 
 // aggregate prints a call of an aggregate function for the scope above the groups.

@@ -33,6 +33,9 @@ func (n native) print() (value, bool) {
 	for i, a := range operands {
 		args[i] = n.in.print(a, n.depth)
 	}
+	if n.dropsError(args) {
+		return value{}, false
+	}
 	switch op := n.e.Op; op {
 	case "and", "or":
 		return logic(strings.ToUpper(op), args)
@@ -56,6 +59,20 @@ func (n native) print() (value, bool) {
 	default:
 		return n.function(args)
 	}
+}
+
+// dropsError reports whether DuckDB would skip an operand that can fail, because a later constant decides the result.
+func (n native) dropsError(args []value) bool {
+	op, first := n.e.Op, slices.IndexFunc(args, func(v value) bool { return v.has(fails | overflows) })
+	if first < 0 || slices.Contains([]string{"case", "fn:coalesce", "fn:make_array", "fn:named_struct"}, op) {
+		return false
+	}
+	if op == "/" || op == "%" { // Spark computes the divisor first.
+		return args[0].constant != nil && args[0].constant.Kind == column.NullScalar
+	}
+	return slices.ContainsFunc(args[first:], func(v value) bool {
+		return v.constant != nil && (v.constant.Kind == column.NullScalar || (op == "and" || op == "or") && *v.constant == column.BoolOf(op == "or"))
+	})
 }
 
 func overflowing(text string, t *column.Type, from ...value) value {

@@ -32,7 +32,10 @@ func (s *scope) over(x *syntax.Call) value {
 	}
 	s.block.overs++
 	if t := rankingTypes[name]; t != nil {
-		if len(x.Args) > 0 || x.Filter != nil || x.IgnoreNulls {
+		for _, arg := range x.Args { // Spark checks those of the ranks, and ignores them.
+			args.value(arg)
+		}
+		if len(x.Args) > 0 && !(s.isSparkBatch() && strings.HasSuffix(name, "rank")) || x.Filter != nil || x.IgnoreNulls {
 			s.invalid(x, "%s takes no arguments", name)
 		}
 		v := value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t, traits: readsRows}

@@ -37,6 +37,8 @@ type Options struct {
 	// Readable turns the result's variants into JSON and its intervals into text.
 	Readable bool
 	Replay   Replay
+	// Session has the results of functions such as current_database, by their names.
+	Session map[string]string
 	// AsJob gives the query exactly the types and the meaning that it has in a job; see dialect.Scope.Batch.
 	AsJob bool
 }
@@ -86,6 +88,8 @@ func (p *printer) result(q *syntax.Query) *Query {
 	for i, c := range s.columns {
 		if p.Readable && (c.typ.IsVariant() || c.typ.IsInterval()) {
 			s.columns[i].value = p.readable(c.value)
+		} else if p.Readable {
+			s.columns[i].value = p.cast(q, c.value, intervalsAsText(c.typ))
 		}
 		names[i], out.Aggregated = c.name, append(out.Aggregated, c.has(readsRows|readsRank))
 		out.Columns = append(out.Columns, column.Col(c.name, s.columns[i].typ))

@@ -132,7 +132,7 @@ func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
 }
 
 // bareFunctions are called without parentheses.
-var bareFunctions = []string{"current_date", "current_timestamp", "localtimestamp", "current_time", "localtime"}
+var bareFunctions = []string{"current_date", "current_timestamp", "localtimestamp", "current_time", "localtime", "current_user", "session_user"}
 
 // repeat returns the value of an item for another place than its own.
 func (s *scope) repeat(at syntax.Node, it *item) value {
@@ -191,6 +191,8 @@ func (s *scope) computed(x syntax.Expr) (value, bool) {
 		return s.windowProperty(call), true
 	case nameOf(call) == "window_time" && len(call.Args) == 1:
 		return s.lastInstant(call, s.value(call.Args[0]), 1), true
+	case call.Args == nil && call.Over == nil && s.Session[nameOf(call)] != "":
+		return literal(column.TextOf(s.Session[nameOf(call)]), varchar)
 	case nameOf(call) == "monotonically_increasing_id" && call.Args == nil && s.windows:
 		s.block.overs++
 		return value{text: "(row_number() OVER () - 1)", typ: long, traits: readsRows}, true
@@ -203,7 +205,7 @@ func (s *scope) computed(x syntax.Expr) (value, bool) {
 	case s.isAggregate(call):
 		return s.groups.aggregate(s, call), true
 	case isGenerator(call):
-		s.unsupported(x, "%s must be a whole column of a SELECT without GROUP BY: use it in FROM", call.Name)
+		s.unsupported(x, "%s must be a whole column of a SELECT: use it in FROM", call.Name)
 	}
 	return value{}, false
 }

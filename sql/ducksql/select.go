@@ -58,12 +58,16 @@ func (p *printer) selectBlock(x *syntax.Select, q *syntax.Query, from relation, 
 	conditions := s.conjuncts(x.Where)
 	s.items = b.items
 	where := s.addGroupWindow(filter(conditions))
-	s.generators()
+	grouped := s.isGrouped()
+	if !grouped {
+		s.generators()
+	}
 	s.items = b.items
 	simple := s.from == from.from
-	if s.isGrouped() {
+	if grouped {
 		s, simple = s.group(where), false
 		where = filter(s.conjuncts(x.Having))
+		s.generators()
 	}
 
 	var guards []string
@@ -112,6 +116,8 @@ func (s *scope) listItems() {
 			if s.isSparkBatch() {
 				name = cmp.Or(name, dialect.FieldName(x.X))
 			}
+		case *syntax.VariantPath:
+			name = cmp.Or(name, x.Last)
 		case *syntax.Field:
 			name = cmp.Or(name, x.Name.Name)
 		case *syntax.Call:

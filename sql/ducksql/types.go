@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -175,4 +176,20 @@ func convert(v value, to *column.Type) (out value, ok bool) {
 		return out, false
 	}
 	return out, true
+}
+
+// intervalsAsText returns a type with strings in place of the intervals within it.
+func intervalsAsText(t *column.Type) *column.Type {
+	switch {
+	case t == nil:
+		return nil
+	case t.IsInterval():
+		return varchar
+	}
+	shown := *t
+	shown.Key, shown.Elem, shown.Fields = intervalsAsText(t.Key), intervalsAsText(t.Elem), slices.Clone(t.Fields)
+	for i, f := range t.Fields {
+		shown.Fields[i].Type = intervalsAsText(f.Type)
+	}
+	return &shown
 }

@@ -144,6 +144,9 @@ func (s *scope) addGroupWindow(where []string) []string {
 		}
 	}
 	time := s.value(c.Time)
+	if s.isSparkBatch() && (time.typ.Kind == column.KindString || time.typ.Kind == column.KindDate) {
+		time = s.cast(c.Time, time, column.Of(column.KindTimestamp))
+	}
 	if time.typ.Kind == column.KindStruct { // a window of windows
 		time = s.lastInstant(c.Time, time, 1)
 	}

@@ -230,7 +230,7 @@ func (p *parser) selectItem() *SelectItem {
 }
 
 func (p *parser) atAlias() bool {
-	return plainName(p.peek()) && !p.atTableClause() || p.dialect == Spark && p.at("AT") && !p.at("AT TIME") && !p.at("AT (")
+	return plainName(p.peek()) && !p.atTableClause() || p.dialect == Spark && p.at("AT") && !p.at("AT TIME")
 }
 
 // alias reads an optional [AS] name.

@@ -89,27 +89,33 @@ func (p *parser) likePattern(least int) Expr {
 // atVariantPath reports whether :name follows a value without blanks.
 func (p *parser) atVariantPath(x Expr) bool {
 	_, isLiteral := x.(*Literal)
-	return p.dialect == Spark && p.inQuery && !isLiteral && p.at(":") && p.adjacent() && p.ahead(1).IsName() && p.ahead(1).From == p.peek().To
+	return p.dialect == Spark && p.inQuery && !isLiteral && p.at(":") && p.adjacent() && (p.ahead(1).IsName() || p.ahead(1).Is("[")) && p.ahead(1).From == p.peek().To
 }
 
-// variantPath reads x:a.b[0] as variant_get(x, '$.a.b[0]').
 func (p *parser) variantPath(x Expr) Expr {
-	colon := p.take()
-	steps := []string{"$['" + p.columnName().Name + "']"}
-	for {
+	path := &VariantPath{X: x}
+	var steps strings.Builder
+	member := func(name string) {
+		if strings.ContainsAny(name, `'\`) {
+			p.fail(Refused, p.pos(), "a name in a path cannot have a quote or a backslash: use variant_get")
+		}
+		path.Last = name
+		steps.WriteString("['" + name + "']")
+	}
+	for p.take(); ; {
 		switch {
-		case p.accept("."):
-			steps = append(steps, "['"+p.columnName().Name+"']")
 		case p.accept("["):
 			if p.peek().Kind == StringToken {
-				steps = append(steps, "['"+p.take().Text+"']")
+				member(p.take().Text)
 			} else {
-				steps = append(steps, "["+p.digits()+"]")
+				steps.WriteString("[" + p.digits() + "]")
 			}
 			p.expect("]")
+		case steps.Len() == 0 || p.accept("."):
+			member(p.columnName().Name)
 		default:
-			path := finish(p, colon.From, &Literal{Kind: String, Value: strings.Join(steps, "")})
-			return &Call{Name: Name{{Span: colon.Span, Name: "variant_get"}}, Args: []Expr{x, path}}
+			path.Steps = steps.String()
+			return path
 		}
 	}
 }

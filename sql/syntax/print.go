@@ -313,6 +313,9 @@ func (p *printer) expr(x Expr) {
 		p.write(x.Body)
 	case *Variable:
 		p.write(x.Name)
+	case *VariantPath:
+		p.base(x.X)
+		p.write(":", x.Steps)
 	case *Aliased:
 		p.write(x.X)
 		list(p, " AS (", x.Names, ")")

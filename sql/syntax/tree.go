@@ -303,6 +303,14 @@ type (
 		Name Name
 	}
 
+	// VariantPath is Spark's x:a.b[0].
+	VariantPath struct {
+		Span
+		X     Expr
+		Steps string // as in a JSON path: ['a']['b'][0]
+		Last  string // the last name among them
+	}
+
 	// Aliased is x AS name as an argument of struct, or x AS (a, b) for a generator in the SELECT list.
 	Aliased struct {
 		Span
@@ -373,6 +381,7 @@ func (*Slice) isExpr()        {}
 func (*Collate) isExpr()      {}
 func (*Lambda) isExpr()       {}
 func (*Variable) isExpr()     {}
+func (*VariantPath) isExpr()  {}
 func (*Aliased) isExpr()      {}
 func (*Row) isExpr()          {}
 func (*List) isExpr()         {}
