@@ -4,6 +4,7 @@
 #
 #	deploy/real/spark.sh            make it if it is absent or of other versions
 #	deploy/real/spark.sh run FILE ARGS...   make it, and run a Python file in it
+#	deploy/real/spark.sh tpcds      fetch Spark's texts of the TPC-DS queries, and print their folder
 #
 # A Python file finds the jars to give Spark in WEIR_SPARK_JARS.
 set -euo pipefail
@@ -50,6 +51,17 @@ make() {
 
 case "${1:-make}" in
 make) make ;;
+tpcds)
+	texts=$real/spark-tpcds
+	if [ ! -f "$texts/tpcds/q99.sql" ]; then
+		mkdir -p "$texts"
+		cd "$texts"
+		mvn -q -B dependency:copy -Dartifact=org.apache.spark:spark-sql_2.13:4.2.0:jar:tests -DoutputDirectory=. >&2
+		jar xf ./*-tests.jar tpcds/
+		rm ./*-tests.jar
+	fi
+	echo "$texts/tpcds"
+	;;
 run)
 	make
 	exec 9>&-
@@ -58,5 +70,5 @@ run)
 	export WEIR_SPARK_JARS=${WEIR_SPARK_JARS%,}
 	exec "$home/venv/bin/python3" "$@"
 	;;
-*) die "unknown command '$1': want make or run" ;;
+*) die "unknown command '$1': want make, run or tpcds" ;;
 esac
