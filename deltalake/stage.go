@@ -208,6 +208,8 @@ func (st *Stage) squash() *Commit {
 		for _, a := range step.actions {
 			c.Protocol, c.Metadata = cmp.Or(a.Protocol, c.Protocol), cmp.Or(a.Metadata, c.Metadata)
 			switch {
+			case a.CommitInfo != nil:
+				c.UserMetadata = cmp.Or(a.CommitInfo.UserMetadata, c.UserMetadata)
 			case a.Txn != nil:
 				c.txns = append(slices.DeleteFunc(c.txns, func(x Txn) bool { return x.AppID == a.Txn.AppID }), *a.Txn)
 			case a.Domain != nil && a.Domain.Domain != rowTrackingDomain:
@@ -276,7 +278,7 @@ func (st *Stage) keepRowIDs(c *Commit, rewritten bool) {
 func (st *Stage) describe(c *Commit) {
 	if len(st.steps) == 1 {
 		only := st.steps[0]
-		c.Operation, c.Parameters, c.Metrics, c.UserMetadata = only.Operation, only.Parameters, only.Metrics, only.UserMetadata
+		c.Operation, c.Parameters, c.Metrics = only.Operation, only.Parameters, only.Metrics
 		return
 	}
 	c.Operation, c.Parameters = "TRANSACTION", map[string]string{"numOperations": fmt.Sprint(len(st.steps))}

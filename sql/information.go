@@ -104,7 +104,13 @@ func (l *lake) head(ctx context.Context, name string) (t Table, schema *deltalak
 		return t, schema, err
 	}
 	e, err := l.entry(ctx, name)
-	switch {
+	if err == nil && e.View == nil {
+		err = requireDelta(ctx, l.names, e)
+	}
+	switch hive, isHive := errors.AsType[*notDeltaError](err); {
+	case isHive:
+		fields, err := hive.table.Columns()
+		return t, deltalake.NewSchema(fields...), err
 	case err != nil:
 		return t, nil, err
 	case e.View != nil:

@@ -352,9 +352,6 @@ func (tx *Transaction) intercept(ctx context.Context, f *fragment, statement syn
 			return false, tx.temporary.save(ctx, tx.s, n.Kind, n.Name.Name)
 		}
 	case *syntax.CreateTable:
-		if n.Location != nil {
-			return false, tx.s.lake.guard.alone()
-		}
 		at, err := tx.s.lake.location(ctx, f.table(n.Table))
 		if t := tx.staged(catalog.Canonical(at)); t != nil && t.dropped != nil {
 			t.dropped, n.Replace, n.IfNotExists = nil, true, false

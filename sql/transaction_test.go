@@ -3,6 +3,7 @@ package sql
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ func TestTransaction(t *testing.T) {
 	for _, text := range []string{
 		"alter table s.t rename to s.u", "restore table s.t to version as of 0", "optimize s.t", "vacuum s.t", "create view s.w as select 1 as a",
 		"create or replace view s.v as select 2 as a", "drop view s.v", "create database d", "drop database s cascade", "grant select on database s to public",
+		"create table s.u shallow clone s.t", "reorg table s.t apply (purge)", "create function s.f() returns int return 1",
 		"create table s.u (a int) location " + literal(t.TempDir()),
 	} {
 		if err := s.Run(t.Context(), "begin; "+text, &record{}); !errors.As(err, new(*TransactionError)) {
@@ -38,6 +40,9 @@ func TestTransaction(t *testing.T) {
 			t.Errorf("%s in a read-only transaction: %v", text, err)
 		}
 		ask(t, s, "rollback")
+	}
+	if files, _ := filepath.Glob(filepath.Join(s.opts.Lake, "s", "*", "*.parquet")); len(files) != 1 {
+		t.Errorf("the rollbacks have left data files: %q", files)
 	}
 	for _, tt := range []struct{ text, last string }{
 		{"begin; create temp table own as select a from s.t; rollback; select count(*) from duckdb_tables() where table_name = 'own'", "0"},

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
+	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 
@@ -62,7 +63,7 @@ const benchArg = "bench-tpch"
 func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
-	var listen, remote string
+	var listen, remote, cache string
 	var clients int
 	var kafka connections
 	var escapeFormulas bool
@@ -73,7 +74,7 @@ func command() *cobra.Command {
 		SilenceUsage: true, SilenceErrors: true,
 		Long: `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
 silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Statements that write use
-Delta Lake's syntax, and each one is a single commit.
+Delta Lake's syntax, and each one is a single commit, unless BEGIN and COMMIT enclose several.
 
 Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
 command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
@@ -97,6 +98,12 @@ weir sql --follow --help lists the flags of that.`,
 			}
 			if escapeFormulas && (format != "csv" || listen != "") {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
+			}
+			if listen != "" || cache != "" {
+				if err := shareCache(&o, cache); err != nil {
+					return err
+				}
+				defer o.Cache.Close()
 			}
 			if listen != "" {
 				if o.External, err = kafka.external(cmd, nil); err != nil {
@@ -149,12 +156,13 @@ weir sql --follow --help lists the flags of that.`,
 	f.StringArrayVar(&allow, "allow", nil, "file or folder that views may read, in addition to those that the statements name; may be repeated")
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
 	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
-	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect of the queries: duckdb, or spark or flink, in which a query gives the rows of a streaming job")
+	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect: duckdb, spark or flink; with --listen, that of connections which set no other")
 	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
 	f.StringVar(&o.Memory, "memory", "", "memory that queries may use before they spill to disk (default 1GiB)")
 	f.IntVar(&o.Threads, "threads", 0, "number of threads per query (default all)")
 	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
+	f.StringVar(&cache, "cache", "", "disk space in --temp for data from object stores, shared by all clients (default 2GiB, at most a quarter of the free space)")
 	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
@@ -165,6 +173,18 @@ weir sql --follow --help lists the flags of that.`,
 	cli.SayUsage(cmd)
 	cli.AcceptDays(cmd)
 	return cmd
+}
+
+// shareCache gives all sessions one cache. An empty size means the default.
+func shareCache(o *sql.Options, size string) (err error) {
+	var bytes int64
+	if size != "" {
+		if bytes, err = spi.ParseSize(size); err != nil || bytes <= 0 {
+			return fmt.Errorf("--cache %s: want a size such as 10GiB", size)
+		}
+	}
+	o.Cache, err = sql.NewCache(o.Temp, bytes)
+	return err
 }
 
 // findFunctions gives a session the Python functions of its task, or of the project of its first file or of the

@@ -138,7 +138,7 @@ func (a *answer) complete(command string) {
 		command = fmt.Sprint("SELECT ", a.rows)
 	case slices.Contains([]string{"CREATE", "ALTER", "DROP", "TRUNCATE"}, command):
 		command += " " + objectOf(a.of.text)
-	case command == "DECLARE", command == "CLOSE":
+	case command == "DECLARE" && !aboutVariable(a.of.text), command == "CLOSE":
 		command += " CURSOR"
 	}
 	a.c.Send(&pgproto3.CommandComplete{CommandTag: []byte(command)})

@@ -116,7 +116,6 @@ CREATE MACRO pgc._regnamespace_name(x) AS (SELECT any_value(_name) FROM pgc.pg_n
 CREATE MACRO pgc._regproc(x) AS replace(x::VARCHAR, 'pg_catalog.', '');
 
 -- Tables and columns.
-CREATE MACRO pgc.current_schemas(implicit) AS (SELECT if(implicit, ['pg_catalog', _value], [_value]) FROM pgc.settings WHERE _name = 'search_path');
 CREATE MACRO pgc.pg_table_is_visible(id) AS id IN (SELECT _oid FROM pgc.classes WHERE _visible);
 CREATE MACRO pgc.pg_get_viewdef(id, pretty := false) AS (SELECT map(list(_oid), list(_view)) FROM pgc.classes)[pgc._regclass(id)];
 CREATE MACRO pgc.pg_table_size(id) AS (SELECT map(list(_oid), list(_bytes)) FROM pgc.classes)[pgc._regclass(id)];

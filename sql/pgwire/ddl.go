@@ -23,6 +23,8 @@ func withDeltaTypes(text string) string {
 	for i := range e.toks {
 		if e.is(i, "timestamp", "timestamptz") && e.is(i+1, "(") && e.at(i+2).Text == "6" && e.is(i+3, ")") {
 			e.replace(i+1, i+3, "   ") // the precision that all timestamps have
+		} else if e.is(i, "array") && e.is(i+1, ",", ")", "not") && !e.is(i-1, "as", ".") {
+			e.out[i] = "[]   "
 		}
 	}
 	plain := e.String()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -96,6 +97,9 @@ func (c *conn) read(ctx context.Context, p *portal, limit int64, out *answer) (e
 // command runs a statement that is neither a query nor about the transaction.
 func (c *conn) command(ctx context.Context, p *portal, out *answer) error {
 	st := p.of
+	if c.settings.grammar == syntax.Spark && aboutVariable(st.text) {
+		return c.run(ctx, request{text: st.text, params: p.params}, out)
+	}
 	switch st.command {
 	case "SET", "RESET", "DISCARD":
 		return c.settings.run(ctx, st.text)
@@ -117,10 +121,19 @@ func (c *conn) command(ctx context.Context, p *portal, out *answer) error {
 	return c.run(ctx, request{text: st.text, params: p.params}, out)
 }
 
+// aboutVariable reports whether a statement declares or sets a variable of Spark's, and no cursor or setting.
+func aboutVariable(text string) bool {
+	e := newEditor(text, syntax.Spark)
+	cursor := slices.ContainsFunc(e.toks[min(2, len(e.toks)):], func(t syntax.Token) bool { return t.Is("cursor") })
+	return e.is(0, "set") && e.is(1, "var", "variable") || e.is(0, "declare") && !cursor
+}
+
 // run lets the session run a statement.
 func (c *conn) run(ctx context.Context, r request, out sql.Output) error {
 	return c.translated(ctx, r, func(r request) error {
-		if r.catalog {
+		if rows, ok := out.(*sql.Cursor); ok { // the session must see that it is one
+			defer func() { rows.Cols = r.columns(rows.Cols) }()
+		} else if r.catalog {
 			out = catalogOutput{out, r}
 		}
 		text, args := r.bound()

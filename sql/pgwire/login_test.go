@@ -60,6 +60,12 @@ func TestLogin(t *testing.T) {
 	if err := exec(anna, "select * from silver.t"); err == nil || !strings.Contains(err.Error(), "anna has no right to select in database silver") || !strings.Contains(err.Error(), "42501") {
 		t.Errorf("anna reads: %v", err)
 	}
+	expect(t, anna, "select current_user, has_table_privilege('silver.t', 'select'), has_table_privilege('silver.t', 'insert')", "anna|f|t")
+	expect(t, root, "create schema gold; create table gold.t (a int); grant select on schema gold to anna")
+	for _, text := range []string{"copy silver.t to stdout", "declare c cursor for select * from lake.silver.t", "drop table silver.t", "copy gold.t from stdin", "delete from gold.t"} {
+		expect(t, anna, "rollback; begin; "+text, "error 42501")
+	}
+	expect(t, anna, "rollback")
 	revoked.Store(true)
 	if err := exec(anna, "select 1"); err == nil || !strings.Contains(err.Error(), "revoked") {
 		t.Errorf("after her token was revoked: %v", err)

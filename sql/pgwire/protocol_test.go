@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/sql"
 )
 
 // exchange sends messages that end with a Sync or a Query, and returns the answer in short.
@@ -77,17 +79,39 @@ var describedStatements = []string{
 	"select * from s.t version as of 1", "select * from s.t where false", "select version(), current_schema()", "select typdelim from pg_type limit 1",
 	"explain select * from s.t", "describe s.t", "desc s.v", "describe extended s.t", "describe history s.t", "describe database s",
 	"show tables", "show views", "show databases", "show grants", "show columns in s.t", "show partitions s.t", "show tblproperties s.t", "show create table s.t",
+	"describe detail s.t", "select * from table_changes('s.t', 1)", "create table s.c shallow clone s.t", "reorg table s.t apply (purge)",
+	"comment on table s.t is 'x'", "create function s.f(x int) returns int return x + 1", "select s.f(a) as y from s.t", "describe function s.f",
+	"set spark.sql.sources.partitionOverwriteMode = dynamic",
+	"alter table h add partition (p = 'x')", "msck repair table h", "show partitions h",
+	"select * from h", "describe h",
 	"show timezone", "show all", "optimize s.t", "vacuum s.t dry run", "restore s.t to version as of 1", "refresh table s.t", "use s", "set statement_timeout = 0",
 	"begin", "declare c cursor for select a from t", "fetch 1 from c", "close c", "commit", "alter table s.t add columns (b int)", "truncate table s.t", "drop view s.v",
+}
+
+// withParquetTable connects to a lake with the table h, which a server cannot register itself.
+func withParquetTable(t *testing.T, dialect string) *pgx.Conn {
+	server := &Server{SQL: sql.Options{Dialect: dialect}}
+	address := start(t, server)
+	s, err := sql.New(t.Context(), sql.Options{Lake: server.SQL.Lake})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprintf(`copy (select 1 as a, 'y' as p) to %[1]s (format parquet, partition_by p);
+		create table h (a int, p string) using parquet partitioned by (p) location %[1]s`, quote(server.SQL.Lake+"/files"))
+	if err := errors.Join(s.Run(t.Context(), text, &sql.Cursor{}), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return connect(t, "postgres://me@"+address+"/lake")
 }
 
 // Describe tells the columns that a statement gives when it runs as a simple query, and has no effect.
 func TestDescribeAgreesWithExecute(t *testing.T) {
 	for dialect, own := range map[string][]string{
+		"spark": {"create temporary view u as select 1 as a", "describe u", "show user functions", "declare variable v int", "set var v = 2", "select v", "describe query select 1 as a", "select explode(array(1, 2))"},
 		"duckdb": {"from s.t", "summarize s.t", "pivot (select 1 a, 'x' p) on p in ('x') using sum(a)", "pivot (select 1 a, 'x' p) on p using sum(a)",
 			"describe select 1 a", "pragma version", "call range(2)", "explain analyze select 1", "create temp table u as select 1"},
 	} {
-		simple, prepared := connect(t, serve(t, 1)+"?dialect="+dialect), connect(t, serve(t, 1)+"?dialect="+dialect)
+		simple, prepared := withParquetTable(t, dialect), withParquetTable(t, dialect)
 		for i, text := range slices.Concat(describedStatements, own) {
 			text = "-- a comment\n/* another */ " + text + "; -- the end"
 			want := exchange(t, simple, &pgproto3.Query{String: text})
@@ -104,7 +128,7 @@ func TestDescribeAgreesWithExecute(t *testing.T) {
 // A parameter has the type that the client declares, also as text and as NULL.
 func TestDeclaredParameters(t *testing.T) {
 	c := connect(t, serve(t, 1))
-	for _, dialect := range []string{"duckdb"} {
+	for _, dialect := range []string{"duckdb", "spark"} {
 		expect(t, c, "set dialect = "+dialect)
 		for oid, value := range map[uint32]string{
 			pgtype.BoolOID: "t", pgtype.Int2OID: "-3", pgtype.Int8OID: "9007199254740993", pgtype.Float8OID: "-Infinity", pgtype.TextOID: `a'\`,
@@ -142,7 +166,7 @@ func TestRowLimits(t *testing.T) {
 // What COPY writes in a format, it reads back, wherever the messages are cut.
 func TestCopyRoundTrip(t *testing.T) {
 	c := connect(t, serve(t, 1))
-	expect(t, c, `create table t (n int8, s text, x float(53), d numeric, b bytea, day date, seen timestamptz, local timestamp(6) without time zone, ok bool, l int4[], r struct(a text));
+	expect(t, c, `create table t (n int8, s text, x float(53), d numeric, b bytea, day date, seen timestamptz, local timestamp(6) without time zone, ok bool, l int4 array, r struct(a text));
 		insert into t values (1, e'a,"b"\t\\N\r\né''', 0.1, -1.000000001, '\x005cff'::bytea, '2026-01-31', '2026-01-31 01:02:03.000004+05', '1969-01-01 01:02:03', true, [1, null], {'a': '"'}),
 			(2, '', '-inf'::double, 0, '', null, null, null, false, [], null);
 		insert into t (s) values ('\.'), (null); create table u like t; select hex(b), d from t where n = 1`, "005CFF|-1.000000001000000000")
@@ -160,7 +184,7 @@ func TestCopyRoundTrip(t *testing.T) {
 	if _, err := c.CopyFrom(t.Context(), pgx.Identifier{"lake", "main", "u"}, []string{"seen", "l", "d"}, pgx.CopyFromRows([][]any{{when, []int{7}, 1.5}})); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.PgConn().CopyFrom(t.Context(), strings.NewReader("\\101\\x42\t{8,NULL}\r\n\\.\n"), "copy u (s, l) from stdin"); err != nil {
+	if _, err := c.PgConn().CopyFrom(t.Context(), strings.NewReader("\\101\\x42\t{ 8 , NULL}\r\n\\.\n"), "copy u (s, l) from stdin"); err != nil {
 		t.Error(err)
 	}
 	expect(t, c, "select seen, l, d::double, s from u order by l", "2026-01-02 03:04:05+00|[7]|1.5|", "|[8,null]||AB")
@@ -219,6 +243,35 @@ func TestTimeZoneAndDialect(t *testing.T) {
 	expect(t, c, "set dialect = cobol", "error 22023")
 }
 
+// Parameters get the types of their columns in every statement and dialect, also in a transaction.
+func TestWritesWithParameters(t *testing.T) {
+	for _, dialect := range []string{"duckdb", "spark"} {
+		c := connect(t, serve(t, 1)+"?options=-c%20dialect%3D"+dialect)
+		expect(t, c, "begin; create table t (n bigint, d decimal(9,2), seen timestamp, b binary, p int) partitioned by (p)")
+		when := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+		for _, call := range [][]any{
+			{"insert into t values ($1, $2, $3, $4, $5)", 1, 1.5, when, []byte{0, 255}, 1},
+			{"insert into t partition (p = $1) values ($2, $3, $4, $5)", 2, 2, nil, nil, nil},
+			{"update t set d = d * $1 where seen = $2 and n in ($3, 7)", 2, when, 1},
+			{"merge into t using (select cast($1 as int) as k) s on n = k when matched then update set d = $2", 2, 9},
+			{"delete from t where d between $1 and $2", 8, 10},
+		} {
+			if tag, err := c.Exec(t.Context(), call[0].(string), call[1:]...); err != nil || tag.RowsAffected() != 1 {
+				t.Fatalf("%s in %s: %s, %v", call[0], dialect, tag, err)
+			}
+		}
+		if _, err := c.PgConn().CopyFrom(t.Context(), strings.NewReader("5,3\n"), `copy "t" ("n", "p") from stdin csv`); err != nil {
+			t.Fatal(err)
+		}
+		expect(t, c, "set local spark.sql.sources.partitionOverwriteMode = dynamic; insert overwrite t select n + 1, d, seen, b, p from t where p = 3; commit")
+		expect(t, c, "select * from t order by n", `1|3.00|2026-01-02 03:04:05+00|\x00ff|1`, "6||||3")
+		if got := ask[int64](t, c, "select n from t version as of $1 where n > $2 limit $3", 0, 1, 1); !slices.Equal(got, []int64{6}) {
+			t.Errorf("%s: %v", dialect, got)
+		}
+		expect(t, c, "insert overwrite t select * from t where p = 3; select n from t", "6")
+	}
+}
+
 // The forms that BI tools and drivers use in their catalog queries.
 func TestCatalog(t *testing.T) {
 	c := connect(t, serve(t, 1))
@@ -235,6 +288,8 @@ func TestCatalog(t *testing.T) {
 		"select typreceive::text, typelem::regtype::text from pg_type where typreceive != 0 and oid = 1007":                                               {"array_recv|integer"},
 		"select s[i], user from generate_series(array_lower([1], 1), 1) as i, string_to_array(current_setting('search_path'), ',') s, pg_am":              {"main|me"},
 		`select quote_ident('order'), quote_ident('a_1'), parse_ident('A."b.""c"')[2]`:                                                                    {`"order"|a_1|b."c`},
+		"select to_char(to_timestamp('2026-01-31 13:02:03.5', 'YYYY-MM-DD HH24:MI:SS.US'), 'Dy DD Mon, HH12:MI:SS.MS AM')":                                {"Sat 31 Jan, 01:02:03.500 PM"},
+		"select to_char(now(), 'Month')":            {"error 0A000"},
 		`select id, pg_type from shop."Big Orders"`: nil,
 	} {
 		expect(t, c, text, want...)

@@ -32,6 +32,9 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 	}
 	r.grammar = c.settings.grammar
 	w := newRewriter(c, r)
+	if w.stored() {
+		return use(r)
+	}
 	r.catalog = w.asksCatalog()
 	if r.grammar != syntax.DuckDB && (r.native || r.catalog && sql.Command(r.text, r.grammar) == "SELECT") {
 		r.grammar = syntax.DuckDB
@@ -67,7 +70,7 @@ func (c *conn) showSetting(text string) (query string, ok bool) {
 	if syntax.Verb(text) != "SHOW" {
 		return "", false
 	}
-	name := strings.Trim(strings.TrimPrefix(plainWords(syntax.WithoutComments(text, syntax.DuckDB)), "show "), `"`)
+	name := strings.Trim(folded(syntax.WithoutComments(text, syntax.DuckDB)[len("show"):]), `"`)
 	if name == "all" {
 		return "SELECT name, setting, '' AS description FROM pg_settings", true
 	}
@@ -90,6 +93,12 @@ func newRewriter(c *conn, r request) *rewriter {
 	w := &rewriter{editor: newEditor(r.text, r.grammar), request: r, c: c}
 	w.table, w.selected = w.places()
 	return w
+}
+
+// stored reports whether the statement defines a view or function of the lake. Its text is kept as it is written,
+// because its readers have neither this connection's values nor its catalog.
+func (w *rewriter) stored() bool {
+	return w.is(0, "create", "alter") && (w.is(1, "view", "function") || w.is(1, "or") && w.is(3, "view", "function"))
 }
 
 // systemName reads the name that begins at the i-th token. schema is pg_catalog, information_schema or empty.
@@ -155,6 +164,10 @@ func (w *rewriter) rewrite(ctx context.Context) error {
 			if raw, err := byteaOf(w.at(i - 2).Text); err == nil && strings.HasPrefix(w.at(i-2).Text, `\x`) { // DuckDB reads only one byte as hex
 				w.replace(i-2, last, fmt.Sprintf("unhex('%x')", raw))
 			}
+		case w.is(last+1, "(") && dateFunctions[name][0] != "":
+			if err := w.dateCall(name, i, last); err != nil {
+				return err
+			}
 		case w.is(last+1, "(") && w.callsMacro(name, i, last):
 			w.replace(i, last, "pgc."+name)
 			w.label(i, closing(w.toks, last+1), name)
@@ -210,12 +223,17 @@ func (w *rewriter) sessionValue(ctx context.Context, name string, first, last in
 		value = sql.Catalog
 	case name == "current_schema" && (empty || keyword):
 		value = w.c.sql.Within()
+	case name == "current_schemas" && w.is(last+1, "(") && w.is(last+2, "true", "false") && w.is(last+3, ")"):
+		if w.is(last+2, "true") {
+			value = "'pg_catalog', "
+		}
+		return "array(" + value + syntax.QuoteString(w.c.sql.Within(), w.grammar) + ")", last + 3, nil
 	case (name == "current_user" || name == "session_user" || name == "current_role" || name == "user" && w.catalog) && (empty || keyword):
 		value = w.c.settings.user
-	case name == "current_setting" && w.is(last+1, "(") && w.is(last+3, ")", ","):
+	case name == "current_setting" && w.is(last+1, "(") && (w.is(last+3, ")", ",") || w.is(last+3, "::") && w.is(last+5, ")")):
 		setting, _ := w.constant(last + 2)
 		known := false
-		value, known = w.c.settings.get(strings.ToLower(setting))
+		value, known = w.c.settings.get(folded(setting))
 		end = closing(w.toks, last+1)
 		if !known && w.is(last+3, ",") && w.is(last+4, "true") {
 			return "CAST(NULL AS STRING)", end, nil
@@ -247,7 +265,7 @@ func (w *rewriter) setConfig(ctx context.Context, first, open, end int) (string,
 	if err != nil {
 		return "", faultf("22P02", "the third argument of set_config must be true or false")
 	}
-	return value, w.c.settings.assign(ctx, strings.ToLower(name), value, local)
+	return value, w.c.settings.assign(ctx, folded(name), value, local)
 }
 
 // catalogTypes are DuckDB's types for those that only PostgreSQL's catalog has.

@@ -108,6 +108,14 @@ func (s *settings) names() []string {
 
 func plainWords(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), " ")) }
 
+// folded returns the name under which a setting is kept. Only those of Spark keep their letter case.
+func folded(name string) string {
+	if name = strings.TrimSpace(name); sparkSetting.MatchString(name) {
+		return name
+	}
+	return plainWords(name)
+}
+
 // get returns a setting's value.
 func (s *settings) get(name string) (value string, ok bool) {
 	name = cmp.Or(spelledOut[name], name)
@@ -300,10 +308,9 @@ func (s *settings) run(ctx context.Context, text string) error {
 			errs = append(errs, s.set(ctx, name, s.initial[name]))
 		}
 		return errors.Join(errs...)
-	} else if name, ok := strings.CutPrefix(words, "reset "); ok {
-		if long, ok := spelledOut[name]; ok {
-			name = long
-		}
+	} else if strings.HasPrefix(words, "reset ") {
+		name := folded(text[len("reset"):])
+		name = cmp.Or(spelledOut[name], name)
 		return s.set(ctx, name, s.initial[name])
 	} else if strings.HasPrefix(words, "discard ") || words == "set session authorization default" || strings.HasPrefix(words, "set constraints ") {
 		return nil // there are no cached plans, sequences, other roles or deferred constraints
@@ -322,7 +329,7 @@ func (s *settings) run(ctx context.Context, text string) error {
 	if m == nil {
 		return fault("0A000", fmt.Errorf("this server does not support %s: it takes SET name = value, SET TIME ZONE and SET TRANSACTION", text))
 	}
-	name, value := spelledOut[plainWords(m[2])]+strings.ToLower(m[3]), m[4]
+	name, value := spelledOut[plainWords(m[2])]+folded(m[3]), m[4]
 	if strings.EqualFold(value, "default") {
 		value = s.initial[name]
 	}
@@ -338,7 +345,7 @@ func (s *settings) start(ctx context.Context, parameters map[string]string) (war
 	given := map[string]string{"dialect": ""}
 	for name, value := range parameters {
 		if !slices.Contains([]string{"user", "database", "options"}, name) && !strings.HasPrefix(name, "_pq_.") {
-			given[strings.ToLower(name)] = value
+			given[folded(name)] = value
 		}
 	}
 	if zone := given["timezone"]; !utc.MatchString(strings.ToLower(zone)) {
@@ -346,7 +353,7 @@ func (s *settings) start(ctx context.Context, parameters map[string]string) (war
 	}
 	delete(given, "timezone")
 	for _, m := range commandOption.FindAllStringSubmatch(parameters["options"], -1) {
-		given[strings.ToLower(strings.ReplaceAll(m[1], "-", "_"))] = strings.ReplaceAll(m[2], `\ `, " ")
+		given[folded(strings.ReplaceAll(m[1], "-", "_"))] = strings.ReplaceAll(m[2], `\ `, " ")
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		switch err := s.set(ctx, name, given[name]); {

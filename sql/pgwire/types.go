@@ -191,6 +191,10 @@ var duckOf = map[uint32]string{
 	pgtype.OIDArrayOID: "UINTEGER",
 }
 
+// arrayBlanks matches a quoted or escaped part of an array's text, or punctuation with the blanks around it, which
+// PostgreSQL ignores and pgtype does not.
+var arrayBlanks = regexp.MustCompile(`(?s)("(?:[^"\\]|\\.)*"|\\.)|\s*([{},])\s*`)
+
 var errDimensions = errors.New("expected an array of one dimension")
 
 // listOf reads a list, whose elements DuckDB gets as texts.
@@ -198,7 +202,7 @@ func listOf(m *pgtype.Map, t *pgtype.Type, format int16, src []byte) (any, error
 	elem := t.Codec.(*pgtype.ArrayCodec).ElementType
 	var raw pgtype.Array[pgtype.Text]
 	if format == 0 {
-		if err := m.Scan(pgtype.TextArrayOID, 0, src, &raw); err != nil {
+		if err := m.Scan(pgtype.TextArrayOID, 0, arrayBlanks.ReplaceAll(src, []byte("$1$2")), &raw); err != nil {
 			return nil, err
 		}
 		if len(raw.Dims) > 1 {
