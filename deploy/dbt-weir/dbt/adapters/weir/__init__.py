@@ -1,0 +1,85 @@
+"""The dbt adapter for Weir: dbt-postgres for the connection, and Delta's statements for the models."""
+
+# mypy: allow-subclassing-any
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from dbt.adapters.base import AdapterPlugin, Column, ConstraintSupport
+from dbt.adapters.postgres import PostgresAdapter, PostgresConnectionManager, PostgresCredentials
+from dbt_common.contracts.constraints import ConstraintType
+from dbt_common.exceptions import DbtConfigError
+
+# The types of DESCRIBE that a column definition lacks or reads differently.
+STORED_TYPES = {"TIMESTAMP": "timestamp without time zone", "HUGEINT": "DECIMAL(38,0)", "UUID": "VARCHAR"}
+
+
+@dataclass
+class WeirCredentials(PostgresCredentials):
+    @classmethod
+    def translate_aliases(cls, kwargs: dict[str, Any], recurse: bool = False) -> dict[str, Any]:
+        defaults = {"database": "lake", "user": "dbt", "password": "", "autocommit": True}
+        profile = defaults | super().translate_aliases(kwargs, recurse)
+        if profile["database"] != "lake" or not profile["autocommit"]:
+            raise DbtConfigError("Weir needs the database lake and autocommit: remove both from the profile")
+        return profile
+
+    @property
+    def type(self) -> str:
+        return "weir"
+
+
+class WeirConnectionManager(PostgresConnectionManager):
+    TYPE = "weir"
+
+    @classmethod
+    def open(cls, connection: Any) -> Any:
+        connection = super().open(connection)
+        with connection.handle.cursor() as cursor:
+            cursor.execute("set dialect = duckdb")  # the server may have another default
+        return connection
+
+    def cancel(self, connection: Any) -> None:
+        if not connection.handle.closed:
+            connection.handle.cancel()
+
+
+class WeirColumn(Column):
+    @property
+    def data_type(self) -> str:
+        return STORED_TYPES.get(self.dtype) or self.dtype
+
+    def is_numeric(self) -> bool:
+        return self.data_type.upper().startswith(("DECIMAL", "NUMERIC"))
+
+    def can_expand_to(self, other_column: Column) -> bool:
+        return False  # strings have no length
+
+
+class WeirAdapter(PostgresAdapter):
+    ConnectionManager = WeirConnectionManager
+    Column = WeirColumn
+    CONSTRAINT_SUPPORT = dict.fromkeys(ConstraintType, ConstraintSupport.NOT_SUPPORTED)
+
+    def _link_cached_relations(self, manifest: Any) -> None:
+        """Dropping a table drops no view, so the cache needs no dependencies."""
+
+    def valid_incremental_strategies(self) -> list[str]:
+        return ["append", "merge", "delete+insert", "insert_overwrite"]
+
+    @classmethod
+    def convert_integer_type(cls, agate_table: Any, col_idx: int) -> str:
+        return "bigint"
+
+    @classmethod
+    def convert_number_type(cls, agate_table: Any, col_idx: int) -> str:
+        return "bigint" if super().convert_number_type(agate_table, col_idx) == "integer" else "double"
+
+
+Plugin = AdapterPlugin(
+    adapter=WeirAdapter,
+    credentials=WeirCredentials,
+    include_path=str(Path(__file__).parents[2] / "include" / "weir"),
+    dependencies=["postgres"],
+)
