@@ -28,6 +28,7 @@ class Client {
 					}
 				}
 			}
+			transaction(c);
 			s.setQueryTimeout(1);
 			try {
 				s.executeQuery("select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5");
@@ -35,5 +36,45 @@ class Client {
 				System.out.println("cancelled " + e.getSQLState());
 			}
 		}
+	}
+
+	/** A batch, a COPY and a savepoint in one transaction, whose rows are fetched in parts, in both dialects. */
+	static void transaction(Connection c) throws Exception {
+		c.setAutoCommit(false);
+		try (Statement s = c.createStatement()) {
+			s.execute("create table jdbc.t (n int8, seen timestamptz)");
+			try (PreparedStatement p = c.prepareStatement("insert into jdbc.t values (?, ?)")) {
+				for (int i = 0; i < 7; i++) {
+					p.setInt(1, i);
+					p.setTimestamp(2, new Timestamp(i));
+					p.addBatch();
+				}
+				p.executeBatch();
+			}
+			c.unwrap(org.postgresql.PGConnection.class).getCopyAPI()
+				.copyIn("copy jdbc.t from stdin csv", new java.io.StringReader("7,1970-01-01 00:00:00.007Z\n"));
+			Savepoint before = c.setSavepoint();
+			System.out.println("deleted " + s.executeUpdate("delete from jdbc.t"));
+			c.rollback(before);
+			c.commit();
+			for (String dialect : new String[] {"spark", "duckdb"}) {
+				s.execute("set dialect = " + dialect);
+				System.out.print(dialect);
+				try (PreparedStatement p = c.prepareStatement("-- a report\nselect seen from lake.jdbc.t where n > ? order by n")) {
+					p.setFetchSize(2);
+					p.setInt(1, 2);
+					for (ResultSet r = p.executeQuery(); r.next(); ) System.out.print(" " + r.getTimestamp(1).getTime());
+				}
+				DatabaseMetaData m = c.getMetaData();
+				for (ResultSet r = m.getColumns(null, "jdbc", "t", "%"); r.next(); ) System.out.print(" " + r.getString(6));
+				ResultSet[] lists = {
+					m.getCatalogs(), m.getSchemas(), m.getTypeInfo(), m.getPrimaryKeys(null, "jdbc", "t"),
+					m.getImportedKeys(null, "jdbc", "t"), m.getIndexInfo(null, "jdbc", "t", false, true),
+				};
+				for (ResultSet r : lists) System.out.print(" " + r.next());
+				System.out.println(" " + c.getSchema());
+			}
+		}
+		c.setAutoCommit(true);
 	}
 }

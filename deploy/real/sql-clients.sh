@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# sql-clients.sh checks that drivers, data frame libraries, dbt and Superset work with weir sql --listen.
+#
+#	deploy/real/sql-clients.sh WEIR-SQL [CHECK...]
+#
+# The checks are drivers (sql.sh, and pgx in the tests of sql/pgwire), frames, dbt and superset; all by default.
+# It needs what sql.sh does, and for superset chromium, whose executable WEIR_CHROMIUM may name.
+set -euo pipefail
+
+UV=uv==0.14.0
+RELEASED_BEFORE=2026-12-31T00:00:00Z # pins the indirect dependencies
+FRAMES=(adbc-driver-postgresql==1.13.0 asyncpg==0.32.0 connectorx==0.4.6 pandas==3.1.2 polars==2.2.0 pyarrow==27.0.0
+	"psycopg[binary]==3.3.11" psycopg2-binary==2.9.13 sqlalchemy==2.1.10)
+DBT=(dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.0)
+# Superset fails with a newer Flask-Caching, and does not declare that it needs cachetools.
+SUPERSET=(apache-superset==6.1.0 flask-caching==2.3.1 cachetools==8.0.5 psycopg2-binary==2.9.13 playwright==1.66.1)
+
+root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
+here=$root/.real/sql-clients
+scripts=$root/deploy/real/sql
+[ $# -ge 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }
+weir=$(realpath "$1")
+shift
+[ $# -gt 0 ] || set -- drivers frames dbt superset
+
+# environment NAME ARGUMENT... installs packages into a Python environment of their own.
+environment() {
+	[ -x "$here/$UV/bin/uv" ] || python3 -m pip install -q --disable-pip-version-check --target "$here/$UV" "$UV"
+	[ -x "$here/$1/bin/python" ] || python3 -m venv --without-pip "$here/$1"
+	"$here/$UV/bin/uv" pip install -q --exclude-newer "$RELEASED_BEFORE" -p "$here/$1" "${@:2}"
+}
+
+tmp=$(mktemp -d)
+mkdir "$tmp/lake"
+"$weir" --lake "$tmp/lake" --listen 127.0.0.1:0 2>"$tmp/log" &
+server=$!
+trap 'kill "$server" 2>/dev/null || true; wait; rm -rf "$tmp"' EXIT
+until grep -qs ready "$tmp/log"; do kill -0 "$server"; sleep 0.1; done
+port=$(sed -n 's/^ready: .*-p //p' "$tmp/log")
+
+for check; do
+	case $check in
+	drivers)
+		"$root/deploy/real/sql.sh" "$weir"
+		go -C "$root" test ./sql/pgwire
+		;;
+	frames)
+		environment frames "${FRAMES[@]}"
+		"$here/frames/bin/python" "$scripts/frames.py" "$port"
+		;;
+	dbt)
+		environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
+		"$here/dbt/bin/python" "$scripts/dbt_build.py" "$port" "$tmp"
+		;;
+	superset)
+		environment superset "${SUPERSET[@]}"
+		"$here/superset/bin/python" "$scripts/superset_chart.py" "$port" "$tmp"
+		;;
+	*)
+		echo "sql-clients.sh: unknown check '$check': want drivers, frames, dbt or superset" >&2
+		exit 2
+		;;
+	esac
+done

@@ -1,0 +1,1 @@
+select * from {{ ref('raw_orders') }} where price > 0 -- a comment at the end
