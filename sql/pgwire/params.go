@@ -106,11 +106,18 @@ func (p param) typed(placeholder string, d syntax.Dialect) string {
 	return "CAST(" + placeholder + " AS " + of + ")"
 }
 
+// count returns the value if it is a number of rows.
+func (p param) count() (uint64, bool) {
+	text, _ := p.value.(string)
+	n, err := strconv.ParseUint(text, 10, 63)
+	return n, err == nil
+}
+
 // constantFollows are the words after which the grammar takes a parameter, but no expression.
 var constantFollows = []string{"of", "limit", "offset", "retain", "comment", "interval"}
 
 // bound returns the statement with typed parameters, and their values. So the types of its result do not depend on the
-// format in which a client sends them. The values never become part of the text.
+// format in which a client sends them.
 func (r request) bound() (text string, args map[string]any) {
 	if len(r.params) == 0 {
 		return r.text, nil
@@ -132,6 +139,9 @@ func (r request) bound() (text string, args map[string]any) {
 		}
 		if r.grammar != syntax.DuckDB {
 			e.out[i] = " :" + name
+			if count, ok := p.count(); ok && e.is(i-1, "limit", "offset") { // these dialects take only a literal here
+				e.out[i] = " " + strconv.FormatUint(count, 10)
+			}
 		}
 		if i > partitionEnd && !slices.ContainsFunc(constantFollows, e.at(i-1).Is) {
 			e.out[i] = p.typed(e.out[i], r.grammar)
