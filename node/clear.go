@@ -16,6 +16,7 @@ import (
 // date get new idempotency keys. With dry, it changes nothing.
 func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
 	scripts := map[string]string{} // the checksum of each SQL task's file
+	dialects := map[string]syntax.Dialect{}
 	c.book.Look(func(s *book.State) {
 		d := s.DAGs[dag]
 		if d == nil {
@@ -24,7 +25,7 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, 
 		def := s.Definitions[d.Definition]
 		for _, t := range def.Tasks {
 			if file, ok := t.SQLFile(); ok {
-				scripts[t.Name] = def.Files[file]
+				scripts[t.Name], dialects[t.Name] = def.Files[file], t.SQLDialect()
 			}
 		}
 	})
@@ -37,7 +38,7 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, 
 		if err != nil {
 			return nil, fmt.Errorf("read the SQL of task %s: %w", task, err)
 		}
-		if onlyReplaces(string(script)) {
+		if onlyReplaces(string(script), dialects[task]) {
 			request.Repeatable = append(request.Repeatable, task)
 		}
 	}
@@ -65,27 +66,32 @@ func (c *Cluster) changeTasks(run string, command book.Command, dry bool) (_ []s
 }
 
 // onlyReplaces reports whether all statements of a script can be repeated.
-func onlyReplaces(script string) bool {
-	return !slices.ContainsFunc(syntax.Split(script, syntax.DuckDB), func(span syntax.Span) bool { return !repeatable(span.Of(script)) })
+func onlyReplaces(script string, d syntax.Dialect) bool {
+	return !slices.ContainsFunc(syntax.Split(script, d), func(span syntax.Span) bool { return !repeatable(span.Of(script), d) })
 }
 
 // repeatable reports whether a statement is known to add nothing when it runs again.
-func repeatable(text string) bool {
-	statement, err := syntax.Parse(text, syntax.DuckDB)
+func repeatable(text string, d syntax.Dialect) bool {
+	statement, err := syntax.Parse(text, d)
 	if err != nil {
 		return false
 	}
 	switch n := statement.(type) {
-	case *syntax.Query, *syntax.Local, *syntax.Use, *syntax.CreateFunction:
+	case *syntax.Query, *syntax.Local, *syntax.Use, *syntax.CreateFunction, *syntax.Set, *syntax.Reset, *syntax.UseCatalog,
+		*syntax.DeclareVariable, *syntax.SetVariables, *syntax.Cache, *syntax.CreateFileView:
 		return true
 	case *syntax.Raw:
-		return syntax.Lex(text, syntax.DuckDB)[0].Is("select")
+		return syntax.Lex(text, d)[0].Is("select")
 	case *syntax.Insert:
 		return n.Overwrite
 	case *syntax.CreateTable:
 		return n.Replace || n.IfNotExists
+	case *syntax.Clone:
+		return n.Target.Replace || n.Target.IfNotExists
+	case *syntax.CreateSQLFunction:
+		return n.Temporary || n.Replace || n.IfNotExists
 	case *syntax.CreateView:
-		return n.Replace || n.IfNotExists
+		return n.Temporary || n.Replace || n.IfNotExists
 	case *syntax.CreateDatabase:
 		return n.IfNotExists
 	default:

@@ -139,7 +139,7 @@ func (l *loader) checkStatements(d *DAG) {
 				known = append(known, name)
 			}
 		}
-		statements, _ := syntax.ParseScript(def.Files[file], syntax.DuckDB) // lineage has warned of the others
+		statements, _ := syntax.ParseScript(def.Files[file], t.SQLDialect()) // lineage has warned of the others
 		for _, s := range statements {
 			syntax.Walk(s, func(n syntax.Node) bool {
 				if p, ok := n.(*syntax.Param); ok && !slices.Contains(known, p.Name) {

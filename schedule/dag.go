@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A DAG is tasks that run in an order, again and again.
@@ -120,10 +122,22 @@ func (t *Task) Does() string {
 
 // SQLFile returns the name of the file with the statements of an sql task, and false for other tasks.
 func (t *Task) SQLFile() (string, bool) {
-	if p := t.Process; p != nil && len(p.Command) == 4 && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
+	if p := t.Process; p != nil && (len(p.Command) == 4 || len(p.Command) == 5 && p.Command[4] == sparkFlag) && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
 		return p.Command[3], true
 	}
 	return "", false
+}
+
+// sparkFlag ends the command of an sql task in Spark's dialect. An older weir fails at the flag, and so never gives
+// the statements another meaning.
+const sparkFlag = "--dialect=spark"
+
+// SQLDialect returns the dialect of an sql task's statements.
+func (t *Task) SQLDialect() syntax.Dialect {
+	if t.Process != nil && slices.Contains(t.Process.Command, sparkFlag) {
+		return syntax.Spark
+	}
+	return syntax.DuckDB
 }
 
 // Trigger says which ends of the tasks before let a task begin. The words are Airflow's.

@@ -39,9 +39,10 @@ type reader struct {
 	defaults Task
 	tasks    map[string]*yaml.Node
 	scripts  []script
+	dialect  string // of the sql tasks that name none
 }
 
-// A script is the SQL of a task. The last word of the task's command is the name of its file.
+// A script is the SQL of a task. The fourth word of the task's command is the name of its file.
 type script struct {
 	process    *Process
 	task, text string
@@ -78,6 +79,7 @@ func (r *reader) root(root *yaml.Node) {
 		"parameters":      func(n *yaml.Node) { r.texts(n, "parameters", d.Parameters) },
 		"schedule":        func(n *yaml.Node) { schedule = n },
 		"max_active_runs": r.whole(&d.MaxActive, 1),
+		"dialect":         r.sqlDialect(&r.dialect),
 		"files":           r.list(&files),
 		"defaults":        func(n *yaml.Node) { r.parts(n, "defaults", r.common(&r.defaults)) },
 		"tasks":           func(n *yaml.Node) { tasks = n },
@@ -208,6 +210,7 @@ var kinds = []string{"shell", "sql", "job", "http", "expect", "wait"}
 func (r *reader) task(t *Task, name, n *yaml.Node) {
 	env, params := map[string]string{}, map[string]string{}
 	var does []string
+	var dialect string
 	kind := func(name string, f func(*yaml.Node)) func(*yaml.Node) {
 		return func(n *yaml.Node) {
 			does = append(does, name)
@@ -223,6 +226,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		"env":         func(n *yaml.Node) { r.texts(n, "env", env) },
 		"parameters":  func(n *yaml.Node) { r.texts(n, "parameters", params) },
 		"parallelism": r.whole(&job.Parallelism, 1),
+		"dialect":     r.sqlDialect(&dialect),
 		"fresh":       r.is(&job.Fresh),
 		"endless":     r.is(&job.Endless),
 		"shell": kind("shell", func(n *yaml.Node) {
@@ -259,6 +263,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		}),
 	})
 	r.parts(n, "a task", known)
+	r.applyDialect(t, name, dialect)
 	switch {
 	case len(does) == 0:
 		r.At(name, "task %s does nothing: say one of %s", t.Name, strings.Join(kinds, ", "))
@@ -373,10 +378,29 @@ func (r *reader) sql(task string, n *yaml.Node) *Process {
 	return p
 }
 
+func (r *reader) sqlDialect(to *string) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		r.text(to)(n)
+		if *to != "duckdb" && *to != "spark" {
+			r.At(n, "dialect is duckdb or spark, not %q", *to)
+		}
+	}
+}
+
+// applyDialect gives an sql task its own dialect, or else that of the DAG.
+func (r *reader) applyDialect(t *Task, name *yaml.Node, own string) {
+	switch _, isSQL := t.SQLFile(); {
+	case !isSQL && own != "":
+		r.At(name, "dialect applies only to sql tasks: remove it from task %s", t.Name)
+	case isSQL && cmp.Or(own, r.dialect) == "spark":
+		t.Process.Command = append(t.Process.Command, sparkFlag)
+	}
+}
+
 // shipSQL adds the statements of tasks to the DAG's files, under names that no other text has.
 func (r *reader) shipSQL() {
 	for _, s := range r.scripts {
-		name := &s.process.Command[len(s.process.Command)-1]
+		name := &s.process.Command[3]
 		for old, taken := r.dag.Files[*name]; taken && old != s.text; old, taken = r.dag.Files[*name] {
 			*name = s.task + "-" + *name
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 const nightly = `dag: nightly_pipeline
@@ -129,6 +130,27 @@ func TestDays(t *testing.T) {
 		}
 		if d.Schedule.When != "every 36h" || d.Alerts.LateBy != 12*time.Hour {
 			t.Errorf("%s: the schedule is %q, and runs are late after %v", when, d.Schedule.When, d.Alerts.LateBy)
+		}
+	}
+}
+
+// An sql task has its own dialect, or else that of its DAG.
+func TestDialect(t *testing.T) {
+	d, err := parse("dag: d\ntasks: {a: {sql: a.sql}, b: {sql: b.sql, dialect: duckdb}, c: {shell: date}}\ndialect: spark")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"weir task sql a.sql --dialect=spark", "weir task sql b.sql", "/bin/sh -c date"} {
+		if got := d.Tasks[i].Does(); got != want {
+			t.Errorf("task %d runs %s, want %s", i, got, want)
+		}
+	}
+	if file, _ := d.Tasks[0].SQLFile(); d.Files[file] != "-- a.sql" || d.Tasks[0].SQLDialect() != syntax.Spark || d.Tasks[1].SQLDialect() != syntax.DuckDB {
+		t.Errorf("the files or dialects of %+v are wrong", d)
+	}
+	for task, want := range map[string]string{"sql: a.sql, dialect: hive": "duckdb or spark", "shell: date, dialect: spark": "only to sql tasks"} {
+		if _, err := parse("dag: d\ntasks: {a: {" + task + "}}"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", task, err, want)
 		}
 	}
 }

@@ -25,8 +25,11 @@ import (
 // taskCommand runs what a DAG's file says in place of a command. Task managers start it.
 func taskCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Do one task of a DAG", Hidden: true}
+	var dialect string
+	statements := &cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error { return sqlTask(cmd, args[0], dialect) }}
+	statements.Flags().StringVar(&dialect, "dialect", "", "SQL dialect of the statements, if it is not duckdb")
 	cmd.AddCommand(
-		&cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error { return sqlTask(cmd, args[0]) }},
+		statements,
 		&cobra.Command{Use: "expect TABLE RULE...", Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error { return expectTask(cmd, args[0], args[1:]) }},
 		&cobra.Command{Use: "http", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return httpTask(cmd.Context(), cmd.OutOrStdout()) }},
 	)
@@ -53,10 +56,13 @@ func taskParams() (args []string, err error) {
 	return args, nil
 }
 
-func sqlTask(cmd *cobra.Command, file string) error {
+func sqlTask(cmd *cobra.Command, file, dialect string) error {
 	params, err := taskParams()
 	if err != nil {
 		return err
+	}
+	if dialect != "" {
+		params = append(params, "--dialect", dialect)
 	}
 	return runSQL(cmd, append([]string{"--file", file, "--once", os.Getenv("WEIR_ONCE")}, params...))
 }

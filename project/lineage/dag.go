@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Catalog returns the names of a dataset's columns in their order, or nil if it does not know them all.
@@ -34,7 +35,7 @@ func (c Catalog) OfDAG(d *schedule.DAG) (outputs []api.Output, checks []api.Chec
 		}
 		switch kind, argument := t.Process.Command[2], t.Process.Command[3]; kind {
 		case "sql":
-			outputs = append(outputs, r.sqlTask(t.Name, argument)...)
+			outputs = append(outputs, r.sqlTask(t.Name, argument, t.SQLDialect())...)
 		case "expect":
 			r.named[Table(argument)] = true
 			checks = append(checks, api.Check{Task: t.Name, Dataset: Table(argument)})
@@ -107,13 +108,13 @@ func (r *dagReader) wait(who string, w *schedule.Wait) {
 	}
 }
 
-func (r *dagReader) sqlTask(task, file string) []api.Output {
+func (r *dagReader) sqlTask(task, file string, d syntax.Dialect) []api.Output {
 	text, ok := r.dag.Files[file]
 	if !ok {
 		r.unknown = append(r.unknown, fmt.Sprintf("task %s: the DAG has no file %s", task, file))
 	}
 	s := newSession(r, task, text)
-	s.run()
+	s.run(d)
 	for i := range s.outputs.all {
 		s.outputs.all[i].Task = task
 	}

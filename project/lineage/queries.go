@@ -228,6 +228,10 @@ func (s *session) tableFunction(call *syntax.Call, alias syntax.Alias, sc *scope
 	switch name := strings.ToLower(call.Name.String()); {
 	case name == "read_kafka":
 		return s.readKafka(call).aliased(alias, call.Name)
+	case name == "table_changes" || name == "table_changes_by_path":
+		return s.readChanges(call, name != "table_changes").aliased(alias, nil)
+	case len(call.Name) > 1:
+		s.cannotFollow("the query in the function " + name + " is not followed")
 	case dialect.IsWindowTable(call):
 		return s.windowTable(call, sc).aliased(alias, nil)
 	case name == "query" || name == "query_table":

@@ -22,6 +22,7 @@ type session struct {
 	temporary map[string]*temporary // by name in lower case
 	dropped   map[api.Dataset]bool
 	outputs   outputSet
+	dynamic   bool // INSERT OVERWRITE replaces only the partitions that it writes
 
 	start    int                  // the offset of the current statement
 	inputs   map[api.Dataset]bool // that it reads
@@ -43,10 +44,10 @@ func newSession(r *dagReader, task, text string) *session {
 	}
 }
 
-func (s *session) run() {
-	for _, span := range syntax.Split(s.text, syntax.DuckDB) {
+func (s *session) run(d syntax.Dialect) {
+	for _, span := range syntax.Split(s.text, d) {
 		s.start, s.inputs, s.reported, s.rounds = span.From, map[api.Dataset]bool{}, false, 0
-		statement, err := syntax.Parse(span.Of(s.text), syntax.DuckDB)
+		statement, err := syntax.Parse(span.Of(s.text), d)
 		if err == nil {
 			s.statement(statement)
 			continue
@@ -84,7 +85,7 @@ func (s *session) statement(statement syntax.Statement) {
 	case *syntax.CreateTable:
 		s.createTable(n)
 	case *syntax.CreateView:
-		s.create(n.View, api.WriteReplace, s.query(n.Query, nil).renamed(syntax.Names(n.Columns)))
+		s.createView(n)
 	case *syntax.AlterView:
 		if n.Query == nil {
 			s.rename(n.View, n.RenameTo)
@@ -133,7 +134,7 @@ func (s *session) statement(statement syntax.Statement) {
 	case *syntax.Raw:
 		s.cannotParse(n.Err)
 	default:
-		s.cannotFollow(fmt.Sprintf("a %T has no place in a task", n))
+		s.batchStatement(n)
 	}
 }
 
@@ -142,6 +143,8 @@ func (s *session) dataset(name syntax.Name) api.Dataset {
 	switch {
 	case len(name) == 2 && strings.EqualFold(name[0].Name, "delta") && strings.Contains(name[1].Name, "/"):
 		return Table(name[1].Name)
+	case len(name) == 3 && syntax.IsSessionCatalog(name[0].Name):
+		return s.dataset(name[1:])
 	case len(name) == 1 && s.database != "":
 		return Table(s.database + "." + name[0].Name)
 	default:
@@ -164,6 +167,8 @@ func (s *session) read(name syntax.Name) relation {
 		return t.columns
 	case len(name) > 1 && (schema == "information_schema" || schema == "pg_catalog"):
 		return relation{{name: AnyColumn}}
+	case len(name) == 2 && slices.Contains(fileFormats, schema) && strings.ContainsAny(name[1].Name, "/."):
+		return s.readDatasets(nil, named(FilesDataset, name[1].Name, ""))
 	default:
 		d := s.dataset(name)
 		return s.readDatasets(s.columns(d), d)
@@ -253,7 +258,7 @@ func definedNames(defs []*syntax.ColumnDef) (names []string) {
 func (s *session) insert(n *syntax.Insert) {
 	mode := api.WriteAppend
 	switch {
-	case n.ReplaceWhere != nil, n.Overwrite && n.Partition != nil:
+	case n.ReplaceWhere != nil, n.Overwrite && (n.Partition != nil || s.dynamic):
 		mode = api.WritePartitions
 	case n.Overwrite:
 		mode = api.WriteReplace
@@ -345,11 +350,17 @@ func (s *session) alter(n *syntax.AlterTable) {
 	}
 	switch change := n.Change.(type) {
 	case *syntax.AddColumns:
-		for _, name := range definedNames(change.Columns) {
-			if change.Parent == nil && !column.ContainsFold(names, name) {
-				names = append(names, name)
+		for _, c := range change.Columns {
+			at := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, c.After.Name) }) + 1
+			if at == 0 && !c.First {
+				at = len(names)
+			}
+			if c.Parent == nil && !column.ContainsFold(names, c.Def.Name.Name) {
+				names = slices.Insert(names, at, c.Def.Name.Name)
 			}
 		}
+	case *syntax.ReplaceColumns:
+		names = definedNames(change.Columns)
 	case *syntax.DropColumns:
 		for _, dropped := range change.Columns {
 			names = slices.DeleteFunc(names, func(name string) bool { return strings.EqualFold(name, dropped.String()) })
@@ -377,7 +388,7 @@ func (s *session) rename(from, to syntax.Name) {
 
 func (s *session) drop(n *syntax.Drop) {
 	switch name := temporaryName(n.Name); {
-	case n.Kind == "DATABASE":
+	case n.Kind != "TABLE" && !strings.HasSuffix(n.Kind, "VIEW"):
 	case s.temporary[name] != nil:
 		delete(s.temporary, name)
 	default:

@@ -148,7 +148,7 @@ func (l *Library) Attach(d *schedule.DAG) error {
 		if !ok {
 			continue
 		}
-		used, err := l.usedBy(file, d.Files[file])
+		used, err := l.usedBy(file, d.Files[file], t.SQLDialect())
 		if err == nil {
 			err = Give(d, t.Process, used)
 		}
@@ -160,17 +160,17 @@ func (l *Library) Attach(d *schedule.DAG) error {
 }
 
 // usedBy returns the functions that a batch script calls or declares.
-func (l *Library) usedBy(file, script string) (used udf.Bundle, err error) {
+func (l *Library) usedBy(file, script string, d syntax.Dialect) (used udf.Bundle, err error) {
 	scope := udf.NewScope(l.Functions())
-	for _, span := range syntax.Split(script, syntax.DuckDB) {
+	for _, span := range syntax.Split(script, d) {
 		text := span.Of(script)
-		s, _ := syntax.Parse(text, syntax.DuckDB) // the task reports its mistakes
+		s, _ := syntax.Parse(text, d) // the task reports its mistakes
 		if n, ok := s.(*syntax.CreateFunction); ok {
 			if _, e := scope.Declare(n, udf.Source{File: file, Text: script, Offset: span.From}); e != nil {
 				return nil, fmt.Errorf("%s: %w", file, e)
 			}
 		}
-		used = used.With(scope.NamedIn(text, syntax.DuckDB)...)
+		used = used.With(scope.NamedIn(text, d)...)
 	}
 	return used, nil
 }
