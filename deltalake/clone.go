@@ -151,7 +151,7 @@ func (s *Snapshot) replaceByClone(c *Commit) error {
 		return err
 	}
 	old, meta := s.metadata, c.Metadata
-	if mappingMode(old) != mappingMode(meta) || s.protocol.hasWriter("rowTracking") || c.Protocol.hasWriter("rowTracking") {
+	if mappingMode(old) != mappingMode(meta) && s.NumFiles() > 0 || s.protocol.hasWriter("rowTracking") || c.Protocol.hasWriter("rowTracking") {
 		return errors.New("deltalake: a clone cannot replace a table if their column mapping differs, or either has row tracking: drop the table first")
 	}
 	spec, err := NewFileSpec(meta)

@@ -9,7 +9,7 @@ import (
 
 // A Definition is what CREATE OR REPLACE TABLE says of a table besides its columns. It replaces the old definition
 // whole, constraints included. The table keeps its id, history and protocol. It also keeps column
-// mapping, row tracking and in-commit timestamps, because its older versions depend on them.
+// mapping, row tracking and in-commit timestamps, unless Properties names them.
 type Definition struct {
 	Properties  map[string]string
 	Description string
@@ -39,7 +39,10 @@ func (d *Definition) applyTo(m *Metadata) error {
 		}
 	}
 	maps.Copy(m.Configuration, d.Properties)
-	if after := mappingMode(m); after != mapping && (mapping != "none" || after != "name") {
+	if mapping != "none" && mappingMode(m) == "none" {
+		delete(m.Configuration, "delta.columnMapping.mode")
+		delete(m.Configuration, lastIDProperty)
+	} else if after := mappingMode(m); after != mapping && (mapping != "none" || after != "name") {
 		errs = append(errs, fmt.Errorf("replacing a table cannot change column mapping from %s to %s: drop the table first", mapping, after))
 	}
 	if d.PartitionColumns != nil {

@@ -258,15 +258,29 @@ func (f *feedReader) changeFile(ctx context.Context, c *ChangeFile, v, micros in
 	})
 }
 
+// readsRemoved refuses a version that replaced the table by one whose columns its old files do not have.
+func (f *feedReader) readsRemoved(ctx context.Context, v int64) error {
+	before, err := f.t.At(ctx, v-1)
+	if err != nil {
+		return err
+	}
+	if before.spec.mapped && !f.s.spec.mapped || !slices.EqualFunc(before.metadata.PartitionColumns, f.s.metadata.PartitionColumns, strings.EqualFold) {
+		return fmt.Errorf("deltalake: version %d changed the partition columns or removed column mapping, so the change feed cannot tell the rows that it removed; read from version %d", v, v+1)
+	}
+	return nil
+}
+
 // dataFiles derives the changes of a commit without change files.
 func (f *feedReader) dataFiles(ctx context.Context, actions []action, v, micros int64, yield func(*Batch, error) bool) error {
 	removed := map[string]*RemoveFile{}
 	for i := range actions {
 		if r := actions[i].Remove; r != nil && r.DataChange {
-			if !f.s.spec.partitionedLike(r.PartitionValues) {
-				return fmt.Errorf("deltalake: version %d changed the partition columns, so the change feed cannot tell the rows that it removed; read from version %d", v, v+1)
-			}
 			removed[r.Path] = r
+		}
+	}
+	if len(removed) > 0 && slices.ContainsFunc(actions, func(a action) bool { return a.Metadata != nil }) {
+		if err := f.readsRemoved(ctx, v); err != nil {
+			return err
 		}
 	}
 	emit := func(path string, size int64, values map[string]*string, gone *rowSet, only *rowSet, kind string) error {

@@ -393,15 +393,15 @@ func (s *Snapshot) succeeded(given *Schema, def *Definition) (*Snapshot, []Domai
 	}
 	last := int32(0)
 	switch {
+	case mappingMode(next.metadata) == "none":
+		schema.Fields = unmapped(schema.Fields)
 	case s.spec.mapped:
 		if last, err = s.metadata.lastColumnID(); err != nil {
 			return nil, nil, err
 		}
 		schema.Fields = mapFields(schema.Fields, s.spec.schema.Fields, &last)
-	case mappingMode(next.metadata) != "none":
-		schema.Fields = mapByName(schema.Fields, &last)
 	default:
-		schema.Fields = unmapped(schema.Fields)
+		schema.Fields = mapByName(schema.Fields, &last)
 	}
 	next.metadata.PartitionColumns = schema.Spelled(partitions)
 	if err := next.metadata.setSchema(schema, last); err != nil {

@@ -2,7 +2,6 @@ package deltalake
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -122,13 +121,4 @@ func (s *Snapshot) hiveFolder(a *AddFile) (folder string) {
 		folder += partitionFolder(name, value) + "/"
 	}
 	return folder
-}
-
-// partitionedLike reports whether the partition values of an action are those of the spec's columns. An action may
-// have none at all.
-func (s *FileSpec) partitionedLike(values map[string]*string) bool {
-	return values == nil || len(values) == len(s.partition) && !slices.ContainsFunc(s.partition, func(f Field) bool {
-		_, ok := s.partitionValue(values, &f)
-		return !ok
-	})
 }
