@@ -46,6 +46,8 @@ func (s *Session) newDestination(ctx context.Context, f *fragment, n *syntax.Cre
 	}
 	to.table, err = s.lake.open(ctx, to.path)
 	switch {
+	case err == nil && n.Location != nil && !n.Replace: // Spark may have written the folder of that name, and left the entry to us
+		to.stays = n.IfNotExists || s.did(to.table)
 	case err == nil && !n.Replace && !n.IfNotExists && !s.did(to.table):
 		return nil, to.exists()
 	case err == nil:
@@ -61,7 +63,7 @@ func (s *Session) newDestination(ctx context.Context, f *fragment, n *syntax.Cre
 			return nil, err
 		}
 	}
-	if n.Location == nil || to.stays {
+	if n.Location == nil {
 		return to, nil
 	}
 	return to, to.locate(ctx, f, n)
@@ -87,16 +89,20 @@ func (to *destination) locate(ctx context.Context, f *fragment, n *syntax.Create
 	switch {
 	case err != nil && !errors.Is(err, deltalake.ErrNotFound):
 		return err
+	case to.stays && to.table != there:
+		return nil
+	case to.table != nil && to.table != there && !n.Replace:
+		return to.exists()
 	case to.table != nil && to.table != there:
 		return fmt.Errorf("table %s has another location, which it keeps: leave out LOCATION, or drop the table first", to.name())
-	case to.table != nil:
+	case to.table != nil && n.Replace:
 		return nil
 	case there != nil && n.Replace:
 		if err := l.may(ctx, []string{"delta", at}, catalog.Create); err != nil {
 			return err
 		}
 	}
-	to.table, to.location, to.stays = there, at, there != nil && n.IfNotExists
+	to.table, to.location, to.stays = there, at, to.stays || there != nil && n.IfNotExists
 	to.store, err = cloud.Open(ctx, at)
 	return err
 }
@@ -125,6 +131,8 @@ func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable
 	}
 	t := to.table
 	switch undefined := n.Query == nil && o.Schema == nil; {
+	case to.stays && n.Like != nil && to.location == "":
+		return out.Done(to.name()+" is a table already", 0)
 	case to.stays, t != nil && undefined, t != nil && f.spark && !n.Replace && isDefinedBy(t.Latest(), o):
 		return to.done(ctx, t, out)
 	case undefined:
@@ -143,6 +151,10 @@ func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable
 	}
 	switch {
 	case t != nil:
+		const mapping = "delta.columnMapping.mode"
+		if f.spark && o.Properties[mapping] == "" && t.Latest().Metadata().Configuration[mapping] != "" { // Spark does not keep it
+			o.Properties[mapping] = "none"
+		}
 		err = s.replace(ctx, t, o, source)
 	case n.Query == nil:
 		t, err = deltalake.Create(ctx, to.store, o)

@@ -39,13 +39,8 @@ func hasDefault(c deltalake.Field) bool { return c.Metadata[defaultKey] != nil }
 
 // isDefault reports whether a value is the word DEFAULT.
 func isDefault(x syntax.Expr) bool {
-	switch x := x.(type) {
-	case *syntax.Keyword:
-		return x.Word == "DEFAULT"
-	case *syntax.Column:
-		return !x.Name[0].Quoted && strings.EqualFold(x.Name.String(), "default")
-	}
-	return false
+	word, ok := x.(*syntax.Keyword)
+	return ok && word.Word == "DEFAULT"
 }
 
 // defaultOf returns the default of a column in Spark's dialect, and as DuckDB's SQL.

@@ -227,6 +227,9 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 			}
 			return s.declared.read(ctx, x.Name.String())
 		}
+		if f.spark && len(x.Name) == 3 && syntax.IsSessionCatalog(x.Name[0].Name) {
+			x = &syntax.TableName{Span: x.Span, Name: x.Name[1:], AsOf: x.AsOf}
+		}
 		version, err := f.version(x.AsOf)
 		if err != nil {
 			return nil, err
@@ -236,7 +239,7 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 			return s.external.named(ctx, r.path)
 		}
 		from := syntax.Print(&syntax.TableName{Name: syntax.NewName(x.Name.Parts()...), AsOf: x.AsOf}, syntax.DuckDB)
-		_, snap, err := s.lake.snapshot(ctx, r)
+		table, snap, err := s.lake.snapshot(ctx, r)
 		if v, ok := errors.AsType[*viewError](err); ok && x.AsOf == nil {
 			return s.printableView(ctx, f, r, v.view, from)
 		}
@@ -246,6 +249,9 @@ func (s *Session) printable(ctx context.Context, f *fragment, x syntax.Table) (*
 		}
 		if err != nil { // DuckDB's path knows views, and says what is wrong
 			return s.described(ctx, f, from)
+		}
+		if f.readsVariant(snap.Schema().Fields) {
+			return s.external.withVariantBytes(ctx, r, table, snap)
 		}
 		return &ducksql.Table{From: from, Columns: snap.Schema().Fields}, s.lake.may(ctx, r.path, catalog.Select)
 	case *syntax.TableFile:

@@ -42,7 +42,7 @@ func (d *dml) assign(ctx context.Context, in binder, kind deltalake.MergeAction,
 		if len(path) == 1 {
 			to.Column = d.schema.Fields[d.schema.Index(path[0])]
 		}
-		if len(path) == 1 && isDefault(a.Value) && !(d.f.spark && d.target.has("default")) {
+		if len(path) == 1 && isDefault(a.Value) {
 			if d.f.spark && d.source != nil && a.Span != (syntax.Span{}) {
 				return clause{}, d.f.errorAt(a.Value.Pos(), "Spark's MERGE into a Delta table has no DEFAULT: write the value, or leave the column out of INSERT")
 			}

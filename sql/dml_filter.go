@@ -172,7 +172,7 @@ func (b *filterBuilder) binary(e *syntax.Binary, not bool) func() rowFilter {
 		return b.compareList(e.Left, e.Op, not, listOf(q.X))
 	}
 	x, op, value := e.Left, e.Op, e.Right
-	if path, _ := b.d.targetColumn(x); path == nil {
+	if path, _ := b.compared(x); path == nil {
 		x, op, value = e.Right, c.swapped, e.Left
 	}
 	if op == "=" && !not && b.d.source != nil && !b.constant(value, nil) && b.constant(value, b.d.source) {
@@ -184,6 +184,27 @@ func (b *filterBuilder) binary(e *syntax.Binary, not bool) func() rowFilter {
 		return func() rowFilter { return rowFilter{rows: keys().rows} }
 	}
 	return b.compare(x, op, not, []syntax.Expr{value})
+}
+
+// compared is dml.targetColumn for a side of a comparison. It looks through the conversions that Spark's dialect adds
+// there, if they keep every value.
+func (b *filterBuilder) compared(x syntax.Expr) (path []string, of *deltalake.Type) {
+	argument := func(x syntax.Expr, function string) syntax.Expr {
+		if call, ok := x.(*syntax.Call); ok && len(call.Args) == 1 && nameKey(call.Name) == function {
+			return call.Args[0]
+		}
+		return nil
+	}
+	if cast, ok := x.(*syntax.Cast); ok && b.d.f.spark {
+		path, of = b.d.targetColumn(cast.X)
+		if to, err := expr.TypeOf(cast.Type); err == nil && path != nil && column.Widens(of, to) {
+			return path, of
+		}
+	}
+	if moment := argument(argument(x, "make_timestamptz"), "epoch_us"); moment != nil && b.d.f.spark {
+		x = moment
+	}
+	return b.d.targetColumn(x)
 }
 
 // operands returns those of a chain of one operator.
@@ -240,7 +261,7 @@ func (b *filterBuilder) compare(x syntax.Expr, op string, not bool, values []syn
 }
 
 func (b *filterBuilder) compareList(x syntax.Expr, op string, not bool, list valueList) func() rowFilter {
-	path, of := b.d.targetColumn(x)
+	path, of := b.compared(x)
 	if path == nil || !of.Primitive() || len(b.items) >= maxValues {
 		return anyRow
 	}

@@ -52,9 +52,10 @@ func (d *dml) load(ctx context.Context, filter *deltalake.Expr) error {
 	d.s.lake.reads.note(d.table, d.snap, filter)
 	o := deltalake.ScanOptions{Columns: []string{}, Filter: filter, Positions: true}
 	columns := []string{ident(deltalake.FileNumber) + " AS " + ident(fileColumn), ident(deltalake.RowNumber) + " AS " + ident(rowColumn)}
+	var read []deltalake.Field
 	for _, f := range d.snap.Schema().Fields {
 		if d.mayRead(f.Name) {
-			o.Columns = append(o.Columns, f.Name)
+			o.Columns, read = append(o.Columns, f.Name), append(read, f)
 		}
 	}
 	for _, f := range d.schema.Fields { // with evolution a column may be new, or have new fields
@@ -69,7 +70,8 @@ func (d *dml) load(ctx context.Context, filter *deltalake.Expr) error {
 	if err != nil {
 		return err
 	}
-	_, err = d.snap.Export(ctx, file, o)
+	read = append(read, deltalake.Col(deltalake.FileNumber, deltalake.Of(deltalake.KindInteger)), deltalake.Col(deltalake.RowNumber, deltalake.Of(deltalake.KindLong)))
+	err = exportBytes(file, read, d.snap.Scan(ctx, o))
 	d.target.sql = fmt.Sprintf("SELECT %s FROM %s", strings.Join(columns, ", "), readParquet(file.Name()))
 	return errors.Join(err, file.Close())
 }

@@ -119,8 +119,7 @@ func (e *external) showFeed(ctx context.Context, r ref) error {
 		if feed.empty {
 			changes = deltalake.Batches()
 		}
-		_, err := deltalake.WriteParquet(w, deltalake.NewSchema(feed.columns()...), changes)
-		return err
+		return exportBytes(w, feed.columns(), changes)
 	})
 	if err != nil {
 		return fmt.Errorf("table %s: %w", r, err)

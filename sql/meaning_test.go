@@ -130,7 +130,7 @@ func TestReplaceRedefines(t *testing.T) {
 	}
 	for statement, want := range map[string]string{
 		"delete from t": "append", "create or replace table t (id int)": "append",
-		"create table u (id int); create or replace table u (id int) tblproperties ('delta.columnMapping.mode' = 'name')": "column mapping",
+		"create table u (id int); create or replace table u (id int) tblproperties ('delta.columnMapping.mode' = 'id')": "column mapping",
 	} {
 		if err := s.Run(t.Context(), statement, &record{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", statement, err)
@@ -150,7 +150,7 @@ func TestTemporaryNameHidesTable(t *testing.T) {
 			{"drop table t", "done the temporary table t is dropped 1", ""},
 			{"update default.t set n = 4", "done the temporary table t is dropped 4", ""},
 			{"drop table default.t; create table t as select 5 as n", "done the temporary table t is dropped 5", ""},
-			{"comment on table t is 'x'", "done the temporary table t is dropped 1", "COMMENT ON"},
+			{"comment on table t is 'x'", "done the temporary table t is dropped 1", "is a temporary table"},
 		})
 }
 

@@ -43,6 +43,7 @@ func (s *Session) retry(tries int, run func() error) error {
 			return fmt.Errorf("the statement conflicted with other writers %d times and changed nothing: run it when they are idle, or limit it to partitions that they do not write: %w", try, err)
 		}
 		s.read, s.scans = 0, nil
+		s.printer.begin() // its views were printed for the old versions
 		s.lake.begin()
 	}
 }

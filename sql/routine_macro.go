@@ -72,9 +72,10 @@ func (m *macro) create(ctx context.Context) error {
 	}
 	schema, _, _ := strings.Cut(m.at.view(), `".`)
 	inner := schema + `".` + ident("weir: body of "+m.at.path[1])
-	var names, outer, arguments, overloads []string
-	for i, p := range m.parameters {
-		names, outer, arguments = append(names, m.parameterName(p.Name)), append(outer, ident(p.Name)), append(arguments, castSQL(ident(p.Name), m.parameters[i].Type))
+	var names, arguments, overloads []string
+	for _, p := range m.parameters {
+		name := m.parameterName(p.Name)
+		names, arguments = append(names, name), append(arguments, castSQL(name, p.Type))
 	}
 	for n := len(names); n >= m.required; n-- {
 		if n < len(names) {
@@ -82,7 +83,7 @@ func (m *macro) create(ctx context.Context) error {
 				return err
 			}
 		}
-		overloads = append(overloads, "("+strings.Join(outer[:n], ", ")+") AS "+kind+m.converted(inner+"("+strings.Join(arguments, ", ")+")"))
+		overloads = append(overloads, "("+strings.Join(names[:n], ", ")+") AS "+kind+m.converted(inner+"("+strings.Join(arguments, ", ")+")"))
 	}
 	for _, text := range []string{
 		"CREATE SCHEMA IF NOT EXISTS " + schema + `"`,
@@ -96,7 +97,7 @@ func (m *macro) create(ctx context.Context) error {
 	return nil
 }
 
-// parameterName returns what the body calls a parameter. A printed body has names that no column can have.
+// parameterName returns what DuckDB calls a parameter. A printed body has names that no column can have.
 func (m *macro) parameterName(name string) string {
 	if m.text.spark {
 		name = "weir: parameter " + name

@@ -156,6 +156,9 @@ func (p *sparkPrinter) printView(ctx context.Context, t ref, v *catalog.View) (*
 		return nil, err
 	}
 	if v.Dialect == "" && len(fields) == len(printed.Columns) { // Spark keeps a list of column names apart from the query
+		for i := range fields {
+			fields[i].Type = printed.Columns[i].Type
+		}
 		return p.project(printed, fields, func(i int) int { return i })
 	}
 	from := func(i int) int { return column.FieldIndex(printed.Columns, fields[i].Name) }

@@ -226,6 +226,14 @@ func TestRecordedStatements(t *testing.T) {
 	checkStatements(t, readSparkSteps(t, cmp.Or(os.Getenv("WEIR_SPARK_RECORDING"), recordedStatements)), 100)
 }
 
+// So do the statements of cases.sql, of which none may be refused.
+func TestRecordedCases(t *testing.T) {
+	t.Parallel()
+	if n := replayStatements(t, readSparkSteps(t, "testdata/statements/cases.jsonl")); n.same == 0 || n.same+n.bothFail < n.total {
+		t.Errorf("%+v", n)
+	}
+}
+
 // The comparison notices another row, another column, and a statement that only Spark refuses.
 func TestStatementComparisonNoticesDifferences(t *testing.T) {
 	t.Parallel()

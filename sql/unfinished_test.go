@@ -34,6 +34,9 @@ func shown(t *testing.T) (out []string) {
 		}
 	}
 	for _, name := range files {
+		if name == "delta_statements_test.go" { // its scripts have answers between the statements
+			continue
+		}
 		f, err := source.ParseFile(gotoken.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -50,7 +53,11 @@ func shown(t *testing.T) (out []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, block := range strings.Split(string(manual), "```sql\n") {
+	statements, err := os.ReadFile("../docs/reference/sql-statements.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, block := range strings.Split(string(manual)+string(statements), "```sql\n") {
 		if i > 0 {
 			text, _, _ := strings.Cut(block, "```")
 			add(strings.ReplaceAll(text, "…", "1"))

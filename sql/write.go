@@ -8,14 +8,12 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -66,56 +64,6 @@ func (s *Session) written(ctx context.Context, q query) (*rows, error) {
 		break
 	}
 	return r, nil
-}
-
-// retype gives columns the types that they have in some fields. In the file, a variant is only the struct of its bytes.
-func (r *rows) retype(fields []deltalake.Field) {
-	r.schema = deltalake.NewSchema(slices.Clone(r.schema.Fields)...)
-	for i, c := range r.schema.Fields {
-		if k := column.FieldIndex(fields, c.Name); k >= 0 {
-			r.schema.Fields[i].Type = withVariants(c.Type, fields[k].Type)
-		}
-	}
-	all := r.all
-	r.all = func(yield func(*deltalake.Batch, error) bool) {
-		all(func(b *deltalake.Batch, err error) bool {
-			if err != nil {
-				return yield(nil, err)
-			}
-			typed := &deltalake.Batch{Schema: r.schema, Len: b.Len}
-			for i, v := range b.Columns {
-				typed.Columns = append(typed.Columns, withType(*v, r.schema.Fields[i].Type))
-			}
-			return yield(typed, nil)
-		})
-	}
-}
-
-// withVariants returns a type with variants where another of the same shape has them.
-func withVariants(t, like *deltalake.Type) *deltalake.Type {
-	switch {
-	case t == nil || t.Primitive() || t.Kind != like.Kind || len(t.Fields) != len(like.Fields):
-		return t
-	case like.IsVariant():
-		return like
-	}
-	c := *t
-	c.Elem, c.Fields = withVariants(t.Elem, like.Elem), slices.Clone(t.Fields)
-	for i, f := range c.Fields {
-		c.Fields[i].Type = withVariants(f.Type, like.Fields[i].Type)
-	}
-	return &c
-}
-
-func withType(v deltalake.Vector, t *deltalake.Type) *deltalake.Vector {
-	v.Type, v.Children = t, slices.Clone(v.Children)
-	for i, f := range t.Fields {
-		v.Children[i] = withType(*v.Children[i], f.Type)
-	}
-	if last := len(v.Children) - 1; t.Elem != nil {
-		v.Children[last] = withType(*v.Children[last], t.Elem)
-	}
-	return &v
 }
 
 // copy writes the rows of a query to a file and returns how many they are.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sqljob"
 )
@@ -106,4 +107,22 @@ gold.r (replace) <- silver.o topic:o
   store: silver.o.store
   window_end: topic:o.ms
   price: topic:o.price`)
+}
+
+func TestStatementsInSparksDialect(t *testing.T) {
+	catalog := catalogOf(map[string]string{"a": "id x", "t": "p q"})
+	for text, want := range map[string]string{
+		`DECLARE n = 1; CREATE TEMP VIEW v AS SELECT x, "id" AS s, 'it\'s;' FROM a; INSERT INTO t SELECT x, s FROM v`: "t (append) <- a | p: a.x | q:",
+		"SET " + overwriteMode + " = dynamic; INSERT OVERWRITE t SELECT id, _change_type FROM table_changes('a', 1)":  "t (partitions) <- a | p: a.id | q:",
+		"CREATE OR REPLACE TABLE n DEEP CLONE a":                                     "n (replace) <- a | id: a.id | x: a.x",
+		"COPY INTO n FROM 'in' FILEFORMAT = CSV":                                     "n (append) <- files:in",
+		"ALTER TABLE t ADD COLUMN o int FIRST; INSERT INTO t SELECT id, x, 1 FROM a": "t (append) <- a | o: a.id | p: a.x | q:",
+	} {
+		d := dagOf(text)
+		d.Tasks[0].Process.Command = append(d.Tasks[0].Process.Command, "--dialect=spark")
+		outputs, _, _, unknown := catalog.OfDAG(d)
+		if got := strings.TrimSpace(strings.ReplaceAll(show(outputs), "\n  ", " | ")); got != want || unknown != nil {
+			t.Errorf("%s\n got %s %q\nwant %s", text, got, unknown, want)
+		}
+	}
 }

@@ -25,8 +25,7 @@ type Options struct {
 	Functions expr.Functions
 	// Table finds a *syntax.TableName that is no common table expression, a *syntax.TableFile, or a *syntax.TableFunc
 	// that the printer does not know. Print returns its error as it is.
-	Table  func(syntax.Table) (*Table, error)
-	Params map[string]string // the values of :name
+	Table func(syntax.Table) (*Table, error)
 	// Variable returns the constant that a name means if no column has it, and Routine the SQL function that a name
 	// means. Both return nil for other names, and may be nil.
 	Variable func(syntax.Name) syntax.Expr

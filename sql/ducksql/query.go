@@ -219,6 +219,9 @@ func (p *printer) align(at syntax.Node, sides []selection) []*column.Type {
 			p.invalid(at, "one side has %d columns and the other %d", len(types), len(s.columns))
 		}
 		for i, c := range s.columns {
+			if _, inline := at.(*syntax.Values); inline && !types[i].IsVoid() && !c.typ.IsVoid() && types[i].Equal(varchar) != c.typ.Equal(varchar) {
+				p.invalid(at, "a column of VALUES cannot hold both %s and %s: cast one of them", types[i], c.typ) // unlike one of a UNION
+			}
 			types[i] = p.commonType(at, types[i], c.typ)
 		}
 	}

@@ -154,11 +154,7 @@ func (s *scope) resolve(in *inputs, x syntax.Expr, root syntax.Node) syntax.Expr
 			return s.column(in, name)
 		}
 		if param, ok := x.(*syntax.Param); ok {
-			text, given := s.Params[param.Name]
-			if !given {
-				s.stop(expr.MissingParameter, x, "parameter :%s has no value: give it one, as in --param %[1]s=VALUE", []any{param.Name})
-			}
-			return &syntax.Literal{Span: param.Span, Kind: syntax.String, Value: text}
+			s.stop(expr.MissingParameter, x, "parameter :%s has no value here: write the value", []any{param.Name})
 		}
 		if v, ok := s.computed(x); ok {
 			return in.ref(x, syntax.Print(x, syntax.Spark), v)

@@ -59,7 +59,7 @@ func (p *parser) sessionStatement() Statement {
 			s.Type = p.dataType()
 		}
 		if p.oneOf("DEFAULT", "=") != "" {
-			s.Default = p.expr()
+			s.Default = p.queryExpr()
 		}
 		return s
 	case !p.ahead(2).Is(".") && p.oneOf("SET VARIABLE", "SET VAR") != "":

@@ -141,6 +141,9 @@ func (p *parser) row() *Row {
 	if p.dialect == Spark && !p.at("(") {
 		return finish(p, from, &Row{Items: []Expr{p.expr()}})
 	}
+	if p.dialect == Spark { // which allows an alias after a value, and ignores it
+		return finish(p, from, &Row{Items: parenList(p, func() Expr { return p.selectItem().X })})
+	}
 	return finish(p, from, &Row{Items: parenList(p, p.expr)})
 }
 

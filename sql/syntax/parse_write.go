@@ -24,10 +24,18 @@ func (p *parser) exprOrRaw(stops ...string) Expr {
 		p.expected("a value")
 	}
 	var x Expr
-	if raw := p.orRaw(func() { x = p.expr() }, stops...); raw != nil {
+	if raw := p.orRaw(func() { x = p.statementExpr() }, stops...); raw != nil {
 		return raw
 	}
 	return x
+}
+
+// statementExpr reads an expression outside of a query. In Spark's dialect it has the forms that it has within one.
+func (p *parser) statementExpr() Expr {
+	if p.dialect == Spark {
+		return p.queryExpr()
+	}
+	return p.expr()
 }
 
 func (p *parser) where(stops ...string) Expr {
@@ -56,7 +64,7 @@ func (p *parser) insert(with *With) *Insert {
 			if p.at("SELECT") || p.at("VALUES (") {
 				p.expected("a condition")
 			}
-			s.ReplaceWhere = p.expr()
+			s.ReplaceWhere = p.statementExpr()
 		case s.Columns == nil && p.at("(") && !p.atSubquery():
 			s.Columns = p.distinctColumns()
 		default:

@@ -1,6 +1,7 @@
 """Records what Spark with Delta does, as JSON lines for the tests in sql/spark_statements_test.go.
 
     record.py generate OUT FIRST COUNT   runs COUNT random histories, from the seed FIRST
+    record.py script OUT FILE            runs the lines of a file, which write to the table t
     record.py query OUT QUERY...         runs statements and records their rows
 
 Run it with deploy/real/spark.sh run.
@@ -69,25 +70,48 @@ def columns_of(frame: Any, metadata: Any) -> Iterator[str]:
                + (" DEFAULT" if "CURRENT_DEFAULT" in extra else ""))
 
 
+def outcome(spark: Any, folder: Path, text: str) -> dict[str, Any]:
+    before = commits_of(folder)
+    try:
+        spark.sql(text)
+    except Exception as error:  # Py4J and PySpark have no common base class
+        if commits_of(folder) == before:  # REPLACE TABLE may fail after its commit, which then counts
+            return {"sql": text, "error": str(getattr(error, "java_exception", error)).strip().split("\n")[0][:160]}
+    if not commits_of(folder):
+        return {"sql": text}
+    frame, metadata = spark.table(folder.name), metadata_of(folder)
+    columns = ", ".join(columns_of(frame, metadata))
+    return {"sql": text, "columns": columns, "partitions": metadata["partitionColumns"], "rows": rows_of(frame)}
+
+
 def history(spark: Any, warehouse: Path, seed: int) -> Iterator[dict[str, Any]]:
-    generator, rows = Generator(seed), []
-    settings, folder = generator.settings(), warehouse / generator.table
+    generator, rows = Generator(seed), 0
+    settings = generator.settings()
     for text in settings:
         spark.sql(text)
     yield {"table": generator.table, "setup": settings}
     for _ in range(STATEMENTS):
-        text, before = generator.statement(len(rows)), commits_of(folder)
-        try:
-            spark.sql(text)
-        except Exception as error:  # Py4J and PySpark have no common base class
-            if commits_of(folder) == before:  # REPLACE TABLE may fail after its commit, which then counts
-                yield {"sql": text, "error": str(getattr(error, "java_exception", error)).strip().split("\n")[0][:160]}
-                continue
-        frame, metadata = spark.table(generator.table), metadata_of(folder)
-        generator.columns = [Column(f.name, family_of(f.dataType.simpleString())) for f in frame.schema]
-        generator.partitions, rows = metadata["partitionColumns"], rows_of(frame)
-        columns = ", ".join(columns_of(frame, metadata))
-        yield {"sql": text, "columns": columns, "partitions": generator.partitions, "rows": rows}
+        step = outcome(spark, warehouse / generator.table, generator.statement(rows))
+        if "rows" in step:
+            fields = spark.table(generator.table).schema
+            generator.columns = [Column(f.name, family_of(f.dataType.simpleString())) for f in fields]
+            generator.partitions, rows = step["partitions"], len(step["rows"])
+        yield step
+
+
+def steps(spark: Any, warehouse: Path, command: str, *arguments: str) -> Iterator[dict[str, Any]]:
+    match command, arguments:
+        case "generate", (first, count):
+            for seed in range(int(first), int(first) + int(count)):
+                yield from history(spark, warehouse, seed)
+        case "script", (file,):
+            yield {"table": "t"}
+            lines = Path(file).read_text(encoding="utf-8").splitlines()
+            yield from (outcome(spark, warehouse / "t", text) for text in lines if not text.startswith("--"))
+        case "query", _:
+            yield from ({"sql": text, "rows": rows_of(spark.sql(text))} for text in arguments)
+        case _:
+            sys.exit(__doc__)
 
 
 def start(work: str) -> Any:
@@ -101,13 +125,7 @@ def start(work: str) -> Any:
 def main(command: str, path: str, *arguments: str) -> None:
     with tempfile.TemporaryDirectory() as work, open(path, "w", encoding="utf-8") as out:
         spark = start(work)
-        if command == "query":
-            lines = ({"sql": text, "rows": rows_of(spark.sql(text))} for text in arguments)
-        else:
-            first, count = map(int, arguments)
-            seeds = range(first, first + count)
-            lines = (line for seed in seeds for line in history(spark, Path(work, "warehouse"), seed))
-        for line in lines:
+        for line in steps(spark, Path(work, "warehouse"), command, *arguments):
             print(json.dumps(line, ensure_ascii=False), file=out, flush=True)
         spark.stop()
 

@@ -1,0 +1,121 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/ducksql"
+)
+
+// Printed queries hold a variant as the struct of its bytes. DuckDB would read one from a data file as its own VARIANT,
+// which does not tell JSON's null from SQL's. So in Spark's dialect variants pass through files that call them structs.
+
+// withoutVariants returns a type in which each variant is a plain struct.
+func withoutVariants(t *deltalake.Type) *deltalake.Type {
+	if t == nil || t.Primitive() {
+		return t
+	}
+	if t.IsVariant() {
+		return deltalake.StructOf(t.Fields...)
+	}
+	c := *t
+	c.Elem, c.Fields = withoutVariants(t.Elem), slices.Clone(t.Fields)
+	for i, f := range c.Fields {
+		c.Fields[i].Type = withoutVariants(f.Type)
+	}
+	return &c
+}
+
+func hasVariant(c deltalake.Field) bool { return !withoutVariants(c.Type).Equal(c.Type) }
+
+// exportBytes writes batches with some columns as Parquet, and their variants as structs.
+func exportBytes(w io.Writer, fields []deltalake.Field, source iter.Seq2[*deltalake.Batch, error]) error {
+	schema := deltalake.NewSchema(withoutVariants(deltalake.StructOf(fields...)).Fields...)
+	_, err := deltalake.WriteParquet(w, schema, source)
+	return err
+}
+
+// readsVariant reports whether a text names a column that holds variants, or may select one with a star.
+func (f *fragment) readsVariant(fields []deltalake.Field) bool {
+	for _, c := range fields {
+		for i := 0; f.spark && i < len(f.toks) && hasVariant(c); i++ {
+			if t := f.toks[i]; strings.EqualFold(t.Text, c.Name) || t.Is("*") && !f.token(i-1).Is("(") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// withVariantBytes describes a copy of a table's version to the printer.
+func (e *external) withVariantBytes(ctx context.Context, r ref, t *deltalake.Table, snap *deltalake.Snapshot) (*ducksql.Table, error) {
+	if err := cmp.Or(e.s.lake.may(ctx, r.path, catalog.Select), e.s.owned(snap.AllFiles())); err != nil {
+		return nil, err
+	}
+	if r.version == "" {
+		e.s.lake.reads.note(t, snap, nil)
+	}
+	fields := snap.Schema().Fields
+	file, err := e.copyOf(fmt.Sprint(snap.Fingerprint()), "variants.parquet", func(w io.Writer) error {
+		return exportBytes(w, fields, snap.Scan(ctx, deltalake.ScanOptions{}))
+	})
+	return &ducksql.Table{From: readParquet(file), Columns: fields}, err
+}
+
+// retype gives columns the types that they have in some fields. In the file, a variant is only the struct of its bytes.
+func (r *rows) retype(fields []deltalake.Field) {
+	r.schema = deltalake.NewSchema(slices.Clone(r.schema.Fields)...)
+	for i, c := range r.schema.Fields {
+		if k := column.FieldIndex(fields, c.Name); k >= 0 {
+			r.schema.Fields[i].Type = withVariants(c.Type, fields[k].Type)
+		}
+	}
+	all := r.all
+	r.all = func(yield func(*deltalake.Batch, error) bool) {
+		all(func(b *deltalake.Batch, err error) bool {
+			if err != nil {
+				return yield(nil, err)
+			}
+			typed := &deltalake.Batch{Schema: r.schema, Len: b.Len}
+			for i, v := range b.Columns {
+				typed.Columns = append(typed.Columns, withType(*v, r.schema.Fields[i].Type))
+			}
+			return yield(typed, nil)
+		})
+	}
+}
+
+// withVariants returns a type with variants where another of the same shape has them.
+func withVariants(t, like *deltalake.Type) *deltalake.Type {
+	switch {
+	case t == nil || t.Primitive() || t.Kind != like.Kind || len(t.Fields) != len(like.Fields):
+		return t
+	case like.IsVariant():
+		return like
+	}
+	c := *t
+	c.Elem, c.Fields = withVariants(t.Elem, like.Elem), slices.Clone(t.Fields)
+	for i, f := range c.Fields {
+		c.Fields[i].Type = withVariants(f.Type, like.Fields[i].Type)
+	}
+	return &c
+}
+
+func withType(v deltalake.Vector, t *deltalake.Type) *deltalake.Vector {
+	v.Type, v.Children = t, slices.Clone(v.Children)
+	for i, f := range t.Fields {
+		v.Children[i] = withType(*v.Children[i], f.Type)
+	}
+	if last := len(v.Children) - 1; t.Elem != nil {
+		v.Children[last] = withType(*v.Children[last], t.Elem)
+	}
+	return &v
+}
