@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
@@ -12,28 +13,32 @@ import (
 
 // A ColumnChange says what becomes of a column. What is zero stays as it is.
 type ColumnChange struct {
-	Type     *Type    // a wider one, where delta.enableTypeWidening is on, or a struct with more fields
-	Comment  *string  // "" takes it away
-	Nullable bool     // rows may lack it from now on
-	First    bool     // it stands before all others
-	After    string   // it stands behind this one
-	Default  *string  // an expression in Spark's SQL, for new rows that lack the column; "" takes it away
-	Within   []string // the path of the struct whose field is changed; nil for a column
+	Type     *Type   // a wider one, where delta.enableTypeWidening is on, or a struct with more fields
+	Comment  *string // "" takes it away
+	Nullable bool    // rows may lack it from now on
+	First    bool    // it stands before all others
+	After    string  // it stands behind this one
+	Default  *string // an expression in Spark's SQL, for new rows that lack the column; "" takes it away
 }
 
-// ChangeColumn changes a column or a field. Data files are not touched.
+// ChangeColumn changes a top-level column. Data files are not touched.
 func (t *Table) ChangeColumn(ctx context.Context, name string, c ColumnChange) (*Snapshot, error) {
-	params := map[string]string{"column": plainjson.Text(name)}
+	return t.ChangeField(ctx, nil, name, c)
+}
+
+// ChangeField is ChangeColumn for a field of the struct at a path.
+func (t *Table) ChangeField(ctx context.Context, within []string, name string, c ColumnChange) (*Snapshot, error) {
+	params := map[string]string{"column": plainjson.Text(strings.Join(append(slices.Clone(within), name), "."))}
 	if c.Type != nil {
 		params["type"] = plainjson.Text(c.Type.String())
 	}
-	return t.changeMetadata(ctx, "CHANGE COLUMN", params, func(m *Metadata) (*Metadata, error) { return c.of(m, name) })
+	return t.changeMetadata(ctx, "CHANGE COLUMN", params, func(m *Metadata) (*Metadata, error) { return c.of(m, within, name) })
 }
 
 // of returns the metadata with the change, m itself where there is none.
-func (c *ColumnChange) of(m *Metadata, name string) (*Metadata, error) {
+func (c *ColumnChange) of(m *Metadata, within []string, name string) (*Metadata, error) {
 	before := m.SchemaString
-	s, fields, err := m.fieldsAt(c.Within)
+	s, fields, err := m.fieldsAt(within)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +52,7 @@ func (c *ColumnChange) of(m *Metadata, name string) (*Metadata, error) {
 		if m, err = MergeSchema(m, s); err != nil {
 			return nil, err
 		}
-		if s, fields, err = m.fieldsAt(c.Within); err != nil {
+		if s, fields, err = m.fieldsAt(within); err != nil {
 			return nil, err
 		}
 		if !(*fields)[i].Type.Equal(c.Type) {
@@ -60,7 +65,7 @@ func (c *ColumnChange) of(m *Metadata, name string) (*Metadata, error) {
 		setMetadata(f, "comment", json.RawMessage(plainjson.Text(*c.Comment)))
 	}
 	if c.Default != nil {
-		if len(c.Within) > 0 || isIdentity(f) || f.Metadata["delta.generationExpression"] != nil {
+		if len(within) > 0 || isIdentity(f) || f.Metadata["delta.generationExpression"] != nil {
 			return nil, fmt.Errorf("deltalake: %q is generated or a field of a struct, and cannot have a default", name)
 		}
 		setMetadata(f, "CURRENT_DEFAULT", json.RawMessage(plainjson.Text(*c.Default)))

@@ -53,7 +53,7 @@ func (a *NewField) addTo(m *Metadata) (*Metadata, error) {
 	if m, err = MergeSchema(m, s); err != nil {
 		return nil, err
 	}
-	return (&ColumnChange{Within: a.Within, First: a.First, After: a.After}).of(m, a.Field.Name)
+	return (&ColumnChange{First: a.First, After: a.After}).of(m, a.Within, a.Field.Name)
 }
 
 // fieldsAt returns a copy of the schema, and the fields of the struct at a path within that copy.

@@ -60,7 +60,7 @@ type Commit struct {
 	replaces   map[string]bool // partitions, by FileSpec.partitionOf, whose rows are replaced whole
 	rowsTaken  int64           // row ids below it are in use, whatever the table's mark says
 	system     []DomainMetadata
-	inputs     []string // of WriteOptions
+	inputs     []string // of AppendInputs
 
 	// Of a commit that a Stage has squashed:
 	parts     []*Commit // the staged commits, for what they have read

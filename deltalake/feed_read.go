@@ -261,6 +261,9 @@ func (f *feedReader) changeFile(ctx context.Context, c *ChangeFile, v, micros in
 // readsRemoved refuses a version that replaced the table by one whose columns its old files do not have.
 func (f *feedReader) readsRemoved(ctx context.Context, v int64) error {
 	before, err := f.t.At(ctx, v-1)
+	if errors.As(err, new(*VersionError)) { // the oldest version of the log stays readable
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -5,13 +5,13 @@ import (
 	"encoding/hex"
 )
 
-// inputID returns the application id of the transaction action that records one of WriteOptions.Inputs.
+// inputID returns the application id of the transaction action that records an input of AppendInputs.
 func inputID(name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return "weir-input:" + hex.EncodeToString(sum[:16])
 }
 
-// HasInput reports whether an Append has had a name among its WriteOptions.Inputs.
+// HasInput reports whether AppendInputs has recorded a name.
 func (s *Snapshot) HasInput(name string) bool {
 	_, ok := s.TxnVersion(inputID(name))
 	return ok

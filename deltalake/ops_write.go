@@ -17,6 +17,12 @@ import (
 // those that a batch lacks are null or generated. An empty source commits
 // nothing unless AppID is set.
 func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opts WriteOptions) (*CommitResult, error) {
+	return t.AppendInputs(ctx, nil, source, opts)
+}
+
+// AppendInputs is Append for rows that come from inputs with distinct names, such as files. The commit records the
+// names, and fails with a *ConflictError if the table has one of them already. See Snapshot.HasInput.
+func (t *Table) AppendInputs(ctx context.Context, inputs []string, source iter.Seq2[*Batch, error], opts WriteOptions) (*CommitResult, error) {
 	s, err := t.base(ctx, opts.Read)
 	if err != nil {
 		return nil, err
@@ -25,13 +31,13 @@ func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opt
 	if err != nil {
 		return nil, err
 	}
-	if len(w.adds)+len(opts.Inputs) == 0 && opts.AppID == "" && w.meta == nil {
+	if len(w.adds)+len(inputs) == 0 && opts.AppID == "" && w.meta == nil {
 		return &CommitResult{Version: s.version, Snapshot: s}, nil
 	}
 	c := Commit{
 		Operation: "WRITE", Parameters: map[string]string{"mode": "Append", "partitionBy": plainjson.Text(s.metadata.PartitionColumns)},
 		Metrics: writeMetrics(w.adds, w.rows), UserMetadata: opts.UserMetadata, AppID: opts.AppID, AppVersion: opts.AppVersion, Adds: w.adds, Spec: w.spec,
-		inputs: opts.Inputs,
+		inputs: inputs,
 	}
 	if w.meta != nil {
 		c.Metadata, c.Base = w.meta, s
@@ -41,7 +47,7 @@ func (t *Table) Append(ctx context.Context, source iter.Seq2[*Batch, error], opt
 	}
 	opts.Read.addTo(&c)
 	r, err := t.Commit(ctx, c)
-	if conflict, ok := errors.AsType[*ConflictError](err); ok && opts.Read == nil && opts.Inputs == nil && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
+	if conflict, ok := errors.AsType[*ConflictError](err); ok && opts.Read == nil && inputs == nil && conflict.Class != ProtocolChanged && w.ids.movable() && w.spec.meta == s.metadata {
 		return t.appendReserved(ctx, w, c, opts)
 	}
 	if err != nil {

@@ -28,9 +28,6 @@ type WriteOptions struct {
 	AppID        string
 	AppVersion   int64
 	Read         *ReadSet // of the table, from which the rows of an Append, Overwrite or Merge were computed; nil: none
-	// Inputs are distinct names for where the rows of an Append come from, such as files. The commit records them, and
-	// fails with a *ConflictError if the table has one of them already. See Snapshot.HasInput.
-	Inputs []string
 }
 
 // PartitionWriter writes batches that hold all columns of a table, partition

@@ -159,7 +159,7 @@ func changeColumn(ctx context.Context, p *sparkPrinter, f *fragment, c *syntax.A
 	case c.SyncIdentity:
 		return t.SyncIdentity(ctx, name)
 	}
-	change := deltalake.ColumnChange{Nullable: c.DropNotNull, First: c.First, After: c.After.String(), Within: c.Column[:last].Parts()}
+	change := deltalake.ColumnChange{Nullable: c.DropNotNull, First: c.First, After: c.After.String()}
 	if c.Type != nil {
 		if change.Type, err = expr.TypeOf(c.Type); err != nil {
 			return nil, f.located(err)
@@ -179,7 +179,7 @@ func changeColumn(ctx context.Context, p *sparkPrinter, f *fragment, c *syntax.A
 		}
 		change.Default = &text
 	}
-	return t.ChangeColumn(ctx, c.Column[last].Name, change)
+	return t.ChangeField(ctx, c.Column[:last].Parts(), c.Column[last].Name, change)
 }
 
 // newDefault returns the text that SET DEFAULT stores, and "" for DROP DEFAULT.

@@ -79,8 +79,8 @@ func (l *fileLoad) run(ctx context.Context, out Output) error {
 	}
 	defer r.drop()
 	w := s.writing(t)
-	w.Inputs, w.MergeSchema = slices.Compact(slices.Sorted(slices.Values(inputs))), l.evolves
-	res, err := t.Append(ctx, r.all, w)
+	w.MergeSchema = l.evolves
+	res, err := t.AppendInputs(ctx, slices.Compact(slices.Sorted(slices.Values(inputs))), r.all, w)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
