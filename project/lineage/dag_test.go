@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sqljob"
 )

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
