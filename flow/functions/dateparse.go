@@ -135,7 +135,7 @@ func (r *timeReader) number(s sign, following []sign) bool {
 	}
 	digits, _ := leadingDigits(r.rest)
 	n := len(digits)
-	for k := 0; least < most && k < len(following) && following[k].isNumber(); k++ {
+	for k := 0; least < most && s.letter != 'S' && k < len(following) && following[k].isNumber(); k++ {
 		n -= following[k].n
 	}
 	if n < least {
@@ -149,8 +149,14 @@ func (r *timeReader) number(s sign, following []sign) bool {
 	case s.letter == 'y' && s.n == 2:
 		digits = "20" + digits
 	}
-	r.fields[s.letter] = factor * numberOf(digits)
-	return true
+	return r.set(s.letter, factor*numberOf(digits))
+}
+
+// set reports whether the field had no other value before.
+func (r *timeReader) set(letter byte, n int) bool {
+	before, known := r.fields[letter]
+	r.fields[letter] = n
+	return !known || before == n
 }
 
 func (r *timeReader) time() (time.Time, error) {
@@ -177,7 +183,7 @@ func (r *timeReader) time() (time.Time, error) {
 	}
 	if n, ok := r.fields['D']; ok {
 		year, month, day := timeParts{parts[0], 1, n}.time().Date()
-		parts[1], parts[2], valid = int(month), day, valid && year == parts[0]
+		parts[1], parts[2], valid = int(month), day, valid && year == parts[0] && r.set('M', int(month)) && r.set('d', day)
 	}
 	if half, ok := r.fields['a']; !valid || !parts.valid() || ok && parts[3]/12 != half/12 {
 		return time.Time{}, errors.New("there is no such day or time")

@@ -203,7 +203,7 @@ func readMoment(s string, kind column.Kind) (x column.Scalar, ok bool) {
 		digits, s = leadingDigits(rest)
 		parts[6] = 1000 * numberOf((digits + "000000")[:6])
 	}
-	x, ok = ofTime(parts.time().UnixMicro()), parts.valid() && max(parts[0], -parts[0]) < 290_000
+	x, ok = ofTime(parts.time().UnixMicro()), parts.valid()
 	if s == "" {
 		return x, ok
 	}

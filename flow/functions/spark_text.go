@@ -3,6 +3,7 @@ package functions
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	bin "encoding/binary"
 	"errors"
 	"fmt"
@@ -56,6 +57,17 @@ func (s set) sparkText() {
 	s.kernel("is_valid_utf8", "s", boolean, func(c *expr.Call) error { return c.SetBool(utf8.Valid(c.Text(0))) })
 	s.kernel("bin", "i", text, func(c *expr.Call) error { return c.SetText(strconv.AppendUint(nil, uint64(c.Int(0)), 2)) })
 	s.kernel("conv", "sii", text, convertBase)
+	s.kernel("checked_unbase64", "s", binary, func(c *expr.Call) (err error) {
+		text, encoding := bytes.Join(bytes.Fields(c.Text(0)), nil), base64.RawStdEncoding
+		if bytes.HasSuffix(text, []byte("=")) {
+			encoding = base64.StdEncoding
+		}
+		c.Out, err = encoding.AppendDecode(c.Out, text)
+		if err != nil {
+			return err
+		}
+		return c.SetText(nil)
+	})
 	s.kernel("encode", "ss", binary, encodeText)
 	s.kernel("decode", "ss", text, decodeText)
 	s.kernel("parse_url", "ss?s", text, parseURL)

@@ -186,7 +186,7 @@ func makeSequence(out *column.Vector, a []cell) error {
 	} else if stop < start {
 		step = -step
 	}
-	if start < stop && step <= 0 || start > stop && step >= 0 {
+	if byMonths && step == 0 || start < stop && step <= 0 || start > stop && step >= 0 {
 		return fmt.Errorf("the step %s does not lead from %s to %s", a[2].scalar().Text(), x.Text(), a[1].scalar().Text())
 	}
 	low, high := min(start, stop), max(start, stop)

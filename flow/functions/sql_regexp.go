@@ -123,6 +123,9 @@ func mended(text []byte) []byte { return bytes.ToValidUTF8(text, []byte("?")) }
 func (r *javaRegexp) replace(c *expr.Call, plain bool) error {
 	text := c.Text(0)
 	var out []byte
+	if c.Len() == 4 && c.Int(3) < 1 {
+		return fmt.Errorf("positions count from 1, not from %d", c.Int(3))
+	}
 	if c.Len() == 4 && c.Int(3) > 1 {
 		skipped, _ := prefix(text, c.Int(3)-1)
 		if len(skipped) == len(text) {

@@ -102,10 +102,13 @@ func (p timeParts) time() time.Time {
 	return time.Date(p[0], time.Month(p[1]), p[2], p[3], p[4], p[5], p[6], time.UTC)
 }
 
+// maxYear keeps the microseconds of a time within 64 bits.
+const maxYear = 290_000
+
 // valid reports whether the calendar and the clock have the parts, none of which but the year is negative.
 func (p timeParts) valid() bool {
 	_, month, day := p.time().Date()
-	return int(month) == p[1] && day == p[2] && p[3] < 24 && p[4] < 60 && p[5] < 60
+	return int(month) == p[1] && day == p[2] && p[3] < 24 && p[4] < 60 && p[5] < 60 && max(p[0], -p[0]) < maxYear
 }
 
 // flinkTime reads a date with an optional time, as in 2026-1-31 7:05:00.5.

@@ -30,6 +30,8 @@ func (b *binder) unary(x *syntax.Unary) value {
 	switch {
 	case x.Op == "+":
 		return v
+	case v.t.CountsMonths() && b.batch: // which checks the range
+		return operation("-", v.t, literal(v.t.Interval(0)), v)
 	case v.t.IsInterval():
 		return operation("neg", v.t, v)
 	}

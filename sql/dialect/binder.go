@@ -188,7 +188,7 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 	}
 	switch t := numberSuffixes[suffix]; {
 	case t != nil:
-		if _, ok := n.Cast(t); !ok || isInteger(t) && n.Kind != column.IntScalar {
+		if read, ok := n.Cast(t); !ok || b.batch && math.IsInf(read.Real, 0) || isInteger(t) && n.Kind != column.IntScalar {
 			b.fail(x, expr.BadLiteral, "%s is not a %s", x.Value, typeName(t))
 		}
 		return cast(literal(n), t)

@@ -210,7 +210,7 @@ func (b *binder) call(x *syntax.Call) value {
 		return f.bind(c)
 	}
 	c.bindArguments(args, strings.NewReplacer("s", "b", "c", "b").Replace(f.takes), f.keywords)
-	if c.args[0].t.Kind == column.KindBinary {
+	if c.args[0].t.Kind == column.KindBinary && !slices.ContainsFunc(c.args, func(v value) bool { return isText(v.t) }) {
 		return c.bytewise(f.bind)
 	}
 	return f.bind(c)

@@ -58,6 +58,9 @@ func timeFunctions(f functionTable) {
 	f.plain("unix_seconds unix_millis unix_micros", "t", bigint)
 	f.plain("timestamp_millis timestamp_micros", "I", timestamp)
 	f.add("timestamp_seconds", "x", func(c *call) value {
+		if c.args[0].t.Scale > 6 {
+			c.fail(c.x, TypeMismatch, "timestamp_seconds takes at most 6 digits after the point: round the decimal")
+		}
 		if isNumber(c.args[0].t) {
 			return c.to(c.args[0], timestamp)
 		}

@@ -14,7 +14,7 @@ var tinyint = column.Of(column.KindByte)
 
 func sparkConditions(f functionTable) {
 	f.add("equal_null", "xx", func(c *call) value { return c.compare(c.x, "<=>", c.args[0], c.args[1]) })
-	f.add("nullifzero", "n", func(c *call) value { return nullWhere(isZero(c.repeatable(c.args[0])), c.args[0]) })
+	f.add("nullifzero", "x", func(c *call) value { return c.as("nullif", c.args[0], integerLiteral(0)) })
 	f.add("zeroifnull", "x", func(c *call) value { return c.as("coalesce", c.args[0], integerLiteral(0)) })
 	f.add("isnan", "n", func(c *call) value { return isNaN(c.args[0]) })
 	f.add("nanvl", "nn", func(c *call) value {
@@ -192,7 +192,7 @@ func sparkText(f functionTable) {
 	f.add("to_binary", "s?s", func(c *call) value {
 		c.orElse(1, textLiteral("hex"))
 		if encoding := c.binaryEncoding(); encoding != "" {
-			return apply("un"+encoding, binary, c.args[0])
+			return apply(map[string]string{"hex": "unhex", "base64": "checked_unbase64"}[encoding], binary, c.args[0])
 		}
 		return cast(c.args[0], binary)
 	})
@@ -244,7 +244,7 @@ func (c *call) toChar() value {
 func (c *call) bytewise(f func(*call) value) value {
 	latin := textLiteral("ISO-8859-1")
 	for i, v := range c.args {
-		if v.t.Kind == column.KindBinary || isText(v.t) {
+		if v.t.Kind == column.KindBinary {
 			c.args[i] = apply("decode", text, v, latin)
 		}
 	}

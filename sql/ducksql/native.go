@@ -227,6 +227,7 @@ func (n native) nested(args []value) (value, bool) {
 			fields = append(fields, pair[1])
 		}
 		return structOf(fields, t), true
+	case first.has(fails | overflows): // DuckDB would not compute the parts that are not read.
 	case op == "fn:size" && first.typ.Kind == column.KindList:
 		return derived(castText("len("+first.text+")", t), t, first), true
 	case op == "index" && first.typ.Kind == column.KindStruct:

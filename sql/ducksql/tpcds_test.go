@@ -26,7 +26,8 @@ func TestTPCDSFromSparksTexts(t *testing.T) {
 	db, err := sql.Open("duckdb", "?threads=1&autoinstall_known_extensions=false&default_null_order=nulls_first_on_asc_last_on_desc")
 	must(t, err)
 	defer db.Close()
-	plainRows(t, db, "CALL dsdgen(sf = 0.1)")
+	plainRows(t, db, "CALL dsdgen(sf = 1)")
+	plainRows(t, db, "ALTER TABLE customer RENAME c_last_review_date_sk TO c_last_review_date") // as in version 1.4 of TPC-DS
 	lake, parquet := t.TempDir(), t.TempDir()
 	loader := newSession(t, lake, "duckdb")
 	for _, table := range plainRows(t, db, "SHOW TABLES") {
@@ -57,8 +58,8 @@ func TestTPCDSFromSparksTexts(t *testing.T) {
 	t.Logf("%d queries, of which %d have no rows", len(files), empty)
 }
 
-// forDuckDB quotes names as DuckDB needs them.
-var forDuckDB = strings.NewReplacer("`", `"`, ") at,", `) "at",`)
+// forDuckDB quotes names as DuckDB needs them, and avoids its concat, which skips nulls.
+var forDuckDB = strings.NewReplacer("`", `"`, ") at,", `) "at",`, "concat(c_last_name, ', ', c_first_name)", "c_last_name || ', ' || c_first_name")
 
 func plainRows(t *testing.T, db *sql.DB, query string) (all [][]any) {
 	rows, err := db.QueryContext(t.Context(), query)
