@@ -286,7 +286,7 @@ func TestDialectReadsTheLake(t *testing.T) {
 		{"SELECT count(*) FROM shop.t VERSION AS OF 0", "4"},
 		{"SELECT total + 0.5, parse_json('[1, \"a\"]'), INTERVAL '36' HOUR FROM shop.v", `3.5|[1,"a"]|INTERVAL '36' HOUR`},
 		{"EXPLAIN SELECT id FROM shop.t WHERE p = 1", "files|shop.t: 1 of 2 files, 0.0 of 0.0 MB"},
-		{"USE shop; SELECT max(id), current_database() FROM t", "2|shop"},
+		{"USE shop; SELECT max(id), current_database(), current_user = session_user() FROM t", "2|shop|true"},
 	} {
 		if got := ask(t, s, tt[0]); got[len(got)-1] != tt[1] {
 			t.Errorf("%s: got %q, want %s", tt[0], got, tt[1])

@@ -191,7 +191,7 @@ var reference = []struct {
 		{"nullif(a, b)", "Returns null if the arguments are equal, and otherwise a.", "nullif('-', '-')", "NULL"},
 		{"isnull(x); isnotnull(x)", "Tests whether a value is null, or is not null.", "isnull(null)", "true"},
 	}},
-	{"Dates and times", "Times are in UTC. Patterns use the letters `y M d H h m s S a E D Q X`, with the same meaning as in Spark.", []function{
+	{"Dates and times", "Times are in UTC. Patterns use the letters `y M L d H h k K m s S a E D F G Q q X x Z z V O` and `[..]`, as in Spark.", []function{
 		{"to_date(s, pattern); date(s)", "Parses a date. Without a pattern, it expects ISO 8601.", "to_date('30.07.2009', 'dd.MM.yyyy')", "2009-07-30"},
 		{"to_timestamp(s, pattern)", "Parses a timestamp. Without a pattern, it expects ISO 8601.", "to_timestamp('30.07.2009 14:05', 'dd.MM.yyyy HH:mm')", "2009-07-30 14:05:00"},
 		{"date_format(t, pattern)", "Formats a date or a timestamp.", "date_format(timestamp '2026-03-01 14:05:00', 'd MMM yyyy')", "1 Mar 2026"},

@@ -61,6 +61,9 @@ func (s set) sparkText() {
 		text, encoding := bytes.Join(bytes.Fields(c.Text(0)), nil), base64.RawStdEncoding
 		if bytes.HasSuffix(text, []byte("=")) {
 			encoding = base64.StdEncoding
+			if padding := c.Text(0)[bytes.IndexByte(c.Text(0), '='):]; len(bytes.Trim(padding, "=")) > 0 {
+				return errors.New("the text goes on after its padding")
+			}
 		}
 		c.Out, err = encoding.AppendDecode(c.Out, text)
 		if err != nil {

@@ -114,7 +114,7 @@ func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
 		return in.ref(x, it.name, s.repeat(x, it), x.Name[1:]...)
 	}
 	if word := x.Name[0]; len(x.Name) == 1 && !word.Quoted && column.ContainsFold(bareFunctions, word.Name) {
-		return &syntax.Call{Span: x.Span, Name: x.Name}
+		return s.resolve(in, &syntax.Call{Span: x.Span, Name: x.Name}, nil)
 	}
 	if s.Variable != nil && s.Variable(x.Name) != nil {
 		return s.Variable(x.Name)
