@@ -154,6 +154,7 @@ func stateOfTable(t *testing.T, s *Session, name string) sparkStep {
 var sparkLimitations = []string{
 	"does not support overwrite by expression", // REPLACE WHERE with a function
 	"DELTA_PARTITION_COLUMN_NOT_FOUND",         // a list of columns without a partition column
+	"DELTA_FEATURES_REQUIRE_MANUAL_ENABLEMENT", // the first TIMESTAMP_NTZ column of an existing table
 }
 
 // statementTally counts statements. Once a table differs from Spark's, the rest of its history is in no other count
