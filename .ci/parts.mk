@@ -9,7 +9,8 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console
+	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console \
+	spark-expressions spark-statements sql-clients
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -45,7 +46,7 @@ test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, wit
 CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
-	./internal/inbox/... ./api ./web/...
+	./internal/inbox/... ./sql/rangecache ./api ./web/...
 RACE_FLAGS := -race -tags invariants,pebblegozstd -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
@@ -143,13 +144,21 @@ test-spark: build ## Spark on Weir's tables and metastore, and the lakehouse exa
 	deploy/real/hive.sh bin/weir
 	CI=true $(MAKE) lakehouse
 
+test-spark-expressions: ## 5,000 generated expressions against real Spark, and TPC-DS from Spark's texts
+	$(SPARK) WEIR_SPARK_TPCDS=$$(deploy/real/spark.sh tpcds) $(PART) -v
+
+test-spark-statements: ## 500 generated write statements against real Spark with Delta
+	$(SPARK) $(PART) -v
+
+test-sql-clients: build ## PostgreSQL's drivers, data frame libraries, dbt and Superset use the SQL server
+	deploy/real/sql-clients.sh bin/weir-sql
+
 test-airflow: build ## real Airflow reads the same DAG files, and starts a job
 	WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) $(PART) -v
 	deploy/real/airflow.sh bin/weir
 
-test-deploy: build packs ## Helm, Compose, systemd, Prometheus, make cluster, and PostgreSQL clients of weir sql
+test-deploy: build packs ## Helm, Compose, systemd, Prometheus and make cluster
 	deploy/real/deploy.sh bin/weir bin/baskets.wj
-	deploy/real/sql.sh bin/weir-sql
 	$(PART)
 
 test-kubernetes: build ## the Helm chart on a real API server, with its pods as processes, and the Dockerfile's build commands

@@ -88,14 +88,14 @@ func TestColumnMappingAppliesWhileScanning(t *testing.T) {
 	for _, mode := range []string{"name", "id"} {
 		s := begin(t, Options{Lake: t.TempDir()})
 		ask(t, s, `CREATE TABLE t PARTITIONED BY (p) TBLPROPERTIES ('delta.columnMapping.mode' = '`+mode+`', 'delta.enableDeletionVectors' = 'true') AS
-			SELECT i, 'old' AS gone, if(i = 1, NULL, {'x': i, 'l': [{'z': i}, NULL]}) AS s, map {'k': {'v': i}} AS m, i // 2 AS p FROM range(4) r(i);
-			DELETE FROM t WHERE i = 3; ALTER TABLE t DROP COLUMNS (gone); ALTER TABLE t ADD COLUMN gone string; ALTER TABLE t ADD COLUMN s.y int;
-			ALTER TABLE t RENAME COLUMN p TO q`)
+			SELECT i, 'old' AS gone, if(i = 1, NULL, {'x': i, 'y': 0, 'l': [{'z': i}, NULL]}) AS s, map {'k': {'v': i}} AS m, i // 2 AS p FROM range(4) r(i);
+			DELETE FROM t WHERE i = 3; ALTER TABLE t DROP COLUMNS (gone, s.y); ALTER TABLE t ADD COLUMN gone string; ALTER TABLE t ADD COLUMN s.y int;
+			ALTER TABLE t RENAME COLUMN s.x TO w; ALTER TABLE t RENAME COLUMN p TO q`)
 		for range 2 {
 			answers(t, s, "SELECT i, gone, s::text, m::text, q FROM t ORDER BY i",
-				"0|<nil>|{'x': 0, 'l': [{'z': 0}, NULL], 'y': NULL}|{k={'v': 0}}|0",
+				"0|<nil>|{'w': 0, 'l': [{'z': 0}, NULL], 'y': NULL}|{k={'v': 0}}|0",
 				"1|<nil>|<nil>|{k={'v': 1}}|0",
-				"2|<nil>|{'x': 2, 'l': [{'z': 2}, NULL], 'y': NULL}|{k={'v': 2}}|1")
+				"2|<nil>|{'w': 2, 'l': [{'z': 2}, NULL], 'y': NULL}|{k={'v': 2}}|1")
 			inBucket(t, s, "t")
 		}
 		if exports, _ := filepath.Glob(filepath.Join(s.temp, "*.parquet")); len(exports) > 0 {
