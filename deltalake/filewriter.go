@@ -215,7 +215,7 @@ func newFileWriter(ctx context.Context, store Store, spec *FileSpec, partition m
 			return nil, fmt.Errorf("deltalake: partition column %q holds %q, which is not UTF-8", f.Name, *v)
 		}
 		if v == nil && !f.Nullable {
-			return nil, fmt.Errorf("deltalake: partition column %q is not nullable and a row has no value for it", f.Name)
+			return nil, fmt.Errorf("deltalake: partition column %q %w and a row has no value for it", f.Name, ErrNotNullable)
 		}
 		name, _ := f.Physical(spec.mapped)
 		w.values[name] = v
@@ -462,3 +462,6 @@ func escapeFolder(s string) string {
 	out := b.String()
 	return out[:min(len(out), 200)] // the log keeps the value; the folder is for people
 }
+
+// ErrNotNullable reports that a row to be written has no value for a NOT NULL column.
+var ErrNotNullable = parquet.ErrNotNullable

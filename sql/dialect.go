@@ -53,6 +53,7 @@ func nameKey(name syntax.Name) string { return strings.ToLower(name.String()) }
 func (t *translator) run(ctx context.Context, f *fragment, out Output) error {
 	f = f.in(t.grammar)
 	statement, err := f.parseAs(t.grammar)
+	err = cmp.Or(t.s.settings.checkSubstitutions(f, statement), err)
 	if err == nil {
 		statement, err = t.withConstants(ctx, f, statement)
 	}

@@ -302,3 +302,12 @@ func TestDialectReadsTheLake(t *testing.T) {
 		}
 	}
 }
+
+func TestSubstitutionsAreRefused(t *testing.T) {
+	s := begin(t, Options{Lake: t.TempDir(), Dialect: "spark", Params: map[string]string{"p": "${p}"}})
+	failsWith(t, s, "SELECT '${day}'", "${day} is not substituted")
+	failsWith(t, s, "SELECT * FROM ${db}.t", "${db} is not substituted")
+	answers(t, s, "SELECT /* ${x} */ :p", "${p}")
+	ask(t, s, "SET spark.sql.variable.substitute = false")
+	answers(t, s, "SELECT '${day}'", "${day}")
+}

@@ -172,6 +172,9 @@ func (e *external) paths(ctx context.Context, l *fileList, parquet bool) (paths 
 	t, direct := &duckscan.Table{ID: l.root}, true
 	for _, file := range l.files {
 		at := l.location(file)
+		if err := duckscan.CheckCompression(at); err != nil && !parquet {
+			return nil, err
+		}
 		paths, direct = append(paths, at), direct && at[0] == '/' && e.s.reaches(at)
 		t.Files = append(t.Files, duckscan.File{Store: l.store, Path: file.Path, Size: file.Size, Modified: file.Modified.UnixNano()})
 	}
@@ -195,8 +198,8 @@ func (l *fileList) partitions() (fields []deltalake.Field) {
 			if ok && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
-			if ok && value != "__HIVE_DEFAULT_PARTITION__" {
-				values[name] = append(values[name], strings.ReplaceAll(value, "%3A", ":"))
+			if ok && value != "" && value != "__HIVE_DEFAULT_PARTITION__" {
+				values[name] = append(values[name], strings.NewReplacer("%3A", ":", "%20", " ").Replace(value))
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/syntax"
 )
@@ -156,6 +157,9 @@ func (e *external) reader(ctx context.Context, src *fileSource, paths string) (s
 	case "text":
 		return "read_csv(" + paths + ", columns = {'value': 'VARCHAR'}, force_not_null = ['value'], auto_detect = false, header = false, delim = chr(0), quote = '', escape = ''", nil
 	case "csv":
+		if err := e.s.scratch.scanner.CheckCSV(ctx, paths, &duckscan.CSV{Delimiter: o["sep"], Quote: o["quote"], Escape: o["escape"]}); err != nil {
+			return "", withoutLine(e.s.explain(err))
+		}
 		return fmt.Sprintf("read_csv(%s, all_varchar = true, union_by_name = true, skip = 0, header = %t, delim = %s, quote = %s, escape = %s, comment = %s, nullstr = %s",
 			paths, src.has("header"), literal(o["sep"]), literal(o["quote"]), literal(o["escape"]), literal(o["comment"]), literals([]string{"", o["nullvalue"]})), nil
 	}

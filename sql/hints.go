@@ -53,6 +53,7 @@ var slips = []struct {
 	cure string
 }{
 	{regexp.MustCompile(`(?s)Referenced column "([^"]*)" not found.*\n\nLINE [^\n]*"([^"]*)"[^\n]*\n`), "a text stands in single quotes, as in '$1'; \"$1\" is a name"},
+	{regexp.MustCompile(`(?s)(?:unterminated quote.*escape = \\|sniffing file.*\['"','\\'\]\nComment)`), `if the file doubles its quotes, as pandas and Excel do, set the option escape to '"'`},
 	{regexp.MustCompile(`Unimplemented type for cast \((?:INTEGER|BIGINT) -> (?:DATE|TIMESTAMP)`), "a date stands in single quotes, as in '2026-01-31'"},
 }
 

@@ -106,13 +106,18 @@ func registerFiles(ctx context.Context, s *Session, f *fragment, n *syntax.Creat
 		return err
 	}
 	e, err := x.Entry(ctx)
-	if err == nil {
-		err = s.enter(ctx, path, e)
-	}
 	if err != nil {
 		return err
 	}
-	if len(x.Keys) > 0 && n.Columns == nil { // the files have named the partition columns
+	e.Database, e.Name = inCatalog(path)
+	repairs := len(x.Keys) > 0 && n.Columns == nil // the files have named the partition columns
+	if err := checkLayout(ctx, s, &e, repairs); err != nil {
+		return err
+	}
+	if err := s.enter(ctx, path, e); err != nil {
+		return err
+	}
+	if repairs {
 		_, err := runOnHive(ctx, s, f, &syntax.AlterTable{Table: n.Table, Change: &syntax.RepairPartitions{Mode: "ADD"}}, out)
 		return err
 	}
@@ -121,6 +126,23 @@ func registerFiles(ctx context.Context, s *Session, f *fragment, n *syntax.Creat
 		text += "; MSCK REPAIR TABLE registers its partitions"
 	}
 	return out.Done(text, 0)
+}
+
+// checkLayout refuses a new table whose folders do not fit its partition columns.
+func checkLayout(ctx context.Context, s *Session, e *catalog.Entry, repairs bool) error {
+	t, err := hms.OpenTable(ctx, s.lake.names, e)
+	if err != nil {
+		return err
+	}
+	h, err := newHiveTable(s, t)
+	switch {
+	case err != nil:
+	case len(h.Keys) == 0:
+		_, err = h.scans(ctx, []catalog.Partition{{Location: h.Location}})
+	case repairs:
+		_, err = h.discover(ctx)
+	}
+	return err
 }
 
 // defineColumns gives a table the columns that its statement declares, or else those of its files.

@@ -29,8 +29,8 @@ func failsWith(t *testing.T, s *Session, text, want string) {
 func TestHivePartitions(t *testing.T) {
 	for _, dialect := range []string{"duckdb", "spark"} {
 		dir, s := t.TempDir(), begin(t, Options{Lake: t.TempDir(), Dialect: dialect})
-		putFiles(t, dir, map[string]string{"t/n=09/a.csv": "id;note\n1;\"a;b\"\n", "t/n=10/a": "id;note\n2\n", "t/n=10/_SUCCESS": "x", "t/_temporary/0/a": "x",
-			"t/n=__HIVE_DEFAULT_PARTITION__/a": "id;note\r\n3;c\r\n", "late/a": "id;note\nfour;d\n"})
+		putFiles(t, dir, map[string]string{"t/n=09/a.csv": "id;note\n1;\"a;b\"\n", "t/n=10/a": "id;note\n2;\n", "t/n=10/_SUCCESS": "x", "t/_temporary/0/a": "x",
+			"t/n=__HIVE_DEFAULT_PARTITION__/a": "id;note\r\n3;c\r\n", "late/a": "id;note\n4;d;e\n"})
 		ask(t, s, "CREATE TABLE raw.t (n int, id int, note string) USING CSV OPTIONS (header 'true', sep ';') PARTITIONED BY (n) LOCATION '"+dir+"/t'")
 		answers(t, s, "SELECT count(*) FROM raw.t", "0")
 		answers(t, s, "MSCK REPAIR TABLE raw.t", "raw.t: 3 partitions added, 0 dropped")
@@ -85,5 +85,31 @@ func TestHiveLocationsAreConfined(t *testing.T) {
 		if err := errors.Join(s.Limit(t.Context(), "FROM open.a", allow...), s.Run(t.Context(), "FROM open.a", &record{})); (err == nil) != (allow != nil) {
 			t.Errorf("with --allow %v: %v", allow, err)
 		}
+	}
+}
+
+// DuckDB would read each of these without an error.
+func TestHiveFilesThatDoNotFitAreRefused(t *testing.T) {
+	s := begin(t, Options{Lake: t.TempDir()})
+	const header = "n,s,d\n"
+	for want, files := range map[string]map[string]string{
+		"unterminated quote": {"a": header + "1,\"x,\n2,y,\n"},
+		"doubles its quotes": {"a": header + `1,"say ""hi""",`},
+		"different headers":  {"a": header + "1,2,\n", "b": "s,n,d\n2,1,\n"},
+		"escapes nothing":    {"a": header + `1,"C:\data",`},
+		"the value 1.7":      {"a": header + "1.7,x,\n"},
+		"the value 01/02/26": {"a": header + "1,x,01/02/26\n"},
+		"use gzip":           {"a.csv.bz2": "BZh"},
+	} {
+		dir := t.TempDir()
+		putFiles(t, dir, files)
+		ask(t, s, "DROP TABLE IF EXISTS t; CREATE TABLE t (n int, s string, d date) USING CSV OPTIONS (header true) LOCATION "+literal(dir))
+		failsWith(t, s, "FROM t", want)
+	}
+	for file, want := range map[string]string{"p=/a": "not a partition", "2026/a": "subfolder"} {
+		dir := t.TempDir()
+		putFiles(t, dir, map[string]string{file: "1\n"})
+		failsWith(t, s, "CREATE TABLE u USING CSV LOCATION "+literal(dir), want)
+		failsWith(t, s, "FROM u", "no table")
 	}
 }

@@ -206,6 +206,13 @@ func (s *Session) pass(ctx context.Context, f *fragment, statement syntax.Statem
 	if s.opts.Confined && f.verb == "COPY" { // also the forms that are not parsed
 		return errors.New("this server writes no files: COPY (query) TO STDOUT answers with lines, weir sql COPY writes files")
 	}
+	if on := slices.IndexFunc(f.toks, func(t syntax.Token) bool { return t.Is("on") }); s.opts.Confined && on > 0 && f.verb == "CREATE" && f.toks[1].Is("index") {
+		// pandas asks for one with each table. Unless it is unique, it changes no result.
+		path, _ := f.path(on + 1)
+		if name, _, err := s.target(ctx, f, syntax.NewName(path...), catalog.Modify); err == nil {
+			return out.Done(name+" is a Delta table and has no indexes: the statement has no effect", 0)
+		}
+	}
 	q, err := s.prepare(ctx, f)
 	if err != nil {
 		return err

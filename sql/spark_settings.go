@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ type sparkSettings map[string]string
 const (
 	deltaSetting          = "spark.databricks.delta."
 	overwriteModeSetting  = "spark.sql.sources.partitionOverwriteMode"
+	substituteSetting     = "spark.sql.variable.substitute"
 	autoMergeSetting      = deltaSetting + "schema.autoMerge.enabled"
 	retentionCheckSetting = deltaSetting + "retentionDurationCheck.enabled"
 	replaceCheckSetting   = deltaSetting + "replaceWhere.constraintCheck.enabled"
@@ -39,7 +41,7 @@ var trueOrFalse = []string{"true", "false"}
 var sparkSettingValues = map[string][]string{
 	overwriteModeSetting: {"static", "dynamic"}, autoMergeSetting: trueOrFalse, retentionCheckSetting: trueOrFalse,
 	replaceCheckSetting: trueOrFalse, replaceColumnsSetting: trueOrFalse, lateFeedSetting: trueOrFalse,
-	userMetadataSetting: nil, appIDSetting: nil, appVersionSetting: nil, appResetSetting: trueOrFalse,
+	userMetadataSetting: nil, appIDSetting: nil, appVersionSetting: nil, appResetSetting: trueOrFalse, substituteSetting: trueOrFalse,
 
 	// These can only confirm what the dialect does.
 	"spark.sql.ansi.enabled": {"true"}, "spark.sql.storeAssignmentPolicy": {"ANSI"}, "spark.sql.caseSensitive": {"false"},
@@ -85,6 +87,22 @@ func (s sparkSettings) reset(n *syntax.Reset, out Output) error {
 }
 
 func (s sparkSettings) is(key, value string) bool { return strings.EqualFold(s[key], value) }
+
+var substitution = regexp.MustCompile(`\$\{\S+?\}`)
+
+// checkSubstitutions refuses a statement in which Spark would replace ${name} before it parses the text.
+func (s sparkSettings) checkSubstitutions(f *fragment, statement syntax.Statement) error {
+	switch statement.(type) {
+	case *syntax.DeclareTable, *syntax.RefreshView, *syntax.CreateFunction: // which Spark does not have
+		return nil
+	}
+	text := syntax.WithoutComments(f.src, f.grammar())
+	if found := substitution.FindString(text); found != "" && f.spark && !s.is(substituteSetting, "false") {
+		return f.errorAt(syntax.Span{From: max(0, strings.Index(f.src, found))},
+			"%.60s is not substituted: write :NAME outside of quotes and pass --param NAME=VALUE, or SET %s = false if it is text", found, substituteSetting)
+	}
+	return nil
+}
 
 // properties returns the default properties of a new table.
 func (s sparkSettings) properties() map[string]string {

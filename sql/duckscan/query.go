@@ -1,6 +1,7 @@
 package duckscan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -90,7 +91,7 @@ func (s *Scanner) selectFiles(ctx context.Context, t *Table, files []File) (quer
 	if where != "" && found[rowColumn] != "" {
 		return "", fmt.Errorf("%w: a column is named %s", ErrUnsupported, rowColumn)
 	}
-	if err := s.checkMapping(ctx, t, list); err != nil {
+	if err := cmp.Or(s.checkMapping(ctx, t, list), s.checkText(ctx, t, list)); err != nil {
 		return "", err
 	}
 	from += where
@@ -105,7 +106,7 @@ func (s *Scanner) selectFiles(ctx context.Context, t *Table, files []File) (quer
 			return ident(inPaths[i].Name) + " AS " + ident(f.Name)
 		}
 		if t.Untyped {
-			return fmt.Sprintf("CAST(%s AS %s) AS %[1]s", ident(f.Name), ducksql.TypeName(f.Type))
+			return strictCast(f, found[strings.ToLower(f.Name)]) + " AS " + ident(f.Name)
 		}
 		return t.renamed(ident(t.stored(f)), f.Type) + " AS " + ident(f.Name)
 	}) + " FROM " + from, nil
@@ -117,16 +118,10 @@ func (t *Table) reader(list string, inFiles, inPaths []deltalake.Field) string {
 	if len(inPaths) > 0 {
 		hive = "hive_partitioning = true, hive_types = " + types(inPaths)
 	}
-	c := t.CSV
-	if c == nil {
+	if t.CSV == nil {
 		return fmt.Sprintf("read_parquet(%s, union_by_name = true, %s)", list, hive)
 	}
-	nulls := "force_not_null = [" + commas(inFiles, func(f deltalake.Field) string { return literal(f.Name) }) + "]"
-	if c.Null != nil {
-		nulls = "nullstr = " + literal(*c.Null)
-	}
-	return fmt.Sprintf("read_csv(%s, auto_detect = false, header = false, null_padding = true, parallel = false, skip = %d, delim = %s, quote = %s, escape = %s, %s, columns = %s, %s)",
-		list, c.HeaderLines, literal(c.Delimiter), literal(c.Quote), literal(c.Escape), nulls, types(inFiles), hive)
+	return fmt.Sprintf("read_csv(%s, %s, %s)", list, t.CSV.options(inFiles), hive)
 }
 
 func compact(typeName string) string { return strings.ReplaceAll(typeName, ", ", ",") }

@@ -45,13 +45,6 @@ type File struct {
 	Deleted func(context.Context) (deltalake.RowBitmap, error)
 }
 
-// CSV is the syntax of delimited text. An empty Quote or Escape means that there is none.
-type CSV struct {
-	Delimiter, Quote, Escape string
-	Null                     *string // nil: no text is null
-	HeaderLines              int
-}
-
 // Options configures a Scanner.
 type Options struct {
 	Dir     string                 // for links; DuckDB may open it
@@ -65,6 +58,7 @@ type Scanner struct {
 	conn    *sql.Conn
 	links   map[string]target // by path
 	vectors *vectors
+	checked map[string]bool // see checkText
 
 	statement atomic.Pointer[context.Context]
 	failure   atomic.Pointer[error] // the first of a fetch
@@ -78,7 +72,7 @@ type target struct {
 
 // New returns the scanner of a database, which is not in a transaction.
 func New(ctx context.Context, conn *sql.Conn, o Options) (s *Scanner, err error) {
-	s = &Scanner{opts: o, conn: conn, links: map[string]target{}}
+	s = &Scanner{opts: o, conn: conn, links: map[string]target{}, checked: map[string]bool{}}
 	s.Begin(ctx)
 	// Otherwise DuckDB also reads the columns between those that it needs, the more the slower a store answers.
 	if _, err := conn.ExecContext(ctx, "SET parquet_prefetch_column_gap = 1024"); err != nil {

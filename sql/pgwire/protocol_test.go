@@ -300,3 +300,18 @@ func TestCatalog(t *testing.T) {
 		}
 	}
 }
+
+func TestEverydayLoads(t *testing.T) {
+	c := withParquetTable(t, "duckdb")
+	expect(t, c, `begin; create table t (ok boolean not null, d date); create index "ix" on t (d); commit`)
+	expect(t, c, "insert into t values (null, null)", "error 23502")
+	if _, err := c.Exec(t.Context(), "create unique index ix on t (d)"); err == nil {
+		t.Error("a unique index was accepted")
+	}
+	for line, valid := range map[string]bool{"on,2026-01-02": true, "on,01/02/26": false} {
+		if _, err := c.PgConn().CopyFrom(t.Context(), strings.NewReader(line), "copy t from stdin (format csv)"); (err == nil) != valid {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+	expect(t, c, "select * from t", "t|2026-01-02")
+}

@@ -139,6 +139,9 @@ func codeOf(err error) string {
 	if errors.As(err, new(*syntax.Error)) {
 		return "42601"
 	}
+	if errors.Is(err, deltalake.ErrNotNullable) {
+		return "23502"
+	}
 	if errors.As(err, new(*deltalake.ConstraintError)) {
 		return "23514"
 	}

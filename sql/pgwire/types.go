@@ -153,6 +153,10 @@ func decode(m *pgtype.Map, oid uint32, format int16, src []byte) (any, error) {
 		if _, err := strconv.ParseInt(strings.TrimSpace(string(src)), 10, 64); err != nil { // DuckDB would round it
 			return nil, fmt.Errorf("%.40q is not an integer", src)
 		}
+	case format == 0 && (oid == pgtype.DateOID || oid == pgtype.TimestampOID || oid == pgtype.TimestamptzOID) && shortYear.Match(src):
+		return nil, fmt.Errorf("%.40q is not a date in the form 2026-01-31", src)
+	case format == 0 && oid == pgtype.BoolOID:
+		return cmp.Or(switches[strings.ToLower(string(src))], strings.ToValidUTF8(string(src), "?")), nil
 	case known && format != 0 && oid != pgtype.JSONOID && oid != pgtype.TextOID:
 		v, err := t.Codec.DecodeValue(m, oid, format, src)
 		if err == nil {
@@ -167,6 +171,12 @@ func decode(m *pgtype.Map, oid uint32, format int16, src []byte) (any, error) {
 	}
 	return string(src), nil
 }
+
+// shortYear matches a date such as 01/02/26, which DuckDB would put into the year 1.
+var shortYear = regexp.MustCompile(`^\s*\d{1,3}\D`)
+
+// switches are PostgreSQL's booleans that DuckDB lacks.
+var switches = map[string]string{"on": "true", "off": "false"}
 
 // byteaOf reads the text of a bytea, in the hex or the escape format.
 func byteaOf(text string) ([]byte, error) {

@@ -3,6 +3,7 @@ package parquet
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 
@@ -141,7 +142,7 @@ func (p *Writer) column(n *Node, v *column.Vector, lo, hi int) error {
 		if !n.optional && v.Valid != nil {
 			for i := lo; i < hi; i++ {
 				if !v.Valid[i] {
-					return fmt.Errorf("deltalake: column %q is not nullable and row %d is null", n.Name, i)
+					return fmt.Errorf("deltalake: column %q %w and row %d is null", n.Name, ErrNotNullable, i)
 				}
 			}
 		}
@@ -217,7 +218,7 @@ func (n *Node) absent(rep, def uint8) {
 func (n *Node) row(v *column.Vector, i int, rep, def uint8) error {
 	if v.Null(i) {
 		if !n.optional {
-			return fmt.Errorf("deltalake: column %q is not nullable and row %d is null", n.Name, i)
+			return fmt.Errorf("deltalake: column %q %w and row %d is null", n.Name, ErrNotNullable, i)
 		}
 		n.addNulls(1)
 		n.absent(rep, def)
@@ -359,3 +360,6 @@ func (p *Writer) Close() (int64, error) {
 	}
 	return p.Pos, nil
 }
+
+// ErrNotNullable reports a null in a column that is required.
+var ErrNotNullable = errors.New("is not nullable")

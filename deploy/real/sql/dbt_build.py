@@ -60,6 +60,11 @@ def main(port: str, folder: str) -> None:
     revenue = json.loads(Path("target/catalog.json").read_text())["nodes"]["model.shop.revenue"]
     assert revenue["columns"]["total"]["comment"] == "The customer's total", revenue
 
+    for kind, query, works in (("view", "1", True), ("table", "missing", False), ("table", "1", True)):
+        Path("models/changing.sql").write_text(f"{{{{ config(materialized='{kind}') }}}} select {query} as n")
+        assert dbt("run", "--select", "changing", "--log-level", "none") == works
+        expect("n", "changing", "1")
+
     replace("tests/totals_are_plausible.sql", "1000", "1")
     assert not dbt("test", "--select", "totals_are_plausible", "--log-level", "none"), "a false test has passed"
     print(f"dbt: three builds of {nodes} nodes have the right rows")

@@ -5,6 +5,12 @@
   {{ run_hooks(pre_hooks, inside_transaction=true) }}
   {% set existing = load_cached_relation(relation) %}
   {% if existing and existing.type != relation.type %}
+    {% if model.resource_type == 'model' %}
+      {# A query that fails must not cost the old relation. #}
+      {% set trial = make_temp_relation(relation.incorporate(type='table')) %}
+      {% do run_query(create_table_as(true, trial, sql)) %}
+      {% do run_query(drop_table(trial)) %}
+    {% endif %}
     {% do adapter.drop_relation(existing) %}
   {% endif %}
 {% endmacro %}
