@@ -67,6 +67,9 @@ func (l *fileLoad) run(ctx context.Context, out Output) error {
 	if len(list.files) == 0 {
 		return out.Done(fmt.Sprintf("%s stays at version %d: there are no new files", name, s.lake.seen[t].Version()), 0)
 	}
+	if l.n.Items == nil && l.n.Columns == nil {
+		l.source.target = s.lake.seen[t].Schema().Fields
+	}
 	rows, err := l.rows(ctx, list)
 	if err != nil {
 		return err

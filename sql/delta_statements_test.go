@@ -326,3 +326,23 @@ func TestRightsOfDeltaStatements(t *testing.T) {
 			select * from open.t => 2`)
 	}
 }
+
+func TestLoadsKeepTheirValues(t *testing.T) {
+	inEachDialect(t, func(t *testing.T, s *Session) {
+		landFiles(t, s, "in/p=007/a.json", `{"o": {"z": 1, "a": "x"}, "d": 1.123456789012345678, "m": {"k": "v"}, "it's": "5"}`, "bad/a.json", `{"it's": 1.9}`, "c/a.csv", `"C:\tmp"`)
+		play(t, s, `create table t (o string, d decimal(38,18), m map<string,string>, ´it's´ int, p string)
+			copy into t from 'DIR/in' fileformat = json
+			select o, cast(d as string), m['k'], ´it's´, p from t => {"z":1,"a":"x"}|1.123456789012345678|v|5|007
+			select o.z, p from json.´DIR/in´ => 1|7
+			copy into t from 'DIR/bad' fileformat = json !! 1.9
+			select * from csv.´DIR/c´ !! escapes nothing`)
+	})
+}
+
+func TestSparkCornerCases(t *testing.T) {
+	play(t, begin(t, Options{Lake: t.TempDir(), Dialect: "spark", Params: map[string]string{"n": "2"}}), `create table t (o struct<lon: int, lat: int>)
+		insert into t by name select named_struct('lat', 47, 'lon', 7) o !! in another order
+		select count(*) from (select o.lon, count(*) from t group by rollup(o.lon)) => 0
+		select a.b.c, count(*) from (select named_struct('b', named_struct('c', 7)) a) x group by x.a.b order by a.b.c => 7|1
+		select * from range(5) limit :n => 0 1`)
+}

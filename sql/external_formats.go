@@ -23,6 +23,7 @@ type fileSource struct {
 	format, path string
 	options      map[string]string // by their names in lower case, with the defaults
 	columns      []deltalake.Field // nil: those of the files
+	target       []deltalake.Field // of the table that is loaded, whose types replace inferred ones
 }
 
 // fileOptions has the options of each format with their defaults.
@@ -31,7 +32,7 @@ var fileOptions = map[string]map[string]string{
 	"text":    {},
 	"json":    {"mergeschema": "true", "inferschema": "true", "multiline": "false", "mode": "failfast", "encoding": "utf-8"},
 	"csv": {"mergeschema": "true", "inferschema": "false", "multiline": "false", "mode": "failfast", "encoding": "utf-8",
-		"header": "false", "sep": ",", "quote": `"`, "escape": `\`, "nullvalue": "", "comment": ""},
+		"header": "false", "sep": ",", "quote": `"`, "escape": `\`, "nullvalue": ""},
 }
 
 // isFileSource reports whether a name is format.`path`.
@@ -68,6 +69,16 @@ func newFileSource(format, path string, options []syntax.Property) (*fileSource,
 }
 
 func (src *fileSource) has(option string) bool { return strings.EqualFold(src.options[option], "true") }
+
+// retyped gives columns whose types were inferred from text those of the target, so that 007 can stay a string.
+func (src *fileSource) retyped(fields []deltalake.Field) []deltalake.Field {
+	for i, f := range fields {
+		if at := column.FieldIndex(src.target, f.Name); at >= 0 {
+			fields[i].Type = src.target[at].Type
+		}
+	}
+	return fields
+}
 
 // positional reports whether the files have no names for their columns.
 func (src *fileSource) positional() bool { return src.format == "csv" && !src.has("header") }
@@ -107,16 +118,16 @@ func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (
 	if err != nil {
 		return nil, err
 	}
-	call, err := e.reader(ctx, src, literals(paths))
+	wanted, partitions := src.columns, src.retyped(l.partitions())
+	call, end, err := e.reader(ctx, src, literals(paths), partitions)
 	if err != nil {
 		return nil, err
 	}
-	from := call + ", hive_partitioning = false)"
+	from := call + ", hive_partitioning = false" + end
 	found, err := e.s.fieldsOf(ctx, query{text: "FROM " + from})
 	if err != nil {
 		return nil, err
 	}
-	wanted, partitions := src.columns, l.partitions()
 	found = slices.DeleteFunc(found, func(f deltalake.Field) bool { return column.FieldIndex(partitions, f.Name) >= 0 })
 	if wanted == nil {
 		if wanted, err = e.inferred(ctx, src, from, found); err != nil {
@@ -124,7 +135,7 @@ func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (
 		}
 	}
 	for _, p := range partitions {
-		from = call + ", hive_partitioning = true, hive_types_autocast = false)"
+		from = call + ", hive_partitioning = true, hive_types_autocast = false" + end
 		found = append(found, deltalake.Col(p.Name, deltalake.Of(deltalake.KindString)))
 		if column.FieldIndex(wanted, p.Name) < 0 {
 			wanted = append(slices.Clip(wanted), p)
@@ -149,57 +160,21 @@ func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (
 	return &ducksql.Table{From: "(SELECT " + strings.Join(items, ", ") + " FROM " + from + " AS f)", Columns: wanted}, nil
 }
 
-// reader returns the call of DuckDB's function for the files, without its closing parenthesis.
-func (e *external) reader(ctx context.Context, src *fileSource, paths string) (string, error) {
+// reader returns the item of FROM for the files, in two parts. Further options of DuckDB's function go between them.
+func (e *external) reader(ctx context.Context, src *fileSource, paths string, partitions []deltalake.Field) (before, after string, err error) {
 	switch o := src.options; src.format {
 	case "parquet":
-		return "read_parquet(" + paths + ", union_by_name = true", nil
+		return "read_parquet(" + paths + ", union_by_name = true", ")", nil
 	case "text":
-		return "read_csv(" + paths + ", columns = {'value': 'VARCHAR'}, force_not_null = ['value'], auto_detect = false, header = false, delim = chr(0), quote = '', escape = ''", nil
+		return "read_csv(" + paths + ", columns = {'value': 'VARCHAR'}, force_not_null = ['value'], auto_detect = false, header = false, delim = chr(0), quote = '', escape = ''", ")", nil
 	case "csv":
 		if err := e.s.scratch.scanner.CheckCSV(ctx, paths, &duckscan.CSV{Delimiter: o["sep"], Quote: o["quote"], Escape: o["escape"]}); err != nil {
-			return "", withoutLine(e.s.explain(err))
+			return "", "", withoutLine(e.s.explain(err))
 		}
-		return fmt.Sprintf("read_csv(%s, all_varchar = true, union_by_name = true, skip = 0, header = %t, delim = %s, quote = %s, escape = %s, comment = %s, nullstr = %s",
-			paths, src.has("header"), literal(o["sep"]), literal(o["quote"]), literal(o["escape"]), literal(o["comment"]), literals([]string{"", o["nullvalue"]})), nil
+		return fmt.Sprintf("read_csv(%s, all_varchar = true, union_by_name = true, skip = 0, header = %t, delim = %s, quote = %s, escape = %s, comment = '', nullstr = %s",
+			paths, src.has("header"), literal(o["sep"]), literal(o["quote"]), literal(o["escape"]), literals([]string{"", o["nullvalue"]})), ")", nil
 	}
-	var structure any
-	err := e.s.conn.QueryRowContext(ctx, "SELECT json_group_structure(json) FROM read_json_objects("+paths+", format = 'auto', hive_partitioning = false)").Scan(&structure)
-	if err != nil {
-		return "", withoutLine(e.s.explain(err))
-	}
-	var columns []string
-	for _, f := range jsonType(structure).Fields {
-		columns = append(columns, literal(f.Name)+": "+literal(ducksql.TypeName(f.Type)))
-	}
-	if columns == nil {
-		return "", errors.New("the JSON files must hold objects: read others with the format text")
-	}
-	return "read_json(" + paths + ", format = 'auto', records = true, columns = {" + strings.Join(columns, ", ") + "}", nil
-}
-
-// jsonType returns the type that Spark infers for what json_structure describes. Strings stay strings, whatever they
-// look like, and fields are in the order of their names.
-func jsonType(structure any) *deltalake.Type {
-	switch s := structure.(type) {
-	case []any:
-		return deltalake.ListOf(jsonType(s[0]))
-	case map[string]any:
-		t := deltalake.StructOf()
-		for _, name := range slices.Sorted(maps.Keys(s)) {
-			t.Fields = append(t.Fields, deltalake.Col(name, jsonType(s[name])))
-		}
-		return t
-	}
-	switch structure {
-	case "BIGINT", "UBIGINT", "HUGEINT":
-		return deltalake.Of(deltalake.KindLong)
-	case "DOUBLE":
-		return deltalake.Of(deltalake.KindDouble)
-	case "BOOLEAN":
-		return deltalake.Of(deltalake.KindBoolean)
-	}
-	return deltalake.Of(deltalake.KindString)
+	return e.jsonReader(ctx, src, paths, partitions)
 }
 
 // A textType is a type that Spark infers for a CSV column or a partition column whose values all have some form.
@@ -250,5 +225,5 @@ func (e *external) inferred(ctx context.Context, src *fileSource, from string, f
 			fields[i].Type = deltalake.Of(textTypes[k].kind)
 		}
 	}
-	return fields, nil
+	return src.retyped(fields), nil
 }

@@ -260,11 +260,50 @@ func (to *target) evolve(names []string, types []deltalake.Field) error {
 	return err
 }
 
+// checkFieldOrder refuses a struct with its column's fields in another order, unless Spark is certain to match them by
+// position. It is if the columns are matched by position, and one has another name or needs a cast.
+func (to *target) checkFieldOrder(names []string, columns []deltalake.Field) (err error) {
+	for i, from := range columns {
+		c, missing := to.field(names[i])
+		if missing != nil {
+			continue
+		}
+		cast := from.Type.IsVoid() || from.Type.Kind != c.Type.Kind && !(to.evolves && column.Widens(c.Type, from.Type))
+		if !to.byName && !to.listed && (from.Name != c.Name || cast) {
+			return nil
+		}
+		if reordered(from.Type, c.Type) {
+			err = fmt.Errorf("column %s is %s, and the query has these fields in another order, which Spark matches sometimes by name and sometimes by position: build the struct in the column's order", c.Name, c.Type)
+		}
+	}
+	return err
+}
+
+// reordered reports whether a struct within a type has all fields of its counterpart, but not at the same positions.
+func reordered(t, other *deltalake.Type) (moved bool) {
+	if t == nil || other == nil {
+		return false
+	}
+	for i, f := range other.Fields {
+		at := column.FieldIndex(t.Fields, f.Name)
+		if at < 0 {
+			return false
+		}
+		moved = moved || at != i || reordered(t.Fields[at].Type, f.Type)
+	}
+	return moved || reordered(t.Elem, other.Elem) || reordered(t.Key, other.Key)
+}
+
 // shaped runs a query, and gives its columns the names and types of the table's.
 func (s *Session) shaped(ctx context.Context, f *fragment, q *selection, to *target) (*rows, error) {
 	names, err := to.namesFor(fieldNames(q.columns))
 	if err != nil {
 		return nil, err
+	}
+	if f.spark && to.matching == ducksql.ByPosition {
+		if err := to.checkFieldOrder(names, q.columns); err != nil {
+			return nil, err
+		}
 	}
 	if to.evolves {
 		if !f.spark {

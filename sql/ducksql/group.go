@@ -20,6 +20,7 @@ type groups struct {
 	rows  relation // the alias, joined with the generators of the SELECT list; it has only their columns
 	where []string
 	by    []string
+	sets  bool // by has grouping sets
 
 	keys     []groupKey
 	selected []string // the columns of the inner query
@@ -76,7 +77,11 @@ func (g *groups) from() string {
 	if g.below.from != "" {
 		from = " FROM " + g.below.from
 	}
-	return "(SELECT " + strings.Join(items, ", ") + from + clause(" WHERE ", g.where, " AND ") + clause(" GROUP BY ", g.by, ", ") + ") " + g.rows.from
+	by := clause(" GROUP BY ", g.by, ", ")
+	if g.sets && len(g.keys) > 0 && g.below.isSparkBatch() {
+		by += " HAVING count(*) > 0" // Spark has no grand total of no rows
+	}
+	return "(SELECT " + strings.Join(items, ", ") + from + clause(" WHERE ", g.where, " AND ") + by + ") " + g.rows.from
 }
 
 // output returns a value of the inner query as the outer one reads it.
@@ -91,6 +96,7 @@ func (g *groups) output(v value) value {
 // element prints an element of GROUP BY.
 func (g *groups) element(x syntax.Expr) string {
 	list := func(open string, elements []syntax.Expr) string {
+		g.sets = true
 		texts := make([]string, len(elements))
 		for i, e := range elements {
 			texts[i] = g.element(e)

@@ -102,6 +102,12 @@ func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
 				at.reads++
 				return in.ref(x, c.name, v, fields...)
 			}
+			for n := len(x.Name); n > len(x.Name)-len(fields); n-- { // the key may be a field of the column
+				if v, ok := at.groups.key(&syntax.Column{Span: x.Span, Name: x.Name[:n]}); ok {
+					at.reads++
+					return in.ref(x, x.Name[n-1].Name, v, x.Name[n:]...)
+				}
+			}
 		}
 		if it := at.aliased(x); it != nil && at == s {
 			return in.ref(x, it.name, s.repeat(x, it))

@@ -259,6 +259,9 @@ func (s *scope) limit(order []sortKey, qualify *[]string) (text string) {
 	q := s.block.query
 	rows := func(x syntax.Expr) int64 {
 		n := s.constant(x).constant
+		if digits, err := strconv.ParseUint(n.Str, 10, 63); err == nil { // a parameter is a string
+			return int64(digits)
+		}
 		if n.Kind != column.IntScalar || n.Int < 0 {
 			s.invalid(x, "a number of rows must be a whole number that is not negative")
 		}
