@@ -100,7 +100,7 @@ func TestEveryOperationHasSchemas(t *testing.T) {
 	for _, op := range new(server).operations() {
 		o := describedOperation(&op)
 		if o == nil {
-			if op.route != "GET /{$}" && op.route != "GET /openapi.json" {
+			if op.route != "GET /{$}" && op.route != "GET /assets/{file}" && op.route != "GET /openapi.json" {
 				t.Errorf("%s is not described", op.route)
 			}
 			continue
