@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -92,6 +93,9 @@ func (a dagAPI) oneRun(r *http.Request) (run api.Run, err error) {
 	return run, err
 }
 
+// confKey matches the keys that a run may add to an Airflow DAG's parameters. None can refer to a secret.
+var confKey = regexp.MustCompile(`^[\pL\pN_.-]+$`)
+
 func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) {
 	b := &book.Begin{DAG: r.PathValue("dag"), Kind: book.Manual, Parameters: q.Parameters}
 	err := a.look(b.DAG, func(s *book.State, d *book.DAG) error {
@@ -100,8 +104,12 @@ func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) 
 			if strings.HasPrefix(text, "secret:") || strings.HasPrefix(text, "env:") {
 				return fmt.Errorf("parameter %s: a run names no secrets: the DAG does", name)
 			}
-			if _, ok := def.Parameters[name]; !ok {
+			switch _, declared := def.Parameters[name]; {
+			case declared:
+			case !def.Airflow:
 				return fmt.Errorf("%s has no parameter %q: give it a default, parameters: {%s: ...}", b.DAG, name, name)
+			case !confKey.MatchString(name):
+				return api.Errorf(api.InvalidRequest, "parameter %.200q: use only letters, digits, _, - and dots in a key of dag_run.conf", name)
 			}
 		}
 		times, err := def.Schedule.Times()

@@ -268,7 +268,15 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 		"WEIR_PARAMETERS": string(parameters), "WEIR_ONCE": once(of, t),
 		"WEIR_RETRIES_LEFT": fmt.Sprint(t.Spare), "WEIR_TRY_BEGAN": time.UnixMicro(t.First).In(v.Start.Location()).Format("2006-01-02T15:04:05.000Z07:00"),
 	}
+	if len(v.Given) > 0 {
+		names, err := json.Marshal(slices.Sorted(maps.Keys(v.Given)))
+		if err != nil {
+			panic(err) // strings
+		}
+		env["WEIR_RUN_PARAMETERS"] = secret.Literal(string(names))
+	}
 	if t.Item != nil {
+		env["WEIR_ITEM_INDEX"] = fmt.Sprint(of.Item - 1)
 		env["WEIR_ITEM_JSON"], env["WEIR_ITEM"] = string(t.Item), string(t.Item)
 		var text string
 		if json.Unmarshal(t.Item, &text) == nil {
