@@ -122,7 +122,7 @@ func TestMore(t *testing.T) {
 	}
 	shop := filepath.Join(t.TempDir(), "shop.db")
 	runDAG(t, joined, "AIRFLOW_CONN_SHOP=sqlite://"+strings.ReplaceAll(shop, "/", "%2F")).want(map[string]string{
-		"a": "succeeded", "load.b": "succeeded [[5]]", "check": "succeeded", "choose": `succeeded ["left"]`, "left": "succeeded", "right": "skipped",
+		"a": "succeeded", "load.b": `succeeded [{"airflow.tuple":[5]}]`, "check": "succeeded", "choose": `succeeded ["left"]`, "left": "succeeded", "right": "skipped",
 		"join": "succeeded", "ready": "succeeded", "file": "succeeded", "nightly": "succeeded", "yesterday": "succeeded",
 	})
 }

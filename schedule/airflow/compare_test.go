@@ -184,6 +184,32 @@ func instant(t *testing.T, text string) time.Time {
 	return at.UTC()
 }
 
+// Real Airflow still gives the lines that TestRecordedAirflowBehaviour in cmd/weir expects of Weir.
+func TestRecordingOfAirflow(t *testing.T) {
+	testenv.Part(t, "airflow")
+	dir, err := filepath.Abs("testdata/behaviour")
+	if err != nil {
+		t.Fatal(err)
+	}
+	home := t.TempDir()
+	out := filepath.Join(home, "out")
+	for _, args := range [][]string{{"-m", "airflow", "db", "migrate"}, {filepath.Join(dir, "core.py")}} {
+		cmd := exec.Command(python(t), args...)
+		cmd.Env = append(os.Environ(), "OUT="+out, "AIRFLOW_HOME="+home, "AIRFLOW__CORE__DAGS_FOLDER="+dir, "AIRFLOW__CORE__LOAD_EXAMPLES=False", "PYTHONDONTWRITEBYTECODE=1")
+		if log, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, log)
+		}
+	}
+	seen, err := os.ReadFile(out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, err := os.ReadFile(filepath.Join(dir, "core.txt"))
+	if got := strings.Join(slices.Sorted(strings.Lines(string(seen))), ""); err != nil || got != string(want) {
+		t.Errorf("%v: got\n%swant\n%s", err, got, want)
+	}
+}
+
 // The Python in the binary is typed.
 func TestTypes(t *testing.T) {
 	testenv.Part(t, "airflow")

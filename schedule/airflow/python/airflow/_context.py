@@ -13,7 +13,7 @@ from types import SimpleNamespace
 from typing import Any, Optional, Union
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
-from . import _load, _times
+from . import _load, _times, _xcom
 from ._dag import BaseOperator, DagParam, Mapped, Param, XComArg
 
 Context = dict
@@ -54,6 +54,8 @@ def setting(kind: str, name: str, cure: str) -> str:
     key = "AIRFLOW_%s_%s" % (kind, name.upper())
     text = os.environ.get(SECRET + key) or os.environ.get(key)
     if not text:
+        if _current and SECRET + key not in os.environ:
+            logging.getLogger("airflow.task").warning("the secret %s was not looked up, because the DAG's files do not contain the name %r", key, name)
         raise AirflowNotFoundException("%s is not there: keep it as a secret named %s%s" % (name, key, cure))
     return text
 
@@ -181,8 +183,17 @@ class TaskInstance:
         self.retries_left = int(os.environ.get("WEIR_RETRIES_LEFT", "0"))
         self.max_tries = self.try_number - 1 + self.retries_left
         self.start_date = _times.now()
+        self.end_date: Optional[dt.datetime] = None
+        self.state = "running"
+        self.map_index = int(os.environ.get("WEIR_ITEM_INDEX", "-1"))
         self.pushed: dict[str, Any] = {}
         self._results: Optional[dict[str, Any]] = None
+
+    @property
+    def log_url(self) -> str:
+        """The task's page in the web console, whose address comes from the same setting as in Airflow."""
+        base = os.environ.get("AIRFLOW__API__BASE_URL") or "http://127.0.0.1:8081"
+        return "%s/#dags/%s/%s?task=%s" % (base.rstrip("/"), *(quote(name, safe="") for name in (self.dag_id, self.run_id, self.task_id)))
 
     @property
     def results(self) -> dict[str, Any]:
@@ -191,7 +202,7 @@ class TaskInstance:
             self._results = {}
             if path:
                 with open(path, encoding="utf-8") as f:
-                    self._results = json.load(f) or {}
+                    self._results = json.load(f, object_hook=_xcom.decode_object) or {}
         return self._results
 
     def xcom_push(self, key: str, value: Any, **others: Any) -> None:
@@ -238,9 +249,11 @@ def parameters(task: BaseOperator) -> tuple[dict[str, Any], dict[str, Any]]:
     assert task.dag is not None
     given: dict[str, str] = json.loads(os.environ.get("WEIR_PARAMETERS") or "{}") or {}
     values = {k: v.value if isinstance(v, Param) else v for k, v in {**task.dag.params, **task.params}.items()}
+    defaults = {k: as_text(v.value if isinstance(v, Param) else v) for k, v in task.dag.params.items()}
+    names = json.loads(os.environ.get("WEIR_RUN_PARAMETERS") or "null") or []
     run = {}
     for name, text in given.items():
-        if text != as_text(values.get(name, "")):
+        if name in names or text != defaults.get(name):
             run[name] = values[name] = text if isinstance(values.get(name, ""), str) else json.loads(text)
     return values, run
 

@@ -51,18 +51,18 @@ class Node:
         link(self, other)
 
     def set_upstream(self, other: Any, edge_modifier: Any = None) -> None:
-        link(other, self)
+        link(other, self, forward=False)
 
     def __rshift__(self, other: Any) -> Any:
         link(self, other)
         return other
 
     def __lshift__(self, other: Any) -> Any:
-        link(other, self)
+        link(other, self, forward=False)
         return other
 
     def __rrshift__(self, other: Any) -> Any:
-        link(other, self)
+        link(other, self, forward=False)
         return self
 
     def __rlshift__(self, other: Any) -> Any:
@@ -82,7 +82,8 @@ class Label(Node):
 EdgeModifier = Label
 
 
-def link(before: Any, after: Any) -> None:
+def link(before: Any, after: Any, forward: bool = True) -> None:
+    """Adds edges. As in Airflow, they pass through an empty group only when they are set from the upstream side."""
     if isinstance(after, Label):
         after.before.append(before)
         for later in after.after:
@@ -93,15 +94,18 @@ def link(before: Any, after: Any) -> None:
             link(earlier, after)
     elif isinstance(before, (list, tuple, set)):
         for node in before:
-            link(node, after)
+            link(node, after, forward)
     elif isinstance(after, (list, tuple, set)):
         for node in after:
-            link(before, node)
+            link(before, node, forward)
     elif not isinstance(before, Node) or not isinstance(after, Node):
         raise TypeError("%r cannot come before %r: want tasks, task groups or lists of them" % (before, after))
     else:
+        leaves = before.last_tasks() if forward and isinstance(before, TaskGroup) else before.leaves()
+        if isinstance(after, TaskGroup) and (forward or not isinstance(before, TaskGroup)):
+            after.upstream.update({task.task_id: task for task in leaves})
         for task in after.roots():
-            for earlier in before.leaves():
+            for earlier in leaves:
                 task.upstream.setdefault(earlier.task_id, earlier)
                 earlier.downstream.setdefault(task.task_id, task)
 
@@ -283,6 +287,7 @@ class TaskGroup(Node):
         self.prefix = prefix_group_id
         self.default_args = dict(default_args or {})
         self.tasks: list[BaseOperator] = []
+        self.upstream: dict[str, BaseOperator] = {}
         if self.dag:
             self.dag.groups[self.group_id] = self
 
@@ -300,6 +305,10 @@ class TaskGroup(Node):
 
     def leaves(self) -> list[BaseOperator]:
         return [t for t in self.tasks if not any(d in self.tasks for d in t.downstream.values())]
+
+    def last_tasks(self) -> list[BaseOperator]:
+        """The group's leaves. An empty group stands for the tasks before it, or else for its parent."""
+        return self.leaves() or list(self.upstream.values()) or (self.parent.last_tasks() if self.parent else [])
 
     def __enter__(self) -> TaskGroup:
         _inside.append(self)
@@ -443,6 +452,12 @@ class BaseOperator(Node, metaclass=_Operators):
     def execute(self, context: Any) -> Any:
         raise NotImplementedError("%s has no execute" % type(self).__name__)
 
+    def pre_execute(self, context: Any) -> None:
+        """Called before execute."""
+
+    def post_execute(self, context: Any, result: Any = None) -> None:
+        """Called after execute has succeeded."""
+
     def on_kill(self) -> None:
         """Called when the task exceeds its execution_timeout."""
 
@@ -474,6 +489,10 @@ class XComArg(Node):
         if not isinstance(key, str):
             raise TypeError("the result of %s has no part %r yet: take it inside a task" % (self.operator.task_id, key))
         return XComArg(self.operator, key)
+
+    def __str__(self) -> str:
+        """A template that pulls the result. As in Airflow, it adds no dependency."""
+        return "{{ task_instance.xcom_pull(task_ids=%r, dag_id=%r, key=%r) }}" % (self.operator.task_id, self.operator.dag_id, self.key)
 
     def __iter__(self) -> Iterator[Any]:
         raise TypeError("the result of %s is not there yet: expand() runs a task for each of its elements" % self.operator.task_id)

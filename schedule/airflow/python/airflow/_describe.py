@@ -10,10 +10,11 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Any, Optional
 
-from . import _load
+from . import _load, _xcom
 from ._context import SECRET, as_text
 from ._dag import DAG, Asset, BaseOperator, Mapped, Param, Timetable, XComArg, made
 from ._load import faults
+from ._modules import local_modules
 from ._operators import EmptyOperator, ShortCircuitOperator
 from ._sensors import ExternalTaskSensor
 from ._templates import find
@@ -148,6 +149,7 @@ def describe_task(task: BaseOperator, command: list[str], env: dict[str, str], f
     if isinstance(task, Mapped):
         fields["map"] = task.items.operator.task_id if isinstance(task.items, XComArg) else [item for item in task.items]
         try:
+            fields["map"] = _xcom.encode(fields["map"])
             json.dumps(fields["map"])
         except TypeError as e:
             fault("%s: expand needs values that JSON has: %s" % (task.task_id, e))
@@ -192,12 +194,7 @@ def may_be_cut(task: BaseOperator) -> bool:
 
 def sources(dag: DAG, file: str) -> dict[str, str]:
     """The file itself, the modules beside it that it imports, and the templates that its tasks name."""
-    paths = {os.path.join(_load.folder, file)}
-    for module in list(sys.modules.values()):
-        path = getattr(module, "__file__", None)
-        if path and os.path.abspath(path).startswith(_load.folder + os.sep) and path.endswith(".py") and not os.path.abspath(path).startswith(_load.HERE):
-            if "site-packages" not in path:
-                paths.add(os.path.abspath(path))
+    paths = local_modules(os.path.join(_load.folder, file))
     for task in dag.tasks.values():
         for field in task.template_fields:
             for value in texts(getattr(task, field, None)):
@@ -231,7 +228,7 @@ def secrets(dag: DAG, files: Iterable[str]) -> dict[str, str]:
     """The variables and connections that the file names, as references to Weir's secrets. One that is not there is empty."""
     text = "\n".join(files)
     name = r"""(?:get\(\s*)?['"]?([\w.-]+)"""
-    keys = {"AIRFLOW_VAR_" + v.upper() for v in re.findall(r"\bvar\.(?:value|json)\." + name + r"|\bVariable\.get\(\s*['\"]([\w.-]+)", text) for v in v if v}
+    keys = {"AIRFLOW_VAR_" + v.upper() for v in re.findall(r"\bvar\.(?:value|json)\." + name + r"|\bVariable\.get\(\s*(?:key\s*=\s*)?['\"]([\w.-]+)", text) for v in v if v}
     keys |= {"AIRFLOW_CONN_" + c.upper() for c in re.findall(r"\b(?:get_connection\(\s*|Connection\.get\(\s*|conn_id\s*=\s*|Hook\(\s*)['\"]([\w.-]+)", text)}
     keys |= {"AIRFLOW_CONN_" + c.upper() for c in re.findall(r"\{\{[^}]*\bconn\.(\w+)", text) if c != "get"}
     keys |= {"AIRFLOW_CONN_" + c.upper() for task in dag.tasks.values() for c in task.connections()}

@@ -23,6 +23,7 @@ HOMES = {
         HttpOperator SimpleHttpOperator""",
     "_sql": """SQLExecuteQueryOperator SQLCheckOperator SQLValueCheckOperator BranchSQLOperator PostgresOperator MySqlOperator SqliteOperator
         SqlSensor DbApiHook SqliteHook PostgresHook MySqlHook fetch_all_handler fetch_one_handler""",
+    "_spark": "SparkSubmitOperator",
     "_sensors": """BaseSensorOperator PokeReturnValue FileSensor PythonSensor BashSensor HttpSensor ExternalTaskSensor DateTimeSensor
         DateTimeSensorAsync TimeDeltaSensor TimeDeltaSensorAsync TimeSensor""",
 }
@@ -110,6 +111,8 @@ MODULES = {
     "airflow.providers.postgres.hooks.postgres": "PostgresHook",
     "airflow.providers.mysql.operators.mysql": "MySqlOperator",
     "airflow.providers.mysql.hooks.mysql": "MySqlHook",
+    "airflow.providers.apache.spark.operators.spark_submit": "SparkSubmitOperator",
+    "airflow.contrib.operators.spark_submit_operator": "SparkSubmitOperator",
     "airflow.providers.http.operators.http": "HttpOperator SimpleHttpOperator",
     "airflow.providers.http.sensors.http": "HttpSensor",
 }
@@ -123,7 +126,7 @@ FOLDERS = {module[:i] for module in MODULES for i, c in enumerate(module) if c =
 def missing(module: str, name: str) -> Optional[str]:
     """What to say if a file cannot import a name; None if it can."""
     if module not in MODULES and module not in FOLDERS:
-        return "Weir does not know %s%s: it has the operators of airflow.providers.standard, common.sql and http" % (module, name and " and its " + name)
+        return "Weir does not know %s%s: it has the operators of airflow.providers.standard, common.sql and http, and SparkSubmitOperator" % (module, name and " and its " + name)
     if name in ("", "*") or name in MODULES.get(module, "").split() or module + "." + name in MODULES or module + "." + name in FOLDERS:
         return None
     has = sorted(MODULES.get(module, "").split())

@@ -1,8 +1,6 @@
 """Does the work of one task, by the protocol of Go's schedule.Process."""
 from __future__ import annotations
 
-import datetime
-import decimal
 import json
 import logging
 import os
@@ -11,9 +9,9 @@ import sys
 import traceback
 from typing import Any
 
-from . import _context, _load, _templates
+from . import _context, _load, _templates, _times, _xcom
 from ._context import KEYS, AirflowSkipException, AirflowTaskTimeout, context, unpacked
-from ._dag import BaseOperator, Mapped, made
+from ._dag import BaseOperator, Mapped, XComArg, made
 from ._operators import SHORT, ShortCircuitOperator
 from ._sensors import Again
 
@@ -34,7 +32,7 @@ def main(file: str, dag_id: str, task_id: str) -> int:
         print("%s has no task %s of DAG %s: does what it makes depend on when or where it is read?" % (file, task_id, dag_id), file=sys.stderr)
         return 1
     if isinstance(task, Mapped):
-        task = task.unmap(json.loads(os.environ["WEIR_ITEM_JSON"]))
+        task = task.unmap(json.loads(os.environ["WEIR_ITEM_JSON"], object_hook=_xcom.decode_object))
     return attempt(task)
 
 
@@ -67,6 +65,7 @@ def attempt(task: BaseOperator) -> int:
         if trace is None and not isinstance(e, _context.AirflowException):
             trace = e.__traceback__
         traceback.print_exception(type(e), e, trace)
+    ti.state, ti.end_date = {"failure": "failed", "retry": "up_for_retry", "": "up_for_reschedule"}.get(end, end), _times.now()
     call_back(task, end, values)
     if "WEIR_ANSWER" in os.environ:
         with open(os.environ["WEIR_ANSWER"], "w", encoding="utf-8") as f:
@@ -77,6 +76,7 @@ def attempt(task: BaseOperator) -> int:
 def execute(task: BaseOperator, values: dict[str, Any]) -> Any:
     if task.before:
         task.before(values)
+    task.pre_execute(values)
     call_back(task, "execute", values)
     signal.signal(signal.SIGTERM, time_out)
     try:
@@ -88,6 +88,7 @@ def execute(task: BaseOperator, values: dict[str, Any]) -> Any:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if task.behind:
         task.behind(values, returned)
+    task.post_execute(values, *([returned] if _load.older else []))  # Airflow 3 does not pass the result
     return returned
 
 
@@ -114,10 +115,16 @@ def is_cut(task: BaseOperator, ti: Any) -> bool:
 
 def result(task: BaseOperator, ti: Any, returned: Any) -> Any:
     """What the tasks behind this one can pull."""
+    if isinstance(returned, (tuple, set, frozenset)) and is_mapped_over(task):
+        returned = _xcom.as_list(returned)
     keys = {**ti.pushed, **({"return_value": returned} if task.do_xcom_push else {})}
     cure = "write it to a file or a table and return its name, or set do_xcom_push=False"
+    value = {KEYS: keys} if ti.pushed else keys.get("return_value")
     try:
-        text = json.dumps({KEYS: keys} if ti.pushed else keys.get("return_value"), default=plain)
+        text = json.dumps(_xcom.encode(value))
+        if len(text) > MOST >= len(untyped := json.dumps(_xcom.encode(value, typed=False))):
+            task.log.warning("the result fits into %d bytes only without its types: later tasks get lists and strings", MOST)
+            text = untyped
     except TypeError as e:
         raise _context.AirflowException("the result of %s is kept as JSON, and %s: %s" % (task.task_id, e, cure)) from e
     if len(text) > MOST:
@@ -125,14 +132,6 @@ def result(task: BaseOperator, ti: Any, returned: Any) -> Any:
     return json.loads(text)
 
 
-def plain(value: Any) -> Any:
-    """JSON for what has an obvious form there."""
-    if isinstance(value, (datetime.datetime, datetime.date)):
-        return value.isoformat()
-    if isinstance(value, (set, frozenset)):
-        return sorted(value)
-    if isinstance(value, decimal.Decimal):
-        return str(value)
-    if hasattr(value, "tolist"):  # numpy's
-        return value.tolist()
-    raise TypeError("%s has no form there" % type(value).__name__)
+def is_mapped_over(task: BaseOperator) -> bool:
+    """Whether the scheduler expands another task over the result, for which it needs a JSON array."""
+    return any(isinstance(t, Mapped) and isinstance(t.items, XComArg) and t.items.operator is task for t in task.downstream.values())

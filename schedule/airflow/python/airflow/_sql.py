@@ -1,7 +1,9 @@
 """SQL by connections of Airflow's, over the drivers that the user has."""
 from __future__ import annotations
 
+import datetime
 import importlib
+import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Callable, Optional, Union
 
@@ -94,6 +96,25 @@ class DbApiHook(BaseHook):
 
     def get_first(self, sql: str, parameters: Any = None) -> Any:
         return self.run(sql, parameters=parameters, handler=fetch_one_handler)
+
+    def insert_rows(self, table: str, rows: Iterable[Sequence[Any]], target_fields: Optional[Sequence[str]] = None, commit_every: int = 1000) -> None:
+        """Commits after each commit_every rows, or once if that is 0. As in Airflow, the names are SQL and are not quoted."""
+        kind = Connection.get(self.conn_id).conn_type
+        mark = "?" if kind in ("sqlite", "duckdb") else "%s"
+        columns = " (%s)" % ", ".join(target_fields) if target_fields else ""
+        left = (tuple(map(sqlite_value, row) if kind == "sqlite" else row) for row in rows)
+        db = self.get_conn()
+        try:
+            while batch := list(itertools.islice(left, commit_every or None)):
+                db.cursor().executemany("INSERT INTO %s%s VALUES (%s)" % (table, columns, ", ".join([mark] * len(batch[0]))), batch)
+                db.commit()
+        finally:
+            db.close()
+
+
+def sqlite_value(value: Any) -> Optional[str]:
+    """Airflow sends text, which SQLite converts to the column's type."""
+    return value.isoformat() if isinstance(value, datetime.datetime) else value if value is None else str(value)
 
 
 class SqliteHook(DbApiHook):

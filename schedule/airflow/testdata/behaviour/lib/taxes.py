@@ -1,0 +1,3 @@
+from . import rates
+
+TAX = rates.STANDARD
