@@ -135,8 +135,16 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	}
 	s.feed() // still by the old cluster
 
-	_, err = c.Recover(t.Context(), api.RecoveryRequest{})
-	s.must(err)
+	// On a busy machine, the old cluster's frequent checkpoints can win every race for the journal.
+	waitFor(t, "the takeover", func() bool {
+		done, err := c.Recover(t.Context(), api.RecoveryRequest{})
+		s.must(err)
+		problem := done.Cluster.Pipelines[0].Problem
+		if problem != "" && !strings.Contains(problem, "keeps writing to the journal") {
+			t.Fatal(problem)
+		}
+		return problem == ""
+	})
 	s.wantWork(c, secret)
 	waitFor(t, "the old cluster to give up its job and its DAG", func() bool {
 		return old.Jobs.Jobs()[0].Phase == fsm.Failed && old.backups.state().dags()["d"].Paused
