@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -163,6 +164,9 @@ func TestPreviewFlow(t *testing.T) {
 		t.Errorf("without a grant, the source has %+v", p.Stages[0])
 	}
 
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return // the race detector allocates so slowly that the time limit can come before the memory limit
+	}
 	_, err = preview("source: {datagen: {fields: {n: long}}}\nsteps:\n- set: {s: \"repeat(cast(n as string), 500000)\"}\n" +
 		strings.Repeat("- set: {s: \"concat(s, 'x')\"}\n", 20))
 	if e := wantCode(t, "too much memory", err, api.Refused); !strings.Contains(e.Message, "512 MiB") {
