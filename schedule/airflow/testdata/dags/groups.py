@@ -28,5 +28,5 @@ for seed in range(200):
     with DAG(f"groups{seed}"):
         nodes = [EmptyOperator(task_id="first"), *(node(rng, f"n{i}") for i in range(6))]
         for i in range(1, len(nodes)):
-            for before in rng.sample(nodes[:i], min(i, 2)):
-                rng.choice(FORMS)(before, nodes[i])
+            rng.choice(nodes[:i]) >> nodes[i]  # Airflow makes cycles of empty groups that have no upstream task
+            rng.choice(FORMS)(rng.choice(nodes[:i]), nodes[i])
