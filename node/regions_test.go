@@ -117,7 +117,7 @@ func linesIn(t *testing.T, dir string) (lines []string) {
 func TestRegionRestartsAlone(t *testing.T) {
 	t.Parallel()
 	const n = 8000
-	dir, out, frail, sound := t.TempDir(), t.TempDir(), &witness{breaks: []int64{1001, 4002}}, &witness{}
+	dir, out, frail, sound := t.TempDir(), t.TempDir(), &witness{breaks: []int64{1001, 4001}}, &witness{} // in one split, so each causes a restart
 	info := runOnTwo(t, dir, func(g *stream.Graph) error {
 		byUser := stream.KeyBy(frail.on(someEvents(g, "frail", n), "breaks"), func(e event) string { return e.User })
 		totals := stream.Actors(byUser, "sum", func() *counter { return new(counter) })
