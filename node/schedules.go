@@ -127,7 +127,7 @@ func (l taskLink) to(node string, p runner.Process) control.To {
 
 // Run implements runner.Tasks.
 func (l taskLink) Run(node string, p runner.Process) {
-	l.c.down.Send(control.RunTask{To: l.to(node, p), Command: p.Command, Env: p.Env, Files: p.Files, Results: p.Results, Timeout: p.Timeout, Log: p.Log})
+	l.c.down.Send(control.RunTask{To: l.to(node, p), Command: p.Command, Env: p.Env, Files: p.Files, Results: p.Results, Timeout: p.Timeout, Log: p.Log, Bundle: p.Bundle, Try: p.Try})
 }
 
 // Forget implements runner.Tasks.

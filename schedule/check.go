@@ -13,7 +13,7 @@ import (
 )
 
 // triggers are all there are.
-var triggers = []Trigger{AllSucceeded, AllFailed, AllDone, AllSkipped, OneSucceeded, OneFailed, OneDone, NoneFailed, NoneSkipped, OneOfAll, AllDoneOne, Always}
+var triggers = []Trigger{AllSucceeded, AllFailed, AllDone, AllSkipped, OneSucceeded, OneFailed, OneDone, NoneFailed, NoneSkipped, OneOfAll, AllDoneOne, Always, AfterSetup}
 
 var goodName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 

@@ -30,6 +30,21 @@ type DAG struct {
 	// signature when the DAG is submitted, and keeps only the name.
 	SignedBy  string `json:"signed_by,omitempty"`
 	Signature []byte `json:"signature,omitempty"`
+
+	// Bundle is the hash of the archive of the DAG's folder. Processes find its files below $WEIR_DAG_FOLDER.
+	Bundle string `json:"bundle,omitempty"`
+	// Source names the folder of DAGs that this one was submitted with. Syncing that folder replaces or retires it.
+	Source string `json:"source,omitempty"`
+	// SDK is set if the real Airflow package runs the tasks. Runs then follow the rules of Airflow's scheduler for
+	// each instance of a mapped task.
+	SDK            *SDK          `json:"sdk,omitempty"`
+	Groups         []MappedGroup `json:"mapped_groups,omitempty"`
+	Callbacks      Callbacks     `json:"callbacks,omitzero"`
+	Timeout        time.Duration `json:"run_timeout_ns,omitempty"`
+	MaxActiveTasks int           `json:"max_active_tasks,omitempty"` // of one run; 0: no limit
+	MaxFailedRuns  int           `json:"max_failed_runs,omitempty"`  // in a row, after which the DAG is paused
+	FailFast       bool          `json:"fail_fast,omitempty"`        // the first failure stops all tasks but teardowns
+	StartPaused    bool          `json:"start_paused,omitempty"`     // when it is submitted for the first time
 }
 
 // A Schedule says when runs begin. The zero value: when somebody says so.
@@ -50,6 +65,12 @@ type Schedule struct {
 	// Timetable gives runs a logical date, as Airflow does. Start, End, the day of a run and the days
 	// of a backfill then refer to that date, and days are those of UTC.
 	Timetable Timetable `json:"timetable,omitempty"`
+
+	Once       bool `json:"once,omitempty"`       // a single run, at Start
+	Continuous bool `json:"continuous,omitempty"` // a run starts when the previous one has ended
+	// Assets starts runs in addition to When. An asset with the URI weir://PATH also has an event when that table
+	// has new commits.
+	Assets *AssetCondition `json:"assets,omitempty"`
 }
 
 // Describe says when runs begin, for people.
@@ -105,11 +126,30 @@ type Task struct {
 	// Map runs the task once for each element: a JSON array, or the name of a task before it
 	// whose result is one, as a JSON string.
 	Map json.RawMessage `json:"map,omitempty"`
+
+	Operator string  `json:"operator,omitempty"`     // the name of its class in Airflow
+	Expand   *Length `json:"expand,omitempty"`       // maps the task without giving the scheduler the elements
+	Group    string  `json:"mapped_group,omitempty"` // the innermost of DAG.Groups that contains it
+	Setup    bool    `json:"setup,omitempty"`
+	Teardown bool    `json:"teardown,omitempty"`
+	FailsRun bool    `json:"fails_run,omitempty"` // of a teardown: its failure counts for the run
+	Marker   *Marker `json:"marker,omitempty"`
+	Outlets  []Asset `json:"outlets,omitempty"` // as declared; the events come from Answer.Events
+	// Start and End bound the logical dates of the runs in which the task takes part.
+	Start             time.Time `json:"start,omitzero"`
+	End               time.Time `json:"end,omitzero"`
+	Backoff           float64   `json:"retry_backoff,omitempty"`       // the factor of the delay up to MaxDelay; 2
+	PoolSlots         int       `json:"pool_slots,omitempty"`          // 1
+	MaxActive         int       `json:"max_active,omitempty"`          // instances in all runs; 0: no limit
+	MaxActivePerRun   int       `json:"max_active_per_run,omitempty"`  // instances in one run; 0: no limit
+	WaitForDownstream bool      `json:"wait_for_downstream,omitempty"` // Past also covers its direct downstream tasks
 }
 
 // Does says what a task does, for people.
 func (t *Task) Does() string {
 	switch {
+	case t.Operator != "":
+		return t.Operator
 	case t.Process != nil:
 		return strings.Join(t.Process.Command, " ")
 	case t.Job != nil:
@@ -156,7 +196,8 @@ const (
 	NoneSkipped  Trigger = "none_skipped"
 	OneOfAll     Trigger = "none_failed_min_one_success"
 	AllDoneOne   Trigger = "all_done_min_one_success"
-	Always       Trigger = "always" // at once
+	Always       Trigger = "always"                 // at once
+	AfterSetup   Trigger = "all_done_setup_success" // of teardowns
 )
 
 // A Process is started once for each try, on a task manager, in a folder of its own with the
@@ -188,6 +229,16 @@ type Answer struct {
 	// Again asks for another process after so many seconds, which is no retry: a sensor that
 	// does not want to hold a slot while it waits. Timeout counts from the first.
 	Again float64 `json:"again_in_s,omitempty"`
+
+	// The other fields are for DAGs with an SDK. There, Result is kept however the process ends.
+
+	Retry     string       `json:"retry,omitempty"`      // why the try failed; it is retried if retries remain
+	RetryIn   *float64     `json:"retry_in_s,omitempty"` // replaces the task's delay before that retry
+	Returned  bool         `json:"returned,omitempty"`   // the task has a return value
+	Length    *int         `json:"length,omitempty"`     // of that value, if another task maps over it
+	SkipTasks []string     `json:"skip_tasks,omitempty"` // downstream tasks that a branch or a short circuit skips
+	Next      *Next        `json:"next,omitempty"`
+	Events    []AssetEvent `json:"events,omitempty"`
 }
 
 // MaxResult bounds the result of a task: it lies in the memory of every job manager.

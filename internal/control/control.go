@@ -349,6 +349,8 @@ type (
 		Results json.RawMessage   `json:"results,omitempty"`
 		Timeout time.Duration     `json:"timeout_ns,omitempty"` // 0: none
 		Log     string            `json:"log"`                  // folder of the store for what it prints
+		Bundle  string            `json:"bundle,omitempty"`     // as schedule.DAG has it
+		Try     json.RawMessage   `json:"try,omitempty"`        // a schedule.Try, if the Airflow package runs the task
 	}
 	// EndTask forgets a process, and kills it if it runs.
 	EndTask struct{ To }

@@ -14,8 +14,9 @@ type Versions struct {
 // since 5 an attempt may have a head start, since 6 a region may restart by itself, since 7 also on another node,
 // since 8 schedules remember which intervals ran and archive their runs,
 // since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs,
-// since 11 there are projects and rebuilds, since 12 tasks can be marked.
-func Speaks() Versions { return Versions{1, Marks} }
+// since 11 there are projects and rebuilds, since 12 tasks can be marked,
+// since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features.
+func Speaks() Versions { return Versions{1, Airflow} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -29,6 +30,7 @@ const (
 	SQLJobs        = 10
 	Projects       = 11
 	Marks          = 12
+	Airflow        = 13
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

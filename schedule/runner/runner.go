@@ -57,6 +57,8 @@ type Process struct {
 	Results json.RawMessage   // of the tasks before
 	Timeout time.Duration     // 0: none
 	Log     string            // folder of the store for what it prints
+	Bundle  string            // as schedule.DAG has it
+	Try     *schedule.Try     // of a process with schedule.SDKCommand
 }
 
 // Tasks are the processes on task managers. A message may be lost, as control's are.

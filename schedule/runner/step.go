@@ -293,6 +293,7 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 		env[k] = v.ExpandForNode(text)
 	}
 	p := Process{Key: Key(of, t.Again), Command: def.Process.Command, Env: env, Files: b.Definitions[run.Definition].Files, Results: b.Results(run, def.Name), Log: LogFolder(of)}
+	p.Bundle = b.Definitions[run.Definition].Bundle
 	if t.Again > 0 { // its pieces sort behind those of the try's earlier processes, and do not replace them
 		p.Log += fmt.Sprintf("/again%07d", t.Again)
 	}
