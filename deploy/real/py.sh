@@ -5,6 +5,7 @@
 #	deploy/real/py.sh            make it if it is absent or of other versions
 #	deploy/real/py.sh path       print the interpreter, fail if it was not made
 #	deploy/real/py.sh airflow    make one with Airflow and mypy
+#	deploy/real/py.sh airflow-3.2   make one with the older supported Airflow and two providers
 #	deploy/real/py.sh api        make one with schemathesis
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
 #	deploy/real/py.sh lint       make one with ruff and mypy
@@ -34,6 +35,12 @@ airflow)
 	venv=$real/airflow
 	stamp=$venv/.pins
 	;;
+airflow-3.2)
+	PINS="apache-airflow==3.2.2 apache-airflow-providers-apache-spark==6.3.4 apache-airflow-providers-sqlite==4.3.4"
+	READERS="airflow"
+	venv=$real/airflow-3.2
+	stamp=$venv/.pins
+	;;
 api)
 	PINS="schemathesis==4.32.5"
 	READERS="schemathesis"
@@ -54,7 +61,7 @@ lint)
 	stamp=$venv/.pins
 	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow, api, lineage or lint" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, api, lineage or lint" >&2
 	exit 2
 	;;
 esac

@@ -58,7 +58,7 @@ type Process struct {
 	Timeout time.Duration     // 0: none
 	Log     string            // folder of the store for what it prints
 	Bundle  string            // as schedule.DAG has it
-	Try     *schedule.Try     // of a process with schedule.SDKCommand
+	Try     json.RawMessage   // the schedule.Try of a process with schedule.SDKCommand
 }
 
 // Tasks are the processes on task managers. A message may be lost, as control's are.
