@@ -143,6 +143,7 @@ type Task struct {
 	MaxActive         int       `json:"max_active,omitempty"`          // instances in all runs; 0: no limit
 	MaxActivePerRun   int       `json:"max_active_per_run,omitempty"`  // instances in one run; 0: no limit
 	WaitForDownstream bool      `json:"wait_for_downstream,omitempty"` // Past also covers its direct downstream tasks
+	TaskGroups        []string  `json:"task_groups,omitempty"`         // the ids of all task groups that contain it
 }
 
 // Does says what a task does, for people.
