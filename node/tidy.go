@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
@@ -132,7 +133,7 @@ func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
 	return nil
 }
 
-// tidySchedules deletes what tasks of forgotten runs printed, and files that no DAG has any more,
+// tidySchedules deletes what tasks of forgotten runs printed, and files and bundles that no DAG has any more,
 // if they were put there before a time.
 func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 	if !c.sharing.TryLock() {
@@ -140,7 +141,7 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 	}
 	defer c.sharing.Unlock()
 	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
-	files, logs := map[string]bool{}, map[string]bool{}
+	files, bundles, logs := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	_, others, err := c.storedUses(ctx)
 	if err != nil {
 		return err
@@ -151,6 +152,7 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 				logs[archive.RefOf(s, r, "").Logs()] = true
 			}
 			for _, d := range s.Definitions {
+				bundles[d.Bundle] = true // an archived run needs none: clearing it gives it the newest definition
 				for _, hash := range d.Files {
 					files[hash] = true
 				}
@@ -174,6 +176,8 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 		named := true // the history expires its own objects
 		if hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles); isFile {
 			named = files[hash]
+		} else if hash, isBundle := strings.CutPrefix(info.Key, bundle.Prefix); isBundle {
+			named = bundles[hash]
 		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
 			parts := strings.SplitAfter(log, "/")
 			named = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]

@@ -34,7 +34,10 @@ type DAG struct {
 	// Bundle is the hash of the archive of the DAG's folder. Processes find its files below $WEIR_DAG_FOLDER.
 	Bundle string `json:"bundle,omitempty"`
 	// Source names the folder of DAGs that this one was submitted with. Syncing that folder replaces or retires it.
-	Source string `json:"source,omitempty"`
+	Source       string `json:"source,omitempty"`
+	SourceFile   string `json:"source_file,omitempty"`   // that defines the DAG, relative to that folder
+	SourceDigest string `json:"source_digest,omitempty"` // by which a sync tells whether the DAG has changed
+	Retired      bool   `json:"retired,omitempty"`       // its file is gone, so the job manager has removed its schedule
 	// SDK is set if the real Airflow package runs the tasks. Runs then follow the rules of Airflow's scheduler for
 	// each instance of a mapped task.
 	SDK            *SDK          `json:"sdk,omitempty"`

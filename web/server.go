@@ -98,7 +98,7 @@ func (s *server) operations() []operation {
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
 		s.lineageOperations(), s.stepOperations(),
 		s.authoringOperations(), s.workspaceOperations(),
-		s.changeOperations(), s.projectOperations())
+		s.changeOperations(), s.projectOperations(), dagAPI{s.cluster}.folderOperations())
 }
 
 // processOperations are those that every job manager answers for itself.

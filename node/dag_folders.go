@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/schedule/bundle"
+)
+
+// DAGFolders stores the bundles of DAGs, and retires the DAGs whose files are gone.
+type DAGFolders struct{ c *Cluster }
+
+// DAGFolders returns the cluster's operations for folders of DAGs.
+func (c *Cluster) DAGFolders() DAGFolders { return DAGFolders{c} }
+
+// supported answers as an older job manager does, for as long as the cluster has one.
+func (f DAGFolders) supported(ctx context.Context) error {
+	f.c.awaitLevel(ctx, control.Airflow)
+	if f.c.level() < control.Airflow {
+		return api.Errorf(api.NoRoute, "not all job managers know DAG folders yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
+	}
+	return nil
+}
+
+func (f DAGFolders) key(ctx context.Context, hash string) (string, error) {
+	if err := bundle.CheckHash(hash); err != nil {
+		return "", api.Wrap(api.InvalidRequest, err)
+	}
+	return bundle.Prefix + hash, f.supported(ctx)
+}
+
+// HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
+func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err error) {
+	return f.keptFor(ctx, hash, sharedFor/2)
+}
+
+// keptFor reports whether a bundle is in use, or too young to be collected within some time.
+func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Duration) (kept bool, err error) {
+	key, err := f.key(ctx, hash)
+	if err != nil {
+		return false, err
+	}
+	info, err := f.c.store.Stat(ctx, key)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if clock.Wall().Now().Sub(info.ModTime) < sharedFor-atLeast {
+		return true, nil
+	}
+	f.c.book.Look(func(s *book.State) {
+		for _, d := range s.DAGs {
+			kept = kept || s.Definitions[d.Definition].Bundle == hash
+		}
+	})
+	return kept, nil
+}
+
+// PutBundle verifies a bundle and stores it.
+func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reader) error {
+	key, err := f.key(ctx, hash)
+	if err != nil {
+		return err
+	}
+	spool, err := os.CreateTemp(f.c.opts.Dir, "bundle-*")
+	if err != nil {
+		return api.Wrap(api.Internal, err)
+	}
+	defer spool.Close()
+	if err := os.Remove(spool.Name()); err != nil { // so that a crash leaves nothing
+		return api.Wrap(api.Internal, err)
+	}
+	size, err := io.Copy(spool, archive)
+	if err == nil {
+		err = bundle.Verify(io.NewSectionReader(spool, 0, size), hash)
+	}
+	if err != nil {
+		return api.Wrap(api.InvalidRequest, err)
+	}
+	f.c.sharing.RLock() // garbage collection may be about to delete an old copy
+	defer f.c.sharing.RUnlock()
+	return f.c.store.Put(ctx, key, io.NewSectionReader(spool, 0, size), size)
+}
+
+// checkBundle refuses a DAG whose bundle the cluster does not have.
+func (c *Cluster) checkBundle(ctx context.Context, d *schedule.DAG) error {
+	switch {
+	case d.Retired:
+		return fmt.Errorf("DAG %s cannot be submitted as retired: leave that field out", d.Name)
+	case d.Bundle == "" && d.Source+d.SourceFile+d.SourceDigest == "":
+		return nil
+	case d.Bundle == "":
+		return c.DAGFolders().supported(ctx)
+	}
+	kept, err := c.DAGFolders().keptFor(ctx, d.Bundle, tidyEvery)
+	if err == nil && !kept {
+		err = fmt.Errorf("the cluster does not have the bundle %.12s of DAG %s: upload it first, as weir dag submit does", d.Bundle, d.Name)
+	}
+	return err
+}
+
+// Retire replaces a DAG with a copy that has no schedule, and ends its backfill. Active runs continue.
+func (f DAGFolders) Retire(ctx context.Context, name string) error {
+	if err := f.supported(ctx); err != nil {
+		return err
+	}
+	var submit *book.Submit
+	f.c.book.Look(func(s *book.State) {
+		if d := s.DAGs[name]; d != nil {
+			submit = &book.Submit{DAG: *s.Definitions[d.Definition], By: d.By}
+		}
+	})
+	if submit == nil {
+		return api.Errorf(api.NotFound, "there is no DAG %q: weir dag list shows all DAGs", name)
+	}
+	submit.DAG.Schedule, submit.DAG.Retired = submit.DAG.Schedule.Manual(), true
+	if _, err := f.c.Schedules().Do(book.Command{Backfill: &book.Fill{DAG: name}}); err != nil {
+		return err
+	}
+	_, err := f.c.Schedules().Do(book.Command{Submit: submit})
+	return err
+}
