@@ -54,7 +54,7 @@ type DAG struct {
 type Schedule struct {
 	// When is a rule of package calendar: cron's five fields, @daily and its kin, or "every 15m".
 	When string `json:"when,omitempty"`
-	Zone string `json:"zone,omitempty"` // of the tz database; UTC
+	Zone string `json:"zone,omitempty"` // of the tz database, or with Airflow an offset such as +05:30; UTC
 	// Start and End bound what is due: RFC 3339 or a date in Zone. Without Start nothing
 	// is due before the DAG was submitted.
 	Start string `json:"start,omitempty"`
@@ -74,11 +74,23 @@ type Schedule struct {
 	// Assets starts runs in addition to When. An asset with the URI weir://PATH also has an event when that table
 	// has new commits.
 	Assets *AssetCondition `json:"assets,omitempty"`
+	// Airflow refines When for a DAG with an SDK.
+	Airflow *AirflowTimes `json:"airflow,omitempty"`
 }
 
 // Describe says when runs begin, for people.
 func (s *Schedule) Describe() string {
 	switch {
+	case s.Assets != nil && (s.When != "" || s.Once || s.Continuous):
+		timed := *s
+		timed.Assets = nil
+		return timed.Describe() + " or after " + s.Assets.describe(false)
+	case s.Assets != nil:
+		return "after " + s.Assets.describe(false)
+	case s.Once:
+		return "once"
+	case s.Continuous:
+		return "continuously"
 	case s.When != "" && s.Zone != "":
 		return s.When + " " + s.Zone
 	case s.When != "":
@@ -87,6 +99,25 @@ func (s *Schedule) Describe() string {
 		return "after " + cmp.Or(s.After.Table, s.After.File, s.After.DAG)
 	}
 	return "when asked"
+}
+
+// describe writes a condition with Airflow's operators.
+func (c *AssetCondition) describe(nested bool) string {
+	if c.Asset != nil {
+		return cmp.Or(c.Asset.Name, c.Asset.URI)
+	}
+	parts, operator := c.All, " & "
+	if len(c.Any) > 0 {
+		parts, operator = c.Any, " | "
+	}
+	var texts []string
+	for _, part := range parts {
+		texts = append(texts, part.describe(true))
+	}
+	if nested && len(texts) > 1 {
+		return "(" + strings.Join(texts, operator) + ")"
+	}
+	return cmp.Or(c.Alias, strings.Join(texts, operator))
 }
 
 // A Timetable says which instant of a run is its logical date.

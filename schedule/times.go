@@ -15,6 +15,8 @@ type Times struct {
 	start, end time.Time // zero: no bound
 	timetable  Timetable
 	delta      time.Duration // of an Airflow schedule that is a timedelta; else 0
+	airflow    *AirflowTimes // nil unless the rule comes from it
+	once       bool          // only First is due, and rule is nil
 }
 
 // A rule finds the instants at which runs are due. The zero time means that there is none.
@@ -41,8 +43,9 @@ func (s stride) Prev(before time.Time) time.Time { return s.Next(before.Add(-1))
 
 // Times reads s.
 func (s *Schedule) Times() (t Times, err error) {
-	t.timetable = s.Timetable
-	if t.Zone, err = time.LoadLocation(s.Zone); err != nil || s.Zone == "Local" {
+	t.timetable, t.once = s.Timetable, s.Once
+	t.Zone, err = s.location()
+	if err != nil || s.Zone == "Local" {
 		return t, fmt.Errorf("there is no time zone %q: write one such as Europe/Berlin or UTC", s.Zone)
 	}
 	if s.Start != "" {
@@ -55,7 +58,11 @@ func (s *Schedule) Times() (t Times, err error) {
 			return t, err
 		}
 	}
-	if s.When != "" {
+	if s.When != "" && s.Airflow != nil {
+		if err := t.readAirflow(s); err != nil {
+			return Times{Zone: t.Zone}, err
+		}
+	} else if s.When != "" {
 		rule, err := calendar.Parse(s.When, t.Zone)
 		if err != nil {
 			return t, err
@@ -69,6 +76,15 @@ func (s *Schedule) Times() (t Times, err error) {
 		}
 	}
 	return t, nil
+}
+
+func (s *Schedule) location() (*time.Location, error) {
+	at, err := time.Parse("-07:00", s.Zone)
+	if err != nil || s.Airflow == nil {
+		return time.LoadLocation(s.Zone)
+	}
+	_, offset := at.Zone()
+	return time.FixedZone(s.Zone, offset), nil
 }
 
 // Instant reads a date or a time, in zone where it names none.
@@ -89,14 +105,18 @@ func (t *Times) Next(after time.Time) time.Time {
 	}
 	if !t.start.IsZero() {
 		if first := t.firstDue(); after.Before(first) {
-			after = first.Add(-time.Microsecond)
+			return t.unlessEnded(first)
 		}
 	}
-	next := t.rule.Next(after)
-	if next.IsZero() || !t.end.IsZero() && t.bounded(next).After(t.end) {
+	return t.unlessEnded(t.rule.Next(after))
+}
+
+// unlessEnded returns a due time, or the zero time if its run is after the end of the schedule.
+func (t *Times) unlessEnded(due time.Time) time.Time {
+	if due.IsZero() || !t.end.IsZero() && t.bounded(due).After(t.end) {
 		return time.Time{}
 	}
-	return next
+	return due
 }
 
 // firstDue returns when the first run of a schedule with a start is due.
@@ -109,7 +129,7 @@ func (t *Times) firstDue() time.Time {
 
 // bounded returns the instant of a run that must not be after the end of the schedule.
 func (t *Times) bounded(due time.Time) time.Time {
-	if t.timetable == IntervalTimetable {
+	if t.timetable == IntervalTimetable && t.rule != nil {
 		return t.rule.Prev(due)
 	}
 	return due
@@ -119,6 +139,9 @@ func (t *Times) bounded(due time.Time) time.Time {
 // whose logical date is there.
 func (t *Times) firstFrom(from time.Time) time.Time {
 	at := t.rule.Next(from.Add(-time.Microsecond))
+	if _, ok := t.rule.(floating); ok {
+		at = from
+	}
 	if at.IsZero() || t.timetable == TriggerTimetable {
 		return at
 	}
@@ -168,6 +191,9 @@ func (t *Times) Backfill(fromText, toText string, now time.Time) (first, last ti
 	}
 	b := t.ForBackfill(from)
 	first, last = b.firstFrom(from), b.lastBefore(to)
+	if runs, ok := t.rule.(runList); ok {
+		first, last = runs.between(from, to)
+	}
 	if last.After(now) {
 		last = b.Last(now)
 	}
@@ -202,6 +228,9 @@ func (t *Times) SameDay(a, b time.Time) bool {
 // LastDue is like Last, but returns nothing after the end of the schedule.
 func (t *Times) LastDue(at time.Time) time.Time {
 	last := t.Last(at)
+	if t.airflow != nil {
+		return t.unlessEnded(last) // Airflow does not make up for the last run before the end
+	}
 	if last.IsZero() || t.end.IsZero() || !t.bounded(last).After(t.end) {
 		return last
 	}
@@ -225,13 +254,26 @@ func (t *Times) Last(at time.Time) time.Time {
 	if t.rule == nil {
 		return time.Time{}
 	}
+	if f, ok := t.rule.(floating); ok {
+		return f.restart(at, t.timetable)
+	}
 	return t.rule.Prev(at.Add(time.Microsecond))
 }
 
 // First returns when a DAG is due first that is submitted at an instant.
 func (t *Times) First(submitted time.Time, catchup bool) time.Time {
-	if catchup && !t.start.IsZero() && t.start.Before(submitted) {
+	runs, listed := t.rule.(runList)
+	switch {
+	case t.once && t.start.IsZero():
+		return t.unlessEnded(submitted.Truncate(time.Second))
+	case t.once:
+		return t.unlessEnded(t.start)
+	case listed:
+		return runs.due(t.airflow.PastRuns)
+	case catchup && !t.start.IsZero() && t.start.Before(submitted):
 		return t.Next(time.Time{})
+	case t.airflow != nil:
+		return t.firstOfAirflow(submitted)
 	}
 	return t.Next(submitted)
 }

@@ -10,7 +10,7 @@
 //
 // On all other days instants are those of croniter and of Airflow 3 (testdata/reference.py compares
 // them). On days on which the clock moves Airflow takes other ones for rules that name hours: 02:30
-// comes at 03:30 where it is left out, and the second time where it comes twice.
+// comes at 03:30 where it is left out, and the second time where it comes twice. Rule.AsAirflow does the same.
 //
 // Concurrency: a Rule is immutable. Durability: none.
 package calendar
@@ -26,6 +26,7 @@ type Rule struct {
 	face face
 	zone *time.Location
 	once bool // a time that the clock leaves out or shows twice is due once
+	late bool // see AsAirflow
 }
 
 // A face is a clock's, with the times of a rule marked on it. It counts the seconds that the clock
@@ -92,6 +93,9 @@ func (r Rule) Next(after time.Time) time.Time {
 	if r.face == nil {
 		return time.Time{}
 	}
+	if r.late {
+		return r.nextLate(after)
+	}
 	p := r.period(after)
 	from := max(after.Unix()+1+p.offset, p.first)
 	for {
@@ -116,6 +120,9 @@ func (r Rule) Next(after time.Time) time.Time {
 func (r Rule) Prev(before time.Time) time.Time {
 	if r.face == nil {
 		return time.Time{}
+	}
+	if r.late {
+		return r.prevLate(before)
 	}
 	last := before.Add(-1)
 	p := r.period(last)

@@ -1,0 +1,1 @@
+"""Parses and runs DAGs for Weir with the installed Airflow package."""

@@ -1,0 +1,175 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/weirstream/weir/schedule/calendar"
+)
+
+// AirflowTimes makes a Schedule follow a timetable of Airflow, also in its first run and when the clocks change.
+// With Crons or Runs, Schedule.When is only a description.
+type AirflowTimes struct {
+	Crons []string `json:"crons,omitempty"` // a run is due whenever one of them is
+	// Interval is the length of the data interval of a TriggerTimetable. It ends when the run is due.
+	Interval time.Duration `json:"interval_ns,omitempty"`
+	// A cron TriggerTimetable without a start makes the run that was due before the submission if Immediately is
+	// set or the run is at most Within late. The default is a tenth of the period, and at least five minutes.
+	Immediately bool          `json:"run_immediately,omitempty"`
+	Within      time.Duration `json:"run_within_ns,omitempty"`
+	// Runs lists the runs of a timetable that only Python can compute. Each is three Unix times in seconds: when it
+	// is due, and the start and the end of its data interval. The first PastRuns of them are only for backfills.
+	Runs     [][]int64 `json:"runs,omitempty"`
+	PastRuns int       `json:"past_runs,omitempty"`
+}
+
+// MaxListedRuns bounds AirflowTimes.Runs, which lie in the memory of every job manager.
+const MaxListedRuns = 10_000
+
+// DataInterval returns Airflow's data interval of the scheduled or backfill run that Times.Interval gives a start
+// and an end. The logical date is the start of the result.
+func (s *Schedule) DataInterval(start, end time.Time) (from, to time.Time) {
+	if s.Timetable == IntervalTimetable {
+		return start, end
+	}
+	if s.Airflow == nil {
+		return end, end
+	}
+	runs := runList(s.Airflow.Runs)
+	if i := runs.search(end); i < len(runs) && runs.due(i).Equal(end) {
+		return time.Unix(runs[i][1], 0).In(end.Location()), time.Unix(runs[i][2], 0).In(end.Location())
+	}
+	return end.Add(-s.Airflow.Interval), end
+}
+
+// readAirflow sets the rule of a schedule that has AirflowTimes.
+func (t *Times) readAirflow(s *Schedule) error {
+	t.airflow = s.Airflow
+	if runs := runList(s.Airflow.Runs); len(runs) > 0 {
+		t.rule, t.start, t.end = runs, time.Time{}, time.Time{} // the timetable has applied the bounds
+		return runs.check()
+	}
+	texts := s.Airflow.Crons
+	if len(texts) == 0 {
+		texts = []string{s.When}
+	}
+	var rules union
+	for _, text := range texts {
+		rule, err := calendar.Parse(text, t.Zone)
+		if err != nil {
+			return err
+		}
+		rules, t.delta = append(rules, rule.AsAirflow()), rule.Every()
+	}
+	switch {
+	case t.delta == 0:
+		t.rule = rules
+	case s.Catchup && !t.start.IsZero():
+		t.rule = stride{t.start, t.delta}
+	default:
+		t.rule = floating(t.delta)
+	}
+	return nil
+}
+
+// firstOfAirflow is First without catch-up. Airflow starts with the latest run that is already due.
+func (t *Times) firstOfAirflow(submitted time.Time) time.Time {
+	due := t.Last(submitted)
+	rules, cron := t.rule.(union)
+	switch {
+	case !t.start.IsZero():
+		if first := t.firstDue(); due.Before(first) {
+			due = first
+		}
+	case cron && t.timetable == TriggerTimetable && !t.airflow.Immediately:
+		recent := slices.DeleteFunc(slices.Clone(rules), func(r rule) bool {
+			last := r.Prev(submitted.Add(time.Microsecond))
+			return submitted.Sub(last) > cmp.Or(t.airflow.Within, max(r.Next(last).Sub(last)/10, 5*time.Minute))
+		})
+		due = recent.Prev(submitted.Add(time.Microsecond))
+		if due.IsZero() {
+			due = rules.Next(submitted)
+		}
+	}
+	return t.unlessEnded(due)
+}
+
+// A floating rule is a timedelta without catch-up. It has no fixed times: each run counts from the one before.
+type floating time.Duration
+
+func (f floating) Next(after time.Time) time.Time  { return after.Add(time.Duration(f)) }
+func (f floating) Prev(before time.Time) time.Time { return before.Add(-time.Duration(f)) }
+
+// restart returns the due time with which the rule starts at an instant, or resumes after it has missed runs.
+func (f floating) restart(at time.Time, timetable Timetable) time.Time {
+	if timetable == IntervalTimetable {
+		return stride{time.Unix(0, 0), time.Duration(f)}.Prev(at.Add(time.Microsecond))
+	}
+	return at.Truncate(time.Second)
+}
+
+// A union is due whenever one of its rules is.
+type union []rule
+
+func (u union) Next(after time.Time) (next time.Time) {
+	for _, r := range u {
+		if at := r.Next(after); !at.IsZero() && (next.IsZero() || at.Before(next)) {
+			next = at
+		}
+	}
+	return next
+}
+
+func (u union) Prev(before time.Time) (prev time.Time) {
+	for _, r := range u {
+		if at := r.Prev(before); at.After(prev) {
+			prev = at
+		}
+	}
+	return prev
+}
+
+// A runList is the rule of AirflowTimes.Runs.
+type runList [][]int64
+
+func (l runList) check() error {
+	if len(l) > MaxListedRuns {
+		return fmt.Errorf("the schedule lists %d runs, and the limit is %d", len(l), MaxListedRuns)
+	}
+	for i, run := range l {
+		if len(run) != 3 || run[1] > run[2] || i > 0 && run[0] <= l[i-1][0] {
+			return fmt.Errorf("run %d of the schedule is %v: want a due time after the previous one, a start and an end", i+1, run)
+		}
+	}
+	return nil
+}
+
+// due returns when a run is due, or the zero time if the index is outside the list.
+func (l runList) due(i int) time.Time {
+	if i < 0 || i >= len(l) {
+		return time.Time{}
+	}
+	return time.Unix(l[i][0], 0)
+}
+
+// search returns the index of the first run that is not due before an instant.
+func (l runList) search(at time.Time) int {
+	return sort.Search(len(l), func(i int) bool { return !l.due(i).Before(at) })
+}
+
+func (l runList) Next(after time.Time) time.Time  { return l.due(l.search(after.Add(1))) }
+func (l runList) Prev(before time.Time) time.Time { return l.due(l.search(before) - 1) }
+
+// between returns when the first and the last run are due whose logical dates are in [from, to).
+func (l runList) between(from, to time.Time) (first, last time.Time) {
+	for i, run := range l {
+		if logical := time.Unix(run[1], 0); !logical.Before(from) && logical.Before(to) {
+			last = l.due(i)
+			first = cmp.Or(first, last)
+		}
+	}
+	return first, last
+}
