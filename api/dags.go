@@ -56,8 +56,19 @@ type Run struct {
 	End    time.Time  `json:"interval_end"`
 	Began  time.Time  `json:"began"`
 	Ended  time.Time  `json:"ended,omitzero"`
-	Queued bool       `json:"queued,omitempty" doc:"It waits because of max_active_runs."`
+	Queued bool       `json:"queued,omitempty" doc:"It waits because of max_active_runs, or for its time."`
 	Tasks  []TaskRun  `json:"tasks"`
+
+	RunID       string          `json:"run_id,omitempty" doc:"Airflow's id of the run."`
+	LogicalDate time.Time       `json:"logical_date,omitzero"`
+	Conf        json.RawMessage `json:"conf,omitempty"`
+	Reason      string          `json:"reason,omitempty" doc:"Why it failed, if no task did."`
+	Callback    *TaskRun        `json:"callback,omitempty" doc:"The process that calls the DAG's callbacks after the run has ended."`
+}
+
+// CallbackPending reports whether the DAG's callbacks for the run have not finished yet.
+func (r *Run) CallbackPending() bool {
+	return r.Callback != nil && !r.Callback.Phase.Over()
 }
 
 // A TaskRun is a task in a run, or one item of a mapped task.
@@ -73,6 +84,8 @@ type TaskRun struct {
 	Reason string          `json:"reason,omitempty"`
 	Result json.RawMessage `json:"result,omitempty"`
 	Tries  []book.Try      `json:"tries,omitempty"`
+
+	Deferred bool `json:"deferred,omitempty" doc:"It waits for an event, and uses no slot."`
 }
 
 // A GridRun is a run with only the phases of its tasks.
@@ -108,6 +121,13 @@ type Runs struct {
 type RunRequest struct {
 	Day        string            `json:"day,omitempty" doc:"The day of its data interval. The default is now."`
 	Parameters map[string]string `json:"parameters,omitempty"`
+
+	Conf          json.RawMessage `json:"conf,omitempty" doc:"Airflow's dag_run.conf: an object of at most 64 KiB."`
+	RunID         string          `json:"run_id,omitempty" doc:"Airflow's id of the run. No other run of the DAG may have it."`
+	LogicalDate   time.Time       `json:"logical_date,omitzero" doc:"No other run of the DAG may have it. The default is now."`
+	NoLogicalDate bool            `json:"no_logical_date,omitempty"`
+	RunAfter      time.Time       `json:"run_after,omitzero" doc:"The run is queued until then."`
+	Reset         bool            `json:"reset,omitempty" doc:"If a run has this run_id or logical_date, clear all its tasks instead of failing."`
 }
 
 // A RunRef names a new run.
@@ -135,7 +155,8 @@ type MarkRequest struct {
 
 // TaskChanges is what clearing or marking does to a run.
 type TaskChanges struct {
-	Tasks []string `json:"tasks" nullable:"false" doc:"The tasks whose state changes or that run again, upstream tasks first."`
+	Tasks    []string `json:"tasks" nullable:"false" doc:"The tasks whose state changes or that run again, upstream tasks first."`
+	External []string `json:"external,omitempty" doc:"The tasks of other runs that external task markers clear, each as DAG/RUN/TASK."`
 }
 
 // TaskLogParams are the parameters of TaskLog.

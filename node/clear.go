@@ -15,6 +15,11 @@ import (
 // ClearRun lets tasks of a DAG's run start again, and returns their names. Those whose committed writes are out of
 // date get new idempotency keys. With dry, it changes nothing.
 func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
+	if request.Reset {
+		if err := c.checkLevel(ctx, control.Airflow, "reset runs"); err != nil {
+			return nil, err
+		}
+	}
 	scripts := map[string]string{} // the checksum of each SQL task's file
 	dialects := map[string]syntax.Dialect{}
 	c.book.Look(func(s *book.State) {

@@ -102,7 +102,7 @@ func (c *Cluster) taskNodes() (all []runner.Node) {
 		if m.Node == "" {
 			all = append(all, runner.Node{Name: c.here(), Places: m.Slots})
 		} else if m.Speaks.Most >= control.Schedules {
-			all = append(all, runner.Node{Name: m.Node, Places: m.Slots})
+			all = append(all, runner.Node{Name: m.Node, Places: m.Slots, NoBundles: m.Speaks.Most < control.Airflow})
 		}
 	}
 	return all
@@ -337,6 +337,14 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 		return err
 	}
 	c.awaitLevel(ctx, control.Schedules)
+	if d.NeedsAirflowProtocol() {
+		if err := c.checkLevel(ctx, control.Airflow, "run DAGs with folders or Airflow's newer features"); err != nil {
+			return err
+		}
+	}
+	if err := c.checkBundle(ctx, &d); err != nil {
+		return err
+	}
 	channels, err := ownSettings{c}.channelsOfDAG(ctx, d.Name)
 	if err != nil {
 		return c.opts.Secrets.HideError(err)
@@ -371,6 +379,18 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	c.book.Look(func(s *book.State) { submit.Next = runner.NextDue(s, &d, times, clock.Wall().Now()) })
 	_, err = c.Schedules().Do(book.Command{Submit: submit})
 	return err
+}
+
+// StartRun starts a manual run, and returns its id.
+func (c *Cluster) StartRun(ctx context.Context, begin *book.Begin) (string, error) {
+	if begin.Trigger != nil {
+		if err := c.checkLevel(ctx, control.Airflow, "start runs with a conf, a run id or a date"); err != nil {
+			return "", err
+		}
+	}
+	answer, err := c.Schedules().Do(book.Command{Begin: begin})
+	id, _ := answer.(string)
+	return id, err
 }
 
 // keepFor keeps the pack of a task's job, and refuses one that could not run.

@@ -1,6 +1,10 @@
 package schedule
 
-import "time"
+import (
+	"fmt"
+	"slices"
+	"time"
+)
 
 // An SDK says how the Airflow package that is installed on a task manager finds a DAG.
 type SDK struct {
@@ -14,6 +18,17 @@ type SDK struct {
 // task manager starts such a process itself.
 const SDKCommand = "weir-airflow-task"
 
+// UsesSDK reports whether the Airflow package runs the task.
+func (t *Task) UsesSDK() bool {
+	return t.Process != nil && len(t.Process.Command) > 0 && t.Process.Command[0] == SDKCommand
+}
+
+// MaxInstances is how many instances a task with a Length may have.
+const MaxInstances = 1024
+
+// ErrTooManyInstances is why a task cannot be expanded.
+var ErrTooManyInstances = fmt.Errorf("it maps over more than %d elements: let one instance take several", MaxInstances)
+
 // A Length is the number of instances of a mapped task or group. At most one field is set.
 type Length struct {
 	Fixed int `json:"fixed,omitempty"`
@@ -24,6 +39,49 @@ type Length struct {
 	Sum     []Length `json:"sum,omitempty"`     // concat
 	Min     []Length `json:"min,omitempty"`     // zip
 	Max     []Length `json:"max,omitempty"`     // zip with a fill value
+}
+
+func (l *Length) parts() []Length { return slices.Concat(l.Product, l.Sum, l.Min, l.Max) }
+
+// Sources returns the tasks on which a length depends.
+func (l *Length) Sources() (tasks []string) {
+	if l.Of != "" {
+		return []string{l.Of}
+	}
+	for _, part := range l.parts() {
+		tasks = append(tasks, part.Sources()...)
+	}
+	return tasks
+}
+
+// Count computes a length from those of tasks, of which none is known if lengthOf is nil. Any length above
+// MaxInstances is returned as MaxInstances+1.
+func (l *Length) Count(lengthOf func(task string) (int, bool)) (n int, known bool) {
+	const tooMany = MaxInstances + 1
+	if l.Of != "" {
+		if lengthOf != nil {
+			n, known = lengthOf(l.Of)
+		}
+		return min(n, tooMany), known
+	}
+	n = min(l.Fixed, tooMany)
+	for i, part := range l.parts() {
+		switch m, known := part.Count(lengthOf); {
+		case !known:
+			return 0, false
+		case i == 0:
+			n = m
+		case len(l.Product) > 0:
+			n = min(n*m, tooMany)
+		case len(l.Sum) > 0:
+			n = min(n+m, tooMany)
+		case len(l.Min) > 0:
+			n = min(n, m)
+		default:
+			n = max(n, m)
+		}
+	}
+	return n, true
 }
 
 // A MappedGroup is a task group whose tasks run once for each element. An instance of a task in the group depends

@@ -31,10 +31,10 @@ func (e *TaskError) Error() string { return fmt.Sprintf("task %s: %s", e.Task, e
 
 // Check finds what cannot be in a DAG, and puts each task behind those that it waits for.
 func (d *DAG) Check() error {
-	if !goodName.MatchString(d.Name) {
+	if !d.allowsName(d.Name) {
 		return fmt.Errorf("the DAG is named %q: use letters, digits, _, - and dots", d.Name)
 	}
-	if len(d.Tasks) == 0 {
+	if len(d.Tasks) == 0 && d.SDK == nil {
 		return fmt.Errorf("%s has no tasks", d.Name)
 	}
 	if len(d.Tasks) > most {
@@ -52,7 +52,7 @@ func (d *DAG) Check() error {
 			return &TaskError{t.Name, part, fmt.Sprintf(format, args...)}
 		}
 		switch {
-		case !goodName.MatchString(t.Name):
+		case !d.allowsName(t.Name):
 			return no("", "it is named %q: use letters, digits, _, - and dots", t.Name)
 		case slices.Index(names, t.Name) != i:
 			return no("", "there are two of that name")
@@ -86,7 +86,10 @@ func (d *DAG) Check() error {
 			}
 		}
 	}
-	return d.sort()
+	if err := d.sort(); err != nil {
+		return err
+	}
+	return d.checkAirflow()
 }
 
 // checkSettings finds values of the DAG itself that have no meaning.

@@ -26,15 +26,19 @@ func (d *DAG) Signed() ([]byte, error) {
 	return json.Marshal(received)
 }
 
-// CheckSigner refuses a DAG that has a task with a process, unless one of the keys signed it. Without keys, any
+// CheckSigner refuses a DAG that has a task with a process or a callback, unless one of the keys signed it. Without keys, any
 // DAG may run. The caller has verified that SignedBy is true.
 func (d *DAG) CheckSigner(keys []string) error {
 	at := slices.IndexFunc(d.Tasks, func(t Task) bool { return t.Process != nil })
+	code := "callback"
+	if at >= 0 {
+		code = "task " + d.Tasks[at].Name
+	}
 	switch {
-	case len(keys) == 0 || at < 0 || slices.Contains(keys, d.SignedBy):
+	case len(keys) == 0 || at < 0 && d.Callbacks == Callbacks{} || slices.Contains(keys, d.SignedBy):
 		return nil
 	case d.SignedBy == "":
-		return fmt.Errorf("DAG %s is not signed, its task %s runs code, and this cluster runs signed code only: submit it with weir dag submit --sign KEY, using a key that the job managers have in --signers", d.Name, d.Tasks[at].Name)
+		return fmt.Errorf("DAG %s is not signed, its %s runs code, and this cluster runs signed code only: submit it with weir dag submit --sign KEY, using a key that the job managers have in --signers", d.Name, code)
 	}
 	return fmt.Errorf("DAG %s is signed by %s, which this cluster does not trust: sign it with another key, or add that one to --signers of the job managers", d.Name, d.SignedBy)
 }

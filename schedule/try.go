@@ -20,7 +20,7 @@ type Try struct {
 	Result      json.RawMessage `json:"result,omitempty"`      // as the process that answered with Next left it
 
 	// Callback is success or failure if the process calls the DAG's callbacks. Task is then the task instance
-	// whose context they get, and Reason is Airflow's: success, task_failure or timed_out.
+	// whose context they get, and Reason is Airflow's: success, task_failure, timed_out or all_tasks_deadlocked.
 	Callback string `json:"callback,omitempty"`
 	Reason   string `json:"reason,omitempty"`
 }

@@ -1,6 +1,9 @@
 package schedule
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -82,6 +85,27 @@ func (v *Values) expand(text string, literal func(data string) string) string {
 			return ref
 		}
 	})
+}
+
+// MaxConf bounds the conf of a run, in bytes.
+const MaxConf = 64 << 10
+
+// plainDollars rewrites the escaped dollar sign with which the placeholder of a secret starts in stored JSON.
+var plainDollars = strings.NewReplacer(`\\`, `\\`, `\u0024`, `$`)
+
+// PlainObject checks that JSON is an object of at most limit bytes, and returns it in a form in which nothing stands for
+// a secret. It returns nil for no text and for null.
+func PlainObject(raw json.RawMessage, limit int) (json.RawMessage, error) {
+	var compact bytes.Buffer
+	switch err := json.Compact(&compact, raw); {
+	case len(raw) == 0 || compact.String() == "null":
+		return nil, nil
+	case err != nil || compact.Bytes()[0] != '{':
+		return nil, errors.New(`want a JSON object, such as {"region": "north"}`)
+	case compact.Len() > limit:
+		return nil, fmt.Errorf("it has %d bytes, and the limit is %d: store the data in a file, and pass its name", compact.Len(), limit)
+	}
+	return json.RawMessage(plainDollars.Replace(compact.String())), nil
 }
 
 // clockTime reads a time of the day, 15:04.

@@ -122,7 +122,10 @@ func noRun(dag, id string) error {
 // find shows the run that a request names. For an archived run, f gets a state with only that run, and what
 // returns it to the Raft state.
 func (h runHistory) find(r *http.Request, f func(*book.State, *book.Run, *book.Restore) error) error {
-	name, id := r.PathValue("dag"), r.PathValue("run")
+	return h.findRun(r.Context(), r.PathValue("dag"), r.PathValue("run"), f)
+}
+
+func (h runHistory) findRun(ctx context.Context, name, id string, f func(*book.State, *book.Run, *book.Restore) error) error {
 	found := false
 	err := dagAPI(h).look(name, func(s *book.State, _ *book.DAG) error { // which needs no store
 		run := s.Runs[book.Key(name, id)]
@@ -139,7 +142,7 @@ func (h runHistory) find(r *http.Request, f func(*book.State, *book.Run, *book.R
 	}
 	var ref archive.Ref
 	var restore book.Restore
-	err = h.look(r.Context(), name, func(s *book.State, runs iter.Seq2[archive.Ref, *book.Run]) (err error) {
+	err = h.look(ctx, name, func(s *book.State, runs iter.Seq2[archive.Ref, *book.Run]) (err error) {
 		if ref, err = pickRun(name, id, runs); err != nil {
 			return err
 		}
@@ -152,7 +155,7 @@ func (h runHistory) find(r *http.Request, f func(*book.State, *book.Run, *book.R
 	if found || err != nil {
 		return err
 	}
-	record, err := h.archive().Read(r.Context(), ref)
+	record, err := h.archive().Read(ctx, ref)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return noRun(name, id)
 	}
@@ -163,14 +166,15 @@ func (h runHistory) find(r *http.Request, f func(*book.State, *book.Run, *book.R
 	return f(record.State(), record.Run, &restore)
 }
 
-// pickRun chooses a run by its id, its day or the beginning of its id. A day or a manual run's id that
+// pickRun chooses a run by its id, Airflow's run id, its day or the beginning of its id. A day or a manual run's id that
 // has no run is not taken for the beginning of another run's id.
 func pickRun(dag, id string, runs iter.Seq2[archive.Ref, *book.Run]) (archive.Ref, error) {
 	_, notDay := time.Parse(time.DateOnly, id)
-	partial := notDay != nil && !strings.HasPrefix(id, "manual-")
+	partial := notDay != nil && !strings.HasPrefix(id, "manual-") && !strings.HasPrefix(id, "asset-")
+	hash := archive.HashRunID(id)
 	var fit []archive.Ref
 	for ref := range runs {
-		if ref.ID == id {
+		if ref.ID == id || ref.RunIDHash == hash {
 			return ref, nil
 		}
 		if ref.Day == id || partial && strings.HasPrefix(ref.ID, id) {

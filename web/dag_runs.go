@@ -3,14 +3,11 @@ package web
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
@@ -19,12 +16,22 @@ import (
 func (a dagAPI) viewRun(s *book.State, r *book.Run) api.Run {
 	values := runner.Values(s, r)
 	v := api.Run{DAG: r.DAG, ID: r.ID, Kind: r.Kind, Phase: r.Phase, Day: values.Day(), Start: values.Start, End: values.End, Began: timeOf(r.Began), Ended: timeOf(r.Ended), Queued: r.Queued}
+	v.Conf, v.Reason = r.Conf, r.Reason
+	if id := r.Identity; id != nil {
+		v.RunID, v.LogicalDate = id.RunID, id.LogicalDate
+	}
+	if t := r.LastCallback(); t != nil {
+		v.Callback = new(viewTask(book.CallbackTask, 0, t))
+	}
 	for _, d := range s.Definitions[r.Definition].Tasks {
 		t := r.Tasks[d.Name]
 		task := viewTask(d.Name, 0, t)
 		task.After = d.After
 		if t.Phase == book.Ready {
 			task.Reason = a.c.Schedules().Waits(s, r, &d)
+		}
+		if t.Phase == book.Waiting {
+			task.Reason = r.Reason
 		}
 		v.Tasks = append(v.Tasks, task)
 		for i, item := range t.Items {
@@ -43,7 +50,14 @@ func tryOf(t *book.Task) int {
 }
 
 func viewTask(name string, item int, t *book.Task) api.TaskRun {
-	return api.TaskRun{Name: name, Item: item, Phase: t.Phase, Try: tryOf(t), Node: t.Node, Since: timeOf(t.Since), Due: timeOf(t.Due), Reason: t.Reason, Result: t.Result, Tries: slices.Clone(t.Tries)}
+	v := api.TaskRun{Name: name, Item: item, Phase: t.Phase, Try: tryOf(t), Node: t.Node, Since: timeOf(t.Since), Due: timeOf(t.Due), Reason: t.Reason, Result: t.Result, Tries: slices.Clone(t.Tries)}
+	switch {
+	case t.Deferred():
+		v.Phase, v.Deferred, v.Reason = book.Running, true, "deferred: it waits for an event, and uses no slot"
+	case t.Next != nil && t.Phase == book.Retrying: // the event has come
+		v.Phase = book.Ready
+	}
+	return v
 }
 
 // explainRestarts gives the tasks whose jobs are restarting the reason for that.
@@ -91,71 +105,6 @@ func (a dagAPI) oneRun(r *http.Request) (run api.Run, err error) {
 	})
 	a.explainRestarts(run)
 	return run, err
-}
-
-// confKey matches the keys that a run may add to an Airflow DAG's parameters. None can refer to a secret.
-var confKey = regexp.MustCompile(`^[\pL\pN_.-]+$`)
-
-func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) {
-	b := &book.Begin{DAG: r.PathValue("dag"), Kind: book.Manual, Parameters: q.Parameters}
-	err := a.look(b.DAG, func(s *book.State, d *book.DAG) error {
-		def := s.Definitions[d.Definition]
-		for name, text := range q.Parameters {
-			if strings.HasPrefix(text, "secret:") || strings.HasPrefix(text, "env:") {
-				return fmt.Errorf("parameter %s: a run names no secrets: the DAG does", name)
-			}
-			switch _, declared := def.Parameters[name]; {
-			case declared:
-			case !def.Airflow:
-				return fmt.Errorf("%s has no parameter %q: give it a default, parameters: {%s: ...}", b.DAG, name, name)
-			case !confKey.MatchString(name):
-				return api.Errorf(api.InvalidRequest, "parameter %.200q: use only letters, digits, _, - and dots in a key of dag_run.conf", name)
-			}
-		}
-		times, err := def.Schedule.Times()
-		if err != nil {
-			return err
-		}
-		start := clock.Wall().Now()
-		end := start
-		if q.Day != "" {
-			if start, end, err = times.OfDay(q.Day); err != nil {
-				return api.Wrap(api.InvalidRequest, err)
-			}
-		}
-		b.Start, b.End = start.UnixMicro(), end.UnixMicro()
-		return nil
-	})
-	if err != nil {
-		return api.RunRef{}, err
-	}
-	answer, err := a.c.Schedules().Do(book.Command{Begin: b})
-	id, _ := answer.(string)
-	return api.RunRef{Run: id}, err
-}
-
-func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (changes api.TaskChanges, err error) {
-	noteDryRun(r, q.DryRun)
-	c := book.Clear{Tasks: q.Tasks}
-	err = runHistory(a).find(r, func(_ *book.State, run *book.Run, restore *book.Restore) error {
-		c.Run, c.Restore = run.Key(), restore
-		if len(c.Tasks) == 0 { // those that went wrong
-			for name, t := range run.Tasks {
-				if t.Phase == book.Failed || t.Phase == book.Cancelled {
-					c.Tasks = append(c.Tasks, name)
-				}
-			}
-			slices.Sort(c.Tasks)
-		}
-		if len(c.Tasks) == 0 {
-			return api.Errorf(api.Conflict, "nothing failed in run %s: name the tasks to run again", run.ID)
-		}
-		return nil
-	})
-	if err == nil {
-		changes.Tasks, err = a.c.ClearRun(r.Context(), r.PathValue("dag"), c, q.DryRun)
-	}
-	return changes, err
 }
 
 func (a dagAPI) mark(r *http.Request, q api.MarkRequest) (changes api.TaskChanges, err error) {
@@ -214,6 +163,9 @@ func (a dagAPI) readLog(r *http.Request, p api.TaskLogParams) (log api.Log, err 
 	err = runHistory(a).find(r, func(_ *book.State, run *book.Run, _ *book.Restore) error {
 		of = run.Of(r.PathValue("task"))
 		t := run.Tasks[of.Task]
+		if of.Task == book.CallbackTask {
+			t = run.LastCallback()
+		}
 		switch {
 		case t == nil:
 			return api.Errorf(api.NotFound, "run %s has no task %s", run.ID, of.Task)

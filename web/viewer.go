@@ -44,13 +44,14 @@ var (
 		"tasks":      fields{"does": masked}.showing("task", "after").filter,
 	}.showing("dag", "description", "next", "submitted_by", "submitted", "backfill", "grid")
 
-	runFields = fields{
-		"tasks": fields{
-			"reason": masked,
-			"result": func(any) any { return hidden },
-			"tries":  fields{"reason": masked}.showing("node").filter,
-		}.showing("task", "after", "phase", "node", "since", "due").filter,
-	}.showing("dag", "run", "kind", "phase", "day", "interval_start", "interval_end", "began", "ended")
+	taskRunFields = fields{
+		"reason": masked,
+		"result": func(any) any { return hidden },
+		"tries":  fields{"reason": masked}.showing("node").filter,
+	}.showing("task", "after", "phase", "node", "since", "due")
+
+	runFields = fields{"tasks": taskRunFields.filter, "callback": taskRunFields.filter}.
+			showing("dag", "run", "run_id", "logical_date", "reason", "kind", "phase", "day", "interval_start", "interval_end", "began", "ended")
 )
 
 var (

@@ -34,7 +34,7 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
   weir dag runs nightly last`,
 	}
 	cmd.AddCommand(c.dagSubmitCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
-		c.dagClearCommand(), c.dagMarkCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand())
+		c.dagClearCommand(), c.dagMarkCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand(), c.dagAssetsCommand())
 	return cmd
 }
 

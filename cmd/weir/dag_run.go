@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -10,21 +11,32 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
 
 func (c *client) dagRunCommand() *cobra.Command {
 	var q api.RunRequest
 	var wait bool
+	var conf, date string
 	cmd := &cobra.Command{
 		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
 		Long: `Starts a run and prints its id. The run is queued while the DAG has max_active_runs active runs.
 --param and the arguments after -- override the DAG's parameters for this run.`,
 		Example: `  weir dag run nightly --wait
-  weir dag run nightly --day 2026-01-31 -- region=north`,
+  weir dag run nightly --day 2026-01-31 -- region=north
+  weir dag run etl --conf '{"regions": ["north", "south"]}'`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Parameters, err = paramsOf(cmd, args[1:]); err != nil {
 				return err
+			}
+			if q.Conf, err = jsonObjectFlag("conf", conf); err != nil {
+				return err
+			}
+			if date != "" {
+				if q.LogicalDate, err = schedule.Instant(date, time.UTC); err != nil {
+					return fmt.Errorf("--logical-date: %w", err)
+				}
 			}
 			made, err := c.api.StartRun(cmd.Context(), args[0], q)
 			if err != nil {
@@ -37,19 +49,31 @@ func (c *client) dagRunCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
+	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
+	cmd.Flags().StringVar(&q.RunID, "run-id", "", "Airflow's run_id, which no other run of the DAG may have")
+	cmd.Flags().StringVar(&date, "logical-date", "", "Airflow's logical date, which no other run of the DAG may have (default: now)")
 	addParams(cmd, "this run")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the run has ended, and fail unless it succeeded")
 	return cmd
 }
 
-// awaitRun waits for the end of a run and shows its tasks.
+// jsonObjectFlag reads the value of a flag that takes a JSON object.
+func jsonObjectFlag(name, text string) (json.RawMessage, error) {
+	object, err := schedule.PlainObject([]byte(text), schedule.MaxConf)
+	if err != nil {
+		return nil, fmt.Errorf("--%s: %w", name, err)
+	}
+	return object, nil
+}
+
+// awaitRun waits for the end of a run and of its callbacks, and shows its tasks.
 func (c *client) awaitRun(ctx context.Context, dag, run string) error {
 	for {
 		r, err := c.api.Run(ctx, dag, run)
 		if err != nil {
 			return err
 		}
-		if r.Phase.Over() {
+		if r.Phase.Over() && !r.CallbackPending() {
 			if err := c.print(r, func(w io.Writer) { printRun(w, &r) }); err != nil {
 				return err
 			}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,9 @@ TASK, it clears the tasks that failed.`,
 			changes, err := c.api.ClearTasks(cmd.Context(), args[0], args[1], q)
 			if err == nil && q.DryRun {
 				return c.printChanges(changes, "would run again")
+			}
+			if err == nil && len(changes.External) > 0 {
+				return c.printChanges(changes, "run again")
 			}
 			return c.done(err, "run %s of %s is cleared and continues", args[1], args[0])
 		},
@@ -63,6 +67,6 @@ func (c *client) printChanges(changes api.TaskChanges, verb string) error {
 			fmt.Fprintln(w, "no task", verb)
 			return
 		}
-		fmt.Fprintf(w, "these tasks %s: %s\n", verb, strings.Join(changes.Tasks, ", "))
+		fmt.Fprintf(w, "these tasks %s: %s\n", verb, strings.Join(slices.Concat(changes.Tasks, changes.External), ", "))
 	})
 }

@@ -179,7 +179,11 @@ type Copy struct {
 
 // RefOf describes a run of the state, whose day the caller knows.
 func RefOf(s *book.State, run *book.Run, day string) Ref {
-	return Ref{DAG: Folder(run.DAG, s.DAGs[run.DAG]), ID: run.ID, Instance: run.Instance, Day: day, Phase: run.Phase, End: run.End, Began: run.Began, Ended: run.Ended}
+	ref := Ref{DAG: Folder(run.DAG, s.DAGs[run.DAG]), ID: run.ID, Instance: run.Instance, Day: day, Phase: run.Phase, End: run.End, Began: run.Began, Ended: run.Ended}
+	if id := run.Identity; id != nil {
+		ref.RunIDHash, ref.Logical = HashRunID(id.RunID), id.LogicalDate.UnixMicro()
+	}
+	return ref
 }
 
 // CopyOf copies an ended run of the state.

@@ -1,7 +1,6 @@
 package book
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -43,6 +42,9 @@ type Command struct {
 	Archived *Archived `json:"archived,omitempty"`
 	Mark     *Mark     `json:"mark,omitempty"`
 	Stopped  *Stopping `json:"stopped,omitempty"`
+	Emit     *Emit     `json:"emit,omitempty"`
+	Release  *Release  `json:"release,omitempty"`
+	TimeOut  *TimeOut  `json:"time_out,omitempty"`
 }
 
 // The commands.
@@ -79,6 +81,9 @@ type (
 		Next       int64             `json:"next_us,omitempty"` // of the schedule or the backfill
 		Parameters map[string]string `json:"parameters,omitempty"`
 		Seen       map[string]int64  `json:"seen,omitempty"`
+		Trigger    *Trigger          `json:"trigger,omitempty"`
+		Assets     bool              `json:"assets,omitempty"`     // it consumes the DAG's queued events
+		Continuous bool              `json:"continuous,omitempty"` // it is scheduled, but has no due time
 	}
 	// Pass leaves out what was due.
 	Pass struct {
@@ -113,6 +118,8 @@ type (
 		Follow []string        `json:"follow,omitempty"`
 		Chose  bool            `json:"chose,omitempty"`
 		Due    int64           `json:"due_us,omitempty"` // when the next one may begin; 0 after a failure: never
+		Report
+		Events []schedule.AssetEvent `json:"asset_events,omitempty"`
 	}
 	// Clear lets tasks and all behind them run again. A run that was over takes the definition
 	// that its DAG has by now.
@@ -125,6 +132,8 @@ type (
 		Renew bool `json:"renew,omitempty"`
 		// Repeatable are those of Tasks that add nothing when they repeat their writes.
 		Repeatable []string `json:"repeatable,omitempty"`
+		// Reset clears all tasks, and stops those that are running.
+		Reset bool `json:"reset,omitempty"`
 	}
 	// Cancel ends a run.
 	Cancel struct {
@@ -260,6 +269,12 @@ func (s *State) do(c Command, at int64) (any, error) {
 		return nil, nil
 	case c.Archived != nil:
 		return nil, s.archived(c.Archived)
+	case c.Emit != nil:
+		return s.emit(c.Emit, at)
+	case c.Release != nil:
+		return nil, s.release(c.Release, at)
+	case c.TimeOut != nil:
+		return nil, s.timeOut(c.TimeOut, at)
 	}
 	return nil, errUnknown
 }
@@ -296,14 +311,15 @@ func (s *State) submit(c *Submit, at int64) error {
 	s.Definitions[h] = &c.DAG
 	d := s.DAGs[c.DAG.Name]
 	if d == nil {
-		d = &DAG{Instance: s.newInstance(at)}
+		d = &DAG{Instance: s.newInstance(at), Paused: c.DAG.StartPaused}
 		s.DAGs[c.DAG.Name] = d
 	}
 	if d.Definition != h {
 		d.Submitted = at
 	}
 	d.Definition, d.By, d.Next = h, c.By, c.Next
-	s.admit(c.DAG.Name)
+	d.Events = slices.DeleteFunc(d.Events, func(e schedule.AssetEvent) bool { return !c.DAG.Schedule.Assets.Wants(e) })
+	s.admit(c.DAG.Name, at)
 	s.sweep()
 	return nil
 }
@@ -339,6 +355,7 @@ func (s *State) sweep() {
 		named[r.Definition] = true
 	}
 	maps.DeleteFunc(s.Definitions, func(h string, _ *schedule.DAG) bool { return !named[h] })
+	maps.DeleteFunc(s.graphs, func(h string, _ *graph) bool { return !named[h] })
 }
 
 func (s *State) begin(c *Begin, at int64) (any, error) {
@@ -347,7 +364,16 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 		return nil, err
 	}
 	rerun := c.Kind == Backfills && d.Backfill != nil && d.Backfill.Rerun
+	if err := s.checkUnique(c.DAG, c.Trigger); err != nil {
+		return nil, err
+	}
 	switch {
+	case c.Assets && !s.Definitions[d.Definition].Schedule.Assets.Met(d.Events):
+		return nil, refuse("the asset events of %s do not meet its condition", c.DAG)
+	case c.Assets:
+		d.Made++
+		c.ID = fmt.Sprintf("asset-%d", d.Made)
+	case c.Continuous:
 	case c.Kind == Scheduled && d.Next != c.End:
 		return nil, refuse("%s is not due at %s", c.DAG, RunOf(c.End))
 	case c.Kind == Backfills && (d.Backfill == nil || d.Backfill.Next != c.End):
@@ -378,8 +404,12 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 		r.Instance, r.Queued = s.newInstance(at), true
 		d.record(r)
 	}
+	if c.Assets {
+		r.Events, d.Events = d.Events, nil
+	}
+	s.identify(r, c.Trigger)
 	s.add(r)
-	s.admit(r.DAG)
+	s.admit(r.DAG, at)
 	s.settle(r, at)
 	return c.ID, nil
 }
@@ -394,6 +424,9 @@ func (s *State) try(of Of) (*Run, *Task, error) {
 		return nil, nil, refuse("run %s was replaced by another of that name", of.Run)
 	}
 	t := r.Tasks[of.Task]
+	if c := r.PendingCallback(); c != nil && of.Task == CallbackTask {
+		t = &c.Process
+	}
 	if t != nil && of.Item > 0 && of.Item <= len(t.Items) {
 		t = t.Items[of.Item-1]
 	} else if t == nil || of.Item != 0 || len(t.Items) > 0 {
@@ -411,7 +444,10 @@ func (s *State) start(c *Start, at int64) error {
 		return refuse("%s of %s is %s in try %d", c.Task, c.Run, t.Phase, t.Try)
 	}
 	if t.Again == 0 {
-		t.First = at
+		t.First, t.Reschedules = at, 0
+	}
+	if t.Next == nil && s.Definitions[r.Definition].SDK != nil {
+		t.Result, t.Report = nil, Report{}
 	}
 	t.Phase, t.Try, t.Node, t.Since, t.Due, t.Reason = Running, c.Try, c.Node, at, 0, ""
 	if c.Item > 0 {
@@ -428,9 +464,17 @@ func (s *State) ended(c *End, at int64) error {
 	if t.Phase != Running || c.Try != t.Try {
 		return refuse("%s of %s is %s in try %d", c.Task, c.Run, t.Phase, t.Try)
 	}
+	def := s.Definitions[r.Definition]
+	t.Report = c.Report
 	if c.Phase == Ready { // it asks for another process, which is the same try
 		t.Phase, t.Try, t.Due, t.Node, t.Since = Retrying, t.Try-1, c.Due, "", at
 		t.Again++
+		if def.SDK != nil {
+			t.Result = c.Result
+			if c.Next == nil {
+				t.Reschedules++
+			}
+		}
 		return nil
 	}
 	c.Reason = strings.ToValidUTF8(c.Reason[:min(len(c.Reason), keptReason)], "")
@@ -439,6 +483,18 @@ func (s *State) ended(c *End, at int64) error {
 	if t.Phase == Failed && t.Spare > 0 && c.Due > 0 {
 		t.Phase, t.Spare, t.Due = Retrying, t.Spare-1, c.Due
 	}
+	switch {
+	case c.Task == CallbackTask:
+		s.indexCallbacks(r)
+		return nil
+	case t.Phase == Succeeded:
+		s.produce(r, c, at)
+	case t.Phase == Failed && def.FailFast:
+		s.abort(r, "stopped by fail_fast, because "+c.Task+" failed", Failed, at, func(d *schedule.Task) bool { return !d.Teardown && d.Name != c.Task })
+	}
+	if c.Item == 0 {
+		r.skip(c.Skips, c.Task, at)
+	}
 	s.settle(r, at)
 	return nil
 }
@@ -446,87 +502,6 @@ func (s *State) ended(c *End, at int64) error {
 func (t *Task) endTry(at int64, reason string) {
 	t.Tries = append(t.Tries, Try{t.Try, t.First, at, t.Node, reason})
 	t.Tries = t.Tries[max(0, len(t.Tries)-keptTries):]
-}
-
-// clear returns the tasks that are to run again, with those that a newer definition adds.
-func (s *State) clear(c *Clear, at int64) ([]string, error) {
-	r, err := s.toChange(c.Run, c.Restore)
-	if err != nil {
-		return nil, err
-	}
-	now := r.Definition
-	if d := s.DAGs[r.DAG]; d != nil && r.Phase.Over() {
-		now = d.Definition
-	}
-	def := s.Definitions[now]
-	if err := r.checkNames(def, c.Tasks); err != nil {
-		return nil, err
-	}
-	behind, tasks := descendants(def, c.Tasks), r.tasksUnder(def)
-	for name, t := range tasks {
-		if behind[name] && (t.Phase == Running || slices.ContainsFunc(t.Items, func(x *Task) bool { return x.Phase == Running })) {
-			return nil, refuse("task %s of %s runs: wait until it has ended, or cancel the run", name, c.Run)
-		}
-	}
-	var again []string
-	for _, d := range def.Tasks {
-		if t := tasks[d.Name]; behind[d.Name] {
-			tasks[d.Name] = t.cleared(t.Phase == Succeeded || c.Renew && s.Upgraded() && c.outdated(&d, behind, now != r.Definition))
-		}
-		if behind[d.Name] || r.Tasks[d.Name] == nil {
-			again = append(again, d.Name)
-		}
-	}
-	r.Definition, r.Tasks = now, tasks
-	s.reopen(r)
-	s.admit(r.DAG)
-	s.settle(r, at)
-	return again, nil
-}
-
-// checkNames refuses names that are not those of tasks in a definition for r.
-func (r *Run) checkNames(def *schedule.DAG, names []string) error {
-	for _, name := range names {
-		if find(def, name) == nil {
-			return refuse("run %s has no task %q: there are %s", r.Key(), name, strings.Join(slices.Sorted(maps.Keys(r.Tasks)), ", "))
-		}
-	}
-	return nil
-}
-
-// tasksUnder returns the tasks that r would have with a definition. The new ones are waiting.
-func (r *Run) tasksUnder(def *schedule.DAG) map[string]*Task {
-	tasks := map[string]*Task{}
-	for _, d := range def.Tasks {
-		tasks[d.Name] = cmp.Or(r.Tasks[d.Name], &Task{Phase: Waiting})
-	}
-	return tasks
-}
-
-// cleared returns t as it waits to run again. With renew, it has a new idempotency key.
-func (t *Task) cleared(renew bool) *Task {
-	next := &Task{Phase: Waiting, Try: t.Try, Tries: t.Tries, Redone: t.Redone}
-	for _, x := range t.Items {
-		next.Try = max(next.Try, x.Try)
-	}
-	if renew {
-		next.Redone++
-	}
-	return next
-}
-
-// reopen makes a run active that a user has changed. It may have ended, or come from the archive.
-func (s *State) reopen(r *Run) {
-	r.Queued = r.Queued || s.Upgraded() && r.Phase.Over()
-	r.Phase, r.Ended, r.Late = Running, 0, true // the user needs no alert that it is late
-	s.add(r)
-}
-
-// outdated reports whether a cleared task must repeat the writes that it committed before it failed.
-// That is so if an upstream task runs again. After a change of the definition it is so only for a
-// repeatable task: correcting a later statement must not repeat an INSERT.
-func (c *Clear) outdated(t *schedule.Task, cleared map[string]bool, redefined bool) bool {
-	return follows(t, cleared) || redefined && slices.Contains(c.Repeatable, t.Name)
 }
 
 func (s *State) cancel(key string, at int64) error {

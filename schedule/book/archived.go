@@ -36,7 +36,7 @@ func (s *State) archived(c *Archived) error {
 	if err != nil {
 		return err
 	}
-	if !r.Phase.Over() || r.Order != c.Order {
+	if !r.Phase.Over() || r.Order != c.Order || r.PendingCallback() != nil {
 		return refuse("run %s has changed since it was archived", c.Run)
 	}
 	s.DAGs[r.DAG].Archived = true

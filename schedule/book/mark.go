@@ -53,17 +53,23 @@ func (s *State) mark(c *Mark, at int64) ([]string, error) {
 	} else {
 		m.markNamed()
 	}
+	tearsDown := whole && slices.ContainsFunc(def.Tasks, func(d schedule.Task) bool { return m.spares(&d) })
 	if !m.changed && (!whole || r.Phase == c.Phase) {
 		return nil, nil
 	}
 	s.Definitions[r.Definition] = def
 	switch {
+	case tearsDown:
+		r.Marked = c.Phase
+		s.settle(r, at)
 	case whole:
+		r.Reason = ""
 		s.add(r)
 		s.end(r, c.Phase, at)
 	case r.Phase.Over():
 		s.resume(r, at)
 	default:
+		r.Marked = ""
 		s.settle(r, at)
 	}
 	var changed []string
@@ -82,14 +88,16 @@ func (s *State) resume(r *Run, at int64) {
 	if now := s.DAGs[r.DAG].Definition; !r.Phase.Over() && now != r.Definition {
 		r.Definition, r.Tasks = now, r.tasksUnder(s.Definitions[now])
 		for name, t := range r.Tasks {
-			if !t.Phase.Over() {
+			// Instances that have ended keep their state, as long as the task is still mapped.
+			keep := len(t.Items) > 0 && s.Definitions[now].SDK != nil && s.graph(now).named[name].length != nil
+			if !t.Phase.Over() && !keep {
 				r.Tasks[name] = t.cleared(false)
 			}
 		}
 		s.settle(r, at)
 		s.sweep()
 	}
-	s.admit(r.DAG)
+	s.admit(r.DAG, at)
 }
 
 // A marking applies a Mark to the tasks of its run.
@@ -100,6 +108,12 @@ type marking struct {
 	def     *schedule.DAG
 	at      int64
 	changed bool
+	why     string // the reason, if it is not that a user asked
+}
+
+// spares reports whether a task is a teardown that still runs although its whole run is marked.
+func (m *marking) spares(d *schedule.Task) bool {
+	return d.Teardown && !m.run.Phase.Over() && !m.run.Tasks[d.Name].Phase.Over()
 }
 
 func (m *marking) markNamed() {
@@ -108,6 +122,13 @@ func (m *marking) markNamed() {
 		switch t := m.run.Tasks[d.Name]; {
 		case slices.Contains(m.Tasks, d.Name):
 			m.set(&d, func(*Task) Phase { return m.Phase })
+		case m.Phase == Succeeded && behind[d.Name] && m.def.SDK != nil && len(t.Items) > 0:
+			for i, item := range t.Items {
+				if item.Phase == Failed || item.Phase == UpstreamFailed {
+					t.Items[i], t.Phase, t.Reason = item.cleared(follows(&d, cleared)), Waiting, ""
+					cleared[d.Name], m.changed = true, true
+				}
+			}
 		case m.Phase == Succeeded && behind[d.Name] && (t.Phase == Failed || t.Phase == UpstreamFailed):
 			m.run.Tasks[d.Name] = t.cleared(follows(&d, cleared))
 			cleared[d.Name], m.changed = true, true
@@ -118,6 +139,9 @@ func (m *marking) markNamed() {
 // markAll marks a whole run. If that is to fail, the tasks that have started fail and those that have not are skipped.
 func (m *marking) markAll() {
 	for _, d := range m.def.Tasks {
+		if m.spares(&d) {
+			continue
+		}
 		m.set(&d, func(t *Task) Phase {
 			switch {
 			case m.Phase == Succeeded:
@@ -135,7 +159,8 @@ func (m *marking) markAll() {
 // set ends a task and each of its items in the phase that a function chooses.
 func (m *marking) set(d *schedule.Task, phaseOf func(*Task) Phase) {
 	t, of := m.run.Tasks[d.Name], m.run.Of(d.Name)
-	if phaseOf(t) == t.Phase {
+	differs := func(x *Task) bool { return phaseOf(x) != x.Phase }
+	if !differs(t) && (m.def.SDK == nil || !slices.ContainsFunc(t.Items, differs)) {
 		return
 	}
 	if t.Phase == Succeeded { // clearing it later must still repeat its writes
@@ -174,10 +199,14 @@ func (m *marking) stop(d *schedule.Task, of Of, t *Task) {
 
 func (m *marking) end(t *Task, phase Phase) {
 	t.Phase, t.Since, t.Reason, t.Due, t.Again = phase, m.at, m.reason(), 0, 0
+	t.Next, t.Absent = nil, false
 	m.changed = true
 }
 
 func (m *marking) reason() string {
+	if m.why != "" {
+		return m.why
+	}
 	reason := "marked as " + string(m.Phase)
 	if len(m.Tasks) == 0 {
 		reason = "its run was " + reason

@@ -14,18 +14,26 @@ func (s *State) LiveOf(dag string) []*Run {
 	return live
 }
 
+// DueOf is LiveOf without the runs that wait for their time.
+func (s *State) DueOf(dag string) []*Run {
+	return slices.DeleteFunc(s.LiveOf(dag), func(r *Run) bool { return r.NotBefore != 0 })
+}
+
 // admit lets queued runs of a DAG start as far as its max_active_runs allows. Backfills have a
 // limit of their own, and do not count.
-func (s *State) admit(dag string) {
+func (s *State) admit(dag string, at int64) {
 	d := s.DAGs[dag]
 	if d == nil || !s.Upgraded() {
 		return
 	}
-	live := s.LiveOf(dag)
+	live := s.DueOf(dag)
 	free := max(1, s.Definitions[d.Definition].MaxActive)
 	var waits *Run // the newest active run that may wait for an earlier one
 	activate := func(r *Run) {
 		r.Queued = false
+		if def := s.Definitions[r.Definition]; r.Admitted == 0 && (def.SDK != nil || def.Timeout > 0) {
+			r.Admitted = at
+		}
 		if r.Kind != Backfills {
 			free--
 		}
@@ -53,5 +61,7 @@ func (s *State) admit(dag string) {
 
 // looksBack reports whether a task of a DAG waits for an earlier run of the same DAG.
 func looksBack(def *schedule.DAG) bool {
-	return slices.ContainsFunc(def.Tasks, func(t schedule.Task) bool { return t.Past || t.Wait != nil && t.Wait.DAG == def.Name })
+	return slices.ContainsFunc(def.Tasks, func(t schedule.Task) bool {
+		return t.Past || t.WaitForDownstream || t.Wait != nil && t.Wait.DAG == def.Name
+	})
 }

@@ -5,12 +5,18 @@ package book
 func (b *Book) ForgetNodes() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	lose := func(try *Task) {
+		if try.Phase == Running && try.Node != "" {
+			try.Node += " (before the recovery)"
+		}
+	}
+	for _, r := range b.s.calling {
+		lose(&r.PendingCallback().Process)
+	}
 	for _, r := range b.s.live {
 		for _, t := range r.Tasks {
 			for _, try := range append([]*Task{t}, t.Items...) {
-				if try.Phase == Running && try.Node != "" {
-					try.Node += " (before the recovery)"
-				}
+				lose(try)
 			}
 		}
 	}

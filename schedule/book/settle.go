@@ -1,6 +1,7 @@
 package book
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -12,6 +13,12 @@ import (
 // are skipped and which can never begin. Tasks stand behind those that they wait for.
 func (s *State) settle(r *Run, at int64) {
 	def := s.Definitions[r.Definition]
+	s.omitByDate(r, def, at)
+	if def.SDK != nil {
+		resolve(s.graph(r.Definition), r, at)
+		s.finish(r, def, at)
+		return
+	}
 	for _, d := range def.Tasks {
 		t := r.Tasks[d.Name]
 		if len(t.Items) > 0 && !t.Phase.Over() {
@@ -46,6 +53,8 @@ func verdict(d *schedule.Task, tasks map[string]*Task) Phase {
 	var won, failed, skipped, open int
 	for _, name := range d.After {
 		switch p := tasks[name].Phase; {
+		case tasks[name].Absent:
+			open++
 		case p == Succeeded:
 			won++
 		case p.failed():
@@ -193,16 +202,20 @@ func (t *Task) gather() {
 	for _, x := range t.Items {
 		count[x.Phase]++
 	}
-	over := count[Succeeded] + count[Skipped] + count[Failed] + count[Cancelled]
+	over := count[Succeeded] + count[Skipped] + count[Failed] + count[Cancelled] + count[UpstreamFailed]
 	switch {
 	case over < len(t.Items) && count[Running] > 0:
 		t.Phase = Running
+	case count[Waiting] > 0 && over+count[Waiting] == len(t.Items):
+		t.Phase = Waiting
 	case over < len(t.Items):
 		t.Phase = Ready
 	case count[Failed] > 0:
 		t.Phase, t.Reason = Failed, fmt.Sprintf("%d of %d failed", count[Failed], len(t.Items))
 	case count[Cancelled] > 0:
 		t.Phase = Cancelled
+	case count[UpstreamFailed] > 0:
+		t.Phase = UpstreamFailed
 	case count[Succeeded] > 0:
 		t.Phase = Succeeded
 	default:
@@ -213,6 +226,7 @@ func (t *Task) gather() {
 // finish ends a run whose tasks are all over.
 func (s *State) finish(r *Run, def *schedule.DAG, at int64) {
 	if slices.ContainsFunc(def.Tasks, func(d schedule.Task) bool { return !r.Tasks[d.Name].Phase.Over() }) {
+		s.failIfDeadlocked(r, at)
 		return
 	}
 	phase := Succeeded
@@ -224,6 +238,14 @@ func (s *State) finish(r *Run, def *schedule.DAG, at int64) {
 			phase = Failed
 		}
 	}
+	switch {
+	case r.Marked != "":
+		phase = r.Marked
+	case phase == Succeeded:
+		s.addCallback(r, phase, "success", at)
+	default:
+		s.addCallback(r, phase, "task_failure", at)
+	}
 	s.end(r, phase, at)
 }
 
@@ -234,6 +256,11 @@ func (s *State) failsRun(def *schedule.DAG, r *Run, name string) bool {
 	switch phase := r.Tasks[name].Phase; {
 	case !phase.failed():
 		return false
+	case def.FailFast && phase == Failed && !find(def, name).Teardown: // the tasks that would decide were skipped
+		return true
+	case def.SDK != nil:
+		g := s.graph(r.Definition)
+		return slices.Contains(g.leaves, g.named[name])
 	case def.Airflow:
 		return !slices.ContainsFunc(def.Tasks, func(d schedule.Task) bool { return slices.Contains(d.After, name) })
 	case phase == UpstreamFailed:
@@ -255,12 +282,13 @@ func (s *State) end(r *Run, phase Phase, at int64) {
 	delete(s.live, r.Key())
 	if d := s.DAGs[r.DAG]; d != nil {
 		d.Busy = max(d.Busy, at)
+		d.countFailure(r, s.Definitions[d.Definition].MaxFailedRuns)
 		if phase == Succeeded && s.Upgraded() {
 			d.Succeeded = max(d.Succeeded, at)
 		}
 	}
 	s.tell(r, at)
-	s.admit(r.DAG)
+	s.admit(r.DAG, at)
 	if !s.Upgraded() {
 		s.prune(s.of[r.DAG], keptRuns)
 		if len(s.Runs)-len(s.live) > keptAll {
@@ -296,7 +324,7 @@ func (s *State) tell(r *Run, at int64) {
 	switch {
 	case r.Phase == Failed && d.Incident == "":
 		d.Incident = r.ID
-		s.news(News{What: RunFailed, DAG: r.DAG, Run: r.ID, Incident: r.ID, At: at, Reason: r.reason(def)})
+		s.news(News{What: RunFailed, DAG: r.DAG, Run: r.ID, Incident: r.ID, At: at, Reason: cmp.Or(r.Reason, r.reason(def))})
 	case r.Phase == Succeeded && d.Incident != "" && !s.before(r, Key(r.DAG, d.Incident)):
 		s.news(News{What: RunRecovered, DAG: r.DAG, Run: r.ID, Incident: d.Incident, At: at})
 		d.Incident = ""

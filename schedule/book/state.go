@@ -23,8 +23,14 @@ type State struct {
 	Instance    int64                    `json:"instance,omitempty"` // the newest that a DAG or a run was given
 	Stopping    []Stopping               `json:"stopping,omitempty"`
 
-	live map[string]*Run            // of Runs; what follows is found by them
-	of   map[string]map[string]*Run // by DAG
+	Events        []schedule.AssetEvent `json:"asset_events,omitempty"` // the oldest first
+	LastEvent     int64                 `json:"last_asset_event,omitempty"`
+	TableVersions map[string]int64      `json:"table_versions,omitempty"` // that had the last event, by the asset's URI
+
+	live    map[string]*Run            // of Runs; what follows is found by them
+	of      map[string]map[string]*Run // by DAG
+	calling map[string]*Run            // with a pending callback
+	graphs  map[string]*graph          // of Definitions, built on first use
 }
 
 // A DAG is one that was submitted, as it is now.
@@ -46,6 +52,9 @@ type DAG struct {
 	Ran       Intervals `json:"ran_us,omitempty"`
 	Succeeded int64     `json:"succeeded_us,omitempty"` // when a run last succeeded
 	Archived  bool      `json:"archived,omitempty"`     // some of its runs have moved to the run history
+
+	Events   []schedule.AssetEvent `json:"asset_events,omitempty"` // that have not started a run yet
+	Failures []string              `json:"failures,omitempty"`     // the runs that failed in a row, if the DAG limits them
 }
 
 // News are what people are to hear of a DAG.
@@ -106,6 +115,15 @@ type Run struct {
 	Late       bool              `json:"late,omitempty"`     // people were told
 	Instance   int64             `json:"instance,omitempty"` // tells it from earlier runs of the same name
 	Queued     bool              `json:"queued,omitempty"`   // no task starts until max_active_runs allows it
+
+	Identity  *Identity             `json:"identity,omitempty"` // see State.Identity
+	Conf      json.RawMessage       `json:"conf,omitempty"`
+	Events    []schedule.AssetEvent `json:"asset_events,omitempty"`  // that started it
+	NotBefore int64                 `json:"not_before_us,omitempty"` // it stays queued until a Release
+	Admitted  int64                 `json:"admitted_us,omitempty"`   // when it left the queue, if it has an SDK or a time-out
+	Marked    Phase                 `json:"marked,omitempty"`        // how it ends once its teardowns have run
+	Reason    string                `json:"reason,omitempty"`        // why it failed, if no task did
+	Callbacks []*Callback           `json:"callbacks,omitempty"`     // the pending ones and the last
 }
 
 // Phase is where a run or a task stands. The words are Airflow's, where it has them.
@@ -155,6 +173,18 @@ type Task struct {
 	// Items are those of a task that is mapped, one for each element.
 	Items []*Task         `json:"items,omitempty"`
 	Item  json.RawMessage `json:"item,omitempty"` // the element
+
+	Report
+	Reschedules int  `json:"reschedules,omitempty"` // of Again, those without Next, in a DAG with an SDK
+	Absent      bool `json:"absent,omitempty"`      // its dates exclude it from the run; for trigger rules it never ends
+}
+
+// A Report is what the state keeps of a schedule.Answer in a DAG with an SDK, besides the result.
+type Report struct {
+	Returned bool           `json:"returned,omitempty"`
+	Length   *int           `json:"length,omitempty"`
+	Skips    []string       `json:"skips,omitempty"` // sorted
+	Next     *schedule.Next `json:"next,omitempty"`
 }
 
 // A Try is one that ended.
@@ -215,6 +245,7 @@ func beganFirst(a, b *Run) int {
 // index finds the runs again.
 func (s *State) index() {
 	s.live, s.of = map[string]*Run{}, map[string]map[string]*Run{}
+	s.calling, s.graphs = map[string]*Run{}, map[string]*graph{}
 	for _, r := range s.Runs {
 		s.add(r)
 	}
@@ -228,11 +259,13 @@ func (s *State) add(r *Run) {
 	if !r.Phase.Over() {
 		s.live[r.Key()] = r
 	}
+	s.indexCallbacks(r)
 }
 
 func (s *State) forget(r *Run) {
 	delete(s.Runs, r.Key())
 	delete(s.live, r.Key())
+	delete(s.calling, r.Key())
 	if delete(s.of[r.DAG], r.ID); len(s.of[r.DAG]) == 0 {
 		delete(s.of, r.DAG)
 	}

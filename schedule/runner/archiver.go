@@ -81,7 +81,7 @@ func toArchive(b *book.State, dag string, now time.Time, keep time.Duration) (ol
 		rank++
 		age := now.Sub(time.UnixMicro(run.Ended))
 		surplus := rank > recent && (age > justEnded || rank > justEndedMax)
-		if (surplus || rank > 1 && age > keep) && run.ID != b.DAGs[dag].Incident {
+		if (surplus || rank > 1 && age > keep) && run.ID != b.DAGs[dag].Incident && run.PendingCallback() == nil {
 			old = append(old, run)
 		}
 	}

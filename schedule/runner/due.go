@@ -57,7 +57,7 @@ func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time
 
 // room tells whether another run of a DAG may begin.
 func room(b *book.State, name string, def *schedule.DAG) bool {
-	return len(b.LiveOf(name)) < max(1, def.MaxActive)
+	return len(b.DueOf(name)) < max(1, def.MaxActive)
 }
 
 // maxPassed bounds how many intervals one step passes over, so that it does not hold the state for long.
@@ -115,6 +115,9 @@ func (s *step) backfill(b *book.State, name string, d *book.DAG) {
 		if fill.Rerun && run.ID == book.RunOf(fill.Next) {
 			return // it is replaced when it has ended
 		}
+	}
+	if old := b.Runs[book.Key(name, book.RunOf(fill.Next))]; fill.Rerun && old != nil && old.PendingCallback() != nil {
+		return
 	}
 	if live >= max(1, fill.AtOnce) {
 		return

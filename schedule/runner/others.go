@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 	"time"
 
@@ -66,13 +67,19 @@ func (r *Runner) Waits(b *book.State, run *book.Run, def *schedule.Task) string 
 }
 
 func (s *step) waits(b *book.State, run *book.Run, def *schedule.Task) string {
+	if run.NotBefore != 0 {
+		return "the run is queued until " + time.UnixMicro(run.NotBefore).UTC().Format(time.RFC3339)
+	}
 	if run.Queued {
 		return "the run is queued, because the DAG has reached its max_active_runs"
 	}
 	if b.IsStopping(run, def.Name) {
 		return "it waits until its previous try has been stopped"
 	}
-	if !def.Past {
+	if size, pooled := b.Pools[def.Pool]; pooled && def.PoolSlots > size {
+		return fmt.Sprintf("it needs %d slots of the pool %s, which has %d: enlarge it with weir dag pool", def.PoolSlots, def.Pool, size)
+	}
+	if !def.Past && !def.WaitForDownstream || b.Identity(run).LogicalDate.IsZero() {
 		return ""
 	}
 	before, known := s.previous(b, run)
@@ -82,11 +89,20 @@ func (s *step) waits(b *book.State, run *book.Run, def *schedule.Task) string {
 	if before == nil {
 		return ""
 	}
-	t := before.Tasks[def.Name]
-	if t == nil || t.Phase == book.Succeeded || t.Phase == book.Skipped {
-		return ""
+	names := []string{def.Name}
+	if def.WaitForDownstream {
+		for _, d := range b.Definitions[run.Definition].Tasks {
+			if slices.Contains(d.After, def.Name) {
+				names = append(names, d.Name)
+			}
+		}
 	}
-	return fmt.Sprintf("it waits until %s has succeeded in run %s, where it is %s", def.Name, before.ID, t.Phase)
+	for _, name := range names {
+		if t := before.Tasks[name]; t != nil && t.Phase != book.Succeeded && t.Phase != book.Skipped {
+			return fmt.Sprintf("it waits until %s has succeeded in run %s, where it is %s", name, before.ID, t.Phase)
+		}
+	}
+	return ""
 }
 
 // previous returns the run before another, nil if there is none.

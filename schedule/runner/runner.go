@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -46,6 +46,8 @@ type Options struct {
 type Node struct {
 	Name   string
 	Places int // for processes at a time; 0: what runs there ends, and no more begins
+	// NoBundles says that it runs an older weir, which knows neither bundles nor the Airflow package.
+	NoBundles bool
 }
 
 // A Process is one try of a task.
@@ -222,7 +224,7 @@ func (r *Runner) append(do []book.Command) (book.Answer, error) {
 	}
 	if r.opts.Changed != nil {
 		r.opts.Changed(slices.ContainsFunc(do, func(c book.Command) bool {
-			return c.Start == nil && c.End == nil && c.Pass == nil && c.Late == nil && c.Told == nil && c.Archived == nil && c.Stopped == nil
+			return c.Start == nil && c.End == nil && c.Release == nil && c.Pass == nil && c.Late == nil && c.Told == nil && c.Archived == nil && c.Stopped == nil
 		}))
 	}
 	if a, ok := answer.(book.Answer); ok {
@@ -252,7 +254,7 @@ func (r *Runner) DoAll(all []book.Command) (book.Answer, error) {
 	r.Wake()
 	for _, x := range a {
 		if no, ok := x.(book.Refusal); ok {
-			return a, errors.New(string(no))
+			return a, no
 		}
 	}
 	return a, nil
@@ -267,10 +269,10 @@ func (r *Runner) may(d *book.DAG) error {
 }
 
 // nodes returns where processes can run, and remembers who is missed.
-func (r *Runner) nodes() map[string]int {
-	out := map[string]int{}
+func (r *Runner) nodes() map[string]Node {
+	out := map[string]Node{}
 	for _, n := range r.opts.Nodes() {
-		out[n.Name] = n.Places
+		out[n.Name] = n
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -317,7 +319,7 @@ func (r *Runner) Said(key string, e Ended) {
 	if t == nil {
 		return // it is asked again when the book is read
 	}
-	r.end(r.outcome(t.of, e))
+	r.end(r.outcome(t, e))
 }
 
 func (r *Runner) end(e book.End) {
@@ -360,9 +362,12 @@ func (r *Runner) retryAt(of book.Of) (at int64) {
 			t = t.Items[of.Item-1]
 		}
 		delay := cmp.Or(def.Delay, 10*time.Second)
-		for range def.Retries - t.Spare {
-			if def.MaxDelay > 0 {
-				delay = min(2*delay, max(def.MaxDelay, def.Delay))
+		if failures := def.Retries - t.Spare; failures > 0 && (def.MaxDelay > 0 || def.Backoff > 0) {
+			limit := max(cmp.Or(def.MaxDelay, 24*time.Hour), def.Delay)
+			if grown := float64(delay) * math.Pow(cmp.Or(def.Backoff, 2), float64(failures)); grown < float64(limit) {
+				delay = time.Duration(grown)
+			} else {
+				delay = limit
 			}
 		}
 		at = r.opts.Clock.Now().Add(delay).UnixMicro()

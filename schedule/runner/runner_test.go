@@ -66,10 +66,10 @@ func (h *house) Run(node string, p Process) {
 	}
 }
 
-var instance = regexp.MustCompile(`~\w+`)
+var runInstance = regexp.MustCompile(`~\w+`)
 
 // plain returns a key without the instance of its run.
-func plain(key string) string { return instance.ReplaceAllString(key, "") }
+func plain(key string) string { return runInstance.ReplaceAllString(key, "") }
 
 // said ends the process with a plain key.
 func (h *house) said(key string, e Ended) {
@@ -160,7 +160,7 @@ func (h *house) start() {
 // inHouse runs f in a bubble, whose clock begins at 2000-01-01 00:00 UTC.
 func inHouse(t *testing.T, f func(h *house)) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &house{t: t, book: book.New(), nodes: []Node{{"n1", 2}}, jobs: map[string]error{}, had: map[string]bool{}, full: map[string]string{}, store: objstore.NewMem(time.Now)}
+		h := &house{t: t, book: book.New(), nodes: []Node{{Name: "n1", Places: 2}}, jobs: map[string]error{}, had: map[string]bool{}, full: map[string]string{}, store: objstore.NewMem(time.Now)}
 		h.start()
 		defer func() { h.r.Close() }()
 		f(h)
@@ -388,7 +388,7 @@ func TestPast(t *testing.T) {
 func TestLeftNode(t *testing.T) {
 	inHouse(t, func(h *house) {
 		h.answer(func(p Process) *Ended {
-			h.nodes = []Node{{"n1", 0}, {"n2", 1}}
+			h.nodes = []Node{{Name: "n1", Places: 0}, {Name: "n2", Places: 1}}
 			time.AfterFunc(time.Minute, func() { h.r.Said(p.Key, Ended{}) })
 			return nil
 		})
@@ -413,7 +413,7 @@ func TestLostNode(t *testing.T) {
 		h.do(book.Command{Begin: &book.Begin{DAG: "d", Kind: book.Manual}})
 		h.pass(time.Minute)
 		h.mu.Lock()
-		h.nodes = []Node{{"n2", 1}}
+		h.nodes = []Node{{Name: "n2", Places: 1}}
 		h.mu.Unlock()
 		h.pass(8 * time.Second)
 		if got := h.keys(); got != "d/manual-1/a/1" {

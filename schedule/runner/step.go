@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -19,7 +18,7 @@ type step struct {
 	r     *Runner
 	now   time.Time
 	next  time.Duration // until something may be due
-	nodes map[string]int
+	nodes map[string]Node
 	do    []book.Command
 	after []func() // that need nothing written down
 
@@ -49,7 +48,14 @@ func (s *step) plan(b *book.State) {
 				s.until(time.UnixMicro(d.Next))
 			}
 		}
-		if def := b.Definitions[d.Definition]; def.Schedule.After != nil && !d.Paused {
+		def := b.Definitions[d.Definition]
+		if def.Schedule.Assets != nil {
+			s.assets(b, name, d, def)
+		}
+		if def.Schedule.Continuous && !d.Paused {
+			s.continuous(b, name, d, def)
+		}
+		if def.Schedule.After != nil && !d.Paused {
 			s.news(b, name, d, def)
 		}
 		if d.Backfill != nil && !d.Backfill.Paused {
@@ -57,27 +63,16 @@ func (s *step) plan(b *book.State) {
 		}
 	}
 	live := b.Live()
-	used, pools, held := processes(b, live), map[string]int{}, map[string]int{}
-	for _, run := range live {
-		each(b, run, func(def *schedule.Task, of book.Of, t *book.Task) {
-			if t.Phase == book.Running {
-				pools[def.Pool]++
-				if holds(def) {
-					held[run.DAG]++
-				}
-			}
-		})
-	}
-	var ready []start
-	for _, run := range live {
-		def := b.Definitions[run.Definition]
-		if a := def.Alerts; a.LateBy > 0 && !run.Late && run.Kind == book.Scheduled { // who begins others knows of them
-			if late := time.UnixMicro(run.End).Add(a.LateBy); s.now.Before(late) {
-				s.until(late)
-			} else {
-				s.do = append(s.do, book.Command{Late: &book.Late{Run: run.Key()}})
-			}
+	var ready []instance
+	for _, run := range b.Calling() {
+		if def, of, t := callbackOf(b, run); t.Phase == book.Running {
+			s.process(b, run, def, of, t)
+		} else {
+			ready = append(ready, instance{run: run, def: def, of: of, task: t})
 		}
+	}
+	for _, run := range live {
+		s.deadlines(run, b.Definitions[run.Definition])
 		each(b, run, func(def *schedule.Task, of book.Of, t *book.Task) {
 			switch {
 			case t.Phase == book.Running:
@@ -86,13 +81,15 @@ func (s *step) plan(b *book.State) {
 				if of.Try = t.Try + 1; s.waits(b, run, def) != "" {
 					return
 				}
-				ready = append(ready, start{def: def, of: of, dag: run.DAG})
+				ready = append(ready, instance{run: run, def: def, of: of, task: t})
 			case t.Phase == book.Retrying:
 				s.until(time.UnixMicro(t.Due))
 			}
 		})
 	}
-	s.begin(b, ready, used, pools, held)
+	if len(ready) > 0 {
+		s.begin(b, ready, usageOf(b, live))
+	}
 	for _, n := range b.News {
 		s.tell(b, n)
 	}
@@ -100,21 +97,6 @@ func (s *step) plan(b *book.State) {
 		s.stop(x)
 	}
 	s.strays(b)
-}
-
-// Processes returns how many run on each node.
-func Processes(b *book.State) map[string]int { return processes(b, b.Live()) }
-
-func processes(b *book.State, live []*book.Run) map[string]int {
-	out := map[string]int{}
-	for _, run := range live {
-		each(b, run, func(def *schedule.Task, _ book.Of, t *book.Task) {
-			if t.Phase == book.Running && def.Process != nil {
-				out[t.Node]++
-			}
-		})
-	}
-	return out
 }
 
 // each calls f for each task of a run that is under way, and for each item of those that are mapped.
@@ -138,67 +120,6 @@ func each(b *book.State, run *book.Run, f func(*schedule.Task, book.Of, *book.Ta
 	}
 }
 
-// A start is a task that may begin.
-type start struct {
-	def  *schedule.Task
-	of   book.Of
-	dag  string
-	turn int // places that its DAG has before it gets one
-}
-
-// holds tells whether a task takes a place that others may want.
-func holds(def *schedule.Task) bool { return def.Process != nil || def.Pool != "" }
-
-// begin starts what there is room for, the most urgent first. Of those that are as urgent as each
-// other, the DAG that holds the fewest places goes first: the years that one makes up for let no
-// other wait.
-func (s *step) begin(b *book.State, ready []start, used, pools, held map[string]int) {
-	urgent := func(x, y start) int { return cmp.Compare(y.def.Priority, x.def.Priority) }
-	slices.SortStableFunc(ready, urgent)
-	for i := range ready {
-		if x := &ready[i]; holds(x.def) {
-			x.turn = held[x.dag]
-			held[x.dag]++
-		}
-	}
-	slices.SortStableFunc(ready, func(x, y start) int { return cmp.Or(urgent(x, y), cmp.Compare(x.turn, y.turn)) })
-	for _, x := range ready {
-		if why := s.r.may(b.DAGs[x.dag]); why != nil {
-			reason := fmt.Sprintf("%s submitted %s, whose tasks run with those rights: %v. Submit it again with a token that may run jobs (weir dag submit)", b.DAGs[x.dag].By, x.dag, why)
-			s.do = append(s.do, book.Command{Start: &book.Start{Of: x.of}}, book.Command{End: &book.End{Of: x.of, Phase: book.Failed, Reason: reason}})
-			continue
-		}
-		if why := b.Definitions[b.Runs[x.of.Run].Definition].CheckSigner(s.r.opts.Signers); why != nil && x.def.Process != nil {
-			s.do = append(s.do, book.Command{Start: &book.Start{Of: x.of}}, book.Command{End: &book.End{Of: x.of, Phase: book.Failed, Reason: why.Error()}})
-			continue
-		}
-		if places, is := b.Pools[x.def.Pool]; is && pools[x.def.Pool] >= places {
-			continue
-		}
-		node := ""
-		if x.def.Process != nil {
-			var ok bool
-			if node, ok = s.emptiest(used); !ok {
-				continue
-			}
-			used[node]++
-		}
-		pools[x.def.Pool]++
-		s.do = append(s.do, book.Command{Start: &book.Start{Of: x.of, Node: node}})
-	}
-}
-
-// emptiest returns the node with the most room.
-func (s *step) emptiest(used map[string]int) (node string, ok bool) {
-	most := 0
-	for _, n := range slices.Sorted(maps.Keys(s.nodes)) {
-		if room := s.nodes[n] - used[n]; room > most {
-			node, ok, most = n, true, room
-		}
-	}
-	return node, ok
-}
-
 // running looks after a try that the book has as running.
 func (s *step) running(b *book.State, run *book.Run, def *schedule.Task, of book.Of, t *book.Task) {
 	r := s.r
@@ -220,7 +141,9 @@ const sendEvery = 5 * time.Second
 func (s *step) process(b *book.State, run *book.Run, def *schedule.Task, of book.Of, t *book.Task) {
 	r := s.r
 	if _, there := s.nodes[t.Node]; !there {
-		if r.lost(t.Node) {
+		if lost := r.lost(t.Node); lost && t.Deferred() {
+			s.do = append(s.do, book.Command{End: deferAgain(of, t)})
+		} else if lost {
 			s.after = append(s.after, func() {
 				r.end(book.End{Of: of, Phase: book.Failed, Due: r.retryAt(of), Reason: "its task manager is gone: nobody knows how far it came"})
 			})
@@ -292,8 +215,13 @@ func (s *step) processOf(b *book.State, run *book.Run, def *schedule.Task, of bo
 	for k, text := range def.Process.Env {
 		env[k] = v.ExpandForNode(text)
 	}
-	p := Process{Key: Key(of, t.Again), Command: def.Process.Command, Env: env, Files: b.Definitions[run.Definition].Files, Results: b.Results(run, def.Name), Log: LogFolder(of)}
+	p := Process{Key: Key(of, t.Again), Command: def.Process.Command, Env: env, Files: b.Definitions[run.Definition].Files, Log: LogFolder(of)}
 	p.Bundle = b.Definitions[run.Definition].Bundle
+	if def.UsesSDK() && b.Definitions[run.Definition].SDK != nil {
+		p.Try = tryOf(b, run, of, t)
+	} else {
+		p.Results = b.Results(run, def.Name)
+	}
 	if t.Again > 0 { // its pieces sort behind those of the try's earlier processes, and do not replace them
 		p.Log += fmt.Sprintf("/again%07d", t.Again)
 	}

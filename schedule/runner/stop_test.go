@@ -19,13 +19,13 @@ func TestMarkedTasksAreStopped(t *testing.T) {
 		h.r.Close()
 		h.do(book.Command{Mark: &book.Mark{Run: "d/r", Phase: book.Failed}})
 		h.do(book.Command{Clear: &book.Clear{Run: "d/r", Tasks: []string{"a"}}})
-		h.nodes = []Node{{"n2", 2}} // n1 has not found the new leader yet
+		h.nodes = []Node{{Name: "n2", Places: 2}} // n1 has not found the new leader yet
 		h.start()
 		h.pass(3 * time.Second)
 		h.want("beside its previous try", "")
 
 		h.mu.Lock()
-		h.nodes = append(h.nodes, Node{"n1", 2})
+		h.nodes = append(h.nodes, Node{Name: "n1", Places: 2})
 		h.mu.Unlock()
 		h.pass(time.Minute)
 		h.want("after its previous try", "d/r/a/2")

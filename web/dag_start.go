@@ -1,0 +1,158 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+var (
+	// confKey matches the keys that a run may add to an Airflow DAG's parameters. None can refer to a secret.
+	confKey = regexp.MustCompile(`^[\pL\pN_.-]+$`)
+
+	validRunID = regexp.MustCompile(`^[\pL\pN_.~:+-]{1,250}$`)
+	// reservedRunID matches the ids that the scheduler may give to later runs.
+	reservedRunID = regexp.MustCompile(`^(scheduled|backfill|asset_triggered)__|^(manual|asset)-\d+$`)
+)
+
+func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) {
+	ctx, dag := r.Context(), r.PathValue("dag")
+	if err := checkRunRequest(&q); err != nil {
+		return api.RunRef{}, api.Wrap(api.InvalidRequest, err)
+	}
+	var begin *book.Begin
+	err := a.look(dag, func(s *book.State, d *book.DAG) (err error) {
+		begin, err = manualRun(s.Definitions[d.Definition], q)
+		return err
+	})
+	if err != nil {
+		return api.RunRef{}, err
+	}
+	if ref, err := a.reuseRun(ctx, dag, q); ref.Run != "" || err != nil {
+		return ref, err
+	}
+	if reservedRunID.MatchString(q.RunID) {
+		return api.RunRef{}, api.Errorf(api.InvalidRequest, "the run id %s is reserved for the scheduler: choose another", q.RunID)
+	}
+	id, err := a.c.StartRun(ctx, begin)
+	if errors.As(err, new(book.Refusal)) { // another request may have been faster
+		if ref, err := a.reuseRun(ctx, dag, q); ref.Run != "" || err != nil {
+			return ref, err
+		}
+	}
+	return api.RunRef{Run: id}, err
+}
+
+// checkRunRequest refuses a request that no DAG could take, and normalizes its times and its conf.
+func checkRunRequest(q *api.RunRequest) (err error) {
+	for _, t := range []*time.Time{&q.LogicalDate, &q.RunAfter} {
+		*t = t.UTC().Truncate(time.Microsecond)
+		if !t.IsZero() && (t.Year() < 1000 || t.Year() > 9000) {
+			return fmt.Errorf("the time %s is out of range: want a year from 1000 to 9000", t)
+		}
+	}
+	switch dated := !q.LogicalDate.IsZero(); {
+	case dated && q.NoLogicalDate, q.Day != "" && (dated || q.NoLogicalDate):
+		return errors.New("give only one of a day, a logical date and no logical date")
+	case q.RunID != "" && !validRunID.MatchString(q.RunID):
+		return fmt.Errorf("run id %.300q: use up to 250 letters, digits and characters of _.~:+-", q.RunID)
+	case q.Reset && q.RunID == "" && !dated:
+		return errors.New("reset needs the run id or the logical date of the run")
+	}
+	if q.Conf, err = schedule.PlainObject(q.Conf, schedule.MaxConf); err != nil {
+		return fmt.Errorf("conf: %w", err)
+	}
+	return nil
+}
+
+// manualRun returns the command that starts the run of a request.
+func manualRun(def *schedule.DAG, q api.RunRequest) (*book.Begin, error) {
+	if def.SDK == nil && q.Conf != nil {
+		var texts map[string]string
+		if json.Unmarshal(q.Conf, &texts) != nil {
+			return nil, api.Errorf(api.InvalidRequest, "the Airflow package does not run %s, so the values of conf must be strings", def.Name)
+		}
+		maps.Copy(texts, q.Parameters)
+		q.Parameters, q.Conf = texts, nil
+	}
+	if err := checkRunParameters(def, q.Parameters); err != nil {
+		return nil, err
+	}
+	times, err := def.Schedule.Times()
+	if err != nil {
+		return nil, err
+	}
+	start := q.LogicalDate
+	if start.IsZero() {
+		start = clock.Wall().Now()
+	}
+	end := start
+	if q.Day != "" {
+		if start, end, err = times.OfDay(q.Day); err != nil {
+			return nil, api.Wrap(api.InvalidRequest, err)
+		}
+		if (def.SDK != nil || q.RunID != "" || !q.RunAfter.IsZero()) && (start.Year() < 1000 || end.Year() > 9000) {
+			return nil, api.Errorf(api.InvalidRequest, "the day %s is out of range: want a year from 1000 to 9000", q.Day)
+		}
+	}
+	b := &book.Begin{DAG: def.Name, Kind: book.Manual, Parameters: q.Parameters, Start: start.UnixMicro(), End: end.UnixMicro()}
+	if q.Conf != nil || q.RunID != "" || q.NoLogicalDate || !q.LogicalDate.IsZero() || !q.RunAfter.IsZero() {
+		b.Trigger = &book.Trigger{RunID: q.RunID, LogicalDate: q.LogicalDate, NoLogicalDate: q.NoLogicalDate, RunAfter: q.RunAfter, Conf: q.Conf}
+	}
+	return b, nil
+}
+
+func checkRunParameters(def *schedule.DAG, parameters map[string]string) error {
+	for name, text := range parameters {
+		if strings.HasPrefix(text, "secret:") || strings.HasPrefix(text, "env:") {
+			return fmt.Errorf("parameter %s: a run names no secrets: the DAG does", name)
+		}
+		switch _, declared := def.Parameters[name]; {
+		case declared:
+		case !def.Airflow && def.SDK == nil:
+			return fmt.Errorf("%s has no parameter %q: give it a default, parameters: {%s: ...}", def.Name, name, name)
+		case !confKey.MatchString(name):
+			return api.Errorf(api.InvalidRequest, "parameter %.200q: use only letters, digits, _, - and dots in a key of dag_run.conf", name)
+		}
+	}
+	return nil
+}
+
+// reuseRun looks for a run with the run id or the logical date of a request. It resets that run or reports a conflict,
+// and returns nothing if there is none.
+func (a dagAPI) reuseRun(ctx context.Context, dag string, q api.RunRequest) (_ api.RunRef, err error) {
+	var same api.Instances
+	if q.RunID != "" {
+		same, err = runHistory(a).search(ctx, dag, api.InstanceQuery{RunIDs: []string{q.RunID}, Limit: 1})
+	}
+	if err == nil && len(same.Runs) == 0 && !q.LogicalDate.IsZero() {
+		same, err = runHistory(a).search(ctx, dag, api.InstanceQuery{LogicalDates: []time.Time{q.LogicalDate}, Limit: 1})
+	}
+	if err != nil || len(same.Runs) == 0 {
+		return api.RunRef{}, err
+	}
+	id := same.Runs[0].Run.ID
+	if !q.Reset {
+		return api.RunRef{}, api.Errorf(api.Conflict, "run %s of %s has this run id or logical date already: choose another, or reset that run", id, dag)
+	}
+	c := book.Clear{Reset: true}
+	err = runHistory(a).findRun(ctx, dag, id, func(_ *book.State, run *book.Run, restore *book.Restore) error {
+		c.Run, c.Restore = run.Key(), restore
+		return nil
+	})
+	if err == nil {
+		_, err = a.c.ClearRun(ctx, dag, c, false)
+	}
+	return api.RunRef{Run: id}, err
+}
