@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/schedule/runner"
 )
 
 // DAGFolders stores the bundles of DAGs, and retires the DAGs whose files are gone.
@@ -41,6 +43,10 @@ func (f DAGFolders) key(ctx context.Context, hash string) (string, error) {
 
 // HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
 func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err error) {
+	nodes := slices.DeleteFunc(f.c.taskNodes(), func(n runner.Node) bool { return n.Places == 0 })
+	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
+		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
+	}
 	return f.keptFor(ctx, hash, sharedFor/2)
 }
 

@@ -46,7 +46,7 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	a := &application{Plan: p, record: p.record(), finished: finished, stepOf: map[*Job]*Step{}, starting: map[*Step]string{}}
 	a.record.Commit, a.record.Dirty, a.record.User = v.Commit, v.Dirty, v.User
 	for _, s := range p.Steps {
-		if a.stepOf[s.job] = s; s.Action == Remove || s.Action == Release {
+		if a.stepOf[s.job] = s; s.disowns() {
 			a.record.Resources = append(a.record.Resources, p.owned[key{s.Kind, s.Name}])
 		}
 	}
@@ -116,8 +116,10 @@ func (a *application) remove(ctx context.Context) error {
 	for _, s := range a.Steps {
 		var err error
 		switch {
-		case s.Action != Remove && s.Action != Release:
+		case !s.disowns():
 			continue
+		case s.Action == Retire:
+			err = a.cluster.RetireDAG(ctx, s.Name)
 		case s.Kind == api.DAGResource:
 			err = a.cluster.RemoveDAG(ctx, s.Name)
 		case s.live:
@@ -328,8 +330,9 @@ func (a *application) finish(ctx context.Context) error {
 	for _, r := range a.record.Resources {
 		switch s := steps[keyOf(r)]; {
 		case s != nil && s.Failed != "":
-		case s != nil && (s.Action == Remove || s.Action == Release):
+		case s != nil && s.disowns():
 			continue
+		case r.Kind == api.DAGResource && digests[keyOf(r)] == "": // its file is broken
 		case r.Kind == api.DAGResource:
 			r.Digest, r.Submitted = digests[keyOf(r)], submitted[r.Name].Submitted
 		default:

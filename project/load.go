@@ -25,6 +25,13 @@ type Options struct {
 	Environment string            // empty for config.Dev
 	Params      map[string]string // replace those of the environment
 
+	// Secrets is the folder with the variables and connections that Airflow files ask for while they are read.
+	Secrets string
+	// SecretFile has the secret of the cluster. Like Secrets, it is never shipped with a DAG.
+	SecretFile string
+	// SkipBroken accepts a project whose only mistakes are Airflow files that cannot be read. See Project.Broken.
+	SkipBroken bool
+
 	// Lake has the tables whose columns the project does not know.
 	Lake streaming.Lake
 	// BuildGo builds the Go job in a folder with some parameters, and returns the file of its pack.
@@ -80,6 +87,9 @@ func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
 	l.readDeclarations()
 	l.readDAGs()
 	l.readJobs()
+	if !o.SkipBroken {
+		l.faults = append(l.faults, l.Broken...)
+	}
 	if len(l.faults) == 0 { // or the checks would report what follows from those mistakes
 		l.finishDAGs()
 		l.checkFiles()
@@ -94,7 +104,7 @@ func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
 		return nil, err
 	}
 	if len(l.faults) > 0 {
-		return l.Project, sorted(l.faults)
+		return l.Project, sorted(append(l.faults, l.Broken...))
 	}
 	return l.Project, nil
 }
@@ -218,7 +228,7 @@ func (l *loader) checkParameters() {
 		}
 	}
 	for name := range l.Params {
-		if taken[name] {
+		if taken[name] || l.Broken != nil { // a broken file may have it
 			continue
 		}
 		near := didYouMean(name, slices.Sorted(maps.Keys(taken)))

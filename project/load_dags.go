@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -30,16 +29,7 @@ func (l *loader) readDAGs() {
 			l.addDAG(&DAG{source: s, Definition: *d, scripts: scripts})
 		}
 	}
-	for _, s := range l.files[airflowFile] {
-		all, err := airflow.Describe(l.ctx, "", s.Path, l.Config.Airflow == "2")
-		l.failed(s, err)
-		for _, d := range all {
-			for name := range d.Files {
-				l.used[filepath.Join(filepath.Dir(s.Path), name)] = true
-			}
-			l.addDAG(&DAG{source: s, Definition: d})
-		}
-	}
+	l.readAirflow()
 }
 
 func (l *loader) addDAG(d *DAG) {

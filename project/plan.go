@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/dagfolder"
 )
 
 // An Action is what a step does.
@@ -24,6 +25,7 @@ const (
 	Remove  Action = "remove"
 	Adopt   Action = "adopt"   // it exists as it should, and the project owns it from now on
 	Release Action = "release" // a topic or a table stays with its data, and the project no longer owns it
+	Retire  Action = "retire"  // a DAG loses its schedule and keeps its history, and the project no longer owns it
 	Stop    Action = "stop"    // a job cannot read on, and fails
 )
 
@@ -82,6 +84,9 @@ type Plan struct {
 	jobs     map[string]*api.Job // the live job of each pipeline, or else its last
 	rebuilds []api.Rebuild
 	replaced map[api.Dataset]bool // the tables whose rows this plan replaces
+
+	sources map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
+	held    []api.Resource           // the DAGs of broken files
 }
 
 // A key identifies a resource.
@@ -99,7 +104,7 @@ func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Ope
 		project: project, cluster: cluster, ops: ops,
 		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
 	}
-	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
+	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
 		if err := part(ctx); err != nil {
 			return nil, err
 		}
@@ -203,7 +208,7 @@ func (p *Plan) planDatasets(ctx context.Context) error {
 // planRemovals handles what the project owns and no longer has. Readers go before their writers.
 func (p *Plan) planRemovals(context.Context) error {
 	kept := map[key]bool{}
-	for _, r := range p.project.Resources() {
+	for _, r := range p.resources() {
 		kept[keyOf(r)] = true
 	}
 	for _, r := range slices.Backward(p.before.Resources) {
@@ -215,7 +220,7 @@ func (p *Plan) planRemovals(context.Context) error {
 		case api.TopicResource, api.TableResource:
 			s.Action, s.Details = Release, []string{"it stays with its data"}
 		case api.DAGResource:
-			s.Loses = []string{"its runs and their logs are deleted"}
+			p.planMissingDAG(s)
 		case api.JobResource:
 			if s.live = j != nil && !j.Phase.Terminal(); s.live {
 				s.Loses = []string{"it stops, and its outputs are no longer updated; they stay, and so does its last checkpoint"}
@@ -239,6 +244,10 @@ func (p *Plan) planDAGs(ctx context.Context) error {
 		switch {
 		case !exists:
 			s.Action = Create
+		case p.sources[s.Name].Retired:
+			s.Details = []string{"it was retired, and is scheduled again"}
+		case !owned && p.sources[s.Name].Source != "":
+			s.Refused = dagfolder.Duplicate(d.File, p.sources[s.Name]).Error() + ", or delete it there and sync that source"
 		case !owned:
 			s.Loses = []string{"it replaces a DAG of that name which was submitted outside the project, and keeps its runs"}
 		case was.Digest != d.digest():
@@ -267,7 +276,7 @@ func (p *Plan) unfinishedRebuilds() (early, late []api.Rebuild) {
 func (p *Plan) planLateRebuilds(context.Context) error {
 	_, late := p.unfinishedRebuilds()
 	for _, r := range late {
-		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.Action == Remove && s.Kind == r.Kind && s.Name == r.Name }) {
+		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.disowns() && s.Kind == r.Kind && s.Name == r.Name }) {
 			p.rebuilds = append(p.rebuilds, r)
 			p.add(&Step{Action: Rebuild, Kind: r.Kind, Name: r.Name, File: p.owned[key{r.Kind, r.Name}].File, Details: []string{unfinished(r)}, rebuild: &r})
 		}
@@ -322,7 +331,7 @@ func (p *Plan) planRecord() {
 // record returns the record of the project, in which each resource has the digest that it had before.
 func (p *Plan) record() api.Project {
 	r := api.Project{
-		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.project.Resources(),
+		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
 		Writers: map[string]string{},
 	}

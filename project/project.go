@@ -15,7 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/bundle"
 )
 
 // A Project is a folder that was read for one environment.
@@ -33,6 +35,8 @@ type Project struct {
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
+	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
+	Broken yamlfile.Faults
 
 	byPath map[string]*Job // all files of jobs, also those with mistakes
 	loader *loader         // that read it
@@ -68,6 +72,7 @@ type Job struct {
 type DAG struct {
 	source
 	Definition schedule.DAG
+	Bundle     *bundle.Bundle  // nil if the definition names none
 	Jobs       map[string]*Job // of its job tasks, by task
 	Outputs    []api.Output
 	Checks     []api.Check
@@ -96,6 +101,17 @@ func (p *Project) pathOf(path string) string {
 
 // JobAt returns the job in a file or a folder, or nil.
 func (p *Project) JobAt(path string) *Job { return p.byPath[p.pathOf(path)] }
+
+// DAGsAt returns the definitions of the DAGs in a file.
+func (p *Project) DAGsAt(path string) (all []schedule.DAG) {
+	path = p.pathOf(path)
+	for _, d := range p.DAGs {
+		if d.Path == path {
+			all = append(all, d.Definition)
+		}
+	}
+	return all
+}
 
 // Has reports whether a file or a folder defines a job or a DAG of the project.
 func (p *Project) Has(path string) bool {
@@ -174,7 +190,7 @@ func (d *DAG) digest() string {
 	for task, j := range d.Jobs {
 		sums[task] = j.codeSum()
 	}
-	return digestOf(d.Definition, sums)
+	return digestOf(dagfolder.Comparable(d.Definition), sums)
 }
 
 func digestOf(values ...any) string {

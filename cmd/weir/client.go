@@ -32,6 +32,7 @@ type client struct {
 	keys    cluster.KeyFiles
 	token   string         // of the user
 	env     string         // of --env or WEIR_ENV; "" if neither is given
+	secrets string         // their folder
 	project *config.Config // nil outside a project
 	lost    error          // why locate found no cluster
 	api     *api.Client    // nil before reach
@@ -79,7 +80,7 @@ func clientCommands() []*cobra.Command {
 			return err
 		}
 	}
-	dag.AddCommand(dagExplainCommand(), dagTestCommand()) // which need no cluster
+	dag.AddCommand(dagCheckCommand(), dagExplainCommand(), dagTestCommand()) // which need no cluster
 	return cmds
 }
 
@@ -87,7 +88,7 @@ func clientCommands() []*cobra.Command {
 func (c *client) locate(cmd *cobra.Command, dir string) error {
 	t := target.Find(cmd, dir)
 	c.addr, c.keys, c.token, c.env, c.project, c.lost = t.Address, t.Keys, t.Token, t.Env, t.Project, t.Err()
-	c.api, c.reached = nil, false
+	c.api, c.reached, c.secrets = nil, false, t.SecretsDir()
 	return c.lost
 }
 

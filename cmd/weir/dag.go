@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -16,9 +14,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/project/python"
-	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/airflow"
+	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -33,7 +29,7 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
   weir dag submit nightly.yaml
   weir dag runs nightly last`,
 	}
-	cmd.AddCommand(c.dagSubmitCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
+	cmd.AddCommand(c.dagSubmitCommand(), c.dagSyncCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
 		c.dagClearCommand(), c.dagMarkCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand(), c.dagAssetsCommand())
 	return cmd
 }
@@ -47,116 +43,6 @@ func (c *client) done(err error, format string, args ...any) error {
 	return c.print(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
-// A dagReader reads files that have DAGs: YAML, and Airflow's in Python.
-type dagReader struct {
-	python string
-	older  string
-}
-
-func (r *dagReader) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.python, "python", "", "Python interpreter that reads Airflow files here and runs their tasks on task managers (default python3)")
-	cmd.Flags().StringVar(&r.older, "airflow", "3", "Airflow version, 2 or 3, whose dates and defaults apply to Airflow files")
-}
-
-func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, error) {
-	if r.older != "2" && r.older != "3" {
-		return nil, fmt.Errorf("--airflow %s: want 2 or 3", r.older)
-	}
-	if filepath.Ext(path) == ".py" {
-		return airflow.Describe(ctx, r.python, path, r.older == "2")
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	d, err := schedule.Parse(path, text, func(name string) ([]byte, error) {
-		return os.ReadFile(filepath.Join(filepath.Dir(path), name))
-	})
-	if err != nil {
-		return nil, orWrongKind(err, path, dagFile)
-	}
-	functions, err := python.Find(filepath.Dir(path))
-	if err == nil {
-		err = functions.Attach(d)
-	}
-	return []schedule.DAG{*d}, err
-}
-
-func (c *client) dagSubmitCommand() *cobra.Command {
-	var r dagReader
-	var keyFile string
-	cmd := &cobra.Command{
-		Use: "submit FILE...", Short: "Add DAGs to the cluster, or replace them", Args: cobra.MinimumNArgs(1),
-		Long: `Submits the DAGs in YAML files or Airflow files (.py), together with the scripts, SQL files and jobs
-that they use. A DAG replaces an existing one of the same name.`,
-		Example: `  weir dag submit nightly.yaml
-  weir dag submit etl.py --airflow 2`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var names []string
-			for _, path := range args {
-				done, err := c.deployFrom(cmd.Context(), path, nil)
-				if err != nil {
-					return err
-				}
-				defer done()
-				all, err := r.read(cmd.Context(), path)
-				if err != nil {
-					return err
-				}
-				for i := range all {
-					if err := c.submitDAG(cmd.Context(), cmd.ErrOrStderr(), &all[i], filepath.Dir(path), keyFile); err != nil {
-						return err
-					}
-					names = append(names, all[i].Name)
-				}
-			}
-			return c.print(map[string][]string{"dags": names}, func(w io.Writer) { fmt.Fprintln(w, strings.Join(names, "\n")) })
-		},
-	}
-	r.flags(cmd)
-	cmd.Flags().StringVar(&keyFile, "sign", "", "sign the DAGs, and the jobs that are built for them, with the private key in this file, created by weir key new")
-	return cmd
-}
-
-// submitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
-func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, dir, keyFile string) error {
-	if own := c.loaded.dag(d.Name); own != nil {
-		return projectOperations{c, keyFile}.SubmitDAG(ctx, own)
-	}
-	if err := signDAG(d, keyFile); err != nil {
-		return err
-	}
-	for i := range d.Tasks {
-		j := d.Tasks[i].Job
-		if j == nil {
-			continue
-		}
-		at := j.Pack
-		if !filepath.IsAbs(at) {
-			at = filepath.Join(dir, at)
-		}
-		kept, err := c.upload(ctx, said, at, keyFile)
-		if err != nil {
-			return fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
-		}
-		j.Pack = kept
-	}
-	return c.api.SubmitDAG(ctx, *d)
-}
-
-// upload builds a pack where a folder or a flow is named, and uploads it.
-func (c *client) upload(ctx context.Context, said io.Writer, job, keyFile string) (string, error) {
-	path, remove, err := c.compiler(said).packOf(ctx, job, keyFile)
-	if errors.As(err, new(wrongKindError)) {
-		return "", err
-	}
-	if err != nil {
-		return "", fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
-	}
-	defer remove()
-	return c.uploadPack(ctx, path)
-}
-
 func (c *client) dagListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List DAGs", Args: cobra.NoArgs,
@@ -164,6 +50,10 @@ func (c *client) dagListCommand() *cobra.Command {
 		Example: `  weir dag list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := c.api.DAGs(cmd.Context(), api.DAGParams{})
+			if err != nil {
+				return err
+			}
+			sources, err := dagfolder.Sources(cmd.Context(), c.api)
 			if err != nil {
 				return err
 			}
@@ -176,6 +66,9 @@ func (c *client) dagListCommand() *cobra.Command {
 					}
 					if d.Paused {
 						next = "paused"
+					}
+					if sources[d.Name].Retired {
+						next = "retired"
 					}
 					if len(d.Runs) > 0 {
 						last = d.Runs[0].ID + " " + string(d.Runs[0].Phase)

@@ -3,11 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
@@ -34,7 +37,7 @@ func dagExplainCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var all []schedule.DAG
 			for _, path := range args {
-				some, err := r.read(cmd.Context(), path)
+				some, _, err := r.read(cmd.Context(), path)
 				if err != nil {
 					return err
 				}
@@ -48,6 +51,7 @@ func dagExplainCommand() *cobra.Command {
 		},
 	}
 	r.flags(cmd)
+	r.secretsFlag()
 	cli.AddFormat(cmd, &format)
 	return cmd
 }
@@ -126,21 +130,29 @@ func (e explainedDAG) print(w io.Writer) {
 type dagTest struct {
 	dags               dagReader
 	day, lake, secrets string
+	name               string // of the DAG; empty for the only one
+	conf               json.RawMessage
 	params             map[string]string
 }
 
 func dagTestCommand() *cobra.Command {
 	var t dagTest
+	var conf string
 	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "test FILE [-- KEY=VALUE ...]", Short: "Run a DAG once in this process, without a cluster", Args: cobra.MinimumNArgs(1),
 		Long: `Runs a DAG once and prints the output of each task when it ends. The tasks really execute, including
 their shell commands and HTTP requests. They use a new, empty lake unless --lake names another one.
-No alerts are sent. With -o json, the output of the tasks goes to standard error.`,
+No alerts are sent. With -o json, the output of the tasks goes to standard error.
+
+If the file has several DAGs, --dag names the one to run. The others run only if a task triggers them.`,
 		Example: `  weir dag test nightly.yaml --day 2026-01-31
   weir dag test nightly.yaml --lake weir-data/lake --param region=north`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if t.params, err = paramsOf(cmd, args[1:]); err != nil {
+				return err
+			}
+			if t.conf, err = jsonObjectFlag("conf", conf); err != nil {
 				return err
 			}
 			_, run, err := t.run(cmd.Context(), args[0], logsOf(cmd, format))
@@ -151,8 +163,10 @@ No alerts are sent. With -o json, the output of the tasks goes to standard error
 		},
 	}
 	t.dags.flags(cmd)
+	cmd.Flags().StringVar(&t.name, "dag", "", "name of the DAG to run, if the file has several")
 	cmd.Flags().StringVar(&t.day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
 	cmd.Flags().StringVar(&t.lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
+	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
 	addParams(cmd, "the DAG")
 	cli.AddFormat(cmd, &format)
 	addSecrets(cmd.Flags(), &t.secrets)
@@ -170,12 +184,13 @@ func logsOf(cmd *cobra.Command, format cli.Format) io.Writer {
 
 // run runs the DAG in a file and returns its name. A run that has ended without success comes with an error.
 func (t *dagTest) run(ctx context.Context, path string, logs io.Writer) (name string, run *api.Run, err error) {
-	all, err := t.dags.read(ctx, path)
+	all, b, err := t.dags.read(ctx, path)
 	if err != nil {
 		return "", nil, err
 	}
-	if len(all) != 1 {
-		return "", nil, fmt.Errorf("%s has %d DAGs: test needs one", path, len(all))
+	name, err = t.choose(path, all)
+	if err != nil {
+		return "", nil, err
 	}
 	dir, err := os.MkdirTemp("", "weir-dag-*")
 	if err != nil {
@@ -187,66 +202,133 @@ func (t *dagTest) run(ctx context.Context, path string, logs io.Writer) (name st
 		return "", nil, err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	run, err = testDAG(ctx, logs, c, &all[0], filepath.Dir(path), api.RunRequest{Day: t.day, Parameters: t.params})
-	return all[0].Name, run, err
+	handler := web.New(c, web.Options{})
+	c.Serve(handler)
+	local := &localRuns{cluster: c, client: web.Client(handler), out: logs, shown: map[book.Of]bool{}}
+	if b != nil {
+		err = dagfolder.Upload(ctx, local.client, b)
+	}
+	for i := 0; err == nil && i < len(all); i++ {
+		err = local.submit(ctx, all[i], filepath.Dir(path))
+	}
+	if err == nil {
+		run, err = local.run(ctx, name, api.RunRequest{Day: t.day, Parameters: t.params, Conf: t.conf})
+	}
+	return name, run, err
 }
 
-// testDAG runs a DAG once and shows what its tasks print.
-func testDAG(ctx context.Context, out io.Writer, c *node.Cluster, d *schedule.DAG, dir string, q api.RunRequest) (*api.Run, error) {
-	reader := compiler{lake: func(context.Context) (string, error) { return c.Lake() }, stderr: out}
-	for i := range d.Tasks {
-		if j := d.Tasks[i].Job; j != nil {
-			path, remove, err := reader.with(j.Parameters).packOf(ctx, filepath.Join(dir, j.Pack), "")
+// choose returns the name of the DAG to run.
+func (t *dagTest) choose(path string, all []schedule.DAG) (string, error) {
+	var names []string
+	for _, d := range all {
+		names = append(names, d.Name)
+	}
+	switch {
+	case t.name == "" && len(all) != 1:
+		return "", fmt.Errorf("%s has %d DAGs: choose one of %s with weir dag test --dag", path, len(all), strings.Join(names, ", "))
+	case t.name != "" && !slices.Contains(names, t.name):
+		return "", fmt.Errorf("%s has no DAG %s: give --dag one of %s", path, t.name, strings.Join(names, ", "))
+	}
+	return cmp.Or(t.name, names[0]), nil
+}
+
+// localRuns runs DAGs in the cluster of a test, and shows what their tasks print.
+type localRuns struct {
+	cluster *node.Cluster
+	client  *api.Client
+	out     io.Writer
+	shown   map[book.Of]bool
+}
+
+// submit adds a DAG that starts no run by itself and sends no alerts.
+func (l *localRuns) submit(ctx context.Context, d schedule.DAG, dir string) error {
+	reader := compiler{lake: func(context.Context) (string, error) { return l.cluster.Lake() }, stderr: l.out}
+	for _, t := range d.Tasks {
+		if j := t.Job; j != nil {
+			path, remove, err := reader.with(j.Parameters).packOf(ctx, jobPath(dir, j), "")
 			if err != nil {
-				return nil, fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
+				return fmt.Errorf("task %s: %w", t.Name, err)
 			}
 			defer remove()
 			j.Pack = path
 		}
 	}
-	d.Alerts = schedule.Alerts{}                // nobody is to be woken by a test
-	d.Schedule.When, d.Schedule.After = "", nil // and no other run is to start beside it
-	if err := c.SubmitDAG(ctx, *d, "test"); err != nil {
-		return nil, err
-	}
-	client := web.Client(web.New(c, web.Options{}))
-	made, err := client.StartRun(ctx, d.Name, q)
+	d.Alerts, d.Schedule, d.StartPaused = schedule.Alerts{}, d.Schedule.Manual(), false
+	return l.cluster.SubmitDAG(ctx, d, "test")
+}
+
+// run runs a DAG once. It also waits for the runs that were triggered before that run ended.
+func (l *localRuns) run(ctx context.Context, dag string, q api.RunRequest) (*api.Run, error) {
+	made, err := l.client.StartRun(ctx, dag, q)
 	if err != nil {
 		return nil, err
 	}
-	shown := map[book.Of]bool{}
+	run, err := l.follow(ctx, dag, made.Run)
+	if err != nil {
+		return nil, err
+	}
+	var triggered []api.Run
+	l.cluster.Book().Look(func(s *book.State) {
+		for _, name := range s.Names() {
+			for _, r := range slices.Backward(s.Of(name)) {
+				if name != dag || r.ID != run.ID {
+					triggered = append(triggered, api.Run{DAG: name, ID: r.ID})
+				}
+			}
+		}
+	})
+	for _, r := range triggered {
+		fmt.Fprintf(l.out, "=== triggered run %s of %s\n", r.ID, r.DAG)
+		if _, err := l.follow(ctx, r.DAG, r.ID); err != nil {
+			return run, err
+		}
+	}
+	if run.Phase != book.Succeeded {
+		return run, fmt.Errorf("%s: %s", dag, run.Phase)
+	}
+	return run, nil
+}
+
+// follow shows the output of each try when it ends, until the run and its callbacks have ended.
+func (l *localRuns) follow(ctx context.Context, dag, id string) (*api.Run, error) {
+	var of book.Of
+	l.cluster.Book().Look(func(s *book.State) {
+		if r := s.Runs[book.Key(dag, id)]; r != nil {
+			of = r.Of("")
+		}
+	})
 	for {
-		run, err := client.Run(ctx, d.Name, made.Run)
-		if err != nil {
-			return nil, err
+		run, err := l.client.Run(ctx, dag, id)
+		for i := 0; err == nil && i < len(run.Tasks); i++ {
+			err = l.show(ctx, of, run.Tasks[i])
 		}
-		var of book.Of
-		c.Book().Look(func(s *book.State) { of = s.Runs[book.Key(d.Name, made.Run)].Of("") })
-		for _, t := range run.Tasks {
-			for _, try := range t.Tries {
-				of.Task, of.Item, of.Try = t.Name, t.Item, try.Try
-				if shown[of] {
-					continue
-				}
-				shown[of] = true
-				label := t.Name
-				if t.Item > 0 {
-					label = fmt.Sprintf("%s %d", t.Name, t.Item)
-				}
-				fmt.Fprintf(out, "--- %s, try %d: %s\n", label, try.Try, cmp.Or(try.Reason, "done"))
-				if _, err := c.TaskLog(ctx, dags.LogFolder(of), "", out); err != nil {
-					return nil, err
-				}
-			}
+		if err == nil && run.Callback != nil {
+			err = l.show(ctx, of, *run.Callback)
 		}
-		if run.Phase.Over() {
-			if run.Phase != book.Succeeded {
-				return &run, fmt.Errorf("%s: %s", d.Name, run.Phase)
-			}
-			return &run, nil
+		if err != nil || run.Phase.Over() && !run.CallbackPending() {
+			return &run, err
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}
+}
+
+func (l *localRuns) show(ctx context.Context, of book.Of, t api.TaskRun) error {
+	label := t.Name
+	if t.Item > 0 {
+		label = fmt.Sprintf("%s %d", t.Name, t.Item)
+	}
+	for _, try := range t.Tries {
+		of.Task, of.Item, of.Try = t.Name, t.Item, try.Try
+		if l.shown[of] {
+			continue
+		}
+		l.shown[of] = true
+		fmt.Fprintf(l.out, "--- %s, try %d: %s\n", label, try.Try, cmp.Or(try.Reason, "done"))
+		if _, err := l.cluster.TaskLog(ctx, dags.LogFolder(of), "", l.out); err != nil {
+			return err
+		}
+	}
+	return nil
 }

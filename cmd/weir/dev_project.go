@@ -97,7 +97,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 	out := lineWriter{ctx, d.lines}
 	r := &reloader{
 		client: &client{addr: d.rest, keys: cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}, out: out, said: cli.NewProgress(out, 5*time.Second)},
-		reader: projectReader{params: map[string]string{}, stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
+		reader: projectReader{params: map[string]string{}, secrets: d.opts.secrets, secretFile: d.opts.keys.Secret, stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
 	if d.opts.broker == "" {
 		r.brokers = d.brokers

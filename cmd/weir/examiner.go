@@ -94,8 +94,11 @@ func (x *examiner) job(ctx context.Context, path string) (d jobfile.Definition, 
 	return d, nil
 }
 
-func (x *examiner) readDAGs(ctx context.Context, path string) ([]schedule.DAG, error) {
-	all, err := x.dags.read(ctx, path)
+func (x *examiner) readDAGs(ctx context.Context, path string) (all []schedule.DAG, err error) {
+	all = x.jobs.project.airflowDAGs(path)
+	if all == nil || x.dags.flagged() {
+		all, _, err = x.dags.read(ctx, path)
+	}
 	for i := range all {
 		x.use(all[i].Parameters)
 	}

@@ -58,7 +58,7 @@ func (c *client) chooseProject(cmd *cobra.Command, dir string) (bool, error) {
 // applyProject is weir apply for the project that the client has located.
 func (c *client) applyProject(cmd *cobra.Command, o applyOptions) error {
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
-	reader := projectReader{env: c.env, params: o.params, lake: c.compiler(stderr).lake, keyFile: o.keyFile, stderr: stderr}
+	reader := projectReader{env: c.env, params: o.params, lake: c.compiler(stderr).lake, keyFile: o.keyFile, secrets: c.secrets, secretFile: c.keys.Secret, skipBroken: true, stderr: stderr}
 	p, remove, err := reader.load(ctx, c.project)
 	if err != nil {
 		return err
@@ -83,6 +83,9 @@ func (c *client) applyProject(cmd *cobra.Command, o applyOptions) error {
 		err = errors.New("nothing was changed, because the plan loses something: read it, and give --yes to apply it")
 	default:
 		err = plan.Apply(ctx, versionOf(ctx, c.project), func(s *project.Step) { c.said.Linef("%s", outcomeOf(s)) })
+	}
+	if p.Broken != nil {
+		err = errors.Join(err, fmt.Errorf("these Airflow files are left out, and their DAGs stay as they were:\n%s", p.Broken.Error()))
 	}
 	if !asText {
 		err = errors.Join(err, c.print(plan, nil))
@@ -195,6 +198,9 @@ func (o projectOperations) Upload(ctx context.Context, j *project.Job) (string, 
 func (o projectOperations) SubmitDAG(ctx context.Context, d *project.DAG) (err error) {
 	def := d.Definition
 	def.Tasks, def.Files = slices.Clone(def.Tasks), maps.Clone(def.Files)
+	if err := o.c.shipBundle(ctx, &def, d.Bundle); err != nil {
+		return err
+	}
 	if err := signDAG(&def, o.keyFile); err != nil {
 		return err
 	}

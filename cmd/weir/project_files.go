@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/schedule"
 )
 
 // A loaded is the project around the files that a command names.
@@ -67,11 +68,19 @@ func (l *loaded) dag(name string) *project.DAG {
 	return nil
 }
 
+// airflowDAGs returns the project's DAGs in an Airflow file. l may be nil.
+func (l *loaded) airflowDAGs(path string) []schedule.DAG {
+	if l == nil || filepath.Ext(path) != ".py" {
+		return nil
+	}
+	return l.DAGsAt(path)
+}
+
 // enterProject lets the examiner read files as their project does. For a folder of a project, and for no argument within
 // one, it returns the files of the jobs and DAGs there. done must be called, unless there is an error.
 func (x *examiner) enterProject() (files []string, whole bool, done func(), err error) {
 	at, stderr := append(slices.Clone(x.named), ".")[0], x.cmd.ErrOrStderr()
-	reader := projectReader{env: target.Find(x.cmd, ".").Env, params: x.params, lake: x.jobs.lake, stderr: stderr}
+	reader := projectReader{env: target.Find(x.cmd, ".").Env, params: x.params, lake: x.jobs.lake, secrets: target.Find(x.cmd, ".").SecretsDir(), stderr: stderr}
 	if dir, found := config.Locate(at); found {
 		reader.lake = target.Find(x.cmd, dir).Lake
 	}
@@ -85,9 +94,6 @@ func (x *examiner) enterProject() (files []string, whole bool, done func(), err 
 		return nil, false, done, nil
 	}
 	x.jobs.project, x.jobs.params = l, l.Params
-	if !x.cmd.Flags().Changed("airflow") {
-		x.dags.older = l.Config.Airflow
-	}
 	if info, err := os.Stat(at); err != nil || !info.IsDir() || len(x.named) > 1 || l.JobAt(at) != nil {
 		return nil, false, done, nil
 	}
@@ -119,7 +125,7 @@ func (c *client) deployFrom(ctx context.Context, path string, params map[string]
 	if c.loaded = nil; config.IsProject(path) {
 		return nil, fmt.Errorf("%s is a project: deploy it with weir apply %[1]s", path)
 	}
-	l, done, err := projectReader{env: c.env, params: params, lake: c.compiler(io.Discard).lake, stderr: io.Discard}.around(ctx, path)
+	l, done, err := projectReader{env: c.env, params: params, lake: c.compiler(io.Discard).lake, secrets: c.secrets, secretFile: c.keys.Secret, stderr: io.Discard}.around(ctx, path)
 	if err != nil || l == nil || !l.Has(path) {
 		return done, err
 	}

@@ -21,6 +21,10 @@ type projectReader struct {
 	lake    sqljob.Lake // nil for the lake of the project's weir dev
 	keyFile string      // signs the packs of Go jobs
 	stderr  io.Writer
+
+	secrets    string // as project.Options has them
+	secretFile string
+	skipBroken bool
 }
 
 // load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
@@ -37,7 +41,7 @@ func (r projectReader) load(ctx context.Context, c *config.Config) (p *project.P
 	}
 	built := 0
 	p, err = project.Load(ctx, c, project.Options{
-		Environment: r.env, Params: r.params, Lake: sqljob.TablesOf(ctx, r.lake),
+		Environment: r.env, Params: r.params, Lake: sqljob.TablesOf(ctx, r.lake), Secrets: r.secrets, SecretFile: r.secretFile, SkipBroken: r.skipBroken,
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

@@ -33,11 +33,11 @@ func (c *client) runScript(cmd *cobra.Command, path string, params map[string]st
 
 // runDAG is weir run for the file of a DAG: it submits the DAG and starts a run.
 func (c *client) runDAG(cmd *cobra.Command, r *dagReader, path string, params map[string]string) error {
-	if err := refuseJobFlags(cmd, path, "python", "airflow", "detached"); err != nil {
+	if err := refuseJobFlags(cmd, path, append([]string{"detached"}, dagReaderFlags...)...); err != nil {
 		return err
 	}
 	ctx := cmd.Context()
-	all, err := r.read(ctx, path)
+	all, b, err := c.readToDeploy(ctx, r, path)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,10 @@ func (c *client) runDAG(cmd *cobra.Command, r *dagReader, path string, params ma
 	if err := c.reach(ctx); err != nil {
 		return err
 	}
-	if err := c.submitDAG(ctx, cmd.ErrOrStderr(), d, filepath.Dir(path), ""); err != nil {
+	if err := c.refuseSynced(ctx, path, all); err != nil {
+		return err
+	}
+	if err := c.submitDAG(ctx, cmd.ErrOrStderr(), d, b, filepath.Dir(path), ""); err != nil {
 		return err
 	}
 	made, err := c.api.StartRun(ctx, d.Name, api.RunRequest{Parameters: params})

@@ -43,6 +43,7 @@ type Config struct {
 	Airflow  string   // the version whose defaults apply to Airflow files: "2" or "3"
 	Ignore   []Pinned // patterns of files that are not part of the project
 
+	AirflowFiles AirflowFiles
 	Environments map[string]*Environment // always has Dev
 }
 

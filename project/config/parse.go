@@ -64,11 +64,7 @@ func (r *reader) root(root *yaml.Node) {
 		"python": func(n *yaml.Node) {
 			r.mapping(n, "python", keys{"functions": r.local(&c.Python.Functions), "requirements": r.local(&c.Python.Requirements)})
 		},
-		"airflow": func(n *yaml.Node) {
-			if c.Airflow = n.Value; n.Value != "2" && n.Value != "3" {
-				r.At(n, "airflow is the version whose defaults apply to Airflow files: write 2 or 3")
-			}
-		},
+		"airflow":      func(n *yaml.Node) { r.airflow(c, n) },
 		"ignore":       r.list(r.ignore),
 		"environments": func(n *yaml.Node) { environments = n },
 		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,

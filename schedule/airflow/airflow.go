@@ -1,8 +1,8 @@
 // Package airflow reads Airflow's files and makes DAGs of Weir's of them.
 //
-// A file is Python, so Python reads it: the package in the folder python answers to the names that
-// files import from Airflow. It goes with the DAG, and does the work of each task by the protocol of
-// schedule.Process. A task manager needs nothing of Airflow's.
+// A Reader uses the real Airflow package, through package sdk, if the interpreter has it. Otherwise it uses the
+// stand-in: the Python package in the folder python, which answers to the names that files import from Airflow. The
+// stand-in is shipped with the DAG and runs each task by the protocol of schedule.Process.
 //
 // Concurrency: functions may be called at the same time. Durability: none.
 package airflow
@@ -30,15 +30,21 @@ var embedded embed.FS
 // exitFaults is the exit code with which Python says what Weir does not know in a file.
 const exitFaults = 3
 
-// Describe returns the DAGs of an Airflow file, with all files that their tasks need. python is what
+// Describe reads the DAGs of a file with the stand-in, with all files that their tasks need. python is what
 // reads the file and runs its tasks (python3 if it is empty); older gives dates and defaults the
 // meaning they had in Airflow 2.
 //
 // The error has a line for each thing that Weir does not know, with its place in the file.
 func Describe(ctx context.Context, python, file string, older bool) ([]schedule.DAG, error) {
+	return describeIn(ctx, python, filepath.Dir(file), file, older)
+}
+
+// describeIn is Describe for a file that may also import the modules of a DAG folder above it.
+func describeIn(ctx context.Context, python, folder, file string, older bool) ([]schedule.DAG, error) {
 	python = cmp.Or(python, "python3")
+	folder, folderErr := filepath.Abs(folder)
 	file, err := filepath.Abs(file)
-	if err != nil {
+	if err := cmp.Or(err, folderErr); err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "weir-airflow-")
@@ -55,7 +61,7 @@ func Describe(ctx context.Context, python, file string, older bool) ([]schedule.
 		version = "2"
 	}
 	cmd := exec.CommandContext(ctx, python, "-m", "airflow", "--airflow", version, "describe", "--python", python, file)
-	cmd.Dir = dir
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "WEIR_DAG_FOLDER="+folder)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err = cmd.Run()

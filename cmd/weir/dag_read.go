@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/dagfolder"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/airflow"
+	"github.com/weirstream/weir/schedule/bundle"
+)
+
+// A dagReader reads files that have DAGs: YAML, and Airflow's in Python.
+type dagReader struct {
+	cmd                   *cobra.Command
+	python, older, folder string
+	standIn               bool
+}
+
+// dagReaderFlags are the flags of a dagReader.
+var dagReaderFlags = []string{"python", "airflow", "stand-in", "folder"}
+
+// flags adds those of a command that takes single files.
+func (r *dagReader) flags(cmd *cobra.Command) {
+	r.airflowFlags(cmd)
+	cmd.Flags().StringVar(&r.folder, "folder", "", "folder that is shipped with a DAG file and that its imports start from (default: that of an Airflow file)")
+}
+
+func (r *dagReader) airflowFlags(cmd *cobra.Command) {
+	r.cmd = cmd
+	cmd.Flags().StringVar(&r.python, "python", "", "Python interpreter that reads Airflow files here and runs their tasks on task managers (default python3)")
+	cmd.Flags().StringVar(&r.older, "airflow", "3", "Airflow version, 2 or 3, whose dates and defaults apply to Airflow files")
+	cmd.Flags().BoolVar(&r.standIn, "stand-in", false, "read and run Airflow files with Weir's stand-in, even if the interpreter has Airflow")
+}
+
+// secretsFlag is for the commands that need secrets only for what Airflow files ask for while they are read.
+func (r *dagReader) secretsFlag() {
+	addSecrets(r.cmd.Flags(), new(string))
+	cli.ByVariable(r.cmd, "secrets")
+}
+
+// flagged reports whether the command line says how to read Airflow files.
+func (r *dagReader) flagged() bool { return slices.ContainsFunc(dagReaderFlags, r.cmd.Flags().Changed) }
+
+// airflow returns the reader of Airflow files. Flags override the settings of the project c, which may be nil.
+func (r *dagReader) airflow(c *config.Config) (reader airflow.Reader, err error) {
+	if r.older != "2" && r.older != "3" {
+		return reader, fmt.Errorf("--airflow %s: want 2 or 3", r.older)
+	}
+	if c != nil {
+		reader = project.AirflowReader(c)
+	}
+	reader.Python, reader.Secrets = cmp.Or(r.python, reader.Python), target.Find(r.cmd, ".").SecretsDir()
+	if r.cmd.Flags().Changed("airflow") {
+		reader.Airflow2 = r.older == "2"
+	}
+	if r.cmd.Flags().Changed("stand-in") {
+		reader.StandIn = r.standIn
+	}
+	return reader, nil
+}
+
+// private returns the paths of the secrets that the command knows of, which no bundle may have.
+func (r *dagReader) private() []string {
+	t := target.Find(r.cmd, ".")
+	return []string{t.SecretsDir(), t.Keys.Secret}
+}
+
+func (r *dagReader) report(kind string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "%s: %s\n", kind, line)
+	}
+}
+
+// read returns the DAGs of a file, and their bundle if they have one.
+func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil, nil, fmt.Errorf("%s is a folder: name a file, or check all its DAGs with weir dag check %[1]s", path)
+	}
+	c, err := config.Find(filepath.Dir(path))
+	if err != nil {
+		return nil, nil, err
+	}
+	reader, err := r.airflow(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	if filepath.Ext(path) != ".py" {
+		return r.readYAML(path)
+	}
+	dir := filepath.Dir(path)
+	if c != nil {
+		if name, err := nameIn(c.Dir, path); err == nil {
+			dir = c.Path(c.DAGFolder(name))
+		}
+	}
+	return r.readPython(ctx, reader, cmp.Or(r.folder, dir), path)
+}
+
+func (r *dagReader) readPython(ctx context.Context, reader airflow.Reader, dir, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+	name, err := nameIn(dir, path)
+	if err != nil {
+		return nil, nil, err
+	}
+	result, err := reader.Read(ctx, dir, []string{name}, r.private()...)
+	if err != nil {
+		return nil, nil, err
+	}
+	f := result.Files[0]
+	r.report("warning", result.Warnings)
+	r.report("note", f.Notes)
+	if f.Err == nil && len(f.DAGs) == 0 {
+		f.Err = airflow.NoDAG(path)
+	}
+	return f.DAGs, result.Bundle, f.Err
+}
+
+func (r *dagReader) readYAML(path string) ([]schedule.DAG, *bundle.Bundle, error) {
+	d, err := dagfolder.ReadYAML(path)
+	if err != nil {
+		return nil, nil, orWrongKind(err, path, dagFile)
+	}
+	if r.folder == "" {
+		return []schedule.DAG{*d}, nil, nil
+	}
+	listing, err := bundle.List(r.folder, bundle.Options{Private: r.private()})
+	if err != nil {
+		return nil, nil, err
+	}
+	r.report("warning", listing.Warnings())
+	b, err := listing.Pack()
+	if err != nil {
+		return nil, nil, err
+	}
+	d.Bundle = b.Hash
+	return []schedule.DAG{*d}, b, nil
+}
+
+// readFolder reads a folder of DAGs. checkout is as bundle.Options has it.
+func (r *dagReader) readFolder(ctx context.Context, dir, checkout string) (*dagfolder.Folder, error) {
+	if !isFolder(dir) {
+		return nil, fmt.Errorf("%s is not a folder: name the folder that contains the DAG files", dir)
+	}
+	c, err := config.Find(dir)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := r.airflow(c)
+	if err != nil {
+		return nil, err
+	}
+	return dagfolder.Read(ctx, dir, reader, bundle.Options{Private: r.private(), Checkout: checkout})
+}
+
+func isFolder(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// nameIn returns the name of an existing file relative to a folder that contains it, with slashes.
+func nameIn(dir, path string) (string, error) {
+	_, statErr := os.Stat(path)
+	top, dirErr := filepath.Abs(dir)
+	file, fileErr := filepath.Abs(path)
+	if err := cmp.Or(statErr, dirErr, fileErr); err != nil {
+		return "", err
+	}
+	name, err := filepath.Rel(top, file)
+	if err != nil || !filepath.IsLocal(name) {
+		return "", fmt.Errorf("%s is not in the folder %s: give --folder one that contains the file", path, dir)
+	}
+	return filepath.ToSlash(name), nil
+}
