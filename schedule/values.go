@@ -25,10 +25,14 @@ type Values struct {
 	Parameters map[string]string
 	Given      map[string]string // those of Parameters that came with the run: they are data, and name no secrets
 	Timetable  Timetable
+	Logical    time.Time // the logical date, if the run stores one
 }
 
 // Day is the date on which the run's interval began. With a Timetable it is Airflow's ds.
 func (v *Values) Day() string {
+	if v.Timetable != "" && !v.Logical.IsZero() {
+		return v.Logical.UTC().Format(time.DateOnly)
+	}
 	switch v.Timetable {
 	case TriggerTimetable:
 		return v.End.UTC().Format(time.DateOnly)

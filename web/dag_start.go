@@ -143,8 +143,8 @@ func (a dagAPI) reuseRun(ctx context.Context, dag string, q api.RunRequest) (_ a
 		return api.RunRef{}, err
 	}
 	id := same.Runs[0].Run.ID
-	if !q.Reset {
-		return api.RunRef{}, api.Errorf(api.Conflict, "run %s of %s has this run id or logical date already: choose another, or reset that run", id, dag)
+	if !q.Reset || q.RunID != "" && q.RunID != same.Runs[0].Run.AirflowID {
+		return api.RunRef{}, api.Errorf(api.Conflict, "run %s of %s has this run id or logical date already: choose another, or reset that run by its own run id", id, dag)
 	}
 	c := book.Clear{Reset: true}
 	err = runHistory(a).findRun(ctx, dag, id, func(_ *book.State, run *book.Run, restore *book.Restore) error {

@@ -54,7 +54,7 @@ func (a dagAPI) operations() []operation {
 			summary: "Create the runs of past intervals, or change the backfill in progress"},
 		{name: "StopBackfill", route: "DELETE /dags/{dag}/backfill", role: token.Operator, handler: plain(a.stopBackfill),
 			summary: "End the backfill of a DAG"},
-		{name: "Instances", route: "POST /dags/{dag}/instances", role: token.Operator, handler: withBody(a.instances),
+		{name: "Instances", route: "POST /dags/{dag}/instances", role: token.Operator, likeGet: true, handler: withBody(a.instances),
 			summary: "Find runs and their task instances by Airflow's ids, dates and states"},
 		{name: "Assets", route: "GET /dag-assets", role: token.Viewer, viewer: fields{"assets": assetFields.filter}.view, handler: plain(a.assets),
 			summary: "List the assets of DAGs with their producers and consumers"},
@@ -186,7 +186,9 @@ func (a dagAPI) pause(r *http.Request, q api.PauseRequest) (empty, error) {
 	err := a.look(p.DAG, func(s *book.State, d *book.DAG) error {
 		def := s.Definitions[d.Definition]
 		times, err := def.Schedule.Times()
-		if p.Next = d.Next; !q.Paused && !def.Schedule.Catchup && d.Paused {
+		p.Next = d.Next
+		makesUp := def.Schedule.Catchup || def.Schedule.Once || def.SDK != nil // Airflow starts the latest run that was due
+		if !q.Paused && d.Paused && !makesUp {
 			p.Next = 0 // what was due meanwhile was not wanted
 			if next := times.Next(clock.Wall().Now()); !next.IsZero() {
 				p.Next = next.UnixMicro()

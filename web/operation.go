@@ -24,6 +24,7 @@ type operation struct {
 	maxBytes int64      // of the body, in whole MiB; maxBodyBytes
 	fails    []api.Code // beside those that follow from the rest of the declaration: see operation.codes
 	textFail string     // what it sends as text with status 503, if anything
+	likeGet  bool       // it is a POST only because its query needs a body
 	handler
 }
 
@@ -36,7 +37,9 @@ func (op *operation) methodAndPath() (method, path string) {
 }
 
 // audited reports whether the audit log records the operation. One that returns users' rows is a POST for this reason.
-func (op *operation) audited() bool { return !strings.HasPrefix(op.route, http.MethodGet+" ") }
+func (op *operation) audited() bool {
+	return !op.likeGet && !strings.HasPrefix(op.route, http.MethodGet+" ")
+}
 
 // A handler is the code of an operation, and the types that it takes and returns. The functions below make one.
 type handler struct {

@@ -37,6 +37,9 @@ func (s *State) abort(r *Run, why string, running Phase, at int64, includes func
 			m.set(d, func(t *Task) Phase {
 				return cmp.Or(given(t.Phase.Over(), t.Phase), given(t.Phase == Running, running), Skipped)
 			})
+			if t := r.Tasks[d.Name]; slices.ContainsFunc(t.Items, func(x *Task) bool { return x.Phase == Failed }) {
+				t.gather()
+			}
 		}
 	}
 }

@@ -52,6 +52,15 @@ func (s *State) Identity(r *Run) Identity {
 	return Identity{RunID: r.ID, LogicalDate: time.UnixMicro(logical).UTC(), RunAfter: time.UnixMicro(after).UTC()}
 }
 
+// ScheduledInterval returns Airflow's data interval of a run that the schedule or a backfill has started.
+func (s *State) ScheduledInterval(r *Run) (start, end time.Time) {
+	start, end = time.UnixMicro(r.Start).UTC(), time.UnixMicro(r.End).UTC()
+	if rule := &s.Definitions[r.Definition].Schedule; rule.Timetable != "" && !rule.Continuous {
+		return rule.DataInterval(start, end)
+	}
+	return start, end
+}
+
 // identify gives a new run the Identity that it keeps, if its DAG has an SDK or it has a Trigger.
 func (s *State) identify(r *Run, t *Trigger) {
 	sdk := s.Definitions[r.Definition].SDK
@@ -60,6 +69,9 @@ func (s *State) identify(r *Run, t *Trigger) {
 	}
 	id := s.Identity(r)
 	if sdk != nil {
+		if r.Kind == Scheduled || r.Kind == Backfills {
+			id.LogicalDate, _ = s.ScheduledInterval(r)
+		}
 		stamp := id.RunAfter
 		if sdk.Airflow2 && (r.Kind == Scheduled || r.Kind == Backfills) {
 			stamp = id.LogicalDate

@@ -44,6 +44,9 @@ func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time
 		if reflect.DeepEqual(was, d.Schedule) {
 			return old.Next
 		}
+		if d.Schedule.Once && len(old.Ran) > 0 {
+			return 0
+		}
 		// An Airflow file that an older version has read gains a timetable, whose times may differ a little.
 		if was.Timetable == "" && old.Next != 0 {
 			was.Timetable = d.Schedule.Timetable
@@ -52,7 +55,11 @@ func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time
 			}
 		}
 	}
-	return micros(times.First(now, d.Schedule.Catchup))
+	first := times.First(now, d.Schedule.Catchup)
+	if d.Schedule.Once && first.UnixMicro() == 0 {
+		return 1 // a start on 1970-01-01 must not mean never
+	}
+	return micros(first)
 }
 
 // room tells whether another run of a DAG may begin.
@@ -91,8 +98,8 @@ func (s *step) due(b *book.State, name string, d *book.DAG) {
 	if !free && def.Schedule.Overlap != schedule.Skip {
 		return // its end wakes the runner
 	}
-	// Of what was missed while nothing ran, only the last is made up for.
-	missed := !next.IsZero() && !next.After(s.now) && d.Next > d.Busy && !def.Schedule.Catchup
+	// Of what was missed while nothing ran, only the last is made up for. Airflow does so after a long run too.
+	missed := !next.IsZero() && !next.After(s.now) && (d.Next > d.Busy || def.SDK != nil) && !def.Schedule.Catchup
 	if missed || !free {
 		if missed {
 			next = times.LastDue(s.now)

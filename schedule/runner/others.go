@@ -105,10 +105,10 @@ func (s *step) waits(b *book.State, run *book.Run, def *schedule.Task) string {
 	return ""
 }
 
-// previous returns the run before another, nil if there is none.
+// previous returns the run before another, nil if there is none. Runs without a logical date do not count.
 func (s *step) previous(b *book.State, run *book.Run) (before *book.Run, known bool) {
 	for _, other := range b.Of(run.DAG) { // the newest first
-		if other.End < run.End {
+		if other.End < run.End && !b.Identity(other).LogicalDate.IsZero() {
 			before = other
 			break
 		}
@@ -118,7 +118,7 @@ func (s *step) previous(b *book.State, run *book.Run) (before *book.Run, known b
 		if before != nil && ref.End <= before.End {
 			break
 		}
-		if b.Runs[book.Key(run.DAG, ref.ID)] == nil {
+		if b.Runs[book.Key(run.DAG, ref.ID)] == nil && !time.UnixMicro(ref.LatestLogical()).IsZero() {
 			before = s.archivedRun(ref)
 			return before, before != nil
 		}

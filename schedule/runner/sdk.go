@@ -48,20 +48,24 @@ func Info(b *book.State, run *book.Run) schedule.RunInfo {
 		info.Ended = time.UnixMicro(run.Ended).UTC()
 	}
 	if !id.LogicalDate.IsZero() {
-		start, end := dataInterval(&b.Definitions[run.Definition].Schedule, run, id.LogicalDate)
+		start, end := dataInterval(b, run, id.LogicalDate)
 		info.IntervalStart, info.IntervalEnd = start.UTC(), end.UTC()
 	}
 	return info
 }
 
 // dataInterval returns Airflow's data interval. That of a manual run is the last complete one of its schedule.
-func dataInterval(s *schedule.Schedule, run *book.Run, logical time.Time) (start, end time.Time) {
-	if s.Timetable == schedule.TriggerTimetable {
-		return logical, logical
+func dataInterval(b *book.State, run *book.Run, logical time.Time) (start, end time.Time) {
+	s := &b.Definitions[run.Definition].Schedule
+	switch {
+	case run.Kind == book.Scheduled || run.Kind == book.Backfills:
+		return b.ScheduledInterval(run)
+	case s.Timetable == schedule.TriggerTimetable:
+		return s.DataInterval(logical, logical)
 	}
 	if run.Kind == book.Manual && run.Start == run.End && s.When != "" {
 		if times, err := s.Times(); err == nil {
-			times = times.ForBackfill(logical)
+			times = times.ForBackfill(logical) // a timedelta ends there
 			if last := times.Last(logical); !last.IsZero() {
 				return times.Interval(last)
 			}

@@ -176,6 +176,9 @@ func Values(b *book.State, run *book.Run) schedule.Values {
 	maps.Copy(v.Parameters, def.Parameters)
 	maps.Copy(v.Parameters, run.Parameters)
 	v.Given = run.Parameters
+	if run.Identity != nil {
+		v.Logical = run.Identity.LogicalDate
+	}
 	return v
 }
 

@@ -158,6 +158,7 @@ var houses = []house{
 	{row: 8, path: "test/projects", only: []string{}},
 	{row: 8, path: "test/sqljobs", only: []string{}},
 	{row: 8, path: "test/python", only: []string{}},
+	{row: 8, path: "test/airflowstates", only: []string{}},
 	{row: 8, path: "test/views", only: []string{}},
 	{row: 9, path: "cmd", never: []string{"github.com/danielgtaylor/huma/v2"}},
 	{row: 9, path: "deploy"},
