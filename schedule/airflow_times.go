@@ -3,7 +3,7 @@ package schedule
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"reflect"
 	"sort"
 	"time"
 
@@ -24,6 +24,8 @@ type AirflowTimes struct {
 	// is due, and the start and the end of its data interval. The first PastRuns of them are only for backfills.
 	Runs     [][]int64 `json:"runs,omitempty"`
 	PastRuns int       `json:"past_runs,omitempty"`
+	// BackfillByDue makes a backfill select from Runs by due time instead of logical date, as trigger timetables do.
+	BackfillByDue bool `json:"backfill_by_due,omitempty"`
 }
 
 // MaxListedRuns bounds AirflowTimes.Runs, which lie in the memory of every job manager.
@@ -45,10 +47,24 @@ func (s *Schedule) DataInterval(start, end time.Time) (from, to time.Time) {
 	return end.Add(-s.Airflow.Interval), end
 }
 
+// Continues reports whether the next run of an old schedule stays as it is when s replaces it. Many Airflow files
+// compute start_date from the current day, and Airflow does not start over each time that it moves.
+func (s *Schedule) Continues(old Schedule, now time.Time) bool {
+	started := func(s *Schedule) bool {
+		t, err := s.Times()
+		return err == nil && !t.start.After(now)
+	}
+	if (s.Once || s.Airflow != nil && !s.Catchup) && started(s) && started(&old) {
+		old.Start = s.Start
+	}
+	return reflect.DeepEqual(old, *s)
+}
+
 // readAirflow sets the rule of a schedule that has AirflowTimes.
 func (t *Times) readAirflow(s *Schedule) error {
 	t.airflow = s.Airflow
 	if runs := runList(s.Airflow.Runs); len(runs) > 0 {
+		t.listedFrom = t.start
 		t.rule, t.start, t.end = runs, time.Time{}, time.Time{} // the timetable has applied the bounds
 		return runs.check()
 	}
@@ -77,24 +93,39 @@ func (t *Times) readAirflow(s *Schedule) error {
 
 // firstOfAirflow is First without catch-up. Airflow starts with the latest run that is already due.
 func (t *Times) firstOfAirflow(submitted time.Time) time.Time {
-	due := t.Last(submitted)
 	rules, cron := t.rule.(union)
+	if len(rules) > 1 {
+		return t.firstOfAny(rules, submitted)
+	}
+	due := t.Last(submitted)
 	switch {
 	case !t.start.IsZero():
 		if first := t.firstDue(); due.Before(first) {
 			due = first
 		}
 	case cron && t.timetable == TriggerTimetable && !t.airflow.Immediately:
-		recent := slices.DeleteFunc(slices.Clone(rules), func(r rule) bool {
-			last := r.Prev(submitted.Add(time.Microsecond))
-			return submitted.Sub(last) > cmp.Or(t.airflow.Within, max(r.Next(last).Sub(last)/10, 5*time.Minute))
-		})
-		due = recent.Prev(submitted.Add(time.Microsecond))
-		if due.IsZero() {
-			due = rules.Next(submitted)
+		next := rules.Next(due)
+		if submitted.Sub(due) > cmp.Or(t.airflow.Within, max(next.Sub(due)/10, 5*time.Minute)) {
+			due = next
 		}
 	}
 	return t.unlessEnded(due)
+}
+
+// firstOfAny chooses among the first runs of several rules: the latest that is already due, or else the earliest.
+func (t *Times) firstOfAny(rules union, submitted time.Time) time.Time {
+	var past, future time.Time
+	for _, r := range rules {
+		single := *t
+		single.rule = union{r}
+		switch due := single.firstOfAirflow(submitted); {
+		case !due.After(submitted) && due.After(past):
+			past = due
+		case due.After(submitted) && (future.IsZero() || due.Before(future)):
+			future = due
+		}
+	}
+	return cmp.Or(past, future)
 }
 
 // A floating rule is a timedelta without catch-up. It has no fixed times: each run counts from the one before.
@@ -163,10 +194,14 @@ func (l runList) search(at time.Time) int {
 func (l runList) Next(after time.Time) time.Time  { return l.due(l.search(after.Add(1))) }
 func (l runList) Prev(before time.Time) time.Time { return l.due(l.search(before) - 1) }
 
-// between returns when the first and the last run are due whose logical dates are in [from, to).
-func (l runList) between(from, to time.Time) (first, last time.Time) {
+// between returns when the first and the last run are due whose logical dates, or due times, are in [from, to).
+func (l runList) between(from, to time.Time, byDue bool) (first, last time.Time) {
 	for i, run := range l {
-		if logical := time.Unix(run[1], 0); !logical.Before(from) && logical.Before(to) {
+		at := time.Unix(run[1], 0)
+		if byDue {
+			at = l.due(i)
+		}
+		if !at.Before(from) && at.Before(to) {
 			last = l.due(i)
 			first = cmp.Or(first, last)
 		}

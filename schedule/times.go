@@ -17,6 +17,7 @@ type Times struct {
 	delta      time.Duration // of an Airflow schedule that is a timedelta; else 0
 	airflow    *AirflowTimes // nil unless the rule comes from it
 	once       bool          // only First is due, and rule is nil
+	listedFrom time.Time     // of a runList: earlier runs are unknown
 }
 
 // A rule finds the instants at which runs are due. The zero time means that there is none.
@@ -192,7 +193,10 @@ func (t *Times) Backfill(fromText, toText string, now time.Time) (first, last ti
 	b := t.ForBackfill(from)
 	first, last = b.firstFrom(from), b.lastBefore(to)
 	if runs, ok := t.rule.(runList); ok {
-		first, last = runs.between(from, to)
+		if from.Before(t.listedFrom) && !t.SameDay(from, t.listedFrom) {
+			return first, last, fmt.Errorf("the runs of this timetable are only known from %s on: start the backfill there", t.listedFrom.UTC().Format(time.DateOnly))
+		}
+		first, last = runs.between(from, to, t.airflow.BackfillByDue)
 	}
 	if last.After(now) {
 		last = b.Last(now)

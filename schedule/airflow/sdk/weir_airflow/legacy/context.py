@@ -75,7 +75,9 @@ def _neighbours(dag: Any, date: Any) -> tuple[Any, Any]:
     """Returns the logical dates before and after one, if the schedule is a cron expression or a time delta."""
     from airflow.serialization.encoders import coerce_to_core_timetable
 
-    timetable = coerce_to_core_timetable(getattr(dag.timetable, "timetable", dag.timetable))
+    timetable = getattr(dag.timetable, "timetable", dag.timetable)
+    if hasattr(timetable, "expression") or hasattr(timetable, "delta"):
+        timetable = coerce_to_core_timetable(timetable)
     if not hasattr(timetable, "_get_prev"):
         return None, None
     return timetable._get_prev(date), timetable._get_next(date)

@@ -73,8 +73,6 @@ def _notes(task: Any) -> Iterator[str]:
             yield f"{name} has no effect: tasks run on any task manager, in its Python environment"
     if task.weight_rule not in WEIGHT_RULES:
         yield "a custom weight_rule has no effect: priority_weight alone orders the task"
-    if task.depends_on_past and task.ignore_first_depends_on_past:
-        yield "ignore_first_depends_on_past has no effect"
 
 
 def _task(task: Any) -> dict[str, Any]:

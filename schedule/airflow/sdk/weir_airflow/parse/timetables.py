@@ -14,6 +14,7 @@ from typing import Any
 from airflow.sdk.timezone import coerce_datetime
 from airflow.serialization.encoders import coerce_to_core_timetable, encode_timezone
 from airflow.timetables.base import TimeRestriction
+from airflow.timetables.events import EventsTimetable
 from croniter import CroniterBadDateError, croniter  # type: ignore[import-untyped]
 
 from . import assets
@@ -60,6 +61,9 @@ def translate(dag: Any, notes: Findings) -> dict[str, Any]:
     if dag.catchup and not start:
         notes.add("catchup has no effect without a start_date")
     fields["catchup"] = bool(dag.catchup and start)
+    if _kind(timetable) == "EventsTimetable":  # Airflow's own conversion of the SDK's class fails
+        dates = [coerce_datetime(date) for date in timetable.event_dates]
+        timetable = EventsTimetable(dates, timetable.restrict_to_events)
     timetable = coerce_to_core_timetable(timetable)
     try:
         rule = _periodic(timetable) or _listed(timetable, TimeRestriction(start, end, fields["catchup"]), notes)
@@ -149,7 +153,8 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
         raise Refused("restrict_to_events is not supported: remove it, and give manual runs the day of an event")
     year = datetime.max.year if events else now.year + YEARS_LISTED
     runs: list[Any] = []
-    details: dict[str, Any] = {}
+    details: dict[str, Any] = {"backfill_by_due": any("Trigger" in base.__name__ for base in type(timetable).__mro__)}
+    fields = {"when": timetable.summary or name, "airflow": details}
     for run in _runs(timetable, restriction):
         if len(runs) == MAX_LISTED and run.run_after < now + timedelta(days=365):
             raise Refused(
@@ -163,13 +168,17 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
     else:
         if not _kind(timetable):
             notes.add(f"the runs of {name} are computed in advance: it has {len(runs)}")
+    if runs and runs[0] != next(_runs(timetable, restriction), None):
+        raise Refused(f"the runs of {name} change each time it is asked: use a cron expression, or catchup=True")
     if not restriction.catchup:
         first = runs[0].run_after if runs else now
         history = _runs(timetable, TimeRestriction(restriction.earliest, restriction.latest, True))
         past = list(islice(takewhile(lambda run: run.run_after < first, history), MAX_LISTED + 1))
         if len(past) + len(runs) <= MAX_LISTED:
             runs, details["past_runs"] = past + runs, len(past)
+        else:
+            fields["start"] = instant(first)  # the scheduler refuses an earlier backfill
     if not runs:
         return {}
     details["runs"] = [[int(at.timestamp()) for at in (run.run_after, *run.data_interval)] for run in runs]
-    return {"when": timetable.summary or name, "airflow": details}
+    return fields
