@@ -112,3 +112,29 @@ func TestFilesOfTheStandIn(t *testing.T) {
 		}
 	})
 }
+
+// A new version of Airflow cannot bring an argument of which the manual does not say what Weir does with it.
+func TestEveryArgumentIsDocumented(t *testing.T) {
+	testenv.Part(t, "airflow")
+	page, err := os.ReadFile("../../../docs/reference/airflow-files.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folder := writeFolder(t, map[string]string{"names.py": `from inspect import signature
+from airflow.sdk import DAG, BaseOperator
+with DAG("d"):
+    for name in {*signature(DAG.__init__).parameters, *signature(BaseOperator.__init__).parameters} - {"self", "kwargs"}:
+        BaseOperator(task_id=name)
+`})
+	eachAirflow(t, func(t *testing.T, python string) {
+		f := parse(t, Options{Python: python, Folder: folder}, "names.py")[0]
+		if f.Err != nil || len(f.DAGs[0].Tasks) < 70 {
+			t.Fatalf("%+v", f)
+		}
+		for _, argument := range f.DAGs[0].Tasks {
+			if !strings.Contains(string(page), "`"+argument.Name+"`") {
+				t.Errorf("%s is not documented", argument.Name)
+			}
+		}
+	})
+}

@@ -34,6 +34,7 @@ def install(airflow2: bool) -> None:
     imports.after("airflow.sdk.api.datamodels._generated", _adapt_trigger_rule)
     imports.after("airflow.task.trigger_rule", _adapt_trigger_rule)
     imports.after("airflow.models.variable", _adapt_variable)
+    imports.after("airflow.providers.docker.operators.docker", _adapt_docker)
     for module, name, old, new in OPERATORS_RENAMED:
         imports.after("airflow.providers.standard." + module, functools.partial(_adapt_operator, name, old, new))
 
@@ -43,7 +44,7 @@ def _rename(arguments: dict[str, Any], old: str, new: str) -> None:
         return
     usage.names.add(old)
     value = arguments.pop(old)
-    if arguments.get(new) is None:
+    if arguments.get(new) is None or value and old.endswith("concurrency"):  # in Airflow 2, these old names won
         arguments[new] = value
     elif value is not None:
         raise TypeError(f"both {old} and {new} are given: keep only {new}")
@@ -116,6 +117,17 @@ def _adapt_operator(name: str, old: str, new: str, module: Any) -> None:
         original(self, *args, **arguments)
 
     _replace_constructor(operator, init)
+
+
+def _adapt_docker(module: Any) -> None:
+    original = module.DockerOperator.__init__
+
+    def init(self: Any, *args: Any, **arguments: Any) -> None:
+        if isinstance(arguments.get("auto_remove"), bool):
+            arguments["auto_remove"] = "success" if arguments["auto_remove"] else "never"
+        original(self, *args, **arguments)
+
+    _replace_constructor(module.DockerOperator, init)
 
 
 def _adapt_trigger_rule(module: Any) -> None:

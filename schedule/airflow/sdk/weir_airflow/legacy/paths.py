@@ -49,6 +49,7 @@ MOVED = {
     "hooks.postgres_hook": "providers.postgres.hooks.postgres",
     "hooks.sqlite_hook": "providers.sqlite.hooks.sqlite",
     "kubernetes.secret": KUBERNETES + "secret",
+    "macros": "sdk.execution_time.macros",
     "notifications.basenotifier": "sdk.bases.notifier",
     "operators.bash_operator": OPERATORS + "bash",
     "operators.branch_operator": OPERATORS + "branch",
@@ -69,6 +70,7 @@ MOVED = {
     "operators.slack_operator": "providers.slack.operators.slack",
     "operators.sql": SQL + "operators.sql",
     "operators.sqlite_operator": "providers.sqlite.operators.sqlite",
+    "providers.slack.notifications.slack_notifier": "providers.slack.notifications.slack",
     "sensors.base_sensor_operator": "sdk.bases.sensor",
     "sensors.date_time_sensor": SENSORS + "date_time",
     "sensors.external_task_sensor": SENSORS + "external_task",
@@ -89,6 +91,7 @@ MOVED = {
 # Single names by their old module. A path that starts with a dot is in this package.
 RENAMED = {
     "datasets": {"DatasetAlias": "sdk.AssetAlias", "DatasetAll": "sdk.AssetAll", "DatasetAny": "sdk.AssetAny"},
+    "models": {"XComArg": "sdk.XComArg"},
     "models.dag": {"DAG": "sdk.DAG", "dag": "sdk.dag"},
     "operators.dummy": {"DummyOperator": OPERATORS + "empty.EmptyOperator"},
     "operators.dummy_operator": {"DummyOperator": OPERATORS + "empty.EmptyOperator"},
@@ -107,6 +110,9 @@ RENAMED = {
     "utils.decorators": {"apply_defaults": ".functions.apply_defaults"},
     "utils.edgemodifier": {"EdgeModifier": "sdk.EdgeModifier"},
     "utils.helpers": {"chain": "sdk.chain", "cross_downstream": "sdk.cross_downstream"},
+    "utils.timezone": {
+        name: "_shared.timezones.timezone." + name for name in ("is_localized", "is_naive", "make_aware", "make_naive")
+    },
     SQL + "hooks.sql": {name: SQL + "hooks.handlers." + name for name in ("fetch_all_handler", "fetch_one_handler")},
     "contrib.hooks.gcs_hook": {"GoogleCloudStorageHook": GOOGLE + "hooks.gcs.GCSHook"},
 }

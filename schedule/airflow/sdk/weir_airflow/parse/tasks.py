@@ -71,6 +71,8 @@ def _notes(task: Any) -> Iterator[str]:
     for name in ("queue", "executor", "executor_config", "resources"):
         if (value := getattr(task, name)) and not (name == "queue" and value == DEFAULT_QUEUE):
             yield f"{name} has no effect: tasks run on any task manager, in its Python environment"
+    if any((rules := getattr(outlet, "access_control", None)) and rules != type(rules)() for outlet in task.outlets):
+        yield "the access_control of an asset has no effect: Weir has no teams"
     if task.weight_rule not in WEIGHT_RULES:
         yield "a custom weight_rule has no effect: priority_weight alone orders the task"
 

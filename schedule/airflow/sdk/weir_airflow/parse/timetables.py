@@ -15,7 +15,7 @@ from airflow.sdk.timezone import coerce_datetime
 from airflow.serialization.encoders import coerce_to_core_timetable, encode_timezone
 from airflow.timetables.base import TimeRestriction
 from airflow.timetables.events import EventsTimetable
-from croniter import CroniterBadDateError, croniter  # type: ignore[import-untyped]
+from croniter import CroniterBadDateError, croniter
 
 from . import assets
 from .findings import Findings, Refused, nanoseconds
@@ -151,6 +151,8 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
     events = _kind(timetable) == "EventsTimetable"
     if events and timetable.restrict_to_events:
         raise Refused("restrict_to_events is not supported: remove it, and give manual runs the day of an event")
+    if next(_runs(timetable, restriction), None) != next(_runs(timetable, restriction), None):
+        raise Refused(f"the runs of {name} change each time it is asked: use a cron expression, or catchup=True")
     year = datetime.max.year if events else now.year + YEARS_LISTED
     runs: list[Any] = []
     details: dict[str, Any] = {"backfill_by_due": any("Trigger" in base.__name__ for base in type(timetable).__mro__)}
@@ -168,8 +170,6 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
     else:
         if not _kind(timetable):
             notes.add(f"the runs of {name} are computed in advance: it has {len(runs)}")
-    if runs and runs[0] != next(_runs(timetable, restriction), None):
-        raise Refused(f"the runs of {name} change each time it is asked: use a cron expression, or catchup=True")
     if not restriction.catchup:
         first = runs[0].run_after if runs else now
         history = _runs(timetable, TimeRestriction(restriction.earliest, restriction.latest, True))
