@@ -6,9 +6,9 @@ The scheduler computes cron expressions and fixed intervals itself. Any other ti
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
-from itertools import islice, takewhile
 from typing import Any
 
 from airflow.sdk.timezone import coerce_datetime
@@ -22,6 +22,8 @@ from .findings import Findings, Refused, nanoseconds
 
 MAX_LISTED = 10_000  # schedule.MaxListedRuns
 YEARS_LISTED = 5  # after the current one
+MIN_DAYS_LISTED = 90
+PATIENCE = 5  # seconds, after which a slow timetable is only asked for the minimum
 
 
 def instant(at: datetime | None) -> str:
@@ -145,40 +147,55 @@ def _runs(timetable: Any, restriction: Any) -> Iterator[Any]:
 
 
 def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]:
-    """Asks a timetable for its future runs and, for backfills, its past ones."""
+    """Asks a timetable for its coming runs and, for backfills, its past ones."""
     name = type(timetable).__name__
-    now = datetime.now(timezone.utc)
-    events = _kind(timetable) == "EventsTimetable"
-    if events and timetable.restrict_to_events:
+    if getattr(timetable, "restrict_to_events", False):
         raise Refused("restrict_to_events is not supported: remove it, and give manual runs the day of an event")
     if next(_runs(timetable, restriction), None) != next(_runs(timetable, restriction), None):
         raise Refused(f"the runs of {name} change each time it is asked: use a cron expression, or catchup=True")
-    year = datetime.max.year if events else now.year + YEARS_LISTED
-    runs: list[Any] = []
-    details: dict[str, Any] = {"backfill_by_due": any("Trigger" in base.__name__ for base in type(timetable).__mro__)}
-    fields = {"when": timetable.summary or name, "airflow": details}
-    for run in _runs(timetable, restriction):
-        if len(runs) == MAX_LISTED and run.run_after < now + timedelta(days=365):
-            raise Refused(
-                f"{name} has more than {MAX_LISTED} runs until a year from now, and Weir must list them in advance: "
-                "use a cron expression of five fields or a timedelta"
-            )
-        if len(runs) == MAX_LISTED or run.run_after.year > year:
-            notes.add(f"the runs of {name} are computed in advance: submit the DAG again before {run.run_after:%F}")
-            break
-        runs.append(run)
-    else:
-        if not _kind(timetable):
-            notes.add(f"the runs of {name} are computed in advance: it has {len(runs)}")
-    if not restriction.catchup:
-        first = runs[0].run_after if runs else now
-        history = _runs(timetable, TimeRestriction(restriction.earliest, restriction.latest, True))
-        past = list(islice(takewhile(lambda run: run.run_after < first, history), MAX_LISTED + 1))
-        if len(past) + len(runs) <= MAX_LISTED:
-            runs, details["past_runs"] = past + runs, len(past)
-        else:
-            fields["start"] = instant(first)  # the scheduler refuses an earlier backfill
-    if not runs:
+    runs, unlisted = _coming(timetable, restriction)
+    if unlisted:
+        notes.add(f"the runs of {name} are computed in advance: submit the DAG again before {unlisted:%F}")
+    elif not _kind(timetable):
+        notes.add(f"the runs of {name} are computed in advance: it has {len(runs)}")
+    first = runs[0].run_after if runs else datetime.now(timezone.utc)
+    past = [] if restriction.catchup else _past(timetable, restriction, first, MAX_LISTED - len(runs))
+    if not runs and not past:
         return {}
-    details["runs"] = [[int(at.timestamp()) for at in (run.run_after, *run.data_interval)] for run in runs]
-    return fields
+    details = {
+        "runs": [[int(at.timestamp()) for at in (run.run_after, *run.data_interval)] for run in (past or []) + runs],
+        "past_runs": len(past or []),
+        "backfill_by_due": any("Trigger" in base.__name__ for base in type(timetable).__mro__),
+    }
+    start = first if past is None else restriction.earliest  # the scheduler refuses an earlier backfill
+    return {"when": timetable.summary or name, "start": instant(start), "airflow": details}
+
+
+def _coming(timetable: Any, restriction: Any) -> tuple[list[Any], datetime | None]:
+    """Returns the runs to schedule, and when the first one is due that is not among them."""
+    now, deadline = datetime.now(timezone.utc), time.monotonic() + PATIENCE
+    runs: list[Any] = []
+    for run in _runs(timetable, restriction):
+        enough, full = run.run_after > now + timedelta(days=MIN_DAYS_LISTED), len(runs) == MAX_LISTED
+        if full and not enough:
+            raise Refused(
+                f"{type(timetable).__name__} has more than {MAX_LISTED} runs until {MIN_DAYS_LISTED} days from now, "
+                "and Weir must list them in advance: use a cron expression of five fields or a timedelta"
+            )
+        if full or run.run_after.year > now.year + YEARS_LISTED or enough and time.monotonic() > deadline:
+            return runs, run.run_after
+        runs.append(run)
+    return runs, None
+
+
+def _past(timetable: Any, restriction: Any, before: datetime, most: int) -> list[Any] | None:
+    """Returns the runs that a catch-up would have made, or None if they are too many or take too long."""
+    deadline = time.monotonic() + PATIENCE
+    runs: list[Any] = []
+    for run in _runs(timetable, TimeRestriction(restriction.earliest, restriction.latest, True)):
+        if run.run_after >= before:
+            break
+        if len(runs) == most or time.monotonic() > deadline:
+            return None
+        runs.append(run)
+    return runs
