@@ -49,7 +49,7 @@ func randomSchedule(seed uint64) string {
 	cron := fmt.Sprintf("%d %s * * %s", r.IntN(60), hour, pick("*", "*", "1-5"))
 	switch r.IntN(5) {
 	case 0:
-		cron, days = pick("@daily", "@weekly", "@monthly", "@quarterly", "@midnight"), 60
+		cron, days = pick("@daily", "@weekly", "@monthly", "0 0 1 */3 *", "@midnight"), 60
 	case 1:
 		cron, days = pick("@hourly", "*/40 * * * *", "15 */6 * * *", "0 8-17 * * MON-FRI", "0,30 1-3 * * *", "5/25 22-2/2 * * *"), 3
 	case 2:
@@ -67,6 +67,9 @@ func randomSchedule(seed uint64) string {
 	start, end, catchup := instant(first), instant(first.AddDate(0, 0, 1+r.IntN(days))), pick("True", "False")
 	if strings.HasPrefix(timetable, "Multiple") && strings.Contains(options, "interval") {
 		catchup = "True" // without it, Airflow loses the runs of all expressions but one
+	}
+	if strings.HasPrefix(timetable, "Multiple") {
+		end = instant(first.AddDate(0, 0, 7+days)) // after the submission; the manual has the difference otherwise
 	}
 	if catchup == "False" {
 		start = pick(start, start, "None")
