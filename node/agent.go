@@ -13,6 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/schedule/airflow/supervisor"
+	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager"
 	"github.com/weirstream/weir/taskmanager/attempt"
 	"github.com/weirstream/weir/taskmanager/exchange"
@@ -28,8 +30,9 @@ type agent struct {
 	keep  func() bool // what the one before tm left
 	up    control.Link
 
-	hosted *hosted
-	logs   *joblog.Recorder
+	airflow *supervisor.Supervisor
+	hosted  *hosted
+	logs    *joblog.Recorder
 
 	mu     sync.Mutex
 	ledger attempt.Ledger // guarded by mu
@@ -87,7 +90,11 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	if err := absolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
 	}
+	if a.airflow, err = supervisor.New(supervisor.Options{Dir: filepath.Join(opts.Dir, "airflow"), Store: store, Secrets: opts.Secrets, User: opts.taskUser}); err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
 	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,
+		Bundles: bundle.NewCache(filepath.Join(opts.Dir, "bundles"), store), Airflow: a.airflow,
 		Env: []string{"WEIR_LAKE=" + lake}, API: a.passes.renewing(opts.asked), User: opts.taskUser, Log: opts.Log}); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
@@ -171,6 +178,9 @@ func (a *agent) Close() error {
 	a.mu.Unlock()
 	if a.tasks != nil {
 		a.tasks.Close()
+	}
+	if a.airflow != nil {
+		a.airflow.Close()
 	}
 	a.Workers.Close()
 	a.keep()

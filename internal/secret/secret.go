@@ -89,6 +89,19 @@ func (s *Store) Reveal(text string) (string, error) {
 	return value, nil
 }
 
+// Read returns the content of a file in the folder, which may be of any length. Unlike Reveal, it does not make
+// the Store hide the value. A name that is a path is not found.
+func (s *Store) Read(name string) (value string, found bool, err error) {
+	if strings.ContainsAny(name, "/\x00") || len(name) > 255 {
+		return "", false, nil
+	}
+	b, err := os.ReadFile(filepath.Join(s.dir, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", false, nil
+	}
+	return strings.TrimRight(string(b), "\r\n"), err == nil, err
+}
+
 // RevealAll returns a copy of all with values for references. The error names the first key
 // whose value is not to be had.
 func (s *Store) RevealAll(all map[string]string) (map[string]string, error) {

@@ -59,13 +59,13 @@ func TestPartsOfSecretsAreMasked(t *testing.T) {
 		{"SECRET_AIRFLOW_CONN_A", `{"login": "anna", "password": 123456, "extra": "{\"private_key\": \"k3y-text\"}"}`, "anna 123456 k3y-text", "anna *** ***"},
 		{"KEY", "-----BEGIN KEY-----\nMIIEvQIBADANBgkqhkiG9w0\n-----END KEY-----", "> MIIEvQIBADANBgkqhkiG9w0", "> ***"},
 	} {
-		masker := partMasker(map[string]string{tt.name: "secret:x"}, map[string]string{tt.name: tt.value}, nil)
-		if got := masker.Replace(tt.printed); got != tt.want {
+		masker := NewMasker(strings.Clone, map[string]string{tt.name: "secret:x"}, map[string]string{tt.name: tt.value}, nil)
+		if got := masker.Hide(tt.printed); got != tt.want {
 			t.Errorf("with %s, %q became %q, want %q", tt.value, tt.printed, got, tt.want)
 		}
 	}
 	inherited := []string{"AIRFLOW_CONN_B=mysql://root:hunter2@db", "AIRFLOW_VAR_API_TOKEN=abcd1234", "AIRFLOW_VAR_REGION=north"}
-	if got := partMasker(nil, nil, inherited).Replace("hunter2 abcd1234 north"); got != "*** *** north" {
+	if got := NewMasker(strings.Clone, nil, nil, inherited).Hide("hunter2 abcd1234 north"); got != "*** *** north" {
 		t.Errorf("with inherited variables: %q", got)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/internal/secret"
 )
 
 // sensitive matches the names of fields and variables whose values are credentials.
-var sensitive = regexp.MustCompile(`(?i)passw|pwd|passphrase|secret|token|credential|authorization|(api|access|private|account)[_-]?key|keyfile|service_account|connection_string`)
+var sensitive = regexp.MustCompile(`(?i)passw|pwd|passphrase|secret|token|credential|authorization|(api|access|private|account|service)[_-]?key|keyfile|service_account|connection_string|auth_header|bearer|dsn|prox(y|ies)|webhook_url`)
 
 // shortestPart is the shortest text that is masked. Shorter ones would mask ordinary words and numbers.
 const shortestPart = 4
@@ -18,10 +19,41 @@ const shortestPart = 4
 // secretParts collects the parts of secrets that a task may print by themselves, with what replaces each.
 type secretParts map[string]string
 
-// partMasker returns what masks the parts of a task's secrets: the passwords and tokens inside URIs and JSON,
+// A Masker hides the secrets of one task. It is safe for concurrent use.
+type Masker struct {
+	node func(string) string // hides the secrets that the node has looked up
+
+	mu       sync.Mutex
+	parts    secretParts
+	replacer *strings.Replacer // of parts; nil when they have changed
+}
+
+// Hide returns text without secrets.
+func (m *Masker) Hide(text string) string {
+	m.mu.Lock()
+	if m.replacer == nil {
+		m.replacer = secret.Replacer(m.parts)
+	}
+	replacer := m.replacer
+	m.mu.Unlock()
+	return replacer.Replace(m.node(text))
+}
+
+// Add masks a decoded JSON value if it is secret, and in any case the credentials inside it.
+func (m *Masker) Add(value any, isSecret bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.parts.field(value, isSecret)
+	m.replacer = nil
+}
+
+// Sensitive reports whether the name of a variable or a field says that its value is a credential.
+func Sensitive(name string) bool { return sensitive.MatchString(name) }
+
+// NewMasker returns what masks the task's token and the parts of a task's secrets: the passwords and tokens inside URIs and JSON,
 // and single lines. It takes them from the variables that refer to secrets (revealed has the values of
 // given), and from Airflow's connections and variables, which the task may also inherit.
-func partMasker(given, revealed map[string]string, inherited []string) *strings.Replacer {
+func NewMasker(node func(string) string, given, revealed map[string]string, inherited []string) *Masker {
 	parts := secretParts{}
 	for _, entry := range inherited {
 		name, value, _ := strings.Cut(entry, "=")
@@ -35,7 +67,10 @@ func partMasker(given, revealed map[string]string, inherited []string) *strings.
 			parts.lines(value)
 		}
 	}
-	return secret.Replacer(parts)
+	if token := given["WEIR_TOKEN"]; token != "" {
+		parts[token] = "WEIR_TOKEN"
+	}
+	return &Masker{node: node, parts: parts}
 }
 
 func (p secretParts) airflow(name, value string) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -37,6 +38,8 @@ type TaskOptions struct {
 	Log    *slog.Logger
 
 	Results ResultSecrets // nil: results are stored as they are
+	Bundles Bundles       // for tasks that have a bundle
+	Airflow Airflow       // for tasks of Airflow DAGs
 }
 
 // Tasks runs the processes of scheduled tasks, each once however often it is asked for. They
@@ -148,7 +151,7 @@ func (t *Tasks) End(m control.EndTask) {
 		return
 	}
 	x.gone = true
-	x.kill(errors.New("its run does not want it any more"))
+	x.kill(ErrUnwanted)
 	if t.old = append(t.old, m.Job); len(t.old) > keptTasks {
 		delete(t.all, t.old[0])
 		t.old = t.old[1:]
@@ -169,56 +172,33 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 			t.opts.Log.Warn("the folder of a task stays", "err", err)
 		}
 	}()
-	work := filepath.Join(dir, "work")
-	if err := t.lay(ctx, work, m.Files); err != nil {
-		return failed(err)
-	}
-	results, answer := filepath.Join(dir, "results.json"), filepath.Join(dir, "answer.json")
-	env, earlier, err := t.opts.input(m)
+	l, err := t.prepare(ctx, m, dir)
 	if err != nil {
 		return failed(err)
 	}
-	if err = errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.as)); err != nil {
-		return failed(err)
-	}
-	parts := partMasker(m.Env, env, os.Environ())
-	hide = func(text string) string {
-		text = parts.Replace(t.opts.Hide(text))
-		if pass := m.Env["WEIR_TOKEN"]; pass != "" {
-			text = strings.ReplaceAll(text, pass, "WEIR_TOKEN")
-		}
-		return text
-	}
-	if len(m.Command) == 0 {
-		return failed(errors.New("it has no command"))
-	}
-	command := m.Command
-	if command[0] == "weir" {
-		command = append([]string{t.opts.Weir}, command[1:]...)
-	}
-	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir = work
-	cmd.Env = append(append(child.Environ(), t.opts.Env...), "WEIR_RESULTS="+results, "WEIR_ANSWER="+answer, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Dir(t.opts.Weir))
-	if t.opts.API != nil {
-		address, err := t.door.open()
+	hide = l.Masker.Hide
+	if m.Bundle != "" {
+		folder, release, err := t.opts.Bundles.Open(ctx, m.Bundle)
 		if err != nil {
 			return failed(err)
 		}
-		cmd.Env = append(cmd.Env, "WEIR_JOB_MANAGER="+address)
-	}
-	for k, v := range env {
-		cmd.Env = append(cmd.Env, k+"="+v)
-	}
-	if t.as != nil && os.Geteuid() == 0 {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: t.as}
+		defer release()
+		l.Env["WEIR_DAG_FOLDER"] = folder
 	}
 	out := newTaskLog(t.opts.Store, m.Log, hide, logHead, logTail)
-	err = supervised{cmd: cmd, out: out, timeout: m.Timeout, grace: taskGrace}.run(ctx, t.starter)
+	l.Out = out
+	if m.Try != nil {
+		end.Answer, err = t.opts.Airflow.Run(ctx, l)
+	} else {
+		err = t.execute(ctx, l)
+	}
 	if lerr := out.Close(); lerr != nil {
 		t.opts.Log.Warn("what a task printed is not all kept", "task", m.Job, "err", lerr)
 	}
+	answer := filepath.Join(dir, answerFile)
 	var exit *exec.ExitError
 	switch {
+	case err == nil && m.Try != nil:
 	case err == nil:
 		end.Answer, err = readAnswer(answer)
 		if err != nil {
@@ -235,6 +215,68 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 		return failed(errors.Join(err, errors.New(out.last())))
 	}
 	return end
+}
+
+const answerFile = "answer.json"
+
+// prepare fills the folder of a task and computes its environment.
+func (t *Tasks) prepare(ctx context.Context, m control.RunTask, dir string) (*Launch, error) {
+	if t.opts.looksUp(m) {
+		m.Env = withoutPrefetched(m.Env)
+	}
+	work, results := filepath.Join(dir, "work"), filepath.Join(dir, "results.json")
+	if err := t.lay(ctx, work, m.Files); err != nil {
+		return nil, err
+	}
+	own, earlier, err := t.opts.input(m)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.as)); err != nil {
+		return nil, err
+	}
+	env := map[string]string{}
+	for _, entry := range t.opts.Env {
+		name, value, _ := strings.Cut(entry, "=")
+		env[name] = value
+	}
+	env["WEIR_RESULTS"], env["WEIR_ANSWER"] = results, filepath.Join(dir, answerFile)
+	env["PATH"] = os.Getenv("PATH") + string(os.PathListSeparator) + filepath.Dir(t.opts.Weir)
+	if t.opts.API != nil {
+		if env["WEIR_JOB_MANAGER"], err = t.door.open(); err != nil {
+			return nil, err
+		}
+	}
+	maps.Copy(env, own)
+	return &Launch{Task: m, Dir: work, Env: env, Masker: NewMasker(t.opts.Hide, m.Env, own, os.Environ())}, nil
+}
+
+// execute runs the command of a task.
+func (t *Tasks) execute(ctx context.Context, l *Launch) error {
+	command := l.Task.Command
+	if len(command) == 0 {
+		return errors.New("it has no command")
+	}
+	if command[0] == "weir" {
+		command = append([]string{t.opts.Weir}, command[1:]...)
+	}
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Dir, cmd.Env = l.Dir, child.Environ()
+	for name, value := range l.Env {
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
+	if t.opts.looksUp(l.Task) {
+		socket, stop, err := t.opts.Airflow.Lookups(ctx, l)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		cmd.ExtraFiles, cmd.Env = []*os.File{socket}, append(cmd.Env, "AIRFLOW_WEIR_LOOKUP_FD=3")
+	}
+	if t.as != nil && os.Geteuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: t.as}
+	}
+	return supervised{cmd: cmd, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx, t.starter)
 }
 
 // mostAnswer is more than any answer may have, so that one that is too long is named.

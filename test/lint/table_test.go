@@ -122,6 +122,7 @@ var houses = []house{
 	{row: 5, path: "sql/streaming", also: []string{"sql/dialect", "sql/udf"}, never: append(within("=sql"), engine...)},
 	{row: 5, path: "sql/udf", also: []string{"sql/dialect"}, never: append(within("=sql"), engine...)},
 	{row: 5, path: "project/python", also: []string{"project/config", "schedule", "sql/udf"}, never: append(within("=sql"), engine...)},
+	{row: 5, path: "schedule/airflow/supervisor", also: []string{"api", "schedule"}, never: within("state", "checkpoint", "cluster", "actors", "jobmanager")},
 	{row: 6, path: "rel/lower", never: engine},
 	{row: 6, path: "flow", also: []string{"rel/lower"}, never: engine},
 	{row: 4, path: "flow/functions", only: append(within("deltalake/column", "deltalake/expr", "internal/clock"), "github.com/cespare/xxhash/v2", "github.com/dlclark/regexp2", "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 from typing import Any, Optional, Union
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
-from . import _load, _times, _xcom
+from . import _load, _lookup, _times, _xcom
 from ._dag import BaseOperator, DagParam, Mapped, Param, XComArg
 
 Context = dict
@@ -52,10 +52,12 @@ for _kind in (AirflowException, AirflowSkipException, AirflowFailException, Airf
 def setting(kind: str, name: str, cure: str) -> str:
     """A variable's or connection's text: Weir's secret, else what the environment has by Airflow's name."""
     key = "AIRFLOW_%s_%s" % (kind, name.upper())
-    text = os.environ.get(SECRET + key) or os.environ.get(key)
-    if not text:
-        if _current and SECRET + key not in os.environ:
-            logging.getLogger("airflow.task").warning("the secret %s was not looked up, because the DAG's files do not contain the name %r", key, name)
+    text = _lookup.lookup(kind, name) if _lookup.DESCRIPTOR else os.environ.get(SECRET + key) or None
+    if text is None:
+        text = os.environ.get(key)
+    if text is None or kind == "CONN" and not text:
+        if _current and not _lookup.DESCRIPTOR and SECRET + key not in os.environ:
+            logging.getLogger("airflow.task").warning("the secret %s was not looked up, because the DAG's files do not contain the name %r: upgrade this task manager", key, name)
         raise AirflowNotFoundException("%s is not there: keep it as a secret named %s%s" % (name, key, cure))
     return text
 
@@ -64,7 +66,7 @@ class Variable:
     @classmethod
     def get(cls, key: str, default: Any = NOT_GIVEN, deserialize_json: bool = False, default_var: Any = NOT_GIVEN) -> Any:
         try:
-            text = setting("VAR", key, ", and write its name in the file as Variable.get(%r)" % key)
+            text = setting("VAR", key, "")
         except AirflowNotFoundException:
             for given in (default, default_var):
                 if given is not NOT_GIVEN:

@@ -71,7 +71,7 @@ def schedule(dag: DAG, fault: Any) -> dict[str, Any]:
     name = zone if isinstance(zone, str) else zone_name(zone, fault)
     if rule is None:
         return {}
-    start, end = bounds(dag, fault)
+    start, end = bounds(dag)
     fields = {"zone": name, "start": date(start), "end": date(end), "catchup": dag.catchup}
     if isinstance(rule, timedelta):
         if rule.microseconds:
@@ -89,21 +89,25 @@ def schedule(dag: DAG, fault: Any) -> dict[str, Any]:
     return clean(fields)
 
 
-def bounds(dag: DAG, fault: Any) -> tuple[Optional[datetime], Optional[datetime]]:
-    """The first and the last logical date. Tasks provide them where the DAG does not. A task whose own dates would
-    keep it out of some runs is refused, because Weir runs every task in every run."""
+def bounds(dag: DAG) -> tuple[Optional[datetime], Optional[datetime]]:
+    """The first and the last logical date. Tasks provide them where the DAG does not."""
     starts = {name: aware(task.start_date) for name, task in dag.tasks.items() if task.start_date}
     ends = {name: aware(task.end_date) for name, task in dag.tasks.items() if task.end_date}
     start = aware(dag.start_date) if dag.start_date else min(starts.values(), default=None)
     end = aware(dag.end_date) if dag.end_date else max(ends.values()) if len(ends) == len(dag.tasks) else None
-    cure = "Weir runs every task in every run: give the date to the DAG, or raise AirflowSkipException in the task"
-    for name, at in starts.items():
-        if start and at > start and (dag.catchup or at > datetime.now(timezone.utc)):
-            fault("%s has a later start_date than the DAG, and %s" % (name, cure))
-    for name, at in ends.items():
-        if not end or at < end:
-            fault("%s has an earlier end_date than the DAG, and %s" % (name, cure))
     return start, end
+
+
+def own_dates(task: BaseOperator) -> dict[str, str]:
+    """The dates of a task that keep it out of some runs of its DAG."""
+    assert task.dag is not None
+    start, end = bounds(task.dag) if task.dag.schedule is not None else (None, None)
+    dates = {}
+    if task.start_date and aware(task.start_date) > (start or datetime.now(timezone.utc)):
+        dates["start"] = date(task.start_date)
+    if task.end_date and (not end or aware(task.end_date) < end):
+        dates["end"] = date(task.end_date)
+    return dates
 
 
 def aware(at: datetime) -> datetime:
@@ -136,7 +140,7 @@ def zone_name(zone: Optional[tzinfo], fault: Any) -> str:
 
 
 def describe_task(task: BaseOperator, command: list[str], env: dict[str, str], fault: Any) -> dict[str, Any]:
-    fields: dict[str, Any] = {"name": task.task_id, "after": list(task.upstream)}
+    fields: dict[str, Any] = {"name": task.task_id, "after": list(task.upstream), **own_dates(task)}
     if task.trigger_rule != "all_success":
         fields["when"] = task.trigger_rule.value
     timeout = task.execution_timeout.total_seconds() if task.execution_timeout else 0
@@ -225,7 +229,7 @@ def texts(value: Any) -> Iterable[str]:
 
 
 def secrets(dag: DAG, files: Iterable[str]) -> dict[str, str]:
-    """The variables and connections that the file names, as references to Weir's secrets. One that is not there is empty."""
+    """The variables and connections that the file names, as references to Weir's secrets, for task managers without _lookup."""
     text = "\n".join(files)
     name = r"""(?:get\(\s*)?['"]?([\w.-]+)"""
     keys = {"AIRFLOW_VAR_" + v.upper() for v in re.findall(r"\bvar\.(?:value|json)\." + name + r"|\bVariable\.get\(\s*(?:key\s*=\s*)?['\"]([\w.-]+)", text) for v in v if v}

@@ -1,0 +1,140 @@
+// Package supervisor runs tasks with the Airflow package that is installed on a task manager.
+//
+// It takes the place of Airflow's supervisor and API server: it answers the frames of the SDK's task runner from
+// the node's secrets, the object store and the cluster's REST API. Tasks are forked from a warm process that has
+// imported Airflow. The reasons are in docs/rfc/20261231-airflow-sdk.md.
+//
+// Concurrency: a Supervisor is safe for concurrent use. One goroutine answers the requests of each task.
+//
+// Durability: large XComs, variables and state are in the store before the request that wrote them is answered.
+// Their layout is in docs/format/airflow.md.
+package supervisor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// Options configures a Supervisor. All fields are required but User.
+type Options struct {
+	Dir     string // for warm processes; emptied before the first one starts
+	Store   objstore.Store
+	Secrets *secret.Store
+	User    string // of this machine, as whom tasks run; this process's own
+}
+
+// A Supervisor implements process.Airflow.
+type Supervisor struct {
+	opts      Options
+	pool      *pool
+	transport *http.Transport // to the node's own listener for tasks
+}
+
+// New returns a Supervisor. It starts no process.
+func New(o Options) (*Supervisor, error) {
+	as, err := child.Credentials(o.User)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := filepath.Abs(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	return &Supervisor{opts: o, pool: newPool(dir, as), transport: &http.Transport{IdleConnTimeout: 10 * time.Second}}, nil
+}
+
+// Close ends the warm processes. No task may be running.
+func (s *Supervisor) Close() {
+	s.pool.close()
+	s.transport.CloseIdleConnections()
+}
+
+var errTimeout = errors.New("it was stopped after its time-out")
+
+// crashCallbackTimeout limits the callbacks of a task whose process died.
+const crashCallbackTimeout = time.Minute
+
+// Run implements process.Airflow.
+func (s *Supervisor) Run(ctx context.Context, l *process.Launch) (json.RawMessage, error) {
+	x, err := s.newSession(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	err = s.runProcess(ctx, x, x.order(), l.Task.Timeout)
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case x.try.Callback != "":
+		return nil, x.explain(err)
+	case !x.ended:
+		if err == nil {
+			err = errors.New("its process exited before the task had ended")
+		}
+		reason := x.explain(err).Error()
+		fmt.Fprintln(l.Out, "weir:", reason)
+		if x.report.Parsed || x.next.Deferral != nil {
+			crash := x.order()
+			crash.Mode, crash.Reason = "crash", reason
+			if err := s.runProcess(ctx, x, crash, crashCallbackTimeout); err != nil {
+				fmt.Fprintln(l.Out, "weir: the task's callbacks failed:", err)
+			}
+		}
+		x.answer, x.report = schedule.Answer{Retry: reason}, report{}
+	case err != nil:
+		fmt.Fprintln(l.Out, "weir: after the task had ended:", err)
+	}
+	return x.finish(ctx)
+}
+
+// runProcess forks a process and answers it until it has exited. A timeout of 0 means none.
+func (s *Supervisor) runProcess(ctx context.Context, x *session, o order, timeout time.Duration) error {
+	// Requests outlive ctx, because on_kill often needs a connection.
+	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopServing()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, errTimeout)
+		defer cancel()
+	}
+	w, err := s.pool.acquire(warmKey{x.try.SDK.Python, x.launch.Env["WEIR_DAG_FOLDER"], x.try.SDK.Airflow2})
+	if err != nil {
+		return err
+	}
+	defer s.pool.release(w)
+	p, err := w.fork(ctx, x.try.SDK.File, x.launch.Out)
+	if err != nil {
+		return err
+	}
+	served := make(chan struct{})
+	go func() {
+		defer close(served)
+		if err := x.serve(serving, p, o); err != nil {
+			abort(err)
+		}
+	}()
+	select {
+	case <-p.exited:
+		err = p.err
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+		// When the node stops, a trigger moves to another one and must not cancel what it waits for.
+		p.stop(o.Mode != "trigger" || errors.Is(err, process.ErrUnwanted))
+	}
+	stopServing()
+	p.close()
+	<-served
+	return err
+}

@@ -1,0 +1,4 @@
+"""The scoring script."""
+import sys
+
+print("scored", sys.argv[1])
