@@ -83,7 +83,8 @@ class Generator:
     def task(self, node: Node, nodes: list[Node], in_map: bool, strict: bool) -> str:
         earlier = nodes[:nodes.index(node)]
         rule = "all_success" if strict else self.rule(node, in_map or node.kind == "mapped")
-        options = f"task_id={node.name!r}, trigger_rule={rule!r}, priority_weight={self.priorities.pop()}"
+        priority = self.priorities.pop()
+        options = f"task_id={node.name!r}, trigger_rule={rule!r}, priority_weight={priority}"
         script = repr(self.script(3 if in_map else 1))
         if node.kind == "mapped":
             second = ", y=[0, 1]" if self.random.random() < 0.1 else ""
@@ -96,14 +97,23 @@ class Generator:
             options += f", ignore_downstream_trigger_rules={self.random.random() < 0.5}"
             return f"task.short_circuit(act, {options})({script}, {self.random.random() < 0.4})"
         value = self.literal() if node.kind == "list" else None
-        call = f"task(act, {options})({script}, {value}{', x=x' if in_map and self.random.random() < 0.4 else ''})"
+        element = ", x=x" if in_map and self.random.random() < 0.4 else ""
+        fails_run = node.kind == "teardown" and self.random.random() < 0.3
+        if fails_run and priority % 2:  # otherwise it would hardly ever decide the state of a run
+            script = repr("f")
+        call = f"task(act, {options})({script}, {value}{element})"
         if node.kind == "teardown":
-            return f"{call}.as_teardown(on_failure_fail_dagrun={self.random.random() < 0.3})"
+            return f"{call}.as_teardown(on_failure_fail_dagrun={fails_run})"
         return f"{call}.as_setup()" if node.kind == "setup" else call
 
     def group(self, node: Node, nodes: list[Node]) -> list[str]:
         mapped = node.kind == "mapped_group"
         inner = self.shape(f"{node.name}_", self.random.randint(2, 4), ["plain"] * 8 + ([] if mapped else ["mapped"]))
+        work = [n for n in inner if n.kind != "teardown"]
+        last = [n for n in work if not any(n.name in other.after for other in work)]
+        if all(n.kind == "setup" and any(n.name in other.after for other in inner) for n in last):
+            # Airflow finds no leaves in such a group and takes those of the DAG, which can make a cycle.
+            inner.append(Node(f"{node.name}_{len(inner)}", "plain", [last[0].name]))
         body = self.block(inner, mapped, self.follows_setup(node))
         if any(n.kind == "setup" for n in inner):
             self.with_setup.add(node.name)

@@ -60,7 +60,7 @@ def execute(ti: Any, task: Any, session: Any) -> dict[str, Any]:
     key = dict(dag_id=ti.dag_id, task_id=ti.task_id, map_index=ti.map_index)
     _run_task(ti=ti, task=task)
     step = {"instance": name_of(ti), "state": ti.state}
-    xcoms = dict(session.query(XComModel.key, XComModel.value).filter(*(getattr(XComModel, k) == v for k, v in key.items())))
+    xcoms = dict(session.query(XComModel.key, XComModel.value).filter_by(**key))
     if "return_value" in xcoms:
         step["returned"] = True
     if length := session.query(TaskMap).filter_by(**key).one_or_none():
