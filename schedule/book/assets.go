@@ -12,6 +12,8 @@ type Emit struct {
 	Event schedule.AssetEvent `json:"event"`
 	// Version is that of the asset's table, if a commit is the cause. Each version has at most one event.
 	Version *int64 `json:"version,omitempty"`
+	// Previous is the version of the last event when the table was read. If another has followed, nothing happens.
+	Previous int64 `json:"previous,omitempty"`
 }
 
 // keptEvents bounds the history of all asset events.
@@ -20,7 +22,7 @@ const keptEvents = 5000
 func (s *State) emit(c *Emit, at int64) (any, error) {
 	if c.Version != nil {
 		uri := c.Event.Asset.URI
-		if seen, ok := s.TableVersions[uri]; ok && seen == *c.Version {
+		if seen, ok := s.TableVersions[uri]; ok && (seen == *c.Version || seen != c.Previous) {
 			return nil, nil
 		}
 		if s.TableVersions == nil {

@@ -35,7 +35,7 @@ func (s *step) watchTable(b *book.State, dag string, asset schedule.Asset) {
 		version, at, err := r.opts.Look.Table(ctx, table)
 		if err == nil && micros(at) > since && (!known || version != seen) {
 			event := schedule.AssetEvent{Asset: asset, MapIndex: -1, Extra: fmt.Appendf(nil, `{"version":%d}`, version)}
-			_, err = r.Do(book.Command{Emit: &book.Emit{Event: event, Version: &version}})
+			_, err = r.Do(book.Command{Emit: &book.Emit{Event: event, Version: &version, Previous: seen}})
 		}
 		if err != nil {
 			r.warnOnce("the table of an asset cannot be watched", asset.URI, err)
