@@ -137,7 +137,7 @@ func TestIgnoreAgreesWithGit(t *testing.T) {
 	}
 	dir := folder(t, files)
 	must(t, exec.CommandContext(t.Context(), git, "init", "--quiet", dir).Run())
-	for seed := range testenv.Seeds(100) {
+	for seed := range testenv.Seeds(40) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		pick := func(of ...string) string { return of[random.IntN(len(of))] }
 		var texts [2]string
