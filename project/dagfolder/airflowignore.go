@@ -39,7 +39,7 @@ func (a *AirflowIgnore) Matches(file string) (bool, error) {
 }
 
 func (s scope) matches(name string, isDir bool) bool {
-	excluded, _ := s.globs.Match("/"+name, isDir)
+	excluded := s.globs.ExcludesInAirflow("/"+name, isDir)
 	return s.ignored || excluded || slices.ContainsFunc(s.regexps, func(r *regexp.Regexp) bool { return r.MatchString(name) })
 }
 

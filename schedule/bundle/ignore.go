@@ -40,9 +40,6 @@ func (rules Rules) With(dir, text string) Rules {
 		glob, r.negated = strings.CutPrefix(glob, "!")
 		glob, r.foldersOnly = strings.CutSuffix(glob, "/")
 		r.anchored = strings.Contains(glob, "/")
-		if strings.HasSuffix(glob, "/**") { // it matches what is in a folder, but not the folder
-			glob += "/*"
-		}
 		r.glob = literalBraces.Replace(strings.TrimPrefix(glob, "/"))
 		rules = append(rules, r)
 	}
@@ -52,6 +49,30 @@ func (rules Rules) With(dir, text string) Rules {
 // Match reports whether the rules exclude an absolute path, or include it with a pattern that begins with !. The
 // caller has already matched the folders above it.
 func (rules Rules) Match(at string, isDir bool) (excluded, included bool) {
+	return rules.decide(at, isDir, func(glob, name string) bool {
+		if strings.HasSuffix(glob, "/**") { // it matches what is in a folder, but not the folder
+			glob += "/*"
+		}
+		return matches(glob, name)
+	})
+}
+
+// ExcludesInAirflow is Match as Airflow has it: a pattern with a slash also matches everything below what it names, and
+// FOLDER/** matches the folder too.
+func (rules Rules) ExcludesInAirflow(at string, isDir bool) bool {
+	excluded, _ := rules.decide(at, isDir, func(glob, name string) bool {
+		glob, isContent := strings.CutSuffix(glob, "/**")
+		return matches(glob+"/**/*", name) || (isDir || !isContent) && matches(glob, name)
+	})
+	return excluded
+}
+
+func matches(glob, name string) bool {
+	ok, _ := doublestar.Match(glob, name) // an invalid pattern matches nothing, as in git
+	return ok
+}
+
+func (rules Rules) decide(at string, isDir bool, match func(glob, name string) bool) (excluded, included bool) {
 	for _, r := range slices.Backward(rules) {
 		name, below := strings.CutPrefix(filepath.ToSlash(at), r.dir)
 		if !below || r.foldersOnly && !isDir {
@@ -60,7 +81,7 @@ func (rules Rules) Match(at string, isDir bool) (excluded, included bool) {
 		if !r.anchored {
 			name = path.Base(name)
 		}
-		if matches, _ := doublestar.Match(r.glob, name); matches { // an invalid pattern matches nothing, as in git
+		if match(r.glob, name) {
 			return !r.negated, r.negated
 		}
 	}
