@@ -225,7 +225,7 @@ func TestDAGFolderInProject(t *testing.T) {
 }
 
 func dagFolderInProject(t *testing.T, setting string) {
-	startSaving(t, node.Options{Dir: t.TempDir()})
+	c := startSaving(t, node.Options{Dir: t.TempDir()})
 	other := t.TempDir()
 	saveDAGFile(t, filepath.Join(other, "x.yaml"), yamlDAG("a"))
 	a := pythonDAG("a", "from lib.words import WORD; print(WORD)")
@@ -241,7 +241,9 @@ func dagFolderInProject(t *testing.T, setting string) {
 	saveDAGFile(t, "dags/a.py", a+"1/0\n")
 	saveDAGFile(t, "b.yaml", yamlDAG("b"))
 	expectOutput(t, "!apply --env prod", "done: create dag b", "ZeroDivisionError")
-	expectOutput(t, "dag list", "a @daily")
+	if state, _ := c.dagState("a"); state.Next == 0 {
+		t.Errorf("the DAG of a broken file is no longer due: %+v", state)
+	}
 	noError(t, os.Rename("dags", ".away"))
 	expectOutput(t, "apply --env prod", "done: retire dag a")
 	noError(t, os.Rename(".away", "dags"))
