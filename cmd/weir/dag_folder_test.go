@@ -258,7 +258,7 @@ func TestDAGFolderWithRealAirflow(t *testing.T) {
 	if python == "" {
 		testenv.Missing(t, "WEIR_AIRFLOW names no python with Airflow: deploy/real/py.sh airflow prints one")
 	}
-	t.Run("project", func(t *testing.T) { dagFolderInProject(t, fmt.Sprintf("{python: %q, folder: dags}", python)) })
+	t.Run("project", func(t *testing.T) { dagFolderInProject(t, fmt.Sprintf("{python: %q}", python)) })
 	inFolder(t, map[string]string{
 		"lib/words.py": "from airflow.sdk import DAG\nWORD = 'imported'",
 		".weirignore":  "local.py", "local.py": "", "needs_local.py": "import local\n" + pythonDAG("n", "pass"),
