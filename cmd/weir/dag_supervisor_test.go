@@ -29,7 +29,7 @@ func newTaskRig(t *testing.T, secrets map[string]string) *taskRig {
 		noError(t, os.WriteFile(filepath.Join(r.secrets, name), []byte(value+"\n"), 0o600))
 	}
 	noError(t, os.WriteFile(r.out, nil, 0o600))
-	r.savingCluster = startSaving(t, node.Options{Dir: t.TempDir(), Slots: 1, Secrets: secret.New(r.secrets)})
+	r.savingCluster = startSaving(t, node.Options{Dir: t.TempDir(), Slots: 1, Secret: "the secret of this cluster", Secrets: secret.New(r.secrets)})
 	r.Serve(r.api)
 	return r
 }
@@ -79,13 +79,20 @@ func (r *taskRig) shows(text string, parts ...string) {
 	}
 }
 
+func installed(t *testing.T, variable string) string {
+	if os.Getenv(variable) == "" {
+		testenv.Missing(t, "%s is not set: run make test-airflow-tasks", variable)
+	}
+	return os.Getenv(variable)
+}
+
 // olderAirflow returns the interpreter with Airflow 3.2, which also has the Spark and SQLite providers.
 func olderAirflow(t *testing.T) string {
-	return testenv.Server(t, "py.sh airflow-3.2", "WEIR_AIRFLOW_OLDER")
+	return installed(t, "WEIR_AIRFLOW_OLDER")
 }
 
 func onBothAirflows(t *testing.T, test func(t *testing.T, python string)) {
-	t.Run("3.3", func(t *testing.T) { test(t, testenv.Server(t, "py.sh airflow", "WEIR_AIRFLOW")) })
+	t.Run("3.3", func(t *testing.T) { test(t, installed(t, "WEIR_AIRFLOW")) })
 	t.Run("3.2", func(t *testing.T) { test(t, olderAirflow(t)) })
 }
 
@@ -192,10 +199,18 @@ func TestSupervisorRunsProviders(t *testing.T) {
 	}
 }
 
+func TestSupervisorRunsAirflow2Names(t *testing.T) {
+	testenv.Part(t, "airflow-tasks")
+	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": "sqlite:///" + filepath.Join(t.TempDir(), "shop.db")})
+	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
+	r.awaitLine("2026")
+	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
+}
+
 // An Airflow 2 file writes a Delta table with the real provider and the real spark-submit.
 func TestClassicNightlyPipeline(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
-	spark, conf, table := testenv.Server(t, "spark.sh", "WEIR_SPARK"), t.TempDir(), t.TempDir()
+	spark, conf, table := installed(t, "WEIR_SPARK"), t.TempDir(), t.TempDir()
 	noError(t, os.WriteFile(filepath.Join(conf, "spark-defaults.conf"), []byte(`spark.driver.extraClassPath `+spark+`/jars/*
 spark.sql.extensions io.delta.sql.DeltaSparkSessionExtension
 spark.sql.catalog.spark_catalog org.apache.spark.sql.delta.catalog.DeltaCatalog

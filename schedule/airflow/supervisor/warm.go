@@ -74,6 +74,7 @@ func startWarm(dir string, key warmKey, as *syscall.Credential) (*warm, error) {
 	cmd := exec.Command(key.python, "-u", "-m", "weir_airflow.run", key.folder, home, dialect)
 	w := &warm{key: key, cmd: cmd, control: control, exited: make(chan struct{})}
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = dir, child.Environ(), []*os.File{theirs}
+	cmd.Env = append(cmd.Env, "PYTHONHASHSEED=0") // a DAG that iterates over a set must look as it did to the parser
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &w.printed, &w.printed, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if os.Geteuid() == 0 {

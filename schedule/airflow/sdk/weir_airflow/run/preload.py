@@ -4,16 +4,22 @@ from __future__ import annotations
 import contextlib
 import functools
 import importlib
-import sys
 
-from airflow.sdk.execution_time import comms, supervisor
-from airflow.sdk.log import configure_logging
+from airflow.sdk.execution_time import comms, supervisor, task_runner
 from airflow.utils.file import iter_airflow_imports
+from pydantic import JsonValue, TypeAdapter
+
+from . import logs
 
 # The task runner imports these inside its functions.
 MODULES = (
     "airflow.dag_processing.dagbag",
-    "airflow.sdk.serde",
+    "airflow.dag_processing.bundles.local",
+    "airflow.sdk.definitions.asset.metadata",
+    "airflow.sdk.definitions.decorators",
+    "encodings.idna",
+    "jinja2.ext",
+    "setproctitle",
 )
 
 
@@ -21,9 +27,11 @@ def runtime() -> None:
     for name in MODULES:
         importlib.import_module(name)
     supervisor.block_orm_access()
-    configure_logging(output=sys.stdout, colored_console_log=False)
-    comms.TypeAdapter = functools.cache(comms.TypeAdapter)
-    comms.TypeAdapter(comms.ToTask)
+    logs.configure()
+    # The SDK builds these validators anew for each use.
+    comms.TypeAdapter = task_runner.TypeAdapter = adapter = functools.cache(TypeAdapter)
+    adapter(comms.ToTask)
+    adapter(JsonValue)
 
 
 @functools.cache

@@ -18,7 +18,10 @@ def extend_runner(parameters: dict[str, str]) -> None:
 
     def parse(details: Any, log: Any) -> Any:
         try:
+            own = os.getcwd()
+            os.chdir(os.environ["WEIR_DAG_FOLDER"])  # as when the file was submitted
             ti = sdk_parse(details, log)
+            os.chdir(own)
             dag_run = details.ti_context.dag_run
             dag_run.conf = {**dag_run.conf, **{name: typed(ti.task, name, text) for name, text in parameters.items()}}
             if dag_run.conf:
