@@ -10,13 +10,14 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
 	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console \
-	spark-expressions spark-statements sql-clients
+	spark-expressions spark-statements sql-clients airflow-tasks airflow-states
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
 PART      = $(TEST) -part $(@:test-%=%) -timeout 60m
 WITH     := deploy/real/with.sh
 SPARK     = deploy/real/spark.sh && WEIR_SPARK=$(CURDIR)/.real/spark
+AIRFLOW   = WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) WEIR_AIRFLOW_OLDER=$$(deploy/real/py.sh airflow-3.2)
 
 PART_TARGETS := $(addprefix test-,$(CI_PARTS) $(ALL_PARTS))
 .PHONY: $(PART_TARGETS) test-all test-count ci-parts all-parts race sim fuzz faults faults-cluster test-real test-interop
@@ -154,8 +155,14 @@ test-sql-clients: build ## PostgreSQL's drivers, data frame libraries, dbt and S
 	deploy/real/sql-clients.sh bin/weir-sql
 
 test-airflow: build ## real Airflow reads the same DAG files, and starts a job
-	WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) $(PART) -v
+	$(AIRFLOW) $(PART) -v
 	deploy/real/airflow.sh bin/weir
+
+test-airflow-tasks: ## two versions of the Airflow package run tasks, also with a real spark-submit
+	$(SPARK) $(AIRFLOW) $(PART)
+
+test-airflow-states: build ## random DAGs end in the same states as in real Airflow
+	WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) $(PART) -v
 
 test-deploy: build packs ## Helm, Compose, systemd, Prometheus and make cluster
 	deploy/real/deploy.sh bin/weir bin/baskets.wj

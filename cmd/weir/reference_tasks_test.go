@@ -131,7 +131,7 @@ tasks:
 	listEntries(p, "NAME", taskAnswer)
 
 	p.Block("## Templates in Airflow files")
-	p.Prose("The templates and the task context of [Airflow files](airflow.md) have these names, and the DAG's user-defined macros.")
+	p.Prose("With the [stand-in](airflow-stand-in.md), templates and the task context have these names and the DAG's own macros.")
 	listEntries(p, "NAME", airflowContext)
 	p.Prose("With `--airflow 2`, they also have these names.")
 	listEntries(p, "NAME", airflow2Context)

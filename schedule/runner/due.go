@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"reflect"
 	"strings"
 	"time"
 
@@ -41,7 +40,7 @@ func micros(t time.Time) int64 {
 func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time) int64 {
 	if old := b.DAGs[d.Name]; old != nil {
 		was := b.Definitions[old.Definition].Schedule
-		if reflect.DeepEqual(was, d.Schedule) {
+		if d.Schedule.Continues(was, now) {
 			return old.Next
 		}
 		if d.Schedule.Once && len(old.Ran) > 0 {
@@ -50,7 +49,7 @@ func NextDue(b *book.State, d *schedule.DAG, times schedule.Times, now time.Time
 		// An Airflow file that an older version has read gains a timetable, whose times may differ a little.
 		if was.Timetable == "" && old.Next != 0 {
 			was.Timetable = d.Schedule.Timetable
-			if reflect.DeepEqual(was, d.Schedule) {
+			if d.Schedule.Continues(was, now) {
 				return micros(times.Next(times.Nearest(time.UnixMicro(old.Next)).Add(-time.Microsecond)))
 			}
 		}

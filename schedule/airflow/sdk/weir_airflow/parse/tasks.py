@@ -8,7 +8,7 @@ from graphlib import TopologicalSorter
 from typing import Any
 
 import pendulum
-from airflow.sdk import BaseOperator, TriggerRule
+from airflow.sdk import TriggerRule
 from airflow.sdk.configuration import conf
 from airflow.sdk.definitions import xcom_arg
 from airflow.sdk.definitions._internal.abstractoperator import DEFAULT_QUEUE
@@ -60,8 +60,6 @@ def _check(task: Any) -> None:
         raise Refused("run_as_user is not supported: remove it, since the task manager chooses the user")
     if task.depends_on_past and task.wait_for_past_depends_before_skipping:
         raise Refused("wait_for_past_depends_before_skipping is not supported: set max_active_runs=1 instead")
-    if task.start_from_trigger and _class(task).execute is BaseOperator.execute:
-        raise Refused("start_from_trigger without execute is not supported: add an execute method that calls defer")
     for name in ("max_active_tis_per_dag", "max_active_tis_per_dagrun"):
         if getattr(task, name) == 0:
             raise Refused(f"{name}=0 lets nothing run: use 1 or more")
