@@ -96,34 +96,34 @@ func onBothAirflows(t *testing.T, test func(t *testing.T, python string)) {
 	t.Run("3.2", func(t *testing.T) { test(t, olderAirflow(t)) })
 }
 
-// XComs, connections, variables and deferrals arrive as they do with Airflow's own supervisor and API server.
+// XComs, connections and variables arrive as they do with the supervisor and the API server of Airflow 3.3.
 func TestSupervisorValuesAsAirflow(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
+	dir := filepath.Join(testenv.Root(t), "schedule/airflow/testdata/package")
+	var connections map[string]string
+	text, err := os.ReadFile(filepath.Join(dir, "connections.json"))
+	noError(t, err)
+	noError(t, json.Unmarshal(text, &connections))
+	secrets := map[string]string{"AIRFLOW_VAR_REGION": "eu"}
+	for name, value := range connections {
+		secrets["AIRFLOW_CONN_"+name] = value
+	}
+	r := newTaskRig(t, secrets)
+	env := append(os.Environ(), "AIRFLOW_HOME="+t.TempDir(), "AIRFLOW__CORE__DAGS_FOLDER="+dir, "AIRFLOW__CORE__LOAD_EXAMPLES=False")
+	for name, value := range secrets {
+		env = append(env, name+"="+value)
+	}
+	for _, args := range [][]string{{"-m", "airflow", "db", "migrate"}, {filepath.Join(dir, "values.py")}} {
+		cmd := exec.Command(installed(t, "WEIR_AIRFLOW"), args...)
+		cmd.Env = env
+		if log, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, log[max(0, len(log)-4000):])
+		}
+	}
+	want := r.seen()
+	r.shows(want, "value 3000000", "mapped 3", "mapped 4", "variables eu", "external 2")
 	onBothAirflows(t, func(t *testing.T, python string) {
-		dir := filepath.Join(testenv.Root(t), "schedule/airflow/testdata/package")
-		var connections map[string]string
-		text, err := os.ReadFile(filepath.Join(dir, "connections.json"))
-		noError(t, err)
-		noError(t, json.Unmarshal(text, &connections))
-		secrets := map[string]string{"AIRFLOW_VAR_REGION": "eu"}
-		for name, value := range connections {
-			secrets["AIRFLOW_CONN_"+name] = value
-		}
 		r := newTaskRig(t, secrets)
-		env := append(os.Environ(), "AIRFLOW_HOME="+t.TempDir(), "AIRFLOW__CORE__DAGS_FOLDER="+dir, "AIRFLOW__CORE__LOAD_EXAMPLES=False")
-		for name, value := range secrets {
-			env = append(env, name+"="+value)
-		}
-		for _, args := range [][]string{{"-m", "airflow", "db", "migrate"}, {filepath.Join(dir, "values.py")}} {
-			cmd := exec.Command(python, args...)
-			cmd.Env = env
-			if log, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, log[max(0, len(log)-4000):])
-			}
-		}
-		want := r.seen()
-		r.shows(want, "value 3000000", "mapped 3", "mapped 4", "resumed 2", "variables eu", "external 2")
-		noError(t, os.Truncate(r.out, 0))
 		r.ok("dag", "submit", "--python", python, filepath.Join(dir, "values.py"))
 		r.ok("dag", "run", "values")
 		r.expect("values", want)
@@ -151,7 +151,8 @@ func TestSupervisorLifecycle(t *testing.T) {
 		r.awaitLine("waiting")
 		r.ok("dag", "run", "secrets", "--wait") // in the only slot
 		noError(t, os.WriteFile(r.out+".wait", nil, 0o600))
-		r.expect("waits", "['hunter&2', 'key-1234'] exports", "ended with 7", "poke 0 1", "poke 1 1", "resumed starts from the trigger 1", "resumed wait None 1", "waiting")
+		r.expect("waits", "['hunter&2', 'key-1234'] exports", "ended with 7", "poke 0 1", "poke 1 1",
+			"resumed 2 datetime.date(2026, 1, 2) 50000", "resumed starts from the trigger 1", "resumed wait None 1", "waiting")
 		shown := r.ok("dag", "logs", "secrets", "last", "prints") + r.ok("dag", "runs", "secrets", "last", "-o", "json")
 		r.shows(shown, "printed shop-db *** *** secret:AIRFLOW_VAR_API_KEY exports eu")
 		if strings.Contains(shown, "hunter") || strings.Contains(shown, "key-1234") {
@@ -201,9 +202,9 @@ func TestSupervisorRunsProviders(t *testing.T) {
 
 func TestSupervisorRunsAirflow2Names(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
-	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": "sqlite:///" + filepath.Join(t.TempDir(), "shop.db")})
+	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": `{"conn_type": "sqlite", "host": "` + t.TempDir() + `/shop.db"}`})
 	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
-	r.awaitLine("2026")
+	r.await("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
 }
 

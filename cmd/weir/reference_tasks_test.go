@@ -32,6 +32,7 @@ var taskEnvironment = []entry{
 	{"WEIR_ITEM", "in a mapped task, the element. A string is given without quotes, and any other value as JSON."},
 	{"WEIR_ITEM_JSON", "in a mapped task, the element as JSON."},
 	{"WEIR_ITEM_INDEX", "in a mapped task, the element's position, from 0."},
+	{"WEIR_DAG_FOLDER", "for an Airflow file, the task manager's copy of the [DAG folder](dag-folders.md)."},
 	{"WEIR_RESULTS", "the path of a JSON file with the results of earlier tasks, by task name. The result of a mapped task is an array."},
 	{"WEIR_ANSWER", "the path of a file to which the task may write its answer. See [the answer of a task](#the-answer-of-a-task)."},
 	{"WEIR_LAKE", "the cluster's lake, so that `weir sql` needs no `--lake`."},

@@ -58,7 +58,7 @@ func generate(t *testing.T, folder string, seed int) (files []string, dags []sch
 
 // The state machine agrees with the installed Airflow after every task.
 func TestStatesOfLiveAirflow(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.Part(t, "airflow-states")
 	folder, home := t.TempDir(), t.TempDir()
 	files, dags := generate(t, folder, *firstSeed)
 	output := filepath.Join(home, "states.jsonl")
@@ -86,7 +86,7 @@ func TestStatesOfLiveAirflow(t *testing.T) {
 
 // A cluster that parses the files and executes their tasks ends with the states that Airflow has recorded.
 func TestStatesInACluster(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.Part(t, "airflow-states")
 	folder, ctx := t.TempDir(), t.Context()
 	_, dags := generate(t, folder, 0)
 	client := startCluster(t)

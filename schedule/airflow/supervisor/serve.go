@@ -142,7 +142,7 @@ func (x *session) handle(ctx context.Context, q *request) (any, error) {
 		return nil, x.xcoms.change(ctx, q)
 	case "GetXCom":
 		return x.xcoms.one(ctx, q)
-	case "GetXComCount", "GetXComSequenceItem", "GetXComSequenceSlice":
+	case "GetXComCount", "GetNumberXComs", "GetXComSequenceItem", "GetXComSequenceSlice":
 		return x.xcoms.sequence(ctx, q)
 	case "TriggerDagRun":
 		return x.runs.trigger(ctx, q)

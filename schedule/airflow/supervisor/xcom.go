@@ -206,6 +206,8 @@ func (x *xcoms) sequence(ctx context.Context, q *request) (any, error) {
 		}
 	}
 	switch n := len(x.holders); {
+	case q.Type == "GetNumberXComs": // of Airflow 3.2
+		return object{"type": "XComLengthResponse", "len": n}, nil
 	case q.Type == "GetXComCount":
 		return object{"type": "XComCountResponse", "len": n}, nil
 	case q.Type == "GetXComSequenceItem" && (q.Offset >= n || q.Offset < -n):

@@ -45,6 +45,8 @@ def load(path: str) -> None:
     folder = os.path.dirname(path)
     os.chdir(folder)
     sys.path.insert(1, folder)
+    if bundle := os.environ.get("WEIR_DAG_FOLDER"):
+        sys.path.append(bundle)
     name = os.path.splitext(os.path.basename(path))[0]
     with open(path, encoding="utf-8") as f:
         source = f.read()

@@ -29,6 +29,18 @@ class Defers(BaseOperator):
         say("resumed", self.task_id, event, context["ti"].try_number)
 
 
+class Twice(BaseOperator):
+    def execute(self, context):
+        context["ti"].xcom_push("before", "x" * 50_000)
+        self.defer(trigger=Scripted("fire", {"n": 1}), method_name="again", kwargs={"day": dt.date(2026, 1, 2)})
+
+    def again(self, context, event, day):
+        self.defer(trigger=Scripted("fire", event["n"] + 1), method_name="done", kwargs={"day": day})
+
+    def done(self, context, event, day):
+        say("resumed", event, repr(day), len(context["ti"].xcom_pull(self.task_id, key="before")))
+
+
 class Starts(Defers):
     start_from_trigger = True
     start_trigger_args = StartTriggerArgs("shared.Scripted", "done", {"action": "fire", "payload": "from the trigger"})
@@ -48,6 +60,7 @@ with DAG("failures", default_args={"on_failure_callback": failed},
 with DAG("waits"):
     Defers(action="wait")
     Starts(action="starts")
+    Twice(task_id="twice")
     task(say)("ended with", Defers(action="end").output)
 
     @task.sensor(mode="reschedule", poke_interval=0.05)

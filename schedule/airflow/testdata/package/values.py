@@ -1,24 +1,10 @@
 """Tasks append what they see to $OUT. A test compares those lines with Airflow's own run of this file."""
-import datetime as dt
 import json
 import pathlib
 import sys
 
-from airflow.sdk import DAG, BaseHook, BaseOperator, Variable, task, task_group
-from shared import Scripted, say
-
-
-class Twice(BaseOperator):
-    def execute(self, context):
-        context["ti"].xcom_push("before", "x" * 50_000)
-        self.defer(trigger=Scripted("fire", {"n": 1}), method_name="again", kwargs={"day": dt.date(2026, 1, 2)})
-
-    def again(self, context, event, day):
-        self.defer(trigger=Scripted("fire", event["n"] + 1), method_name="done", kwargs={"day": day})
-
-    def done(self, context, event, day):
-        say("resumed", event, repr(day), len(context["ti"].xcom_pull(self.task_id, key="before")))
-
+from airflow.sdk import DAG, BaseHook, Variable, task, task_group
+from shared import say
 
 with DAG("values") as dag:
 
@@ -86,7 +72,6 @@ with DAG("values") as dag:
 
     settings() >> variables()
     task(say)("external", external(1))
-    Twice(task_id="twice")
 
 if __name__ == "__main__":
     dag.test()

@@ -168,7 +168,8 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
         "backfill_by_due": any("Trigger" in base.__name__ for base in type(timetable).__mro__),
     }
     start = first if past is None else restriction.earliest  # the scheduler refuses an earlier backfill
-    return {"when": timetable.summary or name, "start": instant(start), "airflow": details}
+    warning = f" (submit again before {unlisted:%F})" if unlisted else ""  # every list of DAGs shows it
+    return {"when": (timetable.summary or name) + warning, "start": instant(start), "airflow": details}
 
 
 def _coming(timetable: Any, restriction: Any) -> tuple[list[Any], datetime | None]:

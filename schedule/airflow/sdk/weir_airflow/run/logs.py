@@ -11,7 +11,7 @@ from airflow.sdk.log import configure_logging
 
 # Markers with which Airflow's UI folds lines, and routine lines that it folds away.
 FOLDED = ("::group::Pre Execute", "::group::Post Execute", "::endgroup::", "DAG bundles loaded", "Filling up the DagBag",
-          "Worker startup parse complete", "Pushing xcom")
+          "Worker startup parse complete", "Pushing xcom", "Stats instance was created")
 
 
 def configure() -> None:
