@@ -10,7 +10,7 @@ INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
 	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console \
-	spark-expressions spark-statements sql-clients airflow-tasks airflow-states
+	spark-expressions spark-statements sql-clients airflow-tasks airflow-states hdfs
 
 FUZZTIME ?= 10s
 STORM    ?= 200,60,30
@@ -177,6 +177,9 @@ test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)
+
+test-hdfs: $(BIN)/faults.wj ## checkpoints and tables on HDFS, with Kerberos, failover and kills, also judged by Spark
+	$(SPARK) $(WITH) hdfs -- $(PART) -v
 
 test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real servers
 	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . \

@@ -79,7 +79,7 @@ func TestFlinkAPI(t *testing.T) {
 			t.Errorf("the savepoint is at %s, want a folder below %s: %v", d.Location, target, err)
 		}
 	}
-	call("POST", job+"/stop", `{"targetDirectory": "hdfs://name/savepoints"}`, 400, "no driver for hdfs")
+	call("POST", job+"/stop", `{"targetDirectory": "ozone://name/savepoints"}`, 400, "no driver for ozone")
 	call("POST", job+"/savepoints", `{"cancel-job": tru`, 400)
 
 	first := call("POST", job+"/checkpoints", "", 200)

@@ -26,6 +26,7 @@ import (
 //	path, file:///path
 //	s3://bucket/path
 //	gs://bucket/path
+//	hdfs://namenode:8020/path
 //	az://container/path, abfss://container@account.dfs.core.windows.net/path
 //
 // Options such as endpoint, region, anonymous, account or part_bytes stand in the
@@ -46,7 +47,7 @@ func Open(ctx context.Context, uri string) (deltalake.Store, error) {
 	}
 	openers := stores.Openers()
 	if openers[scheme] == nil {
-		return nil, fmt.Errorf("deltalake/cloud: scheme %q of %s is not supported, use a path, file://, s3://, gs://, az:// or abfss://", scheme, uri)
+		return nil, fmt.Errorf("deltalake/cloud: scheme %q of %s is not supported, use a path, file://, s3://, gs://, az://, abfss:// or hdfs://", scheme, uri)
 	}
 	s, err := openers.Open(ctx, uri)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 // What cannot be opened is refused in one sentence that names it.
 func TestOpen(t *testing.T) {
 	ctx := context.Background()
-	for _, uri := range []string{"ftp://x/y", "s3://b/t?colour=red", "gs://b/t?colour=red", "az://c/t?colour=red", "gs:///t", "az:///t?account=a", "hdfs://n/t"} {
+	for _, uri := range []string{"ftp://x/y", "s3://b/t?colour=red", "gs://b/t?colour=red", "az://c/t?colour=red", "gs:///t", "az:///t?account=a", "ozone://n/t"} {
 		if _, err := Open(ctx, uri); err == nil || strings.Count(err.Error(), "\n") > 0 {
 			t.Errorf("%s: error %v, want one sentence", uri, err)
 		}

@@ -6,6 +6,7 @@
 #	cmd, port       what was asked for
 #	name            the server's folder below .real, and the name of its lock
 #	process         a word of its command line, by which a pid is known to be its own
+#	patience        optional: the seconds that it may take to start; 30
 #
 # and defines
 #
@@ -70,12 +71,12 @@ start() {
 	flock 8
 	running || spawn >"$dir/pid"
 	local i
-	for ((i = 0; i < 600; i++)); do
+	for ((i = 0; i < ${patience:-30} * 20; i++)); do
 		ready && { echo "$endpoint"; return; }
 		kill -0 "$(cat "$dir/pid")" 2>/dev/null || die "the server died: $(tail -n 5 "$dir/log")"
 		sleep 0.05
 	done
-	die "not ready after 30 s: see $dir/log"
+	die "not ready after ${patience:-30} s: see $dir/log"
 }
 
 stop() {

@@ -39,7 +39,7 @@ func Command() *cobra.Command {
 		Use:   "table",
 		Short: "Read, change and maintain Delta Lake tables",
 		Long: `Works on a table of the lake, such as gold.carts, or on the Delta table at a path or a URI (file://,
-s3://, gs://, az:// or abfss://). It needs no cluster.
+s3://, gs://, az://, abfss:// or hdfs://). It needs no cluster.
 
 Conditions (--where, --on) are Spark SQL expressions. They support comparisons, arithmetic, and, or,
 not, in, between, like, is null, is distinct from, case, cast, and functions such as coalesce,

@@ -219,8 +219,8 @@ func TestDeclaration(t *testing.T) {
 	if got, err := Locate("gold/t", "s3://bucket/lake/?region=x"); err != nil || got != "s3://bucket/lake/gold/t?region=x" {
 		t.Errorf("locate = %q, %v", got, err)
 	}
-	e := env[purchase](newStage(t), 0, 1, "path", "hdfs://bucket/t")
-	if _, err := (Sink{}).OpenWriter(context.Background(), e, nil); err == nil || !strings.Contains(err.Error(), `table "hdfs://bucket/t"`) || !strings.Contains(err.Error(), "use a path, file://, s3://") {
+	e := env[purchase](newStage(t), 0, 1, "path", "ozone://bucket/t")
+	if _, err := (Sink{}).OpenWriter(context.Background(), e, nil); err == nil || !strings.Contains(err.Error(), `table "ozone://bucket/t"`) || !strings.Contains(err.Error(), "use a path, file://, s3://") {
 		t.Errorf("no store: %v", err)
 	}
 }

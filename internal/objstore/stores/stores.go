@@ -11,12 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/azure"
 	"github.com/weirstream/weir/internal/objstore/gcs"
+	"github.com/weirstream/weir/internal/objstore/hdfs"
 	"github.com/weirstream/weir/internal/objstore/s3"
 )
 
 // Openers returns the drivers by scheme. The map belongs to the caller.
 func Openers() objstore.Openers {
-	o := objstore.Openers{"s3": s3.Open, "s3a": s3.Open, "gs": gcs.Open}
+	o := objstore.Openers{"s3": s3.Open, "s3a": s3.Open, "gs": gcs.Open, "hdfs": hdfs.Open}
 	for _, scheme := range azure.Schemes() {
 		o[scheme] = azure.Open
 	}
