@@ -42,7 +42,7 @@ func (c *call) newTopic(rt *kmsg.CreateTopicsRequestTopic, dry bool) (*topic, er
 		return nil, fmt.Errorf("%w: %d replicas are wanted and there is one broker", kerr.InvalidReplicationFactor, rt.ReplicationFactor)
 	}
 	if partitions == -1 {
-		partitions = 1
+		partitions = max(c.autoCreate, 1)
 	}
 	if partitions < 1 || partitions > maxPartitions {
 		return nil, fmt.Errorf("%w: %d: want 1 to %d", kerr.InvalidPartitions, partitions, maxPartitions)

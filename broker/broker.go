@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -26,6 +27,9 @@ type Options struct {
 	Topics map[string]int32 // created if they are missing, with so many partitions
 	Clock  clock.Clock      // the wall clock
 	Log    *slog.Logger     // nothing is logged
+
+	Advertise  string // HOST:PORT that clients are told to use; the address at which each has reached the broker
+	AutoCreate int32  // partitions of a topic that a client may create by asking for it; 0: clients may not
 }
 
 // A Broker is a running broker.
@@ -38,9 +42,12 @@ type Broker struct {
 	listen  net.Listener
 	cluster string // its id
 
+	advertised address // zero if there is none
+	autoCreate int32
+
 	failed  chan error // has room for one
 	closing chan struct{}
-	tasks   sync.WaitGroup // connections and the janitor
+	tasks   sync.WaitGroup // connections, the janitor and the cleaner
 
 	mu     sync.Mutex // guards the maps and ids; held for looking things up only
 	topics map[string]*topic
@@ -53,13 +60,21 @@ type Broker struct {
 
 // Start starts a broker.
 func Start(o Options) (*Broker, error) {
+	advertised, err := parseAdvertised(o.Advertise)
+	if err != nil {
+		return nil, err
+	}
+	if o.AutoCreate < 0 || o.AutoCreate > maxPartitions {
+		return nil, fmt.Errorf("new topics cannot have %d partitions: want 1 to %d", o.AutoCreate, maxPartitions)
+	}
 	b := &Broker{
+		advertised: advertised, autoCreate: o.AutoCreate,
 		dir: o.Dir, clock: o.Clock, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), closing: make(chan struct{}), failed: make(chan error, 1),
 		topics: map[string]*topic{}, byID: map[topicID]*topic{}, txns: map[string]*transaction{}, groups: map[string]*group{}, conns: map[net.Conn]struct{}{},
 	}
 	b.clock = cmp.Or(b.clock, clock.Wall())
 	b.apis = apis()
-	err := b.open()
+	err = b.open()
 	if err == nil {
 		err = b.retry(syscall.EADDRINUSE, func() (err error) {
 			b.listen, err = net.Listen("tcp", cmp.Or(o.Listen, "127.0.0.1:0"))
@@ -79,7 +94,25 @@ func Start(o Options) (*Broker, error) {
 	}
 	b.tasks.Go(b.accept)
 	b.tasks.Go(b.janitor)
+	b.tasks.Go(b.cleaner)
 	return b, nil
+}
+
+type address struct {
+	host string
+	port int32
+}
+
+func parseAdvertised(text string) (address, error) {
+	if text == "" {
+		return address{}, nil
+	}
+	host, digits, err := net.SplitHostPort(text)
+	port, portErr := strconv.ParseUint(digits, 10, 16)
+	if err != nil || portErr != nil || port == 0 || host == "" || net.ParseIP(host).IsUnspecified() {
+		return address{}, fmt.Errorf("the advertised address is %q: want a HOST:PORT that clients can reach", text)
+	}
+	return address{host, int32(port)}, nil
 }
 
 // open reads the data folder and finishes what a kill interrupted.
@@ -237,7 +270,6 @@ func (b *Broker) janitor() {
 		b.look()
 		if now := b.clock.Monotonic(); now-swept >= sweep {
 			swept = now
-			b.sweepTopics()
 			b.sweepIDs()
 		}
 	}

@@ -63,6 +63,9 @@ func (c *call) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) 
 	}
 	for _, rt := range req.Topics {
 		t, err := c.topicOf(rt.Topic, rt.TopicID)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) && c.autoCreate > 0 && (req.AllowAutoTopicCreation || req.Version < 4) {
+			t, err = c.createOnFirstUse(*rt.Topic)
+		}
 		if err == nil {
 			resp.Topics = append(resp.Topics, describeTopic(t))
 			continue

@@ -40,56 +40,60 @@ func (k setting) only(because string) setting {
 // forever is the largest limit, which is none.
 var forever = strconv.FormatInt(math.MaxInt64, 10)
 
-// topicSettings are those that Kafka knows. The broker honours the cleanup policy, retention, the size and age of
-// segments, and the limits of messages and their timestamps. It refuses values that promise more than it does. The
-// other settings tune Kafka's implementation or set a lower bound that the broker always meets.
+// topicSettings are those that Kafka knows. The broker honours each, or accepts only its default.
 func topicSettings() map[string]setting {
+	const (
+		byProducer = "batches are stored as producers send them, so set the compression in the producer"
+		ownFiles   = "it does not tune its files as Kafka does"
+		noTiers    = "there is no tiered storage"
+		oneReplica = "there is one replica"
+	)
 	return map[string]setting{
 		"cleanup.policy":                          word("delete", "compact", "compact,delete", "delete,compact"),
-		"compression.type":                        word("producer").only("batches are stored as producers send them, so set compression.type in the producer"),
-		"compression.gzip.level":                  number("-1"),
-		"compression.lz4.level":                   number("9"),
-		"compression.zstd.level":                  number("3"),
-		"delete.retention.ms":                     number("86400000"),
-		"file.delete.delay.ms":                    number("60000"),
+		"compression.type":                        word("producer").only(byProducer),
+		"compression.gzip.level":                  number("-1").only(byProducer),
+		"compression.lz4.level":                   number("9").only(byProducer),
+		"compression.zstd.level":                  number("3").only(byProducer),
+		"delete.retention.ms":                     atLeast(0, "86400000"),
+		"file.delete.delay.ms":                    number("60000").only(ownFiles),
 		"flush.messages":                          number("1"), // every answered record is on disk
 		"flush.ms":                                number("0"),
-		"index.interval.bytes":                    number("32768"),
-		"local.retention.bytes":                   number("-2"),
-		"local.retention.ms":                      number("-2"),
-		"max.compaction.lag.ms":                   number(forever).only("topics are never compacted, so old values are not removed by a deadline"),
+		"index.interval.bytes":                    number("32768").only(ownFiles),
+		"local.retention.bytes":                   number("-2").only(noTiers),
+		"local.retention.ms":                      number("-2").only(noTiers),
+		"max.compaction.lag.ms":                   atLeast(1, forever),
 		"max.message.bytes":                       atLeast(0, "1048588"),
 		"message.timestamp.after.max.ms":          atLeast(0, forever),
 		"message.timestamp.before.max.ms":         atLeast(0, forever),
 		"message.timestamp.type":                  word("CreateTime", "LogAppendTime"),
 		"min.cleanable.dirty.ratio":               {value: "0.5", kind: kmsg.ConfigTypeDouble},
-		"min.compaction.lag.ms":                   number("0"),
-		"min.insync.replicas":                     number("1").only("there is one replica"),
-		"preallocate":                             word("false", "true"),
+		"min.compaction.lag.ms":                   atLeast(0, "0"),
+		"min.insync.replicas":                     number("1").only(oneReplica),
+		"preallocate":                             word("false").only(ownFiles),
 		"remote.storage.enable":                   word("false"),
 		"retention.bytes":                         number("-1"),
 		"retention.ms":                            atLeast(-1, "-1"),
 		"segment.bytes":                           atLeast(14, "104857600"),
-		"segment.index.bytes":                     number("10485760"),
-		"segment.jitter.ms":                       number("0"),
+		"segment.index.bytes":                     number("10485760").only(ownFiles),
+		"segment.jitter.ms":                       number("0").only(ownFiles),
 		"segment.ms":                              atLeast(1, "604800000"),
-		"unclean.leader.election.enable":          word("false", "true"),
-		"follower.replication.throttled.replicas": {kind: kmsg.ConfigTypeList},
-		"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList},
+		"unclean.leader.election.enable":          word("false").only(oneReplica),
+		"follower.replication.throttled.replicas": setting{kind: kmsg.ConfigTypeList}.only(oneReplica),
+		"leader.replication.throttled.replicas":   setting{kind: kmsg.ConfigTypeList}.only(oneReplica),
 	}
 }
 
-// brokerSettings are those of the node that clients ask for; none can be changed.
-func brokerSettings() map[string]setting {
+// nodeSettings are those of the node that clients ask for; none can be changed.
+func (b *Broker) nodeSettings() map[string]setting {
 	return map[string]setting{
-		"auto.create.topics.enable":      word("false"),
+		"auto.create.topics.enable":      word(strconv.FormatBool(b.autoCreate > 0)),
 		"default.replication.factor":     number("1"),
 		"log.message.timestamp.type":     word("CreateTime"),
 		"log.retention.bytes":            number("-1"),
 		"log.retention.ms":               number("-1"),
 		"log.segment.bytes":              number("104857600"),
 		"message.max.bytes":              number("1048588"),
-		"num.partitions":                 number("1"),
+		"num.partitions":                 number(fmt.Sprint(max(b.autoCreate, 1))),
 		"transaction.max.timeout.ms":     number(strconv.Itoa(maxTxnTimeout)),
 		"transactional.id.expiration.ms": number(strconv.Itoa(idleID)),
 		"offsets.retention.minutes":      number(strconv.Itoa(idleID / 60000)),
@@ -120,6 +124,7 @@ func (s settings) deletes() bool { return strings.Contains(s.get("cleanup.policy
 // limits are the settings that every append heeds.
 type limits struct {
 	partition.Limits
+	compacted         bool
 	messageBytes      int64
 	maxAge, maxFuture int64 // of timestamps against the clock, in milliseconds
 }
@@ -127,6 +132,7 @@ type limits struct {
 func (s settings) limits() limits {
 	return limits{
 		Limits:       partition.Limits{SegmentBytes: s.number("segment.bytes"), Stamp: s.get("message.timestamp.type") == "LogAppendTime"},
+		compacted:    s.compacts(),
 		messageBytes: s.number("max.message.bytes"),
 		maxAge:       s.number("message.timestamp.before.max.ms"),
 		maxFuture:    s.number("message.timestamp.after.max.ms"),
@@ -160,7 +166,7 @@ func (s settings) with(changes map[string]*string) (settings, error) {
 func (k setting) check(v string) error {
 	switch {
 	case k.fixed != "" && v != k.value:
-		return fmt.Errorf("the embedded broker supports only %s: %s", k.value, k.fixed)
+		return fmt.Errorf("the embedded broker supports only %q: %s", k.value, k.fixed)
 	case k.words != nil && !slices.Contains(k.words, v):
 		return fmt.Errorf("want one of %s", strings.Join(k.words, ", "))
 	case k.kind == kmsg.ConfigTypeLong:
@@ -192,7 +198,7 @@ func (c *call) describeConfigs(req *kmsg.DescribeConfigsRequest, resp *kmsg.Desc
 				own = t.settings
 			}
 		case kmsg.ConfigResourceTypeBroker:
-			known = brokerSettings()
+			known = c.nodeSettings()
 		default:
 			err = kerr.InvalidRequest
 		}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -23,11 +24,10 @@ const inFlight = 64
 // A call is one request and where it comes from.
 type call struct {
 	*Broker
-	client string
-	peer   string
-	host   string // by which the client reaches the broker
-	port   int32
-	gone   <-chan struct{} // closed when the connection has ended
+	client  string
+	peer    string
+	address                 // by which the client reaches the broker
+	gone    <-chan struct{} // closed when the connection has ended
 }
 
 // An answer is what the writing goroutine of a connection sends.
@@ -50,7 +50,7 @@ func (b *Broker) serve(nc net.Conn) {
 	from := call{Broker: b, peer: nc.RemoteAddr().String(), gone: gone}
 	host, port, _ := net.SplitHostPort(nc.LocalAddr().String())
 	n, _ := strconv.Atoi(port)
-	from.host, from.port = host, int32(n)
+	from.address = cmp.Or(b.advertised, address{host, int32(n)})
 	in := bufio.NewReaderSize(nc, 64<<10)
 	for {
 		raw, err := readFrame(in)

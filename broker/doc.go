@@ -26,7 +26,7 @@
 //   - The reading goroutine of a connection changes state, in order; the writing one
 //     waits: for the disk, for more records, for the other members of a group.
 //   - Topics are values: a change puts a new one into the map.
-//   - Nothing is deleted by age or size, nor compacted, unless the topic says so by
+//   - Nothing is deleted by age or size unless the topic says so by
 //     retention.ms or retention.bytes of its own and its cleanup.policy includes delete.
 //
 // Locks, in the order in which they may be held: a transactional id's, a group's,

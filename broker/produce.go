@@ -69,6 +69,9 @@ func (i *item) check(now int64) (err error) {
 	if !i.topic.limits.Stamp && (now-first > i.topic.limits.maxAge || latest-now > i.topic.limits.maxFuture) {
 		return kerr.InvalidTimestamp
 	}
+	if i.topic.limits.compacted {
+		return i.batch.CheckKeys()
+	}
 	return nil
 }
 

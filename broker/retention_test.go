@@ -59,7 +59,9 @@ func TestSettingsAreHonouredOrRefused(t *testing.T) {
 	for _, tt := range []struct{ name, good, bad string }{
 		{"min.insync.replicas", "1", "2"},
 		{"compression.type", "producer", "zstd"},
-		{"max.compaction.lag.ms", forever, "60000"},
+		{"max.compaction.lag.ms", "60000", "0"},
+		{"segment.jitter.ms", "0", "5"},
+		{"local.retention.ms", "-2", "60000"},
 		{"retention.ms", "-1", "-5"},
 		{"segment.bytes", "14", "0"},
 		{"min.cleanable.dirty.ratio", "0.01", "half"},

@@ -180,6 +180,17 @@ func (b *Broker) createTopic(name string, partitions int32, configs map[string]s
 	return t, b.grow(t, int(partitions), nil)
 }
 
+// createOnFirstUse makes a topic that several clients may ask for at once.
+func (b *Broker) createOnFirstUse(name string) (*topic, error) {
+	if _, err := b.createTopic(name, b.autoCreate, nil); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil, err
+	}
+	if err := b.journal.Sync(); err != nil {
+		return nil, err
+	}
+	return b.topicOf(&name, topicID{})
+}
+
 // grow gives a topic its new partitions and stores it in the place of old.
 func (b *Broker) grow(t *topic, partitions int, old *topic) (err error) {
 	from := len(t.logs)
@@ -256,36 +267,4 @@ func (b *Broker) deleteBefore(t *topic, p int32, offset int64) (int64, error) {
 		return -1, err
 	}
 	return start, b.journal.Write(journal.Set(startKey+partitionFolder(t.folder, int(p)), start))
-}
-
-// sweepTopics applies the limits that topics have, and forgets producers that are
-// gone for a day, as Kafka does.
-func (b *Broker) sweepTopics() {
-	const day = 24 * 60 * 60 * 1000
-	for _, t := range b.allTopics() {
-		for p, l := range t.logs {
-			l.Forget(b.now() - day)
-			if err := b.applyRetention(t, int32(p)); err != nil {
-				b.log.Warn("old records are not deleted", "topic", t.name, "partition", p, "error", err)
-			}
-		}
-	}
-}
-
-// applyRetention deletes the segments of a partition that are beyond retention.ms or retention.bytes. As in Kafka,
-// neither applies to a topic that is only compacted.
-func (b *Broker) applyRetention(t *topic, p int32) error {
-	l, before := t.logs[p], int64(-1)
-	if ms := t.number("retention.ms"); ms >= 0 && t.deletes() {
-		before = b.now() - ms
-	}
-	if err := l.RollIfOld(b.now(), t.number("segment.ms"), before); err != nil || !t.deletes() {
-		return err
-	}
-	until := l.Expired(before, t.number("retention.bytes"))
-	if until <= l.Bounds().Start {
-		return nil
-	}
-	_, err := b.deleteBefore(t, p, until)
-	return err
 }

@@ -14,7 +14,8 @@ import (
 
 // A Log is the log of one partition.
 type Log struct {
-	dir folder
+	dir       folder
+	compacted progress // only Compact uses it
 
 	mu struct { // guards all below
 		sync.Mutex
@@ -47,7 +48,13 @@ func Open(dir string, start, now int64) (*Log, error) {
 		return nil, err
 	}
 	for i, base := range bases {
-		if err := l.load(base, i == len(bases)-1, now); err != nil {
+		last := i == len(bases)-1
+		if !last && bases[i+1] <= l.mu.end { // a compaction has merged it into an earlier one
+			err = l.dir.remove(base)
+		} else {
+			err = l.load(base, last, now)
+		}
+		if err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
 	}

@@ -1,11 +1,9 @@
 package partition
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -187,36 +185,6 @@ func (l *Log) After(t, limit int64) (Stamp, error) {
 		}
 		if found.Offset >= 0 {
 			return found, nil
-		}
-	}
-	return Stamp{-1, -1}, nil
-}
-
-// after finds the first record from offset start on that is not older than t.
-func (b Batch) after(t, start int64) (Stamp, error) {
-	records := []byte(b[headerSize:])
-	if codec := b.attrs() & attrCompression; codec != 0 {
-		var err error
-		if records, err = kgo.DefaultDecompressor().Decompress(records, kgo.CompressionCodecType(codec)); err != nil {
-			return Stamp{}, err
-		}
-	}
-	for len(records) > 0 {
-		length, n := binary.Varint(records)
-		if n <= 0 || length < 0 || int64(n)+length > int64(len(records)) {
-			return Stamp{}, kerr.CorruptMessage
-		}
-		var rec kmsg.Record
-		if err := rec.ReadFrom(records[:int64(n)+length]); err != nil {
-			return Stamp{}, err
-		}
-		records = records[int64(n)+length:]
-		s := Stamp{b.Offset() + int64(rec.OffsetDelta), b.i64(27) + rec.TimestampDelta64}
-		if b.attrs()&attrLogAppendTime != 0 {
-			s.Time = b.maxTime()
-		}
-		if s.Time >= t && s.Offset >= start {
-			return s, nil
 		}
 	}
 	return Stamp{-1, -1}, nil

@@ -17,7 +17,7 @@ import (
 // brokerCommand is the embedded Kafka broker, in a process of its own: weir dev
 // starts it as a child, tests start it by hand.
 func brokerCommand() *cobra.Command {
-	var listen, dir string
+	var o broker.Options
 	var topics []string
 	cmd := &cobra.Command{
 		Use: "broker", Short: "Run the embedded Kafka broker, a single node for development", Args: cobra.NoArgs,
@@ -25,7 +25,7 @@ func brokerCommand() *cobra.Command {
 replication and is meant for development and tests. Any Kafka client can connect to it.`,
 		Example: `  weir broker --dir broker-data --topic orders:4`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b, err := startBroker(listen, dir, topics)
+			b, err := startBroker(o, topics)
 			if err != nil {
 				return err
 			}
@@ -40,19 +40,27 @@ replication and is meant for development and tests. Any Kafka client can connect
 			}
 		},
 	}
-	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9092", "address to listen on; port 0 picks a free port")
-	cmd.Flags().StringVar(&dir, "dir", "", "folder for the data; without it, the data is lost when the broker stops")
+	cmd.Flags().StringVar(&o.Listen, "listen", "127.0.0.1:9092", "address to listen on; port 0 picks a free port")
+	cmd.Flags().StringVar(&o.Dir, "dir", "", "folder for the data; without it, the data is lost when the broker stops")
 	cmd.Flags().StringArrayVar(&topics, "topic", nil, "topic to create, as NAME:PARTITIONS; may be repeated")
+	cmd.Flags().StringVar(&o.Advertise, "advertise", "", advertiseUsage)
+	cmd.Flags().Int32Var(&o.AutoCreate, "auto-create-partitions", 0, autoCreateUsage)
 	return cmd
 }
 
-func startBroker(listen, dir string, topics []string) (*broker.Broker, error) {
+const (
+	advertiseUsage  = "HOST:PORT that the broker tells clients to use, such as a published port of a container (default: the address that each client reached)"
+	autoCreateUsage = "let clients create topics on first use, with this many partitions (default: they cannot)"
+)
+
+func startBroker(o broker.Options, topics []string) (*broker.Broker, error) {
+	listen := o.Listen
 	if _, port, err := net.SplitHostPort(listen); err != nil {
 		return nil, fmt.Errorf("--listen %q: want HOST:PORT: %w", listen, err)
 	} else if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return nil, fmt.Errorf("--listen %q: want HOST:PORT: %w", listen, err)
 	}
-	o := broker.Options{Listen: listen, Dir: dir, Topics: map[string]int32{}, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+	o.Topics, o.Log = map[string]int32{}, slog.New(slog.NewTextHandler(os.Stderr, nil))
 	for _, t := range topics {
 		name, parts, ok := strings.Cut(t, ":")
 		k, err := strconv.ParseInt(parts, 10, 32)

@@ -35,6 +35,8 @@ import (
 // devOptions is what the command line of weir dev says.
 type devOptions struct {
 	dir, listen, broker, brokerListen, lake, checkpoints, logFile, secrets string
+	brokerAdvertise                                                        string
+	brokerAutoCreate                                                       int32
 	sqlListen, metastoreListen                                             string
 	project                                                                bool // the working folder is a project, which is run
 	fresh, takeOver, retail, untilDone, onDemand                           bool
@@ -85,6 +87,8 @@ code.`,
 	f.StringVar(&o.listen, "listen", "127.0.0.1:8081", "address of the REST API and the web console; an empty value disables both")
 	f.StringVar(&o.broker, "kafka", "", "bootstrap servers of a Kafka cluster to use instead of the embedded broker")
 	f.StringVar(&o.brokerListen, "broker-listen", "127.0.0.1:0", "address of the embedded broker; port 0 picks a free port")
+	f.StringVar(&o.brokerAdvertise, "broker-advertise", "", advertiseUsage)
+	f.Int32Var(&o.brokerAutoCreate, "broker-auto-create-partitions", 0, autoCreateUsage)
 	f.StringVar(&o.sqlListen, "sql-listen", "", "address of the server for PostgreSQL clients (default: in a project 127.0.0.1:5433, and otherwise none)")
 	f.StringVar(&o.metastoreListen, "metastore-listen", "", "address of the Hive Metastore (default: in a project 127.0.0.1:9083, and otherwise none)")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")

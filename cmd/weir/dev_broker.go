@@ -20,6 +20,7 @@ import (
 // when it ends by itself. It dies with this process.
 type brokerChild struct {
 	self, dir, listen string
+	flags             []string
 	log               *os.File
 	cmd               *exec.Cmd // the present one
 }
@@ -28,10 +29,14 @@ type brokerChild struct {
 // what stops it.
 func (d *dev) startBroker(ctx context.Context) (stop func() error, err error) {
 	if d.opts.broker != "" {
+		if d.opts.brokerAdvertise != "" || d.opts.brokerAutoCreate != 0 {
+			return nil, errors.New("--kafka starts no embedded broker: leave out --broker-advertise and --broker-auto-create-partitions")
+		}
 		d.brokers = d.opts.broker
 		return func() error { return nil }, nil
 	}
 	c := &brokerChild{dir: filepath.Join(d.opts.dir, "broker"), listen: d.opts.brokerListen}
+	c.flags = []string{"--advertise", d.opts.brokerAdvertise, "--auto-create-partitions", fmt.Sprint(d.opts.brokerAutoCreate)}
 	if c.self, err = os.Executable(); err != nil {
 		return nil, err
 	}
@@ -85,7 +90,7 @@ func (c *brokerChild) start(ctx context.Context) (addr string, err error) {
 	if err != nil {
 		return "", err
 	}
-	c.cmd = exec.Command(c.self, "broker", "--listen", c.listen, "--dir", c.dir)
+	c.cmd = exec.Command(c.self, append([]string{"broker", "--listen", c.listen, "--dir", c.dir}, c.flags...)...)
 	c.cmd.Stderr = c.log
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a Ctrl-C is ours to pass on
 	out, err := c.cmd.StdoutPipe()
