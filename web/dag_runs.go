@@ -56,6 +56,8 @@ func viewTask(name string, item int, t *book.Task) api.TaskRun {
 		v.Phase, v.Deferred, v.Reason = book.Running, true, "deferred: it waits for an event, and uses no slot"
 	case t.Next != nil && t.Phase == book.Retrying: // the event has come
 		v.Phase = book.Ready
+	case t.Phase == book.Retrying && t.Again > 0 && t.Reason == "":
+		v.Reason = "rescheduled: it checks again later, and uses no slot"
 	}
 	return v
 }

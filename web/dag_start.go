@@ -144,7 +144,7 @@ func (a dagAPI) reuseRun(ctx context.Context, dag string, q api.RunRequest) (_ a
 	}
 	id := same.Runs[0].Run.ID
 	if !q.Reset || q.RunID != "" && q.RunID != same.Runs[0].Run.AirflowID {
-		return api.RunRef{}, api.Errorf(api.Conflict, "run %s of %s has this run id or logical date already: choose another, or reset that run by its own run id", id, dag)
+		return api.RunRef{}, api.Errorf(api.Conflict, "run %s of %s has this run id or logical date already: choose another, or repeat that run with weir dag clear", id, dag)
 	}
 	c := book.Clear{Reset: true}
 	err = runHistory(a).findRun(ctx, dag, id, func(_ *book.State, run *book.Run, restore *book.Restore) error {

@@ -147,6 +147,9 @@ func TestSupervisorLifecycle(t *testing.T) {
 			"failed slow AirflowTaskTimeout", "failed unreadable AirflowException", "run failed task_failure failures")
 		r.shows(r.ok("dag", "runs", "failures", "last"), "signal 9", "exited before", "is a directory", "AIRFLOW_CONN_MALFORMED", "cannot change it")
 
+		r.ok("dag", "run", "invalid", "--", "n=0")
+		r.expect("invalid", "failed say AirflowException", "run failed failed")
+
 		r.ok("dag", "run", "waits")
 		r.awaitLine("waiting")
 		r.ok("dag", "run", "secrets", "--wait") // in the only slot
@@ -205,6 +208,8 @@ func TestSupervisorRunsAirflow2Names(t *testing.T) {
 	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": `{"conn_type": "sqlite", "host": "` + t.TempDir() + `/shop.db"}`})
 	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
 	r.await("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
+	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
+	r.ok("dag", "run", "old_names", "--day", "2026-03-01")
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
 }
 

@@ -160,7 +160,9 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 	}
 	report.warnings = append(report.warnings, folder.Warnings...)
 	for _, f := range folder.Files {
-		report.notes = append(report.notes, f.Notes...)
+		for _, note := range f.Notes {
+			report.notes = append(report.notes, f.Path+": "+note)
+		}
 	}
 	report.Changes, err = s.sync.Run(ctx, folder)
 	if s.sync.Prune && (len(folder.With(dagfolder.Runs)) == 0 || dagfolder.Failures(report.Changes) > 0) {

@@ -8,7 +8,7 @@ import time
 from airflow.providers.standard.operators.bash import BashOperator
 from airflow.providers.standard.operators.trigger_dagrun import TriggerDagRunOperator
 from airflow.providers.standard.sensors.external_task import ExternalTaskSensor
-from airflow.sdk import DAG, Asset, AssetAlias, BaseHook, BaseOperator, Variable, task
+from airflow.sdk import DAG, Asset, AssetAlias, BaseHook, BaseOperator, Param, Variable, task
 from airflow.triggers.base import StartTriggerArgs
 from shared import Scripted, say
 
@@ -56,6 +56,10 @@ with DAG("failures", default_args={"on_failure_callback": failed},
     task(lambda: Variable.set("region", "us"), task_id="shadowed")()
     Defers(action="raise")
     Defers(action="hang", timeout=dt.timedelta(milliseconds=100))
+
+with DAG("invalid", params={"n": Param(1, type="integer", minimum=1)},
+         on_failure_callback=lambda context: say("run failed", context["ti"].state.value)):
+    task(say, on_failure_callback=failed)("never")
 
 with DAG("waits"):
     Defers(action="wait")

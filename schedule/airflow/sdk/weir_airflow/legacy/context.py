@@ -1,4 +1,4 @@
-"""Gives a running task the context names and the xcom_pull of Airflow 2."""
+"""Gives a running task the context names, the xcom_pull and the Variable.set of Airflow 2."""
 
 from __future__ import annotations
 
@@ -24,6 +24,16 @@ def install() -> None:
     imports.after("airflow.sdk.api.datamodels._generated", _adapt_dag_run)
     imports.after("airflow.sdk.execution_time.task_runner", _adapt_context)
     imports.after("airflow.sdk.execution_time.task_runner", _adapt_xcom_pull)
+    imports.after("airflow.sdk.execution_time.context", _adapt_variable_set)
+
+
+def _adapt_variable_set(module: Any) -> None:
+    original = module._set_variable
+
+    def set_variable(key: str, value: Any, description: str | None = None, serialize_json: bool = False) -> None:
+        original(key, value if serialize_json else str(value), description, serialize_json=serialize_json)
+
+    module._set_variable = set_variable
 
 
 def _adapt_dag_run(module: Any) -> None:
@@ -54,7 +64,11 @@ def _old_names(context: Any) -> dict[str, Any]:
     from airflow.sdk.configuration import conf
 
     date = context["logical_date"]
-    previous, following = (date, date) if context["dag_run"].external_trigger else _neighbours(context["dag"], date)
+    if context["dag_run"].external_trigger:
+        following = max(date, context["data_interval_end"])  # a run for a --day covers that day
+        previous = date - timedelta(seconds=(following - date).total_seconds())
+    else:
+        previous, following = _neighbours(context["dag"], date)
     names = {
         "execution_date": date,
         "prev_execution_date": previous,

@@ -91,7 +91,8 @@ class Loader:
             errors = [self._explain(file, traceback.format_exc())]
         if self._lookups.missing:
             names = ", ".join(sorted(self._lookups.missing))
-            notes.append(f"top-level code did not find {names}: provide each as a secret or an environment variable")
+            notes.append(f"top-level code did not find {names}, so the DAG may differ from what its tasks see: "
+                         "give this command the same --secrets or environment variables as the cluster")
         return {"dags": translated or None, "notes": notes or None, "error": redact("\n".join(errors))}
 
     def _load(self, file: str) -> tuple[list[Any], list[str]]:

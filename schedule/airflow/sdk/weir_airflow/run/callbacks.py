@@ -11,9 +11,18 @@ from airflow.sdk.execution_time import task_runner
 from .report import report_error
 
 
+def parse(details: Any, log: Any) -> Any:
+    """Loads the task, even if invalid params were what made it fail."""
+    validate = task_runner.process_params
+    task_runner.process_params = lambda *args, **_: validate(*args, suppress_exception=True)
+    return task_runner.parse(details, log)
+
+
 def of_dag(details: Any, outcome: str, reason: str, log: Any) -> None:
     """Calls all callbacks for the success or the failure of a run, also after one has failed."""
-    ti = task_runner.parse(details, log)
+    ti = parse(details, log)
+    states = ti.get_task_states(ti.dag_id, ti.map_index, [ti.task_id], run_ids=[ti.run_id]).get(ti.run_id, {})
+    ti.state = next((TaskInstanceState(state) for state in states.values() if state), None)
     context = {**ti.get_template_context(), "reason": reason}
     callbacks = getattr(ti.task.dag, f"on_{outcome}_callback") or []
     failed = False
@@ -29,7 +38,7 @@ def of_dag(details: Any, outcome: str, reason: str, log: Any) -> None:
 
 def of_crashed_task(details: Any, reason: str, log: Any) -> None:
     """Calls the callbacks and sends the email of a task whose process died before it could."""
-    ti = task_runner.parse(details, log)
+    ti = parse(details, log)
     ti.state = TaskInstanceState.UP_FOR_RETRY if details.ti_context.should_retry else TaskInstanceState.FAILED
     context = ti.get_template_context()
     context["exception"] = AirflowException(reason)

@@ -22,6 +22,7 @@ def extend_runner(parameters: dict[str, str]) -> None:
             os.chdir(os.environ["WEIR_DAG_FOLDER"])  # as when the file was submitted
             ti = sdk_parse(details, log)
             os.chdir(own)
+            report(parsed=True)
             dag_run = details.ti_context.dag_run
             dag_run.conf = {**dag_run.conf, **{name: typed(ti.task, name, text) for name, text in parameters.items()}}
             if dag_run.conf:
@@ -33,7 +34,6 @@ def extend_runner(parameters: dict[str, str]) -> None:
         except Exception as error:
             report_error(error)
             raise
-        report(parsed=True)
         return ti
 
     def run(ti: Any, context: Any, log: Any) -> Any:
