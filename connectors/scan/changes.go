@@ -91,7 +91,8 @@ func (s *Scan) partialReader(schema *column.Schema) *codec.RowReader {
 func envelopesOf(records []spec.Record) []record.Envelope {
 	all := make([]record.Envelope, len(records))
 	for i := range records {
-		all[i] = record.Envelope{Key: records[i].Key, Headers: records[i].Headers}
+		r := &records[i]
+		all[i] = record.Envelope{Key: r.Key, Headers: r.MessageHeaders(), Types: r.Header(spec.TypesHeader)}
 	}
 	return all
 }

@@ -2,6 +2,8 @@ package spec
 
 import (
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
@@ -24,6 +26,32 @@ var RecordType = reflect.TypeFor[Record]()
 
 // A Header is a header of a Record.
 type Header = record.Header
+
+// SchemaHeader begins the names of the headers by which a driver describes the schema of a record. They are the last
+// ones of a Record, and are not part of the message. Fields would change the Record's type, which stored graphs contain.
+const SchemaHeader = "\x00schema "
+
+// TypesHeader is the header that holds record.Envelope.Types.
+const TypesHeader = SchemaHeader + "types"
+
+// MessageHeaders returns the headers that the message itself has.
+func (r *Record) MessageHeaders() []Header {
+	n := len(r.Headers)
+	for n > 0 && strings.HasPrefix(r.Headers[n-1].Key, SchemaHeader) {
+		n--
+	}
+	return r.Headers[:n]
+}
+
+// Header returns the value of the last header with a name, or nil.
+func (r *Record) Header(name string) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == name {
+			return h.Value
+		}
+	}
+	return nil
+}
 
 // Metadata is something that a source knows about each record and can put into a column.
 type Metadata struct {

@@ -34,6 +34,9 @@ type Sink struct {
 	KeyOption        string // the option with which a row replaces the earlier row of its key, if there is one
 	AddColumnsOption string // the Boolean option that adds missing columns to the target, if there is one
 
+	// TakesUntyped reports whether a Typed sink finds the types of undeclared fields itself with these values. It may be nil.
+	TakesUntyped func(Values) bool
+
 	// Log says that it keeps the earlier rows of a key too, as a topic does.
 	Log bool
 	// Inherits reports whether the sink writes the key and the headers that a row's record had. It may be nil.
@@ -123,8 +126,11 @@ func (s *Sink) Columns(values Values) (refs []ColumnRef) {
 
 // NeedsTypes reports whether every column needs a type with these values.
 func (s *Sink) NeedsTypes(values Values) bool {
-	return s.Typed || s.TypedWith != nil && s.TypedWith(values)
+	return !s.Infers(values) && (s.Typed || s.TypedWith != nil && s.TypedWith(values))
 }
+
+// Infers reports whether the sink finds the types of undeclared fields, for which it uses record.Envelope.Types.
+func (s *Sink) Infers(values Values) bool { return s.TakesUntyped != nil && s.TakesUntyped(values) }
 
 // Open checks values and returns the sink that they describe. The error is Faults. The Output is not nil even then,
 // but nothing can be written to it.

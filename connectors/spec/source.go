@@ -110,6 +110,9 @@ type Input struct {
 	// WholeFiles says that each record stands for a file, which its provenance names.
 	WholeFiles bool
 
+	// Described says that records can have a TypesHeader.
+	Described bool
+
 	// Deletes says that the source yields deletes with these options.
 	Deletes bool
 	// ChangeFields are the fields that the source adds to each record if it reads the change log of a table.

@@ -12,6 +12,8 @@ import (
 type wireType struct {
 	kind    string // "null", "int", ..., "record", "fixed", "enum", "array", "map", "union"
 	name    string
+	full    string         // name with its namespace
+	attrs   map[string]any // of the object that defines it
 	logical string
 	scale   int      // logical decimal
 	size    int      // fixed
@@ -144,8 +146,9 @@ func (p *schemaParser) object(v map[string]any, space string, depth int) (*wireT
 		if p.names[full] != nil {
 			return nil, fmt.Errorf("%q is defined twice", full)
 		}
-		p.names[full] = t
+		p.names[full], t.full = t, full
 	}
+	t.attrs = v
 	t.logical, _ = v["logicalType"].(string)
 	t.scale = intAttr(v, "scale", 0)
 	switch kind {
@@ -172,6 +175,9 @@ func (p *schemaParser) object(v map[string]any, space string, depth int) (*wireT
 		return t, err
 	}
 	r, err := p.reference(kind, space)
+	if err == nil && r.name == "" {
+		r.attrs = v
+	}
 	if err != nil || t.logical == "" {
 		return r, err
 	}

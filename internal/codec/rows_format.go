@@ -37,28 +37,6 @@ func ObjectOf(f *record.Format, data []byte) ([]byte, error) {
 	}
 }
 
-// eachMember calls each with the name and the text of the value of every member of a JSON object.
-func eachMember(object []byte, each func(name string, value []byte)) error {
-	r := jsonReader{src: bytes.TrimSpace(object)}
-	if len(r.src) == 0 {
-		return errors.New("no JSON record: it is empty")
-	}
-	end := r.members(0, func(name []byte, _, value int) int {
-		key, end := string(name), r.skip(value)
-		if end >= 0 {
-			each(key, r.src[value:end])
-		}
-		return end
-	})
-	switch {
-	case end < 0:
-		return fmt.Errorf("no JSON record, at byte %d: %s", r.off, r.msg)
-	case end < len(r.src):
-		return fmt.Errorf("no JSON record, at byte %d: unexpected %s after the value", end, r.found(end))
-	}
-	return nil
-}
-
 // appendName appends the name of a member to an object that is not closed yet.
 func appendName(object []byte, name string) []byte {
 	if object[len(object)-1] != '{' {
@@ -69,7 +47,7 @@ func appendName(object []byte, name string) []byte {
 
 func withPrefix(prefix string, object []byte) ([]byte, error) {
 	out := []byte{'{'}
-	err := eachMember(object, func(name string, value []byte) { out = append(appendName(out, prefix+name), value...) })
+	err := EachMember(object, func(name string, value []byte) { out = append(appendName(out, prefix+name), value...) })
 	return append(out, '}'), err
 }
 
@@ -77,7 +55,7 @@ func withPrefix(prefix string, object []byte) ([]byte, error) {
 func MergeObjects(value, key []byte, fields []column.Field) ([]byte, error) {
 	out := []byte{'{'}
 	copyFrom := func(object []byte, isKey bool) error {
-		return eachMember(object, func(name string, value []byte) {
+		return EachMember(object, func(name string, value []byte) {
 			if column.FieldIndex(fields, name) >= 0 == isKey {
 				out = append(appendName(out, name), value...)
 			}
@@ -95,7 +73,7 @@ func MergeObjects(value, key []byte, fields []column.Field) ([]byte, error) {
 // WithoutUnreadable returns a JSON object with null in place of each value that does not fit its column.
 func WithoutUnreadable(object []byte, schema *column.Schema) ([]byte, error) {
 	out, x := []byte{'{'}, RowReader{ObjectsAsText: true}
-	err := eachMember(object, func(name string, value []byte) {
+	err := EachMember(object, func(name string, value []byte) {
 		if i := schema.Index(name); i >= 0 {
 			x.json.src, x.json.depth = value, 0
 			if f := &schema.Fields[i]; x.value(0, f, column.NewVector(f.Type)) < 0 {

@@ -438,6 +438,9 @@ func (x *RowReader) rare(i int, t *column.Type, v *column.Vector) int {
 func appendText(v *column.Vector, t *column.Type, text []byte, quoted bool) error {
 	no := func() error { return fmt.Errorf("%q is no %s", cell.Clip(text), t) }
 	s := column.TextOf(string(text))
+	if appendFloat(v, s.Str) {
+		return nil
+	}
 	switch t.Kind {
 	case column.KindString:
 	case column.KindBinary:
@@ -490,4 +493,24 @@ func appendText(v *column.Vector, t *column.Type, text []byte, quoted bool) erro
 		return no()
 	}
 	return nil
+}
+
+// appendFloat appends the nearest value to a float or double column. An infinity must be spelled out as Spark writes it.
+func appendFloat(v *column.Vector, text string) bool {
+	bits := 64
+	if v.Type.Kind == column.KindFloat {
+		bits = 32
+	} else if v.Type.Kind != column.KindDouble {
+		return false
+	}
+	f, err := strconv.ParseFloat(text, bits)
+	switch {
+	case err != nil, math.IsInf(f, 0) && text != "Infinity" && text != "-Infinity":
+		return false
+	case bits == 32:
+		v.AppendFloat(float32(f))
+	default:
+		v.AppendDouble(f)
+	}
+	return true
 }

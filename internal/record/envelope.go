@@ -12,6 +12,9 @@ import (
 type Envelope struct {
 	Key     []byte // nil for a null key
 	Headers []Header
+	// Types are the types that the record's schema gives its fields, as the JSON of a column.Schema. It is nil for a
+	// record without a schema.
+	Types []byte
 }
 
 // A Header is a header of a record.
@@ -40,7 +43,49 @@ func withEnvelopes(schema []byte, rows []Row) []byte {
 			all = appendNullable(append(binary.AppendUvarint(all, uint64(len(h.Key))), h.Key...), h.Value)
 		}
 	}
+	all = appendTypes(all, rows)
 	return slices.Concat(base64.StdEncoding.AppendEncode([]byte(envelopesMember), all), []byte(`",`), schema[1:])
+}
+
+// appendTypes appends the Types of each envelope as a number, and each distinct text once. It appends nothing if no row
+// has any.
+func appendTypes(dst []byte, rows []Row) []byte {
+	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Envelope != nil && r.Envelope.Types != nil }) {
+		return dst
+	}
+	numbers := map[string]int{"": 0}
+	for _, r := range rows {
+		if r.Envelope == nil {
+			continue
+		}
+		if n, ok := numbers[string(r.Envelope.Types)]; ok {
+			dst = binary.AppendUvarint(dst, uint64(n))
+			continue
+		}
+		n := len(numbers)
+		numbers[string(r.Envelope.Types)] = n
+		dst = appendNullable(binary.AppendUvarint(dst, uint64(n)), r.Envelope.Types)
+	}
+	return dst
+}
+
+// types undoes appendTypes.
+func (r *reader) types(rows []Row) {
+	texts := [][]byte{nil}
+	for _, row := range rows {
+		if row.Envelope == nil {
+			continue
+		}
+		n := r.length()
+		if n == len(texts) {
+			texts = append(texts, r.nullable())
+		}
+		if n >= len(texts) {
+			r.err = errShort
+			return
+		}
+		row.Envelope.Types = texts[n]
+	}
 }
 
 func appendNullable(dst, value []byte) []byte {
@@ -78,6 +123,9 @@ func setEnvelopes(rows []Row, text []byte) error {
 			name := string(r.take(r.length()))
 			e.Headers = append(e.Headers, Header{name, r.nullable()})
 		}
+	}
+	if r.err == nil && len(r.src) > 0 {
+		r.types(rows)
 	}
 	if r.err == nil && len(r.src) > 0 {
 		return fmt.Errorf("record: %d bytes follow the keys and headers", len(r.src))

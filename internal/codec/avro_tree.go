@@ -1,0 +1,39 @@
+package codec
+
+// An AvroType is a parsed Avro schema, for decoders that have no Go type. A recursive record refers to itself.
+type AvroType struct {
+	Kind       string         // "null", "int", ..., "record", "fixed", "enum", "array", "map", "union"
+	Name       string         // of a record, fixed or enum, with its namespace
+	Attributes map[string]any // as the schema has them, such as logicalType
+	Size       int            // of a fixed
+	Symbols    []string       // of an enum
+	Names      []string       // of the fields of a record
+	Children   []*AvroType    // the types of those fields, the branches of a union, or the one type of items or values
+}
+
+// ParseAvro reads an Avro schema, which may refer to types of the others.
+func ParseAvro(text string, others ...string) (*AvroType, error) {
+	t, err := parseSchema(text, others...)
+	if err != nil {
+		return nil, err
+	}
+	return t.export(map[*wireType]*AvroType{}), nil
+}
+
+func (t *wireType) export(done map[*wireType]*AvroType) *AvroType {
+	if done[t] != nil {
+		return done[t]
+	}
+	out := &AvroType{Kind: t.kind, Name: t.full, Attributes: t.attrs, Size: t.size, Symbols: t.symbols}
+	done[t] = out
+	for _, f := range t.fields {
+		out.Names, out.Children = append(out.Names, f.name), append(out.Children, f.typ.export(done))
+	}
+	for _, branch := range t.union {
+		out.Children = append(out.Children, branch.export(done))
+	}
+	if t.items != nil {
+		out.Children = append(out.Children, t.items.export(done))
+	}
+	return out
+}
