@@ -1,4 +1,5 @@
 """Waits for the assets of a DAG in lifecycle.py."""
+
 from airflow.sdk import DAG, Asset, task
 from shared import say
 

@@ -1,4 +1,5 @@
 """DAGs that need a scheduler and a supervisor, which Airflow's dag.test() does not have."""
+
 import datetime as dt
 import os
 import signal
@@ -46,8 +47,11 @@ class Starts(Defers):
     start_trigger_args = StartTriggerArgs("shared.Scripted", "done", {"action": "fire", "payload": "from the trigger"})
 
 
-with DAG("failures", default_args={"on_failure_callback": failed},
-         on_failure_callback=lambda context: say("run failed", context["reason"], context["dag_run"].dag_id)):
+with DAG(
+    "failures",
+    default_args={"on_failure_callback": failed},
+    on_failure_callback=lambda context: say("run failed", context["reason"], context["dag_run"].dag_id),
+):
     task(lambda: os.kill(os.getpid(), signal.SIGKILL), task_id="killed")()
     task(lambda: os._exit(0), task_id="exits")()
     task(lambda: time.sleep(600), task_id="slow", execution_timeout=dt.timedelta(milliseconds=100))()
@@ -57,8 +61,11 @@ with DAG("failures", default_args={"on_failure_callback": failed},
     Defers(action="raise")
     Defers(action="hang", timeout=dt.timedelta(milliseconds=100))
 
-with DAG("invalid", params={"n": Param(1, type="integer", minimum=1)},
-         on_failure_callback=lambda context: say("run failed", context["ti"].state.value)):
+with DAG(
+    "invalid",
+    params={"n": Param(1, type="integer", minimum=1)},
+    on_failure_callback=lambda context: say("run failed", context["ti"].state.value),
+):
     task(say, on_failure_callback=failed)("never")
 
 with DAG("waits"):
@@ -79,7 +86,15 @@ with DAG("secrets"):
     @task
     def prints():
         c = BaseHook.get_connection("shop")
-        print("printed", c.host, c.password, c.extra_dejson["token"], Variable.get("api_key"), Variable.get("bucket"), Variable.get("region"))
+        print(
+            "printed",
+            c.host,
+            c.password,
+            c.extra_dejson["token"],
+            Variable.get("api_key"),
+            Variable.get("bucket"),
+            Variable.get("region"),
+        )
         return [c.password, Variable.get("api_key")]
 
     @task.external_python(python=sys.executable)
@@ -100,15 +115,27 @@ with DAG("cancelled"):
     Cancellable(task_id="sleeps", bash_command='sleep 600 & echo $! >"$OUT.pid"; echo sleeping >>"$OUT"; wait')
 
 with DAG("parent"):
-    same = {"trigger_dag_id": "child", "trigger_run_id": "from_parent", "logical_date": "{{ logical_date }}", "poke_interval": 0.1}
-    start = TriggerDagRunOperator(task_id="start", conf={"n": 1.0, "list": [None]}, wait_for_completion=True, deferrable=True, **same)
-    start >> TriggerDagRunOperator(task_id="again", skip_when_already_exists=True, on_skipped_callback=lambda _: say("exists"), **same)
+    same = {
+        "trigger_dag_id": "child",
+        "trigger_run_id": "from_parent",
+        "logical_date": "{{ logical_date }}",
+        "poke_interval": 0.1,
+    }
+    start = TriggerDagRunOperator(
+        task_id="start", conf={"n": 1.0, "list": [None]}, wait_for_completion=True, deferrable=True, **same
+    )
+    start >> TriggerDagRunOperator(
+        task_id="again", skip_when_already_exists=True, on_skipped_callback=lambda _: say("exists"), **same
+    )
 
     @task
     def reads(ti):
         say("child gave", ti.xcom_pull("produces", dag_id="child", run_id="from_parent"))
 
-    ExternalTaskSensor(task_id="senses", external_dag_id="child", external_task_id="produces", mode="reschedule", poke_interval=0.2) >> reads()
+    senses = ExternalTaskSensor(
+        task_id="senses", external_dag_id="child", external_task_id="produces", mode="reschedule", poke_interval=0.2
+    )
+    senses >> reads()
 
 with DAG("child"):
 
@@ -126,7 +153,14 @@ with DAG("history", params={"limit": 1}):
     def remembers(ti, ds, params, prev_data_interval_end_success):
         before = ti.xcom_pull("remembers", include_prior_dates=True, map_indexes=-1)
         run, instance = ti.get_previous_dagrun(), ti.get_previous_ti()
-        say(ds, repr(params["limit"]), before, str(prev_data_interval_end_success)[:10], run and run.state.value, instance and instance.state)
+        say(
+            ds,
+            repr(params["limit"]),
+            before,
+            str(prev_data_interval_end_success)[:10],
+            run and run.state.value,
+            instance and instance.state,
+        )
         return ds
 
     remembers()

@@ -1,4 +1,5 @@
 """A helper module of the DAGs beside it."""
+
 import asyncio
 import os
 

@@ -1,4 +1,5 @@
 """Tasks append what they see to $OUT. A test compares those lines with Airflow's own run of this file."""
+
 import json
 import pathlib
 import sys
@@ -46,7 +47,15 @@ with DAG("values") as dag:
 
     @task
     def gather(items, ti):
-        say("mapped", len(items), list(items), items[-1], items[1:], items[::-2], ti.xcom_pull("square", map_indexes=[3, 1]))
+        say(
+            "mapped",
+            len(items),
+            list(items),
+            items[-1],
+            items[1:],
+            items[::-2],
+            ti.xcom_pull("square", map_indexes=[3, 1]),
+        )
 
     source = numbers()
     gather(square.expand(n=source))
@@ -63,8 +72,12 @@ with DAG("values") as dag:
 
     @task
     def variables():
-        say("variables", Variable.get("".join(["reg", "ion"]), "none"), Variable.get("high water/mark", deserialize_json=True),
-            Variable.get("gone", "default"))
+        say(
+            "variables",
+            Variable.get("".join(["reg", "ion"]), "none"),
+            Variable.get("high water/mark", deserialize_json=True),
+            Variable.get("gone", "default"),
+        )
 
     @task.external_python(python=sys.executable)
     def external(n):

@@ -1,4 +1,5 @@
 """Starts a warm process: python -m weir_airflow.run FOLDER HOME DIALECT, with the control socket as descriptor 3."""
+
 import os
 import socket
 import sys
@@ -13,7 +14,9 @@ def main() -> None:
     from . import preload, process, server
 
     preload.runtime()
-    server.Server(socket.socket(fileno=3), lambda file: preload.imports_of(os.path.join(folder, file)), process.main).serve()
+    server.Server(
+        socket.socket(fileno=3), lambda file: preload.imports_of(os.path.join(folder, file)), process.main
+    ).serve()
 
 
 main()

@@ -1,4 +1,5 @@
 """Calls the callbacks that Airflow's DAG processor would call."""
+
 from __future__ import annotations
 
 import sys

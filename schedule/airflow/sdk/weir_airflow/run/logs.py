@@ -1,4 +1,5 @@
 """Makes Airflow's log readable as plain text."""
+
 from __future__ import annotations
 
 import sys
@@ -10,8 +11,16 @@ from airflow.sdk.execution_time import task_runner
 from airflow.sdk.log import configure_logging
 
 # Markers with which Airflow's UI folds lines, and routine lines that it folds away.
-FOLDED = ("::group::Pre Execute", "::group::Post Execute", "::endgroup::", "DAG bundles loaded", "Filling up the DagBag",
-          "Worker startup parse complete", "Pushing xcom", "Stats instance was created")
+FOLDED = (
+    "::group::Pre Execute",
+    "::group::Post Execute",
+    "::endgroup::",
+    "DAG bundles loaded",
+    "Filling up the DagBag",
+    "Worker startup parse complete",
+    "Pushing xcom",
+    "Stats instance was created",
+)
 
 
 def configure() -> None:

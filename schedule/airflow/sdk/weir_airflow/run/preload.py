@@ -1,4 +1,5 @@
 """Does once, in the warm process, the work that every task would repeat."""
+
 from __future__ import annotations
 
 import contextlib

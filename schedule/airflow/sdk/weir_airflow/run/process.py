@@ -1,4 +1,5 @@
 """The life of a forked process."""
+
 from __future__ import annotations
 
 import atexit
@@ -19,6 +20,7 @@ def main() -> int:
     order = read_order()
     os.chdir(order["dir"])
     os.environ.update(order["env"])
+    os.environ["PATH"] += os.pathsep + os.path.dirname(sys.executable)  # pip installs spark-submit and dbt there
     for name in order["unset"] or ():
         os.environ.pop(name, None)
     try:

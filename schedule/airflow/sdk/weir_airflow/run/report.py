@@ -1,4 +1,5 @@
 """The one message that Weir adds to those of the SDK."""
+
 from __future__ import annotations
 
 from types import SimpleNamespace

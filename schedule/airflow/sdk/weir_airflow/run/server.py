@@ -3,6 +3,7 @@
 A request is the name of a DAG file with three descriptors: the task's socket, its output, and a pipe. The pipe gets
 one line with the process id and one with the exit code, which is negative for a signal.
 """
+
 from __future__ import annotations
 
 import contextlib
@@ -39,11 +40,11 @@ class Server:
         signal.set_wakeup_fd(self.wake, warn_on_full_buffer=False)
         try:
             while True:
-                ready, _, _ = select.select([self.control, self.woken], [], [])
+                ready, _, _ = select.select([self.control.fileno(), self.woken], [], [])
                 if self.woken in ready:
                     os.read(self.woken, 4096)
                     self.reap()
-                if self.control in ready:
+                if self.control.fileno() in ready:
                     file, descriptors, _, _ = socket.recv_fds(self.control, 8192, 3)
                     if not file:
                         break
@@ -74,7 +75,15 @@ class Server:
             prctl(PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0)
             for standard, descriptor in enumerate((requests, output, output)):
                 os.dup2(descriptor, standard)
-            for descriptor in (self.control.detach(), self.woken, self.wake, requests, output, status, *self.tasks.values()):
+            for descriptor in (
+                self.control.detach(),
+                self.woken,
+                self.wake,
+                requests,
+                output,
+                status,
+                *self.tasks.values(),
+            ):
                 os.close(descriptor)
             code = self.run()
         except BaseException:

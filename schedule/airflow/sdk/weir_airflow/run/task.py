@@ -1,4 +1,5 @@
 """Adds to the SDK's task runner what Airflow's scheduler does with the parsed task."""
+
 from __future__ import annotations
 
 import json
@@ -28,8 +29,10 @@ def extend_runner(parameters: dict[str, str]) -> None:
             if dag_run.conf:
                 ti.get_template_context()  # validates the params
         except SystemExit:
-            report(error=f"{details.dag_rel_path} did not load or did not define this task on the task manager. See the task's log, "
-                   "and check that the task manager has the same packages and variables as the machine that submitted the DAG")
+            report(
+                error=f"{details.dag_rel_path} did not load or did not define this task on the task manager: "
+                "see the task's log, and compare packages and variables with the machine that submitted the DAG"
+            )
             raise
         except Exception as error:
             report_error(error)
@@ -63,7 +66,7 @@ def typed(task: Any, name: str, text: str) -> Any:
         try:
             return text if is_text else json.loads(text)
         except ValueError:
-            raise ValueError(f"the parameter {name} is not a string, so its value must be JSON, and {text!r} is not") from None
+            raise ValueError(f"the parameter {name} is not a string: want JSON, not {text!r}") from None
     return text
 
 

@@ -1,4 +1,5 @@
 """Runs the trigger of a deferred task, in place of Airflow's triggerer."""
+
 from __future__ import annotations
 
 import asyncio
@@ -34,7 +35,10 @@ def wait(details: Any, deferral: dict[str, Any], log: Any) -> None:
         else:
             resume(request.next_method, {**serde.deserialize(request.next_kwargs or {}), "event": event.payload})
     except Exception as error:
-        resume(TRIGGER_FAIL_REPR, {"error": TriggerFailureReason.TRIGGER_FAILURE.value, "traceback": traceback.format_exception(error)})
+        resume(
+            TRIGGER_FAIL_REPR,
+            {"error": TriggerFailureReason.TRIGGER_FAILURE.value, "traceback": traceback.format_exception(error)},
+        )
 
 
 def resume(method: str, arguments: dict[str, Any]) -> None:
