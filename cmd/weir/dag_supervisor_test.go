@@ -238,6 +238,18 @@ spark.ui.enabled false
 	}
 }
 
+func TestStandInRefusesOtherRunsAndPauses(t *testing.T) {
+	testenv.Program(t, "python3")
+	r, file := newTaskRig(t, nil), filepath.Join(t.TempDir(), "prior.py")
+	noError(t, os.WriteFile(file, []byte(`from airflow.sdk import DAG, task
+with DAG("prior", max_consecutive_failed_dag_runs=1):
+    task(lambda ti: ti.xcom_pull("t", include_prior_dates=True), task_id="t")()
+`), 0o600))
+	r.ok("dag", "submit", "--stand-in", file)
+	r.refused("failed", "dag", "run", "prior", "--wait")
+	r.shows(r.ok("dag", "runs", "prior", "last")+r.ok("dag", "list"), "no results of other runs", "paused")
+}
+
 // The stand-in gets variables with computed names and short values, and masks only credentials.
 func TestStandInLooksUpVariables(t *testing.T) {
 	testenv.Program(t, "python3")

@@ -190,9 +190,9 @@ with DAG("d", schedule="30 5 * * *", catchup=True):
 			t.Errorf("as Airflow 2: %v: catch-up runs %v, the backfill %v", older, catchup, backfill)
 		}
 	}
-	_, err := describeText(t, text+`    task(lambda: 1, task_id="b", start_date=datetime(2025, 6, 2))()`, false)
-	if err == nil || !strings.Contains(err.Error(), "b has a later start_date") || !strings.Contains(err.Error(), "a has an earlier end_date") {
-		t.Errorf("tasks with dates of their own: %v", err)
+	dags, err := describeText(t, text+`    task(lambda: 1, task_id="b", start_date=datetime(2025, 6, 2))()`, false)
+	if err != nil || dags[0].Tasks[0].End.IsZero() || dags[0].Tasks[1].Start.Day() != 2 || dags[0].Schedule.End != "" {
+		t.Errorf("tasks with dates of their own are not kept out of other runs: %v", err)
 	}
 }
 

@@ -23,6 +23,7 @@ func TestExactlyOnceOnHDFS(t *testing.T) {
 	t.Cleanup(func() { d.script("hdfs.sh", "wipe", port) })
 	root := d.script("hdfs.sh", "start", port) + "/" + strings.ToLower(rand.Text())
 	w := newWorld(t, 997)
+	w.env = []string{failpoint.EnvSpoil + "=3"}
 	w.flags, w.patient = []string{"--checkpoints", root + "/checkpoints", "--lake", root + "/lake"}, 6*time.Minute
 
 	var restarted atomic.Bool

@@ -214,6 +214,8 @@ class TaskInstance:
                   default: Any = None, map_indexes: Any = None, **others: Any) -> Any:
         if dag_id not in (None, self.dag_id):
             raise AirflowException("xcom_pull: results of DAG %s are not here: a task sees those of its own run" % dag_id)
+        if others.get("run_id") not in (None, self.run_id) or others.get("include_prior_dates") and self.xcom_pull(task_ids, key=key) is None:
+            raise AirflowException("xcom_pull: the stand-in has no results of other runs: install Airflow, and submit the DAG again")
         if task_ids is None:
             return self.pushed.get(key, default)
         if not isinstance(task_ids, str):

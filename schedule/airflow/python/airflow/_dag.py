@@ -227,6 +227,7 @@ class DAG:
         jinja_environment_kwargs: Optional[dict[str, Any]] = None, tags: Iterable[str] = (), **others: Any,
     ) -> None:
         refuse("DAG " + dag_id, others, self.unknown, self.notes)
+        self.max_failed_runs: int = others.get("max_consecutive_failed_dag_runs", 0)
         self.dag_id, self.description = dag_id, description
         self.schedule = next((s for s in (schedule, schedule_interval, timetable) if s is not None), None)
         self.default_args = dict(default_args or {})

@@ -54,6 +54,7 @@ def describe(dag: DAG, file: str, python: str) -> dict[str, Any]:
         "schedule": {**schedule(dag, fault), "timetable": "interval" if dag.has_intervals else "trigger"},
         "airflow": True,
         "max_active_runs": dag.max_active_runs,
+        "max_failed_runs": dag.max_failed_runs,
         "tasks": [describe_task(task, command, env, fault) for task in dag.tasks.values()],
         "alerts": clean({"failure": [tag[len("alert:"):] for tag in dag.tags if tag.startswith("alert:")] or None}),
         "files": files,
