@@ -19,16 +19,25 @@ type Lookup struct {
 	Table, File, URL string        // exactly one is set
 	Bearer           string        // the token for URL, or a reference to a secret
 	Keep             time.Duration // for which results are cached
+
+	// Request, if set, is sent for each row in place of a lookup by key. URL is then a template, and nothing is cached.
+	Request *Request
 }
 
 func (o Lookup) String() string {
+	if o.Request != nil {
+		return "Request " + o.Request.Method + " for each row"
+	}
 	return fmt.Sprintf("Lookup %s in %s", o.By, cmp.Or(o.Table, o.File, "an HTTP service"))
 }
 
 func (Lookup) arity() int { return 1 }
 
 func (o Lookup) derive(n *Node) error {
-	if _, err := n.Inputs[0].Indexes([]string{o.By}); err != nil {
+	if o.Request != nil && n.Inputs[0].Mode == Retract {
+		return errRetractedRequest
+	}
+	if _, err := n.Inputs[0].Indexes(o.Reads()); err != nil {
 		return err
 	}
 	return n.addColumns(o.Add...)

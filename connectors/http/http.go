@@ -219,3 +219,39 @@ func GiveUp(retries int, within time.Duration) SourceOption {
 func BadRecords(policy stream.BadRecords) SourceOption {
 	return func(d *declaration) { d.options["bad_records"] = string(policy) }
 }
+
+// Offset counts records in a parameter, from first on, until a page has none. Here and in Cursor and PageNumber, a
+// parameter such as $.variables.after is a place in the JSON body of Post. Options offset_parameter and first_page.
+func Offset(parameter string, first int) SourceOption {
+	return func(d *declaration) {
+		d.text("offset_parameter", "the offset's parameter", parameter)
+		d.options["first_page"] = fmt.Sprint(first)
+	}
+}
+
+// Total ends the pages of Offset at the number of records that the response has at a path. Option total.
+func Total(path string) SourceOption {
+	return func(d *declaration) { d.text("total", "the path of the total", path) }
+}
+
+// HasMore ends the pages when the response has false at a path, such as $.has_more. Option more.
+func HasMore(path string) SourceOption {
+	return func(d *declaration) { d.text("more", "the path of the flag", path) }
+}
+
+// NDJSON makes each line of a response a record. Option response_format.
+func NDJSON() SourceOption { return func(d *declaration) { d.options["response_format"] = "ndjson" } }
+
+// CSV makes each row after the header line a JSON object of strings. Options response_format and delimiter.
+func CSV(delimiter rune) SourceOption {
+	return func(d *declaration) { d.options["response_format"], d.options["delimiter"] = "csv", string(delimiter) }
+}
+
+// XML makes each element with this name a JSON object of its attributes and children. Options response_format and
+// element.
+func XML(element string) SourceOption {
+	return func(d *declaration) {
+		d.options["response_format"] = "xml"
+		d.text("element", "the element's name", element)
+	}
+}

@@ -15,7 +15,7 @@ import (
 //
 // While the server takes no batch, the job goes on until Quota lies there, 1 GiB by default, and then waits.
 //
-// Bearer, Basic, Header, Timeout and BadRecords are options too. A server that refuses a batch stops the
+// Bearer, Basic, OAuth2, Header, Timeout and BadRecords are options too. A server that refuses a batch stops the
 // job with its answer.
 func To(url string, options ...SourceOption) stream.Sink {
 	d := &declaration{options: map[string]string{}}
@@ -37,4 +37,23 @@ func Batch(rows int) SourceOption {
 		}
 		d.options["batch"] = fmt.Sprint(rows)
 	}
+}
+
+// Method sets the method of To: POST, which is the default, PUT or PATCH. Option method.
+func Method(method string) SourceOption {
+	return func(d *declaration) { d.text("method", "the method", method) }
+}
+
+// URLPerRow makes To send one request for each row. In the path and the query of its URL, {field} then stands for the
+// escaped value of that field. Option url_per_row.
+func URLPerRow() SourceOption { return func(d *declaration) { d.options["url_per_row"] = "true" } }
+
+// BodyField makes To send one request for each row, whose body is the text of a field. Option body_column.
+func BodyField(field string) SourceOption {
+	return func(d *declaration) { d.text("body_column", "the field of the body", field) }
+}
+
+// ContentType sets the content type of the requests of To. Option content_type.
+func ContentType(name string) SourceOption {
+	return func(d *declaration) { d.text("content_type", "the content type", name) }
 }

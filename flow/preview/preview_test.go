@@ -117,6 +117,8 @@ sink 0 sink: [{"n":1}]`)
 }
 
 func TestUnfinishedFlows(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
 	const source = "flow: f\nsource: {exec: {command: [\"false\"], format: json, fields: {n: long}}}\ntests: [{given: [{n: 1, x: a}, {n: 2}, {n: b}]}]\n"
 	const rows = `source 0 source: [{"n":1,"x":"a"} {"n":2}]
   The source is not read: exec cannot be read without
@@ -136,6 +138,8 @@ func TestUnfinishedFlows(t *testing.T) {
 		"a query": {source + "steps: [{name: q, sql: SELECT max(n) AS m FROM input}]\nsink: {kafka: {topic: t, key: m}}", rows + "\nstep 0 q: [{\nsink 0 sink: [{"},
 		"a table that is closed": {source + "steps: [{name: e, enrich: {table: hr.pay, by: n, add: {p: long}}}]\nsink: console",
 			rows + "\nstep 0 e: []\n  The preview ends before this step: hr.pay is closed."},
+		"a request that writes": {source + "steps: [{name: r, request: {url: '" + server.URL + "/{n}', method: PUT}}]\nsink: console",
+			rows + "\nstep 0 r: []\n  The preview ends before this step: its requests use PUT"},
 		"a module that was not sent": {source + "steps: [{name: s, script: {wasm: m.wasm, fields: {n: long}}}]\nsink: console",
 			"fault 4:34 the module cannot be read: only the text of the flow was sent\n" + rows},
 		"one of two sources": {"flow: f\nsources: {a: {kafka: {}}, b: {datagen: {rows_per_second: 1, number_of_rows: 2, fields: {n: long}}}}\nsink: console",

@@ -28,13 +28,20 @@ func (b *builder) lookupWith(n *rel.Node, by int, find finder, skipNulls bool, r
 		find = b.withRetries(find)
 		tries = []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
 	}
-	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
-		var found *Row
-		var err error
-		deleted := n.Mode == rel.Upsert && r.Gone()
-		if value := r.Value(by); !deleted && !skipNulls || value.Kind != column.NullScalar {
-			found, err = find(ctx, value.Text())
+	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+		value := r.Value(by)
+		if (deleted || skipNulls) && value.Kind == column.NullScalar {
+			return nil, nil
 		}
+		return find(ctx, value.Text())
+	}, tries...)
+}
+
+// addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
+func (b *builder) addFound(n *rel.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error), tries ...stream.CallOption) Rows {
+	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
+		deleted := n.Mode == rel.Upsert && r.Gone()
+		found, err := find(ctx, r, deleted)
 		if err != nil && !isBadRow(err) {
 			return Row{}, err
 		}

@@ -65,6 +65,7 @@ var houses = []house{
 	{row: 1, path: "internal/joblog"},
 	{row: 1, path: "internal/sftp", never: within("dataflow")},
 	{row: 1, path: "internal/textfile"},
+	{row: 1, path: "internal/webrequest", also: []string{"internal/textfile"}},
 	{row: 1, path: "internal/yamlfile", only: append(within("dataflow"), "go.yaml.in/yaml/v3")},
 	{row: 1, path: "deltalake", never: within("dataflow", "internal", "stream", "connectors")},
 	{row: 1, path: "internal/control", only: within("dataflow")},

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -178,7 +179,7 @@ func (p *poster) results(said []byte, actions []action, rejected []error) error 
 			switch {
 			case x.Status/100 == 2, x.Status == http.StatusConflict && (op == "create" || p.Has("version")): // it is there, or a newer one
 			case x.Status == http.StatusNotFound && op == "delete": // it is gone already
-			case transient(x.Status), x.Error.blocked():
+			case webrequest.Transient(x.Status), x.Error.blocked():
 				return fmt.Errorf("it does not take all rows now: %w", x.Error)
 			case x.Status/100 == 4:
 				rejected[actions[k].row] = x.Error

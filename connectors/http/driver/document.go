@@ -55,6 +55,8 @@ func (f *config) checkDocument(got *page) error {
 	switch {
 	case noItems && reportsError(got.doc):
 		return &errorPage{"the response reports an error", got.body}
+	case (f.tokenParameter().inBody() || f.incremental != nil) && isPartial(got.doc):
+		return &errorPage{"the response reports errors beside its data, so records may be missing", got.body}
 	case lastPage && more:
 		return &errorPage{fmt.Sprintf("the response announces more pages, but next, %s, finds none: correct next", f.next), got.body}
 	case f.items == nil || len(got.items) > 0:
@@ -120,6 +122,13 @@ func reportsError(doc any) bool {
 		}
 	}
 	return false
+}
+
+// isPartial recognizes a GraphQL result in which some fields have failed.
+func isPartial(doc any) bool {
+	object, _ := doc.(map[string]any)
+	failures, _ := object["errors"].([]any)
+	return len(failures) > 0 && object["data"] != nil
 }
 
 // bodyCode returns the status that many APIs repeat in the body, as a number or as a string of digits.

@@ -1,42 +1,38 @@
 package driver
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"mime"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/oauth2/clientcredentials"
-
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/internal/webclient"
+	"github.com/weirstream/weir/internal/webrequest"
 )
 
 const (
 	shortestRest = time.Second
 	longestRest  = time.Minute
-	longestWait  = time.Hour // that a server may ask for
-	firstTries   = 5         // before anything was ever read: the address may be wrong
+	firstTries   = 5 // before anything was ever read: the address may be wrong
 )
 
 // A poller asks a server.
 type poller struct {
 	*reader
-	client *http.Client
-	said   http.Header // the user's, which go to the user's host alone
-	tokens *tokenCache // nil without OAuth 2.0
-	limit  int64
-	known  bool // the server has answered once
+	client  *http.Client
+	said    http.Header        // the user's, which go to the user's host alone
+	tokens  *webrequest.Tokens // nil without OAuth 2.0
+	tracker *tracker           // nil without an incremental cursor
+	limit   int64
+	known   bool // the server has answered once
 
 	visited map[[sha256.Size]byte]bool // hashes of the addresses that this poll has read
 }
@@ -52,6 +48,8 @@ type page struct {
 	conditional bool     // the request allowed the answer 304
 	doc         any      // the body as JSON, if an option needs it
 	items       [][]byte
+
+	more, moreKnown bool // whether the response announces another page, and whether it tells at all
 }
 
 func newPoller(r *reader) (*poller, error) {
@@ -65,11 +63,16 @@ func newPoller(r *reader) (*poller, error) {
 		p.said.Set("Authorization", "Bearer "+token)
 	}
 	p.client = &http.Client{Timeout: r.Span("timeout"), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
-	if tokens := r.Text("token_url"); tokens != "" {
-		c := clientcredentials.Config{ClientID: r.Text("client_id"), ClientSecret: r.Text("client_secret"), TokenURL: tokens, Scopes: strings.Fields(r.Text("scopes"))}
-		p.tokens = &tokenCache{config: c, client: p.client}
+	p.tokens = tokensOf(r.Set)
+	if r.incremental != nil {
+		p.tracker = &tracker{incremental: r.incremental, log: r.env.Log}
+		p.tracker.index(r.at.Cursor)
 	}
 	return p, nil
+}
+
+func tokensOf(o option.Set) *webrequest.Tokens {
+	return webrequest.NewTokens(o.Text("token_url"), o.Text("client_id"), o.Text("client_secret"), strings.Fields(o.Text("scopes")))
 }
 
 // fetch asks until the server answers.
@@ -77,7 +80,7 @@ func (p *poller) fetch(at position) (*page, error) {
 	defer p.client.CloseIdleConnections()
 	pause := shortestRest
 	for try := 1; ; try++ {
-		got, err := p.authorized(at)
+		got, err := p.once(at)
 		wait := time.Duration(0)
 		if err == nil {
 			if wait, err = p.accept(at, got); err == nil {
@@ -89,7 +92,8 @@ func (p *poller) fetch(at position) (*page, error) {
 		if p.ctx.Err() != nil {
 			return nil, errClosed
 		}
-		fatal := errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*refused)) || errors.Is(err, webclient.ErrRedirect)
+		fatal := errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*refused)) || errors.Is(err, webclient.ErrRedirect) ||
+			errors.Is(err, webrequest.ErrClientRefused)
 		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
 			fatal = true
 		}
@@ -114,18 +118,6 @@ func (p *poller) fetch(at position) (*page, error) {
 	}
 }
 
-// authorized asks once, and once more with a new OAuth 2.0 token if the server rejects the current one.
-func (p *poller) authorized(at position) (got *page, err error) {
-	for range 2 {
-		got, err = p.once(at)
-		if err != nil || p.tokens == nil || got.status != http.StatusUnauthorized {
-			break
-		}
-		p.tokens.token = nil
-	}
-	return got, err
-}
-
 // accept parses a response, or says why it is not a page and how long to wait before the next try.
 func (p *poller) accept(at position, got *page) (wait time.Duration, err error) {
 	if got.status == http.StatusNotModified && got.conditional || p.pastLastPage(at, got.status) {
@@ -140,9 +132,12 @@ func (p *poller) accept(at position, got *page) (wait time.Duration, err error) 
 		return wait, err
 	}
 	if err = p.parse(got); err == nil {
+		err = p.findMore(at, got)
+	}
+	if err == nil {
 		err = p.checkComplete(at, got)
 	}
-	return retryAfter(got, p.clock.Now()), err
+	return webrequest.RetryAfter(got.header, p.clock.Now()), err
 }
 
 // gaveUp is the fault of a reading that is not made any more.
@@ -165,8 +160,8 @@ func refusal(got *page, now time.Time) (wait time.Duration, err error) {
 	switch s := got.status; {
 	case s >= 200 && s < 300:
 		return 0, nil
-	case transient(s):
-		return retryAfter(got, now), fmt.Errorf("it answers %s", text)
+	case webrequest.Transient(s):
+		return webrequest.RetryAfter(got.header, now), fmt.Errorf("it answers %s", text)
 	case s == http.StatusUnauthorized || s == http.StatusForbidden:
 		text += ": set bearer, user with password, token_url or the header it wants"
 	}
@@ -174,22 +169,6 @@ func refusal(got *page, now time.Time) (wait time.Duration, err error) {
 		text += fmt.Sprintf(" (%q)", said)
 	}
 	return 0, &refused{"it answers " + text, got.status, got.body}
-}
-
-// transient reports whether a request that got this status may succeed later.
-func transient(status int) bool {
-	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status == http.StatusTooEarly || status >= 500
-}
-
-// retryAfter returns how long the server asks the client to wait.
-func retryAfter(got *page, now time.Time) (wait time.Duration) {
-	after := got.header.Get("Retry-After")
-	if n, err := strconv.Atoi(after); err == nil {
-		wait = time.Duration(n) * time.Second
-	} else if at, err := http.ParseTime(after); err == nil {
-		wait = at.Sub(now)
-	}
-	return min(wait, longestWait)
 }
 
 // once asks once.
@@ -203,13 +182,8 @@ func (p *poller) once(at position) (_ *page, err error) {
 	if err != nil {
 		return nil, &refused{text: err.Error()}
 	}
-	if p.tokens != nil {
-		if err := p.tokens.authorize(req); err != nil {
-			return nil, err
-		}
-	}
-	res, err := p.client.Do(req)
-	if e, ok := errors.AsType[*url.Error](err); ok {
+	res, err := p.tokens.Do(p.ctx, p.client, req)
+	if e, ok := errors.AsType[*url.Error](err); ok && e.Error() == err.Error() {
 		err = e.Err // its address is said already
 	}
 	if err != nil {
@@ -227,14 +201,18 @@ func (p *poller) once(at position) (_ *page, err error) {
 	}
 	if int64(len(body)) > p.limit {
 		got.body, got.fault = body[:min(p.limit, 1<<10)], fmt.Errorf("the answer has more than %d bytes: ask for smaller pages, or set max_bytes", p.limit)
-	} else if got.body, err = p.utf8(got); err != nil {
+	} else if got.body, err = webrequest.UTF8(got.header, body); err != nil {
 		got.fault = err
 	}
 	return got, nil
 }
 
 func (p *poller) request(at position) (*http.Request, error) {
-	method, body := http.MethodGet, p.Text("body")
+	body, err := p.requestBody(at)
+	if err != nil {
+		return nil, err
+	}
+	method := http.MethodGet
 	if body != "" || p.Text("content_type") != "" {
 		method = http.MethodPost
 	}
@@ -251,6 +229,9 @@ func (p *poller) request(at position) (*http.Request, error) {
 	req.Header = p.said.Clone()
 	if req.Header.Get("User-Agent") == "" {
 		req.Header.Set("User-Agent", "weir")
+	}
+	if accept := listFormats[p.format()]; accept != "" && req.Header.Get("Accept") == "" {
+		req.Header.Set("Accept", accept)
 	}
 	if p.env.Connector.Format == "json" && req.Header.Get("Accept") == "" {
 		req.Header.Set("Accept", "application/json")
@@ -270,19 +251,4 @@ func (p *poller) request(at position) (*http.Request, error) {
 		}
 	}
 	return req, nil
-}
-
-// utf8 decodes text that the server says is in another encoding.
-func (p *poller) utf8(got *page) ([]byte, error) {
-	body := got.body
-	_, params, err := mime.ParseMediaType(got.header.Get("Content-Type"))
-	name := params["charset"]
-	if err != nil || name == "" || strings.EqualFold(name, "utf-8") || strings.EqualFold(name, "us-ascii") {
-		return bytes.TrimPrefix(body, []byte("\ufeff")), nil
-	}
-	enc, err := textfile.Encoding(name)
-	if err != nil {
-		return body, fmt.Errorf("the answer's encoding: %w", err)
-	}
-	return enc.NewDecoder().Bytes(body)
 }

@@ -32,29 +32,64 @@ func readSink(who string, c dataflow.Connector, known []spec.Option) (option.Set
 	return o, nil
 }
 
+// readHTTPSink reads the options of Sink. The form is nil if it sends whole batches.
+func readHTTPSink(c dataflow.Connector) (option.Set, *rowForm, error) {
+	o, err := readSink(sinkWho, c, sinkOptions)
+	if err == nil && o.Has("token_url") {
+		err = checkLogin(sinkWho, o)
+	}
+	if err != nil {
+		return o, nil, err
+	}
+	form, err := readRowForm(o)
+	if err != nil {
+		return o, nil, fmt.Errorf("%s: %w", sinkWho, err)
+	}
+	return o, form, nil
+}
+
 // Check refuses unknown options and wrong types.
 func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := readSink(sinkWho, c, sinkOptions)
+	_, _, err := readHTTPSink(c)
 	return err
 }
 
 // OpenWriter opens the outbox.
 func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	o, err := readSink(sinkWho, env.Connector, sinkOptions)
+	o, form, err := readHTTPSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, sinkWho, o.Text("url"), env, o)
+	w, err := outbox.Open(ctx, sinkWho, o.Text("url"), env, o)
+	if err == nil && form != nil {
+		w.Check = form.check
+	}
+	return w, err
 }
 
 // OpenCommitter opens what sends batches.
 func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	o, err := readSink(sinkWho, env.Connector, sinkOptions)
+	o, form, err := readHTTPSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
 	p := newPoster(env, o)
-	return outbox.Send(ctx, sinkWho, env, p.postOrDrop, p.close)
+	if form == nil {
+		return outbox.Send(ctx, sinkWho, env, p.postOrDrop, p.close)
+	}
+	c, err := outbox.Send(ctx, sinkWho, env, (&rowSender{poster: p, form: form}).send, p.close)
+	if err == nil {
+		c.MarkTaken = true
+	}
+	return c, err
+}
+
+func (r *refused) blamesContent() bool {
+	return slices.Contains([]int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}, r.status)
+}
+
+func (p *poster) drops() bool {
+	return p.Switch(spec.DropRejectedOption) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
 }
 
 // postOrDrop posts a batch, and drops it if the server rejects its content and the sink drops bad records. Other
@@ -62,9 +97,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error {
 	err := p.post(ctx, key, body)
 	no, ok := errors.AsType[*refused](err)
-	content := []int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
-	drops := p.Switch(spec.DropRejectedOption) || p.env.Connector.Options[spi.BadRecordsOption] == string(spi.BadDrop)
-	if !ok || !drops || !slices.Contains(content, no.status) {
+	if !ok || !p.drops() || !no.blamesContent() {
 		return err
 	}
 	rows, err := outbox.Rows(body)

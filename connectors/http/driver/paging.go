@@ -1,6 +1,8 @@
 package driver
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -16,8 +18,18 @@ import (
 	"github.com/weirstream/weir/internal/webclient"
 )
 
-// numbered reports whether pages are counted in a query parameter.
-func (f *config) numbered() bool { return f.Text("page_parameter") != "" }
+// counter returns the parameter that counts pages or records, if any.
+func (f *config) counter() parameter {
+	return parameter(cmp.Or(f.Text("page_parameter"), f.Text("offset_parameter")))
+}
+
+// tokenParameter returns the parameter that gets what next finds, if any.
+func (f *config) tokenParameter() parameter { return parameter(f.Text("next_parameter")) }
+
+// numbered reports whether pages are requested by number or by offset.
+func (f *config) numbered() bool { return f.counter() != "" }
+
+func (f *config) byOffset() bool { return f.Has("offset_parameter") }
 
 // paged reports whether a poll can have several pages.
 func (f *config) paged() bool { return f.numbered() || f.next != nil || f.Switch("next_link") }
@@ -27,10 +39,104 @@ func (f *config) pastLastPage(at position, status int) bool {
 	return f.numbered() && at.Later && !at.More && (status == http.StatusNotFound || status == http.StatusRequestedRangeNotSatisfiable)
 }
 
-// nextNumber returns the position of the counted page after at.
-func (f *config) nextNumber(at position) position {
-	at.Number++
-	at.Page = webclient.WithParameter(at.Page, f.Text("page_parameter"), strconv.FormatInt(at.Number, 10))
+// atFirstPage returns at with the first page of an address.
+func (f *config) atFirstPage(at position, address string) position {
+	at.Page = address
+	if c := f.incremental; c != nil && at.Cursor.Asked.isSet() {
+		at.Page = c.parameter.inURL(at.Page, c.argument(at.Cursor.Asked))
+	}
+	if f.numbered() {
+		at.Number = f.firstPage()
+		at.Page = f.counter().inURL(at.Page, at.Number)
+	}
+	return at
+}
+
+// findMore notes whether a response announces another page. A response that lacks more or total is an errorPage.
+func (f *config) findMore(at position, got *page) (err error) {
+	switch {
+	case got.fault != nil || got.status == http.StatusNoContent:
+	case f.more != nil:
+		got.moreKnown = true
+		got.more, err = strconv.ParseBool(fmt.Sprint(first(f.more.Select(got.doc))))
+		if err != nil {
+			return &errorPage{fmt.Sprintf("more, %s, finds neither true nor false: correct more", f.more), got.body}
+		}
+	case f.total != nil:
+		total, err := strconv.ParseInt(fmt.Sprint(first(f.total.Select(got.doc))), 10, 64)
+		if err != nil || total < int64(len(got.items)) {
+			return &errorPage{fmt.Sprintf("total, %s, does not find the number of all records: correct or remove total", f.total), got.body}
+		}
+		if f.firstPage() == 1 && len(got.items) > 0 { // the server may count from 1
+			total++
+		}
+		got.more, got.moreKnown = at.Number+int64(len(got.items)) < total, true
+	default:
+		got.more, got.moreKnown = hasMore(got.doc)
+	}
+	if got.more && f.byOffset() && len(got.items) == 0 {
+		return &errorPage{"the response announces more records but has none, so the server may limit the offset: narrow the query", got.body}
+	}
+	return nil
+}
+
+// turnPage sets the page that follows a response in after, unless the response is the last.
+func (p *poller) turnPage(at position, got *page, after *position) (err error) {
+	switch {
+	case (p.more != nil || p.total != nil) && !got.more:
+	case p.tokenParameter().inBody():
+		after.Token, err = p.nextToken(at, got)
+		if after.Token != nil {
+			after.Page = at.Page
+		}
+	case !p.numbered():
+		after.Page, err = p.nextAddress(at, got)
+	case got.more || len(got.items) > 0:
+		next := p.nextNumber(at, got)
+		after.Page, after.Number, after.Previous, after.More = next.Page, next.Number, digest(got.items), got.more
+	}
+	after.Later = after.Page != ""
+	if err == nil && p.more != nil && got.more && !after.Later {
+		return fmt.Errorf("%s announces more pages, but names no next page: correct next", at.Page)
+	}
+	return err
+}
+
+// nextToken returns the cursor for the body of the next request, or nil on the last page.
+func (p *poller) nextToken(at position, got *page) (json.RawMessage, error) {
+	value := first(p.config.next.Select(got.doc))
+	if isEmpty(value) {
+		return nil, nil
+	}
+	token, err := json.Marshal(value)
+	if !at.Later {
+		clear(p.visited)
+	}
+	p.visited[sha256.Sum256(at.Token)] = true
+	if got.endsPages(bytes.Equal(token, at.Token)) {
+		return nil, nil
+	}
+	if p.visited[sha256.Sum256(token)] {
+		return nil, fmt.Errorf("%s returns a cursor that this poll has already sent: check that the request uses %s", at.Page, p.tokenParameter())
+	}
+	return token, err
+}
+
+// endsPages reports whether a page is the last although it names a next one, which may be itself.
+func (g *page) endsPages(itself bool) bool {
+	empty := len(g.items) == 0
+	return !g.more && (itself && empty || g.moreKnown && (itself || empty))
+}
+
+// nextNumber returns the position of the counted page after at. An offset grows by the records that came, because
+// servers cap the page size without saying so.
+func (f *config) nextNumber(at position, got *page) position {
+	if f.byOffset() {
+		at.Number += int64(len(got.items))
+	} else {
+		at.Number++
+	}
+	at.Page = f.counter().inURL(at.Page, at.Number)
 	at.Later, at.More = true, false
 	return at
 }
@@ -74,7 +180,7 @@ func (f *config) checkComplete(at position, got *page) error {
 	if got.status == http.StatusAccepted && (empty || f.items == nil && at.Later) {
 		return &errorPage{"it answers 202 Accepted, so the page is not ready: poll an address that returns the finished result", got.body}
 	}
-	if _, known := hasMore(got.doc); !empty || !at.More || known || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional") {
+	if !empty || !at.More || got.moreKnown || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional") {
 		return nil
 	}
 	switch container, _ := containerOf(f.items, got.doc); container.(type) {
@@ -90,9 +196,12 @@ func (p *poller) repeatsLastPage(at position, got *page) (bool, error) {
 	if len(got.items) == 0 || at.Previous != digest(got.items) {
 		return false, nil
 	}
-	following, err := p.fetch(p.nextNumber(at))
+	following, err := p.fetch(p.nextNumber(at, got))
 	if err != nil || digest(following.items) != at.Previous {
 		return false, err
+	}
+	if p.byOffset() {
+		return false, fmt.Errorf("%s has the same items as the page before, so the server seems to ignore or limit the offset %q: correct its name, or set more or total", at.Page, p.counter())
 	}
 	if at.Number == p.firstPage()+1 {
 		return false, fmt.Errorf("%s has the same items as the first page, so the server seems to ignore the parameter %q: name the parameter that counts its pages", at.Page, p.Text("page_parameter"))
@@ -122,11 +231,9 @@ func (p *poller) nextAddress(at position, got *page) (string, error) {
 		clear(p.visited)
 	}
 	p.visited[sha256.Sum256([]byte(at.Page))] = true
-	more, known := hasMore(got.doc)
 	itself := to.String() == from.String() || to.String() == base.String()
-	empty, last := len(got.items) == 0, known && !more
 	switch {
-	case itself && empty && !more, last && (itself || empty):
+	case got.endsPages(itself):
 		return "", nil
 	case itself:
 		return "", fmt.Errorf("%s names itself as its next page: %s", at.Page,

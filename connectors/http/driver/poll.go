@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webclient"
 )
 
 // unreadable is how often an answer that is no JSON is asked for: one of a proxy, or one
@@ -32,7 +30,10 @@ func (p *poller) run(at position) error {
 			}
 			previous := at.Tick
 			at.Tick = due.UnixMicro()
-			at.Page, at.Number = p.first(at.Tick, previous)
+			if p.tracker != nil {
+				at.Cursor = p.tracker.begin(at.Cursor)
+			}
+			at = p.atFirstPage(at, p.address(at.Tick, previous))
 		}
 		p.ask(true)
 		a, err := p.page(at)
@@ -63,17 +64,12 @@ func (p *poller) next(last int64) (due time.Time, ok bool) {
 	return due, true
 }
 
-// first returns the address and the number of the first page for a time.
-func (p *poller) first(tick, previous int64) (string, int64) {
+// address returns the URL for a time.
+func (p *poller) address(tick, previous int64) string {
 	if previous == 0 {
 		previous = time.UnixMicro(tick).Add(-p.every).UnixMicro()
 	}
-	address := strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.url)
-	if name := p.Text("page_parameter"); name != "" {
-		n := p.firstPage()
-		return webclient.WithParameter(address, name, strconv.FormatInt(n, 10)), n
-	}
-	return address, 0
+	return strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.url)
 }
 
 // page reads the page that at names.
@@ -83,7 +79,7 @@ func (p *poller) page(at position) (*answer, error) {
 	if err == nil && got.fault == nil {
 		repeated, err = p.repeatsLastPage(at, got)
 	}
-	a := &answer{tick: at.Tick, url: at.Page, after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests}}
+	a := &answer{tick: at.Tick, url: at.Page, after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests, Cursor: at.Cursor}}
 	if err == nil && got.fault != nil && p.paged() {
 		err = &gaveUp{fmt.Errorf("%s: %w (%.200q); the pages after it are not read", at.Page, got.fault, got.body)}
 	}
@@ -95,7 +91,7 @@ func (p *poller) page(at position) (*answer, error) {
 		return nil, err
 	case repeated || got.status >= http.StatusMultipleChoices: // not modified, or past the last page
 		a.after.forgetPagesFrom(at.Index)
-		return a, nil
+		return a, p.advanceCursor(at, got, a)
 	case got.fault != nil:
 		a.items, a.fault = [][]byte{got.body}, got.fault
 		return a, nil
@@ -104,18 +100,13 @@ func (p *poller) page(at position) (*answer, error) {
 	if !p.paged() {
 		a.after.Tag, a.after.Modified = got.header.Get("ETag"), got.header.Get("Last-Modified")
 	}
-	if !p.numbered() {
-		a.after.Page, err = p.nextAddress(at, got)
-	} else if more, _ := hasMore(got.doc); more || len(got.items) > 0 {
-		next := p.nextNumber(at)
-		a.after.Page, a.after.Number, a.after.Previous = next.Page, next.Number, digest(got.items)
-		a.after.More = more
+	if err := p.turnPage(at, got, &a.after); err != nil {
+		return nil, err
 	}
-	a.after.Later = a.after.Page != ""
 	if p.paged() && p.Switch("only_changed") {
 		a.skipUnchanged(at)
 	}
-	return a, err
+	return a, p.advanceCursor(at, got, a)
 }
 
 // readable fetches a page, and fetches it again while it is not JSON.
@@ -139,7 +130,10 @@ func (p *poller) parse(got *page) (err error) {
 	if got.fault != nil || len(bytes.TrimSpace(got.body)) == 0 {
 		return nil
 	}
-	if p.env.Connector.Format == "json" || p.config.next != nil || p.items != nil {
+	if listFormats[p.format()] != "" {
+		return p.parseList(got)
+	}
+	if p.env.Connector.Format == "json" || p.more != nil || p.config.next != nil || p.items != nil {
 		got.doc, err = decodeJSON(got.body)
 		if err != nil {
 			got.fault = fmt.Errorf("%w: %w", errNotJSON, err)

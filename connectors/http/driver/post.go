@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,10 +25,11 @@ type poster struct {
 	option.Set
 	env    spi.Env
 	client *http.Client
+	tokens *webrequest.Tokens // nil without OAuth 2.0
 }
 
 func newPoster(env spi.Env, o option.Set) *poster {
-	return &poster{Set: o, env: env, client: &http.Client{
+	return &poster{Set: o, env: env, tokens: tokensOf(o), client: &http.Client{
 		Timeout:       o.Span("timeout"),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a POST would become a GET
 	}}
@@ -39,17 +41,24 @@ func (p *poster) close() error {
 	return nil
 }
 
+func (p *poster) contentType() string {
+	if p.Has("body_column") {
+		return cmp.Or(p.Text("content_type"), "text/plain; charset=utf-8")
+	}
+	return cmp.Or(p.Text("content_type"), "application/json")
+}
+
 // post sends a batch.
 func (p *poster) post(ctx context.Context, key string, body []byte) error {
-	_, err := p.exchange(ctx, p.Text("url"), "application/json", key, body)
+	_, err := p.exchange(ctx, p.Text("url"), p.contentType(), key, body)
 	return err
 }
 
 // exchange sends a body and returns the answer. An error of class spi.ErrStop is one that another try does not change.
 func (p *poster) exchange(ctx context.Context, url, kind, key string, body []byte) ([]byte, error) {
 	var reached atomic.Bool // the client tries again by itself: its last error alone does not tell
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { reached.Store(true) }})
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { reached.Store(true) }})
+	req, err := http.NewRequestWithContext(traced, cmp.Or(p.Text("method"), http.MethodPost), url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +76,10 @@ func (p *poster) exchange(ctx context.Context, url, kind, key string, body []byt
 	if user := p.Text("user"); user != "" {
 		req.SetBasicAuth(user, p.Text("password"))
 	}
-	res, err := p.client.Do(req)
+	res, err := p.tokens.Do(ctx, p.client, req)
+	if errors.Is(err, webrequest.ErrClientRefused) {
+		return nil, fmt.Errorf("%w: %w", err, spi.ErrStop)
+	}
 	if err != nil && !reached.Load() {
 		return nil, fmt.Errorf("%w: %w", spi.ErrNotSent, err)
 	}

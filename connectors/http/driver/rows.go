@@ -18,6 +18,9 @@ func (r *reader) decode(b spi.Batch, a *answer, items [][]byte, bad *[]spi.Rejec
 	for i, item := range items {
 		p := unsafe.Add(base, uintptr(n)*size)
 		fault := a.fault
+		if fault == nil && r.incremental != nil {
+			_, fault = r.incremental.identify(item)
+		}
 		if fault == nil {
 			fault = r.shape.Decode(item, p, time.UnixMicro(a.tick).UTC(), a.url, a.first+int64(i), &r.arena)
 		}

@@ -49,6 +49,8 @@ type config struct {
 	url         string
 	every       time.Duration
 	items, next *jsonpath.Path // nil: none
+	more, total *jsonpath.Path // nil: none
+	incremental *incremental   // nil: none
 	bad         spi.BadRecords
 }
 
@@ -67,7 +69,7 @@ func read(c dataflow.Connector) (f *config, err error) {
 	for _, p := range []struct {
 		name string
 		to   **jsonpath.Path
-	}{{"items", &f.items}, {"next", &f.next}} {
+	}{{"items", &f.items}, {"next", &f.next}, {"more", &f.more}, {"total", &f.total}} {
 		text := o.Text(p.name)
 		if text == "" {
 			continue
@@ -76,12 +78,28 @@ func read(c dataflow.Connector) (f *config, err error) {
 			return nil, fmt.Errorf("%s: option %q is %q: want a path such as $.%s: %w", who, p.name, text, p.name, err)
 		}
 	}
+	f.incremental, err = readIncremental(f)
+	if err := cmp.Or(err, f.checkFormat(), f.checkPages()); err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
+	}
 	return f, f.agree(c.Format)
+}
+
+// checkPages checks the options that end the pages, and the parameters that lie in the body.
+func (f *config) checkPages() error {
+	switch {
+	case f.more != nil && !f.paged():
+		return errors.New("pages.more says whether a page follows, but not how to get it: set next, number or offset")
+	case f.total != nil && (!f.byOffset() || f.more != nil):
+		return errors.New("pages.total belongs to pages.offset, in place of pages.more")
+	}
+	_, err := fillBody(f.Text("body"), map[parameter]any{f.counter(): 0, f.tokenParameter(): 0, parameter(f.Text("cursor_parameter")): 0})
+	return err
 }
 
 // firstPage returns the number of the first page.
 func (f *config) firstPage() int64 {
-	if f.Has("first_page") {
+	if f.Has("first_page") || f.byOffset() {
 		return f.Whole("first_page")
 	}
 	return 1
@@ -91,23 +109,28 @@ func (f *config) firstPage() int64 {
 func (f *config) agree(format string) error {
 	has := func(name string) bool { return f.Text(name) != "" }
 	pages := 0
-	for _, name := range []string{"next_link", "next", "page_parameter"} {
+	for _, name := range []string{"next_link", "next", "page_parameter", "offset_parameter"} {
 		if has(name) && f.Text(name) != "false" {
 			pages++
 		}
 	}
 	switch {
 	case pages > 1:
-		return fmt.Errorf("%s: there are several ways to the next page: keep one of the header Link, a path in the response and a page number", who)
-	case has("page_parameter") && f.items == nil:
+		return fmt.Errorf("%s: there are several ways to the next page: keep one of the header Link, a path in the response, a page number and an offset", who)
+	case f.numbered() && !f.hasList():
 		return fmt.Errorf("%s: pages are counted until one has no items: set items, such as $.items[*]", who)
-	case f.Switch("items_optional") && f.items == nil:
+	case f.Switch("items_optional") && !f.hasList():
 		return fmt.Errorf("%s: option \"items_optional\" needs items, such as $.items[*]", who)
 	case has("next_parameter") && f.next == nil:
 		return fmt.Errorf("%s: the parameter of a cursor sends what next finds: set next, such as $.cursor", who)
 	case format != "json" && format != "raw" && f.items != nil: // raw: the text of each part
 		return fmt.Errorf("%s: option \"items\" takes parts of JSON, and the format is %s", who, format)
-	case has("bearer") && has("user") || has("bearer") && has("token_url") || has("user") && has("token_url"):
+	}
+	return checkLogin(who, f.Set)
+}
+
+func checkLogin(who string, o option.Set) error {
+	if o.Has("bearer") && o.Has("user") || o.Has("token_url") && (o.Has("bearer") || o.Has("user")) {
 		return fmt.Errorf("%s: there are several ways to log in: keep one of a bearer token, a user and OAuth 2.0", who)
 	}
 	return nil
@@ -174,6 +197,9 @@ type position struct {
 	Previous string `json:"previous,omitempty"` // digest of the items of the page before, where pages are counted
 	More     bool   `json:"more,omitempty"`     // the page before announced Page, where pages are counted
 	Rest     *rest  `json:"rest,omitempty"`
+
+	Token  json.RawMessage `json:"token,omitempty"` // the page cursor that goes into the body of the request for Page
+	Cursor cursorState     `json:"cursor,omitzero"`
 
 	// With only_changed and several pages:
 	Digests []string `json:"digests,omitempty"` // of the items of each page when it was last read; never changed in place

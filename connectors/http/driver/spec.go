@@ -3,6 +3,7 @@ package driver
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +12,11 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/webclient"
+	"github.com/weirstream/weir/internal/webrequest"
 )
 
 // Spec describes the connector that polls a URL or posts rows to one.
@@ -72,29 +77,52 @@ var requestOptions = []spec.Option{
 	{Name: "timeout", Type: spec.Duration, Default: "30s", Doc: "The time limit for one request with its response."},
 }
 
+var oauth2Option = spec.Option{Name: "oauth2", Type: spec.Block, Doc: "OAuth 2.0 client credentials, for which a token is fetched.", Options: []spec.Option{
+	{Name: "token_url", Required: true, Doc: "The URL that issues tokens."},
+	{Name: "client_id", Required: true, Doc: "The client's ID."},
+	{Name: "client_secret", Required: true, Secret: true, Doc: "The client's secret."},
+	{Name: "scopes", Type: spec.List, Doc: "The scopes of the token."},
+}}
+
+func declareScopes(d *spec.Declaration) {
+	if d.Values.Has("oauth2") {
+		d.Options["scopes"] = strings.Join(d.Values["oauth2.scopes"], " ")
+	}
+}
+
 var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL. `{tick}` and `{previous}` in it stand for the times of this poll and the last."},
 	{Name: "every", Type: spec.Duration, Doc: "The polling interval, at least `1s`. Without it, the source ends after one poll."},
 	{Name: "missed", Type: spec.Choice, Choices: []string{"newest", "all"}, Default: "newest", Doc: "Which polls to make up for after downtime."},
+	{Name: "format", Stored: "response_format", Type: spec.Choice, Choices: []string{"json", "ndjson", "csv", "xml", "text"}, Default: "json", Doc: "The [format](#formats) of the responses."},
+	{Name: "delimiter", Default: ",", Doc: "For `csv`: the character between cells."},
+	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
 	{Name: "items", Doc: "A JSONPath (RFC 9535) that selects the records. Without it, the response is one record."},
 	{Name: "items_optional", Type: spec.Boolean, Default: "false", Doc: "Takes a response that lacks the list of `items` for an empty page."},
 	{Name: "only_changed", Type: spec.Boolean, Default: "false", Doc: "Skips responses, or with `pages` pages, that have not changed."},
 	{Name: "pages", Type: spec.Block, Doc: "How to find the next page.", Options: []spec.Option{
 		{Name: "next", Doc: "The JSONPath of the next page's URL or cursor, or `link` for the `Link` header."},
-		{Name: "parameter", Stored: "next_parameter", Doc: "The query parameter that gets the cursor."},
-		{Name: "number", Stored: "page_parameter", Doc: "The query parameter that counts pages."},
-		{Name: "first", Stored: "first_page", Type: spec.Integer, Doc: "The number of the first page, in place of that in `url`, or 1."},
+		{Name: "parameter", Stored: "next_parameter", Doc: "The parameter that gets the cursor."},
+		{Name: "number", Stored: "page_parameter", Doc: "The parameter that counts pages."},
+		{Name: "offset", Stored: "offset_parameter", Doc: "The parameter that counts records."},
+		{Name: "first", Stored: "first_page", Type: spec.Integer, Doc: "The first page number or offset, in place of that in `url`, or else page 1 or offset 0."},
+		{Name: "more", Doc: "The JSONPath of a flag that is false on the last page."},
+		{Name: "total", Doc: "With `offset`: the JSONPath of the number of all records."},
+	}},
+	{Name: "incremental", Type: spec.Block, Doc: "Reads only [new and changed records](#incremental-polling).", Options: []spec.Option{
+		{Name: "cursor", Required: true, Doc: "The JSONPath, within a record, of a time or number that grows with each change."},
+		{Name: "parameter", Stored: "cursor_parameter", Doc: "The parameter that gets the cursor. Without it, each poll fetches all records and skips the old ones."},
+		{Name: "template", Stored: "cursor_template", Doc: "The text that the parameter gets, such as `updated_at:>='{cursor}'`."},
+		{Name: "start", Stored: "cursor_start", Doc: "The cursor of the first poll, which otherwise sends none."},
+		{Name: "lookback", Stored: "cursor_lookback", Doc: "How far polls overlap: a duration for a time, or a whole number for a number."},
+		{Name: "id", Stored: "cursor_id", Doc: "The JSONPath of a record's ID. Records are then compared by ID and cursor instead of by content."},
+		{Name: "ascending", Stored: "cursor_ascending", Type: spec.Boolean, Default: "false", Doc: "Says that the server sorts by the cursor, so that offsets and page numbers can restart at each new value."},
 	}},
 	{Name: "other_hosts", Type: spec.Boolean, Default: "false", Doc: "Allows next pages on other hosts, which get the same headers."},
 	{Name: "parameters", Stored: "parameter.", Type: spec.Map, Secret: true, Doc: "Extra query parameters."},
 	{Name: "body", Doc: "A request body. The requests then use POST instead of GET."},
 	{Name: "content_type", Doc: "The content type of `body`, in place of `application/json`."},
-	{Name: "oauth2", Type: spec.Block, Doc: "OAuth 2.0 client credentials, for which a token is fetched.", Options: []spec.Option{
-		{Name: "token_url", Required: true, Doc: "The URL that issues tokens."},
-		{Name: "client_id", Required: true, Doc: "The client's ID."},
-		{Name: "client_secret", Required: true, Secret: true, Doc: "The client's secret."},
-		{Name: "scopes", Type: spec.List, Doc: "The scopes of the token."},
-	}},
+	oauth2Option,
 }, requestOptions, []spec.Option{
 	{Name: "max_bytes", Type: spec.Size, Min: 1, Default: "64MiB", Doc: "The size limit of a response."},
 	{Name: "next_link", Type: spec.Boolean, Internal: true}, // from pages.next
@@ -108,31 +136,48 @@ func declareSource(in *spec.Input) {
 	if v.Has("body") {
 		in.Options["content_type"] = cmp.Or(v.Text("content_type"), "application/json")
 	}
-	if v.Has("oauth2") {
-		in.Options["scopes"] = strings.Join(v["oauth2.scopes"], " ")
+	declareScopes(&in.Declaration)
+	if v.Text("format") == "text" && !in.ReadAsText() {
+		in.Fail("format", "text puts the response into the field line, which must be a string")
 	}
-	if !v.Has("pages") {
+	if v.Has("pages") && !declarePages(in) {
 		return
 	}
-	switch next, counted := v.Text("pages.next"), v.Has("pages.number"); {
+	if slices.ContainsFunc([]string{"format", "delimiter", "element", "incremental", "pages"}, v.Has) {
+		options := maps.Clone(in.Options)
+		options["url"] = "https://example.com" // the URL may be a parameter that has no value yet
+		in.Check("", Source{}.Check(dataflow.Connector{Format: in.Format, Options: options}, nil))
+	}
+}
+
+// declarePages returns false after a fault.
+func declarePages(in *spec.Input) bool {
+	v := in.Values
+	switch next, counted := v.Text("pages.next"), v.Has("pages.number") || v.Has("pages.offset"); {
 	case v.Has("pages.next") == counted, v.Has("pages.parameter") && (next == "" || next == "link"), v.Has("pages.first") && !counted:
-		in.Fail("pages", "pages are found by one thing: {next: \"$.next\"}, {next: link}, {next: \"$.cursor\", parameter: after} or {number: page}")
-	case counted && !v.Has("items"):
+		in.Fail("pages", "pages are found by one thing: {next: \"$.next\"}, {next: link}, {next: \"$.cursor\", parameter: after}, {number: page} or {offset: skip}")
+		return false
+	case counted && !v.Has("items") && listFormats[v.Text("format")] == "":
 		in.Fail("pages.number", "pages are counted until one has no items: say what these are, items: \"$.items[*]\"")
+		return false
 	case counted && !v.Has("pages.first"):
-		in.Options["first_page"] = pageIn(v.Text("url"), v.Text("pages.number"))
+		startAtURL(in.Options)
 	case next == "link":
 		delete(in.Options, "next")
 		in.Options["next_link"] = "true"
 	}
+	return true
 }
 
 // reread makes a source read one address once, and the pages that follow it.
 func reread(options map[string]string, address string) {
 	pollOnce(options)
 	options["url"] = address
-	if parameter := options["page_parameter"]; parameter != "" {
-		options["first_page"] = pageIn(address, parameter)
+	startAtURL(options)
+	if !parameter(options["cursor_parameter"]).inBody() { // the address has the cursor
+		for _, name := range []string{"cursor_parameter", "cursor_template", "cursor_ascending"} {
+			delete(options, name)
+		}
 	}
 }
 
@@ -151,25 +196,55 @@ func adaptForPreview(options map[string]string, _ int) error {
 	return nil
 }
 
-// pageIn returns the page number that an address has in a parameter, or 1 if it has none.
-func pageIn(address, parameter string) string {
-	n, err := strconv.Atoi(webclient.Parameter(address, parameter))
-	if err != nil {
-		n = 1
+// startAtURL makes counted pages start at the number or offset that the URL has, if it has one.
+func startAtURL(options map[string]string) {
+	for name, first := range map[string]int{"page_parameter": 1, "offset_parameter": 0} {
+		if options[name] == "" || parameter(options[name]).inBody() {
+			continue
+		}
+		if n, err := strconv.Atoi(webclient.Parameter(options["url"], options[name])); err == nil {
+			first = n
+		}
+		options["first_page"] = strconv.Itoa(first)
 	}
-	return strconv.Itoa(n)
 }
 
 const postBatch = 100 // rows
 
 var sinkOptions = slices.Concat([]spec.Option{
-	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL that receives the POST requests."},
+	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL. `{column}` in its path or query stands for that column's value, and gives each row its own request."},
+	{Name: "method", Type: spec.Choice, Choices: []string{"POST", "PUT", "PATCH"}, Default: "POST", Doc: "The request method."},
+	{Name: "body", Stored: "body_column", Type: spec.Column, Doc: "The column whose text is the body. It gives each row its own request."},
+	{Name: "content_type", Doc: "The content type, in place of `application/json`, or with `body` of `text/plain; charset=utf-8`."},
+	oauth2Option,
+	{Name: "url_per_row", Type: spec.Boolean, Internal: true}, // from url
 	{Name: spec.DropRejectedOption, Type: spec.Boolean, Internal: true},
 }, option.Outbox(postBatch), requestOptions)
 
 func declareSink(out *spec.Output) {
 	out.Check("url", httpdecl.To(out.Values.Text("url")).Err)
 	out.Options["batch"] = cmp.Or(out.Options["batch"], strconv.Itoa(postBatch)) // as released versions store it
+	declareScopes(&out.Declaration)
+	v := out.Values
+	columns := webrequest.Columns(v.Text("url"))
+	if len(columns) > 0 {
+		out.Options["url_per_row"] = "true"
+		_, err := webrequest.ParseTemplate(v.Text("url"))
+		out.Check("url", err)
+	}
+	for _, name := range columns {
+		if out.Schema.Index(name) < 0 && out.Schema.Index(record.Rest) < 0 {
+			out.Fail("url", "url names the column %q, which the rows do not have: for literal braces, write %%7B and %%7D", name)
+		}
+	}
+	switch {
+	case (len(columns) > 0 || v.Has("body")) && v.Has("batch") && v.Text("batch") != "1":
+		out.Fail("batch", "with body or a column in url, each row has its own request: remove batch")
+	case v.Has("body") && out.Schema.Fields[out.Column("body")].Type.Kind == column.KindBinary:
+		out.Fail("body", "body names a binary column, and the sink sends text: cast it to string")
+	case v.Has("oauth2") && (v.Has("bearer") || v.Has("user")):
+		out.Fail("oauth2", "there are several ways to log in: keep one of bearer, user and oauth2")
+	}
 }
 
 var bulkOptions = slices.Concat([]spec.Option{
