@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,6 +37,14 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refus
 	}
 	switch from.Kind {
 	case files.Kind:
+		for _, name := range []string{"folder", "partition_by", "file_prefix", "file_suffix", "compression"} {
+			if from.Options[name] != "" {
+				return fmt.Errorf("weir errors cannot read dead letters that were written with %s: use a plain folder, a topic or a table", name)
+			}
+		}
+		if strings.Contains(from.Options["path"], "://") || from.Format == "parquet" {
+			return errors.New("weir errors reads files of dead letters only as JSON in a local folder: use such a folder, a topic or a table")
+		}
 		return readFolder(from.Options["path"], decode)
 	case kafka.Kind:
 		cl, err := c.Kafka(ctx, cmp.Or(from.Options["connection"], "default"))

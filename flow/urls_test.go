@@ -11,8 +11,6 @@ import (
 func TestURLIsNoLocalPath(t *testing.T) {
 	const url = `"gs://shop/out?key=hidden"`
 	for _, text := range []string{
-		"source: {files: in}\nsink: {files: " + url + "}",
-		"source: {files: in}\nsink: {files: out}\nerrors: {files: " + url + "}",
 		"source: {tail: " + url + "}\nsink: {files: out}",
 		"source: {files: {path: in, fields: {id: string}}}\nsteps: [{enrich: {by: id, add: {name: string}, file: " + url + "}}]\nsink: {files: out}",
 	} {

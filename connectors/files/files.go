@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -154,6 +153,9 @@ func XML(element string, lists ...string) SourceOption {
 // Parquet reads the rows of Parquet files as JSON objects. Option content.
 func Parquet() SourceOption { return func(d *declaration) { d.options["content"] = "parquet" } }
 
+// JSONArray reads files that each hold one JSON array, with a record for each element. Option content.
+func JSONArray() SourceOption { return func(d *declaration) { d.options["content"] = "json_array" } }
+
 // A File is the row that stands for a file as a whole.
 type File struct {
 	Name     string    `json:"name"`
@@ -223,20 +225,20 @@ func MaxLineBytes(n int) SourceOption {
 	return func(d *declaration) { d.options["max_record_bytes"] = strconv.Itoa(n) }
 }
 
-// Sink declares a sink that writes rows as lines to new files of a folder, exactly
+// Sink declares a sink that writes rows to new files of a folder, exactly
 // once: a file appears when the checkpoint that holds its rows is complete. format
-// is "json", "csv", "raw" (rows of []byte or string), or "whole" for rows of a source of whole files:
-// each is copied under its name, or with a number where that is taken. The folder may be one of an SFTP server,
-// sftp://user@host/out. Option path.
+// is "json", "csv", "parquet", "raw" (rows of []byte or string), or "whole" for rows of a source of whole files:
+// each is copied under its name, or with a number where that is taken. The folder may be a URL such as
+// s3://shop/out, sftp://user@host/out or ftps://user@host/out. Option path.
 func Sink(folder, format string, options ...SinkOption) stream.Sink {
 	d := declare(folder)
 	if err := CheckSinkPath(folder); err != nil {
 		d.fault("files: %w", err)
 	}
 	switch format {
-	case "json", "csv", "raw", "whole":
+	case "json", "csv", "raw", "parquet", "whole":
 	default:
-		d.fault("files: format %q: want json, csv, raw or whole", format)
+		d.fault("files: format %q: want json, csv, raw, parquet or whole", format)
 	}
 	for _, o := range options {
 		o(d)
@@ -245,10 +247,11 @@ func Sink(folder, format string, options ...SinkOption) stream.Sink {
 	return stream.Sink{Kind: Kind, Options: d.options, Format: format, Err: errors.Join(d.errs...)}
 }
 
-// CheckSinkPath refuses a folder that Sink cannot write to: any URL but that of an SFTP server.
+// CheckSinkPath refuses a folder that Sink can never write to. Whether there is a store for the scheme of a URL is
+// checked when the job is submitted.
 func CheckSinkPath(folder string) error {
-	if err := dataflow.CheckLocalPath(folder); err != nil && !strings.HasPrefix(folder, "sftp://") {
-		return fmt.Errorf("%w: this sink writes to a local folder or to sftp://, and the delta sink writes to object stores", err)
+	if strings.HasPrefix(folder, "mem://") {
+		return errors.New("mem:// keeps no files: name a local folder, an object store or a server")
 	}
 	return nil
 }

@@ -25,12 +25,14 @@ type Account struct {
 // SFTP sets the account for an SFTP server. It is an option of sources and of sinks.
 func SFTP(a Account) func(d *declaration) { return func(d *declaration) { d.account("", a) } }
 
-// WholeFrom tells a sink of whole files the SFTP server that its source reads, by the path there, and the account.
+// WholeFrom tells a sink of whole files the SFTP server or object store that its source reads, by the path there, and the account.
 // Options from, from_password, from_key, from_host_key and from_known_hosts.
 func WholeFrom(path string, a Account) SinkOption {
 	return func(d *declaration) {
-		if _, _, _, far, err := ServerPath(path); err != nil || !far {
-			d.fault("files: WholeFrom wants the path of an SFTP server, such as sftp://user@host/folder: %w", err)
+		if _, _, _, _, err := ServerPath(path); err != nil {
+			d.fault("files: WholeFrom: %w", err)
+		} else if !strings.Contains(path, "://") {
+			d.fault("files: WholeFrom wants the URL of a server or a store, such as sftp://user@host/folder")
 		}
 		d.options["from"] = path
 		d.account("from_", a)
@@ -45,10 +47,10 @@ func (d *declaration) account(prefix string, a Account) {
 	}
 }
 
-// ServerPath takes a path such as sftp://user@host:22/in apart. ok is false for those that lead elsewhere.
+// ServerPath takes an SFTP, FTP or FTPS path such as sftp://user@host:22/in apart. ok is false for those that lead elsewhere.
 func ServerPath(path string) (user, host, at string, ok bool, err error) {
-	place, ok := strings.CutPrefix(path, "sftp://")
-	if !ok {
+	scheme, place, ok := strings.Cut(path, "://")
+	if !ok || scheme != "sftp" && scheme != "ftp" && scheme != "ftps" {
 		return "", "", "", false, nil
 	}
 	host, at, _ = strings.Cut(place, "/")
@@ -59,7 +61,7 @@ func ServerPath(path string) (user, host, at string, ok bool, err error) {
 	case strings.Contains(user, ":"):
 		err = errors.New("the path holds a password, which logs would show: leave it out there, and give it as the password")
 	case user == "" || host == "" || at == "":
-		err = fmt.Errorf("the path is %q: want one such as sftp://user@host/folder", path)
+		err = fmt.Errorf("the path is %q: want one such as %s://user@host/folder", path, scheme)
 	}
 	return user, host, "/" + at, true, err
 }
@@ -77,6 +79,10 @@ func CheckServer(options map[string]string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("files: %w", err)
+	case (set("ca_file") || set("implicit_tls")) && !strings.HasPrefix(options["path"], "ftps://"):
+		return errors.New("files: ca_file and implicit_tls are for paths such as ftps://user@host/folder")
+	case far && strings.HasPrefix(options["path"], "ftp") && (!set("password") || set("key") || set("host_key") || set("known_hosts")):
+		return errors.New("files: an FTP server wants a password, and no key, host_key or known_hosts")
 	case far && !set("password") && !set("key"):
 		return errors.New("files: an SFTP server wants a password or a key: give one of them")
 	case !far && (set("password") || set("key") || set("host_key") || set("known_hosts")):

@@ -8,6 +8,7 @@
 #	deploy/real/py.sh airflow-3.2   make one with the older supported Airflow and two providers
 #	deploy/real/py.sh api        make one with schemathesis
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
+#	deploy/real/py.sh ftp        make one with the FTP server pyftpdlib
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
@@ -54,6 +55,12 @@ lineage)
 	venv=$real/lineage
 	stamp=$venv/.pins
 	;;
+ftp)
+	PINS="pyftpdlib==2.2.0 pyopenssl==26.5.1"
+	READERS="pyftpdlib, OpenSSL"
+	venv=$real/ftp
+	stamp=$venv/.pins
+	;;
 lint)
 	PINS="ruff==0.17.8 mypy==2.5.0 numpy==2.4.6"
 	READERS="ruff, mypy"
@@ -61,7 +68,7 @@ lint)
 	stamp=$venv/.pins
 	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, api, lineage or lint" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, api, lineage, ftp or lint" >&2
 	exit 2
 	;;
 esac

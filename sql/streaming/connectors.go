@@ -85,7 +85,10 @@ var flavors = map[string]flavor{
 	"kafka":        {connector: "kafka", renames: kafkaRenames, tuning: kafkaTuning, formatted: true},
 	"upsert-kafka": {connector: "kafka", renames: kafkaRenames, tuning: kafkaTuning, formatted: true, upserts: true},
 	"filesystem": {
-		connector: "files", formatted: true, renames: []rename{{from: "source.monitor-interval", to: "watch"}},
+		connector: "files", formatted: true, renames: []rename{
+			{from: "source.monitor-interval", to: "watch"},
+			{from: "parquet.compression", to: "compression", sink: true, convert: oneOf("snappy", "snappy", "zstd", "zstd", "uncompressed", "none")},
+		},
 		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.", "source.report-statistics"},
 	},
 	"datagen": {connector: "datagen", renames: []rename{{from: "rows-per-second", to: "rows_per_second"}, {from: "number-of-rows", to: "number_of_rows"}}},

@@ -34,10 +34,15 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 		}
 	}
 	if named != nil && named.Value == "parquet" && t.connector == "filesystem" {
-		if e.set(e.values, "format", named, "parquet"); sink {
-			e.fail(named, "filesystem does not write Parquet: use 'connector' = 'delta', whose files are Parquet")
-		}
+		e.set(e.values, "format", named, "parquet")
 		return
+	}
+	if t.Syntax.PartitionBy != nil { // their values are in the names of the folders
+		fields = column.NewSchema(fields...).Without(syntax.Names(t.Syntax.PartitionBy)).Fields
+		if len(fields) == 0 {
+			e.fail(named, "every column is in PARTITIONED BY: at least one must remain for the files")
+			return
+		}
 	}
 	e.value = e.format(prefix, cmp.Or(named, &syntax.Option{Span: t.at.Pos(), Value: record.JSON}), fields)
 	switch {

@@ -92,6 +92,9 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	if t.source == nil {
 		c.fail(t.at, Invalid, "%s cannot be read, because the connector %s only writes", t.Name, t.connector)
 	}
+	if t.Syntax.PartitionBy != nil && t.flavor.connector == "files" {
+		c.refuse(&t.Syntax.PartitionBy[0], "the connector %s writes partitioned tables and cannot read them: use 'connector' = 'delta'", t.connector)
+	}
 	if w := t.Syntax.Watermark; w != nil {
 		how.time = c.declaredWatermark(w)
 	}

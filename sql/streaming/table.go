@@ -267,7 +267,7 @@ func (c *compiler) readColumns(t *table) {
 		t.Schema.Fields = append(t.Schema.Fields, column.Col(def.Name.Name, c.typeOf(def.Computed, e, t.stored)))
 	}
 	t.Key = c.physicalColumns(t, s.PrimaryKey)
-	if c.physicalColumns(t, s.PartitionBy) != nil && t.connector != "delta" {
+	if c.physicalColumns(t, s.PartitionBy) != nil && t.connector != "delta" && t.flavor.connector != "files" {
 		c.refuse(&s.PartitionBy[0], "PARTITIONED BY is not supported for the connector %s: use 'connector' = 'delta', or a materialized view", t.connector)
 	}
 }

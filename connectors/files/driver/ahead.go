@@ -244,21 +244,15 @@ func (v *visit) rewritten() error {
 	return v.leave(v.size, false)
 }
 
-// open opens the file, or a copy of it where it is an object, or must lie here to be read.
+// open opens the file, or a copy of it where it must lie here to be read.
 func (v *visit) open() (_ textfile.File, free func(), err error) {
 	v.copied = v.path
-	_, far := v.disk.(remote)
-	if v.bucket == nil && (!far || v.content != "parquet") {
+	if baseOf(v.disk) == "" || v.content != "parquet" {
 		file, err := v.openSame()
 		return file, func() {}, err
 	}
-	if v.bucket != nil {
-		v.copied, free, err = v.bucket.fetch(v.ctx, v.path)
-	} else {
-		var in textfile.File
-		if in, err = v.disk.Open(v.path); err != nil {
-			return nil, nil, err
-		}
+	in, err := v.disk.Open(v.path)
+	if err == nil {
 		v.copied, free, err = fetched(in, v.path)
 	}
 	if err != nil {
@@ -426,6 +420,9 @@ func (v *visit) room() int {
 // It tells whether to read on.
 func (v *visit) growing(buf []byte) bool {
 	if n := len(buf); n == 0 || buf[n-1] == v.rows.form.End || v.waited || !v.text.Plain {
+		return false
+	}
+	if _, inStore := v.disk.(*objects); inStore { // the text is a copy
 		return false
 	}
 	written, err := v.text.Written()

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/ftp"
 	"github.com/weirstream/weir/internal/sftp"
 )
 
@@ -29,7 +31,7 @@ func (r *reader) remove(s *split) error {
 	}
 	folder, name := s.path[:strings.LastIndexByte(s.path, '/')+1], path.Base(s.path)
 	err := r.disk.Rename(s.path, fmt.Sprintf("%s%s%d-%d-%s", folder, asidePrefix, s.size, r.clock.Now().UnixMicro(), name))
-	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, sftp.ErrLost) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, sftp.ErrLost) || errors.Is(err, ftp.ErrLost) {
 		return err
 	}
 	return r.disk.Remove(s.path) // some servers let users delete files and not rename them
@@ -38,7 +40,12 @@ func (r *reader) remove(s *split) error {
 // sweep deletes the files that were set aside long ago, and tells of those that have grown.
 func (r *reader) sweep() {
 	folder := strings.TrimSuffix(r.path, "/") // of /~/, too
-	if info, err := r.disk.Stat(r.path); err != nil || !info.IsDir() {
+	if store, ok := r.disk.(*objects); ok {
+		if !showsUploads(store) {
+			return
+		}
+		folder = store.root + glob.Deep
+	} else if info, err := r.disk.Stat(r.path); err != nil || !info.IsDir() {
 		folder = path.Dir(r.path)
 	}
 	all, err := r.disk.Find(folder + "/" + asidePrefix + "*")

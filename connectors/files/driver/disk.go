@@ -2,6 +2,7 @@ package driver
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -12,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/textfile"
 )
 
-// A disk is where files lie: this machine, or a server. Names are paths.
+// A disk is where files lie: this machine, a server or an object store. Names are paths.
 type disk interface {
 	// Find returns the files that a pattern names, or those of a folder, in order. That there are none
 	// is no error.
@@ -48,6 +49,55 @@ type found struct {
 	info fs.FileInfo
 }
 
+// baseOf returns the scheme and host with which a disk's files are named, and "" for this machine.
+func baseOf(d disk) string {
+	switch d := d.(type) {
+	case remote:
+		return d.base
+	case *objects:
+		return d.base
+	}
+	return ""
+}
+
+// showsUploads reports whether a disk is on another machine and lists files that are still being written.
+func showsUploads(d disk) bool {
+	if baseOf(d) == "" {
+		return false
+	}
+	_, known := d.Writing("")
+	return !known
+}
+
+// interrupt aborts the transfers of a disk that moves whole files. Only Close may follow.
+func interrupt(d disk) {
+	switch d := d.(type) {
+	case *objects:
+		d.cancel()
+	case remote:
+		if s, ok := d.fileServer.(ftpServer); ok {
+			s.Close()
+		}
+	}
+}
+
+func removeIfExists(d disk, name string) error {
+	if err := d.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func readFile(d disk, name string) (string, error) {
+	in, err := d.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer in.Close()
+	content, err := io.ReadAll(in)
+	return string(content), err
+}
+
 // missing returns the folder that a pattern without files begins with, if it does not exist.
 func (r *reader) missing(found []*split) string {
 	at := strings.IndexAny(r.path, "*?[")
@@ -63,8 +113,8 @@ func (r *reader) missing(found []*split) string {
 
 // whole is a path as names of files begin: a part of one begins where the cluster was started, not the job.
 func (r *reader) whole(name string) string {
-	if far, ok := r.disk.(remote); ok {
-		return far.base + name
+	if base := baseOf(r.disk); base != "" {
+		return base + name
 	}
 	if whole, err := filepath.Abs(name); err == nil {
 		return whole

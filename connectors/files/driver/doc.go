@@ -1,14 +1,15 @@
-// Package driver implements the files connector: lines of local files as a source
-// and a sink.
+// Package driver implements the files connector: local files, objects and files of
+// servers as a source and a sink.
 //
 // Source. Each file is a split, owned by the hash of its path. Package textfile finds
 // out how its text is written, and its position is the offset in that text behind the
 // last record handed out. One goroutine per subtask reads ahead, bounded in bytes, and
 // comes back to watched files that have grown.
 //
-// Sink. Rows become lines of files in the folder .pending of the target; Prepare
-// syncs and closes them, the committer renames them to their final names, which
-// hold subtask and epoch. A rename that was done before is found done.
+// Sink. The router groups rows by partition, and the roller writes them to files in the
+// folder .pending of the target, or to its spool until their file is due. Prepare makes
+// both durable. The committer renames files to their final names, which hold subtask and
+// epoch, and then writes success files. A rename that was done before is found done.
 //
 // Concurrency: Reader and Writer belong to their subtask's turn; what their
 // goroutines share with it is behind a mutex. Durability: a file is durable when

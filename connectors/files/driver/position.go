@@ -3,7 +3,9 @@ package driver
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -52,12 +54,15 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		done, again := p.Done || !p.Text && p.Next == p.Size, false
 		if done && r.after != afterKeep && p.Mod != 0 {
 			info, err := r.disk.Stat(path)
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // to forget the file would be to read it again
+				return fmt.Errorf("%s: %w", sourceWho, err)
+			}
 			again = err == nil && (info.Size() != p.Size || info.ModTime().UnixNano() != p.Mod || r.replaced(path, p.id()))
 			if err != nil || again && !p.Held {
 				continue // it went; what is there now has its name and is new
 			}
 		}
-		if !done && r.bucket == nil {
+		if _, inStore := r.disk.(*objects); !done && !inStore {
 			info, err := r.disk.Stat(path)
 			if err != nil {
 				return fmt.Errorf("%s: a file of the checkpoint was not read to its end: %w", sourceWho, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/ftp"
 	"github.com/weirstream/weir/internal/sftp"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -38,7 +39,9 @@ type refused struct {
 	failure error
 }
 
-func isRefused(err error) bool { return errors.As(err, new(*sftp.RefusedError)) }
+func isRefused(err error) bool {
+	return errors.As(err, new(*sftp.RefusedError)) || errors.Is(err, ftp.ErrLogin)
+}
 
 func newRefused(env spi.Env, c clock.Clock, restored []dataflow.SplitState, open func() (*reader, error), why error) *refused {
 	r := &refused{env: env, clock: c, open: open}

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -11,16 +12,33 @@ import (
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/ftp"
 	"github.com/weirstream/weir/internal/sftp"
 	"github.com/weirstream/weir/internal/textfile"
 )
 
-const remoteScheme = "sftp://"
+// A fileServer is the client of an SFTP or FTP server.
+type fileServer interface {
+	Stat(name string) (fs.FileInfo, error)
+	ReadDir(name string) ([]fs.FileInfo, error)
+	Open(name string) (textfile.File, error)
+	Create(name string) (output, error)
+	Rename(from, to string) error
+	Remove(name string) error
+	MkdirAll(name string) error
+	Close() error
+}
 
-// remote is the disk of an SFTP server. Its files' names are those there, or URLs without the user.
+type sftpServer struct{ *sftp.Server }
+
+func (s sftpServer) Open(name string) (textfile.File, error) { return s.Server.Open(name) }
+func (s sftpServer) Create(name string) (output, error)      { return s.Server.Create(name) }
+
+// remote is the disk of a server. Its files' names are those there, or URLs without the user.
 type remote struct {
-	*sftp.Server
-	base string // sftp://host:port
+	fileServer
+	base string // scheme://host:port
 }
 
 // diskOf returns where a path leads, and the path there. It makes no connection.
@@ -30,11 +48,19 @@ func diskOf(o option.Set) (disk, string, error) { return diskAt(o, "path", "") }
 func diskAt(o option.Set, option, prefix string) (disk, string, error) {
 	name := o.Text(option)
 	user, host, at, far, err := filesdecl.ServerPath(name)
-	if !far || err != nil {
+	scheme, _, _ := strings.Cut(name, "://")
+	switch {
+	case err != nil || dataflow.CheckLocalPath(name) == nil:
 		return local{}, name, err
+	case !far:
+		store, at := newObjects(name)
+		return store, at, nil
+	case scheme != "sftp":
+		s := ftp.New(ftp.Options{Address: host, User: user, Password: o.Text(prefix + "password"), TLS: scheme == "ftps", Implicit: o.Switch(prefix + "implicit_tls"), CAFile: o.Text(prefix + "ca_file")})
+		return remote{ftpServer{s}, scheme + "://" + host}, at, nil
 	}
 	s := sftp.New(sftp.Options{Address: host, User: user, Password: o.Text(prefix + "password"), Key: o.Text(prefix + "key"), HostKey: o.Text(prefix + "host_key"), KnownHosts: o.Text(prefix + "known_hosts")})
-	return remote{s, remoteScheme + host}, at, nil
+	return remote{sftpServer{s}, "sftp://" + host}, at, nil
 }
 
 // there returns a name as the server has it: /~/ is the user's home, where its names begin.
@@ -111,16 +137,16 @@ func (r remote) match(folder string, parts []string) (out []found, err error) {
 	return out, nil
 }
 
-func (r remote) Stat(name string) (fs.FileInfo, error)   { return r.Server.Stat(r.there(name)) }
-func (r remote) Open(name string) (textfile.File, error) { return r.Server.Open(r.there(name)) }
-func (r remote) Create(name string) (output, error)      { return r.Server.Create(r.there(name)) }
-func (r remote) Remove(name string) error                { return r.Server.Remove(r.there(name)) }
-func (r remote) MkdirAll(name string) error              { return r.Server.MkdirAll(r.there(name)) }
+func (r remote) Stat(name string) (fs.FileInfo, error)   { return r.fileServer.Stat(r.there(name)) }
+func (r remote) Open(name string) (textfile.File, error) { return r.fileServer.Open(r.there(name)) }
+func (r remote) Create(name string) (output, error)      { return r.fileServer.Create(r.there(name)) }
+func (r remote) Remove(name string) error                { return r.fileServer.Remove(r.there(name)) }
+func (r remote) MkdirAll(name string) error              { return r.fileServer.MkdirAll(r.there(name)) }
 
 // Rename says by fs.ErrNotExist that the file is gone: it may have been done before, and its answer lost. Servers
 // say that in ways of their own.
 func (r remote) Rename(from, to string) error {
-	err := r.Server.Rename(r.there(from), r.there(to))
+	err := r.fileServer.Rename(r.there(from), r.there(to))
 	if err == nil {
 		return nil
 	}
@@ -133,14 +159,16 @@ func (r remote) Rename(from, to string) error {
 // Sync does nothing: the protocol has no word for it.
 func (r remote) Sync(string) error { return nil }
 
-func (r remote) Move(from, to string) error {
+func (r remote) Move(from, to string) error { return moveByRename(r, from, to) }
+
+func moveByRename(d disk, from, to string) error {
 	return freeName(to, func(to string) error {
-		if _, err := r.Stat(to); err == nil {
-			return fs.ErrExist // some servers would replace it
+		if _, err := d.Stat(to); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return cmp.Or(err, fs.ErrExist) // some servers would replace it
 		}
-		err := r.Rename(from, to)
+		err := d.Rename(from, to)
 		if errors.Is(err, fs.ErrNotExist) {
-			if _, e := r.Stat(to); e == nil {
+			if _, e := d.Stat(to); e == nil {
 				return nil
 			}
 		}

@@ -28,7 +28,7 @@ func (r *reader) newSplit(f found) *split {
 
 // wanted tells whether a file is one that the source reads.
 func (r *reader) wanted(f found) bool {
-	return f.info.Mode().IsRegular() && !glob.Hidden(f.info.Name()) && r.named(f.name) && path.Dir(f.name) != r.moved && (r.over == "" || !strings.HasSuffix(f.name, r.over))
+	return f.info.Mode().IsRegular() && !glob.Hidden(f.info.Name()) && r.named(f.name) && (r.moved == "" || path.Dir(f.name) != path.Clean(r.moved)) && (r.over == "" || !strings.HasSuffix(f.name, r.over))
 }
 
 // idOf returns the file that has a name now, as far as that can be told.

@@ -24,11 +24,6 @@ func (Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err 
 	if r.disk, r.path, err = placeOf(o); err != nil {
 		return nil, err
 	}
-	if r.disk == nil {
-		if r.bucket, err = openBucket(ctx, r.path); err != nil {
-			return nil, err
-		}
-	}
 	found, err := r.list(ctx)
 	for _, s := range found {
 		paths = append(paths, s.path)

@@ -48,21 +48,22 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 	return err
 }
 
-// placeOf returns the disk that the path names and the path there; disk is nil for the objects of a store.
-func placeOf(o option.Set) (d disk, path string, err error) {
-	path = o.Text("path")
-	gone, whole := o.Text("after") != afterKeep, o.Text("content") == "whole"
-	if !strings.Contains(path, "://") || strings.HasPrefix(path, remoteScheme) {
-		if d, path, err = diskOf(o); err != nil {
-			return nil, "", fmt.Errorf("%s: %w", sourceWho, err)
-		}
-	} else if gone || whole {
-		return nil, "", fmt.Errorf("%s: objects of a store are read and stay as they are: leave out what is to become of them, and copies of them as a whole", sourceWho)
+// placeOf returns the disk that the path names and the path there.
+func placeOf(o option.Set) (disk, string, error) {
+	d, at, err := diskOf(o)
+	if err != nil {
+		return nil, "", fmt.Errorf("%s: %w", sourceWho, err)
 	}
 	if strings.Contains(o.Text("move_to"), "://") {
 		return nil, "", fmt.Errorf("%s: files are moved where they lie: name a folder there in move_to, such as /done", sourceWho)
 	}
-	return d, path, nil
+	if store, ok := d.(*objects); ok && o.Text("after") == afterMove {
+		if !path.IsAbs(o.Text("move_to")) {
+			return nil, "", fmt.Errorf("%s: in an object store, move_to is a path from the top of the bucket, such as /done", sourceWho)
+		}
+		store.include(path.Clean(o.Text("move_to")))
+	}
+	return d, at, nil
 }
 
 // Bound implements spi.Bounder.
@@ -143,11 +144,6 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.after == afterMove {
 		r.moved = r.whole(path.Clean(r.moveTo))
 	}
-	if r.disk == nil {
-		if r.bucket, err = openBucket(ctx, r.path); err != nil {
-			return nil, err
-		}
-	}
 	defer func() {
 		if err != nil {
 			r.closePlace()
@@ -219,7 +215,7 @@ func (r *reader) codec(columns string) (err error) {
 	}
 	r.form.AnyBytes = r.content == "parquet" || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
 	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
-	r.decodes = r.form.AnyBytes && r.content == "text" && named != nil
+	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && named != nil
 	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
 	if r.form.Only {
 		r.env.Value, err = codec.Only(r.env.Value)
@@ -284,14 +280,13 @@ type reader struct {
 	maxLine int
 	after   string // what becomes of files that were read
 	moveTo  string
-	moved   string  // the same as a whole path; "": nowhere
-	suffix  string  // of files that were read, with afterRename
-	over    string  // files whose names end so are passed over
-	exact   bool    // lines stay as they are
-	disk    disk    // nil: the files are objects
-	bucket  *bucket // nil: they are not
-	content string  // of files
-	element string  // of XML that is a record
+	moved   string // the same as a whole path; "": nowhere
+	suffix  string // of files that were read, with afterRename
+	over    string // files whose names end so are passed over
+	exact   bool   // lines stay as they are
+	disk    disk
+	content string // of files
+	element string // of XML that is a record
 	lists   []string
 	clock   clock.Clock
 	ctx     context.Context
@@ -340,13 +335,8 @@ func (r *reader) take(s *split) {
 
 // list returns the files that path names, sorted, with their sizes.
 func (r *reader) list(ctx context.Context) (out []*split, err error) {
-	if r.bucket != nil {
-		out, err = r.bucket.list(ctx)
-		out = slices.DeleteFunc(out, func(s *split) bool { return !r.named(s.path) })
-		if err == nil && len(out) == 0 && r.watch == 0 && len(r.known) == 0 {
-			err = fmt.Errorf("%s: no object matches %s%s: correct the path, or set watch to wait for objects", sourceWho, r.bucket.base, cmp.Or(r.bucket.pattern, r.bucket.prefix))
-		}
-		return out, err
+	if store, ok := r.disk.(*objects); ok {
+		return r.listObjects(ctx, store)
 	}
 	files, err := r.disk.Find(r.path)
 	if errors.Is(err, path.ErrBadPattern) || errors.Is(err, filepath.ErrBadPattern) {
@@ -378,9 +368,6 @@ func (r *reader) list(ctx context.Context) (out []*split, err error) {
 
 // where is the whole path.
 func (r *reader) where() string {
-	if r.bucket != nil {
-		return r.bucket.base
-	}
 	return r.whole(r.path)
 }
 
@@ -403,11 +390,11 @@ func (r *reader) add(found []*split) {
 // again reads a file anew that has size bytes now, if there is reason to. replaced: another has its name.
 func (r *reader) again(s *split, size int64, replaced bool) {
 	rest := settled
-	if _, far := r.disk.(remote); far && r.content == "whole" {
+	if r.content == "whole" && showsUploads(r.disk) {
 		rest = uploaded // a copy of half of it could not be mended
 	}
 	rested := s.pending && r.clock.Monotonic()-s.since >= max(rest, 2*r.watch)
-	if rested && r.disk != nil {
+	if rested {
 		now, _ := r.disk.Writing(s.path)
 		rested = !now
 	}
@@ -434,6 +421,9 @@ func (r *reader) look() {
 			said = ""
 			r.add(found)
 			continue
+		}
+		if r.ctx.Err() != nil {
+			return
 		}
 		if err.Error() != said {
 			said = err.Error()
@@ -506,17 +496,15 @@ func (r *reader) Close() error {
 	r.closed = true
 	r.changed.Broadcast()
 	r.mu.Unlock()
-	r.wg.Wait()
 	r.tidying.Wait()
+	interrupt(r.disk)
+	r.wg.Wait()
 	return r.closePlace()
 }
 
 func (r *reader) closePlace() error {
 	if r.claims != nil {
 		r.claims.Leave()
-	}
-	if r.bucket != nil {
-		return r.bucket.store.Close()
 	}
 	return r.disk.Close()
 }

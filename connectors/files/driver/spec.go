@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/option"
@@ -32,11 +33,11 @@ func Spec() spec.Spec {
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
-				Doc: "new files in a folder, one JSON object per line, exactly once", Options: sinkOptions, BadRecords: true, Codec: valueCodec,
+				Doc: "JSON Lines, text, CSV or Parquet files in partitioned folders, exactly once", Options: sinkOptions, BadRecords: true, Codec: sinkCodec,
 				ExactlyOnce: true, Guarantee: "files appear when their checkpoint is complete",
 			},
 			Driver: Sink{}, Declare: declareSink,
-			TypedWith: func(v spec.Values) bool { return v.Text("format") == "csv" },
+			TypedWith: func(v spec.Values) bool { return v.Text("format") == "csv" || v.Text("format") == parquetFormat },
 		},
 	}
 }
@@ -48,12 +49,21 @@ func valueCodec(format string, elem reflect.Type) (spi.Codec, error) {
 	return spec.CodecWithin(filesdecl.ValueField)(format, elem)
 }
 
-// accountOptions say how an SFTP server and its user know each other.
+func sinkCodec(format string, elem reflect.Type) (spi.Codec, error) {
+	if format == parquetFormat || format == "raw" && elem.Kind() == reflect.Struct && !codec.IsRow(elem) {
+		return nil, nil // the writer takes the rows apart into columns
+	}
+	return valueCodec(format, elem)
+}
+
+// accountOptions say how a server and its user know each other.
 var accountOptions = []spec.Option{
-	{Name: "password", Secret: true, Doc: "For SFTP: the user's password, or the passphrase of `key`."},
+	{Name: "password", Secret: true, Doc: "For SFTP and FTP: the user's password, or the passphrase of `key`."},
 	{Name: "key", Secret: true, Doc: "For SFTP: the private key, as a file on the task managers or as a secret."},
 	{Name: "host_key", Doc: "For SFTP: the fingerprint of the server's host key, such as `SHA256:...`."},
 	{Name: "known_hosts", Doc: "For SFTP: a file that lists the server's host key, in place of the files of `ssh`."},
+	{Name: "ca_file", Doc: "For FTPS: a PEM file with the certificate authorities to trust, in place of the system's."},
+	{Name: "implicit_tls", Type: spec.Boolean, Default: "false", Doc: "For FTPS: starts TLS with the connection, by default on port 990."},
 }
 
 var sourceOptions = slices.Concat([]spec.Option{
@@ -61,7 +71,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	option.Names,
 	option.Except,
 	{Name: "watch", Stored: "watch_interval", Type: spec.Duration, Doc: "How often to look for new files and lines. Without it, the source ends."},
-	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet"}, Default: "json", Doc: "The format of the files."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet", jsonArray}, Default: "json", Doc: "The format of the files."},
 	{Name: "separator", Doc: "For `csv`: the field separator, if it is not to be detected."},
 	{Name: "decimal", Type: spec.Choice, Choices: []string{".", ","}, Doc: "For `csv`: `\".\"` for 1,234.5 or `\",\"` for 1.234,5, if it is not to be detected."},
 	{Name: "dates", Type: spec.Choice, Choices: []string{"day-first", "month-first"}, Doc: "For `csv`: what 03/04/2026 means, if it is not to be detected."},
@@ -78,7 +88,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A longer line is a bad record."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "Yields [one record for each file](#copying-whole-files)."},
 }, accountOptions, []spec.Option{
-	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", wholeFormat}, Default: "text", Internal: true}, // from format and as
+	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", jsonArray, wholeFormat}, Default: "text", Internal: true}, // from format and as
 	{Name: "columns", Internal: true}, // the schema of the declared fields
 	option.BadRecords,
 })
@@ -93,6 +103,8 @@ func declareSource(in *spec.Input) {
 		declareCells(in)
 	case "parquet":
 		in.Options["content"], in.Encoding = format, spec.ColumnBatches
+	case jsonArray:
+		in.Options["content"] = format
 	case "xml":
 		in.Options["content"] = format
 		if v.Text("element") == "" {
@@ -143,27 +155,45 @@ func declareCells(in *spec.Input) {
 	in.Options["columns"] = string(text)
 }
 
+// layoutOptions say how rows are divided into folders and files.
+var layoutOptions = []spec.Option{
+	{Name: "compression", Type: spec.Choice, Choices: []string{"none", "gzip", "zstd", "snappy"}, Doc: "By default `snappy` for Parquet, and otherwise `none`. `snappy` is only for Parquet, `gzip` only for the other formats."},
+	{Name: "partition_by", Type: spec.Columns, Doc: "Columns that become Hive-style folders such as `shop=7`, below `folder`. The files omit them."},
+	{Name: "folder", Type: spec.Template, Doc: "A template for subfolders, with columns and time escapes, such as `{host}/%Y-%m-%d`."},
+	{Name: "file_prefix", Type: spec.Template, Default: "part", Doc: "A template for the start of file names."},
+	{Name: "file_suffix", Doc: "Replaces the format's file extension. Compressed lines still get `.gz` or `.zst`."},
+	{Name: "time", Type: spec.Choice, Choices: []string{"event", "clock"}, Default: "event", Doc: "Whether time escapes use event time or processing time."},
+	{Name: "time_column", Type: spec.Column, Doc: "A column for time escapes, in place of `time`: a timestamp, a date, or milliseconds since 1970."},
+	{Name: "time_zone", Default: "UTC", Doc: "The time zone of time escapes, such as `Europe/Berlin`."},
+	{Name: "time_round", Type: spec.Duration, Doc: "Rounds time escapes down: seconds within the minute, minutes within the hour, or hours within the day."},
+	{Name: "max_file_rows", Type: spec.Integer, Min: 1, Doc: "The number of rows at which a file is closed."},
+	{Name: "roll_interval", Type: spec.Duration, Doc: "Collects rows across checkpoints until the oldest has this age. Without it, each checkpoint closes all files."},
+	{Name: "success_file", Doc: "The name of an empty file that marks a folder as complete, such as `_SUCCESS`."},
+	{Name: "success_delay", Type: spec.Duration, AllowZero: true, Doc: "How long after the end of its period a folder is complete."},
+	{Name: "buffer_size", Type: spec.Size, Min: 64 << 10, Default: "64MiB", Doc: "Each subtask's memory for rows whose file is not open, at most 1 GiB. More rows spill to disk."},
+}
+
 var sinkOptions = slices.Concat([]spec.Option{
-	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory, local or on an SFTP server."},
-	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv"}, Default: "json", Doc: "`text` writes the first column of each row as a line."},
+	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory: a local path, or the URL of an object store or a server."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", parquetFormat}, Default: "json", Doc: "`text` writes one column of each row as a line."},
+	{Name: "column", Type: spec.Column, Doc: "For `text`: the column to write, if it is not the first."},
 	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
 	{Name: "header", Type: spec.Boolean, Default: "false", Doc: "For `csv`: names the columns in the first line of each file."},
 	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Doc: "For `csv`: puts an apostrophe before text that a spreadsheet would evaluate."},
-	{Name: "target_file_size", Type: spec.Size, Min: 1, Default: "128MiB", Doc: "The size at which a file is closed before the next checkpoint."},
+	{Name: "target_file_size", Type: spec.Size, Min: 1, Default: "128MiB", Doc: "The size at which a file is closed."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "[Copies the source's files](#copying-whole-files) unchanged."},
-}, accountOptions, []spec.Option{
+}, layoutOptions, accountOptions, []spec.Option{
+	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	{Name: "columns", Internal: true}, // the header of rows that have no Go type
 	// The server on which whole files lie, which declareCopy takes from the source.
 	{Name: "from", Internal: true}, {Name: "from_password", Internal: true}, {Name: "from_key", Internal: true},
 	{Name: "from_host_key", Internal: true}, {Name: "from_known_hosts", Internal: true},
+	{Name: "from_ca_file", Internal: true}, {Name: "from_implicit_tls", Internal: true},
 	option.BadRecords,
 })
 
 func declareSink(out *spec.Output) {
 	v := out.Values
-	if err := filesdecl.CheckSinkPath(v.Text("path")); err != nil {
-		out.Fail("path", "files: %v", err)
-	}
 	out.Check("", filesdecl.CheckServer(out.Options))
 	format := v.Text("format")
 	for _, o := range [][2]string{{"line_breaks", "text"}, {"header", "csv"}, {"escape_formulas", "csv"}} {
@@ -172,29 +202,34 @@ func declareSink(out *spec.Output) {
 		}
 	}
 	switch {
+	case v.Has("as") && (format == "csv" || format == parquetFormat):
+		out.Fail("as", "a whole file has no format: leave format out")
 	case format == "text":
 		out.Format = "raw"
 	case format == "csv":
-		declareCSV(out)
+		header, err := csvHeader(out.Schema.Without(v["partition_by"]))
+		out.Check("format", err)
+		out.Format, out.Options["columns"] = format, header
+	case format == parquetFormat:
+		out.Format = format
 	case v.Has("as"):
 		declareCopy(out)
 	}
-}
-
-func declareCSV(out *spec.Output) {
-	var names []string
-	for _, f := range out.Schema.Fields {
-		names = append(names, f.Name)
-		if !codec.FitsCSV(f.Type) {
-			out.Fail("format", "column %s is a %s, which has no place in a CSV line: cast it to a string, or use format: json", f.Name, f.Type)
-		}
+	o, err := option.Read(sinkWho, sinkOptions, out.Options, nil)
+	if err != nil {
+		out.Check("", err)
+		return
 	}
-	if out.Values.Has("as") {
-		out.Fail("as", "a whole file has no format: leave format out")
+	cfg := Sink{}.configure(o, out.Format, out.Fail)
+	if cfg.needsColumns() {
+		out.Check("", (&router{cfg: cfg}).bind(out.Schema))
 	}
-	header, err := codec.CSVHeader(names)
-	out.Check("format", err)
-	out.Format, out.Options["columns"] = "csv", string(header)
+	if cfg.marker != "" {
+		out.HeldBy, out.Options[spi.ProgressOption] = "success_file", "true"
+	}
+	if cfg.interval > 0 {
+		out.HeldBy = "roll_interval"
+	}
 }
 
 // declareCopy declares a sink that copies the files of its sources.
@@ -203,6 +238,10 @@ func declareCopy(out *spec.Output) {
 	server := ""
 	for i, in := range out.Sources {
 		_, host, _, _, _ := filesdecl.ServerPath(in.Options["path"]) // the source reports what is wrong with it
+		if host == "" && strings.Contains(in.Options["path"], "://") {
+			store, _ := newObjects(in.Options["path"])
+			host = store.base + store.root + store.options
+		}
 		if !in.WholeFiles {
 			out.Fail("as", "source %s does not give whole files: add as: whole there, too", in.Name)
 		} else if i > 0 && host != server {

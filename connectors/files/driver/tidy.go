@@ -29,7 +29,7 @@ func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 	if r.after == afterKeep {
 		return
 	}
-	_, far := r.disk.(remote)
+	far := showsUploads(r.disk)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, st := range at {

@@ -9,9 +9,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
-	"unsafe"
-
-	"github.com/google/uuid"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/internal/clock"
@@ -46,7 +43,7 @@ func (v *visit) whole() error {
 		return v.leave(v.size, true)
 	}
 	age := v.clock.Now().Sub(info.ModTime())
-	if _, far := v.disk.(remote); far { // its clock is another
+	if showsUploads(v.disk) { // its clock is another
 		age = 0
 		if v.watch > 0 && v.final {
 			age = rest
@@ -77,7 +74,7 @@ func (v *visit) whole() error {
 // pathOf returns the file that a row stands for. What the columns of a flow's row say does not count:
 // it may come from outside.
 func pathOf(b spi.Batch, i int) string {
-	p := unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())
+	p := rowAt(b, i)
 	switch b.Elem() {
 	case typeFile:
 		return (*filesdecl.File)(p).Path
@@ -100,15 +97,10 @@ func (w *writer) writeWhole(b spi.Batch, from int) (consumed int, err error) {
 			consumed++
 			continue
 		}
-		w.mu.Lock()
-		if len(w.queue) >= waitingBlocks {
-			w.starved = true
-			w.mu.Unlock()
+		if w.full() {
 			break
 		}
-		w.queue = append(w.queue, command{whole: path})
-		w.more.Signal()
-		w.mu.Unlock()
+		w.enqueue(command{bytes: blockBytes, run: func() error { return w.copyWhole(path) }})
 		consumed++
 	}
 	return consumed, w.failed()
@@ -116,11 +108,10 @@ func (w *writer) writeWhole(b spi.Batch, from int) (consumed int, err error) {
 
 // reaches tells whether files can be copied from a path.
 func (c *sinkConfig) reaches(path string) error {
-	far, server := c.from.(remote)
 	switch {
-	case server && strings.HasPrefix(path, far.base+"/") || !server && filepath.IsAbs(path):
+	case strings.HasPrefix(path, baseOf(c.from)+"/"):
 		return nil
-	case strings.HasPrefix(path, remoteScheme):
+	case strings.Contains(path, "://"):
 		return fmt.Errorf("it stands for %s, and the sink has no account there: name the server and the account, as in files.WholeFrom", path)
 	}
 	return errors.New("it stands for no file: a source of whole files gives such rows, and where several are made one they are none any more")
@@ -149,25 +140,32 @@ func (w *writer) copyWhole(path string) error {
 	if err != nil {
 		return fmt.Errorf("a file was to be moved as a whole (the source and the sink must see the same folders): %w", err)
 	}
-	name := w.stem + uuid.NewString() + ".tmp"
-	pending := filepath.Join(w.cfg.folder, pendingFolder, name)
+	name := w.files.pendingName(".tmp")
+	pending := filepath.Join(w.cfg.folder, name)
 	if err := w.cfg.take(path, before, pending); err != nil {
 		return err
 	}
 	if after, err := w.cfg.from.Stat(path); err != nil || after.Size() != before.Size() || !after.ModTime().Equal(before.ModTime()) {
 		return errors.Join(fmt.Errorf("%s was written while it was copied: put files there whole, by renaming them", path), err, w.cfg.disk.Remove(pending))
 	}
-	w.done = append(w.done, handle{From: filepath.Join(pendingFolder, name), To: filepath.Base(path), Rows: 1, Whole: true})
+	w.files.done = append(w.files.done, handle{From: name, To: filepath.Base(path), Rows: 1, Whole: true})
 	return nil
+}
+
+// secondName is the name of a whole file whose own is taken.
+func secondName(pending, to string) string {
+	ext := filepath.Ext(to)
+	return strings.TrimSuffix(to, ext) + "-" + shortID(pending) + ext
 }
 
 // placeWhole gives a file its name, or another where that is taken, and returns it. It may have been
 // done before.
 func placeWhole(d disk, from, to string) (string, error) {
+	if store, ok := d.(*objects); ok {
+		return store.placeWhole(from, to)
+	}
 	now, err := d.Stat(from)
-	id := from[strings.LastIndexByte(from, '~')+1:]
-	ext := filepath.Ext(to)
-	for _, name := range []string{to, strings.TrimSuffix(to, ext) + "-" + id[:min(8, len(id))] + ext} {
+	for _, name := range []string{to, secondName(from, to)} {
 		if err != nil {
 			if _, e := d.Stat(name); e == nil && name != to {
 				return name, nil

@@ -40,7 +40,7 @@ func (r *reader) rests(name string, info fs.FileInfo, since time.Duration) bool 
 		return !now
 	}
 	rested := r.clock.Now().Sub(info.ModTime())
-	if _, far := r.disk.(remote); far { // by a clock of its own
+	if showsUploads(r.disk) { // by a clock of its own
 		rested = r.clock.Monotonic() - since
 	}
 	if !known {

@@ -1,0 +1,202 @@
+package driver
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// maxBufferSize keeps the 32-bit offsets of the buffer's vectors from overflowing.
+const maxBufferSize = 1 << 30
+
+var extensions = map[string]string{"json": ".jsonl", "csv": ".csv", "raw": ".txt", parquetFormat: ".parquet", wholeFormat: ""}
+
+type sinkConfig struct {
+	disk   disk
+	from   disk // where whole files lie
+	folder string
+
+	fileFormat
+	header     bool
+	columns    string // the header of rows that have no Go type
+	escape     bool   // formulas, in CSV
+	breaks     bool   // a text may have several lines
+	textColumn string
+
+	layout      *layout
+	partitionBy []string
+
+	fileSize, fileRows, bufferSize int64
+	interval                       time.Duration
+	marker                         string
+	markerDelay                    time.Duration
+}
+
+// A faultFunc reports a mistake in an option.
+type faultFunc func(option, format string, args ...any)
+
+func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) {
+	o, err := option.Read(sinkWho, sinkOptions, c.Options, nil)
+	if _, ok := extensions[c.Format]; !ok {
+		err = errors.Join(err, fmt.Errorf("%s: format %q: want json, csv, raw, parquet or whole", sinkWho, c.Format))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.Switch("escape_formulas") && c.Format != "csv" {
+		return nil, fmt.Errorf("%s: option \"escape_formulas\" needs the format csv, not %s", sinkWho, c.Format)
+	}
+	cfg := s.configure(o, c.Format, func(_, format string, args ...any) {
+		err = errors.Join(err, fmt.Errorf(sinkWho+": "+format, args...))
+	})
+	if err != nil {
+		return nil, err
+	}
+	cfg.disk, cfg.folder, err = diskOf(o)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", sinkWho, err)
+	}
+	if store, ok := cfg.disk.(*objects); ok {
+		cfg.folder = path.Clean(cfg.folder)
+		store.root, store.openers = withSlash(cfg.folder), s.stores()
+	}
+	cfg.from, _, err = diskAt(o, "from", "from_")
+	if err != nil {
+		return nil, fmt.Errorf("%s: option \"from\": %w", sinkWho, err)
+	}
+	return cfg, nil
+}
+
+func (s Sink) stores() objstore.Openers {
+	if s.openers != nil {
+		return *s.openers
+	}
+	return stores.Openers()
+}
+
+func (s Sink) checkPath(location string) error {
+	if err := filesdecl.CheckSinkPath(location); err != nil {
+		return err
+	}
+	known := append(slices.Sorted(maps.Keys(s.stores())), "file", "sftp", "ftp", "ftps")
+	if scheme, _, isURL := strings.Cut(location, "://"); isURL && dataflow.CheckLocalPath(location) != nil && !slices.Contains(known, scheme) {
+		return fmt.Errorf("there is no store for %s://: want a local path or one of %s", scheme, strings.Join(known, ", "))
+	}
+	return nil
+}
+
+// configure applies the rules between the options, for declarations and for the driver alike.
+func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig {
+	c := &sinkConfig{
+		fileFormat: readFormat(o, format, fail), header: o.Switch("header") && format == "csv", columns: o.Text("columns"),
+		escape: o.Switch("escape_formulas"), breaks: o.Switch("line_breaks"), textColumn: o.Text("column"),
+		layout: readLayout(o, fail), partitionBy: o.List("partition_by"),
+		fileSize: o.Size("target_file_size"), fileRows: cmp.Or(o.Whole("max_file_rows"), math.MaxInt64), bufferSize: o.Size("buffer_size"),
+		interval: o.Span("roll_interval"), marker: o.Text("success_file"), markerDelay: o.Span("success_delay"),
+	}
+	if err := s.checkPath(o.Text("path")); err != nil {
+		fail("path", "%v", err)
+	}
+	for _, known := range layoutOptions {
+		if format == wholeFormat && o.Has(known.Name) {
+			fail(known.Name, "whole files are copied unchanged, under their names: leave %s out", known.Name)
+		}
+	}
+	for name, limit := range map[string]int{"file_prefix": maxPrefixBytes, "file_suffix": maxSuffixBytes, "success_file": maxNameBytes} {
+		text := o.Text(name)
+		if text != "" && (objstore.CheckKey(text) != nil || strings.Contains(text, "/") || len(text) > limit || text == pendingFolder) {
+			fail(name, "%s is %q: want a name of at most %d bytes, without a slash", name, text, limit)
+		}
+	}
+	if c.textColumn != "" && format != "raw" {
+		fail("column", "column belongs to format: text")
+	}
+	if c.markerDelay > 0 && (c.marker == "" || c.layout.folder.unit() == forever) {
+		fail("success_delay", "success_delay needs success_file and a time escape in folder")
+	}
+	if c.bufferSize > maxBufferSize {
+		fail("buffer_size", "buffer_size is %s: want at most 1GiB", o.Text("buffer_size"))
+	}
+	return c
+}
+
+func readFormat(o option.Set, format string, fail faultFunc) fileFormat {
+	f := fileFormat{Format: format, Suffix: cmp.Or(o.Text("file_suffix"), extensions[format])}
+	codecs := []string{"none", "gzip", "zstd"}
+	if format == parquetFormat {
+		codecs = []string{"snappy", "zstd", "none"}
+	}
+	f.Compression = cmp.Or(o.Text("compression"), codecs[0])
+	if !slices.Contains(codecs, f.Compression) {
+		fail("compression", "compression is %s: for this format, want one of %s", f.Compression, strings.Join(codecs, ", "))
+	}
+	if format != parquetFormat {
+		extension := map[string]string{"gzip": ".gz", "zstd": ".zst"}[f.Compression]
+		f.Suffix = strings.TrimSuffix(f.Suffix, extension) + extension
+	}
+	return f
+}
+
+// projects reports whether files get chosen columns, and not rows as their own codec writes them.
+func (c *sinkConfig) projects() bool {
+	return c.Format == parquetFormat || c.textColumn != "" || len(c.partitionBy) > 0
+}
+
+func (c *sinkConfig) needsColumns() bool {
+	return c.projects() || c.layout.columns != nil || c.layout.timeColumn != ""
+}
+
+// delayed returns the end of the last period that is complete at a time.
+func (c *sinkConfig) delayed(now int64) int64 {
+	delay := c.markerDelay.Microseconds()
+	return max(now, dataflow.MinTime+delay) - delay
+}
+
+func (c *sinkConfig) close() error { return errors.Join(c.disk.Close(), c.from.Close()) }
+
+// csvHeader returns the line that names the columns, and refuses those that CSV cannot hold.
+func csvHeader(schema *column.Schema) (string, error) {
+	var names []string
+	for _, f := range schema.Fields {
+		names = append(names, f.Name)
+		if !codec.FitsCSV(f.Type) {
+			return "", fmt.Errorf("column %s is a %s, which has no place in a CSV line: cast it to a string, or use format: json", f.Name, f.Type)
+		}
+	}
+	header, err := codec.CSVHeader(names)
+	return string(header), err
+}
+
+// csv returns the codec of CSV lines for rows of a type, and the line that names their columns.
+func (c *sinkConfig) csv(elem reflect.Type) (spi.Codec, []byte, error) {
+	if codec.IsRow(elem) {
+		return codec.RowCSV{EscapeFormulas: c.escape}, []byte(c.columns), nil
+	}
+	csv, err := codec.NewCSV(elem)
+	if err != nil {
+		return nil, nil, err
+	}
+	csv.EscapeFormulas = c.escape
+	var names []string
+	for _, col := range csv.Wanted() {
+		names = append(names, col.Name)
+	}
+	header, err := codec.CSVHeader(names)
+	return csv, header, err
+}

@@ -1,0 +1,116 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"unsafe"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// structColumns converts the rows of a Go job to columns, with the names and types that a Delta table would have.
+type structColumns struct {
+	fields []codec.Column
+	schema *column.Schema
+}
+
+func fieldsOf(columns []codec.Column) (fields []column.Field) {
+	for i := range columns {
+		fields = append(fields, column.Col(columns[i].Name, typeOf(&columns[i])))
+	}
+	return fields
+}
+
+func typeOf(c *codec.Column) *column.Type {
+	switch c.Type {
+	case codec.ColDecimal:
+		return column.DecimalOf(c.Precision, c.Scale)
+	case codec.ColList:
+		return column.ListOf(typeOf(c.Elem))
+	case codec.ColMap:
+		return column.MapOf(typeOf(c.Key), typeOf(c.Elem))
+	case codec.ColStruct:
+		return column.StructOf(fieldsOf(c.Fields)...)
+	}
+	return column.Of(primitiveKinds[c.Type])
+}
+
+var primitiveKinds = map[codec.ColumnType]column.Kind{
+	codec.ColBool: column.KindBoolean, codec.ColInt: column.KindInteger, codec.ColLong: column.KindLong,
+	codec.ColFloat: column.KindFloat, codec.ColDouble: column.KindDouble, codec.ColString: column.KindString,
+	codec.ColBytes: column.KindBinary, codec.ColTimestamp: column.KindTimestamp,
+}
+
+// convert returns up to n rows. It stops before a row that has no columnar form, and fails if that is the first.
+func (s *structColumns) convert(b spi.Batch, from, n int) ([]record.Row, error) {
+	out := column.NewBatch(s.schema)
+	for ; out.Len < n; out.Len++ {
+		err := appendFields(out.Columns, s.fields, rowAt(b, from+out.Len))
+		if err != nil && out.Len == 0 {
+			return nil, err
+		}
+		if err != nil {
+			return s.convert(b, from, out.Len) // out has a part of the bad row
+		}
+	}
+	return record.All(out), nil
+}
+
+func appendFields(to []*column.Vector, fields []codec.Column, p unsafe.Pointer) (err error) {
+	for i := 0; i < len(fields) && err == nil; i++ {
+		err = appendValue(to[i], &fields[i], p)
+	}
+	return err
+}
+
+func appendValue(v *column.Vector, c *codec.Column, owner unsafe.Pointer) (err error) {
+	p := c.Value(owner)
+	if p == nil {
+		v.AppendNull()
+		return nil
+	}
+	switch c.Type {
+	case codec.ColBool:
+		v.AppendBool(*(*bool)(p))
+	case codec.ColInt:
+		v.AppendInt(int32(c.Int64(p)))
+	case codec.ColLong:
+		v.AppendLong(c.Int64(p))
+	case codec.ColFloat:
+		v.AppendFloat(*(*float32)(p))
+	case codec.ColDouble:
+		v.AppendDouble(*(*float64)(p))
+	case codec.ColString, codec.ColBytes:
+		v.AppendBytes(c.Bytes(p))
+	case codec.ColTimestamp:
+		micros, err := c.Micros(p)
+		v.AppendLong(micros)
+		return err
+	case codec.ColDecimal:
+		d, err := c.Decimal(p)
+		hi, lo := d.Parts()
+		v.AppendDecimal(column.Decimal{Hi: hi, Lo: lo})
+		return err
+	case codec.ColStruct:
+		err = appendFields(v.Children, c.Fields, p)
+		v.AppendElements()
+	case codec.ColList:
+		base, n := c.List(p)
+		for i := 0; i < n && err == nil; i++ {
+			err = appendValue(v.Children[0], c.Elem, unsafe.Add(base, uintptr(i)*c.Elem.Size))
+		}
+		v.AppendElements()
+	case codec.ColMap:
+		c.Map(p, func(key, value unsafe.Pointer) bool {
+			err = errors.Join(appendValue(v.Children[0], c.Key, key), appendValue(v.Children[1], c.Elem, value))
+			return err == nil
+		})
+		v.AppendElements()
+	default:
+		err = fmt.Errorf("field %s is a %v, which files cannot hold", c.Name, c.Type)
+	}
+	return err
+}
