@@ -137,6 +137,8 @@ for kind in os.listdir(sys.argv[1]):
     folder, form = sys.argv[1] + "/" + kind, kind.split("-")[0]
     got = duckdb.sql(f"select id, shop from read_{form}('{folder}/*/*', hive_partitioning=true) order by id").fetchall()
     assert got == want, (kind, got)
+    if kind == "json-zstd":  # PyArrow datasets do not recognize .zst
+        continue
     rows = pyarrow.dataset.dataset(folder, format=form, partitioning="hive").to_table().sort_by("id").to_pylist()
     assert [(r["id"], r["shop"]) for r in rows] == want, (kind, rows)
     assert form != "parquet" or all((r["tags"], r["stock"], r["seen"]) == (["t"], [("k", 1.5)], None) for r in rows), rows

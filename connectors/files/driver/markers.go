@@ -21,7 +21,7 @@ import (
 )
 
 // idleAfter is how long a subtask without rows and with a constant watermark holds success files back. Without this
-// limit, a subtask that has no Kafka partition would do so forever.
+// limit, a subtask that has only quiet Kafka partitions would do so forever.
 const idleAfter = time.Minute
 
 // markers writes success files. A committer has no state in checkpoints, so each folder that awaits its success file has
@@ -70,45 +70,56 @@ func (m *markers) load() error {
 	return nil
 }
 
-// completeUntil returns the time up to which all subtasks have published their periods.
-func (m *markers) completeUntil(handles []dataflow.CommitHandle) (int64, error) {
-	var active, idle []int64
-	held, reports := int64(dataflow.MaxTime), 0
+// progress returns the reports of the sink's subtasks, and the indexes at which no source has a split.
+func (m *markers) progress(handles []dataflow.CommitHandle) (reports map[int]spi.Progress, noSplits map[int]bool, err error) {
+	reports, noSplits = map[int]spi.Progress{}, map[int]bool{}
 	for _, h := range handles {
 		if h.Seq != spi.ProgressSeq {
 			continue
 		}
 		var p spi.Progress
 		if err := json.Unmarshal(h.Data, &p); err != nil {
-			return 0, err
+			return nil, nil, err
 		}
-		if p.Operator != m.env.Operator {
-			continue
+		if p.Operator == m.env.Operator {
+			reports[h.Subtask] = p
+		} else if none, seen := noSplits[h.Subtask]; none || !seen {
+			noSplits[h.Subtask] = p.CaughtUp && len(p.Splits) == 0
 		}
+	}
+	return reports, noSplits, nil
+}
+
+// completeUntil returns the time up to which all subtasks have published their periods.
+func (m *markers) completeUntil(handles []dataflow.CommitHandle) (int64, error) {
+	reports, noSplits, err := m.progress(handles)
+	if len(reports) == 0 {
+		return dataflow.MinTime, err
+	}
+	var active, idle []int64
+	held := int64(dataflow.MaxTime)
+	for subtask, p := range reports {
 		state, err := readState(p.Writer)
 		if err != nil {
 			return 0, err
 		}
-		reports++
 		if state.Held != nil {
 			held = min(held, state.Held.End-1)
 		}
-		if was, known := m.subtasks[h.Subtask]; !known || was.watermark != p.Watermark {
-			m.subtasks[h.Subtask] = activity{p.Watermark, state.Now}
+		if was, known := m.subtasks[subtask]; !known || was.watermark != p.Watermark {
+			m.subtasks[subtask] = activity{p.Watermark, state.Now}
 		}
 		switch {
 		case p.Ended:
 		case m.cfg.layout.clock:
 			active = append(active, state.Now)
-		case state.Now-max(state.LastRow, m.subtasks[h.Subtask].since) >= idleAfter.Microseconds():
+		case state.LastRow == 0 && noSplits[subtask], state.Now-max(state.LastRow, m.subtasks[subtask].since) >= idleAfter.Microseconds():
 			idle = append(idle, p.Watermark)
 		default:
 			active = append(active, p.Watermark)
 		}
 	}
 	switch {
-	case reports == 0:
-		return dataflow.MinTime, nil
 	case active != nil:
 		return min(held, m.cfg.delayed(slices.Min(active))), nil
 	case idle != nil:

@@ -63,10 +63,10 @@ type writer struct {
 	ended    chan struct{}
 
 	// Owned by the turn.
-	router    router
-	firstRow  int64 // the processing time of the first row since all files rolled; 0 if there is none
-	lastRow   int64
-	watermark int64
+	router   router
+	firstRow int64 // the processing time of the first row since all files rolled; 0 if there is none
+	lastRow  int64
+	newest   int64 // the highest event time since the last checkpoint
 
 	// mu guards what the turn and the goroutine share.
 	mu      sync.Mutex
@@ -93,7 +93,7 @@ func (s Sink) OpenWriter(_ context.Context, env spi.Env, restored map[int][]byte
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{env: env, cfg: cfg, ended: make(chan struct{}), watermark: dataflow.MinTime}
+	w := &writer{env: env, cfg: cfg, ended: make(chan struct{}), newest: dataflow.MinTime}
 	w.router = router{env: &w.env, cfg: cfg, spare: make(chan *column.Batch, queuedBytes/blockBytes)}
 	if err := w.chooseCodec(); err != nil {
 		return nil, fmt.Errorf("%s: folder %q: %w", sinkWho, cfg.folder, err)
@@ -211,7 +211,10 @@ func (w *writer) Write(b spi.Batch, from int) (consumed int, err error) {
 		}
 	}
 	if w.hasState() && consumed > 0 {
-		w.lastRow, w.watermark = w.env.Now(), max(w.watermark, b.Head().Watermark)
+		for _, at := range b.Head().Times {
+			w.newest = max(w.newest, at)
+		}
+		w.lastRow = w.env.Now()
 		w.firstRow = cmp.Or(w.firstRow, w.lastRow)
 	}
 	return consumed, w.failed()
@@ -265,9 +268,10 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 		until, w.firstRow = dataflow.MaxTime, 0
 	case w.cfg.layout.clock:
 		until = state.Now
-	case w.cfg.marker != "":
-		until = w.cfg.delayed(w.watermark)
+	case w.cfg.marker != "": // a writer sees no watermarks, so it rolls what the committer may soon wait for
+		until = w.cfg.delayed(w.newest)
 	}
+	w.newest = dataflow.MinTime
 	var p spi.Prepared
 	w.enqueue(command{answer: func(err error) { done(p, err) }, run: func() (err error) {
 		state.Held, err = w.files.checkpoint(until)
