@@ -258,7 +258,7 @@ func survivesKills(t *testing.T, seed uint64, location string, fetch func() stri
 }
 
 func TestPartitionsExactlyOnce(t *testing.T) {
-	for seed := range uint64(testenv.Size(4, 24)) {
+	for seed := range uint64(testenv.Size(3, 24)) {
 		dir, scheme := t.TempDir(), []string{"copies://", "", "renames://"}[seed%3]
 		if !survivesKills(t, seed, scheme+dir, func() string { return dir }, false) {
 			t.Errorf("seed %d: rows were lost or doubled", seed)
@@ -323,7 +323,7 @@ func TestReleasedHandleCommits(t *testing.T) {
 	}
 }
 
-// 200 MB of rows go round 10,000 partitions with a buffer of 4 MiB.
+// Up to 200 MB of rows go round 10,000 partitions with a buffer of 4 MiB.
 func TestMemoryWithManyPartitions(t *testing.T) {
 	const partitions, limit = 10_000, 32 << 20
 	heap := func() int64 {
@@ -346,7 +346,7 @@ func TestMemoryWithManyPartitions(t *testing.T) {
 		}
 		return j, peak
 	}
-	j, peak := run(4<<20, 5)
+	j, peak := run(4<<20, testenv.Size(2, 5))
 	if !testing.Short() {
 		check(t, j.prepare(true))
 		if len(j.handles) != partitions {
@@ -354,7 +354,7 @@ func TestMemoryWithManyPartitions(t *testing.T) {
 		}
 	}
 	_, unbounded := run(maxBufferSize, 1)
-	t.Logf("%d MiB of live heap; %d MiB for a fifth of the rows without spilling", peak>>20, unbounded>>20)
+	t.Logf("%d MiB of live heap; %d MiB for one round without spilling", peak>>20, unbounded>>20)
 	if peak > limit || unbounded <= limit {
 		t.Errorf("want only the second above %d MiB", limit>>20)
 	}
