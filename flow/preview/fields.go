@@ -1,22 +1,15 @@
 package preview
 
 import (
-	"bytes"
-	"encoding/json"
 	"reflect"
-	"strconv"
-	"strings"
-	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/infer"
 	"github.com/weirstream/weir/stream/spi"
 )
-
-// maxFields is how many fields of a source are named.
-const maxFields = 1000
 
 // rowsOf returns the rows of a batch, or nil if they have another type.
 func rowsOf[T any](b spi.Batch) []T {
@@ -34,11 +27,10 @@ func fieldsOfBatch(in *spec.Input, b spi.Batch) (fields []api.Column) {
 		}
 		return fields
 	}
-	records := rowsOf[[]byte](b)
-	for _, r := range rowsOf[spec.Record](b) {
-		records = append(records, r.Value)
+	if records := rowsOf[spec.Record](b); records != nil {
+		return sampleFields(in, records)
 	}
-	return fieldsOfRecords(in, records)
+	return fieldsOfRecords(in, rowsOf[[]byte](b))
 }
 
 func declared(name, kind string, optional bool) api.Column {
@@ -48,82 +40,25 @@ func declared(name, kind string, optional bool) api.Column {
 	return api.Column{Name: name, Type: kind, NotNull: true}
 }
 
-// A guess is what the records say of one field.
-type guess struct {
-	name, kind string // kind is empty while all values were null
-	values     int    // that are not null
+func fieldsOfRecords(in *spec.Input, values [][]byte) []api.Column {
+	records := make([]spec.Record, len(values))
+	for i, value := range values {
+		records[i].Value = value
+	}
+	return sampleFields(in, records)
 }
 
-// fieldsOfRecords infers the fields of those records that are JSON objects, in the order in which they first appear.
-func fieldsOfRecords(in *spec.Input, records [][]byte) (fields []api.Column) {
+// sampleFields infers the fields of those records that are JSON objects, in the order in which they first appear.
+func sampleFields(in *spec.Input, records []spec.Record) (fields []api.Column) {
 	if in.Encoding == spec.TextLines {
 		return nil
 	}
-	var all []*guess
-	byName, objects := map[string]*guess{}, 0
-	for _, record := range records {
-		d := json.NewDecoder(bytes.NewReader(record))
-		if first, err := d.Token(); err != nil || first != json.Delim('{') || !json.Valid(record) {
-			continue
-		}
-		objects++
-		for d.More() {
-			token, _ := d.Token() // the record is valid
-			var value json.RawMessage
-			_ = d.Decode(&value)
-			name, _ := token.(string)
-			key := strings.ToLower(name) // as flows compare names
-			if byName[key] == nil {
-				byName[key] = &guess{name: name}
-				all = append(all, byName[key])
-			}
-			byName[key].add(value)
-		}
+	sample := infer.Sample{Flat: true}
+	for _, r := range records {
+		_ = sample.Add(r.Value, r.Header(spec.TypesHeader)) // the preview shows such a record as rejected
 	}
-	for _, g := range all[:min(len(all), maxFields)] {
-		if g.kind == "" {
-			g.kind = "variant"
-		}
-		fields = append(fields, declared(g.name, g.kind, g.values < objects))
+	for _, f := range sample.Fields() {
+		fields = append(fields, declared(f.Name, f.Type.String(), f.Nullable))
 	}
 	return fields
-}
-
-func (g *guess) add(value json.RawMessage) {
-	kind := kindOf(value)
-	either := func(a, b string) bool { return g.kind == a && kind == b || g.kind == b && kind == a }
-	switch {
-	case kind == "":
-		return
-	case g.kind == "" || g.kind == kind:
-		g.kind = kind
-	case either("long", "double"):
-		g.kind = "double"
-	case either("timestamp", "string"):
-		g.kind = "string"
-	default:
-		g.kind = "variant"
-	}
-	g.values++
-}
-
-// kindOf returns the type of a JSON value, or "" for null.
-func kindOf(value json.RawMessage) string {
-	switch value[0] {
-	case 'n':
-		return ""
-	case 't', 'f':
-		return "boolean"
-	case '{', '[':
-		return "variant"
-	case '"':
-		if _, err := time.Parse(`"`+time.RFC3339+`"`, string(value)); err == nil {
-			return "timestamp"
-		}
-		return "string"
-	}
-	if _, err := strconv.ParseInt(string(value), 10, 64); err == nil {
-		return "long"
-	}
-	return "double"
 }
