@@ -215,6 +215,26 @@ func RefuseNullKeys() SourceOption { return sourceSetting("null_keys", "bad") }
 // max_record_bytes.
 func MaxRecordBytes(n int) SourceOption { return sourceSetting("max_record_bytes", strconv.Itoa(n)) }
 
+// AsJSON reads values of the format "avro", "protobuf" or "json-schema" with their schemas from the registry, and gives
+// them to the codec as JSON. Unlike stream.Avro, it takes any union, all logical types, and several types of events.
+// Option value_format.
+func AsJSON(format string) SourceOption { return sourceSetting("value_format", format) }
+
+// AsJSONWith is AsJSON for values that were written with one schema and without a registry. Option schema.
+func AsJSONWith(format, schema string) SourceOption {
+	return sourceOption(func(d *declaration) {
+		d.set("value_format", format)
+		d.set("schema", schema)
+	})
+}
+
+// KeysAsJSON is AsJSON for the keys of Messages. A key that is a string has no quotes. Option key_format.
+func KeysAsJSON(format string) SourceOption { return sourceSetting("key_format", format) }
+
+// Debezium gives the codec the row of each change event as JSON, with the kind of the change in the field _change_type.
+// Option envelope.
+func Debezium() SourceOption { return sourceSetting("envelope", "debezium") }
+
 type sourceOption func(d *declaration)
 
 func (o sourceOption) source(d *declaration) { o(d) }

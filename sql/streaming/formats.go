@@ -17,10 +17,13 @@ import (
 type formats struct {
 	value, key  *rel.Format // nil where the connector decides, or the key has no columns
 	needsFields bool        // a record that lacks a field is a bad one
+
+	kafka, writes bool // what the endpoint is
 }
 
 // readFormats takes the options that say how rows are written in records.
 func (e *endpoint) readFormats(t *table, sink bool) {
+	e.kafka, e.writes = t.flavor.connector == "kafka", sink
 	fields := t.recorded
 	if t.flavor.connector == "kafka" {
 		fields = e.readKeyFormat(t)
@@ -45,6 +48,9 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 		}
 	}
 	e.value = e.format(prefix, cmp.Or(named, &syntax.Option{Span: t.at.Pos(), Value: record.JSON}), fields)
+	if o := e.take("envelope"); o != nil {
+		e.fail(o, "a table reads change events with 'format' = 'debezium-json' or 'debezium-avro-confluent': remove 'envelope'")
+	}
 	switch {
 	case e.value.Name != record.Debezium:
 	case t.flavor.upserts:
@@ -123,7 +129,11 @@ func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.F
 			e.fail(named, "the format raw is for one column: a string, bytes, a boolean, an integer, a float or a double")
 		}
 	default:
-		e.reject(named, errors.New("that format is not supported: json, csv, raw and debezium-json are"))
+		if schemaFormats[f.Name] != "" {
+			e.readSchemaFormat(prefix, f, named)
+			break
+		}
+		e.reject(named, errors.New("that format is not supported: json, csv, raw, debezium-json, avro-confluent, debezium-avro-confluent, protobuf-confluent and json-confluent are"))
 		e.takeAll(func(o *syntax.Option) bool { return strings.HasPrefix(o.Key, prefix) })
 	}
 	return f

@@ -98,7 +98,7 @@ func (s *sink) setColumnOptions(e *endpoint) {
 		e.set(e.values, "partition_by", nil, syntax.Names(t.Syntax.PartitionBy)...)
 	}
 	switch {
-	case e.value == nil:
+	case e.value == nil, e.Has("value_columns"):
 	case t.connector == "filesystem":
 		e.set(e.values, "format", nil, "text")
 	default:

@@ -29,7 +29,7 @@ const declared = "CREATE TABLE t (k STRING, n INT, ts TIMESTAMP, WATERMARK FOR t
 func TestMistakes(t *testing.T) {
 	const x, kafka = "CREATE TABLE x (a INT) WITH (", "'connector' = 'kafka', 'topic' = 'x'"
 	for _, c := range [][]string{
-		{x + kafka + ", ^'scan.startup.mod' = 'a', 'format' = ^'avro'); SELECT * FROM x", "did you mean 'scan.startup.mode'?", "'avro': that format is not supported"},
+		{x + kafka + ", ^'scan.startup.mod' = 'a', 'format' = ^'orc'); SELECT * FROM x", "did you mean 'scan.startup.mode'?", "'orc': that format is not supported"},
 		{x + kafka + ", 'scan.startup.mode' = ^'soon'); SELECT a FROM x; SELECT ^b FROM t", "want one of earliest-offset", "b"},
 		{x + "'connector' = ^'kafak'); SELECT * FROM x; INSERT INTO x VALUES (1)", "did you mean 'kafka'?"},
 		{x + "'connector' = ^'mysql-cdc')", "use 'mysql'"},

@@ -67,10 +67,8 @@ func (r *reader) take(fs kgo.Fetches) (more bool) {
 			}
 		}
 	}
-	if r.row.known != nil {
-		for _, c := range chunks {
-			r.row.known.learn(r.ctx, r.env, r.clock, c.recs)
-		}
+	for _, c := range chunks {
+		r.row.learn(r.ctx, r.env, r.clock, c.recs)
 	}
 	if fatal != nil { // what came with it may be the log after it was cut back
 		chunks = nil
@@ -288,6 +286,8 @@ func (r *reader) tombstones() string {
 	switch {
 	case r.cfg.tombstones != "":
 		return r.cfg.tombstones
+	case r.cfg.formats.debezium: // the event before it was the delete
+		return "drop"
 	case spec.HasHook(r.env, spec.ChangesHook):
 		return "emit"
 	case spec.HasHook(r.env, spec.EventsHook):

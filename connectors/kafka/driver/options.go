@@ -38,6 +38,7 @@ type sourceConfig struct {
 	reset      string // auto.offset.reset
 	committed  bool   // read_committed
 	props      map[string]string
+	formats    formats
 
 	holds bool // splits may be left unread for a while
 }
@@ -68,6 +69,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 		maxRecord:  int(o.Size("max_record_bytes")),
 		tombstones: o.Text("tombstones"),
 		nullKeys:   o.Text("null_keys"),
+		formats:    formats{value: o.Text("value_format"), key: o.Text("key_format"), schema: o.Text("schema"), debezium: o.Has("envelope")},
 	}
 	if p := o.Text("topic_pattern"); p != "" {
 		if s.pattern, err = regexp.Compile("^(?:" + p + ")$"); err != nil {
@@ -98,6 +100,12 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	}
 	if s.props, err = gather(s.connection, settings, c.Options); err != nil {
 		errs = append(errs, err)
+	}
+	if s.formats.needsRegistry() && s.props[registryURL] == "" {
+		errs = append(errs, errNoRegistry(who, s.connection))
+	}
+	if s.formats != (formats{}) && c.Format != "raw" && c.Format != "json" {
+		fault("AsJSON, KeysAsJSON and Debezium yield JSON, and the codec is %s: use stream.JSON, stream.Text or stream.Raw", c.Format)
 	}
 	s.reset = def(s.props["auto.offset.reset"], "none")
 	s.committed = def(s.props["isolation.level"], "read_committed") == "read_committed"
@@ -198,6 +206,9 @@ func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflo
 	}
 	if s.props, err = gather(s.connection, settings, c.Options); err != nil {
 		errs = append(errs, err)
+	}
+	if o.Has(avroColumnsOption) && s.props[registryURL] == "" {
+		errs = append(errs, errNoRegistry(who, s.connection))
 	}
 	s.buffer = cmp.Or(o.Size("buffer_bytes"), int64(number(def(s.props["buffer.memory"], "33554432"))))
 	s.txnTimeout = leastTimeout

@@ -5,19 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"reflect"
 	"strings"
-	"sync/atomic"
 	"time"
 	"unsafe"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -41,54 +37,36 @@ var subjects = map[string]func(topic, record string) string{
 
 // A registered is the codec of values whose schemas are in a registry.
 type registered struct {
-	client *sr.Client
-	url    string
+	*schemaCache[decoder]
 	values
 	id uint32 // of what is written
-	// known has the schemas that were met in what is read. The fetcher adds to it, the
-	// subtask's turn reads it.
-	known atomic.Pointer[map[schemaKey]reading]
-}
-
-// A schemaKey is the schema of a value.
-type schemaKey struct {
-	id   uint32
-	mark string
-}
-
-// A reading is how values of a schema are read, or why they cannot be.
-type reading struct {
-	dec decoder
-	err error
 }
 
 // newRegistered returns the codec for values of type t if the connection has a registry for
 // them; else nil.
 func newRegistered(format string, props map[string]string, t reflect.Type) (*registered, error) {
-	url := props["schema.registry.url"]
+	url := props[registryURL]
 	switch {
 	case url == "" && format == "json-schema":
 		return nil, errors.New("kafka: stream.JSONSchema needs a schema registry: set schema.registry.url of the connection, or use stream.JSON")
 	case url == "" || format != "avro" && format != "protobuf" && format != "json-schema":
 		return nil, nil
 	}
-	conf, err := trust(props["ssl.ca.location"])
+	v, err := valuesOf(format, t)
 	if err != nil {
 		return nil, err
 	}
-	// It is asked too rarely to keep connections for.
-	over := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true}
-	opts := []sr.ClientOpt{sr.URLs(strings.Split(strings.ReplaceAll(url, " ", ""), ",")...), sr.HTTPClient(&http.Client{Timeout: registryTry, Transport: over, CheckRedirect: webclient.CheckRedirect})}
-	if user, pass, ok := strings.Cut(props["basic.auth.user.info"], ":"); ok {
-		opts = append(opts, sr.BasicAuth(user, pass))
-	}
-	r := &registered{url: url}
-	r.known.Store(&map[schemaKey]reading{})
-	if r.client, err = sr.NewClient(opts...); err != nil {
-		return nil, fmt.Errorf("kafka: schema.registry.url %s: %w", url, err)
-	}
-	r.values, err = valuesOf(format, t)
-	return r, err
+	return registeredOf(v, props)
+}
+
+func registeredOf(v values, props map[string]string) (*registered, error) {
+	cache, err := newSchemaCache(props, v.definition().Type, v.reader)
+	return &registered{schemaCache: cache, values: v}, err
+}
+
+// errNoRegistry is the error of a format that needs a registry, which a connection lacks.
+func errNoRegistry(who, connection string) error {
+	return fmt.Errorf("%s: the format needs a schema registry: set %s%s=URL", who, connectionPrefix(connection), registryURL)
 }
 
 // Append implements spi.Codec.
@@ -98,107 +76,11 @@ func (r *registered) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 // Decode implements spi.Codec. The schema is known: see learn.
 func (r *registered) Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error {
-	id, value, n := r.split(src)
-	if n < 0 {
-		return errors.New("it does not begin with the id of a schema, as values behind a schema registry do")
-	}
-	how := (*r.known.Load())[schemaKey{id, string(value[:n])}]
-	if how.err != nil {
-		return how.err
-	}
-	return how.dec.Decode(value[n:], p, a)
-}
-
-// split returns the id of a value's schema, what is behind that, and the length of the mark there;
-// -1: there is no id.
-func (r *registered) split(value []byte) (id uint32, rest []byte, mark int) {
-	id, ok := schemaID(value)
-	if !ok {
-		return 0, nil, -1
-	}
-	return id, value[framing:], r.mark(value[framing:])
-}
-
-func schemaID(value []byte) (id uint32, ok bool) {
-	if len(value) < framing || value[0] != 0 {
-		return 0, false
-	}
-	return binary.BigEndian.Uint32(value[1:]), true
-}
-
-// learn asks the registry for the schemas of records that are new, for as long as it takes:
-// a registry that is away makes no record a bad one.
-func (r *registered) learn(ctx context.Context, env spi.Env, clk clock.Clock, recs []*kgo.Record) {
-	known := *r.known.Load()
-	for _, rec := range recs {
-		id, value, n := r.split(rec.Value)
-		if n < 0 {
-			continue
-		}
-		if _, ok := known[schemaKey{id, string(value[:n])}]; ok {
-			continue
-		}
-		key := schemaKey{id, string(value[:n])}
-		for told := false; ; told = true {
-			how, err := r.ask(ctx, key)
-			if err == nil {
-				known = maps.Clone(known)
-				known[key] = how
-				r.known.Store(&known)
-				break
-			}
-			if !told {
-				env.Log.Warn("kafka source: rows wait for the schema registry", "url", r.url, "schema", id, "error", err)
-			}
-			if clock.Sleep(ctx, clk, time.Second) != nil {
-				return
-			}
-		}
-	}
-}
-
-// ask returns how to read a schema; its error may pass.
-func (r *registered) ask(ctx context.Context, key schemaKey) (how reading, err error) {
-	id := int(key.id)
-	s, err := r.client.SchemaByID(ctx, id)
-	if no, ok := errors.AsType[*sr.ResponseError](err); ok && no.ErrorCode/100 == http.StatusNotFound { // a plain 404 comes from a proxy or a wrong URL
-		return reading{err: fmt.Errorf("its schema %d is not in the registry %s", id, r.url)}, nil
-	}
+	dec, value, err := r.find(src)
 	if err != nil {
-		return how, err
+		return err
 	}
-	if want := r.definition().Type; s.Type != want {
-		return reading{err: fmt.Errorf("its schema %d in the registry is of type %v, not %v", id, s.Type, want)}, nil
-	}
-	others, err := r.others(ctx, s.References, map[string]bool{})
-	if err != nil {
-		return how, err
-	}
-	how.dec, err = r.reader(s, others, []byte(key.mark))
-	if err != nil {
-		how.err = fmt.Errorf("its schema %d in the registry does not fit: %w", id, err)
-	}
-	return how, nil
-}
-
-// others returns the schemas that references name, each behind those that it refers to.
-func (r *registered) others(ctx context.Context, refs []sr.SchemaReference, seen map[string]bool) (all []named, err error) {
-	for _, ref := range refs {
-		if seen[ref.Name] {
-			continue
-		}
-		seen[ref.Name] = true
-		s, err := r.client.SchemaByVersion(ctx, ref.Subject, ref.Version)
-		if err != nil {
-			return nil, err
-		}
-		before, err := r.others(ctx, s.References, seen)
-		if err != nil {
-			return nil, err
-		}
-		all = append(append(all, before...), named{ref.Name, s.Schema.Schema})
-	}
-	return all, nil
+	return dec.Decode(value, p, a)
 }
 
 // absent reports that the registry answered that there is no such thing.
@@ -229,7 +111,13 @@ func (r *registered) register(ctx context.Context, clk clock.Clock, cfg *sinkCon
 	if cfg.props["auto.register.schemas"] == "false" {
 		return r.offer(ctx, clk, cfg, r.client.LookupSchema)
 	}
-	return r.offer(ctx, clk, cfg, r.client.CreateSchema)
+	return r.offer(ctx, clk, cfg, func(ctx context.Context, subject string, schema sr.Schema) (sr.SubjectSchema, error) {
+		s, err := r.client.CreateSchema(ctx, subject, schema)
+		if no, ok := errors.AsType[*sr.ResponseError](err); ok && no.StatusCode == http.StatusConflict {
+			return r.client.CreateSchema(ctx, subject, schema) // Apicurio refuses all but one of the subtasks that create a subject at once
+		}
+		return s, err
+	})
 }
 
 func (r *registered) offer(ctx context.Context, clk clock.Clock, cfg *sinkConfig, put func(context.Context, string, sr.Schema) (sr.SubjectSchema, error)) error {

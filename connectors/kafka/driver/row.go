@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -25,6 +27,8 @@ type rowShape struct {
 	known *registered // codec, if it asks a schema registry
 	value uintptr     // offset of the value in the row
 	meta  *metaShape
+
+	converter *converter // nil if the codec gets records as they are
 
 	// For rows that are spec.Records: the split of the last one.
 	records   bool
@@ -111,8 +115,41 @@ func metaOf(t reflect.Type) (*metaShape, error) {
 	return m, nil
 }
 
+// learn fetches the schemas that fill needs for some records.
+func (s *rowShape) learn(ctx context.Context, env spi.Env, clk clock.Clock, recs []*kgo.Record) {
+	if s.known == nil && s.converter == nil {
+		return
+	}
+	for _, rec := range recs {
+		switch {
+		case rec.Attrs.IsControl():
+		case s.known != nil:
+			s.known.learn(ctx, env, clk, rec.Value)
+		default:
+			s.converter.learn(ctx, env, clk, rec)
+		}
+	}
+}
+
 // fill sets the zero row at p from rec.
 func (s *rowShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
+	if s.converter == nil {
+		return s.decode(rec, p, a)
+	}
+	c, err := s.converter.convert(rec.Key, rec.Value)
+	if err != nil {
+		return err
+	}
+	plain := *rec
+	plain.Key, plain.Value = c.key, c.value
+	err = s.decode(&plain, p, a)
+	if s.records {
+		c.describe((*spec.Record)(p), a)
+	}
+	return err
+}
+
+func (s *rowShape) decode(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
 	if s.meta != nil {
 		s.meta.fill(rec, p, a)
 	} else if s.records {
@@ -143,7 +180,7 @@ func (s *rowShape) describe(rec *kgo.Record, to *spec.Record, a *spi.Arena) {
 		to.Key = a.Bytes(rec.Key)
 	}
 	for _, h := range rec.Headers {
-		if h.Key == eventTimeHeader { // the sink's, not the job's
+		if h.Key == eventTimeHeader || strings.HasPrefix(h.Key, spec.SchemaHeader) { // Weir's, not the job's
 			continue
 		}
 		header := spec.Header{Key: a.String([]byte(h.Key))}

@@ -83,7 +83,11 @@ func (w *writer) look(ctx context.Context) (partitions int, known *registered, e
 	if w.enc, err = newEncoder(w.env, w.cfg, partitions); err != nil {
 		return 0, nil, err
 	}
-	known, err = newRegistered(w.env.Connector.Format, w.cfg.props, w.env.Elem)
+	if columns := w.env.Connector.Options[avroColumnsOption]; columns != "" {
+		known, err = newRowRegistered(columns, w.cfg.props)
+	} else {
+		known, err = newRegistered(w.env.Connector.Format, w.cfg.props, w.env.Elem)
+	}
 	return partitions, known, err
 }
 

@@ -102,6 +102,10 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
+	row.converter, err = newConverter(cfg.formats, cfg.props)
+	if err != nil {
+		return nil, fmt.Errorf("kafka source: %w", err)
+	}
 	opts, err := clientOptions(sourceSide, cfg.props, env)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"cmp"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/clock"
 	untyped "github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -33,7 +35,7 @@ func Spec() spec.Spec {
 				Doc: "a topic, one JSON object per record, exactly once", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "rows are in transactions, which end with their checkpoint: readers need isolation.level=read_committed",
 			},
-			Deletes: true, Log: true, KeyOption: "key", Inherits: inherits,
+			Deletes: true, Log: true, KeyOption: "key", Inherits: inherits, TypedWith: writesAvro,
 			Driver: Sink{Producers: new(Producers)}, Declare: declareSink, Remote: true,
 			WhenBuffered: map[string]string{"buffer_bytes": "2MiB"}, // what waits does so on the disk
 		},
@@ -45,10 +47,17 @@ var (
 	startupTimeout   = spec.Option{Name: "startup_timeout", Type: spec.Duration, Default: "10s", Doc: "How long to wait for brokers and topics at the start."}
 )
 
+var schemaFormats = slices.Sorted(maps.Keys(schemaTypes))
+
 var sourceOptions = []spec.Option{
 	{Name: "topic", Stored: "topics", Type: spec.List, Required: true, Unless: "topic_pattern", Dataset: spec.Topic, Doc: "A topic or a list of topics."},
 	{Name: "topic_pattern", Type: spec.Regexp, Dataset: spec.TopicPattern, Doc: "Reads all topics whose whole name matches, in place of `topic`."},
-	option.BodyFormat,
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: append([]string{"json", "text"}, schemaFormats...), Default: "json",
+		Doc: "The [format](formats.md) of values. `text` makes each the field `line`."},
+	{Name: "value_format", Type: spec.Choice, Choices: schemaFormats, Internal: true},
+	{Name: "key_format", Type: spec.Choice, Choices: schemaFormats, Doc: "Reads keys with their schemas from the registry, and makes them JSON."},
+	{Name: "schema", Doc: "The text of the schema, for values that were written without a registry."},
+	{Name: "envelope", Type: spec.Choice, Choices: []string{"debezium"}, Doc: "Reads [change events](formats.md#debezium) as inserts, updates and deletes of their rows."},
 	option.Connection,
 	{Name: "start", Type: spec.Choice, Choices: []string{"earliest", "latest", "committed", "timestamp", "specific"}, Default: "earliest", Doc: "Where a new job starts."},
 	{Name: "start_fallback", Type: spec.Choice, Choices: []string{"earliest", "latest", "fail"}, Default: "earliest", Doc: "For `committed`, where the group has no offset."},
@@ -84,6 +93,7 @@ func checkTopic(name string) error { return kafka.To(name).Err }
 func declareSource(in *spec.Input) {
 	option.DeclareBody(in)
 	in.Deletes = !in.Values.Has("tombstones")
+	declareFormats(in)
 	for col, name := range in.Values.Entries(spec.MetadataOption) {
 		if slices.Contains([]string{"key", "key_bytes", "topic"}, name) {
 			in.Identity = append(in.Identity, col)
@@ -103,6 +113,27 @@ func declareSource(in *spec.Input) {
 	}
 }
 
+func declareFormats(in *spec.Input) {
+	f := formats{value: in.Values.Text("format"), schema: in.Values.Text("schema")}
+	in.Described = slices.Contains(schemaFormats, f.value)
+	if in.Described {
+		in.Options["value_format"] = f.value
+	}
+	if in.Values.Has("schema") && !in.Described {
+		in.Fail("schema", "schema needs one of the formats %s", strings.Join(schemaFormats, ", "))
+	} else if in.Values.Has("schema") {
+		_, err := f.compileGiven()
+		in.Check("schema", err)
+	}
+	if !in.Values.Has("envelope") {
+		return
+	}
+	in.Described, in.ChangeFields = true, []string{untyped.KindField}
+	if f.value == "text" || in.Values.Has("tombstones") {
+		in.Fail("envelope", "change events have fields, and their own deletes: leave out format: text and tombstones")
+	}
+}
+
 var metadata = []spec.Metadata{
 	{Name: "key", Type: column.Of(column.KindString), Doc: "The key of the record, as text.", Append: appendKey},
 	{Name: "key_bytes", Type: column.Of(column.KindBinary), Doc: "The key of the record, as bytes.", Append: appendKey},
@@ -117,19 +148,55 @@ var metadata = []spec.Metadata{
 	}},
 	spec.OffsetMetadata("offset", "The offset in the partition."),
 	spec.TimeMetadata("timestamp", "The timestamp of the record."),
+	{Name: "arrival_time", Type: column.Of(column.KindTimestamp), Doc: "When the job read the record.", Append: func(to *column.Vector, _ *spec.Record) {
+		to.AppendLong(clock.Wall().Now().UnixMicro())
+	}},
+	{Name: "value", Type: column.Of(column.KindString), Doc: "The whole value as text. For a format with a schema, it is JSON.",
+		Append: func(to *column.Vector, r *spec.Record) { appendNullable(to, r.Value) }},
+	{Name: "header_map", Type: column.MapOf(column.Of(column.KindString), column.Of(column.KindBinary)),
+		Doc: "The headers with their exact bytes. Of equal names the last one counts.", Append: appendHeaderMap},
+	headerMetadata("schema_name", schemaNameHeader, "The full name of the Avro record or Protobuf message, or the title of the JSON Schema."),
+	{Name: "schema_id", Type: column.Of(column.KindLong), Doc: "The ID of the value's schema in the registry.", Append: func(to *column.Vector, r *spec.Record) {
+		if id, err := strconv.ParseInt(string(r.Header(schemaIDHeader)), 10, 64); err == nil {
+			to.AppendLong(id)
+		} else {
+			to.AppendNull()
+		}
+	}},
+	headerMetadata("change_source", changeSourceHeader, "With `envelope`: the event's `source` as JSON, which names the table and the log position."),
 }
 
-func appendKey(to *column.Vector, r *spec.Record) {
-	if r.Key == nil {
+func headerMetadata(name, header, doc string) spec.Metadata {
+	return spec.Metadata{Name: name, Type: column.Of(column.KindString), Doc: doc, Append: func(to *column.Vector, r *spec.Record) {
+		appendNullable(to, r.Header(header))
+	}}
+}
+
+func appendHeaderMap(to *column.Vector, r *spec.Record) {
+	last := map[string][]byte{}
+	for _, h := range r.MessageHeaders() {
+		last[h.Key] = h.Value
+	}
+	for _, name := range slices.Sorted(maps.Keys(last)) {
+		to.Children[0].AppendString(name)
+		appendNullable(to.Children[1], last[name])
+	}
+	to.AppendElements()
+}
+
+func appendKey(to *column.Vector, r *spec.Record) { appendNullable(to, r.Key) }
+
+func appendNullable(to *column.Vector, value []byte) {
+	if value == nil {
 		to.AppendNull()
 	} else {
-		to.AppendBytes(r.Key)
+		to.AppendBytes(value)
 	}
 }
 
 func appendHeaders(to *column.Vector, r *spec.Record) {
 	object := make(map[string]any, len(r.Headers))
-	for _, h := range r.Headers {
+	for _, h := range r.MessageHeaders() {
 		var value any
 		if h.Value != nil {
 			value = strings.ToValidUTF8(string(h.Value), "\ufffd")
@@ -148,6 +215,9 @@ var sinkOptions = []spec.Option{
 	option.Connection,
 	{Name: "key", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose value becomes the record key."},
 	{Name: "value", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose text becomes the record value, in place of the row as JSON."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "avro"}, Default: "json", Doc: "`avro` [registers a schema](formats.md#writing-avro) for the columns."},
+	{Name: "value_columns", Stored: spec.NotStored, Type: spec.Columns, Doc: "With `avro`: the columns that values have, if not all."},
+	{Name: avroColumnsOption, Internal: true},
 	{Name: "headers", Stored: spec.NotStored, Type: spec.ColumnMap, Doc: "Headers with the columns that hold their values, such as `{trace-id: trace}`."},
 	{Name: "inherit", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"all", "key", "headers", "none"}, Default: "all",
 		Doc: "What is kept of a Kafka source's record, unless `key` or `headers` replaces it."},
@@ -181,6 +251,7 @@ const (
 func declareSink(out *spec.Output) {
 	v := out.Values
 	out.Check("topic", checkTopic(v.Text("topic")))
+	declareAvroSink(out)
 	key, headers := inherits(v)
 	if key = key && out.Envelopes; key {
 		out.Hooks = append(out.Hooks, spi.Hook{Name: inheritKeyHook, Elem: reflect.TypeFor[untyped.Row]()})

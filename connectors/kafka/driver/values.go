@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -19,20 +20,14 @@ type values interface {
 	Name() string
 	// definition is what the registry gets.
 	definition() sr.Schema
-	// mark returns how many bytes between the id of a schema and a value say which part of the
-	// schema it is of; -1: they are damaged.
-	mark(value []byte) int
 	// reader returns what reads values of another schema, which refers to others, each behind
 	// those that it refers to itself.
-	reader(s sr.Schema, others []named, mark []byte) (decoder, error)
+	reader(s sr.Schema, others []transcode.Reference, mark []byte) (decoder, error)
 }
 
 type decoder interface {
 	Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error
 }
-
-// named is a schema by the name that others know it by.
-type named struct{ name, text string }
 
 func valuesOf(format string, t reflect.Type) (values, error) {
 	switch format {
@@ -59,12 +54,10 @@ type avroValues struct{ *codec.Type }
 
 func (v avroValues) definition() sr.Schema { return sr.Schema{Schema: v.Schema(), Type: sr.TypeAvro} }
 
-func (avroValues) mark([]byte) int { return 0 }
-
-func (v avroValues) reader(s sr.Schema, others []named, _ []byte) (decoder, error) {
+func (v avroValues) reader(s sr.Schema, others []transcode.Reference, _ []byte) (decoder, error) {
 	texts := make([]string, len(others))
 	for i, o := range others {
-		texts[i] = o.text
+		texts[i] = o.Text
 	}
 	dec, err := v.Resolve(s.Schema, texts...)
 	if err != nil {
@@ -87,7 +80,8 @@ func (v protobufValues) definition() sr.Schema {
 // deepest is how many messages may lie within each other.
 const deepest = 32
 
-func (v protobufValues) mark(value []byte) int {
+// indexLength returns how many bytes the indexes take, or -1 if they are damaged.
+func indexLength(value []byte) int {
 	if len(value) > 0 && value[0] == 0 {
 		return 1
 	}
@@ -103,14 +97,14 @@ func (v protobufValues) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	return v.Protobuf.Append(append(dst, 0), p)
 }
 
-func (v protobufValues) reader(s sr.Schema, others []named, mark []byte) (decoder, error) {
+func (v protobufValues) reader(s sr.Schema, others []transcode.Reference, mark []byte) (decoder, error) {
 	index, _, err := new(sr.ConfluentHeader).DecodeIndex(mark, deepest)
 	if err != nil {
 		return nil, err
 	}
 	imports := map[string]string{}
 	for _, o := range others {
-		imports[o.name] = o.text
+		imports[o.Name] = o.Text
 	}
 	dec, err := v.Resolve(s.Schema, imports, index)
 	if err != nil {
@@ -129,8 +123,7 @@ type jsonValues struct {
 func (v jsonValues) Elem() reflect.Type    { return v.typ.Elem() }
 func (v jsonValues) Name() string          { return v.typ.Name() }
 func (v jsonValues) definition() sr.Schema { return sr.Schema{Schema: v.schema, Type: sr.TypeJSON} }
-func (jsonValues) mark([]byte) int         { return 0 }
 
-func (jsonValues) reader(sr.Schema, []named, []byte) (decoder, error) {
+func (jsonValues) reader(sr.Schema, []transcode.Reference, []byte) (decoder, error) {
 	return nil, errors.New("JSON is read without its schema")
 }

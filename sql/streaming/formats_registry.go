@@ -1,0 +1,76 @@
+package streaming
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// schemaFormats has the Kafka connector's name for each format that has a schema. Its source turns such values into JSON.
+var schemaFormats = map[string]string{
+	"avro-confluent": "avro", "debezium-avro-confluent": "avro", "protobuf-confluent": "protobuf", "json-confluent": "json-schema",
+	"avro": "avro", "protobuf": "protobuf",
+}
+
+// registryProperties are the options of such a format, with the client properties that they set.
+var registryProperties = [][2]string{
+	{"url", "schema.registry.url"}, {"schema-registry.url", "schema.registry.url"},
+	{"basic-auth.user-info", "basic.auth.user.info"}, {"basic-auth.credentials-source", "basic.auth.credentials.source"},
+}
+
+// readSchemaFormat takes the options of one of schemaFormats, and makes f the format of what the connector yields.
+func (e *endpoint) readSchemaFormat(prefix string, f *rel.Format, named *syntax.Option) {
+	option := "format"
+	if strings.HasPrefix(prefix, "key.") {
+		option = "key_format"
+	}
+	f.Name = record.JSON
+	if named.Value == "debezium-avro-confluent" {
+		f.Name = record.Debezium
+	}
+	var schema *syntax.Option
+	bare := !strings.HasSuffix(named.Value, "-confluent")
+	if bare {
+		schema = e.take(prefix + "schema")
+	} else {
+		e.readRegistry(prefix)
+	}
+	switch {
+	case !e.kafka:
+		e.reject(named, errors.New("only the connectors kafka and upsert-kafka have that format"))
+	case e.writes && (named.Value != "avro-confluent" || option != "format"):
+		e.reject(named, errors.New("that format is only read here: keys and values are written as json, csv or raw, and values also as avro-confluent"))
+	case bare && (schema == nil || option != "format"):
+		e.reject(named, errors.New("use '"+named.Value+"-confluent' with a schema registry, or give the schema of the values in '"+named.Value+".schema'"))
+	case bare:
+		e.set(e.values, "schema", schema, schema.Value)
+		fallthrough
+	default:
+		e.set(e.values, option, named, schemaFormats[named.Value])
+	}
+	if e.writes && option == "format" { // the connector encodes the columns itself
+		var names []string
+		for _, field := range f.Fields {
+			names = append(names, field.Name)
+		}
+		e.set(e.values, "value_columns", nil, names...)
+		f.Fields = nil
+	}
+}
+
+func (e *endpoint) readRegistry(prefix string) {
+	for _, p := range registryProperties {
+		o, path := e.take(prefix+p[0]), "properties."+p[1]
+		switch other := e.from[path]; {
+		case o == nil:
+		case other == nil:
+			e.set(e.values, path, o, e.valueOf(spec.Option{Secret: true}, o)...)
+		case other.Value != o.Value:
+			e.fail(o, "a table has one schema registry: give '%s' the value of '%s'", o.Key, other.Key)
+		}
+	}
+}
