@@ -131,6 +131,18 @@ func Properties(p map[string]string) Option {
 // job is refused before it writes anything. Option merge_schema.
 func MergeSchema() Option { return set("merge_schema", "true") }
 
+// Expand stores the members of the JSON object in a string column in the table's columns of their names, in place of
+// that column. It adds missing columns while the table has fewer than maxColumns, nested fields included, so 0 adds
+// none. What does not fit goes to the column _rescued. Options expand, new_fields and max_columns.
+func Expand(column string, maxColumns int) Option {
+	return func(d *declaration) {
+		if column == "" || maxColumns < 0 {
+			d.fault("delta: Expand needs a column and a limit of at least 0: say Expand(\"value\", 500)")
+		}
+		d.options["expand"], d.options["new_fields"], d.options["max_columns"] = column, "columns", strconv.Itoa(maxColumns)
+	}
+}
+
 // TargetFileSize sets the bytes that data files grow to; the table's
 // delta.targetFileSize by default, or 128 MiB. Option target_file_size.
 func TargetFileSize(bytes int64) Option {

@@ -120,6 +120,9 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if len(c.cfg.key) > 0 {
 		put = c.upsert
 	}
+	if c.cfg.expansion != nil {
+		put = c.despiteGrowth(put)
+	}
 	if err := c.checkPrepared(ctx, tx, prepared); err != nil {
 		return "", explain(c.cfg, err)
 	}

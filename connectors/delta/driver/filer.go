@@ -228,7 +228,7 @@ func (f *filer) after(c command, err error) {
 	if c.batch != nil {
 		c.batch.Reset()
 		f.mu.Lock()
-		if len(f.free) < 2*queuedBatches {
+		if len(f.free) < 2*queuedBatches && c.batch.Schema == f.bring {
 			f.free = append(f.free, c.batch)
 		}
 		f.waiting--

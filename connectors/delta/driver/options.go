@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -41,6 +42,7 @@ type config struct {
 	compactSet  bool // compact was declared: the table's property does not matter
 	minFiles    int
 	properties  map[string]string
+	expansion   *expansion // nil unless undeclared fields are stored
 
 	replaces     bool  // the sink's rows replace the table's; see replacer
 	replaceAfter int64 // the last epoch of the jobs that wrote the old rows
@@ -104,6 +106,18 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 	}
 	if cfg.deleted != "" && cfg.version == "" && !cfg.inOrder {
 		errs = append(errs, fmt.Errorf("%s: upsert_deleted deletes rows by their key, and there is none: give upsert_key and upsert_version, too", who))
+	}
+	if mode := o.Text("new_fields"); mode == rescueFields || mode == addFields {
+		cfg.merge, cfg.expansion = true, &expansion{object: o.Text("expand")}
+		if mode == addFields {
+			cfg.expansion.limit = int(o.Whole("max_columns"))
+		}
+		if o.Has("expansion") {
+			errs = append(errs, json.Unmarshal([]byte(o.Text("expansion")), cfg.expansion))
+		}
+		if cfg.changes() || cfg.replaces {
+			errs = append(errs, fmt.Errorf("%s: new_fields works with appends and upserts, not with retractions or a rebuild: declare the columns, or write to a new table", who))
+		}
 	}
 	if cfg.path != "" {
 		if cfg.location, err = Locate(string(cfg.path), settings["lake.root"]); err != nil {

@@ -69,6 +69,9 @@ func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []codec.Colum
 		return nil, nil, nil, err
 	}
 	cols, err := columnsOf(env.Elem, cfg)
+	if err == nil && cfg.expansion != nil {
+		cols, err = cfg.expansion.typed(cols)
+	}
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}

@@ -31,6 +31,7 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "each checkpoint commits one table version, which records the checkpoint's number",
 			},
 			Driver: Sink{}, Declare: declareSink, Typed: true, Deletes: true, Remote: true, BindsTable: true, KeyOption: "key", AddColumnsOption: "add_columns",
+			TakesUntyped: takesNewFields,
 			Mirror: &spec.Sink{
 				Endpoint: spec.Endpoint{
 					Name: delta.Kind, Kind: delta.MirrorKind, Options: mirrorOptions,
@@ -97,6 +98,11 @@ var sinkOptions = []spec.Option{
 	spec.ChangesOption,
 	{Name: "partition_by", Type: spec.Columns, Doc: "The partition columns of a new table."},
 	{Name: "add_columns", Stored: "merge_schema", Type: spec.Boolean, Default: "false", Doc: "Adds columns that the rows have and the table lacks (schema evolution)."},
+	{Name: "new_fields", Type: spec.Choice, Choices: []string{rejectFields, rescueFields, addFields}, Default: rejectFields,
+		Doc: "What happens to [undeclared fields](../guides/bronze.md). `columns` adds columns while the job runs."},
+	{Name: "max_columns", Type: spec.Integer, Default: "500", Doc: "`new_fields` adds no columns beyond this number, which includes nested fields."},
+	{Name: "expand", Type: spec.Column, Doc: "With `new_fields`: a column that holds a JSON object, whose members are stored in its place."},
+	{Name: "expansion", Internal: true},
 	{Name: "commit_interval", Type: spec.Duration, Doc: "How long rows may wait for their commit, so that files are larger."},
 	{Name: "target_file_size", Type: spec.Size, Min: 1 << 10, Doc: "The size of data files: the table's `delta.targetFileSize`, or 128MiB."},
 	{Name: "compression", Type: spec.Choice, Choices: []string{"snappy", "zstd", "none"}, Default: "snappy", Doc: "The compression of data files."},
@@ -139,6 +145,7 @@ func declareSink(out *spec.Output) {
 	if v.Has("commit_interval") {
 		out.HeldBy = "commit_interval"
 	}
+	declareExpansion(out)
 	nullable := &column.Schema{} // so that a later version of the job may leave columns out
 	for _, f := range out.Schema.Fields {
 		nullable.Fields = append(nullable.Fields, column.Col(f.Name, f.Type))

@@ -246,7 +246,7 @@ func (w *writer) fitting(b spi.Batch, from, n int) ([]int32, error) {
 	if slices.ContainsFunc(w.guards, func(g guard) bool { return !g.all(&rows) }) {
 		w.good = w.good[:0]
 		for i, at := range rows.at {
-			if why := w.unfit(rows.row(i)); why == nil {
+			if why := unfit(w.guards, rows.row(i)); why == nil {
 				w.good = append(w.good, at)
 			} else if err := refuse(at, why); err != nil {
 				return nil, err
@@ -261,8 +261,8 @@ func (w *writer) fitting(b spi.Batch, from, n int) ([]int32, error) {
 }
 
 // unfit says why the table's columns cannot hold a row.
-func (w *writer) unfit(row unsafe.Pointer) error {
-	for _, g := range w.guards {
+func unfit(guards []guard, row unsafe.Pointer) error {
+	for _, g := range guards {
 		if err := g.one(row); err != nil {
 			return err
 		}

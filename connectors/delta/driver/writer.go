@@ -97,15 +97,24 @@ var mixedTerms = terms{"mixed", "mixed"}
 // the writer of one subtask.
 func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
 	w, err := s.openWriter(ctx, env, restored)
-	if err != nil || !w.cfg.changes() && (len(w.cfg.key) == 0 || !codec.IsRow(env.Elem)) {
-		return w, err
+	if err != nil {
+		return nil, err
+	}
+	finish := func(inner reshapable) (spi.Writer, error) {
+		if w.cfg.expansion == nil {
+			return inner, nil
+		}
+		return newGrowingWriter(env, inner, w)
+	}
+	if !w.cfg.changes() && (len(w.cfg.key) == 0 || !codec.IsRow(env.Elem)) {
+		return finish(w)
 	}
 	second, err := s.openWriter(ctx, env, nil)
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
 	if !w.cfg.changes() {
-		return newKeyedWriter(w, second), nil
+		return finish(newKeyedWriter(w, second))
 	}
 	second.gone = true
 	return &changeWriter{w, second}, nil
@@ -124,15 +133,8 @@ func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]by
 		return nil, err
 	}
 	spec := o.snap.FileSpec()
-	w := &writer{env: env, cfg: o.cfg, bound: bound, looked: env.Now(), guards: guardsOf(o.cols, spec.Schema().Fields)}
-	w.rules = newRuleCheck(env, o.cols, spec)
-	bring := &deltalake.Schema{}
-	for _, f := range spec.DataSchema().Fields {
-		if c := columnFor(o.cols, f.Name); c != nil {
-			bring.Fields = append(bring.Fields, f)
-			w.fillers = append(w.fillers, compile(c, f.Type))
-		}
-	}
+	w := &writer{env: env, cfg: o.cfg, bound: bound, looked: env.Now()}
+	bring := w.bind(o.cols, spec)
 	if len(spec.PartitionFields()) > 0 {
 		if w.split, err = newSplitter(o.cols, spec); err != nil {
 			return nil, explain(o.cfg, err)
@@ -373,7 +375,7 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 		w.spill(math.MaxInt64, command{tail: !due, seal: due})
 	}
 	var spec *deltalake.FileSpec
-	look := due && w.env.Now()-w.looked >= lookEvery.Microseconds()
+	look := due && w.env.Now()-w.looked >= lookEvery.Microseconds() && w.cfg.expansion == nil // a growingWriter looks itself
 	if look {
 		w.looked = w.env.Now()
 	}
