@@ -16,12 +16,13 @@ func (c *compiler) chooseChanges(d *demand) {
 	}
 	keyed := !d.windowed && c.anySource(func(in *spec.Input) bool { return in.Source.Keyed })
 	deletes := c.anySource(func(in *spec.Input) bool { return in.Deletes })
+	described := c.anySource(func(in *spec.Input) bool { return in.Described })
 	logged := c.changeFields() != nil
 	ownWay := logged && (d.readsKind || c.anySource(func(in *spec.Input) bool { return column.FieldIndex(in.Fields, record.KindField) >= 0 }))
 	for _, s := range c.sinks {
 		for _, one := range s.chain() {
 			key, headers := one.inherits()
-			c.envelopes = c.envelopes || keyed && (key || headers)
+			c.envelopes = c.envelopes || keyed && (key || headers || described && one.spec.Infers(one.settings.values))
 		}
 		inheritsKey, _ := s.inherits()
 		hasKey := s.spec.Deletes && (keyed && inheritsKey || s.spec.KeyColumns(s.settings.values) != nil)

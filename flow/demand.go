@@ -20,6 +20,7 @@ type demand struct {
 	queried   bool // a step is a query
 	// queryKeyed says that the first query applies the updates and deletes of the sources.
 	queryKeyed bool
+	join       *query // the first step, if it reads each source as a table
 
 	// These describe the rows at the step that is being visited.
 	closed   bool     // they no longer have the fields of the records

@@ -1,12 +1,15 @@
 package flow
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/infer"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
@@ -152,6 +155,9 @@ func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
 	for i, s := range chain {
 		s.changes = first.changes
 		c.openSink(s, s.spec, in)
+		if in.open && s.spec.Infers(s.settings.values) {
+			c.warnOfHiddenFields(s)
+		}
 		if i == 0 {
 			continue
 		}
@@ -167,11 +173,34 @@ func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
 	c.add(first.key, first.name, first.name, op, in.node)
 }
 
+// warnOfHiddenFields names the ways in which a field would not reach a sink that is meant to keep all of them.
+func (c *compiler) warnOfHiddenFields(s *sink) {
+	warn := func(format, name string) {
+		c.warnings = append(c.warnings, Fault{File: c.File, Line: s.key.Line, Column: s.key.Column, Text: fmt.Sprintf(format, name)})
+	}
+	for _, from := range c.sources {
+		for _, f := range from.input.Fields {
+			if infer.Count(f.Type) > 0 {
+				warn("the declared field %s keeps only its declared members: leave it out of fields, so that the table gets new ones", f.Name)
+			}
+		}
+		for _, m := range from.input.Metadata {
+			if !strings.HasPrefix(m.Column, "_") {
+				warn("the metadata column %s hides a field of that name: call it _%[1]s", m.Column)
+			}
+		}
+	}
+}
+
 // typedRows returns rows for a sink that needs a type for every column, or nil after a fault. If a step has said that
 // the other fields stay, the declared ones are the columns, and a record that has further fields is a bad one.
 func (c *compiler) typedRows(s *sink, in *shape, reshaped bool) *shape {
 	if in.isValue() || in.open && (!reshaped || len(in.node.Schema.Fields) == 1) {
-		c.at(s.key, "a table has columns, each with a type: add a last step that names them, such as select: {sku: sku, price: \"cast(price as decimal(10,2))\"}")
+		hint := ""
+		if s.spec.TakesUntyped != nil {
+			hint = ", or give the sink new_fields: columns"
+		}
+		c.at(s.key, "a table has columns, each with a type: add a last step that names them, such as select: {sku: sku, price: \"cast(price as decimal(10,2))\"}%s", hint)
 		return nil
 	}
 	if !c.clean(func() {

@@ -36,6 +36,7 @@ type source struct {
 	columns  []column.Field // declared fields, the text of a line, and metadata; a nullable one may be missing
 	time     *rel.EventTime // nil if the records have none
 	faulty   bool
+	rows     *rel.Node // if a query reads it by name
 }
 
 // isOpen reports whether the records may have undeclared fields.
@@ -137,6 +138,9 @@ type scanColumn struct {
 
 // planSources adds a scan for each source, and their union.
 func (c *compiler) planSources(d *demand) *shape {
+	if d.join != nil {
+		return c.planTables(d.join)
+	}
 	lead := c.sources[max(0, slices.IndexFunc(c.sources, (*source).isOpen))]
 	all := c.scanColumns(lead, d)
 	var scans []*rel.Node

@@ -3,6 +3,7 @@ package flow
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -22,21 +23,24 @@ import (
 const inputTable = "input"
 
 var sqlSettings = []Setting{
-	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT in Spark's dialect, which reads the rows from the table input"},
-	{Name: "key", Type: List, Doc: "columns that identify a row of the input, which is then replaced or deleted by later ones with its key"},
+	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT in Spark's dialect, which reads the rows from the table input; as the first step it can instead read and join the sources by their names"},
+	{Name: "key", Type: List, Doc: "columns that identify a row of the input, which is then replaced or deleted by later ones with its key; SOURCE.COLUMN for sources that are read by name"},
 	{Name: "ttl", Type: Span, Doc: "how long the state of a key is kept after its last change; by default forever"},
 }
 
 // A query is a sql step.
 type query struct {
 	*Settings
-	text *yaml.Node
+	text   *yaml.Node
+	byName bool // it reads each source as a table
 }
 
 func readSQL(s *step) action {
 	q := &query{Settings: s.block()}
 	if q.text = q.nodes["query"]; q.text == nil || q.text.Kind != yaml.ScalarNode || q.text.Value == "" {
 		q.Fault("query", "sql takes a query, such as SELECT sku, count(*) AS n FROM %s GROUP BY sku", inputTable)
+	} else {
+		q.byName = q.readsSources(s)
 	}
 	if ttl := q.Span("ttl", 0); ttl > 0 {
 		if other := s.compiled.plan.TTL; other > 0 && other != ttl {
@@ -51,19 +55,25 @@ func (q *query) demand(d *demand) {
 	if !d.queried && !d.windowed {
 		d.queryKeyed = q.Has("key")
 	}
+	if q.byName {
+		d.join = q
+	}
 	d.queried, d.closed = true, true
 }
 
 func (q *query) plan(s *step, in *shape) *shape {
-	rows := q.input(s, in)
-	if rows == nil {
+	tables := q.tables(s, in)
+	if tables == nil {
 		return nil
 	}
-	plan, err := q.planOver(s, rows)
+	plan, err := q.planOver(s, tables)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
 		hint := ""
 		if e.Code == expr.UnknownColumn && (in.open || s.first) {
 			hint = "; a query reads only the fields that the source declares or a step computes"
+		}
+		if e.Code == streaming.UnknownTable && !s.flow.oneSource {
+			hint = "; a query reads either the table input or, as the first step, the sources by their names"
 		}
 		s.at(placeIn(q.text, e), "%s%s", e.Message, hint)
 		return nil
@@ -78,15 +88,22 @@ func (q *query) plan(s *step, in *shape) *shape {
 		for i, from := range n.Inputs {
 			inputs[i] = added[from]
 		}
-		if added[n] = rows; !is[rel.Input](n) {
+		if added[n] = tables[n.Name]; !is[rel.Input](n) {
 			added[n] = q.add(s, n.Name, n.Op, inputs...)
 		}
 		if added[n] == nil {
 			return nil
 		}
 	}
-	if !slices.ContainsFunc(plan.Nodes, is[rel.Input]) {
-		s.at(q.text, "the query does not read the rows of its step: select FROM %s", inputTable)
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		switch {
+		case slices.ContainsFunc(plan.Nodes, func(n *rel.Node) bool { return is[rel.Input](n) && n.Name == name }):
+			continue
+		case q.byName:
+			s.at(q.text, "the query does not read the source %s: join it, or remove the source", name)
+		default:
+			s.at(q.text, "the query does not read the rows of its step: select FROM %s", inputTable)
+		}
 		return nil
 	}
 	return &shape{node: added[plan.Nodes[len(plan.Nodes)-1]]}
@@ -101,6 +118,17 @@ func (q *query) add(s *step, name string, op rel.Op, inputs ...*rel.Node) *rel.N
 			"the state of %q grows without bound, because it keeps %s: bound it with a window, or let it expire with the step's setting ttl", name, n.State().Keeps)})
 	}
 	return n
+}
+
+// tables returns the rows that the query can read, by their names in lower case. It returns nil after a fault.
+func (q *query) tables(s *step, in *shape) map[string]*rel.Node {
+	if q.byName {
+		return q.sourceTables(s)
+	}
+	if rows := q.input(s, in); rows != nil {
+		return map[string]*rel.Node{inputTable: rows}
+	}
+	return nil
 }
 
 // input returns the rows that the query reads: the typed columns, with retractions if they have a key.
@@ -131,22 +159,21 @@ func (q *query) input(s *step, in *shape) *rel.Node {
 
 // planOver returns the plan of the query over the columns of some rows. The first plan goes with the flow's text from
 // then on, so that a later version of Weir runs the same nodes, and finds their state.
-func (q *query) planOver(s *step, rows *rel.Node) (*rel.Plan, error) {
-	op := rel.Input{Schema: column.NewSchema(rows.Schema.Fields...), Key: rows.Key, Mode: rows.Mode}
-	for _, name := range rows.Names() {
-		if rows.TimeOf(name) == rel.EventTimeKind {
-			op.Time = name
+func (q *query) planOver(s *step, tables map[string]*rel.Node) (*rel.Plan, error) {
+	identity, inputs := []string{q.text.Value}, map[string]*rel.Node{}
+	for _, table := range slices.Sorted(maps.Keys(tables)) {
+		op := inputOf(tables[table])
+		input, err := new(rel.Plan).Add(table, op)
+		if err != nil {
+			return nil, err
 		}
+		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.String()), input
 	}
-	f, name := s.flow, "plan-"+optimize.Hash(q.text.Value, op.Schema.Struct().String(), op.Mode.String())+".json"
+	f, name := s.flow, "plan-"+optimize.Hash(identity...)+".json"
 	if stored, ok := f.files[name]; ok {
 		return rel.Decode(stored, f.used.Bind(functions.SQL, f.python))
 	}
-	input, err := new(rel.Plan).Add(inputTable, op)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := streaming.QueryIn(dialect.Scope{Functions: f.used.Bind(nil, f.python)}, q.text.Value, map[string]*rel.Node{inputTable: input}, optimize.Options{})
+	plan, err := streaming.QueryIn(dialect.Scope{Functions: f.used.Bind(nil, f.python)}, q.text.Value, inputs, optimize.Options{})
 	if err != nil || f.parsed {
 		return plan, err
 	}
@@ -155,6 +182,16 @@ func (q *query) planOver(s *step, rows *rel.Node) (*rel.Plan, error) {
 		f.attach(name, stored)
 	}
 	return plan, err
+}
+
+func inputOf(rows *rel.Node) rel.Input {
+	op := rel.Input{Schema: column.NewSchema(rows.Schema.Fields...), Key: rows.Key, Mode: rows.Mode}
+	for _, name := range rows.Names() {
+		if rows.TimeOf(name) == rel.EventTimeKind {
+			op.Time = name
+		}
+	}
+	return op
 }
 
 // placeIn returns where in the file an error in the text of a scalar is, as exactly as YAML tells.
