@@ -57,7 +57,7 @@ restarts and upgrades. Commands that act on a job accept a job's id or its pipel
 	cli.Group(cmd, "Projects", initCommand(), lineageCommand())
 	cli.Group(cmd, "Clusters", devCommand(), agentCommand(), jobManagerCommand(), taskManagerCommand(), brokerCommand(), caCommand())
 	cli.Group(cmd, "Jobs", append(clientCommands(), buildCommand(), keyCommand(), checkCommand(), testCommand(), explainCommand(), flowCommand())...)
-	cli.Group(cmd, "Data", sqlCommand(), verifyCommand(), catalogCommand(), table.Command(), topic.Command(), inspectCommand())
+	cli.Group(cmd, "Data", sqlCommand(), verifyCommand(), catalogCommand(), table.Command(), topic.Command(), topic.InferCommand(), inspectCommand())
 	cli.Group(cmd, "Others", benchCommand(), versionCommand())
 	cmd.SetHelpCommandGroupID("Others")
 	cmd.SetCompletionCommandGroupID("Others")

@@ -32,6 +32,7 @@ var operatorCounters = []entry{
 	{"fetch_requests_total produce_requests_total", "fetch and produce requests sent to Kafka."},
 	{"tombstones_total", "Kafka records with a null value that the source dropped."},
 	{"resent_records_total", "records that the Kafka sink sent again in smaller batches, because a batch was too large."},
+	{"rescued_records_total", "rows of which a Delta sink keeps a value in the column `_rescued`, because no column holds it."},
 	{"restamped_records_total", "records whose Kafka timestamp is the time of writing, because the topic does not allow their event time."},
 	{"rewritten_records_total", "records that the Kafka sink wrote again, because their transaction was aborted before it could commit."},
 	{"sink_files_total sink_bytes_total", "data files and bytes that the Delta sink wrote."},

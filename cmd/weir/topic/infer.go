@@ -1,0 +1,175 @@
+package topic
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/internal/infer"
+	"github.com/weirstream/weir/internal/textfile"
+)
+
+// maxSampleBytes is how much of a file weir infer reads.
+const maxSampleBytes = 256 << 20
+
+// An inference is a run of weir infer.
+type inference struct {
+	topic, registry string
+	limit           int
+	sql             bool
+
+	sampler kafka.Sampler
+	sample  infer.Sample
+	records int
+	bad     int
+	why     error // of the first bad record
+}
+
+// InferCommand is weir infer.
+func InferCommand() *cobra.Command {
+	var x inference
+	cmd := &cobra.Command{
+		Use: "infer [FILE]", Short: "Propose fields from a sample of records", Args: cobra.MaximumNArgs(1),
+		Long: `Prints the fields of some records with their types, for the source of a flow or for CREATE TABLE.
+It reads the first records of a file or of standard input, as JSON objects or one array of them,
+or the newest records of a topic. Values in Avro, Protobuf and JSON Schema get the types of their
+schemas in the registry. A field that was ever missing or null is optional.`,
+		Example: `  weir infer orders.jsonl
+  weir infer --topic orders --registry http://localhost:8081 --sql`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := x.read(cmd, args); err != nil {
+				return err
+			}
+			if len(x.sample.Fields()) == 0 {
+				return cmp.Or(x.why, errors.New("the sample has no record with a field"))
+			}
+			if x.bad > 0 {
+				cmd.PrintErrf("warning: %d of %d records could not be used; the first is %v\n", x.bad, x.records, x.why)
+			}
+			_, err := io.WriteString(cmd.OutOrStdout(), x.proposal())
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&x.topic, "topic", "", "read this topic in place of a file")
+	f.StringVar(&x.registry, "registry", "", "URL of the topic's schema registry, which may contain USER:PASSWORD@")
+	f.BoolVar(&x.sampler.Debezium, "debezium", false, "propose the fields of the rows within Debezium's change events")
+	f.IntVarP(&x.limit, "limit", "n", 1000, "how many records to read")
+	f.BoolVar(&x.sql, "sql", false, "print the column list of CREATE TABLE")
+	f.String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
+	cli.NameVariables(cmd, "kafka")
+	target.AddFlags(cmd)
+	return cmd
+}
+
+func (x *inference) read(cmd *cobra.Command, args []string) error {
+	switch {
+	case x.limit < 1:
+		return fmt.Errorf("--limit %d: want at least 1", x.limit)
+	case x.topic != "" && len(args) > 0:
+		return errors.New("give a file or --topic, not both")
+	case x.topic != "":
+		return x.readTopic(cmd.Context(), &where{target: target.Find(cmd, ".")})
+	case x.registry != "":
+		return errors.New("--registry needs --topic")
+	case len(args) == 0 || args[0] == "-":
+		return x.readJSON(cmd.InOrStdin())
+	}
+	file, err := textfile.Open(args[0], "", false)
+	if err != nil {
+		return err
+	}
+	return errors.Join(x.readJSON(file), file.Close())
+}
+
+func (x *inference) readJSON(from io.Reader) error {
+	limited := &io.LimitedReader{R: from, N: maxSampleBytes}
+	in := bufio.NewReader(limited)
+	first := ' '
+	for strings.ContainsRune(" \t\r\n\ufeff", first) {
+		first, _, _ = in.ReadRune() // the decoder meets an error again
+	}
+	_ = in.UnreadRune()
+	d := json.NewDecoder(in)
+	if first == '[' {
+		_, _ = d.Token()
+	}
+	for x.records < x.limit && (first != '[' || d.More()) {
+		var value json.RawMessage
+		switch err := d.Decode(&value); {
+		case err == nil:
+			x.add(fmt.Sprint("record ", x.records+1), value)
+		case limited.N == 0:
+			return fmt.Errorf("the sample has more than %d MiB: lower --limit", maxSampleBytes>>20)
+		case errors.Is(err, io.EOF):
+			return nil
+		default:
+			return fmt.Errorf("record %d is not JSON: %w", x.records+1, err)
+		}
+	}
+	return nil
+}
+
+func (x *inference) readTopic(ctx context.Context, w *where) error {
+	cl, t, err := w.open(ctx, x.topic)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	page, err := t.Messages(ctx, api.MessagesRequest{Limit: x.limit})
+	if err != nil {
+		return err
+	}
+	x.sampler.Properties, err = registryProperties(x.registry)
+	if err != nil {
+		return err
+	}
+	for _, m := range page.Messages {
+		if m.Value == nil { // a tombstone
+			continue
+		}
+		if err := x.sampler.Fetch(ctx, m.Value); err != nil {
+			return fmt.Errorf("partition %d offset %d: %w: check --registry", m.Partition, m.Offset, err)
+		}
+		x.add(fmt.Sprintf("partition %d offset %d", m.Partition, m.Offset), m.Value)
+	}
+	return nil
+}
+
+// registryProperties takes the login out of a URL, so that no error shows it.
+func registryProperties(address string) (map[string]string, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, errors.New("--registry: want a URL such as http://localhost:8081")
+	}
+	properties := map[string]string{}
+	if password, ok := u.User.Password(); ok {
+		properties["basic.auth.user.info"] = u.User.Username() + ":" + password
+	}
+	u.User = nil
+	properties["schema.registry.url"] = u.String()
+	return properties, nil
+}
+
+func (x *inference) add(place string, value []byte) {
+	x.records++
+	object, types, err := x.sampler.Read(value)
+	if err == nil {
+		err = x.sample.Add(object, types)
+	}
+	if err != nil {
+		x.bad, x.why = x.bad+1, cmp.Or(x.why, fmt.Errorf("%s: %w", place, err))
+	}
+}
