@@ -9,6 +9,7 @@
 #	deploy/real/py.sh api        make one with schemathesis
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
 #	deploy/real/py.sh ftp        make one with the FTP server pyftpdlib
+#	deploy/real/py.sh formats    make one with Confluent's Kafka client and its serializers
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
@@ -59,6 +60,12 @@ ftp)
 	PINS="pyftpdlib==2.2.0 pyopenssl==26.5.1"
 	READERS="pyftpdlib, OpenSSL"
 	venv=$real/ftp
+	stamp=$venv/.pins
+	;;
+formats)
+	PINS="confluent-kafka[avro,protobuf,json]==2.16.2 fastavro==1.15.0 protobuf==7.37.1 deltalake==1.6.6 pyarrow==26.0.1"
+	READERS="confluent_kafka, fastavro, deltalake"
+	venv=$real/formats
 	stamp=$venv/.pins
 	;;
 lint)
