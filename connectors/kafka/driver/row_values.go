@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	untyped "github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/transcode"
@@ -21,32 +20,6 @@ const avroColumnsOption = "avro_columns"
 
 // rowRecordName is the name of the Avro record of such rows.
 const rowRecordName = "Row"
-
-func writesAvro(v spec.Values) bool { return v.Text("format") == "avro" }
-
-func declareAvroSink(out *spec.Output) {
-	v := out.Values
-	if !writesAvro(v) {
-		if v.Has("value_columns") {
-			out.Fail("value_columns", "value_columns needs format: avro")
-		}
-		return
-	}
-	if v.Has("value") {
-		out.Fail("value", "value writes the text of one column, and format: avro writes a record: leave one of them out")
-	}
-	schema := new(column.Schema)
-	for _, f := range out.Schema.Fields {
-		if !v.Has("value_columns") || column.ContainsFold(v["value_columns"], f.Name) {
-			schema.Fields = append(schema.Fields, column.Col(f.Name, f.Type))
-		}
-	}
-	_, err := transcode.AvroSchema(rowRecordName, schema.Fields)
-	out.Check("format", err)
-	text, err := schema.MarshalJSON()
-	out.Check("format", err)
-	out.Options[avroColumnsOption] = string(text)
-}
 
 // rowValues write record.Rows as Avro. They belong to one writer.
 type rowValues struct {

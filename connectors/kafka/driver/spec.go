@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	untyped "github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -325,4 +326,30 @@ func numberOf(out *spec.Output, name string, null int64, kinds ...column.Kind) f
 		}
 		return null
 	}
+}
+
+func writesAvro(v spec.Values) bool { return v.Text("format") == "avro" }
+
+func declareAvroSink(out *spec.Output) {
+	v := out.Values
+	if !writesAvro(v) {
+		if v.Has("value_columns") {
+			out.Fail("value_columns", "value_columns needs format: avro")
+		}
+		return
+	}
+	if v.Has("value") {
+		out.Fail("value", "value writes the text of one column, and format: avro writes a record: leave one of them out")
+	}
+	schema := new(column.Schema)
+	for _, f := range out.Schema.Fields {
+		if !v.Has("value_columns") || column.ContainsFold(v["value_columns"], f.Name) {
+			schema.Fields = append(schema.Fields, column.Col(f.Name, f.Type))
+		}
+	}
+	_, err := transcode.AvroSchema(rowRecordName, schema.Fields)
+	out.Check("format", err)
+	text, err := schema.MarshalJSON()
+	out.Check("format", err)
+	out.Options[avroColumnsOption] = string(text)
 }

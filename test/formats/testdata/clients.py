@@ -21,8 +21,9 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from deltalake import DeltaTable
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, timestamp_pb2, wrappers_pb2
+
+from deltalake import DeltaTable
 
 ROWS = 50  # of each of the two versions of a schema
 FIELDS = 10  # of the second version; the first has half of them
@@ -61,7 +62,9 @@ def text() -> str:
 
 
 def moment(unit: int = 1) -> dt.datetime:
-    return dt.datetime(1970, 1, 1, tzinfo=dt.UTC) + dt.timedelta(microseconds=r.randrange(-(2**51), 2**53) // unit * unit)
+    return dt.datetime(1970, 1, 1, tzinfo=dt.UTC) + dt.timedelta(
+        microseconds=r.randrange(-(2**51), 2**53) // unit * unit
+    )
 
 
 def name() -> str:
@@ -69,7 +72,12 @@ def name() -> str:
 
 
 def listed(schema: Any, item: Type) -> Type:
-    return leaf(schema, lambda: [item.draw() for _ in range(r.randrange(3))], lambda v: [a for a, _ in v], lambda v: [b for _, b in v])
+    return leaf(
+        schema,
+        lambda: [item.draw() for _ in range(r.randrange(3))],
+        lambda v: [a for a, _ in v],
+        lambda v: [b for _, b in v],
+    )
 
 
 def keyed(schema: Any, members: Callable[[], dict[Any, Type]]) -> Type:
@@ -89,7 +97,10 @@ def nullable(schema: Any, t: Type) -> Type:
 
 
 def avro_record(title: str, fields: dict[str, Type]) -> Type:
-    return keyed({"type": "record", "name": title, "fields": [{"name": k, "type": t.schema} for k, t in fields.items()]}, lambda: fields)
+    return keyed(
+        {"type": "record", "name": title, "fields": [{"name": k, "type": t.schema} for k, t in fields.items()]},
+        lambda: fields,
+    )
 
 
 def avro_leaf() -> Type:
@@ -105,20 +116,26 @@ def avro_leaf() -> Type:
     digits = r.randint(1, 38)
     scale = r.randint(0, digits)
     suffix, unit = r.choice([("millis", 1000), ("micros", 1)])
-    return r.choice([
-        leaf("boolean", lambda: r.random() < 0.5), leaf("int", lambda: integer(32)), leaf("long", lambda: integer(64)),
-        leaf("float", lambda: real("f")), leaf("double", lambda: real("d")), leaf("string", text),
-        leaf("bytes", lambda: r.randbytes(r.randrange(5))),
-        leaf({"type": "fixed", "name": name(), "size": 3}, lambda: r.randbytes(3)),
-        leaf({"type": "enum", "name": name(), "symbols": ["A", "B"]}, lambda: r.choice("AB")),
-        leaf(logical("bytes", "decimal", precision=digits, scale=scale), number),
-        leaf(logical("fixed", "decimal", precision=digits, scale=scale, name=name(), size=17), number),
-        leaf(logical("string", "uuid"), lambda: uuid.UUID(bytes=r.randbytes(16)), stored=str),
-        leaf(logical("int", "date"), lambda: moment().date()),
-        leaf(logical("long" if unit == 1 else "int", f"time-{suffix}"), lambda: moment(unit).time(), stored=clock),
-        leaf(logical("long", f"timestamp-{suffix}"), lambda: moment(unit)),
-        leaf(logical("long", f"local-timestamp-{suffix}"), lambda: moment(unit).replace(tzinfo=None)),
-    ])  # fmt: skip
+    return r.choice(
+        [
+            leaf("boolean", lambda: r.random() < 0.5),
+            leaf("int", lambda: integer(32)),
+            leaf("long", lambda: integer(64)),
+            leaf("float", lambda: real("f")),
+            leaf("double", lambda: real("d")),
+            leaf("string", text),
+            leaf("bytes", lambda: r.randbytes(r.randrange(5))),
+            leaf({"type": "fixed", "name": name(), "size": 3}, lambda: r.randbytes(3)),
+            leaf({"type": "enum", "name": name(), "symbols": ["A", "B"]}, lambda: r.choice("AB")),
+            leaf(logical("bytes", "decimal", precision=digits, scale=scale), number),
+            leaf(logical("fixed", "decimal", precision=digits, scale=scale, name=name(), size=17), number),
+            leaf(logical("string", "uuid"), lambda: uuid.UUID(bytes=r.randbytes(16)), stored=str),
+            leaf(logical("int", "date"), lambda: moment().date()),
+            leaf(logical("long" if unit == 1 else "int", f"time-{suffix}"), lambda: moment(unit).time(), stored=clock),
+            leaf(logical("long", f"timestamp-{suffix}"), lambda: moment(unit)),
+            leaf(logical("long", f"local-timestamp-{suffix}"), lambda: moment(unit).replace(tzinfo=None)),
+        ]
+    )
 
 
 def avro(depth: int) -> Type:
@@ -133,30 +150,44 @@ def avro(depth: int) -> Type:
         sent, stored = branches[key].draw()
         return (key, sent), {key: stored}
 
-    return r.choice([
-        record, listed({"type": "array", "items": inner.schema}, inner), mapped({"type": "map", "values": inner.schema}, inner),
-        inner if isinstance(inner.schema, list) else nullable(r.sample(["null", inner.schema], 2), inner),
-        nullable(["string", "null", "long", record.schema], Type(None, branch)),
-    ])  # fmt: skip
+    return r.choice(
+        [
+            record,
+            listed({"type": "array", "items": inner.schema}, inner),
+            mapped({"type": "map", "values": inner.schema}, inner),
+            inner if isinstance(inner.schema, list) else nullable(r.sample(["null", inner.schema], 2), inner),
+            nullable(["string", "null", "long", record.schema], Type(None, branch)),
+        ]
+    )
 
 
 def json_object(fields: dict[str, Type]) -> Type:
-    return keyed({"type": "object", "title": "Event", "properties": {k: t.schema for k, t in fields.items()}}, lambda: fields)
+    return keyed(
+        {"type": "object", "title": "Event", "properties": {k: t.schema for k, t in fields.items()}}, lambda: fields
+    )
 
 
 def json_type(depth: int) -> Type:
     if depth == 0 or r.random() < 0.4:
-        return r.choice([
-            leaf({"type": "boolean"}, lambda: r.random() < 0.5), leaf({"type": "integer"}, lambda: integer(64)),
-            leaf({"type": "number"}, lambda: r.choice([3, r.random(), r.random() * 1e200]), stored=float),
-            leaf({"type": ["string", "null"]}, text), leaf({"type": "string", "format": "date-time"}, moment, dt.datetime.isoformat),
-            leaf({"type": "string", "format": "date"}, lambda: moment().date(), str),
-        ])  # fmt: skip
+        return r.choice(
+            [
+                leaf({"type": "boolean"}, lambda: r.random() < 0.5),
+                leaf({"type": "integer"}, lambda: integer(64)),
+                leaf({"type": "number"}, lambda: r.choice([3, r.random(), r.random() * 1e200]), stored=float),
+                leaf({"type": ["string", "null"]}, text),
+                leaf({"type": "string", "format": "date-time"}, moment, dt.datetime.isoformat),
+                leaf({"type": "string", "format": "date"}, lambda: moment().date(), str),
+            ]
+        )
     inner = json_type(depth - 1)
-    return r.choice([
-        json_object({"a": inner, "b": json_type(depth - 1)}), listed({"type": "array", "items": inner.schema}, inner),
-        mapped({"type": "object", "additionalProperties": inner.schema}, inner), nullable({"anyOf": [{"type": "null"}, inner.schema]}, inner),
-    ])  # fmt: skip
+    return r.choice(
+        [
+            json_object({"a": inner, "b": json_type(depth - 1)}),
+            listed({"type": "array", "items": inner.schema}, inner),
+            mapped({"type": "object", "additionalProperties": inner.schema}, inner),
+            nullable({"anyOf": [{"type": "null"}, inner.schema]}, inner),
+        ]
+    )
 
 
 def proto_message(title: str, fields: dict[str, Type], messages: list[Any]) -> Type:
@@ -166,7 +197,10 @@ def proto_message(title: str, fields: dict[str, Type], messages: list[Any]) -> T
         field = t.schema
         if "map" in field:
             entry = key.capitalize() + "Entry"
-            pair = [{"name": "key", "number": 1, "label": 1, "type": "TYPE_STRING"}, {"name": "value", "number": 2, "label": 1, **field["map"]}]
+            pair = [
+                {"name": "key", "number": 1, "label": 1, "type": "TYPE_STRING"},
+                {"name": "value", "number": 2, "label": 1, **field["map"]},
+            ]
             message["nested_type"].append({"name": entry, "field": pair, "options": {"map_entry": True}})
             field = {"label": 3, "type": "TYPE_MESSAGE", "type_name": f".shop.{title}.{entry}"}
         message["field"].append({"name": key, "number": number, "label": 1, **field})
@@ -179,16 +213,28 @@ def proto(depth: int, messages: list[Any]) -> Type:
         return {"type": f"TYPE_{kind}"}
 
     bits = r.choice([32, 64])
-    t = r.choice([
-        leaf(scalar(r.choice(["INT", "SINT", "SFIXED"]) + str(bits)), lambda: integer(bits)),
-        leaf(scalar(r.choice(["UINT", "FIXED"]) + str(bits)), lambda: integer(bits, False), stored=Decimal if bits == 64 else int),
-        leaf(scalar("BOOL"), lambda: r.random() < 0.5), leaf(scalar("STRING"), text), leaf(scalar("BYTES"), lambda: r.randbytes(2)),
-        leaf(scalar("FLOAT"), lambda: real("f")), leaf(scalar("DOUBLE"), lambda: real("d")),
-        leaf({"type": "TYPE_ENUM", "type_name": ".shop.Letter"}, lambda: r.choice("AB"), "AB".index),
-        leaf({"type": "TYPE_MESSAGE", "type_name": ".google.protobuf.StringValue"}, text, lambda v: {"value": v}),
-        leaf({"type": "TYPE_MESSAGE", "type_name": ".google.protobuf.Timestamp"}, moment,
-             lambda v: {"seconds": int(v.replace(microsecond=0).timestamp()), "nanos": v.microsecond * 1000}),
-    ])  # fmt: skip
+    t = r.choice(
+        [
+            leaf(scalar(r.choice(["INT", "SINT", "SFIXED"]) + str(bits)), lambda: integer(bits)),
+            leaf(
+                scalar(r.choice(["UINT", "FIXED"]) + str(bits)),
+                lambda: integer(bits, False),
+                stored=Decimal if bits == 64 else int,
+            ),
+            leaf(scalar("BOOL"), lambda: r.random() < 0.5),
+            leaf(scalar("STRING"), text),
+            leaf(scalar("BYTES"), lambda: r.randbytes(2)),
+            leaf(scalar("FLOAT"), lambda: real("f")),
+            leaf(scalar("DOUBLE"), lambda: real("d")),
+            leaf({"type": "TYPE_ENUM", "type_name": ".shop.Letter"}, lambda: r.choice("AB"), "AB".index),
+            leaf({"type": "TYPE_MESSAGE", "type_name": ".google.protobuf.StringValue"}, text, lambda v: {"value": v}),
+            leaf(
+                {"type": "TYPE_MESSAGE", "type_name": ".google.protobuf.Timestamp"},
+                moment,
+                lambda v: {"seconds": int(v.replace(microsecond=0).timestamp()), "nanos": v.microsecond * 1000},
+            ),
+        ]
+    )
     if depth > 0 and r.random() < 0.3:
         t = proto_message(name(), {"a": proto(depth - 1, messages), "b": proto(depth - 1, messages)}, messages)
     single = nullable(t.schema, t) if t.schema["type"] == "TYPE_MESSAGE" else t
@@ -201,7 +247,11 @@ def proto_serializer(messages: list[Any], registry: Any) -> Any:
         pool.AddSerializedFile(known.serialized_pb)
     letter = {"name": "Letter", "value": [{"name": "A", "number": 0}, {"name": "B", "number": 1}]}
     file = {"name": "event.proto", "package": "shop", "syntax": "proto3", "dependency": [i.name for i in imports]}
-    pool.Add(json_format.ParseDict({**file, "message_type": messages, "enum_type": [letter]}, descriptor_pb2.FileDescriptorProto()))
+    pool.Add(
+        json_format.ParseDict(
+            {**file, "message_type": messages, "enum_type": [letter]}, descriptor_pb2.FileDescriptorProto()
+        )
+    )
     event = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Event"))
     serialize = ProtobufSerializer(event, registry)
     return lambda value, context: serialize(event(**value), context)
@@ -212,7 +262,9 @@ def events(topic: str, registry: Any) -> Iterator[tuple[Any, dict[str, Any], dic
     r.seed(topic)
     kind = topic.split("_")[0]
     messages: list[Any] = []
-    types = [avro(3) if kind == "avro" else proto(2, messages) if kind == "protobuf" else json_type(3) for _ in range(FIELDS)]
+    types = [
+        avro(3) if kind == "avro" else proto(2, messages) if kind == "protobuf" else json_type(3) for _ in range(FIELDS)
+    ]
     for version in range(2):
         fields = {f"f{i}": t for i, t in enumerate(types[: FIELDS // 2 * (version + 1)])}
         if kind == "avro":
@@ -236,7 +288,9 @@ def same(got: Any, want: Any) -> bool:
         return want.keys() <= got.keys() and all(same(value, want.get(key)) for key, value in got.items())
     if isinstance(want, list) and got is not None:
         return len(got) == len(want) and all(map(same, got, want))
-    return type(got) is type(want) and (got == want or (isinstance(got, float) and math.isnan(got) and math.isnan(want)))
+    return type(got) is type(want) and (
+        got == want or (isinstance(got, float) and math.isnan(got) and math.isnan(want))
+    )
 
 
 def compare(place: str, rows: list[Any], expected: list[Any]) -> int:
@@ -253,9 +307,16 @@ def main(command: str, brokers: str, url: str, lake: str, *topics: str) -> None:
         producer = Producer({"bootstrap.servers": brokers})
         for topic in topics:
             for serialize, value, _ in events(topic, registry):
-                producer.produce(topic, serialize(value, SerializationContext(topic, MessageField.VALUE)), partition=value["id"] % 2)
+                producer.produce(
+                    topic, serialize(value, SerializationContext(topic, MessageField.VALUE)), partition=value["id"] % 2
+                )
         sys.exit(producer.flush(60))
-    consumer, rows = Consumer({"bootstrap.servers": brokers, "group.id": "check", "fetch.wait.max.ms": 10, "enable.auto.commit": False}), 0
+    consumer, rows = (
+        Consumer(
+            {"bootstrap.servers": brokers, "group.id": "check", "fetch.wait.max.ms": 10, "enable.auto.commit": False}
+        ),
+        0,
+    )
     for topic in topics:
         expected = [row for _, _, row in events(topic, registry)]
         for table in (topic, f"declared-{topic}"):
