@@ -166,6 +166,7 @@ type cover struct {
 	rows  int64     // that had moved when the last one was asked for
 	since time.Time // when some had moved last
 	more  int       // checkpoints since
+	taken time.Time // when the last one was
 }
 
 // A finding is the flows of some files.
@@ -286,6 +287,13 @@ func (a *agent) tell(infos []jobmanager.Info) {
 // lateCheckpoints are taken so long after the last rows: sources let files go when these have rested.
 var lateCheckpoints = []time.Duration{3 * time.Second, 10 * time.Second, 35 * time.Second, 40 * time.Second}
 
+// timedCheckpoints is the interval of an idle flow whose sink has work that becomes due without new rows.
+const timedCheckpoints = 15 * time.Second
+
+func publishesByTime(op dataflow.Operator) bool {
+	return op.Kind == dataflow.KindSink && (op.Options["roll_interval"] != "" || op.Options["success_file"] != "")
+}
+
 // checkpoint asks for one of each flow in which rows moved since the last: a machine that has nothing to tell writes
 // nothing to its disk.
 func (a *agent) checkpoint(ctx context.Context, infos []jobmanager.Info) {
@@ -304,6 +312,7 @@ func (a *agent) checkpoint(ctx context.Context, infos []jobmanager.Info) {
 			continue
 		case rows != c.rows:
 			c.since, c.more = time.Now(), 0
+		case time.Since(c.taken) >= timedCheckpoints && slices.ContainsFunc(i.Plan.Graph.Operators, publishesByTime):
 		case c.since.IsZero() || c.more == len(lateCheckpoints) || time.Since(c.since) < lateCheckpoints[c.more]:
 			continue
 		default:
@@ -313,6 +322,6 @@ func (a *agent) checkpoint(ctx context.Context, infos []jobmanager.Info) {
 			a.log.Info("a checkpoint was not taken and will be tried again", "flow", i.Pipeline, "error", err)
 			continue
 		}
-		c.rows = rows
+		c.rows, c.taken = rows, time.Now()
 	}
 }

@@ -216,7 +216,7 @@ func (c *client) dagSetPausedCommand(verb string, paused bool) *cobra.Command {
 func (c *client) dagCancelCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cancel DAG RUN", Short: "Cancel a run of a DAG", Args: cobra.ExactArgs(2),
-		Long:    `Cancels a run and stops its running tasks. Teardowns and callbacks do not run. To let teardowns run,
+		Long: `Cancels a run and stops its running tasks. Teardowns and callbacks do not run. To let teardowns run,
 mark the run as failed instead.`,
 		Example: `  weir dag cancel nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
