@@ -71,6 +71,9 @@ func (o *objects) open() (objstore.Store, error) {
 		if err != nil {
 			return nil, err
 		}
+		if folders, ok := s.(interface{ KeepFolders() }); ok { // uploaders need a landing folder and its permissions
+			folders.KeepFolders()
+		}
 		o.store = s
 	}
 	return o.store, nil

@@ -26,9 +26,10 @@ import (
 
 // A Store keeps objects below a folder of HDFS.
 type Store struct {
-	link    *link
-	root    string
-	written atomic.Bool // a store that only reads removes no abandoned files
+	link        *link
+	root        string
+	written     atomic.Bool // a store that only reads removes no abandoned files
+	keepFolders bool
 }
 
 // Open opens the folder that u names: hdfs://NAMENODE:PORT/path, hdfs://NAMESERVICE/path or hdfs:///path, with the
@@ -44,6 +45,10 @@ func Open(_ context.Context, u *url.URL) (objstore.Store, error) {
 	l, _ := links.LoadOrStore(a, &link{account: a})
 	return &Store{link: l.(*link), root: path.Join("/", u.Path)}, nil
 }
+
+// KeepFolders stops the removal of empty folders, for a place where other programs put files. It must precede all
+// other calls.
+func (s *Store) KeepFolders() { s.keepFolders = true }
 
 // Close implements objstore.Store.
 func (s *Store) Close() error { return nil }
@@ -150,7 +155,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 }
 
 func (s *Store) prune(c *connection, key string) {
-	for dir := path.Dir(key); dir != "." && c.Remove(s.path(dir)) == nil; {
+	for dir := path.Dir(key); !s.keepFolders && dir != "." && c.Remove(s.path(dir)) == nil; {
 		dir = path.Dir(dir)
 	}
 }

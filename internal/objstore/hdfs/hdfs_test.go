@@ -95,6 +95,21 @@ func TestRenameKeepsTheDestination(t *testing.T) {
 	}
 }
 
+func TestEmptyFolders(t *testing.T) {
+	testenv.Part(t, "hdfs")
+	s := openEmpty(t)
+	c, err := s.link.acquire()
+	must(t, err)
+	defer c.release()
+	for _, kept := range []bool{false, true} {
+		must(t, errors.Join(objstore.PutBytes(t.Context(), s, "in/a", nil), s.Delete(t.Context(), "in/a")))
+		if _, err := c.Stat(s.path("in")); (err == nil) != kept {
+			t.Errorf("kept %v: %v", kept, err)
+		}
+		s.KeepFolders()
+	}
+}
+
 func TestAbandonedFilesAreRemoved(t *testing.T) {
 	testenv.Part(t, "hdfs")
 	s := openEmpty(t)
