@@ -210,6 +210,7 @@ test-relays: $(BIN)/faults.wj ## records pass through each kind of real server w
 
 test-edge: build ## weir agent under kills, beside log rotation, Flume and rsyslog
 	for what in tail flume; do deploy/real/edge.sh $$what bin/weir || exit; done
+	$(WITH) kafka hdfs -- python3 deploy/real/flume_tiers.py bin/weir
 	deploy/real/rsyslog.sh bin/weir
 
 test-metastore: build ## the catalog with a real Hive Metastore and Trino

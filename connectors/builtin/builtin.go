@@ -11,6 +11,7 @@ import (
 	delta "github.com/weirstream/weir/connectors/delta/driver"
 	exec "github.com/weirstream/weir/connectors/exec/driver"
 	files "github.com/weirstream/weir/connectors/files/driver"
+	flume "github.com/weirstream/weir/connectors/flume/driver"
 	gen "github.com/weirstream/weir/connectors/gen/driver"
 	http "github.com/weirstream/weir/connectors/http/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
@@ -43,6 +44,8 @@ func Connectors() *spec.Registry {
 		exec.Spec(logs),
 		redis.Spec(),
 		mqtt.Spec(),
+		flume.Spec(logs),
+		flume.KafkaSpec(),
 		http.OpenSearchSpec(),
 		postgres.Spec(),
 		mysql.Spec(),

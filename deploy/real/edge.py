@@ -130,7 +130,8 @@ def count():
 
 
 def pom(version):
-    parts = [("", "flume-ng-node"), (".flume-ng-sources", "flume-taildir-source"), (".flume-ng-channels", "flume-file-channel"), (".flume-ng-sinks", "flume-ng-kafka-sink")]
+    parts = [("", "flume-ng-node"), (".flume-ng-sources", "flume-taildir-source"), (".flume-ng-channels", "flume-file-channel"), (".flume-ng-sinks", "flume-ng-kafka-sink"),
+             (".flume-ng-sources", "flume-kafka-source"), (".flume-ng-channels", "flume-kafka-channel"), (".flume-ng-sinks", "flume-hdfs-sink")]
     all_ = [(f"org.apache.flume{g}", a, version) for g, a in parts] + [("org.slf4j", "slf4j-simple", "1.7.32")]
     print('<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion><groupId>local</groupId><artifactId>real-flume</artifactId><version>1</version>'
           "<packaging>pom</packaging><dependencies>"

@@ -12,7 +12,6 @@
 # WEIR is the binary. Everything lies in .real/edge; EDGE_PORT is Kafka's port, 21192.
 set -euo pipefail
 
-FLUME=1.11.0
 COLLECTOR=0.165.0
 PROVIDERS=1.71.0
 
@@ -149,13 +148,7 @@ collector)
 	python3 "$here/edge.py" compare "$lines" $otel $(used "${pids[-1]}")
 	;;
 flume)
-	libs=$real/flume/libs
-	if [ ! -e "$real/flume/.done" ]; then
-		mkdir -p "$real/flume"
-		python3 "$here/edge.py" pom "$FLUME" >"$real/flume/pom.xml"
-		(cd "$real/flume" && mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs) >&2
-		touch "$real/flume/.done"
-	fi
+	libs=$("$here/flume.sh")
 	mkdir -p spool
 	topic edge-flume
 	topic edge-weir

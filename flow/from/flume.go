@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
@@ -19,6 +20,8 @@ type flume struct {
 	keys     []string             // of all, by line
 	settings map[string]string
 	servers  map[string]string // connections by their settings
+
+	consumers map[[3]string]string // the part that reads, by brokers, group and topic
 }
 
 // parts are what an agent has, and how it names it.
@@ -26,7 +29,7 @@ var parts = []string{"sources", "channels", "sinks", "sinkgroups"}
 
 // Flume makes a flow of each source of a Flume agent. agent names it where the file has several.
 func Flume(file string, text []byte, agent string) (*Result, error) {
-	f := &flume{reader: reader{file: file}, agent: agent, all: map[string]*property{}, settings: map[string]string{}, servers: map[string]string{}}
+	f := &flume{reader: reader{file: file}, agent: agent, all: map[string]*property{}, settings: map[string]string{}, servers: map[string]string{}, consumers: map[[3]string]string{}}
 	props := f.properties(string(text))
 	agents := map[string]int{}
 	for _, p := range props {
@@ -61,13 +64,14 @@ func Flume(file string, text []byte, agent string) (*Result, error) {
 		f.all[rest] = p
 		f.keys = append(f.keys, rest)
 	}
-	if p := f.all["sources"]; p == nil || strings.TrimSpace(p.value) == "" {
-		f.sourceless()
-		return f.result(nil, nil)
-	}
 	var flows []Flow
 	for _, name := range f.list("sources") {
 		flows = append(flows, f.source(name)...)
+	}
+	flows = append(flows, f.channelFlows()...)
+	if len(flows) == 0 && len(f.list("sources")) == 0 {
+		f.sourceless()
+		return f.result(nil, nil)
 	}
 	f.unread()
 	f.rest()
@@ -93,7 +97,7 @@ func (f *flume) unread() {
 	}
 	for _, s := range f.list("sinks") {
 		if first("sinks."+s) || f.all["sinks."+s+".type"] == nil {
-			f.sink(s, &events{f: f, headers: map[string]string{}}, map[string]string{})
+			f.sink(s, eventsOf(feed{unconnected: true}), map[string]string{}, false)
 		}
 	}
 	for _, c := range f.list("channels") {
@@ -206,6 +210,31 @@ func (x *part) text(name, def string) string {
 		return p.value
 	}
 	return def
+}
+
+// required returns a setting that must be given.
+func (x *part) required(name string) string {
+	text := x.text(name, "")
+	if text == "" {
+		x.fault(name, "it is missing")
+	}
+	return text
+}
+
+// is reports whether a setting is true. Its default is false.
+func (x *part) is(name string) bool { return strings.EqualFold(x.text(name, ""), "true") }
+
+// integer returns a setting that is a number within bounds, or def.
+func (x *part) integer(name string, def, low, high int64) int64 {
+	text := x.text(name, "")
+	if text == "" {
+		return def
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < low || n > high {
+		x.fault(name, "%s: want a whole number from %d to %d", text, low, high)
+	}
+	return n
 }
 
 // expression returns a setting that is a regular expression. Without a default, the setting is required.

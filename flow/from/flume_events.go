@@ -24,11 +24,13 @@ const now = "\x00now"
 
 // events are what passes interceptors: lines, and headers that are expressions until a sink wants them.
 type events struct {
-	f       *flume
-	steps   []string
-	headers map[string]string
-	made    []string // columns of headers, in order
+	feed
+	steps []string
+	made  []string        // columns of headers, in order
+	orNow map[string]bool // headers that are the current time where their expression is null
 }
+
+func eventsOf(d feed) *events { return &events{feed: d, orNow: map[string]bool{}} }
 
 // tidy leaves out the columns that nothing uses.
 func (e *events) tidy() {
@@ -53,7 +55,7 @@ func constant(expression string) (string, bool) {
 
 // kept makes columns of the headers that depend on the line or its record, beside a line that is made anew.
 func (e *events) kept() string {
-	text := ""
+	text := e.carried()
 	for _, name := range slices.Sorted(maps.Keys(e.headers)) {
 		if _, ok := constant(e.headers[name]); ok || e.headers[name] == now {
 			continue
@@ -83,12 +85,15 @@ func (e *events) shown() string {
 func (e *events) intercept(x *part) {
 	set := func(name, value, preserve string) {
 		keeps := strings.EqualFold(x.text("preserveExisting", preserve), "true")
-		old, ok := e.headers[name]
+		old, ok := e.header(name)
 		_, fixed := constant(old)
 		switch {
 		case !ok || !keeps:
-			e.headers[name] = value
-		case !fixed && old != now && value != now: // only some events have the header
+			e.headers[name], e.orNow[name] = value, false
+		case fixed || old == now || e.orNow[name] || slices.Contains(e.always, name): // all events have the header
+		case value == now:
+			e.headers[name], e.orNow[name] = old, true
+		default:
 			e.headers[name] = "coalesce(" + old + ", " + value + ")"
 		}
 	}
@@ -97,17 +102,8 @@ func (e *events) intercept(x *part) {
 		return
 	case "timestamp":
 		set(x.text("headerName", x.text("header", "timestamp")), now, "false")
-		x.f.note(x.line, "%s.%stype = timestamp means nothing here: records have the time of writing", x.f.agent, x.at)
 	case "host":
-		name, err := os.Hostname()
-		if all, lerr := net.LookupHost(name); lerr == nil && len(all) > 0 {
-			name = all[0]
-		}
-		if !strings.EqualFold(x.text("useIP", "true"), "true") { // the name that others know it by
-			if all, lerr := net.LookupAddr(name); lerr == nil && len(all) > 0 {
-				name = strings.TrimSuffix(all[0], ".")
-			}
-		}
+		name, err := localHost(strings.EqualFold(x.text("useIP", "true"), "true"))
 		if err != nil {
 			x.fault("type", "this machine has no name: %v", err)
 		}
@@ -136,10 +132,10 @@ func (e *events) intercept(x *part) {
 			}
 			if name := x.text("serializers."+s+".name", ""); name == "" {
 				x.fault("serializers."+s+".name", "it is missing")
-			} else if old, ok := e.headers[name]; ok && old != now { // it stays where the expression does not match
+			} else if old, ok := e.header(name); ok && old != now { // it stays where the expression does not match
 				e.headers[name] = "coalesce(" + text + ", " + old + ")"
 			} else {
-				e.headers[name] = text
+				e.headers[name], e.orNow[name] = text, old == now
 			}
 		}
 	case "search_replace":
@@ -150,14 +146,36 @@ func (e *events) intercept(x *part) {
 	x.end()
 }
 
-// milliseconds makes a number of a time that a pattern describes, in the zone of this machine.
-func milliseconds(text, pattern string) string {
-	text = "to_timestamp(" + text + ", " + literal(pattern) + ")"
+// localHost returns this machine's address, or the name by which others know it.
+func localHost(address bool) (string, error) {
+	name, err := os.Hostname()
+	if err != nil {
+		return "", err
+	}
+	if all, err := net.LookupHost(name); err == nil && len(all) > 0 {
+		name = all[0]
+	}
+	if !address {
+		if all, err := net.LookupAddr(name); err == nil && len(all) > 0 {
+			name = strings.TrimSuffix(all[0], ".")
+		}
+	}
+	return name, nil
+}
+
+// localZone returns the name of this machine's time zone, or "".
+func localZone() string {
 	zone := os.Getenv("TZ")
 	if link, err := os.Readlink("/etc/localtime"); err == nil && zone == "" {
 		_, zone, _ = strings.Cut(link, "zoneinfo/")
 	}
-	if zone != "" {
+	return zone
+}
+
+// milliseconds makes a number of a time that a pattern describes, in the zone of this machine.
+func milliseconds(text, pattern string) string {
+	text = "to_timestamp(" + text + ", " + literal(pattern) + ")"
+	if zone := localZone(); zone != "" {
 		text = "to_utc_timestamp(" + text + ", " + literal(zone) + ")"
 	}
 	return "cast(unix_millis(" + text + ") as string)"

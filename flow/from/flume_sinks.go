@@ -12,11 +12,15 @@ var sinkTypes = map[string]string{
 	"org.apache.flume.sink.kafka.kafkasink": "org.apache.flume.sink.kafka.KafkaSink",
 	"file_roll":                             "file_roll", "org.apache.flume.sink.rollingfilesink": "file_roll",
 	"logger": "logger", "org.apache.flume.sink.loggersink": "logger",
+	"hdfs": "hdfs", "org.apache.flume.sink.hdfs.hdfseventsink": "hdfs",
+	"avro": "avro", "org.apache.flume.sink.avrosink": "avro",
+	"null": "null", "org.apache.flume.sink.nullsink": "null",
 }
 
 var channelTypes = map[string]string{
 	"memory": "memory", "org.apache.flume.channel.memorychannel": "memory",
 	"file": "file", "org.apache.flume.channel.file.filechannel": "file",
+	strings.ToLower(kafkaChannelType): kafkaChannelType,
 }
 
 var processorTypes = map[string]string{"default": "default", "failover": "failover", "load_balance": "load_balance"}
@@ -34,18 +38,29 @@ func (f *flume) sinks(x *part, e *events) string {
 	by := map[string][]outlet{}
 	needs := map[string]string{} // columns
 	for _, c := range channels {
+		if k := f.kafkaChannel(c); k != nil {
+			by[c] = []outlet{{named(c, "topic"), k.producer(k.topic, k.whole, e, needs)}}
+			continue
+		}
 		f.channel(c)
 		if by[c] = f.outlets(c, e, needs); len(by[c]) == 0 {
 			x.fault("channels", "the channel %s has no sink", c)
 		}
 	}
-	if len(needs) > 0 {
+	return f.connect(x, e, channels, by, needs)
+}
+
+// connect returns the outlets of some channels as YAML, and adds the steps that make their columns and choose among them.
+func (f *flume) connect(x *part, e *events, channels []string, by map[string][]outlet, needs map[string]string) string {
+	if len(needs) > 0 || e.received || e.fromKafka {
 		columns := "line: line"
 		for _, name := range slices.Sorted(maps.Keys(needs)) {
 			columns += ", " + name + ": " + quoted(needs[name])
 		}
 		if needs["headers"] == "" { // a selector may want them
 			columns += e.kept()
+		} else {
+			columns += e.carried()
 		}
 		e.steps = append(e.steps, "select: {"+columns+"}")
 		for name := range e.headers {
@@ -109,7 +124,7 @@ func (f *flume) selector(x *part, e *events, channels []string, by map[string][]
 		return nil
 	}
 	header := x.text("selector.header", "flume.selector.header")
-	value, ok := e.headers[header]
+	value, ok := e.header(header)
 	if !ok || value == now {
 		x.fault("selector.header", "no interceptor makes the header %s", header)
 		return nil
@@ -159,7 +174,7 @@ func (f *flume) selector(x *part, e *events, channels []string, by map[string][]
 // outlets returns what takes the events of a channel.
 func (f *flume) outlets(channel string, e *events, needs map[string]string) (all []outlet) {
 	grouped := map[string]bool{}
-	on := func(sink string) bool { p := f.all["sinks."+sink+".channel"]; return p != nil && p.value == channel }
+	on := func(sink string) bool { return f.reads(sink, channel) }
 	for _, g := range f.list("sinkgroups") {
 		members := f.list("sinkgroups." + g + ".sinks")
 		if !slices.ContainsFunc(members, on) {
@@ -179,7 +194,7 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 		slices.SortStableFunc(members, func(a, b string) int { return number(priority[b]) - number(priority[a]) })
 		var group outlet
 		for i, s := range members { // each stands in for the one before it
-			o := f.sink(s, e, needs)
+			o := f.sink(s, e, needs, len(members) > 1)
 			if grouped[s] = true; i == 0 {
 				group = o
 			} else {
@@ -193,7 +208,7 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 		if !on(s) || grouped[s] {
 			continue
 		}
-		o := f.sink(s, e, needs)
+		o := f.sink(s, e, needs, false)
 		if i := slices.IndexFunc(all, func(p outlet) bool { return p.text == o.text }); i < 0 {
 			all = append(all, o)
 		} else {
@@ -203,12 +218,17 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 	return all
 }
 
+func (f *flume) reads(sink, channel string) bool {
+	p := f.all["sinks."+sink+".channel"]
+	return p != nil && p.value == channel
+}
+
 func number(text string) (n int) {
 	_, _ = fmt.Sscan(text, &n) // what is no number has no priority
 	return n
 }
 
-func (f *flume) sink(name string, e *events, needs map[string]string) outlet {
+func (f *flume) sink(name string, e *events, needs map[string]string, failover bool) outlet {
 	x := f.part("sinks."+name, sinkTypes)
 	x.text("channel", "")
 	o := outlet{name: named(name)}
@@ -219,6 +239,16 @@ func (f *flume) sink(name string, e *events, needs map[string]string) outlet {
 	}
 	switch x.kind {
 	case "":
+	case "hdfs":
+		o.text = x.hdfsSink(e, needs, failover)
+		x.end()
+	case "avro":
+		o.text = x.avroSink(e, needs)
+		x.end()
+	case "null":
+		o.text = "blackhole: {}"
+		x.idle("events are discarded as they come", "batchSize", "logEveryNEvents")
+		x.end()
 	case "file_roll":
 		o.text = "files: {path: " + quoted(x.text("sink.directory", "")) + ", format: text}"
 		x.only("sink.serializer", "TEXT", "each event is a line")
@@ -243,12 +273,13 @@ var ofHeader = regexp.MustCompile(`%\{[^}]*\}`)
 
 const oneTopic = ": a sink writes to one topic. Where there are few, let selector.type = multiplexing lead to a sink for each"
 
-var loggedIn = regexp.MustCompile(`(username|password)="([^"]*)"`)
-
 func (x *part) kafka(e *events, needs map[string]string) string {
 	topic := x.text("kafka.topic", x.text("topic", "default-flume-topic"))
 	if header := x.text("topicHeader", "topic"); !strings.EqualFold(x.text("allowTopicOverride", "true"), "false") {
-		if value, ok := e.headers[header]; ok {
+		value, ok := e.header(header)
+		if _, fixed := constant(value); ok && !fixed && (e.received || e.fromKafka) {
+			x.fault("allowTopicOverride", "the source's header %s would override the topic, and a sink writes to one topic: set allowTopicOverride = false", header)
+		} else if ok {
 			if topic, ok = constant(value); !ok {
 				x.fault("type", "the header %s has another topic for each event%s", header, oneTopic)
 			}
@@ -266,49 +297,15 @@ func (x *part) kafka(e *events, needs map[string]string) string {
 	case strings.Contains(topic, "%"):
 		x.fault("kafka.topic", "%s is another topic from time to time: a sink writes to one", topic)
 	}
-	text := fmt.Sprintf("kafka: {topic: %s, value: line", quoted(topic))
-	if key, ok := e.headers["key"]; key == now {
-		x.fault("type", "the header key is a timestamp, and a flow cannot use the time as a key")
-	} else if ok {
-		needs["key"] = key
-		text += ", key: key"
-	}
-	x.only("useFlumeEventFormat", "false", "records are the events' bodies")
-	for _, name := range []string{"defaultPartitionId", "partitionIdHeader"} {
-		if x.text(name, "") != "" {
-			x.fault(name, "records go to partitions by their key")
-		}
-	}
 	for name := range x.below("header.") {
 		x.fault("header."+name, "records get no headers of events")
 	}
-	if p := x.f.all[x.at+"timestampHeader"]; p != nil && e.headers[p.value] != "" && e.headers[p.value] != now {
-		x.fault("timestampHeader", "records get the time of writing, not that of the header %s", p.value)
+	if p := x.f.all[x.at+"timestampHeader"]; p != nil {
+		if value, ok := e.header(p.value); ok && value != now {
+			x.fault("timestampHeader", "records get the time of writing, not that of the header %s", p.value)
+		}
 	}
 	x.idle("records have the time of writing", "timestampHeader")
-	for name, usual := range map[string]string{"kafka.producer.key.serializer": "StringSerializer", "kafka.producer.value.serializer": "ByteArraySerializer"} {
-		if p := x.f.all[x.at+name]; p != nil && !strings.HasSuffix(p.value, "."+usual) {
-			x.fault(name, "only %s can be translated", usual)
-		}
-	}
 	x.idle("rows travel in batches of their own", "kafka.flumeBatchSize", "flumeBatchSize", "batchSize")
-	x.idle("rows are there exactly once, for which all replicas acknowledge them", "kafka.producer.acks", "requiredAcks")
-	x.idle("keys are text and values bytes", "kafka.producer.key.serializer", "kafka.producer.value.serializer", "serializer.class", "key.serializer.class")
-	own := map[string]string{"bootstrap.servers": strings.Join(strings.Fields(strings.ReplaceAll(x.text("kafka.bootstrap.servers", x.text("brokerList", "")), ",", " ")), ",")}
-	if own["bootstrap.servers"] == "" {
-		x.fault("kafka.bootstrap.servers", "it is missing")
-	}
-	for name, value := range x.below("kafka.producer.") {
-		if name == "sasl.jaas.config" {
-			for _, m := range loggedIn.FindAllStringSubmatch(value, -1) {
-				own["sasl."+m[1]] = m[2]
-			}
-		} else if !slices.Contains([]string{"acks", "key.serializer", "value.serializer"}, name) {
-			own[name] = value
-		}
-	}
-	if name := connection(own, x.f.servers, x.f.settings); name != "default" {
-		text += ", connection: " + name
-	}
-	return text + "}"
+	return x.producer(topic, x.is("useFlumeEventFormat"), e, needs)
 }

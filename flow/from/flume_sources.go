@@ -3,11 +3,13 @@ package from
 import (
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"path"
 	"slices"
 	"strings"
+	"time"
 )
 
 var sourceTypes = map[string]string{
@@ -19,6 +21,10 @@ var sourceTypes = map[string]string{
 	"syslogudp": "syslogudp", "org.apache.flume.source.syslogudpsource": "syslogudp",
 	"netcat": "netcat", "org.apache.flume.source.netcatsource": "netcat",
 	"netcatudp": "netcatudp", "org.apache.flume.source.netcatudpsource": "netcatudp",
+	"avro": "avro", "org.apache.flume.source.avrosource": "avro",
+	"http": "http", "org.apache.flume.source.http.httpsource": "http",
+	"seq": "seq", "org.apache.flume.source.sequencegeneratorsource": "seq",
+	strings.ToLower(kafkaSourceType): kafkaSourceType,
 }
 
 // syslogHead is what stands before the text of a syslog message, an old or a new one. Each has a group for the host.
@@ -34,6 +40,13 @@ type feed struct {
 	sources []string // YAML, each with its name
 	first   string   // step that makes the line; "": it is there
 	headers map[string]string
+
+	always      []string // headers that every event has, although they are not constant
+	pathHeader  string   // that holds the path of a file
+	received    bool     // events arrive with headers of their own, in receivedColumn
+	ticks       bool     // the source knows when each event arrived
+	fromKafka   bool
+	unconnected bool // it stands in for the source of a sink that has none
 }
 
 // source makes the flows of a source: one, or one for each set of headers that its files get.
@@ -44,8 +57,17 @@ func (f *flume) source(name string) (flows []Flow) {
 	}
 	var feeds []feed
 	base := feed{name: named(f.agent, name), headers: map[string]string{}}
+	base.ticks = !slices.Contains([]string{"taildir", "spooldir", "seq", kafkaSourceType}, x.kind)
 	one := func(text string) { feeds = append(feeds, base.with(name, text)) }
 	switch x.kind {
+	case "avro", "http":
+		base.received = true
+		one(x.listener())
+	case kafkaSourceType:
+		feeds = append(feeds, x.kafkaSource(name, base))
+	case "seq":
+		last := x.integer("totalEvents", math.MaxInt64, 1, math.MaxInt64) - 1
+		one(fmt.Sprintf("datagen: {fields: {line: string}, generate: {line.kind: sequence, line.start: 0, line.end: %d}}", last))
 	case "taildir":
 		feeds = x.taildir(base)
 	case "spooldir":
@@ -65,7 +87,14 @@ func (f *flume) source(name string) (flows []Flow) {
 		host := "regexp_extract(cast(raw as string), " + literal(head) + ", %d)"
 		base.headers = map[string]string{
 			"host":     "nullif(concat(" + fmt.Sprintf(host, 1) + ", " + fmt.Sprintf(host, 2) + "), '')",
-			"Facility": "cast(floor(" + number + " / 8) as string)", "Severity": "cast(" + number + " % 8 as string)", "Priority": "nullif(" + priority + ", '')",
+			"Facility": "cast(floor(" + number + " / 8) as string)", "Severity": "cast(" + number + " % 8 as string)",
+			"timestamp": "cast(unix_millis(cast(optional(time) as timestamp)) as string)",
+		}
+		for header, pattern := range map[string]string{"Priority": `^<(\d{1,3})>`, "Version": `^<\d{1,3}>(\d)\s`} {
+			if x.kind != "multiport_syslogtcp" {
+				header = strings.ToLower(header)
+			}
+			base.headers[header] = "nullif(regexp_extract(cast(raw as string), " + literal(pattern) + ", 1), '')"
 		}
 		base.first = "cast(raw as string)"
 		if keep := strings.ToLower(x.text("keepFields", "none")); keep == "none" || keep == "false" {
@@ -118,32 +147,36 @@ func (f *flume) source(name string) (flows []Flow) {
 	}
 	interceptors := strings.Fields(x.text("interceptors", ""))
 	for _, feed := range feeds {
-		e := &events{f: f, headers: feed.headers}
+		e := eventsOf(feed)
 		if feed.first != "" {
 			e.steps = append(e.steps, "select: {line: "+quoted(feed.first)+e.kept()+"}")
 		}
 		for _, i := range interceptors {
 			e.intercept(f.part(x.at+"interceptors."+i, interceptorTypes))
 		}
-		sinks := f.sinks(x, e)
-		e.tidy()
-		feed.name = f.flowName(feed.name)
-		var b strings.Builder
-		fmt.Fprintf(&b, "# made of %s, source %s of the agent %s\nflow: %s\nsources:\n", path.Base(f.file), name, f.agent, feed.name)
-		for _, s := range feed.sources {
-			fmt.Fprintf(&b, "  %s\n", s)
-		}
-		if len(e.steps) > 0 {
-			b.WriteString("steps:\n")
-		}
-		for _, s := range e.steps {
-			fmt.Fprintf(&b, "  - %s\n", s)
-		}
-		fmt.Fprintf(&b, "sinks:\n%s", sinks)
-		flows = append(flows, Flow{feed.name, []byte(b.String())})
+		flows = append(flows, f.flow("source "+name, e, f.sinks(x, e)))
 	}
 	x.end()
 	return flows
+}
+
+// flow writes the flow of a source or a channel.
+func (f *flume) flow(of string, e *events, sinks string) Flow {
+	e.tidy()
+	name := f.flowName(e.name)
+	var b strings.Builder
+	fmt.Fprintf(&b, "# made of %s, %s of the agent %s\nflow: %s\nsources:\n", path.Base(f.file), of, f.agent, name)
+	for _, s := range e.sources {
+		fmt.Fprintf(&b, "  %s\n", s)
+	}
+	if len(e.steps) > 0 {
+		b.WriteString("steps:\n")
+	}
+	for _, s := range e.steps {
+		fmt.Fprintf(&b, "  - %s\n", s)
+	}
+	fmt.Fprintf(&b, "sinks:\n%s", sinks)
+	return Flow{name, []byte(b.String())}
 }
 
 func (d feed) with(name, text string) feed {
@@ -174,7 +207,10 @@ func (x *part) syslog(name string, base feed, ports []string) (feeds []feed) {
 	if len(ports) == 0 {
 		x.fault("ports", "it is missing: name the ports")
 	}
-	header := x.text("portHeader", "")
+	header, zone := x.text("portHeader", ""), ""
+	if local, err := time.LoadLocation(localZone()); err == nil && !strings.HasSuffix(local.String(), "UTC") {
+		zone = ", zone: " + quoted(local.String())
+	}
 	for _, port := range ports {
 		d := base
 		if header != "" {
@@ -185,7 +221,7 @@ func (x *part) syslog(name string, base feed, ports []string) (feeds []feed) {
 		if len(ports) > 1 {
 			source = named(name, port)
 		}
-		d = d.with(source, fmt.Sprintf("syslog: {%s, protocol: %s, any: true}", x.door("host", port), x.kind[len(x.kind)-len("tcp"):]))
+		d = d.with(source, fmt.Sprintf("syslog: {%s, protocol: %s, any: true%s}", x.door("host", port), x.kind[len(x.kind)-len("tcp"):], zone))
 		feeds = joined(feeds, d, port)
 	}
 	return feeds
@@ -246,6 +282,9 @@ func (x *part) fileHeader(d *feed, name, key, expression string) {
 	key = x.text(name+"Key", key)
 	if strings.EqualFold(x.text(name, "false"), "true") {
 		d.headers[key], d.first = "regexp_extract(origin(), "+literal(expression)+", 1)", "line"
+		if name == "fileHeader" {
+			d.pathHeader = key
+		}
 	}
 }
 

@@ -207,7 +207,7 @@ func TestArchitectureFaults(t *testing.T) {
 	}{
 		{"| 1 | `dataflow` | ids |\n| 4 | `cluster` | rows |", 0, 2},
 		{"| 1 | `dataflow` | ids |\n| | `cluster` | rows |", 1, 2},
-		{"| 5 | `connectors/X/driver` | what a worker runs |", 0, 3},
+		{"| 5 | `connectors/X/driver` | what a worker runs |", 0, 4},
 		{"| 1 | `internal/{gone,lost}` | nothing |", 2, 0},
 	} {
 		if got := folderFaults(tt.page, there); len(got) != all+tt.want-tt.less {

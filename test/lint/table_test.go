@@ -101,6 +101,7 @@ var houses = []house{
 	{row: 4, path: "connectors/internal/upsert", also: []string{"connectors/internal", "connectors/internal/changes"}, never: engine},
 	{row: 4, path: "connectors/view", only: append(within("deltalake/column", "internal/record", "stream", "stream/spi"), "github.com/cespare/xxhash/v2"), never: io},
 	{row: 4, path: "connectors/view/driver", also: []string{"connectors/view", "connectors/delta/driver", "connectors/internal"}, never: append(within("=stream"), engine...)},
+	{row: 4, path: "connectors/flume/driver", also: []string{"connectors/flume", "connectors/socket", "connectors/kafka/driver", "connectors/internal", "connectors/internal/taken"}, never: append(within("=stream"), engine...)},
 	{row: 4, path: "connectors/*", also: []string{"connectors/internal"}, only: within("dataflow", "stream", "stream/spi", "connectors/internal"), never: engine},
 	{row: 4, path: "connectors/*/driver", also: []string{"connectors/*", "connectors/internal", "connectors/internal/located", "connectors/internal/taken", "connectors/internal/changes", "connectors/internal/upsert"}, never: append(within("=stream"), engine...)},
 	{row: 4, path: "jobmanager", also: []string{"jobmanager/fsm", "jobmanager/job", "jobmanager/journal"}, never: within("=stream", "actors")},

@@ -113,7 +113,7 @@ SELECT /*+ BROADCAST(t) */ a FROM t`, streaming.Options{Connectors: builtin.Conn
 
 // Every source and sink can be declared with the options that its Spec requires.
 func TestEveryConnector(t *testing.T) {
-	examples := map[string]string{"url": "http://localhost/x", "address": "localhost:5140", "command": "date -u", "every": "1 min", "path": "/x"}
+	examples := map[string]string{"url": "http://localhost/x", "address": "localhost:5140", "command": "date -u", "every": "1 min", "path": "/x", "body": "a"}
 	declare := func(name string, required map[string]bool) string {
 		text := "CREATE TABLE x (a STRING, PRIMARY KEY (a) NOT ENFORCED) WITH ('connector' = '" + name + "'"
 		if name == "kafka" {
