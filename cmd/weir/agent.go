@@ -291,7 +291,7 @@ var lateCheckpoints = []time.Duration{3 * time.Second, 10 * time.Second, 35 * ti
 const timedCheckpoints = 15 * time.Second
 
 func publishesByTime(op dataflow.Operator) bool {
-	return op.Kind == dataflow.KindSink && (op.Options["roll_interval"] != "" || op.Options["success_file"] != "")
+	return op.Kind == dataflow.KindSink && (op.Connector.Options["roll_interval"] != "" || op.Connector.Options["success_file"] != "")
 }
 
 // checkpoint asks for one of each flow in which rows moved since the last: a machine that has nothing to tell writes
