@@ -178,6 +178,7 @@ func TestInfer(t *testing.T) {
 			"format: avro\nfields:\n  id: integer\n  note: \"struct<string: string, long: long>?\"\n  at: \"timestamp?\"\n"},
 		{weirInfer(t, "", "--kafka", w.Brokers, "--topic", "in"), "check --registry"},
 		{weirInfer(t, `{"op":"c","after":{"id":1}}`, "--debezium", "--sql"), "(\n  `id` bigint\n)"},
+		{weirInfer(t, a, "-o", "json"), `"type": "timestamp"`},
 		{weirInfer(t, a+" 7"), "1 of 2 records could not be used"}, {weirInfer(t, "a,b"), "record 1 is not JSON"}, {weirInfer(t, ""), "no record"},
 	} {
 		if !contains(tt[0], tt[1]) {

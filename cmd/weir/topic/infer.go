@@ -29,6 +29,7 @@ type inference struct {
 	topic, registry string
 	limit           int
 	sql             bool
+	format          cli.Format
 
 	sampler kafka.Sampler
 	sample  infer.Sample
@@ -58,6 +59,9 @@ schemas in the registry. A field that was ever missing or null is optional.`,
 			if x.bad > 0 {
 				cmd.PrintErrf("warning: %d of %d records could not be used; the first is %v\n", x.bad, x.records, x.why)
 			}
+			if x.format == "json" {
+				return cli.PrintJSON(cmd.OutOrStdout(), x.columns())
+			}
 			_, err := io.WriteString(cmd.OutOrStdout(), x.proposal())
 			return err
 		},
@@ -70,6 +74,7 @@ schemas in the registry. A field that was ever missing or null is optional.`,
 	f.BoolVar(&x.sql, "sql", false, "print the column list of CREATE TABLE")
 	f.String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
 	cli.NameVariables(cmd, "kafka")
+	cli.AddFormat(cmd, &x.format)
 	target.AddFlags(cmd)
 	return cmd
 }

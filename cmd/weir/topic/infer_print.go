@@ -7,18 +7,32 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 )
 
 var plainName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// proposal returns settings of a flow's source, or a column list.
-func (x *inference) proposal() string {
+func (x *inference) fields() []column.Field {
 	fields := x.sample.Fields()
 	if x.sampler.Debezium { // a flow that declares the kind of a change handles deletes itself
 		fields = slices.DeleteFunc(fields, func(f column.Field) bool { return f.Name == record.KindField })
 	}
+	return fields
+}
+
+func (x *inference) columns() []api.Column {
+	all := []api.Column{}
+	for _, f := range x.fields() {
+		all = append(all, api.Column{Name: f.Name, Type: x.typeName(f.Type), NotNull: !f.Nullable})
+	}
+	return all
+}
+
+// proposal returns settings of a flow's source, or a column list.
+func (x *inference) proposal() string {
+	fields := x.fields()
 	var lines []string
 	if x.sql {
 		for _, f := range fields {
