@@ -52,6 +52,7 @@ func Connectors() *spec.Registry {
 		console.Spec(),
 		console.BlackholeSpec(),
 		gen.DatagenSpec(),
+		gen.TimerSpec(),
 		gen.Spec(),
 		batch.Spec(),
 		view.Spec(),

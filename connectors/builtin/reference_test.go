@@ -66,7 +66,7 @@ func reference(t *testing.T, connectors *spec.Registry) map[string]string {
 		if s.Log {
 			upsertsBy = ""
 		}
-		sinks = append(sinks, row(link(s.Name, ""), s.ExactlyOnce, s.Typed, code(upsertsBy), s.Deletes, s.Rejects != spec.RejectsNothing))
+		sinks = append(sinks, row(link(s.Name, ""), s.ExactlyOnce, s.NeedsTypes(nil), code(upsertsBy), s.Deletes, s.Rejects != spec.RejectsNothing))
 		sinkNames = append(sinkNames, link(s.Name, "../connectors/"))
 	}
 	put("connectors/README.md", "abilities", "Abilities", table(sources)+"\n"+table(sinks))

@@ -89,3 +89,13 @@ func To(table string, options ...Option) stream.Sink {
 
 // Key names the columns of a primary or unique key of a sink's table: a row changes the one that has its key. Option key.
 func Key(columns ...string) Option { return set("key", strings.Join(columns, ",")) }
+
+// Repeat runs a Query again at an interval, and emits all its rows each time. Option repeat.
+func Repeat(interval time.Duration) Option { return set("repeat", interval.String()) }
+
+// MatchColumns makes a sink match fields to columns without regard to case and underscores. Columns without a field get
+// their defaults. It excludes Key. Option match_columns.
+func MatchColumns() Option { return set("match_columns", "true") }
+
+// IgnoreExtraFields lets a sink with MatchColumns skip fields that match no column. Option extra_fields.
+func IgnoreExtraFields() Option { return set("extra_fields", "ignore") }

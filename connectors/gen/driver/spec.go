@@ -1,7 +1,9 @@
 package driver
 
 import (
+	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 )
 
@@ -46,4 +48,23 @@ var datagenOptions = []spec.Option{
 	{Name: "splits", Type: spec.Integer, Min: 1, Default: "1", Doc: "How many subtasks can share the work."},
 	{Name: "columns", Internal: true},                     // the schema of the declared fields
 	{Name: "unpaced", Type: spec.Boolean, Internal: true}, // of a preview: rows_per_second decides only the timestamps
+}
+
+// TimerSpec describes the connector that emits records at an interval.
+func TimerSpec() spec.Spec {
+	return spec.Spec{Name: gen.TimerKind, Source: &spec.Source{
+		Endpoint: spec.Endpoint{
+			Doc: "a record at a fixed interval", Options: timerOptions, Codec: spec.CodecWithin(files.ValueField),
+			ExactlyOnce: true, Guarantee: "checkpoints hold the last tick; of the ticks that are missed, only the latest is emitted",
+		},
+		Driver: Timer{}, Declare: declareTimer, Replayable: true, RecordTime: true, Ticks: true, Records: true,
+	}}
+}
+
+var timerOptions = []spec.Option{
+	{Name: "every", Type: spec.Duration, Required: true, Doc: "The interval between ticks, at least `1ms`."},
+	{Name: "text", Doc: "The content of each record, which is empty otherwise."},
+	{Name: "random_size", Type: spec.Size, Doc: "Fills each record with so many random letters and digits, at most `16MiB`."},
+	{Name: "records", Type: spec.Integer, Min: 1, Default: "1", Doc: "The number of records for each tick."},
+	option.LineFormat,
 }

@@ -153,8 +153,16 @@ func (r *Reader) result(ctx context.Context, s Session, sql string, rel *Relatio
 	})
 }
 
-// once reads all rows of the tables or the query, as of one moment, and ends. No checkpoint comes between.
+// once reads all rows and ends.
 func (r *Reader) once(ctx context.Context) error {
+	if err := r.readAll(ctx); err != nil {
+		return err
+	}
+	return r.Put(Piece{Next: r.At, Over: true})
+}
+
+// readAll reads all rows of the tables or the query, as of one moment. No checkpoint comes before the next piece.
+func (r *Reader) readAll(ctx context.Context) error {
 	s, err := r.Server.Connect(ctx)
 	if err != nil {
 		return err
@@ -174,6 +182,7 @@ func (r *Reader) once(ctx context.Context) error {
 		}
 		if err := r.result(ctx, s, "SELECT "+rel.list()+" FROM "+rel.SQL, rel, at, func([]Value) error {
 			if r.Rows.Full() {
+				r.torn = true
 				return r.Hand(at.Micros, rel.Name, true)
 			}
 			return nil
@@ -184,10 +193,7 @@ func (r *Reader) once(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.complete(at); err != nil {
-		return err
-	}
-	return r.Put(Piece{Next: r.At, Over: true})
+	return r.complete(at)
 }
 
 // list returns the columns for a SELECT.

@@ -67,7 +67,7 @@ type Attribute struct {
 type Options struct {
 	Connection, Query, Growing string
 	Tables                     []string
-	Every                      time.Duration
+	Every, Repeat              time.Duration
 	FromNow, Once              bool
 }
 
@@ -79,13 +79,15 @@ func ReadOptions(who string, c dataflow.Connector, own []spec.Option) (o Options
 	}
 	o = Options{
 		Connection: set.Text("connection"), Tables: set.List("tables"), Query: strings.TrimRight(set.Text("query"), "; \n"), Growing: set.Text("growing"),
-		Every: set.Span("every"), FromNow: set.Text("start") == "now", Once: set.Switch("once"),
+		Every: set.Span("every"), Repeat: set.Span("repeat"), FromNow: set.Text("start") == "now", Once: set.Switch("once"),
 	}
 	switch {
 	case (len(o.Tables) == 0) == (o.Query == ""):
 		err = errors.New("it reads tables or a query: name either")
 	case len(o.Tables) > 1 && o.Growing != "":
 		err = fmt.Errorf("by the growing column %s one table is read: give each a source, or leave growing out, and their log is read", o.Growing)
+	case o.Repeat > 0 && (o.Query == "" || o.Growing != ""):
+		err = errors.New(repeatNeedsQuery)
 	case o.FromNow && (o.Once || o.Query != "" && o.Growing == ""):
 		err = errors.New("it would end before it begins: leave start out")
 	}
@@ -107,6 +109,7 @@ type Place struct {
 	Until  string            `json:"until,omitempty"`  // before the log is here, what was copied is no state of the database
 	After  *string           `json:"after,omitempty"`  // the growing column's value in the last row
 	Nulls  *int64            `json:"nulls,omitempty"`  // rows that are known to have null in that column; nil before the first poll
+	Ran    *int64            `json:"ran,omitempty"`    // when the last run of a repeated query began, in microseconds
 
 	// Catalog is what the driver remembers of the tables' definitions. It is replaced, never changed in place.
 	Catalog json.RawMessage `json:"catalog,omitempty"`
@@ -192,6 +195,8 @@ func (r *Reader) Begin(steps ...func(ctx context.Context) error) error {
 		switch {
 		case r.Growing != "":
 			err = r.grow(ctx)
+		case r.Repeat > 0 && !r.Once:
+			err = r.repeat(ctx)
 		case !r.Logged():
 			err = r.once(ctx)
 		default:

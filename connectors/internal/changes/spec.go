@@ -32,13 +32,16 @@ func adaptForPreview(options map[string]string, _ int) error {
 var sourceOptions = []spec.Option{
 	{Name: "table", Stored: spec.NotStored, Doc: "A table: its rows, and then their changes."},
 	{Name: "tables", Type: spec.List, Dataset: spec.DatabaseTable, Doc: "Several tables that are read together."},
-	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing`."},
+	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing` or `repeat`."},
+	{Name: "repeat", Type: spec.Duration, Doc: "Runs `query` again at this interval, and emits all its rows each time."},
 	option.Connection,
 	{Name: "growing", Doc: "An incremental column of one table or a query, to poll in place of the log. Deletes are not seen."},
 	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the snapshot and reads only later changes."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes after the rows that exist at the start."},
 }
+
+const repeatNeedsQuery = "repeat runs a whole query again: give it query, and leave growing out"
 
 func declare(in *spec.Input) {
 	v := in.Values
@@ -51,6 +54,8 @@ func declare(in *spec.Input) {
 		in.Fail(named[1], "%s and %s exclude each other", named[0], named[1])
 	case v.Has("growing") && len(tables) > 1:
 		in.Fail("growing", "an incremental column (growing) applies to one table: name one, or remove growing")
+	case v.Has("repeat") && (!v.Has("query") || v.Has("growing")):
+		in.Fail("repeat", repeatNeedsQuery)
 	case v.Has("table"):
 		tables, in.Options["tables"] = v["table"], v.Text("table")
 	}

@@ -1,6 +1,7 @@
 package upsert
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/option"
@@ -15,7 +16,7 @@ func Spec(driver spi.SinkDriver, product string) *spec.Sink {
 			Doc: "a table of " + product + ", exactly once", Options: sinkOptions, BadRecords: true,
 			ExactlyOnce: true, Guarantee: "the rows of a checkpoint come in one transaction, which notes the checkpoint in the table weir_epochs",
 		},
-		Driver: driver, Declare: declare, Typed: true, Rejects: spec.RejectsInTransaction, KeyOption: "key", Deletes: true,
+		Driver: driver, Declare: declare, TypedWith: needsTypes, Rejects: spec.RejectsInTransaction, KeyOption: "key", Deletes: true,
 	}
 }
 
@@ -23,11 +24,30 @@ var sinkOptions = append([]spec.Option{
 	{Name: "table", Required: true, Dataset: spec.DatabaseTable, Doc: "An existing table that has the columns of the rows."},
 	option.Connection,
 	{Name: "key", Type: spec.Columns, Doc: "A primary or unique key, for an upsert. Within a checkpoint, the last row of a key wins."},
+	{Name: "match_columns", Type: spec.Boolean, Default: "false", Doc: "Inserts undeclared fields too, matching names without regard to case and underscores. Columns without a field get their defaults. Excludes `key`."},
+	{Name: "extra_fields", Type: spec.Choice, Choices: []string{"refuse", "ignore"}, Default: "refuse", Doc: "With `match_columns`: whether a field without a column makes a bad record."},
 	spec.ChangesOption,
 	{Name: "columns", Internal: true}, // of rows that have no Go type
 }, option.Outbox(rowsAtOnce)...)
 
+func needsTypes(v spec.Values) bool { return v.Text("match_columns") != "true" }
+
+// checkMatching applies the rules between the stored options of match_columns.
+func checkMatching(options map[string]string) error {
+	switch matches := options["match_columns"] == "true"; {
+	case matches && options["key"] != "":
+		return errors.New("match_columns only inserts: for an upsert by key, leave it out and select the columns")
+	case !matches && options["extra_fields"] == "ignore":
+		return errors.New("extra_fields belongs to match_columns: set that too")
+	}
+	return nil
+}
+
 func declare(out *spec.Output) {
+	out.Check("", checkMatching(out.Options))
+	if !needsTypes(out.Values) {
+		return
+	}
 	var names []string
 	for _, f := range out.Schema.Fields {
 		names = append(names, f.Name)

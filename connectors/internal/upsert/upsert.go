@@ -49,6 +49,9 @@ type Options struct {
 // readOptions checks a declaration.
 func readOptions(who string, c dataflow.Connector) (Options, error) {
 	o, err := option.Read(who, sinkOptions, c.Options, nil)
+	if err == nil {
+		err = checkMatching(c.Options)
+	}
 	return Options{Who: who, Connection: o.Text("connection"), Table: o.Text("table"), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
 }
 
@@ -58,6 +61,7 @@ type target struct {
 	dialect Dialect
 	rel     *changes.Relation
 	columns []changes.Column
+	matcher *matcher // nil without match_columns
 }
 
 // open finds the table and refuses rows that do not fit it.
@@ -75,6 +79,9 @@ func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, chan
 	s, err := d.Connect(ctx)
 	if err == nil {
 		t.rel, err = d.Find(ctx, s, o.Table)
+	}
+	if err == nil && o.set.Switch("match_columns") {
+		t.Columns, t.columns, t.matcher = nil, t.rel.Columns, newMatcher(o, t.rel.Columns)
 	}
 	for _, name := range t.Columns {
 		if err != nil {
@@ -116,16 +123,16 @@ func newWriter(ctx context.Context, o Options, d Dialect, env spi.Env) (spi.Writ
 		return nil, err
 	}
 	w.Key = o.Key
-	if slices.ContainsFunc(t.columns, func(c changes.Column) bool { return c.Type.Kind == column.KindBinary }) {
-		w.Check = t.checkBinary
+	if t.matcher != nil || slices.ContainsFunc(t.columns, func(c changes.Column) bool { return c.Type.Kind == column.KindBinary }) {
+		w.Check = t.checkRow
 	}
 	return w, nil
 }
 
-// checkBinary refuses a row with a string that is not Base64, as JSON writes bytes, for a binary column.
-func (t *target) checkBinary(text []byte) error {
-	var row map[string]json.RawMessage
-	if err := json.Unmarshal(text, &row); err != nil {
+// checkRow refuses a row whose fields do not match the columns, or that has no Base64 for a binary column.
+func (t *target) checkRow(text []byte) error {
+	row, err := t.matcher.byColumn(text)
+	if err != nil {
 		return err
 	}
 	for _, c := range t.columns {

@@ -11,7 +11,7 @@ import (
 func TestCheckBinary(t *testing.T) {
 	to := &target{columns: []changes.Column{{Name: "name", Type: column.Of(column.KindString)}, {Name: "photo", Type: column.Of(column.KindBinary)}}}
 	for row, fits := range map[string]bool{`{"name":"?","photo":"/9j/"}`: true, `{"photo":null}`: true, `{"name":"a"}`: true, `{"photo":"not yet"}`: false} {
-		if err := to.checkBinary([]byte(row)); (err == nil) != fits {
+		if err := to.checkRow([]byte(row)); (err == nil) != fits {
 			t.Errorf("%s: %v", row, err)
 		}
 	}

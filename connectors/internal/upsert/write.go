@@ -151,8 +151,8 @@ func (w *writing) lines(text []byte, first int) (lines []line, err error) {
 func (w *writing) line(text []byte, number int) (l line, err error) {
 	l.row = number
 	text, l.deleted = outbox.CutDelete(text)
-	var row map[string]json.RawMessage
-	if err := json.Unmarshal(text, &row); err != nil {
+	row, err := w.matcher.byColumn(text)
+	if err != nil {
 		return l, err
 	}
 	var values, key []string
@@ -264,6 +264,8 @@ func (w *writing) statements(rows [][]line) (all []string) {
 // value writes one of JSON for a statement.
 func (c *Committer) value(v json.RawMessage, t *column.Type) (string, error) {
 	switch {
+	case v == nil && c.matcher != nil:
+		return "DEFAULT", nil
 	case v == nil || string(v) == "null":
 		return "NULL", nil
 	case v[0] == '{' || v[0] == '[':

@@ -1,0 +1,36 @@
+package gen
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/weirstream/weir/connectors/internal/declared"
+	"github.com/weirstream/weir/stream"
+)
+
+// TimerKind is the name under which the implementation of Timer is linked.
+const TimerKind = "timer"
+
+// A TimerOption changes a Timer.
+type TimerOption func(d *declared.Declaration)
+
+// Timer declares a source that emits a record when the job first starts, and again after each interval. The record is
+// empty by default. Option every.
+func Timer(every time.Duration, options ...TimerOption) stream.Source[string] {
+	return declared.Source(declared.New("every", every.String(), options), TimerKind, stream.Text())
+}
+
+// Text sets the text of a timer's records. Option text.
+func Text(text string) TimerOption {
+	return func(d *declared.Declaration) { d.Options["text"] = text }
+}
+
+// RandomText gives each record of a timer so many random letters and digits. Option random_size.
+func RandomText(size int) TimerOption {
+	return func(d *declared.Declaration) { d.Options["random_size"] = strconv.Itoa(size) }
+}
+
+// Records sets how many records a timer emits each time; 1 by default. Option records.
+func Records(n int) TimerOption {
+	return func(d *declared.Declaration) { d.Options["records"] = strconv.Itoa(n) }
+}

@@ -1,0 +1,49 @@
+package batchtest
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Repeated checks that a restored source runs its query again when the interval has passed, and not before. Its
+// arguments are those of SameTime.
+func Repeated(t *testing.T, source func(clock.Clock) spi.SourceDriver, settings map[string]string, do func(statements ...string)) {
+	do("CREATE TABLE stock (n int PRIMARY KEY)", "INSERT INTO stock VALUES (1)")
+	open := func(c *clock.Fake, position []dataflow.SplitState) *Reading {
+		x, err := Read(t, source(c), settings, position, "query", "SELECT max(n) AS n FROM stock", "repeat", "1h")
+		if err == nil {
+			err = c.AwaitPending(t.Context(), 1)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return x
+	}
+	first := open(clock.NewFake(time.Unix(0, 0)), nil)
+	rows := first.Rows(1)
+	c := clock.NewFake(time.Unix(3000, 0))
+	second := open(c, first.Snapshot())
+	do("INSERT INTO stock VALUES (2)")
+	c.Step()
+	rows = append(rows, second.Rows(1)...)
+	if !slices.Equal(rows, []string{"<nil> n=1", "<nil> n=2"}) || c.Now().Unix() != 3600 {
+		t.Errorf("got %q at second %d", rows, c.Now().Unix())
+	}
+}
+
+// Matched checks that a sink with match_columns finds columns with similar names, and leaves others their defaults.
+func Matched(t *testing.T, driver spi.SinkDriver, settings map[string]string, query func(sql string) string) {
+	s := openDatabase(t, driver, settings, query, map[string]string{"key": "", "match_columns": "true", "extra_fields": "ignore"})
+	query("DROP TABLE weir_once")
+	query("CREATE TABLE weir_once (i_d bigint PRIMARY KEY, shop varchar(9) DEFAULT 'north')")
+	s.begin(0, nil)
+	s.begin(1, s.prepare(1, keyed{7, "extra"}))
+	if got := query("SELECT concat(i_d, shop) FROM weir_once"); got != "[[7north]]" {
+		t.Errorf("got %q, want 7north", got)
+	}
+}

@@ -1,0 +1,59 @@
+package upsert
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/internal/changes"
+)
+
+// A matcher finds the columns of a table for the fields of rows, which may differ from row to row.
+type matcher struct {
+	table       string
+	exact       map[string]bool
+	similar     map[string][]string // by looseName
+	ignoreExtra bool
+}
+
+func looseName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+
+func newMatcher(o Options, columns []changes.Column) *matcher {
+	m := &matcher{table: o.Table, exact: map[string]bool{}, similar: map[string][]string{}, ignoreExtra: o.set.Text("extra_fields") == "ignore"}
+	for _, c := range columns {
+		m.exact[c.Name], m.similar[looseName(c.Name)] = true, append(m.similar[looseName(c.Name)], c.Name)
+	}
+	return m
+}
+
+// byColumn returns the values of a JSON object by the names of their columns. A nil matcher keeps the names.
+func (m *matcher) byColumn(text []byte) (map[string]json.RawMessage, error) {
+	var row map[string]json.RawMessage
+	if err := json.Unmarshal(text, &row); err != nil || m == nil {
+		return row, err
+	}
+	values := make(map[string]json.RawMessage, len(row))
+	for _, field := range slices.Sorted(maps.Keys(row)) {
+		columns := []string{field}
+		if !m.exact[field] {
+			columns = m.similar[looseName(field)]
+		}
+		switch {
+		case len(columns) == 0 && m.ignoreExtra:
+		case len(columns) == 0:
+			return nil, fmt.Errorf("table %s has no column for the field %s: add one, or set extra_fields: ignore", m.table, field)
+		case len(columns) > 1:
+			return nil, fmt.Errorf("the field %s matches the columns %s: rename it to one of them", field, strings.Join(columns, " and "))
+		case values[columns[0]] != nil:
+			return nil, fmt.Errorf("%s and another field both match the column %s: drop one of them", field, columns[0])
+		default:
+			values[columns[0]] = row[field]
+		}
+	}
+	if len(values) == 0 {
+		return nil, fmt.Errorf("no field of the row matches a column of table %s", m.table)
+	}
+	return values, nil
+}
