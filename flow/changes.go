@@ -29,7 +29,7 @@ func (c *compiler) chooseChanges(d *demand) {
 		switch option := spec.ChangesOption.Name; {
 		case s.settings.Text(option) == spec.ChangesAsEvents:
 		case s.settings.Text(option) != spec.ApplyChanges:
-			publishes := logged && s.spec.Log && d.passesKind() // it writes complete change events
+			publishes := logged && s.spec.Log && s.passesKind // it writes complete change events
 			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
 			s.ignoresDeletes = deletes && hasKey && !d.windowed && !s.changes
 		case !deletes:

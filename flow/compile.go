@@ -62,7 +62,7 @@ func (f *Flow) compile(params map[string]string) (*compiled, error) {
 	default:
 		d := c.demand()
 		c.chooseChanges(d)
-		c.planSinks(c.planSteps(c.planSources(d)), d.reshaped)
+		c.planSinks(c.planSteps(c.steps, c.planSources(d)))
 	}
 	c.readErrors()
 	return &c.compiled, c.Result()

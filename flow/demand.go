@@ -49,10 +49,8 @@ func (c *compiler) demand() *demand {
 		}
 		s.action.demand(d)
 	}
-	for _, first := range c.sinks {
-		for _, s := range first.chain() {
-			s.demand(d)
-		}
+	for _, s := range c.sinks {
+		s.demandBranch(d)
 	}
 	return d
 }

@@ -172,14 +172,31 @@ func (p *drafter) try() bool {
 	}
 	for _, s := range c.sinks {
 		before := len(c.plan.Nodes)
-		if !c.clean(func() { c.planSink(s, rows, d.reshaped) }) || s.out == nil {
+		if !c.clean(func() { c.planSink(s, rows) }) || s.out == nil {
 			p.badSinks[s.name] = true
 			return false
 		}
 		index := max(0, slices.Index(keysOf(c.flow.sinks), s.name))
+		if err := p.admitBranch(s); err != nil {
+			p.note(fmt.Errorf("sink %s: %w", s.name, err))
+			p.badSinks[s.name] = true
+			return false
+		}
 		p.add(Stage{Role: SinkRole, Index: index, Name: s.name, Outputs: []string{s.name}, Steps: stepsOf(c.plan.Nodes[before:])})
 	}
 	return true
+}
+
+// admitBranch returns why a step of a sink must not run.
+func (p *drafter) admitBranch(to *sink) error {
+	for _, s := range to.steps {
+		for _, n := range s.planned {
+			if err := p.admit(n.Op, s.flow.used.CalledBy(rel.Exprs(n.Op)) != nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // read returns a compiler with the parts that are not known to have mistakes.

@@ -31,7 +31,7 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	}
 	var sinks []string
 	for _, w := range p.sinks {
-		sinks = append(sinks, w.name)
+		sinks = append(sinks, w.entry(0))
 	}
 	behind := func(step int) []string { // who gets the rows that leave a step
 		if step < len(p.steps) {
@@ -48,6 +48,9 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 	}
 	policy := p.plan.Errors
 	for _, w := range p.sinks {
+		for i, s := range w.steps {
+			out = append(out, Part{Name: s.name, Kind: s.kind.Name, Does: s.kind.Doc, To: []string{w.entry(i + 1)}, Once: true, Why: s.kind.Why})
+		}
 		x := Part{Name: w.name, Kind: w.spec.Name, Does: "writes " + w.spec.Doc, Once: w.out.ExactlyOnce, Why: w.out.Guarantee}
 		if p.mirror {
 			x.Does = "mirrors each source table into a Delta table (change data capture)"

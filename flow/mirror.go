@@ -13,7 +13,7 @@ import (
 // them, and their columns and keys are those that the database has.
 func (c *compiler) mirrors() bool {
 	from := c.sources[0]
-	return len(c.sources) == 1 && from.input.Captured != nil && !from.settings.Has("fields") && c.flow.steps == nil &&
+	return len(c.sources) == 1 && from.input.Captured != nil && !from.settings.Has("fields") && c.flow.steps == nil && len(c.allSteps()) == 0 &&
 		slices.ContainsFunc(c.sinks, func(s *sink) bool { return s.spec.Mirror != nil })
 }
 

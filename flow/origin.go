@@ -43,10 +43,7 @@ func (f *Flow) secrets(params map[string]string) (refs []string) {
 
 // Marks returns the names of columns that tell where rows come from. Tests need not name them.
 func (f *Flow) Marks() (names []string) {
-	if f.steps == nil {
-		return nil
-	}
-	for _, n := range f.steps.Content {
+	for _, n := range f.stepNodes() {
 		for _, kind := range []string{"select", "set"} {
 			columns, _ := find(n, kind)
 			for key, value := range yamlfile.Pairs(columns) {

@@ -27,7 +27,7 @@ func (f *Flow) Outline(params map[string]string) (map[dataflow.OperatorID]*lower
 	for i, s := range c.sources { // their nodes come first
 		add(lower.Step{Name: s.name, Kind: s.input.Source.Name, Label: s.name, Line: s.line}, c.plan.Nodes[i])
 	}
-	for _, s := range c.steps {
+	for _, s := range c.allSteps() {
 		label := s.name
 		if !s.names[s.name] { // it has only a number
 			label = s.kind.Name

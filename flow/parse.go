@@ -118,6 +118,7 @@ func readParts(o Options, file string, text []byte) (*Flow, error) {
 	c := &compiler{faults: faultsOf(file), flow: f}
 	if root := c.Parse(text, "the file holds no flow: it begins with flow: NAME"); root != nil {
 		c.parts(root)
+		c.checkPlaceholders()
 	}
 	return f, c.Result()
 }

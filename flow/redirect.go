@@ -56,13 +56,16 @@ func (p *compiled) obstacle(from, to string) string {
 		}
 		start, fromSink = len(steps), true
 	}
+	if p.inBranch(from) || p.inBranch(to) {
+		return "they would enter or leave the steps of one sink"
+	}
 	if p.readsText(from) != p.readsText(to) {
 		return "they would have the wrong format, since a line of text is not a row"
 	}
 	end := entries[to]
 	for _, s := range steps[min(start, end):max(start, end)] {
 		switch {
-		case keepsRows(s):
+		case keepsRows(s), p.inBranch(s.Step):
 		case end < start:
 			return fmt.Sprintf("the step %q would be applied to its own output", s.Step)
 		default:

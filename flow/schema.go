@@ -32,13 +32,14 @@ func SchemaWith(connectors *spec.Registry) ([]byte, error) {
 	one := func(of object) object {
 		most := 1
 		if of[failoverKey] != nil {
-			most = 2
+			most = 3 // with steps
 		}
 		return object{"anyOf": []any{object{"type": "object", "properties": of, "additionalProperties": false, "minProperties": 1, "maxProperties": most}, object{"const": "console"}}}
 	}
 	many := func(of object) object { return object{"type": "object", "additionalProperties": of} }
 	refused := object{"anyOf": []any{object{"enum": []string{"fail", "drop"}}, one(maps.Clone(sinks))}}
 	sinks[failoverKey] = object{"$ref": "#/$defs/sink", "description": "the sink that takes the rows while the other refuses them, which may have a failover, too"}
+	sinks[stepsKey] = object{"$ref": "#/properties/steps", "description": "the steps that only the rows of this sink pass"}
 	sink := object{"$ref": "#/$defs/sink"}
 	return json.MarshalIndent(object{
 		"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "Weir flow", "type": "object",

@@ -20,6 +20,7 @@ const failoverKey = "failover"
 
 // A sink is one that the file names.
 type sink struct {
+	branch
 	name     string
 	spec     *spec.Sink
 	key      *yaml.Node // the name of the connector
@@ -54,7 +55,9 @@ func (s *sink) canFailOver() bool { return s.out != nil && lower.CanFailOver(s.o
 
 func (c *compiler) readSinks() {
 	add := func(name string, n *yaml.Node) {
+		n, steps := cutKey(n, stepsKey)
 		if s := c.readSink(name, n); s != nil {
+			s.faulty = !c.clean(func() { s.branch = c.readBranch(name, steps) }) || s.faulty
 			c.sinks = append(c.sinks, s)
 		}
 	}
@@ -73,7 +76,7 @@ func (c *compiler) readSink(name string, n *yaml.Node) *sink {
 	for _, s := range c.flow.connectors.Sinks() {
 		known = append(known, s.Name)
 	}
-	n, second := cutFailover(n)
+	n, second := cutKey(n, failoverKey)
 	for key := range yamlfile.Pairs(n) {
 		if len(n.Content) > 2 && !slices.Contains(known, key.Value) {
 			c.unknown(key, "sink", append(known, failoverKey))
@@ -92,16 +95,16 @@ func (c *compiler) readSink(name string, n *yaml.Node) *sink {
 	return s
 }
 
-// cutFailover takes the second sink from {kafka: ..., failover: {files: ...}}. It is nil if there is none.
-func cutFailover(n *yaml.Node) (first, second *yaml.Node) {
-	second, ok := find(n, failoverKey)
+// cutKey takes what stands beside the connector from {kafka: ..., failover: {files: ...}}. That is nil if there is none.
+func cutKey(n *yaml.Node, name string) (first, second *yaml.Node) {
+	second, ok := find(n, name)
 	if !ok {
 		return n, nil
 	}
 	one := *n
 	one.Content = nil
 	for key, value := range yamlfile.Pairs(n) {
-		if key.Value != failoverKey {
+		if key.Value != name {
 			one.Content = append(one.Content, key, value)
 		}
 	}
@@ -119,30 +122,36 @@ func (s *sink) demand(d *demand) {
 }
 
 // planSinks adds the sinks, unless nothing is known of their rows.
-func (c *compiler) planSinks(rows *shape, reshaped bool) {
+func (c *compiler) planSinks(rows *shape) {
 	if rows == nil {
 		return
 	}
 	for _, s := range c.sinks {
 		before := len(c.plan.Nodes)
-		c.planSink(s, rows, reshaped)
-		s.planned = slices.DeleteFunc(slices.Clone(c.plan.Nodes[before:]), is[rel.Branch]) // that belongs to the step
+		c.planSink(s, rows)
+		s.planned = slices.DeleteFunc(slices.Clone(c.plan.Nodes[before:]), func(n *rel.Node) bool {
+			return is[rel.Branch](n) || s.plans(n) // those belong to steps
+		})
 	}
 }
 
 // A router is an operator that chooses sinks.
 type router interface{ Outputs() []string }
 
-func (c *compiler) planSink(first *sink, in *shape, reshaped bool) {
+func (c *compiler) planSink(first *sink, in *shape) {
 	if _, routed := in.node.Op.(router); routed {
 		in = in.with(c.add(first.key, "", in.node.Name+" to "+first.name, rel.Branch{Output: first.name}, in.node))
 		if in == nil {
 			return
 		}
 	}
+	in = c.planSteps(first.steps, in)
+	if in == nil {
+		return
+	}
 	chain := first.chain()
 	if i := slices.IndexFunc(chain, (*sink).needsTypes); i >= 0 {
-		if in = c.typedRows(chain[i], in, reshaped); in == nil {
+		if in = c.typedRows(chain[i], in, first.reshaped); in == nil {
 			return
 		}
 	}

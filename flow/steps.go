@@ -66,19 +66,22 @@ type action interface {
 	plan(s *step, in *shape) *shape
 }
 
-// readSteps reads a list of steps, each of them {where: ...}, perhaps with a name.
-func (c *compiler) readSteps() {
-	if c.flow.steps == nil {
-		return
+func (c *compiler) readSteps() { c.steps = c.readStepList(c.flow.steps, "") }
+
+// readStepList reads steps, each of them {where: ...}, perhaps with a name. The steps of a sink have a prefix for the
+// names that are made for them.
+func (c *compiler) readStepList(list *yaml.Node, prefix string) (steps []*step) {
+	if list == nil {
+		return nil
 	}
 	all := Steps()
 	var known []string
 	for _, kind := range all {
 		known = append(known, kind.Name)
 	}
-	for i, n := range c.flow.steps.Content {
-		s := &step{compiler: c, first: i == 0, last: i == len(c.flow.steps.Content)-1}
-		c.steps = append(c.steps, s)
+	for i, n := range list.Content {
+		s := &step{compiler: c, first: i == 0 && prefix == "", last: i == len(list.Content)-1}
+		steps = append(steps, s)
 		var key, name *yaml.Node
 		for k, v := range yamlfile.Pairs(n) {
 			switch {
@@ -98,7 +101,11 @@ func (c *compiler) readSteps() {
 			c.unknown(key, "step", known)
 			continue
 		}
-		s.kind, s.name = all[slices.Index(known, key.Value)], fmt.Sprint(i+1, " ", key.Value)
+		if prefix != "" && slices.Contains(sharedOnly, key.Value) {
+			c.at(key, "%s cannot be a step of one sink: move it to the steps of the flow, or give this sink a flow of its own", key.Value)
+			continue
+		}
+		s.kind, s.name = all[slices.Index(known, key.Value)], fmt.Sprint(prefix, i+1, " ", key.Value)
 		s.line = n.Line
 		if name != nil {
 			s.name = c.name(name)
@@ -109,11 +116,12 @@ func (c *compiler) readSteps() {
 			s.action = nil
 		}
 	}
+	return steps
 }
 
 // planSteps adds the steps up to the first with a fault.
-func (c *compiler) planSteps(rows *shape) *shape {
-	for _, s := range c.steps {
+func (c *compiler) planSteps(steps []*step, rows *shape) *shape {
+	for _, s := range steps {
 		if rows == nil || s.action == nil {
 			return nil
 		}
