@@ -67,7 +67,7 @@ func kindOfFile(path string) fileKind {
 		return dagFile
 	case ofAgent.Match(head):
 		return flumeFile
-	case bytes.Contains(head, []byte(`"flowContents"`)):
+	case bytes.Contains(head, []byte(`"flowContents"`)), bytes.Contains(head, []byte("<template")) && bytes.Contains(head, []byte("<snippet>")):
 		return nifiFile
 	}
 	return unknownFile

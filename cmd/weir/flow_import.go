@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -62,16 +63,20 @@ check, weir test, weir explain and weir run.`,
 	var out, agent string
 	imports := &cobra.Command{
 		Use: "import FILE", Short: "Convert a NiFi flow definition or a Flume agent to flows", Args: cobra.ExactArgs(1),
-		Long: `Reads a flow definition downloaded from NiFi (JSON) or the configuration of a Flume agent (.conf,
-.properties), and prints the equivalent flows.
+		Long: `Reads a NiFi flow definition, registry snapshot or XML template, or the configuration of a Flume agent
+(.conf, .properties), and prints the equivalent flows.
 
-If the file uses something that flows cannot do, the command reports it with its line and writes
-nothing. Settings that do not change the records are reported and ignored.`,
+If the file uses something that flows cannot do, the command reports it with its line and fails. For
+NiFi it still writes the flows, with a placeholder for each such part, which weir check rejects.
+Settings that do not change the records are reported and ignored.`,
 		Example: `  weir flow import nifi-flow.json -o flows
   weir flow import flume.conf --agent a1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			made, err := importFlows(args[0], agent)
-			if err != nil {
+			draft, incomplete := errors.AsType[*from.DraftError](err)
+			if incomplete {
+				made = draft.Result
+			} else if err != nil {
 				return err
 			}
 			for _, n := range made.Notes {
@@ -84,7 +89,10 @@ nothing. Settings that do not change the records are reported and ignored.`,
 				}
 				fmt.Fprintf(cmd.ErrOrStderr(), "the flows need --set '%s=%s'\n", key, value)
 			}
-			return writeFlows(cmd.OutOrStdout(), made.Flows, out)
+			if err := writeFlows(cmd.OutOrStdout(), made.Flows, out); err != nil || !incomplete {
+				return err
+			}
+			return fmt.Errorf("these flows are drafts with placeholders to replace: %s\n%w", strings.Join(draft.Drafts, ", "), draft)
 		},
 	}
 	imports.Flags().StringVarP(&out, "output", "o", "", "folder to write one file per flow to (default: print the flows)")

@@ -30,6 +30,7 @@ func TestFrom(t *testing.T) {
 				made, err = from.NiFi("a.json", []byte(d.Input))
 			}
 			if err != nil {
+				checkDrafts(t, err)
 				return err.Error()
 			}
 			var out strings.Builder

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,6 +25,11 @@ type nifi struct {
 	outside  map[string]string     // names of those that are not in the file
 	settings map[string]string
 	servers  map[string]string
+	pools    map[string]string // the names of database connections, by the IDs of their services
+
+	flows  []Flow
+	drafts []string // the names of flows with placeholders
+	placed int      // how many faults have their placeholder
 }
 
 // A processor is one, or a port or funnel that passes on what comes.
@@ -35,6 +40,7 @@ type processor struct {
 	at    spot
 	every string   // how often it runs
 	cron  bool     // every says at which times
+	idle  bool     // it is disabled, and translated for a draft nevertheless
 	off   bool     // NiFi does not run it
 	ends  []string // relationships whose records are dropped
 	props map[string]*yaml.Node
@@ -43,7 +49,9 @@ type processor struct {
 	out   map[string][]*processor // by relationship
 	in    int
 	scope scope
+	uses  []*processor // the services that were translated with it
 
+	foreign bool // nothing of it could be translated, so its properties are of no interest
 	exit    bool // it is an output port
 	rules   bool // it has the advanced rules of UpdateAttribute
 	reached bool // a flow includes it
@@ -72,27 +80,20 @@ func (n *nifi) strange(at spot, format string, args ...any) {
 	n.odd = append(n.odd, n.notes[len(n.notes)-1])
 }
 
-// NiFi makes a flow of each processor of a NiFi flow definition that brings something in.
+// maxComponents limits the processors, ports and funnels of a file.
+const maxComponents = 2000
+
+// NiFi makes a flow of each processor that brings something in. The file is a flow definition, a registry snapshot or
+// an XML template. If it can be read but not translated completely, the error is a *DraftError.
 func NiFi(file string, text []byte) (*Result, error) {
-	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}}
-	if packed, err := gzip.NewReader(bytes.NewReader(text)); err == nil { // conf/flow.json.gz
-		if text, err = unpack(packed); err != nil {
-			n.fault(spot{1, 1}, "the file cannot be unpacked: %v", err)
-			return n.result(nil, nil)
-		}
+	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}, pools: map[string]string{}}
+	root, err := n.parse(text)
+	if err != nil {
+		return nil, err
 	}
-	r := yamlfile.Reader{File: file} // JSON is YAML
-	root := r.Parse(characters(text), "the file is no flow definition: NiFi's menu of a process group has Download flow definition")
-	if root == nil {
-		return nil, r.Result()
-	}
-	contents := member(root, "flowContents")
-	if contents == nil { // what the server keeps
-		contents = member(root, "rootGroup")
-	}
+	contents := cmp.Or(member(root, "flowContents"), member(root, "rootGroup"))
 	if contents == nil {
-		n.fault(spot{1, 1}, "the file has no flowContents: NiFi's menu of a process group has Download flow definition")
-		return n.result(nil, nil)
+		return nil, n.unreadable("the file has no flowContents: NiFi's menu of a process group has Download flow definition")
 	}
 	for id, s := range yamlfile.Pairs(member(root, "externalControllerServices")) {
 		n.outside[id.Value] = textOf(s, "name")
@@ -100,38 +101,94 @@ func NiFi(file string, text []byte) (*Result, error) {
 	n.serve(root, rootScope(root))
 	n.group(contents, rootScope(root))
 	n.connect(contents)
-	var flows []Flow
+	if len(n.all) > maxComponents {
+		return nil, n.unreadable("the file has more than %d components, which is the limit: download one process group at a time", maxComponents)
+	}
+	n.enableIfIdle()
+	n.addQueues()
+	n.translate()
+	if n.flows == nil {
+		return nil, n.unreadable("the definition has no processor that brings something in")
+	}
+	n.faults, n.notes = distinct(n.faults), distinct(n.notes)
+	made, err := n.result(n.flows, n.settings)
+	if faults, ok := errors.AsType[yamlfile.Faults](err); ok {
+		return nil, &DraftError{faults, &Result{Flows: n.flows, Settings: n.settings, Notes: n.notes}, n.drafts}
+	}
+	return made, err
+}
+
+func (n *nifi) unreadable(format string, args ...any) error {
+	n.fault(spot{1, 1}, format, args...)
+	_, err := n.result(nil, nil)
+	return err
+}
+
+// parse returns the definition in a file of any of the formats.
+func (n *nifi) parse(text []byte) (*yaml.Node, error) {
+	if packed, err := gzip.NewReader(bytes.NewReader(text)); err == nil { // conf/flow.json.gz
+		if text, err = unpack(packed); err != nil {
+			return nil, n.unreadable("the file cannot be unpacked: %v", err)
+		}
+	}
+	if bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("<")) {
+		root, err := readTemplate(text)
+		if err != nil {
+			return nil, n.unreadable("the file is not a NiFi template: %v", err)
+		}
+		return root, nil
+	}
+	r := yamlfile.Reader{File: n.file} // JSON is YAML
+	root := r.Parse(characters(text), "the file is no flow definition: NiFi's menu of a process group has Download flow definition")
+	if root == nil {
+		return nil, r.Result()
+	}
+	for _, envelope := range []string{"content", "flowSnapshot", "snapshot", "versionedFlowSnapshot"} { // of registries
+		root = cmp.Or(member(root, envelope), root)
+	}
+	if textOf(root, "componentType") == "PROCESS_GROUP" { // an old snapshot has only the group
+		root = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Value: "flowContents"}, root}}
+	}
+	return root, nil
+}
+
+// enableIfIdle lets a file whose sources are all disabled yield drafts.
+func (n *nifi) enableIfIdle() {
+	if slices.ContainsFunc(n.all, func(p *processor) bool { return p.kind != "" && p.in == 0 && !p.off }) {
+		return
+	}
+	for _, p := range n.all {
+		p.idle, p.off = p.off, false
+	}
+}
+
+// translate makes a flow for each source, and then drafts of the processors that none of those reaches.
+func (n *nifi) translate() {
+	fed := map[*processor]bool{}
 	for _, p := range n.all {
 		if p.off {
 			n.strange(p.at, "%s is disabled and left out", p.name)
+			p.leaveOut()
 		} else if p.kind != "" && p.in == 0 {
-			if f, ok := n.flow(p); ok {
-				flows = append(flows, f)
+			n.flow(p)
+		}
+		for r := range p.out {
+			for _, to := range p.next(r) {
+				fed[to] = fed[to] || p.kind != "" && to != p
 			}
 		}
 	}
-	if len(n.faults) == 0 {
-		n.checkReached()
-	}
-	if len(flows) == 0 && len(n.faults) == 0 {
-		n.fault(spot{1, 1}, "the definition has no processor that brings something in")
-	}
-	for _, p := range n.all {
-		switch {
-		case p.kind == "" || p.off:
-		case !known(p.kind): // also behind something that has a fault
-			p.unlike()
-		case p.reached:
-			p.checkProperties()
-			p.checkSchedule()
+	for _, inCircle := range []bool{false, true} {
+		for _, p := range n.all {
+			switch {
+			case p.kind == "" || p.off || p.reached || fed[p] != inCircle:
+			case !p.leftOut:
+				n.flow(p)
+			case !p.logs():
+				n.note(p.at, "%s gets no records and is left out", p.name)
+			}
 		}
 	}
-	for _, s := range n.services {
-		if s.reached {
-			s.checkProperties()
-		}
-	}
-	return n.result(flows, n.settings)
 }
 
 var pair = regexp.MustCompile(`\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}`)
@@ -199,7 +256,7 @@ func (n *nifi) group(g *yaml.Node, around scope) {
 	for _, x := range list(g, "processors") {
 		p := n.add(x, textOf(x, "type"), in)
 		if p.kind == "" {
-			p.fault("", "the processor has no type")
+			p.kind = "a processor without a type"
 		}
 		n.all, n.by[textOf(x, "identifier")] = append(n.all, p), p
 	}
@@ -210,21 +267,30 @@ func (n *nifi) group(g *yaml.Node, around scope) {
 			n.all, n.by[textOf(x, "identifier")] = append(n.all, p), p
 		}
 	}
-	for _, x := range list(g, "remoteProcessGroups") {
-		n.fault(spotOf(x), "a remote process group is not to be had: let a Kafka topic be between the two")
-	}
 	for _, x := range list(g, "processGroups") {
 		n.group(x, in)
 	}
 }
 
+// endOf returns the source or the destination of a connection. One that the file lacks gets a placeholder.
+func (n *nifi) endOf(connection *yaml.Node, side string) *processor {
+	end := cmp.Or(member(connection, side), connection)
+	id := textOf(end, "id")
+	if n.by[id] == nil {
+		kind := "a component that is not in the file"
+		if strings.HasPrefix(textOf(end, "type"), "REMOTE") {
+			kind = "a remote process group: let a Kafka topic be between the two"
+		}
+		p := n.add(end, kind, scope{})
+		p.name = cmp.Or(p.name, "Port")
+		n.all, n.by[id] = append(n.all, p), p
+	}
+	return n.by[id]
+}
+
 func (n *nifi) connect(g *yaml.Node) {
 	for _, c := range list(g, "connections") {
-		from, to := n.by[textOf(member(c, "source"), "id")], n.by[textOf(member(c, "destination"), "id")]
-		if from == nil || to == nil {
-			n.fault(spotOf(c), "the connection leads to something that is not in the file")
-			continue
-		}
+		from, to := n.endOf(c, "source"), n.endOf(c, "destination")
 		if age := textOf(c, "flowFileExpiration"); age != "" && !strings.HasPrefix(age, "0 ") {
 			n.note(spotOf(c), "the connection from %s to %s drops what waits for %s: here it waits until it is written", from.name, to.name, age)
 		}
@@ -284,7 +350,9 @@ func (p *processor) service(kinds []string, names ...string) *processor {
 		p.fault(p.has(names...), "%s cannot be translated here, only %s", s.kind, strings.Join(kinds, " or "))
 		return s
 	}
-	s.reached = true
+	if !slices.Contains(p.uses, s) {
+		p.uses = append(p.uses, s)
+	}
 	return s
 }
 
@@ -321,9 +389,30 @@ func (p *processor) seen(names ...string) {
 	}
 }
 
-// unlike says that there is nothing like a processor.
+// unlike says that there is nothing like a processor, at least in its position.
 func (p *processor) unlike() {
-	p.fault("", "weir has no counterpart of %s", p.kind)
+	p.foreign = true
+	if known(p.kind) {
+		p.fault("", "%s cannot be translated in this position", p.kind)
+	} else {
+		p.fault("", "weir has no counterpart of %s", p.kind)
+	}
+}
+
+// check accounts for what the translation of a processor and its services did not read.
+func (p *processor) check() {
+	if p.idle {
+		p.fault("", "it is disabled in NiFi: decide whether the flow should have it")
+	}
+	if p.foreign {
+		p.foreign = false // on another way it may be translated
+		return
+	}
+	p.checkProperties()
+	p.checkSchedule()
+	for _, s := range p.uses {
+		s.checkProperties()
+	}
 }
 
 // own returns the properties that users name, by line.
@@ -348,109 +437,12 @@ func (p *processor) unread() (names []string) {
 	return names
 }
 
-// A path is what becomes of the records of one source on their way.
-type way struct {
-	steps      []string
-	attributes map[string]string // as expressions
-	line       bool              // records are lines of text
-	bodies     bool              // and each may have several
-	whole      bool              // files stay as they are
-	errors     string            // "": they are kept, unless NiFi drops them
-	drops      []*processor      // that look into records, and drop those that they cannot use
-	keeps      bool              // others do not
-	left       map[string]error  // attributes that no expression makes, and why
-	content    string            // the part of the record that EvaluateJsonPath left: $.items
-	asks       bool              // the records are answers of a server
-	items      string            // what of an answer is a record
-
-	failed   *processor      // that became the dead-letter output
-	byLine   bool            // the source splits its input into lines
-	single   bool            // in NiFi too, each line is a FlowFile of its own
-	unsplit  *processor      // after which a FlowFile holds many records that NiFi would send as one message
-	avro     *processor      // whose output is still Avro in NiFi
-	computed map[string]bool // expressions that are the result of arithmetic
-}
-
-// reshape adds a step that replaces the record. An attribute is an expression over the record that it was read from, so
-// only constant ones stay available.
-func (w *way) reshape(p *processor, step string) {
-	w.steps = append(w.steps, step)
-	for name, value := range w.attributes {
-		if _, ok := constant(value); !ok {
-			delete(w.attributes, name)
-			w.left[name] = fmt.Errorf("it was read before %s changed the record, so keep the value in the record and read it afterwards", p.name)
+// has returns the name under which a property is given.
+func (p *processor) has(names ...string) string {
+	for _, name := range names {
+		if p.props[name] != nil {
+			return name
 		}
 	}
-}
-
-// noteFailures records what NiFi does with the records that a processor cannot use. A flow also rejects records that
-// some processors can use, such as arrays or those without a queried field, and it must keep them.
-func (w *way) noteFailures(p *processor) {
-	if !p.parses() {
-		return
-	}
-	arrays := p.kind == "SplitJson" && strings.Trim(p.text("", "JsonPath Expression"), "$.[*] ") == ""
-	if (p.kind == "EvaluateJsonPath" || p.kind == "SplitJson") && !arrays && slices.Contains(p.ends, "failure") {
-		w.drops = append(w.drops, p)
-	} else {
-		w.keeps = true
-	}
-}
-
-func newWay() *way {
-	return &way{attributes: map[string]string{}, left: map[string]error{}, computed: map[string]bool{}}
-}
-
-// flow makes one of a processor that brings something in.
-func (n *nifi) flow(p *processor) (f Flow, ok bool) {
-	before := len(n.faults)
-	w := newWay()
-	source, at := n.source(p, w)
-	if at == nil {
-		return f, false
-	}
-	sinks := n.walk(at, w)
-	if len(n.faults) > before {
-		return f, false
-	}
-	f.Name = n.flowName(cmp.Or(named(p.name), p.family()))
-	var b strings.Builder
-	if w.items != "" {
-		source = strings.TrimSuffix(source, "}") + ", items: " + quoted(w.items) + "}"
-	}
-	fmt.Fprintf(&b, "# made of %s, from the processor %s on\nflow: %s\n", path.Base(n.file), strings.ReplaceAll(p.name, "\n", " "), f.Name)
-	fmt.Fprintf(&b, "source:\n  %s\n", source)
-	if len(w.steps) > 0 {
-		b.WriteString("steps:\n")
-	}
-	for _, s := range w.steps {
-		fmt.Fprintf(&b, "  - %s\n", s)
-	}
-	b.WriteString("sinks:\n")
-	for _, s := range sinks {
-		fmt.Fprintf(&b, "  %s: {%s}\n", s.name, s.text)
-	}
-	if !w.whole {
-		fmt.Fprintf(&b, "errors: %s\n", n.errors(p, w, f.Name))
-	}
-	f.Text = []byte(b.String())
-	return f, true
-}
-
-// errors tells where the records of a flow go that it cannot use. They are dropped only where NiFi does so.
-func (n *nifi) errors(p *processor, w *way, flow string) string {
-	switch {
-	case w.errors != "":
-		return w.errors
-	case len(w.drops) > 0 && !w.keeps:
-		for _, d := range w.drops {
-			n.note(d.at, "%s: what it cannot use is dropped, as NiFi does where the relationship failure ends: errors in the flow can name a place that keeps it", d.name)
-		}
-		return "drop"
-	}
-	kept := "refused/" + flow
-	if !w.line && !strings.HasPrefix(p.kind, "QueryDatabaseTable") {
-		n.note(p.at, "%s: records that the flow cannot use, such as what is no JSON object, go to the table %s of the lake with the reason: weir errors lists them", p.name, kept)
-	}
-	return "{delta: " + quoted(kept) + "}"
+	return names[0]
 }

@@ -12,12 +12,15 @@ import (
 var jsonPath = regexp.MustCompile(`^\$((\.\w+|\[\d+\])+)$`)
 
 // jsonPath returns the field that a property names.
-func (n *nifi) jsonPath(p *processor, name string) string {
+func (n *nifi) jsonPath(p *processor, name string, w *way) string {
 	text := p.word(name)
 	m := jsonPath.FindStringSubmatch(text)
 	if m == nil {
 		p.fault(name, "%s: want the way to one value, such as $.order.id", text)
 		return "null"
+	}
+	if w.text != "" {
+		return w.json() + m[1]
 	}
 	return strings.TrimPrefix(m[1], ".")
 }
@@ -50,38 +53,56 @@ type language struct {
 	way  *way
 }
 
-// all reads text with ${...} in it.
-func (x *language) all() (string, error) {
-	if strings.Contains(x.text, "$${") {
-		return "", errors.New("the escape $$ cannot be translated")
+// maxExpressionBytes limits a translated expression, in which each attribute is written out wherever it is used.
+const maxExpressionBytes = 32 << 10
+
+var errLongExpression = errors.New("the expression would be longer than 32 KiB: compute it in several set steps")
+
+// A textPart is a stretch of plain text, or one ${...}, as an expression.
+type textPart struct {
+	value     string
+	evaluated bool
+}
+
+func valuesOf(parts []textPart) (values []string) {
+	for _, part := range parts {
+		values = append(values, part.value)
 	}
-	var parts []string
+	return values
+}
+
+// parts reads text with ${...} in it.
+func (x *language) parts() (parts []textPart, err error) {
+	if strings.Contains(x.text, "$${") {
+		return nil, errors.New("the escape $$ cannot be translated")
+	}
 	for x.at < len(x.text) {
-		i := strings.Index(x.text[x.at:], "${")
-		if i != 0 {
-			if i < 0 {
-				i = len(x.text) - x.at
-			}
-			parts = append(parts, literal(x.text[x.at:x.at+i]))
-			x.at += i
+		if plain, _, _ := strings.Cut(x.text[x.at:], "${"); plain != "" {
+			parts = append(parts, textPart{value: sqlText(plain)})
+			x.at += len(plain)
 			continue
 		}
 		e, err := x.reference()
 		if err != nil {
-			return "", err
+			return nil, err
 		}
-		parts = append(parts, e)
+		parts = append(parts, textPart{e, true})
 	}
-	switch len(parts) {
-	case 0:
-		return "''", nil
-	case 1:
-		return parts[0], nil
-	}
-	if slices.ContainsFunc(parts, func(e string) bool { return x.way.computed[e] }) {
+	return parts, nil
+}
+
+// all reads the text as one expression. A single ${...} keeps its type.
+func (x *language) all() (string, error) {
+	parts, err := x.parts()
+	switch {
+	case err != nil:
+		return "", err
+	case len(parts) == 1:
+		return parts[0].value, nil
+	case slices.ContainsFunc(parts, func(part textPart) bool { return x.way.computed[part.value] }):
 		return "", errComputedText
 	}
-	return "concat(" + strings.Join(parts, ", ") + ")", nil
+	return concatText(valuesOf(parts)...), nil
 }
 
 var (
@@ -98,20 +119,18 @@ func (x *language) reference() (string, error) {
 	}
 	x.at += len(m[0])
 	name := m[1] + m[2] + m[3]
-	value, ok := x.way.attributes[name]
-	if x.way.whole && !ok && x.way.left[name] == nil {
-		value, ok = map[string]string{"filename": "name", "fileSize": "cast(size as string)"}[name]
-	}
-	if err := x.way.left[name]; err != nil && !ok {
-		return "", fmt.Errorf("the attribute %s has no counterpart: %w", name, err)
-	}
 	if strings.HasPrefix(x.text[x.at:], "(") {
 		return "", fmt.Errorf("the function %s is not to be had", name)
 	}
-	if !ok {
-		return "", fmt.Errorf("there is no attribute %s here: EvaluateJsonPath and UpdateAttribute make some", name)
+	value, err := x.way.attribute(name)
+	if err != nil {
+		return "", err
 	}
 	for {
+		if len(value) > maxExpressionBytes {
+			return "", errLongExpression
+		}
+		x.at = len(x.text) - len(strings.TrimLeft(x.text[x.at:], " \t\r\n"))
 		if strings.HasPrefix(x.text[x.at:], "}") {
 			x.at++
 			return value, nil
@@ -154,10 +173,13 @@ func (x *language) arguments() (args []string, err error) {
 			return nil, fmt.Errorf("%q is not understood", rest)
 		}
 		x.at += len(m[0])
+		if strings.Contains(m[0], "${") {
+			return nil, errors.New("an expression within quotes cannot be translated: remove the quotes around it")
+		}
 		if m[3] != "" {
 			args = append(args, m[3])
 		} else {
-			args = append(args, literal(strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\"`, `"`).Replace(m[1]+m[2])))
+			args = append(args, literal(strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\"`, `"`, `\n`, "\n", `\r`, "\r", `\t`, "\t").Replace(m[1]+m[2])))
 		}
 	}
 }
@@ -174,11 +196,17 @@ var functions = map[string]struct {
 	"find": {1, "regexp_like(%[1]s, %[2]s)"}, "matches": {1, "regexp_like(%[1]s, concat('^(?:', %[2]s, ')$'))"},
 	"and": {1, "(%[1]s and %[2]s)"}, "or": {1, "(%[1]s or %[2]s)"}, "not": {0, "not coalesce(%[1]s, false)"},
 	"toUpper": {0, "upper(%[1]s)"}, "toLower": {0, "lower(%[1]s)"}, "trim": {0, "trim(%[1]s)"}, "length": {0, "length(%[1]s)"},
-	"append": {1, "concat(%[1]s, %[2]s)"}, "prepend": {1, "concat(%[2]s, %[1]s)"},
+	"append": {1, "concat_ws('', %[1]s, %[2]s)"}, "prepend": {1, "concat_ws('', %[2]s, %[1]s)"},
 	"replace": {2, "replace(%[1]s, %[2]s, %[3]s)"}, "replaceAll": {2, "regexp_replace(%[1]s, %[2]s, %[3]s)"},
 	"toNumber": {0, "cast(%[1]s as long)"}, "toDecimal": {0, "%[1]s"}, "toString": {0, "cast(%[1]s as string)"},
 	"plus": {1, "(%[1]s + %[2]s)"}, "minus": {1, "(%[1]s - %[2]s)"}, "multiply": {1, "(%[1]s * %[2]s)"}, "divide": {1, "(%[1]s / %[2]s)"}, "mod": {1, "(%[1]s %% %[2]s)"},
-	"replaceNull": {1, "coalesce(%[1]s, %[2]s)"}, "ifElse": {2, "if(%[1]s, %[2]s, %[3]s)"},
+	"replaceEmpty": {1, "if(coalesce(trim(%[1]s), '') = '', %[2]s, %[1]s)"},
+	"replaceNull":  {1, "coalesce(%[1]s, %[2]s)"}, "ifElse": {2, "if(%[1]s, %[2]s, %[3]s)"},
+}
+
+// substrings has the patterns whose group is the result of a function. %s is its argument.
+var substrings = map[string]string{
+	"substringBefore": `(?s)^(.*?)%s.*`, "substringBeforeLast": `(?s)^(.*)%s.*`, "substringAfter": `(?s)^.*?%s(.*)`, "substringAfterLast": `(?s)^.*%s(.*)`,
 }
 
 // numeric are those that are called on numbers; attributes are text.
@@ -196,13 +224,19 @@ func (x *language) call(name, on string, args []string) (string, error) {
 	case name == "divide" && !strings.HasSuffix(on, " as double)") && (texts || !strings.Contains(strings.Join(args, ""), ".")):
 		return "", errors.New("divide cuts off the decimals in NiFi if both numbers are whole: add :toDecimal() before it")
 	case len(args) > 0 && (name == "find" || name == "matches" || name == "replaceAll"):
-		pattern, ok := constant(args[0])
+		pattern, ok := fixedText(args[0])
 		if !ok {
 			return "", fmt.Errorf("the function %s needs a fixed regular expression", name)
 		}
 		if err := expressed(pattern); err != nil {
 			return "", err
 		}
+	case len(args) == 1 && substrings[name] != "":
+		separator, _ := fixedText(args[0])
+		if separator == "" {
+			return "", fmt.Errorf("the function %s needs a fixed text", name)
+		}
+		return fmt.Sprintf("regexp_replace(%s, %s, '$1')", concatText(on), sqlText(fmt.Sprintf(substrings[name], regexp.QuoteMeta(separator)))), nil
 	case compares && !isNumber.MatchString(on): // NiFi compares a text with the text of a number
 		for i, a := range args {
 			if digits.MatchString(a) {

@@ -25,10 +25,16 @@ func (n *nifi) jolt(p *processor, w *way) {
 	if spec.Kind == yaml.SequenceNode {
 		steps = spec.Content
 	}
+	w.needObject(p)
+	w.toRows(p, false)
+	if strings.HasSuffix(chain, "-chain") && len(steps) == 1 && textOf(steps[0], "operation") == "remove" {
+		n.remove(p, name, member(steps[0], "spec"), w)
+		return
+	}
 	var all []string
 	for i, s := range steps {
 		if operation := textOf(s, "operation"); strings.HasSuffix(chain, "-chain") && (operation != "shift" || i > 0) || !strings.HasSuffix(chain, "-chain") && !strings.HasSuffix(chain, "-shift") {
-			p.fault(name, "only one shift can be kept, and here is %s%s: write a step select", operation, strings.TrimPrefix(chain, "jolt-transform-chain"))
+			p.fault(name, "only one shift or remove can be kept, and here is %s%s: write a step select", operation, strings.TrimPrefix(chain, "jolt-transform-chain"))
 			return
 		}
 		if inner := member(s, "spec"); inner != nil {
@@ -58,4 +64,16 @@ func (n *nifi) shift(p *processor, name, at string, spec *yaml.Node, all []strin
 		}
 	}
 	return all
+}
+
+// remove translates the operation that removes fields.
+func (n *nifi) remove(p *processor, name string, spec *yaml.Node, w *way) {
+	var fields []string
+	for key, value := range yamlfile.Pairs(spec) {
+		if !column.MatchString(key.Value) || value.Kind != yaml.ScalarNode {
+			p.fault(name, "%s: only top-level fields with plain names can be removed", key.Value)
+		}
+		fields = append(fields, quoted(key.Value))
+	}
+	w.reshape(p, "drop: ["+strings.Join(fields, ", ")+"]")
 }

@@ -86,7 +86,7 @@ var (
 			"acks": "*", "use-transactions": "*", "Transactions Enabled": "*", "Transactional ID Prefix": "", "Failure Strategy": "Route to Failure",
 			"max.request.size": "1 MB", "compression.type": "none",
 		},
-		fixed: defaults{"partitioner.class": "org.apache.kafka.clients.producer.internals.DefaultPartitioner", "Publish Strategy": "USE_VALUE", "Record Metadata Strategy": "FROM_PROPERTIES|USE_CONFIGURED_VALUES"},
+		fixed: defaults{"partitioner.class": "org.apache.kafka.clients.producer.internals.DefaultPartitioner", "Publish Strategy": "USE_VALUE", "Record Metadata Strategy": "FROM_PROPERTIES|USE_CONFIGURED_VALUES|Use Configured Values"},
 	})
 
 	listenerRules = propertyRules{
@@ -117,6 +117,42 @@ var (
 		fixed: defaults{"put-es-type": "_doc", "el-rest-type": "_doc", "Type": "_doc", "Character Set": "UTF-8", "put-es-json-charset": "UTF-8", "put-es-json-scripted-upsert": "false", "Scripted Upsert": "false"},
 	}
 
+	queryRules = tableRules.with(propertyRules{
+		irrelevant: defaults{"esql-max-rows": "0", "esql-output-batch-size": "0", "esql-fetch-size": "0", "esql-auto-commit": "*", "Set Auto Commit": "*", "Content Output Strategy": "*"},
+		fixed:      defaults{"esqlrecord-normalize": "false"},
+	})
+
+	insertRules = propertyRules{
+		irrelevant: defaults{
+			"put-db-record-unmatched-column-behavior": "*", "Unmatched Column Behavior": "*", "put-db-record-update-keys": "*", "Update Keys": "*", "Table Schema Cache Size": "*",
+			"put-db-record-quoted-identifiers": "*", "jts-quoted-identifiers": "*", "Quote Column Identifiers": "*",
+			"put-db-record-quoted-table-identifiers": "false", "jts-quoted-table-identifiers": "false", "Quote Table Identifiers": "false",
+			"put-db-record-query-timeout": "0 seconds", "Max Wait Time": "0 seconds", "put-db-record-max-batch-size": "*", "put-db-record-batch-size": "*", "Maximum Batch Size": "*",
+			"put-db-record-allow-multiple-statements": "*", "Allow Multiple SQL Statements": "*", "Database Session AutoCommit": "*",
+		},
+		fixed: defaults{
+			"put-db-record-translate-field-names": "true", "Translate Field Names": "true", "Column Name Translation Strategy": "REMOVE_UNDERSCORE",
+			"put-db-record-binary-format": "UTF-8|Base64", "Binary String Format": "UTF-8|Base64", "Rollback On Failure": "false",
+		},
+	}
+
+	s3Rules = propertyRules{
+		irrelevant: defaults{
+			"Access Key": "*", "Secret Key": "*", "Credentials File": "*", "AWS Credentials Provider service": "*", "SSL Context Service": "",
+			"Communications Timeout": "30 secs", "Signer Override": "Default Signature", "use-path-style-access": "*", "use-chunked-encoding": "*",
+		},
+		fixed: defaults{"Requester Pays": "false"},
+	}
+
+	hdfsRules = propertyRules{
+		irrelevant: defaults{"Kerberos Relogin Period": "*", "IO Buffer Size": "*", "Additional Classpath Resources": "", "Distributed Cache Service": "*"},
+		fixed:      defaults{"Compression codec": "NONE"},
+	}
+
+	csvRules = schemaRules.with(propertyRules{fixed: defaults{
+		"CSV Format": "custom", "Record Separator": `\n`, "Quote Character": `"`, "Escape Character": `\`, "csvutils-character-set": "UTF-8", "Character Set": "UTF-8",
+	}})
+
 	schemaRules = propertyRules{irrelevant: defaults{"Schema Name": "*", "Schema Text": "*", "Schema Registry": "*", "Schema Version": "*", "Schema Branch": "*", "Schema Inference Cache": "*", "Schema Cache": "*", "schema-protocol-version": "*"}}
 )
 
@@ -130,7 +166,7 @@ var rulesOf = map[string]propertyRules{
 	"FetchSFTP": fetchRules.with(sftpRules),
 	"TailFile": {
 		irrelevant: defaults{
-			"File Location": "Local", "State Location": "Local", "tailfile-recursive-lookup": "*", "Recursive lookup": "*", "tail-base-directory": "*", "Base Directory": "*",
+			"State File": "*", "File Location": "Local", "State Location": "Local", "tailfile-recursive-lookup": "*", "Recursive lookup": "*", "tail-base-directory": "*", "Base Directory": "*",
 			"tailfile-lookup-frequency": "10 minutes", "Lookup frequency": "10 minutes", "tailfile-maximum-age": "24 hours", "Maximum age": "24 hours",
 			"tailfile-post-rollover-tail-period": "0 sec", "Post-Rollover Tail Period": "0 sec", "Pre-Allocated Buffer Size": "65536 B", "max-buffer-length": "64 KB", "Max Buffer Size": "64 KB",
 		},
@@ -155,7 +191,20 @@ var rulesOf = map[string]propertyRules{
 	},
 	"QueryDatabaseTable":       tableRules,
 	"QueryDatabaseTableRecord": tableRules,
-	"GenerateFlowFile":         {fixed: defaults{"Batch Size": "1"}},
+	"GenerateFlowFile":         {fixed: defaults{"character-set": "UTF-8", "Character Set": "UTF-8"}},
+	"ExecuteSQL":               queryRules,
+	"ExecuteSQLRecord":         queryRules,
+	"ListS3": listingRules.with(s3Rules).with(propertyRules{
+		irrelevant: defaults{"list-type": "*", "Listing Batch Size": "*", "write-s3-object-tags": "*", "Write Object Tags": "*", "write-s3-user-metadata": "*", "Write User Metadata": "*"},
+		fixed:      defaults{"Listing Strategy": "timestamps|entities", "min-age": "0 sec", "Minimum Object Age": "0 sec", "Use Versions": "false"},
+	}),
+	"FetchS3Object": s3Rules.with(propertyRules{fixed: defaults{"Object Key": "${filename}"}}),
+	"GetHDFS": hdfsRules.with(propertyRules{
+		irrelevant: defaults{"Polling Interval": "0 sec", "Batch Size": "100"},
+		fixed:      defaults{"Keep Source File": "false", "Filter Match Name Only": "true", "Ignore Dotted Files": "true", "Minimum File Age": "0 sec"},
+	}),
+	"ListHDFS":  hdfsRules,
+	"FetchHDFS": hdfsRules.with(propertyRules{fixed: defaults{"HDFS Filename": "${path}/${filename}"}}),
 	"InvokeHTTP": {
 		irrelevant: defaults{
 			"Connection Timeout": "5 secs|30 secs", "Socket Connect Timeout": "5 secs", "Read Timeout": "15 secs", "Socket Read Timeout": "15 secs", "Socket Write Timeout": "15 secs",
@@ -168,7 +217,7 @@ var rulesOf = map[string]propertyRules{
 			"Add Response Headers to Request": "*", "Response Header Request Attributes Enabled": "*", "Response Header Request Attributes Prefix": "*",
 		},
 		fixed: defaults{
-			"Content-Type": "${mime.type}|application/json", "Request Content-Type": "${mime.type}|application/json", "send-message-body": "true", "Request Body Enabled": "true",
+			"send-message-body": "true", "Request Body Enabled": "true",
 			"use-etag": "false", "Response Cache Enabled": "false", "cookie-strategy": "DISABLED", "Response Cookie Strategy": "DISABLED",
 			"Follow Redirects": "true", "Response Redirects Enabled": "true", "Always Output Response": "false", "Response Generation Required": "false",
 			"ignore-response-content": "false", "Response Body Ignored": "false", "Digest Authentication": "false", "Request Digest Authentication Enabled": "false",
@@ -176,6 +225,22 @@ var rulesOf = map[string]propertyRules{
 	},
 
 	"RouteOnAttribute": {},
+	"RouteOnContent":   {defaults{"Content Buffer Size": "1 MB"}, defaults{"Character Set": "UTF-8"}},
+	"ExtractText": {
+		irrelevant: defaults{"Maximum Buffer Size": "1 MB", "Enable Unix Lines Mode": "*", "Enable Unicode-aware Case Folding": "*"},
+		fixed: defaults{
+			"Character Set": "UTF-8", "Enable Canonical Equivalence": "false", "Permit Whitespace and Comments in Pattern": "false",
+			"Enable Literal Parsing of the Pattern": "false", "Enable Unicode Predefined Character Classes": "false",
+			"extract-text-enable-repeating-capture-group": "false", "Enable repeating capture group": "false", "Enable Repeating Capture Group": "false",
+			"extract-text-enable-named-groups": "false", "Enable named group support": "false", "Enable Named Group Support": "false",
+		},
+	},
+	"AttributesToJSON":  {defaults{"Include Core Attributes": "*", "Pretty Print": "false"}, defaults{"JSON Handling Strategy": "ESCAPED"}},
+	"RetryFlowFile":     {irrelevant: defaults{"Retry Attribute": "*", "Penalize Retries": "true", "Fail on Non-numerical Overwrite": "*", "Reuse Mode": "*"}},
+	"UpdateRecord":      {},
+	"ConvertAvroToJSON": {},
+	"SplitAvro":         {defaults{"Transfer Metadata": "*"}, defaults{"Split Strategy": "Record", "Output Size": "1", "Output Strategy": "Datafile"}},
+	"ConvertJSONToSQL":  insertRules.with(propertyRules{defaults{"JDBC Connection Pool": "*"}, defaults{"jts-sql-param-attr-prefix": "sql"}}),
 	"EvaluateJsonPath": {
 		irrelevant: defaults{"Return Type": "auto-detect|json", "Max String Length": "20 MB"},
 		fixed:      defaults{"Null Value Representation": "empty string"},
@@ -224,6 +289,23 @@ var rulesOf = map[string]propertyRules{
 	"PutSFTP": sftpRules.with(propertyRules{
 		irrelevant: defaults{"Batch Size": "500", "Dot Rename": "*", "Temporary Filename": "", "Conflict Resolution": "*", "Reject Zero-Byte Files": "true"},
 	}),
+	"PutS3Object": s3Rules.with(propertyRules{
+		irrelevant: defaults{
+			"Multipart Threshold": "*", "Multipart Part Size": "*", "Multipart Upload AgeOff Interval": "*", "Multipart Upload Max Age Threshold": "*",
+			"s3-temporary-directory-multipart": "*", "Temporary Directory Multipart State": "*", "s3-object-remove-tags-prefix": "*", "Remove Tag Prefix": "*", "Content Type": "",
+		},
+		fixed: defaults{
+			"Storage Class": "Standard", "Server Side Encryption": "None", "Resource Transfer Source": "FLOWFILE_CONTENT", "Owner": "${s3.owner}", "Canned ACL": "${s3.permissions.cannedacl}",
+			"FullControl User List": "${s3.permissions.full.users}", "Read Permission User List": "${s3.permissions.read.users}", "Write Permission User List": "${s3.permissions.write.users}",
+			"Read ACL User List": "${s3.permissions.readacl.users}", "Write ACL User List": "${s3.permissions.writeacl.users}",
+		},
+	}),
+	"PutHDFS": hdfsRules.with(propertyRules{
+		irrelevant: defaults{"Conflict Resolution Strategy": "fail|replace|ignore", "Writing Strategy": "*", "Block Size": "", "Replication": "", "Ignore Locality": "*"},
+		fixed:      defaults{"Resource Transfer Source": "FLOWFILE_CONTENT", "Append Mode": "DEFAULT"},
+	}),
+	"PutDatabaseRecord":    insertRules,
+	"PutSQL":               insertRules.with(propertyRules{irrelevant: defaults{"Support Fragmented Transactions": "*", "Transaction Timeout": "", "Batch Size": "*", "Obtain Generated Keys": "*"}}),
 	"PutElasticsearchHttp": elasticRules,
 	"PutElasticsearchJson": elasticRules,
 	"LogAttribute":         {},
@@ -231,15 +313,24 @@ var rulesOf = map[string]propertyRules{
 
 	"JsonTreeReader": schemaRules.with(propertyRules{
 		irrelevant: defaults{"Max String Length": "20 MB", "Schema Application Strategy": "*"},
-		fixed:      defaults{"Schema Access Strategy": "infer-schema", "Starting Field Strategy": "ROOT_NODE", "Allow Comments": "false"},
+		fixed:      defaults{"Allow Comments": "false"},
 	}),
 	"JsonRecordSetWriter": schemaRules.with(propertyRules{
-		irrelevant: defaults{"Pretty Print JSON": "false", "Output Grouping": "*", "Compression Level": "*", "Allow Scientific Notation": "*"},
+		irrelevant: defaults{"Pretty Print JSON": "false", "Compression Level": "*", "Allow Scientific Notation": "*"},
 		fixed: defaults{
-			"Schema Access Strategy": "inherit-record-schema", "Schema Write Strategy": "no-schema|full-schema-attribute|schema-name", "Compression Format": "none",
+			"Schema Write Strategy": "no-schema|full-schema-attribute|schema-name", "Compression Format": "none",
 			"suppress-nulls": "never-suppress", "Suppress Null Values": "never-suppress",
 		},
 	}),
+	"CSVReader": csvRules.with(propertyRules{
+		irrelevant: defaults{"csv-reader-csv-parser": "*", "CSV Parser": "*", "csvutils-allow-duplicate-header-names": "*", "Allow Duplicate Header Names": "*"},
+		fixed:      defaults{"ignore-csv-header": "false", "Ignore CSV Header Column Names": "false", "Trim double quote": "true"},
+	}),
+	"CSVRecordSetWriter": csvRules.with(propertyRules{
+		irrelevant: defaults{"CSV Writer": "*", "Trim Fields": "false"},
+		fixed:      defaults{"Schema Write Strategy": "no-schema|full-schema-attribute|schema-name", "Value Separator": ",", "Quote Mode": "MINIMAL", "Include Trailing Delimiter": "false"},
+	}),
+	"AvroRecordSetWriter":     schemaRules.with(propertyRules{defaults{"Cache Size": "*", "Encoder Pool Size": "*", "Compression Format": "*"}, defaults{"Schema Write Strategy": "avro-embedded"}}),
 	"AvroReader":              schemaRules.with(propertyRules{defaults{"Cache Size": "*"}, defaults{"Schema Access Strategy": "embedded-avro-schema"}}),
 	"Kafka3ConnectionService": kafkaClientRules,
 	"DBCPConnectionPool": {irrelevant: defaults{

@@ -83,8 +83,9 @@ func (n *nifi) search(p *processor, w *way) string {
 		value := fieldOf(w.attributes[id])
 		if !column.MatchString(value) {
 			p.fault(p.has("put-es-id-attr", "put-es-json-id-attr", "Identifier Attribute"), "%s: an id is a field of the record", id)
+		} else {
+			text += ", id: " + value
 		}
-		text += ", id: " + value
 	}
 	return text + "}"
 }

@@ -1,27 +1,24 @@
 package from
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // evaluate translates EvaluateJsonPath.
 func (n *nifi) evaluate(p *processor, w *way) {
-	d := p.text("flowfile-content", "Destination")
 	skips := p.text("ignore", "Path Not Found Behavior") == "skip"
-	names := p.own()
-	if d != "flowfile-attribute" {
-		if next := p.next("matched"); len(names) == 1 && len(next) == 1 && next[0].kind == "SplitJson" {
-			w.content = p.word(names[0])
-			return
-		}
-		p.fault("Destination", "%s is not to be had: take flowfile-attribute, or SplitJson for a part of the record", d)
+	w.needObject(p)
+	if !p.setsAttributes() {
+		n.evaluateContent(p, w)
 		return
 	}
-	for _, name := range names {
-		value := "cast(optional(" + n.jsonPath(p, name) + ") as string)"
+	for _, name := range p.own() {
+		value := "cast(optional(" + n.jsonPath(p, name, w) + ") as string)"
 		if old, ok := w.attributes[name]; skips && ok {
 			value = "coalesce(" + value + ", " + old + ")"
 		} else if !skips {
@@ -31,30 +28,13 @@ func (n *nifi) evaluate(p *processor, w *way) {
 	}
 }
 
-// update translates UpdateAttribute. All its expressions see the attributes that the FlowFile had before.
+// update translates UpdateAttribute.
 func (n *nifi) update(p *processor, w *way) {
 	if p.rules {
 		p.fault("", "its advanced rules cannot be translated: write them as properties with ifElse")
 	}
 	deleted := p.word("Delete Attributes Expression")
-	before := *w
-	before.attributes, before.left = maps.Clone(w.attributes), maps.Clone(w.left)
-	for _, name := range p.own() {
-		x := language{text: p.text("", name), way: &before}
-		value, err := x.all()
-		if err == nil {
-			w.attributes[name] = value
-		} else { // a fault where it is used
-			delete(w.attributes, name)
-			w.left[name] = err
-		}
-		switch {
-		case name == "filename" && w.whole:
-			p.fault(name, "a flow copies files under their own names and cannot rename them")
-		case name == "filename":
-			n.note(p.spotOf(name), "%s, filename has no effect in a flow: a sink names its own files", p.name)
-		}
-	}
+	n.setAttributes(p, w)
 	e, err := regexp.Compile("^(?:" + deleted + ")$")
 	for name := range w.attributes {
 		if err != nil || e.MatchString(name) { // a fault where it is used
@@ -70,6 +50,9 @@ var splitPath = regexp.MustCompile(`^\$(\.\w+|\.\*|\[\*\]|\[\d+\]|\['[^'\\]*'\])
 // split translates SplitJson.
 func (n *nifi) split(p *processor, w *way) {
 	path := p.need("JsonPath Expression")
+	if column.MatchString(path) {
+		path = "$." + path
+	}
 	if w.content != "" {
 		path, w.content = w.content+strings.TrimPrefix(path, "$"), ""
 	}
@@ -81,27 +64,25 @@ func (n *nifi) split(p *processor, w *way) {
 		path += "[*]"
 	}
 	path = strings.ReplaceAll(path, ".*", "[*]")
-	steps := w.steps
-	w.reshape(p, "each: "+quoted(path))
-	if w.asks && w.items == "" && len(steps) == 0 {
-		w.items, w.steps = path, nil
+	switch {
+	case w.array && path == "$[*]": // the rows are its elements already
+	case w.text != "":
+		w.needObject(p)
+		item := w.newColumn("item")
+		w.add("each: {" + item + ": " + quoted("$."+w.json()+strings.TrimPrefix(path, "$")) + "}")
+		w.setText("coalesce(cast(" + item + " as string), '')")
+		w.parsed, w.bodies = item, true
+	case w.asks && w.atSource():
+		w.late = ", items: " + quoted(path)
+		w.reshape(p, "")
+	case w.files && w.atSource() && path == "$[*]":
+		w.late = ", format: json_array"
+		w.reshape(p, "")
+	default:
+		w.needObject(p)
+		w.reshape(p, "each: "+quoted(path))
 	}
-}
-
-// replace translates ReplaceText.
-func (n *nifi) replace(p *processor, w *way) {
-	if !w.line || p.text("Regex Replace", "Replacement Strategy") != "Regex Replace" {
-		p.fault("Replacement Strategy", "only the text of lines, as TailFile has them, can be replaced, by a regular expression: a step select makes new records of others")
-	}
-	if p.text("Line-by-Line", "Evaluation Mode") != "Line-by-Line" && w.line && !w.single {
-		p.fault("Evaluation Mode", "only Line-by-Line can be translated, because a flow sees one line at a time")
-	}
-	replacement := p.text("$1", "Replacement Value")
-	if strings.Contains(replacement, "${") {
-		p.fault("Replacement Value", "%s uses the Expression Language, and a flow needs a fixed value here", replacement)
-	}
-	search := p.expression("(?s)(^.*$)", "Regular Expression", "Search Value")
-	w.reshape(p, "select: {line: "+quoted(fmt.Sprintf("regexp_replace(line, %s, %s)", literal(search), literal(replacement)))+"}")
+	w.array, w.files, w.grouped, w.unsplit = false, false, nil, nil
 }
 
 // expression returns a property that is a regular expression.
@@ -115,29 +96,89 @@ func (p *processor) expression(def string, names ...string) string {
 	return text
 }
 
-// records checks the services by which a processor reads and writes records. A flow has JSON all the way.
-func (n *nifi) records(p *processor, w *way) {
-	reader := "JsonTreeReader"
-	if w.avro != nil {
-		reader = "AvroReader"
-	}
-	n.recordService(p, reader, "record-reader", "Record Reader")
-	if n.recordService(p, "JsonRecordSetWriter", "record-writer", "qdbtr-record-writer", "Record Writer") {
-		w.avro = nil
+// setAttributes translates the properties that users name. All see the attributes that the FlowFile had before.
+func (n *nifi) setAttributes(p *processor, w *way) {
+	before := w.fork()
+	for _, name := range p.own() {
+		x := language{text: p.text("", name), way: before}
+		value, err := x.all()
+		if err == nil {
+			w.attributes[name] = value
+		} else { // a fault where it is used
+			delete(w.attributes, name)
+			w.left[name] = err
+		}
+		switch {
+		case name == "filename" && w.whole:
+			p.fault(name, "a flow copies files under their own names and cannot rename them")
+		case name == "filename":
+			n.note(p.spotOf(name), "%s, filename has no effect in a flow: a sink names its own files", p.name)
+		}
 	}
 }
 
-// recordService checks a reader or a writer, and reports whether the processor has one.
-func (n *nifi) recordService(p *processor, kind string, names ...string) bool {
-	id := p.text("", names...)
-	if id == "" || p.service([]string{kind}, names...) != nil {
-		return id != ""
+// setsAttributes reports whether EvaluateJsonPath keeps the content.
+func (p *processor) setsAttributes() bool { return p.text("", "Destination") == "flowfile-attribute" }
+
+func (p *processor) feedsSplit() bool {
+	next := p.next("matched")
+	return len(next) == 1 && next[0].kind == "SplitJson"
+}
+
+// evaluateContent translates EvaluateJsonPath that replaces the content.
+func (n *nifi) evaluateContent(p *processor, w *way) {
+	switch names := p.own(); {
+	case len(names) != 1:
+		p.fault("Destination", "flowfile-content takes exactly one path")
+	case p.feedsSplit():
+		w.content = p.word(names[0])
+	default:
+		w.setText(w.store("text", "coalesce(cast("+n.jsonPath(p, names[0], w)+" as string), '')"))
+		w.bodies, w.keeps = true, w.keeps || !slices.Contains(p.ends, "unmatched")
 	}
-	name := p.has(names...)
-	if format := strings.ToLower(kind[:len("Json")]); !strings.Contains(strings.ToLower(n.outside[id]), format) {
-		p.fault(name, "the service is not in the file, and only a %s can be translated: download the definition with its external services", kind)
-	} else {
-		n.note(p.spotOf(name), "%s, %s: %s is not in the file: it is taken for a %s without a schema of its own", p.name, name, n.outside[id], kind)
+}
+
+// route translates RouteOnAttribute.
+func (n *nifi) route(p *processor, w *way) map[string]string {
+	strategy := p.text("Route to Property name", "Routing Strategy")
+	conditions := map[string]string{}
+	var all []string
+	for _, name := range p.own() {
+		conditions[name] = n.expression(p, name, w)
+		all = append(all, "("+conditions[name]+")")
 	}
-	return true
+	switch {
+	case strategy == "Route to Property name":
+	case strings.HasSuffix(strategy, "if all match"):
+		conditions = map[string]string{"matched": strings.Join(all, " and ")}
+	case strings.HasSuffix(strategy, "if any matches"):
+		conditions = map[string]string{"matched": strings.Join(all, " or ")}
+	default:
+		p.fault("Routing Strategy", "%s is not to be had", strategy)
+	}
+	return withUnmatched(conditions)
+}
+
+// withUnmatched adds the condition of the rows that meet no other.
+func withUnmatched(conditions map[string]string) map[string]string {
+	var none []string
+	for _, name := range slices.Sorted(maps.Keys(conditions)) {
+		none = append(none, "not coalesce("+conditions[name]+", false)")
+	}
+	conditions["unmatched"] = cmp.Or(strings.Join(none, " and "), "true")
+	return conditions
+}
+
+// merge translates MergeContent and MergeRecord.
+func (n *nifi) merge(p *processor, w *way) {
+	n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
+	for _, name := range []string{"Demarcator File", "Demarcator"} {
+		if between := p.text("", name); between != "" && between != "\n" {
+			p.fault(name, "only a line break can be translated: a flow writes one record per line")
+		}
+	}
+	if p.kind == "MergeRecord" {
+		n.records(p, w)
+	}
+	w.unsplit, w.grouped = p, p
 }

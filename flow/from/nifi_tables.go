@@ -10,43 +10,98 @@ import (
 
 var jdbc = regexp.MustCompile(`^jdbc:(postgresql|mysql|mariadb)://([^:/?]+)(?::(\d+))?/([^?;]+)(.*)$`)
 
-// table makes a source of a processor that looks for new rows of a table.
-func (n *nifi) table(p *processor, w *way) string {
-	pool := p.word("Database Connection Pooling Service")
-	at := p.service([]string{"DBCPConnectionPool", "HikariCPConnectionPool"}, "Database Connection Pooling Service")
-	product := strings.ToLower(p.text("", "db-fetch-db-type", "Database Type"))
-	kind := "postgres"
-	switch {
-	case at == nil && n.outside[pool] == "":
-		p.fault("Database Connection Pooling Service", "it is missing")
-		p.reached = false // its other properties were not read
+const poolProperty = "Database Connection Pooling Service"
+
+// database returns the connector for a processor's connection pool, and the option that names the connection. The kind
+// is empty after a fault.
+func (n *nifi) database(p *processor, names ...string) (kind, option string) {
+	id, property := p.word(names...), p.has(names...)
+	pool := p.service([]string{"DBCPConnectionPool", "HikariCPConnectionPool"}, names...)
+	product := strings.ToLower(p.text("", "db-fetch-db-type", "db-type", "Database Type") + n.outside[id])
+	if pool == nil && n.outside[id] == "" {
+		p.fault(property, "it is missing")
+		p.foreign = true
+		return "", ""
+	}
+	if n.pools[id] == "" {
+		n.pools[id] = "default"
+		if len(n.pools) > 1 {
+			n.pools[id] = fmt.Sprint("database", len(n.pools))
+		}
+	}
+	name := n.pools[id]
+	if name != "default" {
+		option = ", connection: " + name
+	}
+	if pool != nil {
+		kind = n.connectPool(pool, name)
+		p.foreign = kind == ""
+		return kind, option
+	}
+	kind = "postgres"
+	if strings.Contains(product, "mysql") || strings.Contains(product, "maria") {
+		kind = "mysql"
+	}
+	n.note(p.spotOf(property), "%s: %s is not in the file: it is taken for %s, and --set connections.%s.%s.host=... and others name it", p.name, n.outside[id], kind, kind, name)
+	return kind, option
+}
+
+// connectPool adds the settings of a connection, and returns its connector.
+func (n *nifi) connectPool(pool *processor, name string) string {
+	property := pool.has("Database Connection URL", "db-url", "hikaricp-connection-url")
+	m := jdbc.FindStringSubmatch(pool.word(property))
+	if m == nil {
+		pool.fault(property, "want a PostgreSQL, MySQL or MariaDB, such as jdbc:postgresql://host/database")
 		return ""
-	case at == nil:
-		if strings.HasPrefix(product, "mysql") {
-			kind = "mysql"
+	}
+	kind, base := "postgres", "dbname"
+	if m[1] != "postgresql" {
+		kind, base = "mysql", "database"
+	}
+	place := "connections." + kind + "." + name + "."
+	for key, value := range map[string]string{"host": m[2], "port": m[3], base: m[4], "user": pool.word("Database User", "db-user", "hikaricp-username")} {
+		if value != "" {
+			n.settings[place+key] = value
 		}
-		n.note(p.spotOf("Database Connection Pooling Service"), "%s: %s is not in the file: it is taken for %s, and --set connections.%s.default.host=... and others name it", p.name, n.outside[pool], kind, kind)
-	default:
-		m := jdbc.FindStringSubmatch(at.word("Database Connection URL", "db-url", "hikaricp-connection-url"))
-		if m == nil {
-			at.fault(at.has("Database Connection URL", "db-url", "hikaricp-connection-url"), "want a PostgreSQL, MySQL or MariaDB, such as jdbc:postgresql://host/database")
-			p.reached, at.reached = false, false // their other properties were not read
-			return ""
-		}
-		base := "dbname"
-		if m[1] != "postgresql" {
-			kind, base = "mysql", "database"
-		}
-		place := "connections." + kind + ".default."
-		for name, value := range map[string]string{"host": m[2], "port": m[3], base: m[4], "user": at.word("Database User", "db-user", "hikaricp-username")} {
-			if old := n.settings[place+name]; old != "" && old != value {
-				at.fault("", "it is another database than the one before: give each a definition of its own")
-			} else if value != "" {
-				n.settings[place+name] = value
-			}
-		}
-		n.urlParameters(at, place, m[5])
-		n.note(at.at, "%s: definitions have no passwords: add --set %spassword=secret:%s", at.name, place, named(at.name))
+	}
+	n.urlParameters(pool, place, m[5])
+	n.note(pool.at, "%s: definitions have no passwords: add --set %spassword=secret:%s", pool.name, place, named(pool.name))
+	return kind
+}
+
+var selectStatement = regexp.MustCompile(`(?i)^(select|with)\b[^;]*[;\s]*$`)
+
+// scheduledQuery makes a source of ExecuteSQL, which runs on the schedule of timer. Without a query of its own, it runs
+// the content that it gets.
+func (n *nifi) scheduledQuery(p, timer *processor, content string, w *way) string {
+	p.reached = true
+	kind, connection := n.database(p, poolProperty)
+	if kind == "" {
+		return ""
+	}
+	name := p.has("SQL select query", "SQL Query")
+	statement := p.fixed(w, content, name)
+	if !selectStatement.MatchString(statement) || w.attributes["sql.args.1.type"] != "" {
+		p.fault(name, "want one SELECT without parameters: run other statements from a DAG")
+	}
+	n.queryResult(p, w)
+	return fmt.Sprintf("%s: {query: %s, repeat: %s%s}", kind, quoted(statement), n.span(timer), connection)
+}
+
+// queryResult notes the format in which a processor writes the rows of a database.
+func (n *nifi) queryResult(p *processor, w *way) {
+	if strings.HasSuffix(p.kind, "Record") {
+		n.writeRecords(p, w)
+	} else {
+		w.format, w.writer, w.grouped = "Avro", p, p
+	}
+}
+
+// table makes a source of a processor that looks for new rows of a table, or reads all of them again.
+func (n *nifi) table(p *processor, w *way) string {
+	kind, connection := n.database(p, poolProperty)
+	if kind == "" {
+		return ""
 	}
 	for _, name := range []string{"db-fetch-sql-query", "Custom Query"} {
 		if p.text("", name) != "" {
@@ -54,7 +109,7 @@ func (n *nifi) table(p *processor, w *way) string {
 		}
 	}
 	growing := p.word("Maximum-value Columns")
-	if growing == "" || strings.Contains(growing, ",") {
+	if strings.Contains(growing, ",") {
 		p.fault("Maximum-value Columns", "want one column that is greater in each new row: rows are found by it")
 	}
 	d := standardSQL
@@ -63,7 +118,7 @@ func (n *nifi) table(p *processor, w *way) string {
 	}
 	if where := p.word("db-fetch-where-clause", "Additional WHERE clause"); where != "" {
 		name := p.has("db-fetch-where-clause", "Additional WHERE clause")
-		w.steps = append(w.steps, "where: "+quoted(p.sql(name, d, where)))
+		w.add("where: " + quoted(p.sql(name, d, where)))
 		if d == mySQL && strings.ContainsAny(where, `'"`) {
 			p.fault(name, "MySQL compares strings by their collation, which often ignores case, and a flow compares them exactly: add this condition to the imported flow by hand")
 		}
@@ -71,15 +126,15 @@ func (n *nifi) table(p *processor, w *way) string {
 	if columns := p.word("Columns to Return"); columns != "" && columns != "*" {
 		n.columns(p, "Columns to Return", d, columns, w)
 	}
-	n.records(p, w)
-	if p.kind == "QueryDatabaseTable" {
-		w.avro = p
-	}
+	n.queryResult(p, w)
 	start := ""
 	if strings.Contains(p.text("", "initial-load-strategy", "Initial Load Strategy"), "Current") {
 		start = ", start: now"
 	}
-	return fmt.Sprintf("%s: {table: %s, growing: %s, every: %s%s}", kind, quoted(p.need("Table Name")), quoted(growing), n.span(p), start)
+	if growing == "" {
+		return fmt.Sprintf("%s: {query: %s, repeat: %s%s}", kind, quoted("SELECT * FROM "+p.need("Table Name")), n.span(p), connection)
+	}
+	return fmt.Sprintf("%s: {table: %s, growing: %s, every: %s%s}", kind, quoted(p.need("Table Name")), quoted(growing), n.span(p), start+connection)
 }
 
 // driverTuning lists the parameters of a JDBC URL that do not change the rows or weaken the connection if they are

@@ -2,241 +2,214 @@ package from
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 )
 
-// readers are the processors that look into records on their way.
-var readers = strings.Fields("EvaluateJsonPath SplitJson SplitRecord ConvertRecord MergeRecord QueryRecord JoltTransformJSON PublishKafkaRecord PutElasticsearchHttp PutElasticsearchJson")
+// A flow has a sink for each path through the graph, so paths that fork and join again multiply.
+const (
+	maxSinks  = 200 // of a flow, after which only placeholders are added
+	maxVisits = 16  // of one processor in a flow
+)
 
-// parses reports whether a processor reads its input as JSON.
-func (p *processor) parses() bool {
-	return slices.Contains(readers, p.family()) || p.kind == "PublishKafka" && p.props["Record Reader"] != nil
+// A hop leads to a processor.
+type hop struct {
+	to        *processor
+	condition string // "": all rows take it
+	query     string // the property of QueryRecord that applies
 }
 
-// blind tells whether nothing behind a processor looks into records, so that they can be anything.
-func blind(p *processor) bool {
-	return !slices.ContainsFunc(p.consumers(), func(x *processor) bool {
-		keyed := x.props["kafka-key"] != nil || x.props["Kafka Key"] != nil
-		return keyed || x.parses() || !slices.Contains([]string{"UpdateAttribute", "MergeContent", "PutFile", "PutSFTP", "PublishKafka", "LogAttribute", "LogMessage"}, x.family())
-	})
-}
-
-// lines tells that a source has lines of text, and returns the setting for those that something behind it reads as JSON.
-func (w *way) lines(p *processor) string {
-	w.byLine, w.line = true, !slices.ContainsFunc(p.consumers(), (*processor).parses)
-	if w.line {
-		return ""
+// start translates a source and all that follows it.
+func (n *nifi) start(p *processor, w *way) {
+	source, at := n.source(p, w)
+	p.check()
+	if at != p {
+		at.check()
 	}
-	return ", format: json"
+	w.source, w.passed = source, []*processor{p, at}
+	if source == "" {
+		w.source = n.placeholder()
+		w.forget()
+	}
+	w.add(n.placeholder())
+	n.leave(at, w, nil)
 }
 
-// walk adds the steps behind a processor and returns the sinks.
-func (n *nifi) walk(p *processor, w *way) (sinks []outlet) {
-	for range len(n.all) + 1 {
-		out := n.onward(p, w)
-		if p.kind == "RouteOnAttribute" || p.kind == "QueryRecord" && len(p.own()) > 1 {
-			if next, one := n.route(p, w, out, &sinks); !one {
-				return sinks
-			} else if p = next; p == nil {
-				return nil
-			}
+// visit translates a processor that gets the FlowFiles of a way, and all that follow it.
+func (n *nifi) visit(p *processor, w *way) {
+	w.visits[p]++
+	switch {
+	case slices.Contains(w.passed, p):
+		n.fault(p.at, "%s is part of a circle", p.name)
+	case w.opaque && w.visits[p] > 1 && len(p.out) > 0:
+		n.fault(p.at, "%s also gets the records of another branch: repeat its steps here", p.name)
+	case w.visits[p] > maxVisits && len(p.out) > 0, len(w.leaves) >= maxSinks:
+		n.fault(p.at, "%s: a flow can have %d sinks, and %d paths through one processor: split the definition", p.name, maxSinks, maxVisits)
+		p.leaveOut()
+	default:
+		p.reached, w.passed = true, append(w.passed, p)
+		if p.writes() || p.onlyLogs() {
+			n.finish(p, w)
 		} else {
-			var to []*processor
-			for _, r := range slices.Sorted(maps.Keys(out)) {
-				for _, x := range out[r] {
-					if !slices.Contains(to, x) {
-						to = append(to, x)
-					}
-				}
-			}
-			switch {
-			case len(to) == 0 && !known(p.kind):
-				return nil
-			case len(to) == 0:
-				n.fault(p.at, "%s leads nowhere: connect it with a processor that writes, such as PublishKafka, PutFile or InvokeHTTP", p.name)
-				return nil
-			case len(to) > 1:
-				for _, x := range to {
-					sinks = append(sinks, n.end(x, w, &sinks))
-				}
-				return sinks
-			}
-			p = to[0]
+			n.leave(p, w, n.transform(p, w))
 		}
-		if s := n.sink(p, w); s.text != "" {
-			if !p.onlyLogs() && p.logs() {
-				continue // the records pass through it
-			}
-			n.close(p, w)
-			return []outlet{s}
-		}
-		n.step(p, w) // goes on after a fault, to name all
+		return
 	}
-	n.fault(p.at, "%s is part of a circle", p.name)
-	return nil
+	w.end(p, n.placeholder())
 }
 
-// close accounts for the connections of a processor that became a sink.
-func (n *nifi) close(p *processor, w *way) {
-	out := n.onward(p, w)
+// transform adds the steps of a processor, or a placeholder. It returns the conditions of its relationships, if any.
+func (n *nifi) transform(p *processor, w *way) map[string]string {
+	steps := w.steps
+	conditions := n.step(p, w)
+	p.check()
+	if text := n.placeholder(); text != "" {
+		w.steps = steps
+		w.add(text)
+		w.forget()
+		return nil
+	}
+	return conditions
+}
+
+// finish translates a processor that becomes a sink.
+func (n *nifi) finish(p *processor, w *way) {
+	sink := n.sink(p, w)
+	p.check()
+	if sink == "" {
+		sink = n.placeholder()
+	}
+	out, stray := n.onward(p, w)
 	for _, r := range slices.Sorted(maps.Keys(out)) {
 		n.omit(p, r, out[r])
 	}
+	w.add(n.placeholder())
+	w.end(p, sink)
+	n.visitStray(stray, w)
 }
 
-// end returns a sink behind a fork.
-func (n *nifi) end(p *processor, w *way, others *[]outlet) outlet {
-	s := n.sink(p, w)
-	if s.text == "" && !known(p.kind) {
-		p.unlike()
-	} else if s.text == "" {
-		n.fault(p.at, "%s stands behind a fork: there only processors that write may follow, so give it a flow of its own", p.name)
-	} else {
-		n.close(p, w)
-	}
-	for _, o := range *others {
-		if o.name == s.name {
-			s.name = fmt.Sprint(s.name, "-", len(*others)+1)
+func (w *way) end(p *processor, sink string) {
+	w.leaves = append(w.leaves, leaf{w.unique(p.label(), "-"), sink, w.steps})
+}
+
+// leave follows the relationships of a processor that is not a sink.
+func (n *nifi) leave(p *processor, w *way, conditions map[string]string) {
+	out, stray := n.onward(p, w)
+	var hops []hop
+	for _, r := range slices.Sorted(maps.Keys(out)) {
+		if conditions != nil && conditions[r] == "" {
+			p.fault("", "its relationship %s has no condition with this routing strategy", r)
 		}
-	}
-	return s
-}
-
-// route reads conditions. one tells that there is one way on.
-func (n *nifi) route(p *processor, w *way, out map[string][]*processor, sinks *[]outlet) (next *processor, one bool) {
-	joined := "" // what stands between conditions that lead the same way
-	switch s := p.text("Route to Property name", "Routing Strategy"); {
-	case s == "Route to Property name":
-	case strings.HasSuffix(s, "if all match"):
-		joined = " and "
-	case strings.HasSuffix(s, "if any matches"):
-		joined = " or "
-	default:
-		p.fault("Routing Strategy", "%s is not to be had", s)
-		return nil, true
-	}
-	conditions := map[string]string{}
-	names := p.own()
-	for _, name := range names {
-		if p.kind == "QueryRecord" {
-			var columns string
-			if conditions[name], columns = n.query(p, name); columns != "*" {
-				p.fault(name, "it chooses columns, and other queries stand beside it: these choose rows alone, SELECT * FROM FLOWFILE WHERE ...")
+		for _, to := range out[r] {
+			h := hop{to: to, condition: conditions[r]}
+			if p.kind == "QueryRecord" {
+				h.query = r
 			}
-		} else {
-			conditions[name] = n.expression(p, name, w)
+			hops = append(hops, h)
 		}
 	}
-	if joined != "" {
-		var all []string
-		for _, name := range names {
-			all = append(all, "("+conditions[name]+")")
+	if hops == nil {
+		n.deadEnd(p, w)
+	}
+	w.add(n.placeholder())
+	for _, h := range hops {
+		next := w.fork()
+		next.forked = w.forked || len(hops) > 1
+		if h.condition != "" {
+			next.add("where: " + quoted(h.condition))
 		}
-		names, conditions = []string{"matched"}, map[string]string{"matched": strings.Join(all, joined)}
-	}
-	const unmatched = "unmatched"
-	var none []string
-	whole := true // each condition leads somewhere
-	for _, name := range names {
-		none = append(none, "not coalesce("+conditions[name]+", false)")
-		whole = whole && len(out[name]) > 0
-	}
-	conditions[unmatched] = cmp.Or(strings.Join(none, " and "), "true")
-	for name := range out {
-		if conditions[name] == "" {
-			p.fault("", "its relationship %s has no condition with this routing strategy", name)
+		if h.query != "" {
+			n.queryRecords(p, h.query, next)
+			next.add(n.placeholder())
 		}
+		n.visit(h.to, next)
 	}
-	var ways []string // a condition for each processor, the rest last
-	var to []*processor
-	for _, name := range append(names, unmatched) {
-		for _, x := range out[name] {
-			ways, to = append(ways, quoted(conditions[name])), append(to, x)
-		}
-	}
-	switch {
-	case len(ways) == 0:
-		n.fault(p.at, "%s leads nowhere", p.name)
-		return nil, true
-	case len(ways) == 1:
-		w.steps = append(w.steps, "where: "+ways[0])
-		return to[0], true
-	case whole && len(out[unmatched]) == 1:
-		ways[len(ways)-1] = "otherwise"
-	}
-	for i, x := range to {
-		s := n.end(x, w, sinks)
-		*sinks = append(*sinks, s)
-		ways[i] = s.name + ": " + ways[i]
-	}
-	routes := "{" + strings.Join(ways, ", ") + "}"
-	if len(ways) > 2 || len(out[unmatched]) == 0 || !whole {
-		routes = "{all: " + routes + "}" // a record goes wherever a condition is true
-	}
-	w.steps = append(w.steps, "route: "+routes)
-	return nil, false
+	n.visitStray(stray, w)
 }
 
-// step adds what a processor does.
-func (n *nifi) step(p *processor, w *way) {
-	p.reached = true
+// deadEnd ends a way at a processor that passes its data to no other.
+func (n *nifi) deadEnd(p *processor, w *way) {
+	switch last := len(w.steps) - 1; {
+	case !known(p.kind) && last >= 0 && p.in > 0 && strings.HasPrefix(w.steps[last].text, "placeholder"):
+		before := w.fork() // its placeholder is the sink
+		before.steps = w.steps[:last]
+		before.end(p, w.steps[last].text)
+	case slices.ContainsFunc(p.ends, func(r string) bool { return p.role(r) == roleData }):
+		n.note(p.at, "%s terminates its output, so the flow discards it too", p.name)
+		w.end(p, cmp.Or(n.placeholder(), "blackhole: {}"))
+	default:
+		n.fault(p.at, "%s leads nowhere: connect it with a processor that writes, such as PublishKafka, PutFile or InvokeHTTP", p.name)
+		w.end(p, n.placeholder())
+	}
+}
+
+// visitStray adds to a draft what follows relationships that flows do not have. The way has a placeholder for them.
+func (n *nifi) visitStray(stray []*processor, w *way) {
+	for _, p := range stray {
+		if w.visits[p] == 0 {
+			next := w.fork()
+			next.forget()
+			next.add("placeholder: " + quoted("choose the records that "+p.name+" gets from "+w.passed[len(w.passed)-1].name))
+			n.visit(p, next)
+		}
+	}
+}
+
+// step adds what a processor does, and returns the conditions of its relationships if it chooses among them.
+func (n *nifi) step(p *processor, w *way) map[string]string {
 	switch p.kind {
-	case "RouteOnAttribute": // walk looks where it leads
+	case "RouteOnAttribute":
+		return n.route(p, w)
+	case "RouteOnContent":
+		return n.routeContent(p, w)
+	case "ExtractText":
+		return n.extract(p, w)
+	case "LogAttribute", "LogMessage":
+		p.own() // they only shape the log's text
+		n.note(p.at, "%s only logs the records that pass it, and is left out", p.name)
 	case "EvaluateJsonPath":
 		n.evaluate(p, w)
 	case "UpdateAttribute":
 		n.update(p, w)
+	case "AttributesToJSON":
+		n.attributesToJSON(p, w)
 	case "SplitJson":
 		n.split(p, w)
 	case "SplitText":
-		if !w.byLine {
+		if !w.opaque && (!w.byLine || w.bodies || w.array || w.format != "") {
 			p.fault("", "only files, logs, commands and sockets are split into lines: a flow keeps each message of this source whole")
 		}
-		w.unsplit, w.single = nil, true
-	case "SplitRecord", "ConvertRecord":
-		n.records(p, w)
+		w.unsplit, w.grouped, w.files = nil, nil, false
 	case "ReplaceText":
 		n.replace(p, w)
 	case "MergeContent", "MergeRecord":
-		n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
-		for _, name := range []string{"Demarcator File", "Demarcator"} {
-			if between := p.text("", name); between != "" && between != "\n" {
-				p.fault(name, "only a line break can be translated: a flow writes one record per line")
-			}
-		}
-		w.unsplit = p
-		if p.kind == "MergeRecord" {
-			n.records(p, w)
-		}
-	case "QueryRecord":
+		n.merge(p, w)
+	case "ConvertRecord":
 		n.records(p, w)
-		names := p.own()
-		if len(names) > 1 {
-			break // walk looks where it leads
-		}
-		if len(names) == 0 {
+	case "SplitRecord":
+		n.records(p, w)
+		w.unsplit, w.grouped = nil, nil
+	case "UpdateRecord":
+		n.updateRecords(p, w)
+	case "QueryRecord":
+		n.readRecords(p, w)
+		p.seen(writerProperties...)
+		if len(p.own()) == 0 {
 			p.fault("", "it has no query")
-			break
 		}
-		condition, columns := n.query(p, names[0])
-		if condition != "true" {
-			w.steps = append(w.steps, "where: "+quoted(condition))
-		}
-		if columns != "*" {
-			n.columns(p, names[0], standardSQL, columns, w)
-		}
+	case "ConvertAvroToJSON", "SplitAvro":
+		n.avro(p, w)
+	case "ConvertJSONToSQL":
+		n.prepareInsert(p, w)
 	case "JoltTransformJSON":
 		n.jolt(p, w)
+	case "InvokeHTTP":
+		n.request(p, w)
 	default:
-		if !known(p.kind) {
-			p.unlike()
-		} else {
-			p.fault("", "%s brings something in, and stands behind something else", p.kind)
-		}
+		p.unlike()
 	}
+	return nil
 }
 
 // known tells whether there is something like a processor.

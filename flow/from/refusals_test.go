@@ -38,6 +38,7 @@ func group(lines ...string) string {
 func outcome(t *testing.T, made *from.Result, err error) string {
 	t.Helper()
 	if err != nil {
+		checkDrafts(t, err)
 		return "refused: " + err.Error()
 	}
 	text := ""
@@ -83,7 +84,7 @@ func TestNiFiMeaning(t *testing.T) {
 		{"property with another value", group(`Get GetFile {"Input Directory":"/in","Minimum File Age":"5 min"}`, "Get > success > Out"), "!Minimum File Age: only the value 0 sec"},
 		{"irrelevant property", group(`Get GetFile {"Input Directory":"/in","Batch Size":"7","Minimum File Age":"0 secs"}`, "Get > success > Out"), "Batch Size = 7 has no effect"},
 		{"expression in a fixed value", group(`Get GetFile {"Input Directory":"/in/${now()}"}`, "Get > success > Out"), "!needs a fixed value"},
-		{"schema of a reader", convert(`"type":"x.JsonTreeReader","properties":{"schema-access-strategy":"schema-name"}`), "!Reader, schema-access-strategy: only the value infer-schema"},
+		{"schema of a reader", convert(`"type":"x.JsonTreeReader","properties":{"schema-access-strategy":"schema-name"}`), "!Reader, schema-access-strategy: a schema is found by name only"},
 		{"reader that infers", convert(`"type":"x.JsonTreeReader","properties":{"schema-access-strategy":"infer-schema","schema-name":"${schema.name}"}`), "flow: In"},
 		{"another JSON reader", convert(`"type":"x.JsonPathReader"`), "!JsonPathReader cannot be translated"},
 		{"advanced rules", group(`U UpdateAttribute {},"annotationData":"<criteria><rules>"`, "In > success > U", "U > success > Out"), "!advanced rules"},
