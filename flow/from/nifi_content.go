@@ -40,8 +40,8 @@ func (p *processor) prefersText() bool {
 func (w *way) lines(p *processor) string {
 	w.byLine, w.grouped = true, p
 	all := p.consumers()
-	first := slices.IndexFunc(all, (*processor).parses)
-	if first >= 0 && (first < slices.IndexFunc(all, (*processor).readsText) && all[first].hasReader() || !slices.ContainsFunc(all, (*processor).readsText)) {
+	parser, text := slices.IndexFunc(all, (*processor).parses), slices.IndexFunc(all, (*processor).readsText)
+	if parser >= 0 && (text < 0 || parser < text && (all[parser].hasReader() || all[parser].kind == "SplitJson")) {
 		return ", format: json"
 	}
 	w.text = "line"
