@@ -59,12 +59,13 @@ func Read(t *testing.T, driver spi.SourceDriver, settings map[string]string, res
 // columns by name.
 func (x *Reading) Rows(n int) (out []string) {
 	x.t.Helper()
-	for len(x.Got.Values) < n || x.Reader.(spi.Transactor).Within() {
+	incomplete := func() bool { return len(x.Got.Values) < n || x.Reader.(spi.Transactor).Within() }
+	for incomplete() {
 		_, k, err := x.Poll(&x.Got, 1000, nil)
 		if err != nil {
 			x.t.Fatal(err)
 		}
-		if k == 0 {
+		if k == 0 && incomplete() { // a poll without rows can end the transaction
 			<-x.wake
 		}
 	}
