@@ -78,7 +78,7 @@ function partsOf(doc: Document, lines: LineCounter): Part[] {
   const partAt = (role: Role, index: number, path: Path, node: unknown, from: unknown, name?: string): Part => {
     const value = valueOf(node);
     const keys = value instanceof Map ? [...value.keys()].filter((key) => key !== "name") : [];
-    const kind = keys.find((key) => key !== "failover") ?? (typeof value === "string" ? value : "");
+    const kind = keys.find((key) => key !== "failover" && key !== "steps") ?? (typeof value === "string" ? value : "");
     const lineOf = (n: unknown, end: 0 | 1): number =>
       lines.linePos(Math.max(0, (isNode(n) ? (n.range?.[end] ?? 0) : 0) - end)).line;
     const own = value instanceof Map ? value : new Map<string, Value>();
