@@ -43,6 +43,12 @@ func TimeRound(step time.Duration) SinkOption { return sinkOption("time_round", 
 // TextColumn names the field of a struct that the format "raw" writes. Option column.
 func TextColumn(name string) SinkOption { return sinkOption("column", name) }
 
+// SequenceFile lets the format "raw" write Hadoop SequenceFiles whose values are "bytes" or "text". Option sequence_file.
+func SequenceFile(values string) SinkOption { return sinkOption("sequence_file", values) }
+
+// SequenceKey names the time field that gives the keys of a SequenceFile. Option sequence_key.
+func SequenceKey(name string) SinkOption { return sinkOption("sequence_key", name) }
+
 // Compression sets the codec: "none", "zstd", "gzip" for lines, or "snappy" for Parquet. Option compression.
 func Compression(name string) SinkOption { return sinkOption("compression", name) }
 

@@ -7,6 +7,7 @@ It needs java, keytool, mvn and openssl, and runs under `with.sh kafka hdfs`.
 
 import collections
 import contextlib
+import functools
 import gzip
 import json
 import os
@@ -57,6 +58,8 @@ SINKS = collections.defaultdict(
         "hdfs.timeZone=GMT-3 hdfs.filePrefix=%{host}",
         "syslog": "%{host}/%{Facility}_%{Severity}_%{priority}_%{version}/%t",
         "stamped": "%z hdfs.rollInterval=50",  # long after the agent has become idle
+        "channel": "%{dc} hdfs.fileType=SequenceFile",
+        "source": "%{dc} hdfs.fileType=SequenceFile hdfs.writeFormat=Text",
         "bodychannel": "%{key}",
         "bodysource": "%{key}/%{partition}/%z",
     },
@@ -204,6 +207,15 @@ def send(link: str, port: int) -> None:
         urllib.request.urlopen(request, timeout=60).close()
 
 
+@functools.cache
+def content(data: bytes) -> bytes:
+    """Returns the lines of a file. Hadoop prints the keys and values of a SequenceFile."""
+    if data.startswith(b"SEQ"):
+        Path("file.seq").write_bytes(data)
+        return call(*JAVA, "-cp", f"{HADOOP}:.", "org.apache.hadoop.fs.FsShell", "-text", "file.seq").encode() + b"\n"
+    return gzip.decompress(data) if data.startswith(b"\x1f\x8b") else data
+
+
 def written(run: str) -> dict[str, list[bytes]]:
     """Returns the lines of all closed files by folder and file prefix, read with Hadoop's own client."""
     lines: dict[str, list[bytes]] = collections.defaultdict(list)
@@ -226,9 +238,7 @@ def written(run: str) -> dict[str, list[bytes]]:
                 and file.suffix not in (".tmp", "._COPYING_")
                 and not any(part[0] in "._" for part in name.parts)
             ):
-                some = (gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()).splitlines(
-                    keepends=True
-                )
+                some = content(file.read_bytes()).splitlines(keepends=True)
                 if len(some) > ROLL_COUNT:
                     sys.exit(f"{run}/{name} has {len(some)} lines, more than rollCount")
                 lines[f"{name.parent}/{re.split('[.-]', name.name)[0]}"] += some

@@ -28,7 +28,7 @@ func (x *part) hdfsSink(e *events, needs map[string]string, failover bool) strin
 	if suffix := x.text("hdfs.fileSuffix", ""); suffix != "" {
 		text += ", file_suffix: " + quoted(suffix)
 	}
-	text += t.timeOptions() + x.hdfsFormat() + x.rolling(failover)
+	text += t.timeOptions() + x.hdfsFormat(e, needs) + x.rolling(failover)
 	for _, name := range []string{"hdfs.kerberosPrincipal", "hdfs.kerberosKeytab", "hdfs.proxyUser"} {
 		if x.text(name, "") != "" {
 			x.fault(name, "all sinks write as the user of the process: remove this setting, and name that user's keytab in KRB5_CLIENT_KTNAME")
@@ -70,7 +70,23 @@ func (x *part) hdfsPath() (base, folder string) {
 	return storeSchemes[scheme] + "://" + host + dir, folder
 }
 
-func (x *part) hdfsFormat() string {
+func (x *part) sequenceFile(e *events, needs map[string]string) string {
+	values := map[string]string{"Writable": "bytes", "Text": "text"}[x.text("hdfs.writeFormat", "Writable")]
+	if values == "" {
+		x.fault("hdfs.writeFormat", "only Writable and Text can be translated")
+	}
+	if x.text("hdfs.codeC", "") != "" {
+		x.fault("hdfs.codeC", "a compressed SequenceFile is not supported: remove the codec, or set hdfs.fileType = CompressedStream")
+	}
+	x.idle("it does not apply to a SequenceFile", "serializer", "serializer.appendNewline")
+	text := ", format: text, column: line, sequence_file: " + values
+	if value, ok := e.written(x, "timestamp"); ok && value != now {
+		text += ", sequence_key: " + sinkColumn(needs, value)
+	}
+	return text
+}
+
+func (x *part) hdfsFormat(e *events, needs map[string]string) string {
 	text := ", format: text, column: line, line_breaks: true"
 	codec := x.text("hdfs.codeC", "")
 	switch kind := x.text("hdfs.fileType", "SequenceFile"); strings.ToLower(kind) {
@@ -86,9 +102,9 @@ func (x *part) hdfsFormat() string {
 		}
 		text += ", compression: " + compression
 	case "sequencefile":
-		x.fault("hdfs.fileType", "SequenceFile, which is Flume's default, is not supported: set DataStream if the readers can take text files")
+		return x.sequenceFile(e, needs)
 	default:
-		x.fault("hdfs.fileType", "%s is no file type: want DataStream or CompressedStream", kind)
+		x.fault("hdfs.fileType", "%s is no file type: want SequenceFile, DataStream or CompressedStream", kind)
 	}
 	x.only("serializer", "TEXT", "each event is a line")
 	x.only("serializer.appendNewline", "true", "each event is a line")

@@ -18,6 +18,7 @@ type fileFormat struct {
 	Compression string `json:"compression"`
 	Header      string `json:"header,omitempty"` // with its line break
 	Suffix      string `json:"suffix"`
+	Sequence    string `json:"sequence,omitempty"` // the option sequence_file
 }
 
 // plain reports whether a file's size is that of its lines.
@@ -33,6 +34,9 @@ type encoder interface {
 func (f fileFormat) newEncoder(to io.Writer, schema *column.Schema, groupBytes int64) (_ encoder, err error) {
 	if f.Format == parquetFormat {
 		return parquetfile.NewWriter(to, schema, f.Compression, groupBytes)
+	}
+	if f.Sequence != "" {
+		return newSequenceEncoder(to, sequenceClasses[f.Sequence])
 	}
 	e := &lineEncoder{file: countingWriter{to: to}}
 	switch f.Compression {

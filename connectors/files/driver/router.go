@@ -56,6 +56,7 @@ type router struct {
 	input, output *column.Schema
 	inPath, kept  []int // indexes in input
 	timeColumn    int
+	keyColumn     int // of a SequenceFile
 
 	block   block
 	batches int // that pieces have pointed to
@@ -64,6 +65,7 @@ type router struct {
 	key     []byte
 	lastKey []byte
 	row     record.Row // for the codec, which takes a pointer
+	whole   record.Row // row with all its columns
 }
 
 // bind finds the columns that the options name.
@@ -72,12 +74,13 @@ func (r *router) bind(input *column.Schema) error {
 		return nil
 	}
 	l := r.cfg.layout
-	for _, name := range append([]string{l.timeColumn, r.cfg.textColumn}, l.columns...) {
+	for _, name := range append([]string{l.timeColumn, r.cfg.textColumn, r.cfg.sequenceKey}, l.columns...) {
 		if name != "" && input.Index(name) < 0 {
 			return fmt.Errorf("the rows have no column %q", name)
 		}
 	}
 	r.inPath, r.kept, r.output, r.timeColumn = nil, nil, new(column.Schema), input.Index(l.timeColumn)
+	r.keyColumn = input.Index(r.cfg.sequenceKey)
 	for _, name := range l.columns {
 		i := input.Index(name)
 		if t := input.Fields[i].Type; !t.Primitive() && !t.IsVariant() {
@@ -205,7 +208,7 @@ func (r *router) addLines(b spi.Batch, from, n int, rows []record.Row, data *col
 	for ; i < n && r.block.bytes < blockBytes; i++ {
 		value := unsafe.Add(base, uintptr(i)*size)
 		if rows != nil {
-			r.row = rows[i]
+			r.row, r.whole = rows[i], rows[i]
 		}
 		to, err := r.find(r.row, b, from+i)
 		if projects {
@@ -230,10 +233,15 @@ func (r *router) appendLine(value unsafe.Pointer) error {
 	if err != nil {
 		return err
 	}
-	if r.cfg.Format == "raw" && !r.cfg.breaks && bytes.IndexByte(data[before:], '\n') >= 0 {
+	switch n := len(data); {
+	case r.cfg.Sequence != "":
+		data, err = r.frameSequence(data, before)
+		if err != nil {
+			return err
+		}
+	case r.cfg.Format == "raw" && !r.cfg.breaks && bytes.IndexByte(data[before:], '\n') >= 0:
 		return errors.New("it holds a line break")
-	}
-	if n := len(data); r.cfg.Format != "csv" || n == before || data[n-1] != '\n' {
+	case r.cfg.Format != "csv" || n == before || data[n-1] != '\n':
 		data = append(data, '\n')
 	}
 	v.Data, v.Offsets = data, append(v.Offsets, int32(len(data)))

@@ -39,6 +39,8 @@ type sinkConfig struct {
 	breaks     bool   // a text may have several lines
 	textColumn string
 
+	sequenceKey string
+
 	layout      *layout
 	partitionBy []string
 
@@ -105,7 +107,7 @@ func (s Sink) checkPath(location string) error {
 func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig {
 	c := &sinkConfig{
 		fileFormat: readFormat(o, format, fail), header: o.Switch("header") && format == "csv", columns: o.Text("columns"),
-		escape: o.Switch("escape_formulas"), breaks: o.Switch("line_breaks"), textColumn: o.Text("column"),
+		escape: o.Switch("escape_formulas"), breaks: o.Switch("line_breaks"), textColumn: o.Text("column"), sequenceKey: o.Text("sequence_key"),
 		layout: readLayout(o, fail), partitionBy: o.List("partition_by"),
 		fileSize: o.Size("target_file_size"), fileRows: cmp.Or(o.Whole("max_file_rows"), math.MaxInt64), bufferSize: o.Size("buffer_size"),
 		interval: o.Span("roll_interval"), marker: o.Text("success_file"), markerDelay: o.Span("success_delay"),
@@ -150,6 +152,16 @@ func readFormat(o option.Set, format string, fail faultFunc) fileFormat {
 		extension := map[string]string{"gzip": ".gz", "zstd": ".zst"}[f.Compression]
 		f.Suffix = strings.TrimSuffix(f.Suffix, extension) + extension
 	}
+	f.Sequence = o.Text("sequence_file")
+	switch {
+	case f.Sequence == "" && o.Has("sequence_key"):
+		fail("sequence_key", "sequence_key needs sequence_file")
+	case f.Sequence == "":
+	case format != "raw" || f.Compression != "none":
+		fail("sequence_file", "sequence_file needs format: text, without compression")
+	default:
+		f.Suffix = cmp.Or(o.Text("file_suffix"), ".seq")
+	}
 	return f
 }
 
@@ -159,7 +171,7 @@ func (c *sinkConfig) projects() bool {
 }
 
 func (c *sinkConfig) needsColumns() bool {
-	return c.projects() || c.layout.columns != nil || c.layout.timeColumn != ""
+	return c.projects() || c.layout.columns != nil || c.layout.timeColumn != "" || c.sequenceKey != ""
 }
 
 // delayed returns the end of the last period that is complete at a time.

@@ -177,6 +177,8 @@ var sinkOptions = slices.Concat([]spec.Option{
 	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory: a local path, or the URL of an object store or a server."},
 	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", parquetFormat}, Default: "json", Doc: "`text` writes one column of each row as a line."},
 	{Name: "column", Type: spec.Column, Doc: "For `text`: the column to write, if it is not the first."},
+	{Name: "sequence_file", Type: spec.Choice, Choices: []string{"bytes", "text"}, Doc: "For `text`: writes Hadoop SequenceFiles as Flume does, with `BytesWritable` or `Text` values instead of lines."},
+	{Name: "sequence_key", Type: spec.Column, Doc: "The time column whose milliseconds are the `LongWritable` keys. Without it, or for null, a key is the time of writing."},
 	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
 	{Name: "header", Type: spec.Boolean, Default: "false", Doc: "For `csv`: names the columns in the first line of each file."},
 	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Doc: "For `csv`: puts an apostrophe before text that a spreadsheet would evaluate."},
