@@ -77,6 +77,7 @@ func (n *nifi) split(p *processor, w *way) {
 		w.reshape(p, "")
 	case w.files && w.atSource() && path == "$[*]":
 		w.late = ", format: json_array"
+		n.note(p.at, "%s: each file is read as one JSON array, not by lines: any other file is a bad record", p.name)
 		w.reshape(p, "")
 	default:
 		w.needObject(p)

@@ -299,6 +299,12 @@ func (v *visit) fault(err error, counts bool) error {
 		v.at, v.line = v.split.from, v.split.fromLine
 	}
 	if counts {
+		v.mu.Lock()
+		v.split.damaged = true
+		v.mu.Unlock()
+		if v.after == afterDelete {
+			v.env.Log.Warn("files source: a damaged file is not deleted: replace or remove it", "path", v.split.path, "error", err)
+		}
 		if e := v.put(chunk{split: v.split, at: v.at, line: -1, end: v.at, fault: err}); e != nil {
 			return e
 		}

@@ -21,6 +21,8 @@ type position struct {
 	More bool  `json:"more,omitempty"` // the job was looking for more files
 	Mod  int64 `json:"mod,omitempty"`  // when the file was written last, of one that goes away when it was read
 	Held bool  `json:"held,omitempty"` // that one was perhaps still being written, and did not go by this checkpoint
+	// Damaged says that a part could not be read, so the file must not be deleted.
+	Damaged bool `json:"damaged,omitempty"`
 	// Decoded says that Next counts text in UTF-8 although the rows are bytes.
 	Decoded bool `json:"decoded,omitempty"`
 	// The file, whatever its name is.
@@ -72,7 +74,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 			}
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
-		s.ended = s.before
+		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
 		if s.undecoded && !done {
 			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
@@ -106,6 +108,9 @@ func (s *split) position(more, goes, byRows bool) []byte {
 	}
 	if !s.raw {
 		text += `,"text":true`
+	}
+	if s.damaged && goes {
+		text += `,"damaged":true`
 	}
 	if s.decoded {
 		text += `,"decoded":true`

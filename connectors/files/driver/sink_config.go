@@ -97,6 +97,12 @@ func (s Sink) checkPath(location string) error {
 		return err
 	}
 	known := append(slices.Sorted(maps.Keys(s.stores())), "file", "sftp", "ftp", "ftps")
+	if scheme, rest, found := strings.Cut(location, ":/"); found && slices.Contains(known, scheme) && !strings.HasPrefix(rest, "/") {
+		return fmt.Errorf("a URL has two slashes after its scheme: write %s://", scheme)
+	}
+	if place, _, _ := strings.Cut(location, "?"); strings.Contains(place, "%Y") {
+		return errors.New("path is not a template: move the part with %Y to the option folder")
+	}
 	if scheme, _, isURL := strings.Cut(location, "://"); isURL && dataflow.CheckLocalPath(location) != nil && !slices.Contains(known, scheme) {
 		return fmt.Errorf("there is no store for %s://: want a local path or one of %s", scheme, strings.Join(known, ", "))
 	}

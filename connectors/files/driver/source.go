@@ -232,14 +232,16 @@ type split struct {
 	mod   int64       // when the file was written last, as of size; nanoseconds
 	away  bool        // a checkpoint has all of it, and it is to go
 	rests bool        // nobody seemed to write it any more when that was asked last
-	gone  bool        // it went
-	lost  bool        // another file took its name: it goes when what was read of it is handed out
-	next  int64       // offset in the text after the last record handed out
-	line  int64       // lines before next; -1: unknown
-	raw   bool        // next counts bytes of the file, not of its text: an older release's position
-	done  bool        // all that was there has been handed out
-	ended mark        // of the text before next, if the file ended there when it was read
-	of    samefile.ID // the file that next counts in, where another one may take its place; zero: id
+
+	damaged bool        // a part of it could not be read, and is in no dead letter either
+	gone    bool        // it went
+	lost    bool        // another file took its name: it goes when what was read of it is handed out
+	next    int64       // offset in the text after the last record handed out
+	line    int64       // lines before next; -1: unknown
+	raw     bool        // next counts bytes of the file, not of its text: an older release's position
+	done    bool        // all that was there has been handed out
+	ended   mark        // of the text before next, if the file ended there when it was read
+	of      samefile.ID // the file that next counts in, where another one may take its place; zero: id
 
 	decoded   bool // the reader decodes its bytes
 	undecoded bool // an older release began to read it and ignored the encoding, so its offsets count undecoded bytes

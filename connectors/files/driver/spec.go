@@ -125,6 +125,9 @@ func declareSource(in *spec.Input) {
 	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {
 		in.Fail("after", "after: move and move_to: FOLDER belong together")
 	}
+	if strings.Contains(v.Text("move_to"), "://") {
+		in.Fail("move_to", "move_to is a folder on the same server or in the same bucket: write a path such as /done")
+	}
 	if v.Text("separator") == "tab" {
 		in.Options["separator"] = "\t"
 	}

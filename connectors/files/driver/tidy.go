@@ -75,7 +75,7 @@ func (r *reader) tidy() {
 			r.claims.Drop(s.id)
 		case errors.Is(err, errAnew):
 			if err = nil; r.watch > 0 {
-				s.queued, s.done, s.again = true, false, true
+				s.queued, s.done, s.again, s.damaged = true, false, true, false
 				r.todo = append(r.todo, task{split: s})
 				r.changed.Broadcast()
 			}
@@ -102,6 +102,9 @@ func (r *reader) letGo(s *split) (rests, gone bool, err error) {
 	}
 	switch r.after {
 	case afterDelete:
+		if s.damaged {
+			return true, false, nil
+		}
 		err = r.remove(s)
 	case afterRename:
 		err = r.disk.Move(s.path, s.path+r.suffix)
