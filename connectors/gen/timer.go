@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/weirstream/weir/connectors/internal/declared"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -12,25 +11,29 @@ import (
 const TimerKind = "timer"
 
 // A TimerOption changes a Timer.
-type TimerOption func(d *declared.Declaration)
+type TimerOption func(d *declaration)
 
 // Timer declares a source that emits a record when the job first starts, and again after each interval. The record is
 // empty by default. Option every.
 func Timer(every time.Duration, options ...TimerOption) stream.Source[string] {
-	return declared.Source(declared.New("every", every.String(), options), TimerKind, stream.Text())
+	d := &declaration{options: map[string]string{"every": every.String()}}
+	for _, o := range options {
+		o(d)
+	}
+	return stream.Source[string]{Kind: TimerKind, Options: d.options, Codec: stream.Text()}
 }
 
 // Text sets the text of a timer's records. Option text.
 func Text(text string) TimerOption {
-	return func(d *declared.Declaration) { d.Options["text"] = text }
+	return func(d *declaration) { d.options["text"] = text }
 }
 
 // RandomText gives each record of a timer so many random letters and digits. Option random_size.
 func RandomText(size int) TimerOption {
-	return func(d *declared.Declaration) { d.Options["random_size"] = strconv.Itoa(size) }
+	return func(d *declaration) { d.options["random_size"] = strconv.Itoa(size) }
 }
 
 // Records sets how many records a timer emits each time; 1 by default. Option records.
 func Records(n int) TimerOption {
-	return func(d *declared.Declaration) { d.Options["records"] = strconv.Itoa(n) }
+	return func(d *declaration) { d.options["records"] = strconv.Itoa(n) }
 }
