@@ -16,7 +16,7 @@ def lookup(kind: str, name: str) -> str | None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         channel.sendall(json.dumps({"kind": kind, "name": name}).encode() + b"\n")
         with channel.makefile("rb") as lines:
-            answer = json.loads(lines.readline())
+            answer: dict[str, str | None] = json.loads(lines.readline())
     if "error" in answer:
         raise RuntimeError(f"AIRFLOW_{kind}_{name.upper()} could not be read: {answer['error']}")
     return answer.get("value")
