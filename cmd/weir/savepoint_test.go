@@ -124,7 +124,8 @@ func newIDFlow(t *testing.T) idFlow {
 	return f
 }
 
-// feed adds the ids from first to last to the input. It waits for the last one, and returns the rows of the output.
+// feed adds the ids from first to last to the input. It returns the rows of the output once that has all of them:
+// each subtask publishes its own files, so the last id can appear before others.
 func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
 	c.t.Helper()
 	var b []byte
@@ -134,7 +135,7 @@ func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
 	next, before := filepath.Join(c.t.TempDir(), "next"), time.Now().Add(-time.Minute)
 	noError(c.t, errors.Join(os.WriteFile(next, b, 0o644), os.Chtimes(next, before, before), os.Rename(next, filepath.Join(f.in, fmt.Sprint(first, ".jsonl")))))
 	c.await("the job runs", func() bool { return c.Jobs.Live("ids").Phase == fsm.Running })
-	c.await(fmt.Sprint("id ", last), func() bool {
+	c.await(fmt.Sprint("the ids up to ", last), func() bool {
 		c.ok("checkpoint", "ids")
 		files, err := filepath.Glob(filepath.Join(f.out, "[^._]*.jsonl"))
 		noError(c.t, err)
@@ -144,7 +145,12 @@ func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
 			noError(c.t, err)
 			b = append(b, text...)
 		}
-		return bytes.Contains(b, fmt.Appendf(nil, ":%d}", last))
+		for id := first; id <= last; id++ {
+			if !bytes.Contains(b, fmt.Appendf(nil, ":%d}", id)) {
+				return false
+			}
+		}
+		return true
 	})
 	return bytes.Count(b, []byte("\n"))
 }
