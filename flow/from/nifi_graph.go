@@ -24,8 +24,7 @@ const (
 var (
 	failureRelationships = []string{"failure", "no retry", "retry", "errors", "not.found", "permission.denied", "comms.failure", "parse.failure", "parse failure", "reject"}
 	sinkFamilies         = strings.Fields("PublishKafka PublishKafkaRecord PutElasticsearchHttp PutElasticsearchJson PutDatabaseRecord PutSQL")
-	fileSinks            = []string{"PutFile", "PutSFTP", "PutS3Object", "PutHDFS", queueKind}
-	sourceFamilies       = strings.Fields("GetFile GetSFTP GetHDFS ListFile ListSFTP ListS3 ListHDFS TailFile ConsumeKafka ConsumeKafkaRecord ListenHTTP ListenSyslog ListenTCP ListenUDP " +
+	sourceFamilies       = strings.Fields("TailFile ConsumeKafka ConsumeKafkaRecord ListenHTTP ListenSyslog ListenTCP ListenUDP " +
 		"GenerateFlowFile InvokeHTTP ExecuteProcess ExecuteSQL ExecuteSQLRecord QueryDatabaseTable QueryDatabaseTableRecord")
 
 	// dataRelationship names the data relationship of the processors that do not call it success.
@@ -47,7 +46,9 @@ func (p *processor) writes() bool {
 }
 
 // reads reports whether a processor can become a source.
-func (p *processor) reads() bool { return slices.Contains(sourceFamilies, p.family()) }
+func (p *processor) reads() bool {
+	return slices.Contains(sourceFamilies, p.family()) || slices.Contains(fileSources, p.kind)
+}
 
 func (p *processor) logs() bool { return p.kind == "LogAttribute" || p.kind == "LogMessage" }
 

@@ -204,3 +204,48 @@ func (n *nifi) pathValue(p *processor, name, path string, w *way) string {
 	}
 	return "concat(" + strings.Join(parts, ", ") + ")"
 }
+
+// recordStep is step for the processors of records, splits and merges.
+func (n *nifi) recordStep(p *processor, w *way) map[string]string {
+	switch p.kind {
+	case "SplitText":
+		if !w.opaque && (!w.byLine || w.bodies || w.array || w.format != "") {
+			p.fault("", "only files, logs, commands and sockets are split into lines: a flow keeps each message of this source whole")
+		}
+		w.unsplit, w.grouped, w.files = nil, nil, false
+	case "MergeContent", "MergeRecord":
+		n.merge(p, w)
+	case "ConvertRecord":
+		n.records(p, w)
+	case "SplitRecord":
+		n.records(p, w)
+		w.unsplit, w.grouped = nil, nil
+	case "UpdateRecord":
+		n.updateRecords(p, w)
+	case "QueryRecord":
+		n.readRecords(p, w)
+		p.seen(writerProperties...)
+		if len(p.own()) == 0 {
+			p.fault("", "it has no query")
+		}
+	case "ConvertAvroToJSON", "SplitAvro":
+		n.avro(p, w)
+	default:
+		p.unlike()
+	}
+	return nil
+}
+
+// merge translates MergeContent and MergeRecord.
+func (n *nifi) merge(p *processor, w *way) {
+	n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
+	for _, name := range []string{"Demarcator File", "Demarcator"} {
+		if between := p.text("", name); between != "" && between != "\n" {
+			p.fault(name, "only a line break can be translated: a flow writes one record per line")
+		}
+	}
+	if p.kind == "MergeRecord" {
+		n.records(p, w)
+	}
+	w.unsplit, w.grouped = p, p
+}

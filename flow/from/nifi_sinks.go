@@ -1,7 +1,6 @@
 package from
 
 import (
-	"fmt"
 	"strings"
 )
 
@@ -36,36 +35,6 @@ func (n *nifi) sink(p *processor, w *way) string {
 		return n.put(p, "path: "+quoted(folder), w)
 	}
 	return n.put(p, n.destination(p, w), w)
-}
-
-// put is a sink of files, with the options that say where they go.
-func (n *nifi) put(p *processor, options string, w *way) string {
-	switch {
-	case w.whole:
-		options += ", as: whole"
-		if conflict := strings.ToLower(p.text("", "Conflict Resolution Strategy", "Conflict Resolution")); conflict == "append" {
-			p.fault("Conflict Resolution Strategy", "a flow cannot append one file to another")
-		} else if conflict == "replace" || conflict == "ignore" {
-			n.note(p.at, "%s: a flow does not %s a file whose name is taken: it keeps both, and adds a number to the new one", p.name, conflict)
-		}
-	case w.text != "":
-		w.toLine()
-		options += ", format: text"
-		if w.bodies {
-			options += ", line_breaks: true"
-		}
-	case w.format == "CSV":
-		options += fmt.Sprint(", format: csv, header: ", w.header)
-		if w.columns == nil {
-			p.fault("", "a flow needs the columns of CSV: give the writer of %s a schema, or add a select step", w.writer.name)
-		}
-	default:
-		w.needJSON(p)
-	}
-	if w.unsplit != nil && w.unsplit.reads() && w.byLine {
-		p.fault("", "NiFi writes the files of %s whole, and this flow reads them as lines: copy them in a flow of their own, or put SplitText before this processor", w.unsplit.name)
-	}
-	return "files: {" + options + "}"
 }
 
 // oneByOne refuses a sink that would send separately what NiFi sends as one message.

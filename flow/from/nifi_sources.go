@@ -12,23 +12,6 @@ import (
 func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 	at, p.reached = p, true
 	switch kind := p.family(); kind {
-	case "GetFile", "GetSFTP":
-		text = n.files(p, ", after: delete", w, p)
-	case "GetHDFS":
-		text = n.objects(p, p, ", after: delete", w)
-	case "ListFile", "ListSFTP", "ListS3", "ListHDFS":
-		next, fetch := p.next("success"), "Fetch"+strings.NewReplacer("List", "", "S3", "S3Object").Replace(kind)
-		if len(next) != 1 || next[0].kind != fetch {
-			p.fault("", "it wants a %s behind it, and nothing else", fetch)
-			p.foreign = true
-			return "", p
-		}
-		at = next[0]
-		n.onward(p, w)
-		if kind == "ListS3" || kind == "ListHDFS" {
-			return n.objects(p, at, "", w), at
-		}
-		text = n.files(p, n.fetch(p, at), w, at)
 	case "TailFile":
 		text = n.tail(p, w)
 	case "ConsumeKafka", "ConsumeKafkaRecord":
@@ -57,37 +40,9 @@ func (n *nifi) source(p *processor, w *way) (text string, at *processor) {
 			w.grouped = nil
 		}
 	default:
-		p.unlike()
+		return n.fileSource(p, w)
 	}
 	return text, at
-}
-
-// fetch translates the processor that fetches the files of a listing, and returns what becomes of a file afterwards.
-func (n *nifi) fetch(list, p *processor) (after string) {
-	p.reached = true
-	switch done := p.text("None", "Completion Strategy"); done {
-	case "None":
-		n.note(p.at, "%s keeps its files: unlike NiFi, a flow does not read a file again when it is overwritten", p.name)
-	case "Delete File":
-		after = ", after: delete"
-	case "Move File":
-		after = ", after: move, move_to: " + quoted(p.need("Move Destination Directory"))
-	default:
-		p.fault("Completion Strategy", "%s is not to be had", done)
-	}
-	if list.text("", "listing-strategy", "Listing Strategy") == "none" && after == "" {
-		list.fault(list.has("listing-strategy", "Listing Strategy"), "without tracking NiFi reads the same files again and again, and a flow reads each once")
-	}
-	if p.kind != "FetchSFTP" {
-		return after
-	}
-	for name, listed := range map[string]string{"Hostname": "${sftp.remote.host}", "Port": "${sftp.remote.port}", "Username": "${sftp.listing.user}"} {
-		if own := p.text(listed, name); own != listed && own != list.text("22", name) {
-			p.fault(name, "it differs from that of %s, and a flow lists and fetches with one account", list.name)
-		}
-	}
-	p.seen("Private Key Path", "Host Key File") // those of the listing log in to the same account
-	return after
 }
 
 // tail is a source that follows logs.
@@ -141,29 +96,6 @@ func (n *nifi) topics(p *processor, w *way) string {
 	}
 	n.records(p, w)
 	return fmt.Sprintf("kafka: {topic: [%s]%s%s%s}", strings.Join(topics, ", "), w.messages(p), start, n.connection(p))
-}
-
-// files reads those of a folder, here or on a server. They stay whole if nothing looks into them.
-func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
-	filter, folder, login := p.expression(`[^\.].*`, "File Filter", "File Filter Regex"), "", ""
-	far := strings.HasSuffix(p.kind, "SFTP")
-	if far {
-		folder, login = n.server(p, p.word("Remote Path"))
-	} else {
-		folder = p.need("Input Directory")
-	}
-	if filter == `[^\.].*` { // no hidden ones
-		filter = ".*"
-	}
-	below := p.text(map[bool]string{true: "false", false: "true"}[far], "Recurse Subdirectories", "Search Recursively") == "true"
-	which, err := some(folder, filter, below)
-	if err != nil {
-		p.fault(p.has("File Filter", "File Filter Regex"), "%v", err)
-	}
-	if only := p.text("", "Path Filter", "Path Filter Regex"); below && only != "" {
-		p.fault(p.has("Path Filter", "Path Filter Regex"), "%s: all folders below are read, or none", only)
-	}
-	return fmt.Sprintf("files: {%s, watch: 10s%s%s%s}", which, n.content(p, at, w), after, login)
 }
 
 // connection returns the setting that names the Kafka of a processor.

@@ -170,16 +170,29 @@ func withUnmatched(conditions map[string]string) map[string]string {
 	return conditions
 }
 
-// merge translates MergeContent and MergeRecord.
-func (n *nifi) merge(p *processor, w *way) {
-	n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
-	for _, name := range []string{"Demarcator File", "Demarcator"} {
-		if between := p.text("", name); between != "" && between != "\n" {
-			p.fault(name, "only a line break can be translated: a flow writes one record per line")
-		}
+// textStep is step for the processors of attributes, text and JSON.
+func (n *nifi) textStep(p *processor, w *way) map[string]string {
+	switch p.kind {
+	case "RouteOnAttribute":
+		return n.route(p, w)
+	case "RouteOnContent":
+		return n.routeContent(p, w)
+	case "ExtractText":
+		return n.extract(p, w)
+	case "EvaluateJsonPath":
+		n.evaluate(p, w)
+	case "UpdateAttribute":
+		n.update(p, w)
+	case "AttributesToJSON":
+		n.attributesToJSON(p, w)
+	case "SplitJson":
+		n.split(p, w)
+	case "ReplaceText":
+		n.replace(p, w)
+	case "JoltTransformJSON":
+		n.jolt(p, w)
+	default:
+		return n.recordStep(p, w)
 	}
-	if p.kind == "MergeRecord" {
-		n.records(p, w)
-	}
-	w.unsplit, w.grouped = p, p
+	return nil
 }

@@ -159,55 +159,15 @@ func (n *nifi) visitStray(stray []*processor, w *way) {
 // step adds what a processor does, and returns the conditions of its relationships if it chooses among them.
 func (n *nifi) step(p *processor, w *way) map[string]string {
 	switch p.kind {
-	case "RouteOnAttribute":
-		return n.route(p, w)
-	case "RouteOnContent":
-		return n.routeContent(p, w)
-	case "ExtractText":
-		return n.extract(p, w)
 	case "LogAttribute", "LogMessage":
 		p.own() // they only shape the log's text
 		n.note(p.at, "%s only logs the records that pass it, and is left out", p.name)
-	case "EvaluateJsonPath":
-		n.evaluate(p, w)
-	case "UpdateAttribute":
-		n.update(p, w)
-	case "AttributesToJSON":
-		n.attributesToJSON(p, w)
-	case "SplitJson":
-		n.split(p, w)
-	case "SplitText":
-		if !w.opaque && (!w.byLine || w.bodies || w.array || w.format != "") {
-			p.fault("", "only files, logs, commands and sockets are split into lines: a flow keeps each message of this source whole")
-		}
-		w.unsplit, w.grouped, w.files = nil, nil, false
-	case "ReplaceText":
-		n.replace(p, w)
-	case "MergeContent", "MergeRecord":
-		n.merge(p, w)
-	case "ConvertRecord":
-		n.records(p, w)
-	case "SplitRecord":
-		n.records(p, w)
-		w.unsplit, w.grouped = nil, nil
-	case "UpdateRecord":
-		n.updateRecords(p, w)
-	case "QueryRecord":
-		n.readRecords(p, w)
-		p.seen(writerProperties...)
-		if len(p.own()) == 0 {
-			p.fault("", "it has no query")
-		}
-	case "ConvertAvroToJSON", "SplitAvro":
-		n.avro(p, w)
 	case "ConvertJSONToSQL":
 		n.prepareInsert(p, w)
-	case "JoltTransformJSON":
-		n.jolt(p, w)
 	case "InvokeHTTP":
 		n.request(p, w)
 	default:
-		p.unlike()
+		return n.textStep(p, w)
 	}
 	return nil
 }
