@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -14,7 +15,7 @@ import (
 )
 
 // A CSV writes and reads one line of comma-separated values per row, in the order of
-// the fields, quoted as in RFC 4180 but never over several lines. An empty cell is
+// the fields, quoted as in RFC 4180. An empty cell is
 // null for pointers and the zero value for others. For reads the records of files
 // as they are.
 type CSV struct {
@@ -22,9 +23,17 @@ type CSV struct {
 	cols    []Column
 	objects *objects // nil: rows are what the cells are read into
 
-	// EscapeFormulas makes Append write strings so that a spreadsheet does not evaluate them.
-	EscapeFormulas bool
+	CSVStyle // of Append
 }
+
+// A CSVStyle says how values are written. The zero value writes commas, and each row as exactly one line.
+type CSVStyle struct {
+	Separator      byte // must not occur in a number, a time or a boolean
+	EscapeFormulas bool // strings are written so that a spreadsheet does not evaluate them
+	LineBreaks     bool // strings with line breaks are quoted, and not refused
+}
+
+func (s CSVStyle) separator() byte { return cmp.Or(s.Separator, ',') }
 
 // NewCSV returns the CSV codec of t, whose fields must be flat.
 func NewCSV(t reflect.Type) (*CSV, error) {
@@ -49,7 +58,7 @@ func (c *CSV) Schema() string { return "" }
 func (c *CSV) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	for i := range c.cols {
 		if i > 0 {
-			dst = append(dst, ',')
+			dst = append(dst, c.separator())
 		}
 		col := &c.cols[i]
 		v := col.Value(p)
@@ -71,7 +80,7 @@ func (c *CSV) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 				text = []byte(cell.EscapeFormula(string(text)))
 			}
 			var err error
-			if dst, err = appendField(dst, text); err != nil {
+			if dst, err = c.appendField(dst, text); err != nil {
 				return dst, fmt.Errorf("field %s: %w", col.Path, err)
 			}
 		case ColTimestamp:
@@ -89,13 +98,17 @@ func (c *CSV) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 // appendField quotes text where it must be, or where a reader could cut spaces off. A
 // present empty text is quoted, to tell it from null.
-func appendField(dst, text []byte) ([]byte, error) {
+func (s CSVStyle) appendField(dst, text []byte) ([]byte, error) {
 	quote := len(text) == 0 || text[0] == ' ' || text[len(text)-1] == ' '
+	separator := s.separator()
 	for _, b := range text {
 		switch b {
 		case '\n', '\r':
-			return dst, errors.New("it holds a line break")
-		case '"', ',':
+			if !s.LineBreaks {
+				return dst, errors.New("it holds a line break")
+			}
+			quote = true
+		case '"', separator:
 			quote = true
 		}
 	}

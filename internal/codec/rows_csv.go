@@ -14,7 +14,7 @@ import (
 )
 
 // RowCSV writes a record.Row as a line of comma-separated values, as CSV does a struct.
-type RowCSV struct{ EscapeFormulas bool }
+type RowCSV struct{ CSVStyle }
 
 // FitsCSV reports whether RowCSV can write a column of a type.
 func FitsCSV(t *column.Type) bool { return t.Primitive() && t.Kind != column.KindBinary }
@@ -28,16 +28,16 @@ func (c RowCSV) Append(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
 	at := int(row.At)
 	for i, v := range row.Batch.Columns {
 		if i > 0 {
-			dst = append(dst, ',')
+			dst = append(dst, c.separator())
 		}
 		switch {
 		case v.Null(at):
 		case !FitsCSV(v.Type):
 			err = fmt.Errorf("a %s has no place in a CSV line", v.Type)
 		case v.Type.Kind == column.KindString && c.EscapeFormulas:
-			dst, err = appendField(dst, []byte(cell.EscapeFormula(v.StringAt(at))))
+			dst, err = c.appendField(dst, []byte(cell.EscapeFormula(v.StringAt(at))))
 		case v.Type.Kind == column.KindString:
-			dst, err = appendField(dst, v.Bytes(at))
+			dst, err = c.appendField(dst, v.Bytes(at))
 		case v.Type.Kind == column.KindFloat:
 			dst = strconv.AppendFloat(dst, float64(v.Floats[at]), 'g', -1, 32)
 		case v.Type.Kind == column.KindTimestamp:
@@ -57,13 +57,13 @@ func (RowCSV) Decode([]byte, unsafe.Pointer, *spi.Arena) error {
 	return errors.New("codec: CSV lines become rows with columns by NewCSVObjects")
 }
 
-// CSVHeader returns the line that names columns, without its end.
-func CSVHeader(names []string) (line []byte, err error) {
+// Header returns the line that names columns, without its end.
+func (s CSVStyle) Header(names []string) (line []byte, err error) {
 	for i, name := range names {
 		if i > 0 {
-			line = append(line, ',')
+			line = append(line, s.separator())
 		}
-		if line, err = appendField(line, []byte(name)); err != nil {
+		if line, err = s.appendField(line, []byte(name)); err != nil {
 			return nil, fmt.Errorf("the name %q: %w", name, err)
 		}
 	}

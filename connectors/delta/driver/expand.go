@@ -85,11 +85,11 @@ func (x *expansion) holdsFields(name string) bool {
 // typed returns the columns that the table has from the start: those of the rows that hold no fields, and rescuedColumn.
 func (x *expansion) typed(cols []codec.Column) ([]codec.Column, error) {
 	if x.object != "" {
-		if c := columnFor(cols, x.object); c == nil || typeOf(c).Kind != deltalake.KindString && !typeOf(c).IsVariant() {
+		if c := columnFor(cols, x.object); c == nil || codec.TableType(c).Kind != deltalake.KindString && !codec.TableType(c).IsVariant() {
 			return nil, fmt.Errorf("expand names %q, which must be a string or variant column of the rows", x.object)
 		}
 	}
-	fields := slices.DeleteFunc(schemaOf(cols).Fields, func(f deltalake.Field) bool { return x.holdsFields(f.Name) })
+	fields := slices.DeleteFunc(codec.TableSchema(cols).Fields, func(f deltalake.Field) bool { return x.holdsFields(f.Name) })
 	if column.FieldIndex(fields, rescuedColumn) >= 0 {
 		return nil, fmt.Errorf("the rows have a column %s, which new_fields needs for values that do not fit: rename it", rescuedColumn)
 	}
@@ -107,7 +107,7 @@ type expander struct {
 }
 
 func newExpander(x *expansion, typed []codec.Column, snap *deltalake.Snapshot) *expander {
-	e := &expander{expansion: x, snap: snap, schema: schemaOf(typed), typed: len(typed)}
+	e := &expander{expansion: x, snap: snap, schema: codec.TableSchema(typed), typed: len(typed)}
 	reserved := []string{record.Rest}
 	for _, f := range snap.Schema().Fields {
 		if columnFor(typed, f.Name) != nil || makes(&f) || f.Type.IsVoid() {

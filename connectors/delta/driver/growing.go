@@ -62,7 +62,7 @@ func newGrowingWriter(env spi.Env, inner reshapable, first *writer) (spi.Writer,
 	if err != nil {
 		return nil, errors.Join(err, inner.Close())
 	}
-	w := &growingWriter{reshapable: inner, first: first, env: env, input: schemaOf(cols), typed: first.filer.cols, looked: env.Now()}
+	w := &growingWriter{reshapable: inner, first: first, env: env, input: codec.TableSchema(cols), typed: first.filer.cols, looked: env.Now()}
 	w.guards = guardsOf(cols, w.input.Fields)
 	for i, f := range w.input.Fields {
 		w.fillers = append(w.fillers, compile(&cols[i], f.Type))

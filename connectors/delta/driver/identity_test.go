@@ -33,7 +33,7 @@ func partitioned[T any](s *stage, by []string, more ...deltalake.Field) *deltala
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	schema := schemaOf(cols)
+	schema := codec.TableSchema(cols)
 	schema.Fields = append(schema.Fields, more...)
 	tbl, err := deltalake.Create(context.Background(), deltalake.NewFolderStore(filepath.Join(s.folder, "gold/t")), deltalake.CreateOptions{Schema: schema, PartitionColumns: by})
 	if err != nil {

@@ -35,48 +35,6 @@ func keepDoubles(cols []codec.Column, table *deltalake.Schema) {
 	}
 }
 
-// schemaOf derives a table's schema from the columns of a row type. All columns
-// can be null, so that later versions of a job may leave some out.
-func schemaOf(cols []codec.Column) *deltalake.Schema {
-	s := &deltalake.Schema{}
-	for i := range cols {
-		s.Fields = append(s.Fields, deltalake.Col(cols[i].Name, typeOf(&cols[i])))
-	}
-	return s
-}
-
-func typeOf(c *codec.Column) *deltalake.Type {
-	switch c.Type {
-	case codec.ColBool:
-		return deltalake.Of(deltalake.KindBoolean)
-	case codec.ColInt:
-		return deltalake.Of(deltalake.KindInteger)
-	case codec.ColLong:
-		return deltalake.Of(deltalake.KindLong)
-	case codec.ColFloat:
-		return deltalake.Of(deltalake.KindFloat)
-	case codec.ColDouble:
-		return deltalake.Of(deltalake.KindDouble)
-	case codec.ColString:
-		return deltalake.Of(deltalake.KindString)
-	case codec.ColBytes:
-		return deltalake.Of(deltalake.KindBinary)
-	case codec.ColTimestamp:
-		return deltalake.Of(deltalake.KindTimestamp)
-	case codec.ColDecimal:
-		return deltalake.DecimalOf(c.Precision, c.Scale)
-	case codec.ColList:
-		return deltalake.ListOf(typeOf(c.Elem))
-	case codec.ColMap:
-		return deltalake.MapOf(typeOf(c.Key), typeOf(c.Elem))
-	case codec.ColVector:
-		return c.Of
-	case codec.ColStruct:
-		return deltalake.StructOf(schemaOf(c.Fields).Fields...)
-	}
-	panic(fmt.Sprintf("delta sink: column type %q has no type in tables", c.Type))
-}
-
 // accepts tells whether values of type from can be stored as type to without
 // loss.
 func accepts(to, from *deltalake.Type) bool {

@@ -106,7 +106,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 		}
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
-		Schema: schemaOf(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
+		Schema: codec.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
 		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget},
 	})
 	if err != nil {
@@ -121,7 +121,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	}
 	cfg.settle(o.snap)
 	keepDoubles(cols, o.snap.Schema())
-	if err := o.fit(ctx, env, schemaOf(cols)); err != nil {
+	if err := o.fit(ctx, env, codec.TableSchema(cols)); err != nil {
 		return o, err
 	}
 	return o, o.findKey()
@@ -152,7 +152,7 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 		return err
 	}
 	keepDoubles(cols, t.Latest().Schema())
-	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, schemaOf(cols)
+	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, codec.TableSchema(cols)
 	if cfg.merge && len(mismatches(o.snap.Schema().Fields, schema.Fields, "")) > 0 {
 		if _, err := deltalake.MergeSchema(o.snap.Metadata(), schema); err != nil {
 			return explain(cfg, err)

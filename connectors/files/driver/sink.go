@@ -127,10 +127,10 @@ func (w *writer) chooseCodec() (err error) {
 		if err != nil {
 			return err
 		}
-		w.router.structs = &structColumns{fields, column.NewSchema(fieldsOf(fields)...)}
+		w.router.structs = &structColumns{fields, codec.TableSchema(fields)}
 		err = w.router.bind(w.router.structs.schema)
 		if err == nil && cfg.projects() && cfg.Format == "csv" {
-			cfg.columns, err = csvHeader(w.router.output)
+			cfg.columns, err = csvHeader(cfg.style, w.router.output)
 		}
 		if err != nil {
 			return err

@@ -35,8 +35,8 @@ type sinkConfig struct {
 	fileFormat
 	header     bool
 	columns    string // the header of rows that have no Go type
-	escape     bool   // formulas, in CSV
-	breaks     bool   // a text may have several lines
+	style      codec.CSVStyle
+	breaks     bool // a text may have several lines
 	textColumn string
 
 	sequenceKey string
@@ -113,7 +113,8 @@ func (s Sink) checkPath(location string) error {
 func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig {
 	c := &sinkConfig{
 		fileFormat: readFormat(o, format, fail), header: o.Switch("header") && format == "csv", columns: o.Text("columns"),
-		escape: o.Switch("escape_formulas"), breaks: o.Switch("line_breaks"), textColumn: o.Text("column"), sequenceKey: o.Text("sequence_key"),
+		style:  codec.CSVStyle{EscapeFormulas: o.Switch("escape_formulas"), LineBreaks: true},
+		breaks: o.Switch("line_breaks"), textColumn: o.Text("column"), sequenceKey: o.Text("sequence_key"),
 		layout: readLayout(o, fail), partitionBy: o.List("partition_by"),
 		fileSize: o.Size("target_file_size"), fileRows: cmp.Or(o.Whole("max_file_rows"), math.MaxInt64), bufferSize: o.Size("buffer_size"),
 		interval: o.Span("roll_interval"), marker: o.Text("success_file"), markerDelay: o.Span("success_delay"),
@@ -189,7 +190,7 @@ func (c *sinkConfig) delayed(now int64) int64 {
 func (c *sinkConfig) close() error { return errors.Join(c.disk.Close(), c.from.Close()) }
 
 // csvHeader returns the line that names the columns, and refuses those that CSV cannot hold.
-func csvHeader(schema *column.Schema) (string, error) {
+func csvHeader(style codec.CSVStyle, schema *column.Schema) (string, error) {
 	var names []string
 	for _, f := range schema.Fields {
 		names = append(names, f.Name)
@@ -197,24 +198,24 @@ func csvHeader(schema *column.Schema) (string, error) {
 			return "", fmt.Errorf("column %s is a %s, which has no place in a CSV line: cast it to a string, or use format: json", f.Name, f.Type)
 		}
 	}
-	header, err := codec.CSVHeader(names)
+	header, err := style.Header(names)
 	return string(header), err
 }
 
 // csv returns the codec of CSV lines for rows of a type, and the line that names their columns.
 func (c *sinkConfig) csv(elem reflect.Type) (spi.Codec, []byte, error) {
 	if codec.IsRow(elem) {
-		return codec.RowCSV{EscapeFormulas: c.escape}, []byte(c.columns), nil
+		return codec.RowCSV{CSVStyle: c.style}, []byte(c.columns), nil
 	}
 	csv, err := codec.NewCSV(elem)
 	if err != nil {
 		return nil, nil, err
 	}
-	csv.EscapeFormulas = c.escape
+	csv.CSVStyle = c.style
 	var names []string
 	for _, col := range csv.Wanted() {
 		names = append(names, col.Name)
 	}
-	header, err := codec.CSVHeader(names)
+	header, err := c.style.Header(names)
 	return csv, header, err
 }

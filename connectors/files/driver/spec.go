@@ -211,11 +211,7 @@ func declareSink(out *spec.Output) {
 		out.Fail("as", "a whole file has no format: leave format out")
 	case format == "text":
 		out.Format = "raw"
-	case format == "csv":
-		header, err := csvHeader(out.Schema.Without(v["partition_by"]))
-		out.Check("format", err)
-		out.Format, out.Options["columns"] = format, header
-	case format == parquetFormat:
+	case format == "csv" || format == parquetFormat:
 		out.Format = format
 	case v.Has("as"):
 		declareCopy(out)
@@ -226,6 +222,10 @@ func declareSink(out *spec.Output) {
 		return
 	}
 	cfg := Sink{}.configure(o, out.Format, out.Fail)
+	if out.Format == "csv" {
+		out.Options["columns"], err = csvHeader(cfg.style, out.Schema.Without(v["partition_by"]))
+		out.Check("format", err)
+	}
 	if cfg.needsColumns() {
 		out.Check("", (&router{cfg: cfg}).bind(out.Schema))
 	}

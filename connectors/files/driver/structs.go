@@ -17,33 +17,6 @@ type structColumns struct {
 	schema *column.Schema
 }
 
-func fieldsOf(columns []codec.Column) (fields []column.Field) {
-	for i := range columns {
-		fields = append(fields, column.Col(columns[i].Name, typeOf(&columns[i])))
-	}
-	return fields
-}
-
-func typeOf(c *codec.Column) *column.Type {
-	switch c.Type {
-	case codec.ColDecimal:
-		return column.DecimalOf(c.Precision, c.Scale)
-	case codec.ColList:
-		return column.ListOf(typeOf(c.Elem))
-	case codec.ColMap:
-		return column.MapOf(typeOf(c.Key), typeOf(c.Elem))
-	case codec.ColStruct:
-		return column.StructOf(fieldsOf(c.Fields)...)
-	}
-	return column.Of(primitiveKinds[c.Type])
-}
-
-var primitiveKinds = map[codec.ColumnType]column.Kind{
-	codec.ColBool: column.KindBoolean, codec.ColInt: column.KindInteger, codec.ColLong: column.KindLong,
-	codec.ColFloat: column.KindFloat, codec.ColDouble: column.KindDouble, codec.ColString: column.KindString,
-	codec.ColBytes: column.KindBinary, codec.ColTimestamp: column.KindTimestamp,
-}
-
 // convert returns up to n rows. It stops before a row that has no columnar form, and fails if that is the first.
 func (s *structColumns) convert(b spi.Batch, from, n int) ([]record.Row, error) {
 	out := column.NewBatch(s.schema)
