@@ -27,6 +27,7 @@ var All = func() expr.Functions {
 	s.objects()
 	s.native()
 	s.flows()
+	s.withNulls("assert_true", 2, 2, boolean, assertTrue)
 	s["char_length"] = s["length"]
 	return expr.Functions(s)
 }()

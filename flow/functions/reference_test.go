@@ -190,6 +190,7 @@ var reference = []struct {
 		{"nvl2(x, a, b)", "Returns a if x is not null, and otherwise b.", "nvl2(null, 'a', 'b')", "b"},
 		{"nullif(a, b)", "Returns null if the arguments are equal, and otherwise a.", "nullif('-', '-')", "NULL"},
 		{"isnull(x); isnotnull(x)", "Tests whether a value is null, or is not null.", "isnull(null)", "true"},
+		{"assert_true(condition, message)", "Returns null if the condition is true. Otherwise the row is a bad record, with the message as its reason.", "assert_true(1 < 2, 'wrong order')", "NULL"},
 	}},
 	{"Dates and times", "Times are in UTC. Patterns use the letters `y M L d H h k K m s S a E D F G Q q X x Z z V O` and `[..]`, as in Spark.", []function{
 		{"to_date(s, pattern); date(s)", "Parses a date. Without a pattern, it expects ISO 8601.", "to_date('30.07.2009', 'dd.MM.yyyy')", "2009-07-30"},
