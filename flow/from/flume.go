@@ -286,7 +286,7 @@ func (x *part) idle(why string, names ...string) {
 // only refuses a setting whose value is another than the one that is kept to.
 func (x *part) only(name, value, why string) {
 	if got := x.text(name, value); !strings.EqualFold(got, value) {
-		x.fault(name, "%s is not to be had, %s", got, why)
+		x.fault(name, "%s is not supported: %s", got, why)
 	}
 }
 

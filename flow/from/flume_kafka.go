@@ -1,6 +1,7 @@
 package from
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -60,7 +61,10 @@ func (x *part) consumer(name string, d feed, options string, metadata ...string)
 	for _, property := range idle {
 		x.idle("the flow reads all partitions itself, and commits offsets with each checkpoint", "kafka.consumer."+property)
 	}
-	x.idle("offsets are not read from ZooKeeper", "zookeeperConnect", "migrateZookeeperOffsets")
+	x.idle("offsets are not read from ZooKeeper", "migrateZookeeperOffsets")
+	if x.text("zookeeperConnect", "") != "" {
+		x.f.note(x.lineOf("zookeeperConnect"), "offsets are not read from ZooKeeper, where Flume 1.6 keeps them: after that version, set the group's offsets in Kafka first")
+	}
 	options += x.kafkaConnection("kafka.consumer.", append(idle, "key.deserializer", "value.deserializer", "group.id", "auto.offset.reset")...)
 	options += ", metadata: {kafka_key: key"
 	for _, m := range metadata {
@@ -84,7 +88,7 @@ func (x *part) consumerGroup(topics []string, reset string) string {
 		x.fault("kafka.consumer.auto.offset.reset", "want earliest, latest or none")
 	}
 	for _, topic := range topics {
-		id := [3]string{x.brokers(), group, topic}
+		id := [3]string{cmp.Or(x.brokers(), x.text("zookeeperConnect", "")), group, topic}
 		if other := x.f.consumers[id]; other != "" && other != x.at {
 			x.fault("type", "it shares the topic %s with %s in the consumer group %s, but each flow would read all of it: keep one of them", topic, strings.TrimSuffix(other, "."), group)
 		}
@@ -114,11 +118,17 @@ func (x *part) kafkaConnection(prefix string, except ...string) string {
 			own[name] = value
 		}
 	}
-	own["bootstrap.servers"] = x.brokers()
-	switch {
+	switch zookeeper := x.f.all[x.at+"zookeeperConnect"]; {
 	case x.brokers() != "":
-	case x.f.all[x.at+"zookeeperConnect"] != nil:
-		x.fault("zookeeperConnect", "brokers are not looked up in ZooKeeper: name them in kafka.bootstrap.servers")
+		own["bootstrap.servers"] = x.brokers()
+	case zookeeper != nil && x.kind == kafkaSourceType:
+		// Never the default connection: its brokers may be another cluster with a topic of the same name.
+		name := strings.ReplaceAll(named(x.f.agent, strings.TrimPrefix(x.at, "sources.")), ".", "-")
+		for property, value := range own {
+			x.f.settings["connections.kafka."+name+"."+property] = value
+		}
+		x.f.note(zookeeper.line, "brokers are not looked up in ZooKeeper: the flow starts only with --set connections.kafka.%s.bootstrap.servers=HOST:PORT", name)
+		return ", connection: " + quoted(name)
 	default:
 		x.fault("kafka.bootstrap.servers", "it is missing")
 	}

@@ -26,7 +26,10 @@ var channelTypes = map[string]string{
 var processorTypes = map[string]string{"default": "default", "failover": "failover", "load_balance": "load_balance"}
 
 // An outlet is a sink, perhaps with others that stand in for it.
-type outlet struct{ name, text string }
+type outlet struct {
+	name, text string
+	checks     []string // steps that stop the flow at an event which the sink would write to the wrong place
+}
 
 // sinks returns the sinks of a source's channels as YAML, and adds the steps that they need.
 func (f *flume) sinks(x *part, e *events) string {
@@ -39,7 +42,7 @@ func (f *flume) sinks(x *part, e *events) string {
 	needs := map[string]string{} // columns
 	for _, c := range channels {
 		if k := f.kafkaChannel(c); k != nil {
-			by[c] = []outlet{{named(c, "topic"), k.producer(k.topic, k.whole, e, needs)}}
+			by[c] = []outlet{{name: named(c, "topic"), text: k.producer(k.topic, k.whole, e, needs)}}
 			continue
 		}
 		f.channel(c)
@@ -69,31 +72,17 @@ func (f *flume) connect(x *part, e *events, channels []string, by map[string][]o
 			}
 		}
 	}
-	conditions := f.selector(x, e, channels, by)
+	if step := routeStep(channels, by, x.selector(e, channels)); step != "" {
+		e.steps = append(e.steps, step)
+	}
 	var text strings.Builder
-	var routes []string
 	for _, c := range channels {
-		for i, o := range by[c] {
-			fmt.Fprintf(&text, "  %s: {%s}\n", o.name, o.text)
-			switch n := len(by[c]); {
-			case conditions != nil:
-				routes = append(routes, o.name+": "+quoted(conditions[c]))
-			case n > 1 && len(channels) > 1:
-				x.fault("channels", "%s shares its events out to several sinks, and others get all of them: give the source one channel, or the channel one sink", c)
-			case n > 1 && i == n-1:
-				routes = append(routes, o.name+": otherwise")
-			case n > 1:
-				routes = append(routes, o.name+": "+quoted(fmt.Sprintf("crc32(line) %% %d = %d", n, i)))
+		for _, o := range by[c] {
+			if len(o.checks) > 0 {
+				o.text += ", steps: [{" + strings.Join(slices.Compact(o.checks), "}, {") + "}]"
 			}
+			fmt.Fprintf(&text, "  %s: {%s}\n", o.name, o.text)
 		}
-	}
-	if conditions != nil { // the rest comes last
-		slices.SortStableFunc(routes, func(a, b string) int {
-			return map[bool]int{true: 1}[strings.HasSuffix(a, `"otherwise"`)] - map[bool]int{true: 1}[strings.HasSuffix(b, `"otherwise"`)]
-		})
-	}
-	if len(routes) > 0 {
-		e.steps = append(e.steps, "route: {"+strings.Join(routes, ", ")+"}")
 	}
 	return text.String()
 }
@@ -110,65 +99,6 @@ func (f *flume) channel(name string) {
 		c.fault("encryption.activeKey", "give weir agent --buffer-key instead, which encrypts what waits on the disk")
 	}
 	c.end()
-}
-
-// selector returns the condition for each channel, nil where all get all events.
-func (f *flume) selector(x *part, e *events, channels []string, by map[string][]outlet) map[string]string {
-	switch kind := x.text("selector.type", "replicating"); kind {
-	case "replicating":
-		x.idle("every channel gets every event", "selector.optional")
-		return nil
-	case "multiplexing":
-	default:
-		x.fault("selector.type", "%s is not to be had, only replicating and multiplexing", kind)
-		return nil
-	}
-	header := x.text("selector.header", "flume.selector.header")
-	value, ok := e.header(header)
-	if !ok || value == now {
-		x.fault("selector.header", "no interceptor makes the header %s", header)
-		return nil
-	}
-	rest := x.text("selector.default", "")
-	if rest != "" && !slices.Contains(channels, rest) {
-		x.fault("selector.default", "%s: want one channel of the source", rest)
-	}
-	for key := range x.below("selector.optional.") {
-		x.fault("selector.optional."+key, "optional channels cannot be translated: a flow sends each event to one sink here")
-	}
-	conditions := map[string]string{}
-	mapping := x.below("selector.mapping.")
-	for _, key := range slices.Sorted(maps.Keys(mapping)) {
-		to := mapping[key]
-		if !slices.Contains(channels, to) || len(by[to]) > 1 {
-			x.fault("selector.mapping."+key, "%s: want one channel of the source that has one sink", to)
-			continue
-		}
-		if conditions[to] != "" {
-			conditions[to] += " or "
-		}
-		conditions[to] += value + " = " + literal(key)
-	}
-	if rest == "" { // others go nowhere
-		var all []string
-		for _, c := range slices.Sorted(maps.Keys(conditions)) {
-			all = append(all, conditions[c])
-		}
-		e.steps = append(e.steps, "where: "+quoted(strings.Join(all, " or ")))
-		for _, c := range slices.Backward(channels) {
-			if conditions[c] != "" {
-				rest = c
-				break
-			}
-		}
-	}
-	conditions[rest] = "otherwise"
-	for _, c := range channels {
-		if conditions[c] == "" {
-			x.fault("channels", "the selector sends nothing to %s", c)
-		}
-	}
-	return conditions
 }
 
 // outlets returns what takes the events of a channel.
@@ -192,17 +122,10 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 			p.fault("type", "the sinks of a failover group must all read the channel %s", channel)
 		}
 		slices.SortStableFunc(members, func(a, b string) int { return number(priority[b]) - number(priority[a]) })
-		var group outlet
-		for i, s := range members { // each stands in for the one before it
-			o := f.sink(s, e, needs, len(members) > 1)
-			if grouped[s] = true; i == 0 {
-				group = o
-			} else {
-				group.text += ", failover: {" + o.text
-			}
+		for _, s := range members {
+			grouped[s] = true
 		}
-		group.text += strings.Repeat("}", len(members)-1)
-		all = append(all, group)
+		all = append(all, f.failover(p, members, e, needs))
 	}
 	for _, s := range f.list("sinks") {
 		if !on(s) || grouped[s] {
@@ -216,6 +139,24 @@ func (f *flume) outlets(channel string, e *events, needs map[string]string) (all
 		}
 	}
 	return all
+}
+
+// failover returns the sinks of a group as one, in which each stands in for the one before it.
+func (f *flume) failover(processor *part, members []string, e *events, needs map[string]string) outlet {
+	infallible := func(o outlet) bool { return o.text == "console: {}" || o.text == "blackhole: {}" }
+	group, closing := f.sink(members[0], e, needs, len(members) > 1), ""
+	for _, name := range members[1:] {
+		switch o := f.sink(name, e, needs, true); {
+		case infallible(group):
+			f.note(processor.line, "%s cannot fail, so %s gets no events and is left out", members[0], name)
+		case infallible(o):
+			processor.fault("type", "%s would discard the events of an outage: remove it, and they wait on the disk", name)
+		default:
+			group.text, group.checks, closing = group.text+", failover: {"+o.text, append(group.checks, o.checks...), closing+"}"
+		}
+	}
+	group.text += closing
+	return group
 }
 
 func (f *flume) reads(sink, channel string) bool {
@@ -263,7 +204,7 @@ func (f *flume) sink(name string, e *events, needs map[string]string, failover b
 		x.idle("rows are printed whole", "maxBytesToLog")
 		x.end()
 	default:
-		o.text = x.kafka(e, needs)
+		o.text, o.checks = x.kafka(e, needs)
 		x.end()
 	}
 	return o
@@ -273,18 +214,32 @@ var ofHeader = regexp.MustCompile(`%\{[^}]*\}`)
 
 const oneTopic = ": a sink writes to one topic. Where there are few, let selector.type = multiplexing lead to a sink for each"
 
-func (x *part) kafka(e *events, needs map[string]string) string {
-	topic := x.text("kafka.topic", x.text("topic", "default-flume-topic"))
-	if header := x.text("topicHeader", "topic"); !strings.EqualFold(x.text("allowTopicOverride", "true"), "false") {
-		value, ok := e.header(header)
-		if _, fixed := constant(value); ok && !fixed && (e.received || e.fromKafka) {
-			x.fault("allowTopicOverride", "the source's header %s would override the topic, and a sink writes to one topic: set allowTopicOverride = false", header)
-		} else if ok {
-			if topic, ok = constant(value); !ok {
-				x.fault("type", "the header %s has another topic for each event%s", header, oneTopic)
-			}
-		}
+// topicOverride applies the header with which an event names its own topic. If the import cannot know whether events
+// arrive with that header, it also returns the header's expression.
+func (x *part) topicOverride(e *events, configured string) (topic, received string) {
+	header := x.text("topicHeader", "topic")
+	value, ok := e.header(header)
+	if strings.EqualFold(x.text("allowTopicOverride", "true"), "false") || !ok {
+		return configured, ""
 	}
+	if value == receivedHeader(header) {
+		return configured, value
+	}
+	if fallback, ok := strings.CutPrefix(value, "coalesce("+receivedHeader(header)+", "); ok {
+		value, received = strings.TrimSuffix(fallback, ")"), receivedHeader(header)
+	}
+	topic, fixed := constant(value)
+	if !fixed && e.fromKafka {
+		x.fault("allowTopicOverride", "the source's header %s would override the topic, and a sink writes to one topic: set allowTopicOverride = false", header)
+	} else if !fixed {
+		x.fault("type", "the header %s has another topic for each event%s", header, oneTopic)
+	}
+	return topic, received
+}
+
+// kafka returns a Kafka sink, and the steps that check its events.
+func (x *part) kafka(e *events, needs map[string]string) (text string, checks []string) {
+	topic, received := x.topicOverride(e, x.text("kafka.topic", x.text("topic", "default-flume-topic")))
 	topic = ofHeader.ReplaceAllStringFunc(topic, func(ref string) string {
 		if value, ok := constant(e.headers[ref[2:len(ref)-1]]); ok {
 			return value
@@ -307,5 +262,11 @@ func (x *part) kafka(e *events, needs map[string]string) string {
 	}
 	x.idle("records have the time of writing", "timestampHeader")
 	x.idle("rows travel in batches of their own", "kafka.flumeBatchSize", "flumeBatchSize", "batchSize")
-	return x.producer(topic, x.is("useFlumeEventFormat"), e, needs)
+	if received != "" {
+		const cure = "set allowTopicOverride = false to ignore the header, or multiplex on it to a sink for each topic"
+		x.f.note(x.line, "an event whose header names another topic than %s stops the flow: %s", topic, cure)
+		const check = "assert_true(%s is null or %[1]s = %s, concat('an event names the topic ', %[1]s, ': %[3]s')) is null"
+		checks = []string{"where: " + quoted(fmt.Sprintf(check, received, literal(topic), cure))}
+	}
+	return x.producer(topic, x.is("useFlumeEventFormat"), e, needs), checks
 }

@@ -21,6 +21,7 @@ func TestFlumeTiers(t *testing.T) {
 
 		hdfs    = "K.type = hdfs;H.fileType = DataStream;H.path = hdfs://n:8020/logs/d=%Y%m%d/;"
 		forward = "K.type = avro;K.hostname = next;K.port = 4141;"
+		standby = "a.sinks = k l;a.sinks.l.type = logger;a.sinks.l.channel = c;a.sinkgroups = g;a.sinkgroups.g.sinks = k l;a.sinkgroups.g.processor.type = failover"
 		kafka   = "K.type = org.apache.flume.sink.kafka.KafkaSink;K.brokerList = k:1;"
 	)
 	expand := strings.NewReplacer(";", "\n", "R.", "a.sources.r.", "I.", "a.sources.r.interceptors.i.", "C.", "a.channels.c.", "K.", "a.sinks.k.", "H.", "a.sinks.k.hdfs.")
@@ -64,9 +65,12 @@ func TestFlumeTiers(t *testing.T) {
 		{topic + hdfs + stamp + "I.preserveExisting = true", "unix_millis(kafka_timestamp)"},
 		{topic + forward + "R.kafka.topics.regex = a.*;R.useFlumeEventFormat = true", `flume_kafka: {topic_pattern: "a.*"`},
 		{topic + kafka, "!set allowTopicOverride = false"},
-		{avro + kafka, "!set allowTopicOverride = false"},
+		{avro + kafka, "or source_headers['topic'] = 'default-flume-topic', concat("},
+		{avro + kafka + "R.interceptors = i;I.type = static;I.key = topic;I.value = t", "or source_headers['topic'] = 't', concat("},
+		{spool + "K.type = logger;" + standby, "k cannot fail, so l gets no events"},
+		{spool + forward + standby, "!l would discard the events of an outage"},
 		{topic + kafka + "K.allowTopicOverride = false", "inherit: none, key: key"},
-		{topic + hdfs + "R.kafka.bootstrap.servers =;R.zookeeperConnect = z", "!not looked up in ZooKeeper"},
+		{topic + hdfs + "R.kafka.bootstrap.servers =;R.zookeeperConnect = z", `connection: "a-r"`},
 		{topic + shared + hdfs + "C.topic = b", "!each flow would read all"},
 		{spool + shared + "a.sinks =;C.parseAsFlumeEvent = false", `c-topic: {kafka: {topic: "flume-channel", value: line}}`},
 		{shared + hdfs + "a.sources =", `flume_kafka: {topic: "flume-channel", start: committed, start_fallback: earliest`},

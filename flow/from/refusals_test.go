@@ -191,7 +191,7 @@ func TestFlumeMeaning(t *testing.T) {
 		extract + "I.serializers = s t\nI.serializers.t.name = two":      "!only 1 groups",
 		extract + "a.sinks.k.timestampHeader = key":                      "!timestampHeader",
 		extract + "R.interceptors = i j\nR.interceptors.j.type = static": "coalesce(nullif(",
-		choose + "R.selector.optional.y = c":                             "!optional channels",
+		choose + "R.selector.optional.y = c":                             "an optional channel loses no events",
 		choose + "R.selector.default = c d":                              "!selector.default",
 		"a.sinks.k.kafka.producer.value.serializer = x.Avro":             "!only ByteArraySerializer",
 		"R.type = syslogtcp\nR.format.regex = x":                         "!custom syslog formats",
