@@ -102,6 +102,9 @@ func (c *avroCompiler) columnType(t *codec.AvroType) *column.Type {
 			return c.columnType(t.Children[0])
 		}
 	case "record":
+		if typ, _ := c.logical(t); typ != nil {
+			return typ
+		}
 	default:
 		typ, _ := c.scalar(t)
 		return typ
@@ -119,6 +122,9 @@ func (c *avroCompiler) columnType(t *codec.AvroType) *column.Type {
 func (c *avroCompiler) read(t *codec.AvroType) avroRead {
 	switch t.Kind {
 	case "record":
+		if _, read := c.logical(t); read != nil {
+			return read
+		}
 		return c.record(t)
 	case "union":
 		return c.union(t)
@@ -234,6 +240,11 @@ func (c *avroCompiler) logical(t *codec.AvroType) (*column.Type, avroRead) {
 			inner := avroInput{src: in.bytes(t)}
 			in.set(appendDecimal(in.out, inner.bytes(t), int(inner.long()), true))
 			in.fail(inner.err)
+		}
+	case name == variableDecimal && t.Kind == "record" && len(t.Children) == 2 && t.Children[0].Kind == "int" && t.Children[1].Kind == "bytes":
+		return column.Of(column.KindString), func(in *avroInput) {
+			scale := int(in.long())
+			in.set(appendDecimal(in.out, in.bytes(t.Children[1]), scale, true))
 		}
 	case name == "uuid" && t.Size == 16:
 		return column.Of(column.KindString), func(in *avroInput) {

@@ -70,6 +70,8 @@ func (s *connectSchema) columnType() *column.Type {
 	case s.Name == connectDecimal:
 		t, _ := s.decimal()
 		return t
+	case s.Name == variableDecimal:
+		return column.Of(column.KindString)
 	case s.Name == zonedTimestamp:
 		return column.Of(column.KindTimestamp)
 	case kind != column.KindInvalid:
@@ -98,6 +100,15 @@ func (s *connectSchema) append(dst, value []byte) (_ []byte, err error) {
 		}
 		t, scale := s.decimal()
 		return appendDecimal(dst, unscaled, scale, t.Kind == column.KindString)
+	case s.Name == variableDecimal:
+		var number struct {
+			Scale int
+			Value []byte
+		}
+		if json.Unmarshal(value, &number) != nil || len(number.Value) == 0 {
+			return dst, fmt.Errorf("%.40s is not a decimal with scale and value", value)
+		}
+		return appendDecimal(dst, number.Value, number.Scale, true)
 	case s.Items != nil && value[0] == '[':
 		dst = append(dst, '[')
 		_ = codec.EachElement(value, func(item []byte) {

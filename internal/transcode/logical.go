@@ -45,6 +45,10 @@ var temporals = map[string]temporal{
 // zonedTimestamp is Debezium's name for a string that is a timestamp.
 const zonedTimestamp = "io.debezium.time.ZonedTimestamp"
 
+// variableDecimal is Debezium's name for a decimal whose scale is part of each value, such as PostgreSQL's plain
+// numeric. It is a struct of scale and value, and becomes a string because no decimal column holds all such numbers.
+const variableDecimal = "io.debezium.data.VariableScaleDecimal"
+
 func (t temporal) append(dst []byte, n int64) []byte {
 	if t.kind == column.KindDate {
 		return appendTime(dst, time.Unix(n*int64(day/time.Second), 0), time.DateOnly)

@@ -99,3 +99,21 @@ func TestDebezium(t *testing.T) {
 		}
 	}
 }
+
+// The JSON values are those that Debezium 3.7 makes of the PostgreSQL numeric[] {1.5,-0.001}.
+func TestVariableScaleDecimal(t *testing.T) {
+	const event = `{"schema":{"fields":[{"field":"after","fields":[{"field":"n","type":"array","items":{"type":"struct","name":"%s"}}]}]},
+		"payload":{"op":"c","after":{"n":[%s]}}}`
+	for values, want := range map[string]string{
+		`{"scale":1,"value":"Dw=="},{"scale":3,"value":"/w=="},null`: `["1.5","-0.001",null],"_change_type":"insert"} struct<n:array<string>>`,
+		`{"scale":1}`: "is not a decimal",
+	} {
+		c, err := new(Debezium).Read(fmt.Appendf(nil, event, variableDecimal, values))
+		if got := describe(c.Row, c.Types, err); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", values, got, want)
+		}
+	}
+	d, err := Avro(`{"type":"record","name":"R","fields":[{"name":"n","type":{"type":"record","name":"V","connect.name":"`+variableDecimal+`",
+		"fields":[{"name":"scale","type":"int"},{"name":"value","type":"bytes"}]}}]}`, nil, true)
+	expect(t, d, err, "\x06\x02\xff", `{"n":"-0.001"} struct<n:string>`)
+}
