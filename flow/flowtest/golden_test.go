@@ -99,12 +99,15 @@ func flowsOf(t *testing.T, path string) (flows []*flow.Flow) {
 func examples(t *testing.T) map[string]*flow.Flow {
 	files, err := filepath.Glob("../../examples/*/*.yaml")
 	check(t, err)
+	ofProjects, err := filepath.Glob("../../examples/*/flows/*.yaml")
+	check(t, err)
 	flows := map[string]*flow.Flow{}
-	for _, file := range files {
+	for _, file := range append(files, ofProjects...) {
 		isFlow, err := flow.Is(file)
 		check(t, err)
 		if isFlow {
-			name := filepath.Base(filepath.Dir(file)) + "-" + strings.TrimSuffix(filepath.Base(file), ".yaml")
+			example, _, _ := strings.Cut(strings.TrimPrefix(file, "../../examples/"), "/")
+			name := example + "-" + strings.TrimSuffix(filepath.Base(file), ".yaml")
 			flows[name], err = flow.Parse(file, []byte(read(t, file)))
 			check(t, err)
 		}
