@@ -124,6 +124,19 @@ func newIDFlow(t *testing.T) idFlow {
 	return f
 }
 
+// output returns the lines that are published.
+func (f idFlow) output(t *testing.T) (lines []byte) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(f.out, "[^._]*.jsonl"))
+	noError(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		noError(t, err)
+		lines = append(lines, text...)
+	}
+	return lines
+}
+
 // feed adds the ids from first to last to the input. It returns the rows of the output once that has all of them:
 // each subtask publishes its own files, so the last id can appear before others.
 func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
@@ -137,14 +150,7 @@ func (f idFlow) feed(c *savingCluster, first, last int) (rows int) {
 	c.await("the job runs", func() bool { return c.Jobs.Live("ids").Phase == fsm.Running })
 	c.await(fmt.Sprint("the ids up to ", last), func() bool {
 		c.ok("checkpoint", "ids")
-		files, err := filepath.Glob(filepath.Join(f.out, "[^._]*.jsonl"))
-		noError(c.t, err)
-		b = nil
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			noError(c.t, err)
-			b = append(b, text...)
-		}
+		b = f.output(c.t)
 		for id := first; id <= last; id++ {
 			if !bytes.Contains(b, fmt.Appendf(nil, ":%d}", id)) {
 				return false

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -57,7 +58,9 @@ func TestStateCommands(t *testing.T) {
 	noError(t, err)
 	c.refused("no Delta table here", "run", f.file, "--state", "once=debug.absent")
 	c.ok("run", f.file, "-d", "-p", "3", "--state", "once="+dir+"/table")
-	if rows := f.feed(c, 2, 12); rows != 14 {
+	f.feed(c, 2, 12)
+	c.ok("stop", "ids") // a subtask that has only repeated ids may still have been publishing
+	if rows := bytes.Count(f.output(t), []byte("\n")); rows != 14 {
 		t.Errorf("the output has %d rows, want 12 ids, and again the 2 that were deleted from the state", rows)
 	}
 }
