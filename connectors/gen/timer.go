@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -16,7 +17,17 @@ type TimerOption func(d *declaration)
 // Timer declares a source that emits a record when the job first starts, and again after each interval. The record is
 // empty by default. Option every.
 func Timer(every time.Duration, options ...TimerOption) stream.Source[string] {
-	d := &declaration{options: map[string]string{"every": every.String()}}
+	return timer(map[string]string{"every": every.String()}, options)
+}
+
+// Cron declares a Timer that emits at the times of a cron expression. An empty zone means UTC. Options cron and
+// time_zone.
+func Cron(expression, zone string, options ...TimerOption) stream.Source[string] {
+	return timer(map[string]string{"cron": expression, "time_zone": cmp.Or(zone, "UTC")}, options)
+}
+
+func timer(schedule map[string]string, options []TimerOption) stream.Source[string] {
+	d := &declaration{options: schedule}
 	for _, o := range options {
 		o(d)
 	}

@@ -7,6 +7,7 @@
 package http
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -92,6 +93,15 @@ func Every(interval time.Duration) SourceOption {
 			d.fault("http: every %v: want at least a second", interval)
 		}
 		d.options["every"] = interval.String()
+	}
+}
+
+// Cron reads the address at the times of a cron expression, in place of Every. An empty zone means UTC. Options cron
+// and time_zone.
+func Cron(expression, zone string) SourceOption {
+	return func(d *declaration) {
+		d.text("cron", "the cron expression", expression)
+		d.options["time_zone"] = cmp.Or(zone, "UTC")
 	}
 }
 

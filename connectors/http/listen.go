@@ -1,9 +1,11 @@
 package http
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/stream"
@@ -37,13 +39,24 @@ func Listen[T any](address, path string, body stream.Codec[T], options ...Source
 	return stream.Source[T]{Kind: ListenKind, Options: d.options, Codec: body, Err: errors.Join(d.errs...)}
 }
 
-// CheckDoor refuses the options of a Listen that strangers could reach, or read along.
+var (
+	methodList    = regexp.MustCompile(`^([A-Z]+(,[A-Z]+)*)?$`)
+	successStatus = regexp.MustCompile(`^(20[0-4])?$`)
+)
+
+// CheckDoor refuses the options of a Listen that are invalid, or that would expose it without authentication and TLS.
 func CheckDoor(options map[string]string) error {
 	host, _, err := net.SplitHostPort(options["address"])
 	ip := net.ParseIP(host)
 	switch {
 	case err != nil:
 		return fmt.Errorf("http: the address is %q: want HOST:PORT, such as 127.0.0.1:8090", options["address"])
+	case !methodList.MatchString(options["methods"]):
+		return fmt.Errorf("http: methods is %q: want names in upper case, such as POST and PUT", options["methods"])
+	case !successStatus.MatchString(options["status"]):
+		return fmt.Errorf("http: status is %s: want 200 to 204", options["status"])
+	case options["echo"] == "true" && cmp.Or(options["status"], "204") == "204":
+		return errors.New("http: a response with status 204 has no body: set status to 200 for echo")
 	case options["durable"] == "store" && options["nodes"] == "":
 		return errors.New("http: only nodes with the label ingress put records into the store before they answer: say nodes: ingress, too")
 	case (options["certificate"] == "") != (options["key"] == ""):
@@ -88,3 +101,22 @@ func Certificate(certificate, key string) SourceOption {
 func Quota(bytes int64) SourceOption {
 	return func(d *declaration) { d.options["quota"] = fmt.Sprint(bytes) }
 }
+
+// Methods sets the methods that Listen accepts; POST by default. Option methods.
+func Methods(methods ...string) SourceOption {
+	return func(d *declaration) { d.text("methods", "the list of methods", strings.Join(methods, ",")) }
+}
+
+// Subpaths makes Listen also accept the paths below its own that no other source has. Option subpaths.
+func Subpaths() SourceOption { return func(d *declaration) { d.options["subpaths"] = "true" } }
+
+// AllowEmpty makes Listen take a request without a body for an empty record. Option allow_empty.
+func AllowEmpty() SourceOption { return func(d *declaration) { d.options["allow_empty"] = "true" } }
+
+// Status sets the status with which Listen acknowledges a record; 204 by default. Option status.
+func Status(code int) SourceOption {
+	return func(d *declaration) { d.options["status"] = fmt.Sprint(code) }
+}
+
+// Echo makes Listen return each body in its response. It needs a Status other than 204. Option echo.
+func Echo() SourceOption { return func(d *declaration) { d.options["echo"] = "true" } }

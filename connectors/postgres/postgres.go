@@ -6,6 +6,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -101,3 +102,18 @@ func MatchColumns() Option { return set("match_columns", "true") }
 
 // IgnoreExtraFields lets a sink with MatchColumns skip fields that match no column. Option extra_fields.
 func IgnoreExtraFields() Option { return set("extra_fields", "ignore") }
+
+// Cron runs a Query, or polls with Growing, at the times of a cron expression. An empty zone means UTC. Options cron
+// and time_zone.
+func Cron(expression, zone string) Option {
+	return func(d *declared.Declaration) {
+		d.Options["cron"], d.Options["time_zone"] = expression, cmp.Or(zone, "UTC")
+	}
+}
+
+// Statement chooses how a sink with MatchColumns writes: "insert", "upsert", "insert_ignore" or "update". Option
+// statement.
+func Statement(kind string) Option { return set("statement", kind) }
+
+// MatchKey names the columns by which Statement finds a row, in place of the primary key. Option match_key.
+func MatchKey(columns ...string) Option { return set("match_key", strings.Join(columns, ",")) }

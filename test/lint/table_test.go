@@ -50,6 +50,7 @@ var houses = []house{
 	{row: 0, path: "internal/flink/flinktest", also: []string{"internal/flink", "internal/testenv"}, only: within("internal/flink", "internal/testenv")},
 	{row: 0, path: "internal/health", also: []string{"internal/conns"}, only: within("internal/conns")},
 	{row: 0, path: "internal/inbox", only: []string{}},
+	{row: 0, path: "schedule/calendar", only: []string{}},
 	{row: 0, path: "test/lint", only: []string{}},
 	{row: 0, path: "test/manual", only: []string{}},
 	{row: 0, path: "internal/objstore", also: []string{"internal/thin"}},

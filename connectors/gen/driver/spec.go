@@ -3,6 +3,7 @@ package driver
 import (
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 )
@@ -62,7 +63,8 @@ func TimerSpec() spec.Spec {
 }
 
 var timerOptions = []spec.Option{
-	{Name: "every", Type: spec.Duration, Required: true, Doc: "The interval between ticks, at least `1ms`."},
+	{Name: "every", Type: spec.Duration, Doc: "The interval between ticks, at least `1ms`. Set this or `cron`."},
+	cron.Option, cron.Zone,
 	{Name: "text", Doc: "The content of each record, which is empty otherwise."},
 	{Name: "random_size", Type: spec.Size, Doc: "Fills each record with so many random letters and digits, at most `16MiB`."},
 	{Name: "records", Type: spec.Integer, Min: 1, Default: "1", Doc: "The number of records for each tick."},

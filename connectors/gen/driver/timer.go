@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
@@ -28,48 +29,58 @@ const (
 	alphabet      = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 )
 
-func readTimer(stored map[string]string) (option.Set, error) {
+func readTimer(stored map[string]string) (option.Set, *cron.Schedule, error) {
 	o, err := option.Read("timer source", timerOptions, stored, nil)
+	if err != nil {
+		return o, nil, err
+	}
+	schedule, err := cron.Read(stored, "every")
 	switch {
 	case err != nil:
-	case o.Span("every") < time.Millisecond:
+		err = fmt.Errorf("timer source: %w", err)
+	case schedule == nil && !o.Has("every"):
+		err = errors.New("timer source: set every or cron")
+	case schedule == nil && o.Span("every") < time.Millisecond:
 		err = errors.New("timer source: every must be at least 1ms")
 	case o.Has("text") && o.Has("random_size"):
 		err = errors.New("timer source: text and random_size exclude each other")
 	case o.Size("random_size") > maxRandomSize:
 		err = errors.New("timer source: random_size can be at most 16MiB")
 	}
-	return o, err
+	return o, schedule, err
 }
 
 func declareTimer(in *spec.Input) {
 	if in.Values.Text(option.LineFormat.Name) != "json" && !in.ReadAsText() {
 		in.Fail("fields", "the field line of a timer is a string: cast it in a step")
 	}
-	_, err := readTimer(in.Options)
+	_, _, err := readTimer(in.Options)
 	in.Check("", err)
 }
 
 // Check implements spi.SourceDriver.
 func (Timer) Check(c dataflow.Connector, _ map[string]string) error {
-	_, err := readTimer(c.Options)
+	_, _, err := readTimer(c.Options)
 	return err
 }
 
 // Open implements spi.SourceDriver.
 func (t Timer) Open(_ context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
-	o, err := readTimer(env.Connector.Options)
+	o, schedule, err := readTimer(env.Connector.Options)
 	if err != nil {
 		return nil, err
 	}
 	r := &timerReader{
-		env: env, clock: cmp.Or(t.Clock, clock.Wall()), shape: located.ShapeOf(env.Elem),
+		env: env, clock: cmp.Or(t.Clock, clock.Wall()), shape: located.ShapeOf(env.Elem), schedule: schedule,
 		every: o.Span("every").Microseconds(), records: o.Whole("records"), text: o.Text("text"), random: o.Size("random_size"),
 	}
 	if spi.OwnsSplit(gen.TimerKind, 0, env.Index, env.Parallelism) {
 		r.splits = []string{gen.TimerKind}
 	}
 	r.tick, r.left = r.clock.Now().UnixMicro(), r.records
+	if schedule != nil {
+		r.left = 0
+	}
 	for _, st := range restored {
 		if _, err := fmt.Sscan(string(st.Position), &r.tick, &r.left, &r.emitted); err != nil {
 			return nil, fmt.Errorf("timer source: restored state is damaged: %q", st.Position)
@@ -87,6 +98,7 @@ type timerReader struct {
 	alarm  clock.Timer
 	arena  spi.Arena
 
+	schedule               *cron.Schedule // nil with every
 	every, records, random int64
 	text                   string
 
@@ -102,12 +114,13 @@ func (r *timerReader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n i
 		return 0, 0, nil
 	}
 	if r.left == 0 {
-		passed := r.clock.Now().UnixMicro() - r.tick
-		if passed < r.every {
-			r.wakeAfter(time.Duration(r.every-passed) * time.Microsecond)
+		now := r.clock.Now()
+		due := r.due(now)
+		if due.After(now) {
+			r.wakeAfter(due.Sub(now))
 			return 0, 0, nil
 		}
-		r.tick, r.left = r.tick+passed/r.every*r.every, r.records
+		r.tick, r.left = due.UnixMicro(), r.records
 	}
 	for size := 0; n < most && r.left > 0 && size < maxPollBytes; n++ {
 		row, content := b.Extend(1), r.content()
@@ -122,6 +135,14 @@ func (r *timerReader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n i
 		r.left, r.emitted, size = r.left-1, r.emitted+1, size+len(content)
 	}
 	return 0, n, nil
+}
+
+// due returns the time of the next tick.
+func (r *timerReader) due(now time.Time) time.Time {
+	if r.schedule != nil {
+		return r.schedule.Due(time.UnixMicro(r.tick), now)
+	}
+	return time.UnixMicro(r.tick + max((now.UnixMicro()-r.tick)/r.every, 1)*r.every)
 }
 
 // content returns the next record. Random text depends only on the position.

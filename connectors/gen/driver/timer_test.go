@@ -44,3 +44,35 @@ func TestTimerOptions(t *testing.T) {
 		}
 	}
 }
+
+// A cron timer does not tick at its start, and makes up for only the latest of the times that it missed.
+func TestCronTimer(t *testing.T) {
+	c := clock.NewFake(time.Unix(0, 0))
+	var position []dataflow.SplitState
+	var hours []int64
+	for _, pause := range []time.Duration{0, 2, 1, 0, 80, 1} {
+		c.Advance(pause * time.Hour)
+		x, err := batchtest.Read(t, Timer{Clock: c}, nil, position, "cron", "0 4 * * *", "time_zone", "Europe/Berlin")
+		if err == nil {
+			_, _, err = x.Poll(&x.Got, 1, nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range x.Got.Values {
+			hours = append(hours, x.Got.Head().Times[i]/time.Hour.Microseconds())
+		}
+		position = x.Snapshot()
+	}
+	if want := []int64{3, 75}; !slices.Equal(hours, want) {
+		t.Errorf("got ticks at the hours %v, want %v", hours, want)
+	}
+	for i, options := range []map[string]string{
+		gen.Cron("@daily", "").Options, gen.Cron("0 0 4 * * ?", "").Options, gen.Cron("@daily", "Mars").Options,
+		{"cron": "@daily", "every": "1s"}, {"every": "1s", "time_zone": "UTC"}, {},
+	} {
+		if err := (Timer{}).Check(dataflow.Connector{Options: options}, nil); (err == nil) != (i == 0) {
+			t.Errorf("%v: %v", options, err)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -62,6 +63,9 @@ type door struct {
 type rules struct {
 	address, path, cert, key  string
 	token, hmacKey, hmacField string
+	methods                   []string
+	subpaths, empty, echo     bool
+	status                    int
 	most                      int64
 	log                       *slog.Logger
 	seals                     *seal.Key // nil: what waits is not encrypted
@@ -190,11 +194,25 @@ func serve(ctx context.Context, r *rules) (*server, error) {
 	return s, nil
 }
 
+// find returns the door of a path, or else the nearest one above it that accepts subpaths.
+func (s *server) find(path string) (found *door) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if x := s.paths[path]; x != nil {
+		return x
+	}
+	longest := 0
+	for above, x := range s.paths {
+		if len(above) > longest && x.rules.Load().subpaths && strings.HasPrefix(path, strings.TrimSuffix(above, "/")+"/") {
+			found, longest = x, len(above)
+		}
+	}
+	return found
+}
+
 // ServeHTTP finds the door.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.mu.Lock()
-	x := s.paths[r.URL.Path]
-	s.mu.Unlock()
+	x := s.find(r.URL.Path)
 	if x == nil {
 		http.NotFound(w, r)
 		return
@@ -205,9 +223,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // ServeHTTP writes the body to the log and answers when it is there.
 func (x *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rules := x.rules.Load()
-	if r.Method != http.MethodPost {
-		w.Header().Set("Allow", http.MethodPost)
-		http.Error(w, "send records with POST", http.StatusMethodNotAllowed)
+	if !slices.Contains(rules.methods, r.Method) {
+		w.Header().Set("Allow", strings.Join(rules.methods, ", "))
+		http.Error(w, "send records with "+strings.Join(rules.methods, " or "), http.StatusMethodNotAllowed)
 		return
 	}
 	if rules.token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+rules.token)) != 1 {
@@ -234,7 +252,7 @@ func (x *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the body did not come whole", http.StatusBadRequest)
 	case rules.hmacKey != "" && !signed(body, rules.hmacKey, r.Header.Get(rules.hmacField)):
 		http.Error(w, "the header "+rules.hmacField+" does not have the body's signature", http.StatusUnauthorized)
-	case len(body) == 0:
+	case len(body) == 0 && !rules.empty:
 		http.Error(w, "the body is empty", http.StatusBadRequest)
 	default:
 		err := x.log.Append(body, rules.clock.Now().UnixMicro())
@@ -248,8 +266,20 @@ func (x *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, "there is no room now", http.StatusServiceUnavailable)
 			return
 		}
-		w.WriteHeader(http.StatusNoContent)
+		rules.acknowledge(w, body)
 	}
+}
+
+func (r *rules) acknowledge(w http.ResponseWriter, body []byte) {
+	if !r.echo {
+		w.WriteHeader(r.status)
+		return
+	}
+	w.Header().Set("Content-Type", "application/octet-stream") // a browser must not render what a sender chose
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	_ = http.NewResponseController(w).SetWriteDeadline(clock.Wall().Now().Add(time.Minute)) // for a sender that does not read
+	w.WriteHeader(r.status)
+	_, _ = w.Write(body) // the record is stored, whether or not the sender listens
 }
 
 // signed tells whether said is the signature of a body, as GitHub and others write it.
@@ -267,7 +297,12 @@ func signed(body []byte, key, said string) bool {
 }
 
 func readRules(o option.Set) *rules {
+	methods := o.List("methods")
+	if len(methods) == 0 {
+		methods = []string{http.MethodPost}
+	}
 	return &rules{
+		methods: methods, subpaths: o.Switch("subpaths"), empty: o.Switch("allow_empty"), echo: o.Switch("echo"), status: int(o.Whole("status")),
 		address: o.Text("address"), path: o.Text("path"), cert: o.Text("certificate"), key: o.Text("key"),
 		token: o.Text("bearer"), hmacKey: o.Text("hmac"), hmacField: o.Text("hmac_header"),
 		most: o.Size("max_bytes"),

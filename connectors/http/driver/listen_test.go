@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
@@ -180,6 +181,30 @@ func TestDoorsAreLocked(t *testing.T) {
 		err := Listener{}.Check(dataflow.Connector{Kind: src.Kind, Format: "json", Options: src.Options}, nil)
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got %v, want %q", tt.address, err, tt.want)
+		}
+	}
+}
+
+func TestMethodsPathsAndResponse(t *testing.T) {
+	s := &stage{t: t, wake: make(chan struct{}, 1)}
+	r, _ := listen(s, new(Doors), t.TempDir(), nil, httpdecl.Methods("GET", "PUT"), httpdecl.Subpaths(), httpdecl.AllowEmpty(), httpdecl.Status(201), httpdecl.Echo())
+	defer r.Close()
+	for _, tt := range []struct {
+		method, path, body string
+		status             int
+	}{{"PUT", "/orders/7/items", "{}", 201}, {"GET", "/orders", "", 201}, {"POST", "/orders", "{}", 405}, {"PUT", "/orders7", "{}", 404}} {
+		got := httptest.NewRecorder()
+		r.door.server.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), tt.method, tt.path, strings.NewReader(tt.body)))
+		if got.Code != tt.status || (got.Body.String() == tt.body) != (tt.status == 201) {
+			t.Errorf("%v: got %d %q", tt, got.Code, got.Body)
+		}
+	}
+	if first, end := r.door.log.Range(); end-first != 2 {
+		t.Errorf("%d records are stored, want 2", end-first)
+	}
+	for i, wrong := range []httpdecl.SourceOption{httpdecl.Echo(), httpdecl.Status(500), httpdecl.Methods("put")} {
+		if httpdecl.Listen("127.0.0.1:0", "/", stream.Text(), wrong).Err == nil {
+			t.Errorf("option %d is accepted", i)
 		}
 	}
 }

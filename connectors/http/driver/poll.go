@@ -50,7 +50,14 @@ func (p *poller) run(at position) error {
 // next returns the time to read for after the last one, in microseconds; 0 was never.
 func (p *poller) next(last int64) (due time.Time, ok bool) {
 	now := p.clock.Now()
-	if p.every == 0 {
+	switch {
+	case p.schedule != nil && last == 0:
+		return p.schedule.Next(now), true
+	case p.schedule != nil && p.Text("missed") == "all":
+		return p.schedule.Next(time.UnixMicro(last)), true
+	case p.schedule != nil:
+		return p.schedule.Due(time.UnixMicro(last), now), true
+	case p.every == 0:
 		return now, last == 0
 	}
 	newest := time.UnixMicro(now.UnixMicro() / p.every.Microseconds() * p.every.Microseconds())
@@ -66,7 +73,9 @@ func (p *poller) next(last int64) (due time.Time, ok bool) {
 
 // address returns the URL for a time.
 func (p *poller) address(tick, previous int64) string {
-	if previous == 0 {
+	if previous == 0 && p.schedule != nil {
+		previous = p.schedule.Prev(time.UnixMicro(tick)).UnixMicro()
+	} else if previous == 0 {
 		previous = time.UnixMicro(tick).Add(-p.every).UnixMicro()
 	}
 	return strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.url)

@@ -111,19 +111,21 @@ func TestPages(t *testing.T) {
 // The address is read at every multiple of the interval, for the time it is read for; of
 // times that passed while nobody read, the newest is, or all.
 func TestEvery(t *testing.T) {
+	every, cron := httpdecl.Every(15*time.Minute), httpdecl.Cron("20,25 * * * *", "")
 	for _, tt := range []struct {
 		name    string
 		options []httpdecl.SourceOption
 		want    string
 	}{
-		{"newest", nil, "12:00 12:15 13:30 13:45"},
-		{"all", []httpdecl.SourceOption{httpdecl.CatchUp()}, "12:00 12:15 12:30 12:45 13:00 13:15 13:30 13:45"},
+		{"newest", []httpdecl.SourceOption{every}, "12:00 12:15 13:30 13:45"},
+		{"all", []httpdecl.SourceOption{every, httpdecl.CatchUp()}, "12:00 12:15 12:30 12:45 13:00 13:15 13:30 13:45"},
+		{"cron", []httpdecl.SourceOption{cron}, "12:20 12:25 13:25 14:20"},
+		{"all of cron", []httpdecl.SourceOption{cron, httpdecl.CatchUp()}, "12:20 12:25 13:20 13:25 14:20"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newStage(t, func(_ int, w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, items(1, 1)) })
-			options := append(tt.options, httpdecl.Every(15*time.Minute))
 			read := func(at []dataflow.SplitState, n int) (times []string, now []dataflow.SplitState) {
-				r, err := open[httpdecl.Answer[price]](s, at, options...)
+				r, err := open[httpdecl.Answer[price]](s, at, tt.options...)
 				if err != nil {
 					t.Fatal(err)
 				}

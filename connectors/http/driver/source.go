@@ -13,6 +13,7 @@ import (
 
 	"github.com/theory/jsonpath"
 
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/dataflow"
@@ -48,6 +49,7 @@ type config struct {
 	option.Set
 	url         string
 	every       time.Duration
+	schedule    *cron.Schedule // nil: none
 	items, next *jsonpath.Path // nil: none
 	more, total *jsonpath.Path // nil: none
 	incremental *incremental   // nil: none
@@ -65,6 +67,10 @@ func read(c dataflow.Connector) (f *config, err error) {
 	}
 	if f.every > 0 && f.every < time.Second {
 		return nil, fmt.Errorf("%s: option \"every\" is %v: want at least 1s", who, f.every)
+	}
+	f.schedule, err = cron.Read(c.Options, "every")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
 	}
 	for _, p := range []struct {
 		name string
@@ -144,6 +150,9 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 
 // Bound implements spi.Bounder.
 func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
+	if c.Options["cron"] != "" {
+		return nil, fmt.Errorf("%s: it has a cron schedule, so a bounded run would never stop: remove cron to read the address once", who)
+	}
 	if c.Options["every"] != "" {
 		return nil, fmt.Errorf("%s: it is read every %s, so that a bounded run would never stop: remove every from the source (in Go, http.Every) to read the address once", who, c.Options["every"])
 	}
@@ -315,7 +324,7 @@ func (r *reader) Place(int) string {
 
 // over tells whether nothing more will come. Called with mu held.
 func (r *reader) over() bool {
-	return len(r.ids) == 0 || r.every == 0 && len(r.queue) == 0 && r.at.Tick != 0 && r.at.Page == ""
+	return len(r.ids) == 0 || r.every == 0 && r.schedule == nil && len(r.queue) == 0 && r.at.Tick != 0 && r.at.Page == ""
 }
 
 // Supply implements spi.Supplier.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/connectors/spec"
@@ -92,7 +93,8 @@ func declareScopes(d *spec.Declaration) {
 
 var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "url", Required: true, Dataset: spec.Address, Doc: "The URL. `{tick}` and `{previous}` in it stand for the times of this poll and the last."},
-	{Name: "every", Type: spec.Duration, Doc: "The polling interval, at least `1s`. Without it, the source ends after one poll."},
+	{Name: "every", Type: spec.Duration, Doc: "The polling interval, at least `1s`. Without it or `cron`, the source ends after one poll."},
+	cron.Option, cron.Zone,
 	{Name: "missed", Type: spec.Choice, Choices: []string{"newest", "all"}, Default: "newest", Doc: "Which polls to make up for after downtime."},
 	{Name: "format", Stored: "response_format", Type: spec.Choice, Choices: []string{"json", "ndjson", "csv", "xml", "text"}, Default: "json", Doc: "The [format](#formats) of the responses."},
 	{Name: "delimiter", Default: ",", Doc: "For `csv`: the character between cells."},
@@ -143,7 +145,7 @@ func declareSource(in *spec.Input) {
 	if v.Has("pages") && !declarePages(in) {
 		return
 	}
-	if slices.ContainsFunc([]string{"format", "delimiter", "element", "incremental", "pages"}, v.Has) {
+	if slices.ContainsFunc([]string{"format", "delimiter", "element", "incremental", "pages", "cron", "time_zone"}, v.Has) {
 		options := maps.Clone(in.Options)
 		options["url"] = "https://example.com" // the URL may be a parameter that has no value yet
 		in.Check("", Source{}.Check(dataflow.Connector{Format: in.Format, Options: options}, nil))
@@ -182,7 +184,7 @@ func reread(options map[string]string, address string) {
 }
 
 func pollOnce(options map[string]string) {
-	for _, name := range []string{"every", "missed", "only_changed"} {
+	for _, name := range []string{"every", "cron", "time_zone", "missed", "only_changed"} {
 		delete(options, name)
 	}
 }
@@ -267,6 +269,11 @@ const signatureHeader = "X-Hub-Signature-256"
 var listenOptions = []spec.Option{
 	{Name: "address", Required: true, Dataset: spec.Address, Doc: "The host and port to listen on."},
 	{Name: "path", Required: true, Doc: "The URL path, beginning with `/`."},
+	{Name: "subpaths", Type: spec.Boolean, Default: "false", Doc: "Also accepts the paths below `path` that no other source has."},
+	{Name: "methods", Type: spec.List, Doc: "The accepted methods, in place of `POST`."},
+	{Name: "allow_empty", Type: spec.Boolean, Default: "false", Doc: "Takes a request without a body for an empty record."},
+	{Name: "status", Type: spec.Integer, Default: "204", Doc: "The status that acknowledges a record, from 200 to 204."},
+	{Name: "echo", Type: spec.Boolean, Default: "false", Doc: "Returns the body in the response, as `application/octet-stream`. It needs a `status` other than 204."},
 	option.BodyFormat,
 	{Name: "token", Stored: "bearer", Secret: true, Doc: "A token that senders must present as `Authorization: Bearer`."},
 	{Name: "hmac", Secret: true, Doc: "A key with which senders must sign the body (HMAC-SHA256, in hex or base64)."},

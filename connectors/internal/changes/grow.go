@@ -31,6 +31,12 @@ const underWay = time.Second
 func (r *Reader) grow(ctx context.Context) error {
 	var g *growth
 	for {
+		if r.Schedule != nil && !r.Once {
+			if err := r.awaitRun(ctx); err != nil {
+				return err
+			}
+		}
+		began := r.Clock.Now().UnixMicro()
 		err := r.again(ctx, func(ctx context.Context) error {
 			s, err := r.Aside(ctx)
 			if err == nil && g == nil {
@@ -50,8 +56,13 @@ func (r *Reader) grow(ctx context.Context) error {
 		if r.Once {
 			return r.Put(Piece{Next: r.At, Over: true})
 		}
-		r.Dry()
-		if err := clock.Sleep(ctx, r.Clock, r.Every); err != nil {
+		if r.Schedule != nil {
+			err = r.ranAt(began)
+		} else {
+			r.Dry()
+			err = clock.Sleep(ctx, r.Clock, r.Every)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/connectors/spec"
@@ -68,6 +69,7 @@ type Options struct {
 	Connection, Query, Growing string
 	Tables                     []string
 	Every, Repeat              time.Duration
+	Schedule                   *cron.Schedule // in place of those; nil: none
 	FromNow, Once              bool
 }
 
@@ -81,7 +83,9 @@ func ReadOptions(who string, c dataflow.Connector, own []spec.Option) (o Options
 		Connection: set.Text("connection"), Tables: set.List("tables"), Query: strings.TrimRight(set.Text("query"), "; \n"), Growing: set.Text("growing"),
 		Every: set.Span("every"), Repeat: set.Span("repeat"), FromNow: set.Text("start") == "now", Once: set.Switch("once"),
 	}
+	o.Schedule, err = readSchedule(c.Options)
 	switch {
+	case err != nil:
 	case (len(o.Tables) == 0) == (o.Query == ""):
 		err = errors.New("it reads tables or a query: name either")
 	case len(o.Tables) > 1 && o.Growing != "":
@@ -195,7 +199,7 @@ func (r *Reader) Begin(steps ...func(ctx context.Context) error) error {
 		switch {
 		case r.Growing != "":
 			err = r.grow(ctx)
-		case r.Repeat > 0 && !r.Once:
+		case (r.Repeat > 0 || r.Schedule != nil) && !r.Once:
 			err = r.repeat(ctx)
 		case !r.Logged():
 			err = r.once(ctx)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/cron"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/stream/spi"
@@ -25,6 +26,8 @@ func Spec(driver spi.SourceDriver, doc, guarantee string, own []spec.Option) *sp
 func adaptForPreview(options map[string]string, _ int) error {
 	delete(options, "growing")
 	delete(options, "start")
+	delete(options, cron.Option.Name)
+	delete(options, cron.Zone.Name)
 	options["once"] = "true"
 	return nil
 }
@@ -34,6 +37,7 @@ var sourceOptions = []spec.Option{
 	{Name: "tables", Type: spec.List, Dataset: spec.DatabaseTable, Doc: "Several tables that are read together."},
 	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing` or `repeat`."},
 	{Name: "repeat", Type: spec.Duration, Doc: "Runs `query` again at this interval, and emits all its rows each time."},
+	cron.Option, cron.Zone,
 	option.Connection,
 	{Name: "growing", Doc: "An incremental column of one table or a query, to poll in place of the log. Deletes are not seen."},
 	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
@@ -59,6 +63,8 @@ func declare(in *spec.Input) {
 	case v.Has("table"):
 		tables, in.Options["tables"] = v["table"], v.Text("table")
 	}
+	_, err := readSchedule(in.Options)
+	in.Check("cron", err)
 	if !v.Has("growing") {
 		in.Captured = tables
 	}

@@ -28,6 +28,14 @@ func newMatcher(o Options, columns []changes.Column) *matcher {
 	return m
 }
 
+// find returns the columns that a name may stand for.
+func (m *matcher) find(name string) []string {
+	if m.exact[name] {
+		return []string{name}
+	}
+	return m.similar[looseName(name)]
+}
+
 // byColumn returns the values of a JSON object by the names of their columns. A nil matcher keeps the names.
 func (m *matcher) byColumn(text []byte) (map[string]json.RawMessage, error) {
 	var row map[string]json.RawMessage
@@ -36,10 +44,7 @@ func (m *matcher) byColumn(text []byte) (map[string]json.RawMessage, error) {
 	}
 	values := make(map[string]json.RawMessage, len(row))
 	for _, field := range slices.Sorted(maps.Keys(row)) {
-		columns := []string{field}
-		if !m.exact[field] {
-			columns = m.similar[looseName(field)]
-		}
+		columns := m.find(field)
 		switch {
 		case len(columns) == 0 && m.ignoreExtra:
 		case len(columns) == 0:

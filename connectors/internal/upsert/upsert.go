@@ -58,10 +58,11 @@ func readOptions(who string, c dataflow.Connector) (Options, error) {
 // A target is the table with the columns that rows bring.
 type target struct {
 	Options
-	dialect Dialect
-	rel     *changes.Relation
-	columns []changes.Column
-	matcher *matcher // nil without match_columns
+	dialect  Dialect
+	rel      *changes.Relation
+	columns  []changes.Column
+	matcher  *matcher // nil without match_columns
+	matchKey []string // nil if the option statement is insert
 }
 
 // open finds the table and refuses rows that do not fit it.
@@ -82,6 +83,7 @@ func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, chan
 	}
 	if err == nil && o.set.Switch("match_columns") {
 		t.Columns, t.columns, t.matcher = nil, t.rel.Columns, newMatcher(o, t.rel.Columns)
+		err = t.findMatchKey(ctx, s)
 	}
 	for _, name := range t.Columns {
 		if err != nil {
@@ -141,7 +143,7 @@ func (t *target) checkRow(text []byte) error {
 			return fmt.Errorf("column %s is binary, and the row has a string that is not Base64: cast it to binary", c.Name)
 		}
 	}
-	return nil
+	return t.checkMatchKey(row)
 }
 
 // A Committer is the spi.Committer of a sink.

@@ -177,6 +177,9 @@ func (w *writing) line(text []byte, number int) (l line, err error) {
 		key = []string{strconv.Itoa(number)}
 	}
 	l.key, l.text = strings.Join(key, "\x00"), "("+strings.Join(values, ", ")+")"
+	if w.matchKey != nil {
+		l.text = w.statement(row, values)
+	}
 	return l, nil
 }
 
@@ -254,6 +257,8 @@ func (w *writing) statements(rows [][]line) (all []string) {
 		}
 		if deleted {
 			all = append(all, w.deleteHead+strings.Join(texts, ", ")+")")
+		} else if w.matchKey != nil { // each line is a whole statement
+			all = append(all, texts...)
 		} else {
 			all = append(all, w.head+strings.Join(texts, ", ")+w.end)
 		}

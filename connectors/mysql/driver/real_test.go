@@ -220,6 +220,7 @@ func TestGrowing(t *testing.T) {
 		}
 		d.want(x.Rows(2), "<nil> id=2 v=late", "<nil> id=3 v=early")
 		batchtest.SameTime(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
+		batchtest.Scheduled(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 		batchtest.Repeated(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 	})
 }
@@ -228,7 +229,7 @@ func TestGrowing(t *testing.T) {
 func TestSink(t *testing.T) {
 	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
-		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched} {
+		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched, batchtest.Statements} {
 			try(d.t, Sink{}, d.settings, d.all)
 		}
 	})

@@ -315,6 +315,7 @@ func TestGrowing(t *testing.T) {
 	x = d.mustOpen(at, "query", "SELECT id, upper(v) v FROM a", "growing", "ID", "once", "true")
 	d.want(x.Rows(1), "<nil> id=4 v=MORE")
 	batchtest.SameTime(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
+	batchtest.Scheduled(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 	batchtest.Repeated(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 }
 
@@ -359,7 +360,7 @@ func TestGrowingTime(t *testing.T) {
 func TestSink(t *testing.T) {
 	testenv.Part(t, "postgres")
 	d := realDatabase(t)
-	for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched, batchtest.Settles} {
+	for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched, batchtest.Statements, batchtest.Settles} {
 		try(t, Sink{}, d.settings, d.all)
 	}
 }
