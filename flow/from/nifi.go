@@ -26,6 +26,7 @@ type nifi struct {
 	settings map[string]string
 	servers  map[string]string
 	pools    map[string]string // the names of database connections, by the IDs of their services
+	secrets  map[string]secretOwner
 
 	flows  []Flow
 	drafts []string // the names of flows with placeholders
@@ -34,27 +35,32 @@ type nifi struct {
 
 // A processor is one, or a port or funnel that passes on what comes.
 type processor struct {
-	n     *nifi
-	name  string
-	kind  string // the last part of its type; "": it passes on
-	at    spot
-	every string   // how often it runs
-	cron  bool     // every says at which times
-	idle  bool     // it is disabled, and translated for a draft nevertheless
-	off   bool     // NiFi does not run it
-	ends  []string // relationships whose records are dropped
-	props map[string]*yaml.Node
-	known map[string]bool
-	mine  []string                // properties that users name, when they were asked for
-	out   map[string][]*processor // by relationship
-	in    int
-	scope scope
-	uses  []*processor // the services that were translated with it
+	n         *nifi
+	name      string
+	kind      string // the last part of its type; "": it passes on
+	at        spot
+	every     string   // how often it runs
+	cron      bool     // every says at which times
+	idle      bool     // it is disabled, and translated for a draft nevertheless
+	off       bool     // NiFi does not run it
+	ends      []string // relationships whose records are dropped
+	props     map[string]*yaml.Node
+	known     map[string]bool
+	mine      []string                // properties that users name, when they were asked for
+	out       map[string][]*processor // by relationship
+	in        int
+	scope     scope
+	major     string       // the major version of its NiFi bundle, if the file has it
+	sensitive []string     // properties whose values NiFi may have withheld
+	passesOn  string       // the relationship by which a flow passes on its unchanged input, or ""
+	place     *processor   // of a queue: the port, funnel or disabled processor before which it stands
+	uses      []*processor // the services that were translated with it
 
 	foreign bool // nothing of it could be translated, so its properties are of no interest
 	exit    bool // it is an output port
 	rules   bool // it has the advanced rules of UpdateAttribute
 	reached bool // a flow includes it
+	answers bool // it is a HandleHttpResponse that became options of the source
 	leftOut bool // no flow needs it
 	polled  bool // its schedule became the interval of a source
 }
@@ -83,10 +89,10 @@ func (n *nifi) strange(at spot, format string, args ...any) {
 // maxComponents limits the processors, ports and funnels of a file.
 const maxComponents = 2000
 
-// NiFi makes a flow of each processor that brings something in. The file is a flow definition, a registry snapshot or
+// NiFi makes a flow of each source processor. The file is a flow definition, a registry snapshot or
 // an XML template. If it can be read but not translated completely, the error is a *DraftError.
 func NiFi(file string, text []byte) (*Result, error) {
-	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}, pools: map[string]string{}}
+	n := &nifi{reader: reader{file: file}, by: map[string]*processor{}, services: map[string]*processor{}, outside: map[string]string{}, settings: map[string]string{}, servers: map[string]string{}, pools: map[string]string{}, secrets: map[string]secretOwner{}}
 	root, err := n.parse(text)
 	if err != nil {
 		return nil, err
@@ -106,9 +112,10 @@ func NiFi(file string, text []byte) (*Result, error) {
 	}
 	n.enableIfIdle()
 	n.addQueues()
+	n.findCopies()
 	n.translate()
 	if n.flows == nil {
-		return nil, n.unreadable("the definition has no processor that brings something in")
+		return nil, n.unreadable("the definition has no source processor")
 	}
 	n.faults, n.notes = distinct(n.faults), distinct(n.notes)
 	made, err := n.result(n.flows, n.settings)
@@ -139,7 +146,7 @@ func (n *nifi) parse(text []byte) (*yaml.Node, error) {
 		return root, nil
 	}
 	r := yamlfile.Reader{File: n.file} // JSON is YAML
-	root := r.Parse(characters(text), "the file is no flow definition: NiFi's menu of a process group has Download flow definition")
+	root := r.Parse(characters(text), "the file is not a flow definition: NiFi's menu of a process group has Download flow definition")
 	if root == nil {
 		return nil, r.Result()
 	}
@@ -178,10 +185,10 @@ func (n *nifi) translate() {
 			}
 		}
 	}
-	for _, inCircle := range []bool{false, true} {
+	for _, inCycle := range []bool{false, true} {
 		for _, p := range n.all {
 			switch {
-			case p.kind == "" || p.off || p.reached || fed[p] != inCircle:
+			case p.kind == "" || p.off || p.reached || fed[p] != inCycle:
 			case !p.leftOut:
 				n.flow(p)
 			case !p.logs():
@@ -236,6 +243,12 @@ func (n *nifi) add(x *yaml.Node, kind string, in scope) *processor {
 			p.props[key.Value] = value
 		}
 	}
+	p.major, _, _ = strings.Cut(textOf(member(x, "bundle"), "version"), ".")
+	for key, descriptor := range yamlfile.Pairs(member(x, "propertyDescriptors")) {
+		if textOf(descriptor, "sensitive") == "true" {
+			p.sensitive = append(p.sensitive, key.Value)
+		}
+	}
 	for _, r := range list(x, "autoTerminatedRelationships") {
 		p.ends = append(p.ends, r.Value)
 	}
@@ -279,7 +292,7 @@ func (n *nifi) endOf(connection *yaml.Node, side string) *processor {
 	if n.by[id] == nil {
 		kind := "a component that is not in the file"
 		if strings.HasPrefix(textOf(end, "type"), "REMOTE") {
-			kind = "a remote process group: let a Kafka topic be between the two"
+			kind = "a remote process group: connect the two through a Kafka topic"
 		}
 		p := n.add(end, kind, scope{})
 		p.name = cmp.Or(p.name, "Port")
@@ -292,10 +305,10 @@ func (n *nifi) connect(g *yaml.Node) {
 	for _, c := range list(g, "connections") {
 		from, to := n.endOf(c, "source"), n.endOf(c, "destination")
 		if age := textOf(c, "flowFileExpiration"); age != "" && !strings.HasPrefix(age, "0 ") {
-			n.note(spotOf(c), "the connection from %s to %s drops what waits for %s: here it waits until it is written", from.name, to.name, age)
+			n.note(spotOf(c), "the connection from %s to %s expires FlowFiles after %s: in a flow, records do not expire", from.name, to.name, age)
 		}
 		for _, x := range list(c, "prioritizers") {
-			n.note(spotOf(x), "the connection from %s to %s has an order, %s: records keep theirs", from.name, to.name, x.Value[strings.LastIndex(x.Value, ".")+1:])
+			n.note(spotOf(x), "the connection from %s to %s has the prioritizer %s: a flow keeps the order of arrival", from.name, to.name, x.Value[strings.LastIndex(x.Value, ".")+1:])
 		}
 		relations := list(c, "selectedRelationships")
 		if len(relations) == 0 {

@@ -28,6 +28,8 @@ func (p *processor) readsText() bool {
 func (p *processor) prefersText() bool {
 	splits := func(x *processor) bool { return x.kind == "SplitJson" }
 	switch {
+	case p.passesOn != "":
+		return true
 	case p.kind == "EvaluateJsonPath" && p.setsAttributes():
 		return slices.ContainsFunc(p.consumers(), splits)
 	case p.kind == "EvaluateJsonPath":

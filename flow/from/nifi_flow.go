@@ -90,7 +90,7 @@ func distinct(all yamlfile.Faults) (out yamlfile.Faults) {
 	return out
 }
 
-// flow translates a processor that brings something in, and all that follow it.
+// flow translates a source processor, and all that follow it.
 func (n *nifi) flow(p *processor) {
 	before, w := n.placed, newWay()
 	w.name = n.flowName(p.label())
@@ -124,7 +124,7 @@ func (n *nifi) sharedSteps(leaves []leaf) (count int) {
 	for _, l := range leaves {
 		for _, s := range l.steps[count:] {
 			if s.once != nil && seen[s] {
-				s.once.fault("", "it stands between two forks, so a flow would send its request once for each sink: give its branch a flow of its own")
+				s.once.fault("", "it stands between two forks, so a flow would run it once for each sink: give its branch a flow of its own")
 			}
 			seen[s] = true
 		}

@@ -9,67 +9,103 @@ import (
 )
 
 var (
-	urlProperties         = []string{"HTTP URL", "Remote URL"}
+	urlProperties         = []string{"HTTP URL", "Remote URL", "URL"}
 	contentTypeProperties = []string{"Request Content-Type", "Content-Type"}
 
 	// pastHost matches the start of a URL that includes its whole host.
 	pastHost = regexp.MustCompile(`^https?://[^/?]+[/?]`)
 )
 
-func (p *processor) method() string { return strings.ToUpper(p.text("GET", "HTTP Method")) }
+func (p *processor) method() string {
+	if p.kind == "PostHTTP" {
+		return "POST"
+	}
+	return strings.ToUpper(p.text("GET", "HTTP Method"))
+}
 
 func (p *processor) sendsBody() bool {
 	return slices.Contains([]string{"POST", "PUT", "PATCH"}, p.method())
 }
 
+// variesURL reports whether the URL or a header uses the Expression Language.
 func (p *processor) variesURL() bool {
-	v := p.props[p.has(urlProperties...)]
-	return v != nil && strings.Contains(v.Value, "${")
+	return slices.ContainsFunc(append(p.headers(), urlProperties...), func(name string) bool {
+		return p.props[name] != nil && strings.Contains(p.props[name].Value, "${")
+	})
 }
 
-// usesResponse reports whether more than a log gets the responses of InvokeHTTP.
-func (p *processor) usesResponse() bool {
-	return slices.ContainsFunc(p.next("Response"), func(x *processor) bool { return !x.onlyLogs() })
+// variesRequest reports whether the URL or a header can differ between the FlowFiles of a way.
+func (p *processor) variesRequest(w *way) bool {
+	return p.varies(p.has(urlProperties...), w) || p.variesHeaders(w)
+}
+
+func (p *processor) varies(name string, w *way) bool {
+	if p.props[name] == nil {
+		return false
+	}
+	text, _ := p.scope.expand(p.props[name].Value)
+	x := language{text: text, way: w.fork()}
+	value, err := x.all()
+	_, fixed := fixedText(value)
+	return err != nil || !fixed
 }
 
 // poll is a source that reads an address on the schedule of timer.
 func (n *nifi) poll(p, timer *processor, w *way) string {
 	p.reached = true
 	if m := p.method(); m != "GET" {
-		p.fault("HTTP Method", "%s brings nothing in: only GET does", m)
+		p.fault("HTTP Method", "%s without an incoming connection cannot be translated: trigger it with GenerateFlowFile", m)
 	}
-	n.web(p)
+	options := n.requestOptions(p, w)
+	if p.kind == "GetHTTP" {
+		options += ", only_changed: true"
+	}
 	format := w.messages(p)
 	w.asks = format == ""
 	delete(w.attributes, "mime.type")
 	w.left["mime.type"] = errResponseType
-	return fmt.Sprintf("http: {url: %s, every: %s%s}", quoted(p.required(w, urlProperties...)), n.span(timer), format)
+	return fmt.Sprintf("http: {url: %s, %s%s%s}", quoted(p.required(w, urlProperties...)), n.schedule(timer, "every"), format, options)
 }
 
-// request translates InvokeHTTP whose response becomes the content.
-func (n *nifi) request(p *processor, w *way) {
-	n.web(p)
+// send adds a request step, which puts the response into a column unless that is "".
+func (n *nifi) send(p *processor, w *way, response string) {
 	w.needSingle(p)
 	options := fmt.Sprintf("url: %s, method: %s", n.address(p, w), quoted(p.method()))
 	if p.sendsBody() {
 		options += n.body(p, w)
 	}
+	options += n.requestOptions(p, w)
+	if response != "" {
+		options += ", text: " + response
+	}
+	text := fmt.Sprintf("{name: %s, request: {%s}}", w.unique(p.label(), "-"), options)
+	w.steps, w.keeps = append(w.steps, &flowStep{text: text, once: p}), true
+}
+
+// request translates InvokeHTTP in the middle of a flow. The response becomes the content.
+func (n *nifi) request(p *processor, w *way) {
+	if p.next("Response") == nil {
+		n.send(p, w, "")
+		return
+	}
 	response := w.newColumn("response")
-	text := fmt.Sprintf("{name: %s, request: {%s, text: %s}}", w.unique(p.label(), "-"), options, response)
-	w.steps = append(w.steps, &flowStep{text, p})
+	n.send(p, w, response)
 	w.setText(response)
-	w.bodies, w.keeps = true, true
+	w.bodies = true
 	delete(w.attributes, "mime.type")
 	w.left["mime.type"] = errResponseType
 }
 
-// post translates InvokeHTTP that only sends the content.
+// post translates PostHTTP, and InvokeHTTP that only sends the content.
 func (n *nifi) post(p *processor, w *way) string {
-	n.web(p)
 	p.oneByOne(w)
+	if p.variesHeaders(w) { // the sink has only fixed ones
+		n.send(p, w, "")
+		return "blackhole: {}"
+	}
 	w.keeps = true
 	steps := len(w.steps)
-	text := "http: {url: " + n.address(p, w)
+	text := "http: {url: " + n.address(p, w) + n.requestOptions(p, w)
 	if p.method() != "POST" {
 		text += ", method: " + p.method()
 	}
@@ -112,14 +148,4 @@ func (n *nifi) address(p *processor, w *way) string {
 		p.fault(name, "it is missing")
 	}
 	return quoted(url)
-}
-
-func (n *nifi) web(p *processor) {
-	p.seen(contentTypeProperties...) // it matters only with a body
-	p.seen("Request Password", "Basic Authentication Password")
-	for _, name := range []string{"Request Username", "Basic Authentication Username", "Request OAuth2 Access Token Provider", "oauth2-access-token-provider"} {
-		if p.text("", name) != "" {
-			p.fault(name, "definitions have no passwords: leave it out, and add user and password, or oauth2, to the flow")
-		}
-	}
 }

@@ -23,7 +23,7 @@ func (n *nifi) prepareInsert(p *processor, w *way) {
 // putSQL translates PutSQL.
 func (n *nifi) putSQL(p *processor, w *way) string {
 	if p.text("", "putsql-sql-statement", "SQL Statement") != "" || w.insert == "" {
-		p.fault("", "PutSQL is translated only for the inserts of ConvertJSONToSQL: write a postgres or mysql sink")
+		p.fault("", "PutSQL is translated only for the inserts and updates of ConvertJSONToSQL: write a postgres or mysql sink")
 		p.foreign = true
 		return ""
 	}
@@ -48,10 +48,24 @@ func (n *nifi) insertOptions(p *processor, w *way) string {
 		table = catalog + "." + table
 	}
 	statement := p.has("put-db-record-statement-type", "Statement Type")
-	if p.text("", statement) != "INSERT" {
-		p.fault(statement, "only INSERT can be translated: for an upsert, select the columns and give the sink a key in place of match_columns")
-	}
 	options := "table: " + quoted(table) + ", match_columns: true"
+	kind := p.text("", statement)
+	if kind == "Use statement.type Attribute" {
+		kind = strings.ToUpper(p.fixedValue(w, statement, "${statement.type}"))
+	}
+	switch kind {
+	case "INSERT":
+	case "UPSERT", "INSERT_IGNORE", "UPDATE":
+		if w.visits[p] > 1 {
+			p.fault(statement, "each path to it becomes a sink of its own, so changes of one row could lose their order: give it one incoming path")
+		}
+		options += ", statement: " + strings.ToLower(kind)
+		if keys := p.fixed(w, "", "put-db-record-update-keys", "Update Keys"); keys != "" {
+			options += ", match_key: " + quotedList(strings.Split(keys, ","))
+		}
+	default:
+		p.fault(statement, "only INSERT, UPSERT, INSERT_IGNORE and UPDATE can be translated")
+	}
 	if strings.HasPrefix(p.text("Ignore", "put-db-record-unmatched-field-behavior", "Unmatched Field Behavior"), "Ignore") {
 		options += ", extra_fields: ignore"
 	}

@@ -61,6 +61,16 @@ var (
 		fixed:      defaults{"esqlrecord-normalize": "false"},
 	})
 
+	legacyHTTPRules = propertyRules{irrelevant: defaults{
+		"URL": "*", "Username": "*", "Password": "*", "Connection Timeout": "30 sec", "Data Timeout": "30 sec", "User Agent": "", "SSL Context Service": "",
+	}}
+
+	mqttRules = propertyRules{irrelevant: defaults{
+		"Client ID": "*", "Session state": "*", "Session Expiry Interval": "*", "MQTT Specification Version": "*", "Quality of Service(QoS)": "*", "Quality of Service": "*",
+		"Connection Timeout (seconds)": "30", "Keep Alive Interval (seconds)": "60", "Max Queue Size": "*", "add-attributes-as-fields": "*", "SSL Context Service": "",
+		"Last Will Retain": "*", "Last Will QoS Level": "*",
+	}}
+
 	insertRules = propertyRules{
 		irrelevant: defaults{
 			"put-db-record-unmatched-column-behavior": "*", "Unmatched Column Behavior": "*", "put-db-record-update-keys": "*", "Update Keys": "*", "Table Schema Cache Size": "*",
@@ -126,6 +136,42 @@ var serverComponents = map[string]propertyRules{
 			"ignore-response-content": "false", "Response Body Ignored": "false", "Digest Authentication": "false", "Request Digest Authentication Enabled": "false",
 		},
 	},
+	"GetHTTP": legacyHTTPRules.with(propertyRules{irrelevant: defaults{"Filename": "", "Follow Redirects": "true", "redirect-cookie-policy": "default"}}),
+	"PostHTTP": legacyHTTPRules.with(propertyRules{
+		irrelevant: defaults{"Max Batch Size": "*", "Use Chunked Encoding": "*", "Max Data to Post per Second": ""},
+		fixed:      defaults{"Send as FlowFile": "false", "Compression Level": "0"},
+	}),
+	"StandardOauth2AccessTokenProvider": {irrelevant: defaults{
+		"Client Secret": "*", "Client Authentication Strategy": "*", "Refresh Window": "*", "Default Expiration Time": "*", "HTTP Protocols": "*", "SSL Context Service": "",
+	}},
+	"HandleHttpRequest": {irrelevant: defaults{
+		"Hostname": "", "Default URL Character Set": "*", "Container Queue Size": "50", "Multipart Request Max Size": "1 MB", "Multipart Read Buffer Size": "*",
+		"HTTP Protocols": "*", "parameters-to-attributes": "*", "Maximum Threads": "200", "Request Header Maximum Size": "8 KB", "Client Authentication": "No Authentication",
+	}},
+	"HandleHttpResponse":     {irrelevant: defaults{"HTTP Context Map": "*"}},
+	"StandardHttpContextMap": {irrelevant: defaults{"Request Expiration": "*", "Maximum Outstanding Requests": "*"}},
+	"GenerateTableFetch": tableRules.with(propertyRules{irrelevant: defaults{
+		"gen-table-fetch-partition-size": "*", "Partition Size": "*", "gen-table-custom-orderby-column": "", "Custom ORDER BY Column": "",
+	}, fixed: defaults{"gen-table-output-flowfile-on-zero-results": "false", "Output Empty FlowFile on Zero Results": "false"}}),
+	"GetKafka": {
+		irrelevant: defaults{
+			"Zookeeper Commit Frequency": "*", "Message Demarcator": "*", "Client Name": "*", "Group ID": "*", "Kafka Communications Timeout": "30 secs", "ZooKeeper Communications Timeout": "*",
+		},
+		fixed: defaults{"Batch Size": "1"},
+	},
+	"PutKafka": {
+		irrelevant: defaults{
+			"Delivery Guarantee": "*", "Max Buffer Size": "5 MB", "Max Record Size": "1 MB", "Communications Timeout": "30 secs", "Async Batch Size": "*",
+			"Queue Buffering Max Time": "*", "Compression Codec": "none", "Client Name": "*",
+		},
+		fixed: defaults{"Partition Strategy": "Round Robin|Random Robin"},
+	},
+	"ConsumeMQTT":             mqttRules,
+	"PublishMQTT":             mqttRules,
+	"DuplicateFlowFile":       {},
+	"ControlRate":             {irrelevant: defaults{"Rate Controlled Attribute": "*", "Maximum Data Rate": "*", "Maximum FlowFile Rate": "*"}, fixed: defaults{"Rate Exceeded Strategy": "Hold FlowFile"}},
+	"DistributeLoad":          {fixed: defaults{"Distribution Strategy": "round robin|next available"}},
+	"UpdateCounter":           {irrelevant: defaults{"Counter Name": "*", "Delta": "*"}},
 	"RetryFlowFile":           {irrelevant: defaults{"Retry Attribute": "*", "Penalize Retries": "true", "Fail on Non-numerical Overwrite": "*", "Reuse Mode": "*"}},
 	"ConvertJSONToSQL":        insertRules.with(propertyRules{defaults{"JDBC Connection Pool": "*"}, defaults{"jts-sql-param-attr-prefix": "sql"}}),
 	"PublishKafka":            publishRules,

@@ -8,7 +8,7 @@ import (
 // it can be translated.
 func (n *nifi) sink(p *processor, w *way) string {
 	switch p.family() {
-	case "PublishKafka", "PublishKafkaRecord":
+	case "PublishKafka", "PublishKafkaRecord", "PutKafka":
 		n.records(p, w)
 		w.needJSON(p)
 		return n.publish(p, w)
@@ -17,7 +17,9 @@ func (n *nifi) sink(p *processor, w *way) string {
 		p.oneByOne(w)
 		w.toRows(p, false)
 		return n.search(p, w)
-	case "InvokeHTTP":
+	case "PublishMQTT":
+		return n.publishMQTT(p, w)
+	case "InvokeHTTP", "PostHTTP":
 		w.needJSON(p)
 		return n.post(p, w)
 	case "PutDatabaseRecord":
@@ -29,10 +31,7 @@ func (n *nifi) sink(p *processor, w *way) string {
 		w.toLine()
 		return "console: {}"
 	case queueKind:
-		folder := w.unique("queued/"+w.name+"/"+p.label(), "-")
-		n.note(p.at, "%s is a dead end, where NiFi keeps the FlowFiles: the flow keeps their content in the folder %s, records as JSON Lines", p.name, folder)
-		w.format = ""
-		return n.put(p, "path: "+quoted(folder), w)
+		return n.queue(p, w)
 	}
 	return n.put(p, n.destination(p, w), w)
 }
@@ -48,7 +47,7 @@ func (p *processor) oneByOne(w *way) {
 func (n *nifi) publish(p *processor, w *way) string {
 	text := "kafka: {topic: " + quoted(p.required(w, "topic", "Topic Name")) + n.keyAndValue(p, w)
 	if strings.HasPrefix(w.source, "kafka:") { // NiFi passes on no headers, and the key only as an attribute
-		if w.passed[0].parses() || p.parses() {
+		if w.passed[0].parses() || p.parses() || p.kind == "PutKafka" {
 			text += ", inherit: none"
 		} else {
 			text += ", inherit: key"
@@ -71,6 +70,7 @@ func (n *nifi) keyAndValue(p *processor, w *way) string {
 	case key != "":
 	case p.text("", name) != "":
 		key = n.expression(p, name, w)
+	case p.kind == "PutKafka": // it has no default key
 	case w.attributes["kafka.key"] != "": // NiFi's default key
 		key = w.attributes["kafka.key"]
 	case w.left["kafka.key"] != nil:

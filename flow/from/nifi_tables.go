@@ -1,16 +1,19 @@
 package from
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 )
 
 var jdbc = regexp.MustCompile(`^jdbc:(postgresql|mysql|mariadb)://([^:/?]+)(?::(\d+))?/([^?;]+)(.*)$`)
 
 const poolProperty = "Database Connection Pooling Service"
+
+var (
+	queryProperties = []string{"SQL select query", "SQL Query"}
+	whereProperties = []string{"db-fetch-where-clause", "Additional WHERE clause", "Additional WHERE Clause"}
+)
 
 // database returns the connector for a processor's connection pool, and the option that names the connection. The kind
 // is empty after a fault.
@@ -34,7 +37,7 @@ func (n *nifi) database(p *processor, names ...string) (kind, option string) {
 		option = ", connection: " + name
 	}
 	if pool != nil {
-		kind = n.connectPool(pool, name)
+		kind = n.connectPool(pool, name, p.writes())
 		p.foreign = kind == ""
 		return kind, option
 	}
@@ -47,7 +50,7 @@ func (n *nifi) database(p *processor, names ...string) (kind, option string) {
 }
 
 // connectPool adds the settings of a connection, and returns its connector.
-func (n *nifi) connectPool(pool *processor, name string) string {
+func (n *nifi) connectPool(pool *processor, name string, writes bool) string {
 	property := pool.has("Database Connection URL", "db-url", "hikaricp-connection-url")
 	m := jdbc.FindStringSubmatch(pool.word(property))
 	if m == nil {
@@ -64,7 +67,9 @@ func (n *nifi) connectPool(pool *processor, name string) string {
 			n.settings[place+key] = value
 		}
 	}
-	n.urlParameters(pool, place, m[5])
+	for _, refused := range n.urlParameters(pool, place, m[5], writes) {
+		pool.fault(property, "its parameter %s cannot be translated: remove it from a copy of the definition, and set its counterpart on the connection", refused)
+	}
 	n.note(pool.at, "%s: definitions have no passwords: add --set %spassword=secret:%s", pool.name, place, named(pool.name))
 	return kind
 }
@@ -79,13 +84,13 @@ func (n *nifi) scheduledQuery(p, timer *processor, content string, w *way) strin
 	if kind == "" {
 		return ""
 	}
-	name := p.has("SQL select query", "SQL Query")
+	name := p.has(queryProperties...)
 	statement := p.fixed(w, content, name)
 	if !selectStatement.MatchString(statement) || w.attributes["sql.args.1.type"] != "" {
 		p.fault(name, "want one SELECT without parameters: run other statements from a DAG")
 	}
 	n.queryResult(p, w)
-	return fmt.Sprintf("%s: {query: %s, repeat: %s%s}", kind, quoted(statement), n.span(timer), connection)
+	return fmt.Sprintf("%s: {query: %s, %s%s}", kind, quoted(statement), n.schedule(timer, "repeat"), connection)
 }
 
 // queryResult notes the format in which a processor writes the rows of a database.
@@ -97,27 +102,67 @@ func (n *nifi) queryResult(p *processor, w *way) {
 	}
 }
 
-// table makes a source of a processor that looks for new rows of a table, or reads all of them again.
-func (n *nifi) table(p *processor, w *way) string {
+func (p *processor) queries() bool { return p.kind == "ExecuteSQL" || p.kind == "ExecuteSQLRecord" }
+
+// tableFetch makes one source of GenerateTableFetch and the processor that runs its queries.
+func (n *nifi) tableFetch(p *processor, w *way) (source string, at *processor) {
+	next := p.next("success")
+	if len(next) != 1 || !next[0].queries() || next[0].text("", queryProperties...) != "" || next[0].word(poolProperty) != p.word(poolProperty) {
+		p.fault("", "a flow has no SQL text to pass on: only one ExecuteSQL or ExecuteSQLRecord can follow, with the same pool and no query of its own")
+		p.foreign = true
+		return "", p
+	}
+	next[0].reached = true
+	n.onward(p, w)
+	return n.table(p, next[0], w), next[0]
+}
+
+// table makes a source of a processor that looks for new rows of a table, or reads all of them again. writer chooses
+// their format.
+func (n *nifi) table(p, writer *processor, w *way) string {
 	kind, connection := n.database(p, poolProperty)
 	if kind == "" {
 		return ""
 	}
-	for _, name := range []string{"db-fetch-sql-query", "Custom Query"} {
-		if p.text("", name) != "" {
-			p.fault(name, "a table is read, and no query: steps choose of its rows")
-		}
-	}
 	growing := p.word("Maximum-value Columns")
 	if strings.Contains(growing, ",") {
-		p.fault("Maximum-value Columns", "want one column that is greater in each new row: rows are found by it")
+		p.fault("Maximum-value Columns", "a flow has one incremental column: choose one that is greater in each new row")
 	}
+	table := p.need("Table Name")
+	query, what := "SELECT * FROM "+table, "table: "+quoted(table)
+	if custom := p.word("db-fetch-sql-query", "Custom Query"); custom != "" {
+		query = p.tableQuery("(" + custom + ") AS " + table)
+		what = "query: " + quoted(query)
+	} else {
+		n.filterTable(p, kind, w)
+	}
+	n.queryResult(writer, w)
+	if growing == "" {
+		return fmt.Sprintf("%s: {query: %s, %s%s}", kind, quoted(query), n.schedule(p, "repeat"), connection)
+	}
+	if strings.Contains(p.text("", "initial-load-strategy", "Initial Load Strategy"), "Current") {
+		connection = ", start: now" + connection
+	}
+	return fmt.Sprintf("%s: {%s, growing: %s, %s%s}", kind, what, quoted(growing), n.schedule(p, "every"), connection)
+}
+
+// tableQuery returns the statement that NiFi builds around a custom query. It ignores Columns to Return.
+func (p *processor) tableQuery(from string) string {
+	p.seen("Columns to Return")
+	if where := p.word(whereProperties...); where != "" {
+		from += " WHERE (" + where + ")"
+	}
+	return "SELECT * FROM " + from
+}
+
+// filterTable adds the steps for the condition and the columns of a processor that reads a table.
+func (n *nifi) filterTable(p *processor, kind string, w *way) {
 	d := standardSQL
 	if kind == "mysql" {
 		d = mySQL
 	}
-	if where := p.word("db-fetch-where-clause", "Additional WHERE clause"); where != "" {
-		name := p.has("db-fetch-where-clause", "Additional WHERE clause")
+	if where := p.word(whereProperties...); where != "" {
+		name := p.has(whereProperties...)
 		w.add("where: " + quoted(p.sql(name, d, where)))
 		if d == mySQL && strings.ContainsAny(where, `'"`) {
 			p.fault(name, "MySQL compares strings by their collation, which often ignores case, and a flow compares them exactly: add this condition to the imported flow by hand")
@@ -125,34 +170,5 @@ func (n *nifi) table(p *processor, w *way) string {
 	}
 	if columns := p.word("Columns to Return"); columns != "" && columns != "*" {
 		n.columns(p, "Columns to Return", d, columns, w)
-	}
-	n.queryResult(p, w)
-	start := ""
-	if strings.Contains(p.text("", "initial-load-strategy", "Initial Load Strategy"), "Current") {
-		start = ", start: now"
-	}
-	if growing == "" {
-		return fmt.Sprintf("%s: {query: %s, repeat: %s%s}", kind, quoted("SELECT * FROM "+p.need("Table Name")), n.span(p), connection)
-	}
-	return fmt.Sprintf("%s: {table: %s, growing: %s, every: %s%s}", kind, quoted(p.need("Table Name")), quoted(growing), n.span(p), start+connection)
-}
-
-// driverTuning lists the parameters of a JDBC URL that do not change the rows or weaken the connection if they are
-// left out.
-var driverTuning = strings.Fields("allowPublicKeyRetrieval ApplicationName autoReconnect characterEncoding connectTimeout loginTimeout reWriteBatchedInserts rewriteBatchedStatements " +
-	"serverTimezone=UTC socketTimeout ssl=false tcpKeepAlive useCursorFetch useSSL=false useUnicode")
-
-// urlParameters translates the parameters of a JDBC URL into settings that begin with place.
-func (n *nifi) urlParameters(pool *processor, place, text string) {
-	for _, pair := range strings.FieldsFunc(text, func(c rune) bool { return c == '?' || c == '&' || c == ';' }) {
-		switch name, value, _ := strings.Cut(pair, "="); {
-		case slices.Contains(driverTuning, name), slices.Contains(driverTuning, pair):
-		case name == "sslmode":
-			n.settings[place+name] = value
-		case pair == "ssl=true" && strings.Contains(place, "postgres"):
-			n.settings[place+"sslmode"] = cmp.Or(n.settings[place+"sslmode"], "verify-full")
-		default:
-			pool.fault(pool.has("Database Connection URL", "db-url", "hikaricp-connection-url"), "its parameter %s cannot be translated: remove it from a copy of the definition, and set its counterpart on the connection", name)
-		}
 	}
 }

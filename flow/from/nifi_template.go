@@ -98,6 +98,8 @@ func (e *element) component() *yaml.Node {
 		lists[name].Content = append(lists[name].Content, value)
 	}
 	set("identifier", e.scalar(string(e.child("id").text)))
+	set("bundle", e.pair("version", "1")) // NiFi 2 has no templates
+	set("propertyDescriptors", e.child("config").child("properties").withheld())
 	set("scheduledState", e.scalar(string(e.child("state").text)))
 	for _, c := range slices.Concat(e.children, e.child("config").children, e.child("contents").children) {
 		switch {
@@ -124,6 +126,21 @@ func (e *element) entries() *yaml.Node {
 	for _, entry := range e.children {
 		if value := entry.child("value"); value.name != "" {
 			out.Content = append(out.Content, entry.scalar(string(entry.child("key").text)), value.scalar(string(value.text)))
+		}
+	}
+	return out
+}
+
+func (e *element) pair(key, value string) *yaml.Node {
+	return &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{e.scalar(key), e.scalar(value)}}
+}
+
+// withheld describes the properties without a value as sensitive. A dynamic property lacks one for no other reason.
+func (e *element) withheld() *yaml.Node {
+	out := &yaml.Node{Kind: yaml.MappingNode}
+	for _, entry := range e.children {
+		if entry.child("value").name == "" {
+			out.Content = append(out.Content, entry.scalar(string(entry.child("key").text)), entry.pair("sensitive", "true"))
 		}
 	}
 	return out

@@ -2,12 +2,10 @@ package from
 
 import (
 	"fmt"
-	"math"
+	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 )
 
 var dataSize = regexp.MustCompile(`^(\d+)\s*([KMG]?)B$`)
@@ -20,23 +18,24 @@ func (n *nifi) generate(p *processor, w *way) (source string, at *processor) {
 	if kind := p.word("mime-type", "Mime Type"); kind != "" {
 		w.attributes["mime.type"] = sqlText(kind)
 	}
-	n.setAttributes(p, w)
-	next := p.next("success")
-	if len(next) == 1 && batch == 1 {
-		switch to := next[0]; {
-		case to.kind == "InvokeHTTP" && to.method() == "GET":
-			n.onward(p, w)
-			return n.poll(to, p, w), to
-		case strings.HasPrefix(to.kind, "ExecuteSQL") && known(to.kind):
-			n.onward(p, w)
-			return n.scheduledQuery(to, p, text, w), to
+	if batch == 1 {
+		if source, at = n.triggered(p, text, w); at != nil {
+			return source, at
 		}
 	}
 	w.text, w.bodies = "line", !oneLine(text)
-	source = "timer: {every: " + n.span(p)
+	blank := w.fork() // the text sees no attributes
+	n.setAttributes(p, w)
+	next := p.next("success")
+	source = "timer: {" + n.schedule(p, "every")
 	switch m := dataSize.FindStringSubmatch(strings.ToUpper(strings.TrimSpace(size))); {
+	case strings.Contains(text, "${") && !binary && !unique:
+		blank.steps = w.steps
+		content := blank.store("text", n.textValue(p, custom, text, blank))
+		w.steps = blank.steps
+		w.setText(content)
+		w.bodies, w.widened = true, true
 	case text != "" && !binary && !unique:
-		p.word(custom) // refuses the Expression Language
 		source += ", text: " + quoted(text)
 	case m == nil:
 		p.fault("File Size", "want a whole size such as 10 KB")
@@ -48,52 +47,56 @@ func (n *nifi) generate(p *processor, w *way) (source string, at *processor) {
 		w.bodies = false
 		n.note(p.at, "%s: the random text has only letters and digits, and is new for each record", p.name)
 	}
-	if batch > 1 {
+	if batch > 1 && len(w.steps) > 0 { // NiFi evaluates expressions once for a batch
+		if unique {
+			p.fault("Batch Size", "unique FlowFiles cannot share computed attributes: set the batch size to 1")
+		}
+		w.repeat(p, batch)
+	} else if batch > 1 {
 		source += fmt.Sprint(", records: ", batch)
 	}
 	return source + "}", p
 }
 
-var period = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*([a-z]+)$`)
-
-// timeUnits lists NiFi's names for each unit of time.
-var timeUnits = map[time.Duration]string{
-	time.Nanosecond: "ns nano nanos nanosecond nanoseconds", time.Millisecond: "ms milli millis millisecond milliseconds",
-	time.Second: "s sec secs second seconds", time.Minute: "m min mins minute minutes", time.Hour: "h hr hrs hour hours",
-	24 * time.Hour: "d day days", 7 * 24 * time.Hour: "w wk wks week weeks",
-}
-
-// parsePeriod reads a duration as NiFi writes it.
-func parsePeriod(text string) (time.Duration, bool) {
-	m := period.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
-	if m == nil {
-		return 0, false
+// triggered returns the source for a query or a fixed GET request that is all that GenerateFlowFile leads to, and its
+// processor. That is nil for other graphs.
+func (n *nifi) triggered(p *processor, content string, w *way) (source string, at *processor) {
+	var updates []*processor
+	next := p.next("success")
+	for len(next) == 1 && next[0].kind == "UpdateAttribute" && !slices.Contains(updates, next[0]) {
+		updates, next = append(updates, next[0]), next[0].next("success")
 	}
-	count, err := strconv.ParseFloat(m[1], 64)
-	for unit, names := range timeUnits {
-		if slices.Contains(strings.Fields(names), m[2]) {
-			return time.Duration(count * float64(unit)), err == nil && count*float64(unit) < math.MaxInt64
+	if len(next) != 1 {
+		return "", nil
+	}
+	at = next[0]
+	polls := at.kind == "InvokeHTTP" && at.method() == "GET" && at.passesOn == "" && updates == nil
+	if !polls && !at.queries() {
+		return "", nil
+	}
+	trigger := w.fork()
+	trigger.text = "line"
+	n.setAttributes(p, trigger)
+	if polls && (len(trigger.steps) > 0 || at.variesRequest(trigger)) {
+		return "", nil
+	}
+	n.onward(p, w)
+	for _, x := range updates {
+		x.reached = true
+		n.update(x, trigger)
+		x.check()
+		n.onward(x, w)
+	}
+	maps.Copy(w.left, trigger.left)
+	for name, value := range trigger.attributes {
+		if _, fixed := fixedText(value); fixed || len(trigger.steps) == 0 {
+			w.attributes[name] = value
+		} else {
+			w.left[name] = fmt.Errorf("it is computed before %s, which became the source: set it afterwards", at.name)
 		}
 	}
-	return 0, false
-}
-
-// span returns the schedule of a processor as the polling interval of a source.
-func (n *nifi) span(p *processor) string {
-	p.polled = true
-	every, ok := parsePeriod(p.every)
-	switch {
-	case p.cron: // checkSchedule refuses it
-	case !ok:
-		p.fault("", "it runs %q: want a time such as 10 sec", p.every)
-	case every < time.Second:
-		n.note(p.at, "%s runs every %s: a flow polls at most once a second", p.name, p.every)
-	case every%time.Hour == 0:
-		return fmt.Sprintf("%dh", every/time.Hour)
-	case every%time.Minute == 0:
-		return fmt.Sprintf("%dm", every/time.Minute)
-	default:
-		return strconv.FormatFloat(every.Seconds(), 'f', -1, 64) + "s"
+	if polls {
+		return n.poll(at, p, w), at
 	}
-	return "1s"
+	return n.scheduledQuery(at, p, content, w), at
 }

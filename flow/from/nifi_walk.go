@@ -33,7 +33,7 @@ func (n *nifi) start(p *processor, w *way) {
 		w.forget()
 	}
 	w.add(n.placeholder())
-	n.leave(at, w, nil)
+	n.leave(at, w, nil, nil)
 }
 
 // visit translates a processor that gets the FlowFiles of a way, and all that follow it.
@@ -41,7 +41,7 @@ func (n *nifi) visit(p *processor, w *way) {
 	w.visits[p]++
 	switch {
 	case slices.Contains(w.passed, p):
-		n.fault(p.at, "%s is part of a circle", p.name)
+		n.fault(p.at, "%s is part of a cycle, and records in a flow cannot return to an earlier step: remove the connection that leads back", p.name)
 	case w.opaque && w.visits[p] > 1 && len(p.out) > 0:
 		n.fault(p.at, "%s also gets the records of another branch: repeat its steps here", p.name)
 	case w.visits[p] > maxVisits && len(p.out) > 0, len(w.leaves) >= maxSinks:
@@ -49,11 +49,16 @@ func (n *nifi) visit(p *processor, w *way) {
 		p.leaveOut()
 	default:
 		p.reached, w.passed = true, append(w.passed, p)
+		original := n.copyOf(p, w)
 		if p.writes() || p.onlyLogs() {
-			n.finish(p, w)
-		} else {
-			n.leave(p, w, n.transform(p, w))
+			n.finish(p, w, original)
+			return
 		}
+		conditions := n.transform(p, w)
+		if original != nil && p.kind == "InvokeHTTP" { // the input goes on after a successful request
+			original.steps, original.widened = w.steps, true
+		}
+		n.leave(p, w, original, conditions)
 		return
 	}
 	w.end(p, n.placeholder())
@@ -73,8 +78,8 @@ func (n *nifi) transform(p *processor, w *way) map[string]string {
 	return conditions
 }
 
-// finish translates a processor that becomes a sink.
-func (n *nifi) finish(p *processor, w *way) {
+// finish translates a processor that becomes a sink. original is the way of the input that it passes on, or nil.
+func (n *nifi) finish(p *processor, w, original *way) {
 	sink := n.sink(p, w)
 	p.check()
 	if sink == "" {
@@ -82,10 +87,13 @@ func (n *nifi) finish(p *processor, w *way) {
 	}
 	out, stray := n.onward(p, w)
 	for _, r := range slices.Sorted(maps.Keys(out)) {
-		n.omit(p, r, out[r])
+		if r != p.passesOn {
+			n.omit(p, r, out[r])
+		}
 	}
 	w.add(n.placeholder())
 	w.end(p, sink)
+	n.visitCopies(out[p.passesOn], original)
 	n.visitStray(stray, w)
 }
 
@@ -94,8 +102,10 @@ func (w *way) end(p *processor, sink string) {
 }
 
 // leave follows the relationships of a processor that is not a sink.
-func (n *nifi) leave(p *processor, w *way, conditions map[string]string) {
+func (n *nifi) leave(p *processor, w, original *way, conditions map[string]string) {
 	out, stray := n.onward(p, w)
+	copies := out[p.passesOn]
+	delete(out, p.passesOn)
 	var hops []hop
 	for _, r := range slices.Sorted(maps.Keys(out)) {
 		if conditions != nil && conditions[r] == "" {
@@ -109,7 +119,7 @@ func (n *nifi) leave(p *processor, w *way, conditions map[string]string) {
 			hops = append(hops, h)
 		}
 	}
-	if hops == nil {
+	if hops == nil && (copies == nil || p.kind != "InvokeHTTP") {
 		n.deadEnd(p, w)
 	}
 	w.add(n.placeholder())
@@ -125,7 +135,20 @@ func (n *nifi) leave(p *processor, w *way, conditions map[string]string) {
 		}
 		n.visit(h.to, next)
 	}
+	if p.kind == "DistributeLoad" && len(hops) > 1 && len(w.leaves) != len(hops) && !w.opaque {
+		p.fault("", "a flow spreads records over sinks: remove the forks after this processor")
+	}
+	n.visitCopies(copies, original)
 	n.visitStray(stray, w)
+}
+
+func (n *nifi) visitCopies(to []*processor, original *way) {
+	if original == nil {
+		return
+	}
+	for _, p := range to {
+		n.visit(p, original.fork())
+	}
 }
 
 // deadEnd ends a way at a processor that passes its data to no other.
@@ -135,6 +158,9 @@ func (n *nifi) deadEnd(p *processor, w *way) {
 		before := w.fork() // its placeholder is the sink
 		before.steps = w.steps[:last]
 		before.end(p, w.steps[last].text)
+	case p.answers && slices.ContainsFunc(w.passed, (*processor).logs):
+		w.toLine()
+		w.end(p, cmp.Or(n.placeholder(), "console: {}"))
 	case slices.ContainsFunc(p.ends, func(r string) bool { return p.role(r) == roleData }):
 		n.note(p.at, "%s terminates its output, so the flow discards it too", p.name)
 		w.end(p, cmp.Or(n.placeholder(), "blackhole: {}"))
@@ -164,6 +190,18 @@ func (n *nifi) step(p *processor, w *way) map[string]string {
 		n.note(p.at, "%s only logs the records that pass it, and is left out", p.name)
 	case "ConvertJSONToSQL":
 		n.prepareInsert(p, w)
+	case "UpdateCounter":
+		n.note(p.at, "%s is left out: the metrics of a flow count the records of each step", p.name)
+	case "DuplicateFlowFile":
+		n.duplicate(p, w)
+	case "ControlRate":
+		n.controlRate(p, w)
+	case "DistributeLoad":
+		n.distribute(p, w)
+	case "HandleHttpResponse":
+		if !p.answers {
+			p.unlike()
+		}
 	case "InvokeHTTP":
 		n.request(p, w)
 	default:
@@ -172,7 +210,7 @@ func (n *nifi) step(p *processor, w *way) map[string]string {
 	return nil
 }
 
-// known tells whether there is something like a processor.
+// known reports whether a type of processor is supported.
 func known(kind string) bool {
 	kind, _, _ = strings.Cut(kind, "_")
 	_, ok := rulesOf[kind]

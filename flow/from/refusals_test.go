@@ -80,7 +80,7 @@ func TestNiFiMeaning(t *testing.T) {
 		return group(`C ConvertRecord {"Record Reader":"r"}`, "In > success > C", "C > success > Out") + `,"controllerServices":[{"identifier":"r","name":"Reader",` + reader + `}]`
 	}
 	for _, tt := range []struct{ name, group, want string }{
-		{"unknown property", group(`Ask InvokeHTTP {"HTTP URL":"https://api.test","X-Key":"hidden"},"schedulingPeriod":"1 min"`, "Ask > Response > Out"), "!Ask, X-Key: this property has no counterpart"},
+		{"unknown property", group(`Ask InvokeHTTP {"HTTP URL":"https://api.test","Proxy Host":"hidden"},"schedulingPeriod":"1 min"`, "Ask > Response > Out"), "!Ask, Proxy Host: this property has no counterpart"},
 		{"property with another value", group(`Get GetFile {"Input Directory":"/in","Minimum File Age":"5 min"}`, "Get > success > Out"), "!Minimum File Age: only the value 0 sec"},
 		{"irrelevant property", group(`Get GetFile {"Input Directory":"/in","Batch Size":"7","Minimum File Age":"0 secs"}`, "Get > success > Out"), "Batch Size = 7 has no effect"},
 		{"expression in a fixed value", group(`Get GetFile {"Input Directory":"/in/${now()}"}`, "Get > success > Out"), "!needs a fixed value"},
@@ -97,12 +97,12 @@ func TestNiFiMeaning(t *testing.T) {
 		{"after a sink", group("In > success > Out", "Out > success > Topic"), "!Topic follows the relationship success of Out"},
 		{"after a sink in a fork", group(`Two PutFile {"Directory":"/2"}`, "In > success > Out", "In > success > Two", "Two > success > Topic"), "!Topic follows"},
 		{"log after a sink", group(`Log LogAttribute {}`, "In > success > Out", "Out > success > Log"), "Log only logs"},
-		{"original", group(`S SplitText {}`, "In > success > S", "S > splits > Topic", "S > original > Out"), "!Out follows the relationship original"},
+		{"original", group(`S SplitText {}`, "In > success > S", "S > splits > Topic", "S > original > Out"), `Out: {files: {path: "/out", format: text}}`},
 		{"unknown relationship", group("In > success > Out", "In > invalid > Topic"), "!relationship invalid"},
 		{"unmatched gets nothing", group(look, "In > success > Look", "Look > matched > Out", "Look > unmatched > Topic"), "Topic gets no records"},
 		{"failures are processed", group(look, `U UpdateAttribute {}`, "In > success > Look", "Look > matched > Out", "Look > failure > U", "U > success > Topic"), "!U follows the relationship failure"},
 		{"two places for failures", group(look, `Two PutFile {"Directory":"/2"}`, "In > success > Look", "Look > matched > Out", "Look > failure > Two", "Out > failure > Topic"), "!both get failures"},
-		{"output port", group(`S SplitText {}`, "In > success > S", "S > splits > Out", "S > original > P") + `,"outputPorts":[{"identifier":"P","name":"P"}]`, "!through the port P"},
+		{"output port", group(`S SplitText {}`, "In > success > S", "S > splits > Out", "S > original > P") + `,"outputPorts":[{"identifier":"P","name":"P"}]`, `"queued/In/P"`},
 		{"input port", group("In > success > Out", "P > x > Topic") + `,"inputPorts":[{"identifier":"P"}]`, "!Topic gets its records from no processor"},
 		{"circle of funnels", group("In > success > F", "F > x > G", "G > x > F") + `,"funnels":[{"identifier":"F"},{"identifier":"G"}]`, "!leads nowhere"},
 		{"equal names", group(`A#1 TailFile {"File to Tail":"/a"}`, `a#2 TailFile {"File to Tail":"/b"}`, "A#1 > success > Out", "a#2 > success > Out"), "flow: a-2"},
