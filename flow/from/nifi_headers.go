@@ -13,7 +13,7 @@ import (
 var (
 	headerName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 	// builtInProperty matches the properties of InvokeHTTP that look like headers and that its rules do not list.
-	builtInProperty = regexp.MustCompile(`^(Content-Type|proxy-configuration-service|invokehttp-.*|form-body-form-name|oauth2-.*)$`)
+	builtInProperty = regexp.MustCompile(`^(Content-Type|idle-timeout|proxy-configuration-service|invokehttp-.*|form-body-form-name|oauth2-.*)$`)
 	// publicHeader matches the headers whose fixed values are known not to be credentials.
 	publicHeader = regexp.MustCompile(`(?i)^(accept(-.*)?|content-.*|user-agent|cache-control|pragma|prefer|origin|x-requested-with|.*-version|.*-host)$`)
 	// transportHeader matches those that the HTTP client must set itself.
