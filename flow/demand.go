@@ -87,6 +87,9 @@ func (d *demand) reads(e *expression) {
 }
 
 func (d *demand) visit(e *expr.Expr, optional bool) {
+	if readsRecord(e) {
+		d.all()
+	}
 	if e.Op == "col" {
 		d.field(e.Name[0], optional)
 	}

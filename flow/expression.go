@@ -91,6 +91,9 @@ func (c *compiler) resolveTree(n *yaml.Node, e *expr.Expr, in *shape, optional b
 		}
 		return c.resolveTree(n, e.Args[0], in, true)
 	}
+	if readsRecord(e) {
+		return c.resolveRecord(n, e, in)
+	}
 	if name, ok := provenanceColumns[e.Op]; ok {
 		if !in.has(name) {
 			c.within(n, e.Pos, "%s() is allowed only in select and set, which make a column of it, such as {source: origin()}", strings.TrimPrefix(e.Op, "fn:"))

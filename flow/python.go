@@ -6,7 +6,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -35,7 +34,7 @@ func (f *Flow) findFunctions(l *udf.Library) error {
 		f.attach(functionsFile, text)
 	}
 	f.python = new(udf.Runtime)
-	f.callable = f.used.Bind(functions.All, f.python)
+	f.callable = f.used.Bind(flowFunctions, f.python)
 	return nil
 }
 

@@ -56,9 +56,10 @@ type processor struct {
 	place     *processor   // of a queue: the port, funnel or disabled processor before which it stands
 	uses      []*processor // the services that were translated with it
 
+	rules string // its annotation data, in which UpdateAttribute has its advanced rules
+
 	foreign bool // nothing of it could be translated, so its properties are of no interest
 	exit    bool // it is an output port
-	rules   bool // it has the advanced rules of UpdateAttribute
 	reached bool // a flow includes it
 	answers bool // it is a HandleHttpResponse that became options of the source
 	leftOut bool // no flow needs it
@@ -237,7 +238,7 @@ func textOf(n *yaml.Node, name string) string {
 // add reads a processor, a service or a port.
 func (n *nifi) add(x *yaml.Node, kind string, in scope) *processor {
 	p := &processor{n: n, name: textOf(x, "name"), kind: kind[strings.LastIndex(kind, ".")+1:], at: spotOf(x), every: textOf(x, "schedulingPeriod"), cron: textOf(x, "schedulingStrategy") == "CRON_DRIVEN", off: textOf(x, "scheduledState") == "DISABLED", props: map[string]*yaml.Node{}, known: map[string]bool{}, out: map[string][]*processor{}}
-	p.scope, p.rules = in, strings.Contains(textOf(x, "annotationData"), "<rules>")
+	p.scope, p.rules = in, textOf(x, "annotationData")
 	for key, value := range yamlfile.Pairs(member(x, "properties")) {
 		if value.Tag != "!!null" {
 			p.props[key.Value] = value

@@ -9,8 +9,8 @@ import (
 
 var (
 	// jsonReaders are the processors that parse their input without a record reader.
-	jsonReaders = strings.Fields("EvaluateJsonPath SplitJson SplitRecord ConvertRecord MergeRecord QueryRecord UpdateRecord JoltTransformJSON ConvertJSONToSQL PublishKafkaRecord PutElasticsearchHttp PutElasticsearchJson")
-	textReaders = strings.Fields("ExtractText ReplaceText RouteOnContent")
+	jsonReaders = strings.Fields("EvaluateJsonPath SplitJson SplitRecord ConvertRecord MergeRecord QueryRecord UpdateRecord JoltTransformJSON FlattenJson ConvertJSONToSQL PublishKafkaRecord PutElasticsearchHttp PutElasticsearchJson")
+	textReaders = strings.Fields("ExtractText ReplaceText RouteOnContent RouteText")
 )
 
 func (p *processor) hasReader() bool { return p.props[p.has(readerProperties...)] != nil }
@@ -29,6 +29,8 @@ func (p *processor) prefersText() bool {
 	splits := func(x *processor) bool { return x.kind == "SplitJson" }
 	switch {
 	case p.passesOn != "":
+		return true
+	case p.kind == "JoltTransformJSON", p.kind == "FlattenJson", (p.kind == "EvaluateJsonPath" || splits(p)) && !p.readsFields():
 		return true
 	case p.kind == "EvaluateJsonPath" && p.setsAttributes():
 		return slices.ContainsFunc(p.consumers(), splits)

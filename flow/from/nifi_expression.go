@@ -1,56 +1,23 @@
 package from
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	nififunctions "github.com/weirstream/weir/flow/nifi"
+	"github.com/weirstream/weir/flow/nifi/el"
 )
 
-var jsonPath = regexp.MustCompile(`^\$((\.\w+|\[\d+\])+)$`)
+// An expression of NiFi's becomes a constant if all its attributes are, and else a call of nifi_el. That keeps NiFi's
+// rules for types and nulls, which SQL does not have.
 
-// jsonPath returns the field that a property names.
-func (n *nifi) jsonPath(p *processor, name string, w *way) string {
-	text := p.word(name)
-	m := jsonPath.FindStringSubmatch(text)
-	if m == nil {
-		p.fault(name, "%s: want the way to one value, such as $.order.id", text)
-		return "null"
-	}
-	if w.text != "" {
-		return w.json() + m[1]
-	}
-	return strings.TrimPrefix(m[1], ".")
-}
-
-var attribute = regexp.MustCompile(`^(?:coalesce\()?cast\((?:optional\()?([^()]+)\)? as string\)(?:, ''\))?$`)
-
-// fieldOf returns the field whose value an expression is, else the expression.
-func fieldOf(e string) string {
-	if m := attribute.FindStringSubmatch(e); m != nil {
-		return m[1]
-	}
-	return e
-}
-
-// expression returns what a property in NiFi's expression language says.
-func (n *nifi) expression(p *processor, name string, w *way) string {
-	x := language{text: p.text("", name), way: w}
-	out, err := x.all()
-	if err != nil {
-		p.fault(name, "%s: %v", x.text, err)
-		return "null"
-	}
-	return out
-}
-
-// A language reads an expression of NiFi's, left to right.
+// A language translates a text with expressions in it.
 type language struct {
 	text string
-	at   int
 	way  *way
+	of   *processor // whose variables it can read, and that gets its notes; it may be nil
 }
 
 // maxExpressionBytes limits a translated expression, in which each attribute is written out wherever it is used.
@@ -71,221 +38,158 @@ func valuesOf(parts []textPart) (values []string) {
 	return values
 }
 
-// parts reads text with ${...} in it.
+// parts translates the text part by part. Each is a string or null.
 func (x *language) parts() (parts []textPart, err error) {
-	if strings.Contains(x.text, "$${") {
-		return nil, errors.New("the escape $$ cannot be translated")
-	}
-	for x.at < len(x.text) {
-		if plain, _, _ := strings.Cut(x.text[x.at:], "${"); plain != "" {
-			parts = append(parts, textPart{value: sqlText(plain)})
-			x.at += len(plain)
-			continue
-		}
-		e, err := x.reference()
+	template, err := el.Parse(x.text)
+	for _, part := range template {
+		value, err := x.translate(part)
 		if err != nil {
 			return nil, err
 		}
-		parts = append(parts, textPart{e, true})
+		parts = append(parts, textPart{value, part.IsExpression()})
 	}
-	return parts, nil
+	return parts, err
 }
 
-// all reads the text as one expression. A single ${...} keeps its type.
+// all translates the text into one expression, which is never null.
 func (x *language) all() (string, error) {
 	parts, err := x.parts()
-	switch {
-	case err != nil:
-		return "", err
-	case len(parts) == 1:
-		return parts[0].value, nil
-	case slices.ContainsFunc(parts, func(part textPart) bool { return x.way.computed[part.value] }):
-		return "", errComputedText
-	}
-	return concatText(valuesOf(parts)...), nil
+	return concatText(valuesOf(parts)...), err
 }
 
-var (
-	subject  = regexp.MustCompile(`^\s*(?:'([^']*)'|"([^"]*)"|([\w.-]+))\s*`)
-	function = regexp.MustCompile(`^:\s*(\w+)\s*\(`)
-)
-
-// reference reads ${name:function(arguments):...}.
-func (x *language) reference() (string, error) {
-	x.at += len("${")
-	m := subject.FindStringSubmatch(x.text[x.at:])
-	if m == nil {
-		return "", errors.New("only attributes and their functions are to be had")
-	}
-	x.at += len(m[0])
-	name := m[1] + m[2] + m[3]
-	if strings.HasPrefix(x.text[x.at:], "(") {
-		return "", fmt.Errorf("the function %s is not to be had", name)
-	}
+func (x *language) attribute(name string) (string, error) {
 	value, err := x.way.attribute(name)
-	if err != nil {
-		return "", err
+	if err != nil && x.of != nil && x.way.left[name] == nil {
+		if variable, ok := x.of.scope.variables[name]; ok {
+			return sqlText(variable), nil
+		}
 	}
-	for {
-		if len(value) > maxExpressionBytes {
-			return "", errLongExpression
+	return value, err
+}
+
+func (x *language) translate(part el.Part) (string, error) {
+	if len(part.Attributes) == 1 && strings.Trim(part.Text, ` '"`) == part.Attributes[0] {
+		return x.attribute(part.Attributes[0])
+	}
+	x.noteZone(part)
+	constants := map[string]string{}
+	for _, name := range part.Attributes {
+		value, err := x.attribute(name)
+		if text, ok := fixedText(value); ok && err == nil {
+			constants[name] = text
 		}
-		x.at = len(x.text) - len(strings.TrimLeft(x.text[x.at:], " \t\r\n"))
-		if strings.HasPrefix(x.text[x.at:], "}") {
-			x.at++
-			return value, nil
-		}
-		f := function.FindStringSubmatch(x.text[x.at:])
-		if f == nil {
-			return "", fmt.Errorf("%q is not understood", x.text[x.at:])
-		}
-		x.at += len(f[0])
-		args, err := x.arguments()
-		if err == nil {
-			value, err = x.call(f[1], value, args)
-		}
-		if err != nil {
-			return "", err
-		}
+	}
+	if part.Volatile || len(constants) < len(part.Attributes) {
+		return x.call("nifi_el", el.Template{part}, sqlText(part.Text))
+	}
+	text, err := part.Evaluate(constants)
+	if part.IsExpression() && len(text) > maxExpressionBytes {
+		return "", errLongExpression
+	}
+	return sqlText(text), err
+}
+
+func (x *language) noteZone(part el.Part) {
+	if p := x.of; part.LocalTime && p != nil {
+		p.n.note(p.at, "%s: dates are in UTC: if NiFi's server has another time zone, add it as the second argument of format and toDate", p.name)
 	}
 }
 
-var argument = regexp.MustCompile(`^(?:'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)"|(-?[\d.]+|true|false))`)
+var groupAttribute = regexp.MustCompile(`^\$\d+$`) // of Regex Replace
 
-func (x *language) arguments() (args []string, err error) {
-	for {
-		x.at += len(x.text[x.at:]) - len(strings.TrimLeft(x.text[x.at:], " ,\t\n"))
-		rest := x.text[x.at:]
-		if strings.HasPrefix(rest, ")") {
-			x.at++
-			return args, nil
-		}
-		if strings.HasPrefix(rest, "${") {
-			a, err := x.reference()
+// call returns the call of a function that takes the names and values of a template's attributes after some arguments.
+func (x *language) call(function string, template el.Template, arguments ...string) (string, error) {
+	seen, size := map[string]bool{}, 0
+	for _, part := range template {
+		x.noteZone(part)
+		x.way.keeps = x.way.keeps || part.MayFail // NiFi does not drop what an expression fails on
+		for _, name := range part.Attributes {
+			if seen[name] || groupAttribute.MatchString(name) {
+				continue
+			}
+			value, err := x.attribute(name)
+			if size += len(value); size > maxExpressionBytes {
+				err = errLongExpression
+			}
 			if err != nil {
-				return nil, err
+				return "", err
 			}
-			args = append(args, a)
-			continue
-		}
-		m := argument.FindStringSubmatch(rest)
-		if m == nil {
-			return nil, fmt.Errorf("%q is not understood", rest)
-		}
-		x.at += len(m[0])
-		if strings.Contains(m[0], "${") {
-			return nil, errors.New("an expression within quotes cannot be translated: remove the quotes around it")
-		}
-		if m[3] != "" {
-			args = append(args, m[3])
-		} else {
-			args = append(args, literal(strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\"`, `"`, `\n`, "\n", `\r`, "\r", `\t`, "\t").Replace(m[1]+m[2])))
+			arguments, seen[name] = append(arguments, sqlText(name), value), true
 		}
 	}
+	if slices.ContainsFunc(template, func(part el.Part) bool { return part.Volatile }) {
+		function += nififunctions.Volatile
+	}
+	return sqlCall(function, arguments...), nil
 }
 
-// functions are those that there are, with the number of their arguments. %[1]s is what they are called on.
-var functions = map[string]struct {
-	args int
-	text string
-}{
-	"equals": {1, "%[1]s = %[2]s"}, "equalsIgnoreCase": {1, "lower(%[1]s) = lower(%[2]s)"},
-	"gt": {1, "%[1]s > %[2]s"}, "ge": {1, "%[1]s >= %[2]s"}, "lt": {1, "%[1]s < %[2]s"}, "le": {1, "%[1]s <= %[2]s"},
-	"isNull": {0, "%[1]s is null"}, "notNull": {0, "%[1]s is not null"}, "isEmpty": {0, "coalesce(trim(%[1]s), '') = ''"},
-	"contains": {1, "contains(%[1]s, %[2]s)"}, "startsWith": {1, "startswith(%[1]s, %[2]s)"}, "endsWith": {1, "endswith(%[1]s, %[2]s)"},
-	"find": {1, "regexp_like(%[1]s, %[2]s)"}, "matches": {1, "regexp_like(%[1]s, concat('^(?:', %[2]s, ')$'))"},
-	"and": {1, "(%[1]s and %[2]s)"}, "or": {1, "(%[1]s or %[2]s)"}, "not": {0, "not coalesce(%[1]s, false)"},
-	"toUpper": {0, "upper(%[1]s)"}, "toLower": {0, "lower(%[1]s)"}, "trim": {0, "trim(%[1]s)"}, "length": {0, "length(%[1]s)"},
-	"append": {1, "concat_ws('', %[1]s, %[2]s)"}, "prepend": {1, "concat_ws('', %[2]s, %[1]s)"},
-	"replace": {2, "replace(%[1]s, %[2]s, %[3]s)"}, "replaceAll": {2, "regexp_replace(%[1]s, %[2]s, %[3]s)"},
-	"toNumber": {0, "cast(%[1]s as long)"}, "toDecimal": {0, "%[1]s"}, "toString": {0, "cast(%[1]s as string)"},
-	"plus": {1, "(%[1]s + %[2]s)"}, "minus": {1, "(%[1]s - %[2]s)"}, "multiply": {1, "(%[1]s * %[2]s)"}, "divide": {1, "(%[1]s / %[2]s)"}, "mod": {1, "(%[1]s %% %[2]s)"},
-	"replaceEmpty": {1, "if(coalesce(trim(%[1]s), '') = '', %[2]s, %[1]s)"},
-	"replaceNull":  {1, "coalesce(%[1]s, %[2]s)"}, "ifElse": {2, "if(%[1]s, %[2]s, %[3]s)"},
+func sqlCall(function string, arguments ...string) string {
+	return function + "(" + strings.Join(arguments, ", ") + ")"
 }
 
-// substrings has the patterns whose group is the result of a function. %s is its argument.
-var substrings = map[string]string{
-	"substringBefore": `(?s)^(.*?)%s.*`, "substringBeforeLast": `(?s)^(.*)%s.*`, "substringAfter": `(?s)^.*?%s(.*)`, "substringAfterLast": `(?s)^.*%s(.*)`,
+// isVolatile reports whether an expression may have another value each time that it is evaluated.
+func isVolatile(expression string) bool {
+	return strings.Contains(expression, nififunctions.Volatile+"(")
 }
 
-// numeric are those that are called on numbers; attributes are text.
-var numeric = regexp.MustCompile(`^(gt|ge|lt|le|plus|minus|multiply|divide|mod)$`)
+// plainTest matches the conditions that mean the same in SQL.
+var plainTest = regexp.MustCompile(`^\$\{([\w.-]+):(equals|contains|startsWith|endsWith)\((?:'([^'\\$]*)'|"([^"\\$]*)"|(0|[1-9]\d{0,17}))\)\}$`)
 
-var errComputedText = errors.New("the result of arithmetic is used as text, where NiFi writes 2 and a flow 2.0: add :toNumber() before")
+// condition translates a text that is true or false. The result may be null for false.
+func (x *language) condition() (string, error) {
+	x.text = strings.TrimSpace(x.text)
+	m := plainTest.FindStringSubmatch(x.text)
+	if m == nil {
+		value, err := x.all()
+		return value + " = 'true'", err
+	}
+	value, err := x.attribute(m[1])
+	operand := sqlText(m[3] + m[4] + m[5])
+	if m[2] == "equals" {
+		return value + " = " + operand, err
+	}
+	return sqlCall(strings.ToLower(m[2]), value, operand), err
+}
 
-// call translates a function, unless it would give another result than in NiFi.
-func (x *language) call(name, on string, args []string) (string, error) {
-	compares := name == "equals" || name == "in"
-	texts := slices.ContainsFunc(args, func(a string) bool { return !digits.MatchString(a) })
+// expression translates a property that may use the Expression Language.
+func (n *nifi) expression(p *processor, name string, w *way) string {
+	return n.textValue(p, name, p.text("", name), w)
+}
+
+// condition translates the text of a property that is true or false.
+func (n *nifi) condition(p *processor, name, text string, w *way) string {
+	x := language{text, w, p}
+	condition, err := x.condition()
+	if err == nil {
+		condition, err = w.evaluateOnce(p, "condition", condition)
+	}
+	if err != nil {
+		p.fault(name, "%s: %v", text, err)
+		return "false"
+	}
+	return condition
+}
+
+// evaluateOnce gives a volatile expression a column, so that all its uses for one FlowFile see the same value.
+func (w *way) evaluateOnce(p *processor, purpose, value string) (string, error) {
 	switch {
-	case x.way.computed[on] && !numeric.MatchString(name) && name != "toNumber" && name != "toDecimal" && (!compares || texts):
-		return "", errComputedText
-	case name == "divide" && !strings.HasSuffix(on, " as double)") && (texts || !strings.Contains(strings.Join(args, ""), ".")):
-		return "", errors.New("divide cuts off the decimals in NiFi if both numbers are whole: add :toDecimal() before it")
-	case len(args) > 0 && (name == "find" || name == "matches" || name == "replaceAll"):
-		pattern, ok := fixedText(args[0])
-		if !ok {
-			return "", fmt.Errorf("the function %s needs a fixed regular expression", name)
-		}
-		if err := expressed(pattern); err != nil {
-			return "", err
-		}
-	case len(args) == 1 && substrings[name] != "":
-		separator, _ := fixedText(args[0])
-		if separator == "" {
-			return "", fmt.Errorf("the function %s needs a fixed text", name)
-		}
-		return fmt.Sprintf("regexp_replace(%s, %s, '$1')", concatText(on), sqlText(fmt.Sprintf(substrings[name], regexp.QuoteMeta(separator)))), nil
-	case compares && !isNumber.MatchString(on): // NiFi compares a text with the text of a number
-		for i, a := range args {
-			if digits.MatchString(a) {
-				args[i] = literal(a)
-			}
-		}
+	case !isVolatile(value):
+		return value, nil
+	case !w.addsColumns(p):
+		return "", errors.New("NiFi reads the clock or makes a random value once for a FlowFile, and a flow can do so only for one text or JSON record: split the FlowFile first")
 	}
-	out, err := call(name, on, args)
-	if slices.Contains([]string{"plus", "minus", "multiply", "divide", "mod"}, name) {
-		x.way.computed[out] = true
-	}
-	return out, err
+	value = w.store(purpose, value)
+	w.steps[len(w.steps)-1].once = p
+	return value, nil
 }
 
-func call(name, on string, args []string) (string, error) {
-	if name == "in" && len(args) > 0 {
-		return on + " in (" + strings.Join(args, ", ") + ")", nil
+// addsColumns prepares the rows for columns that belong to one FlowFile but not to its content, if that is possible.
+func (w *way) addsColumns(p *processor) bool {
+	if w.whole || w.grouped != nil || w.text == "" && (w.format != "" || w.insert != "") {
+		return false
 	}
-	f, ok := functions[name]
-	if !ok || f.args != len(args) {
-		return "", fmt.Errorf("the function %s with %d arguments is not to be had", name, len(args))
+	if w.text == "" {
+		w.jsonText(p)
 	}
-	if numeric.MatchString(name) {
-		on = number64(on, "double")
-		for i := range args {
-			args[i] = number64(args[i], "double")
-		}
-	}
-	switch name {
-	case "toDecimal":
-		on = number64(on, "double")
-	case "toNumber":
-		on = number64(on, "decimal(38,18)") // the cast cuts decimals off
-	}
-	all := []any{on}
-	for _, a := range args {
-		all = append(all, a)
-	}
-	return fmt.Sprintf(f.text, all...), nil
-}
-
-var digits = regexp.MustCompile(`^-?[\d.]+$`)
-
-var isNumber = regexp.MustCompile(`^(?:'?(-?[\d.]+)'?|\(.*|length\(.*|cast\(.* as (?:long|double)\))$`)
-
-// number64 makes a number of a text. One that is none is null: comparisons with it are not true, as in NiFi.
-func number64(e, typ string) string {
-	if m := isNumber.FindStringSubmatch(e); m != nil {
-		return cmp.Or(m[1], e)
-	}
-	return "cast(nullif(regexp_extract(" + e + ", '^ *([-+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([eE][-+]?[0-9]+)?) *$'), '') as " + typ + ")"
+	return true
 }

@@ -70,9 +70,9 @@ func (p *processor) feeds(relation string) bool {
 func (p *processor) role(relation string) role {
 	name := strings.ToLower(relation)
 	switch {
-	case (p.kind == "RouteOnAttribute" || p.kind == "RouteOnContent" || p.kind == "ExtractText") && (relation == "matched" || relation == "unmatched"):
+	case (p.kind == "RouteOnAttribute" || p.kind == "RouteOnContent" || p.kind == "RouteText" || p.kind == "ExtractText") && (relation == "matched" || relation == "unmatched"):
 		return roleData
-	case (p.kind == "RouteOnAttribute" || p.kind == "RouteOnContent" || p.kind == "QueryRecord") && p.props[relation] != nil:
+	case (p.kind == "RouteOnAttribute" || p.kind == "RouteOnContent" || p.kind == "RouteText" || p.kind == "QueryRecord") && p.props[relation] != nil:
 		return roleData
 	case p.kind == "DistributeLoad", relation != "" && relation == p.passesOn:
 		return roleData

@@ -5,27 +5,32 @@ var textComponents = map[string]propertyRules{
 	"RouteOnAttribute": {},
 	"RouteOnContent":   {defaults{"Content Buffer Size": "1 MB"}, defaults{"Character Set": "UTF-8"}},
 	"ExtractText": {
-		irrelevant: defaults{"Maximum Buffer Size": "1 MB", "Enable Unix Lines Mode": "*", "Enable Unicode-aware Case Folding": "*"},
+		irrelevant: defaults{"Maximum Buffer Size": "1 MB"},
 		fixed: defaults{
 			"Character Set": "UTF-8", "Enable Canonical Equivalence": "false", "Permit Whitespace and Comments in Pattern": "false",
 			"Enable Literal Parsing of the Pattern": "false", "Enable Unicode Predefined Character Classes": "false",
-			"extract-text-enable-repeating-capture-group": "false", "Enable repeating capture group": "false", "Enable Repeating Capture Group": "false",
-			"extract-text-enable-named-groups": "false", "Enable named group support": "false", "Enable Named Group Support": "false",
+			"Enable Unix Lines Mode": "false",
 		},
 	},
-	"AttributesToJSON": {defaults{"Include Core Attributes": "*", "Pretty Print": "false"}, defaults{"JSON Handling Strategy": "ESCAPED"}},
-	"EvaluateJsonPath": {
-		irrelevant: defaults{"Return Type": "auto-detect|json", "Max String Length": "20 MB"},
-		fixed:      defaults{"Null Value Representation": "empty string"},
+	"AttributesToJSON": {defaults{"Pretty Print": "false"}, defaults{"JSON Handling Strategy": "ESCAPED"}},
+	"AttributesToCSV":  {},
+	"RouteText":        {fixed: defaults{"Character Set": "UTF-8", "Grouping Regular Expression": ""}},
+	"EvaluateJsonPath": {irrelevant: defaults{"Max String Length": "20 MB"}},
+	"FlattenJson": {
+		irrelevant: defaults{"flatten-json-pretty-print-json": "false", "Pretty Print JSON": "false"},
+		fixed: defaults{
+			"flatten-json-return-type": "flatten", "Return Type": "flatten", "flatten-json-character-set": "UTF-8", "Character Set": "UTF-8",
+			"Ignore Reserved Characters": "false",
+		},
 	},
 	"UpdateAttribute": {
 		irrelevant: defaults{"Stateful Variables Initial Value": "*", "Cache Value Lookup Cache Size": "*", "canonical-value-lookup-cache-size": "*"},
 		fixed:      defaults{"Store State": "Do not store state"},
 	},
-	"SplitJson": {irrelevant: defaults{"Null Value Representation": "empty string", "Max String Length": "20 MB"}},
+	"SplitJson": {irrelevant: defaults{"Max String Length": "20 MB"}},
 	"ReplaceText": {
 		irrelevant: defaults{"Maximum Buffer Size": "1 MB", "Text to Prepend": "*", "Text to Append": "*"},
-		fixed:      defaults{"Character Set": "UTF-8", "Line-by-Line Evaluation Mode": "All"},
+		fixed:      defaults{"Character Set": "UTF-8"},
 	},
 	"JoltTransformJSON": {
 		irrelevant: defaults{"jolt-custom-class": "", "jolt-custom-modules": "", "Max String Length": "20 MB", "Pretty Print": "false", "Transform Cache Size": "*", "Retain Unicode Escape Sequences": "*"},

@@ -101,7 +101,7 @@ func splitList(text string) (parts []string) {
 	return append(parts, text[from:])
 }
 
-var query = regexp.MustCompile(`(?is)^\s*select\s+(.*?)\s+from\s+flowfile(?:\s+where\s+(.*?))?\s*;?\s*$`)
+var query = regexp.MustCompile(`(?is)^\s*select\b\s*(.*?)\s*\bfrom\s+flowfile(?:\s+where\s+(.*?))?\s*;?\s*$`)
 
 // query returns the translated condition of a query, and its columns as they are written.
 func (n *nifi) query(p *processor, name string) (condition, columns string) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,8 +13,12 @@ import (
 
 var (
 	stringLiteral = regexp.MustCompile(`^'((?s:[^'\\]|\\.)*)'$`)
-	escapeText    = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "${", `\u0024{`) // a flow would take ${ for a parameter
-	unescapeText  = strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\u0024`, "$")
+	escapeText    = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "${", `$\{`) // a flow would take ${ for a parameter
+	unescapeText  = strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\{`, "{")
+
+	column    = regexp.MustCompile(`^\w+$`)
+	attribute = regexp.MustCompile(`^(?:coalesce\()?cast\((?:optional\()?([^()]+)\)? as string\)(?:, ''\))?$`)
+	neverNull = regexp.MustCompile(`(?s)^(?:'|concat_ws\(|nifi_el|coalesce\(.*, ''\)$)`)
 
 	errResponseType = errors.New("NiFi takes it from a response, so set it with UpdateAttribute")
 )
@@ -30,10 +35,22 @@ func fixedText(expression string) (text string, ok bool) {
 	return unescapeText.Replace(m[1]), true
 }
 
+// fieldOf returns the field whose value an expression is, else the expression.
+func fieldOf(e string) string {
+	if m := attribute.FindStringSubmatch(e); m != nil {
+		return m[1]
+	}
+	return e
+}
+
 // concatText returns the expression that concatenates others as NiFi does, where null is an empty text.
 func concatText(parts ...string) string {
-	if len(parts) == 1 && attribute.MatchString(parts[0]) && strings.HasPrefix(parts[0], "coalesce") {
+	if len(parts) == 1 && neverNull.MatchString(parts[0]) {
 		return parts[0]
+	}
+	const most = 60 // arguments of concat_ws
+	if len(parts) > most {
+		return concatText(concatText(parts[:len(parts)/2]...), concatText(parts[len(parts)/2:]...))
 	}
 	var all strings.Builder
 	for _, part := range parts {
@@ -69,12 +86,11 @@ func (w *way) attribute(name string) (string, error) {
 
 // template translates the text of a property part by part.
 func (n *nifi) template(p *processor, name, text string, w *way) []textPart {
-	x := language{text: text, way: w}
+	x := language{text, w, p}
 	parts, err := x.parts()
-	for _, part := range parts {
-		if w.computed[part.value] {
-			err = errComputedText
-		}
+	forks := func(x *processor) bool { return len(x.successors()) > 1 }
+	if w.forked && slices.ContainsFunc(valuesOf(parts), isVolatile) && slices.ContainsFunc(p.downstream((*processor).successors), forks) {
+		err = errors.New("it reads the clock or is random between two forks, so each sink would get another value: give its branch a flow of its own")
 	}
 	if err != nil {
 		p.fault(name, "%v", err)
@@ -89,7 +105,7 @@ func (n *nifi) textValue(p *processor, name, text string, w *way) string {
 
 // fixedValue evaluates the text of a property, which may use the attributes that all FlowFiles of a way share.
 func (p *processor) fixedValue(w *way, name, text string) string {
-	x := language{text: text, way: w}
+	x := language{text, w, p}
 	expression, err := x.all()
 	value, ok := fixedText(expression)
 	if err != nil || !ok {
@@ -109,6 +125,17 @@ func (p *processor) required(w *way, names ...string) string {
 		p.fault(p.has(names...), "it is missing")
 	}
 	return p.fixed(w, "", names...)
+}
+
+// expression returns a property that is a regular expression.
+func (p *processor) expression(def string, names ...string) string {
+	text := p.text(def, names...)
+	if strings.Contains(text, "${") {
+		p.word(names...) // refuses it
+	} else if err := expressed(text); err != nil {
+		p.fault(p.has(names...), "%v", err)
+	}
+	return text
 }
 
 // count returns a property that is a positive number.

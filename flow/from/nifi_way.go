@@ -20,7 +20,6 @@ type way struct {
 
 	attributes map[string]string // as expressions
 	left       map[string]error  // attributes that no expression makes, and why
-	computed   map[string]bool   // expressions that are the result of arithmetic
 
 	text    string   // the content as an expression; "" if the row is the content
 	parsed  string   // the column that holds text as a JSON value, if one does
@@ -56,7 +55,7 @@ func fieldMap(fields []field) string {
 
 func newWay() *way {
 	t := &translation{names: map[string]bool{"source": true, "errors": true}, visits: map[*processor]int{}}
-	return &way{translation: t, attributes: map[string]string{}, left: map[string]error{}, computed: map[string]bool{}}
+	return &way{translation: t, attributes: map[string]string{}, left: map[string]error{}}
 }
 
 // fork returns a way that continues w without changing it.
@@ -196,7 +195,7 @@ func (w *way) needObject(p *processor) {
 
 // forget drops what is known of the FlowFiles, after a processor that could not be translated.
 func (w *way) forget() {
-	*w = way{translation: w.translation, steps: w.steps, passed: w.passed, attributes: w.attributes, left: map[string]error{}, computed: w.computed, forked: true, opaque: true}
+	*w = way{translation: w.translation, steps: w.steps, passed: w.passed, attributes: w.attributes, left: map[string]error{}, forked: true, opaque: true}
 }
 
 // noteFailures records what NiFi does with the records that a processor cannot use. A flow also rejects records that

@@ -135,6 +135,7 @@ var houses = []house{
 	{row: 6, path: "flow", also: []string{"rel/lower"}, never: engine},
 	{row: 6, path: "flow/from", also: []string{"flow"}, never: engine},
 	{row: 4, path: "flow/functions", only: append(within("deltalake/column", "deltalake/expr", "internal/clock"), "github.com/cespare/xxhash/v2", "github.com/dlclark/regexp2", "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
+	{row: 4, path: "flow/nifi", also: []string{"flow/functions"}, never: io},
 	{row: 6, path: "sqljob", also: []string{"flow", "rel/lower"}, never: engine},
 	{row: 6, path: "jobfile", also: []string{"flow", "rel/lower", "sqljob"}, never: engine},
 	{row: 6, path: "node", also: []string{"flow", "jobfile", "project/lineage", "project/openlineage", "rel/lower", "sqljob", "browse", "node/projects", "node/status", "node/steps", "node/trends"}},
