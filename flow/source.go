@@ -40,7 +40,7 @@ type source struct {
 }
 
 // isOpen reports whether the records may have undeclared fields.
-func (s *source) isOpen() bool { return s.input.Tabular == "" }
+func (s *source) isOpen() bool { return s.input.Tabular == "" || len(s.input.Fields) == 0 }
 
 func (s *source) connector() rel.Connector {
 	return rel.Connector{Name: s.input.Source.Name, Options: s.input.Values}

@@ -156,6 +156,30 @@ func Parquet() SourceOption { return func(d *declaration) { d.options["content"]
 // JSONArray reads files that each hold one JSON array, with a record for each element. Option content.
 func JSONArray() SourceOption { return func(d *declaration) { d.options["content"] = "json_array" } }
 
+// Avro reads the records of Avro container files as JSON objects. Option content.
+func Avro() SourceOption { return func(d *declaration) { d.options["content"] = "avro" } }
+
+// CSVValues says how CSVObjects reads values. The zero value makes strings of all but empty ones, which are null.
+type CSVValues struct {
+	InferTypes bool   // values such as 7, 2.5 and true are numbers and booleans
+	Trim       bool   // white space around names and values is removed
+	Null       string // this text is null too
+}
+
+// CSVObjects reads the records of CSV files as JSON objects with the names of each file's header, for the codec
+// stream.JSON. Options content, infer_types, trim and null_value.
+func CSVObjects(values CSVValues) SourceOption {
+	return func(d *declaration) {
+		d.options["content"], d.options["null_value"] = "csv_objects", values.Null
+		d.options["infer_types"], d.options["trim"] = strconv.FormatBool(values.InferTypes), strconv.FormatBool(values.Trim)
+	}
+}
+
+// Repeat reads all files again from their start at an interval, in place of Watch. Option repeat.
+func Repeat(interval time.Duration) SourceOption {
+	return func(d *declaration) { d.options["repeat"] = interval.String() }
+}
+
 // A File is the row that stands for a file as a whole.
 type File struct {
 	Name     string    `json:"name"`
@@ -227,7 +251,7 @@ func MaxLineBytes(n int) SourceOption {
 
 // Sink declares a sink that writes rows to new files of a folder, exactly
 // once: a file appears when the checkpoint that holds its rows is complete. format
-// is "json", "csv", "parquet", "raw" (rows of []byte or string), or "whole" for rows of a source of whole files:
+// is "json", "csv", "parquet", "avro", "raw" (rows of []byte or string), or "whole" for rows of whole files:
 // each is copied under its name, or with a number where that is taken. The folder may be a URL such as
 // s3://shop/out, sftp://user@host/out or ftps://user@host/out. Option path.
 func Sink(folder, format string, options ...SinkOption) stream.Sink {
@@ -236,9 +260,9 @@ func Sink(folder, format string, options ...SinkOption) stream.Sink {
 		d.fault("files: %w", err)
 	}
 	switch format {
-	case "json", "csv", "raw", "parquet", "whole":
+	case "json", "csv", "raw", "parquet", "avro", "whole":
 	default:
-		d.fault("files: format %q: want json, csv, raw, parquet or whole", format)
+		d.fault("files: format %q: want json, csv, raw, parquet, avro or whole", format)
 	}
 	for _, o := range options {
 		o(d)
@@ -280,7 +304,7 @@ func EscapeFormulas() SinkOption {
 func LineBreaks() SinkOption { return func(d *declaration) { d.options["line_breaks"] = "true" } }
 
 // BadRows sets what happens to a row that cannot be a line, such as NaN in JSON or a line
-// break in CSV; the job fails by default. Option bad_records.
+// break in text; the job fails by default. Option bad_records.
 func BadRows(policy stream.BadRecords) SinkOption {
 	return func(d *declaration) { d.options["bad_records"] = string(policy) }
 }

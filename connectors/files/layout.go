@@ -1,6 +1,7 @@
 package files
 
 import (
+	"io/fs"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,23 @@ func PartitionBy(columns ...string) SinkOption {
 // Folder writes rows to the subfolders that a template such as "{host}/%Y-%m-%d" names. Time escapes use the event
 // time by default. Option folder.
 func Folder(template string) SinkOption { return sinkOption("folder", template) }
+
+// FolderColumn writes each row to the relative path that a column holds, and leaves the column out. Option folder_column.
+func FolderColumn(name string) SinkOption { return sinkOption("folder_column", name) }
+
+// NameColumn gives the copy of a whole file the name or relative path that a column holds. Option name_column.
+func NameColumn(name string) SinkOption { return sinkOption("name_column", name) }
+
+// Permissions sets the mode of local files. Option permissions.
+func Permissions(mode fs.FileMode) SinkOption {
+	return sinkOption("permissions", strconv.FormatUint(uint64(mode), 8))
+}
+
+// WriteSeparator sets the field separator of CSV files. Option separator.
+func WriteSeparator(c byte) SinkOption { return sinkOption("separator", string(rune(c))) }
+
+// InferColumns makes CSV columns of the members that each row has as JSON. It needs WriteHeader. Option infer_columns.
+func InferColumns() SinkOption { return sinkOption("infer_columns", "true") }
 
 // FilePrefix sets the start of file names, a template like that of Folder. Option file_prefix.
 func FilePrefix(template string) SinkOption { return sinkOption("file_prefix", template) }
@@ -49,7 +67,8 @@ func SequenceFile(values string) SinkOption { return sinkOption("sequence_file",
 // SequenceKey names the time field that gives the keys of a SequenceFile. Option sequence_key.
 func SequenceKey(name string) SinkOption { return sinkOption("sequence_key", name) }
 
-// Compression sets the codec: "none", "zstd", "gzip" for lines, or "snappy" for Parquet. Option compression.
+// Compression sets the codec: "none", "zstd", "gzip" except for Parquet, or "snappy" for Parquet and Avro. Option
+// compression.
 func Compression(name string) SinkOption { return sinkOption("compression", name) }
 
 // MaxFileRows limits the rows of a file. Option max_file_rows.

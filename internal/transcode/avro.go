@@ -46,18 +46,25 @@ func Avro(text string, references []Reference, debezium bool) (Decoder, error) {
 }
 
 func (d *avroDecoder) AppendJSON(dst, value []byte) ([]byte, *Event, error) {
-	in, i := &avroInput{src: value, out: dst}, 0
+	in := &avroInput{src: value, out: dst}
+	event := d.next(in)
+	if len(in.src) > 0 {
+		in.fail(fmt.Errorf("%d bytes follow the value, so it was written with another schema", len(in.src)))
+	}
+	return in.out, event, in.err
+}
+
+// next converts the first value of the input.
+func (d *avroDecoder) next(in *avroInput) *Event {
+	i := 0
 	if d.union {
 		i = in.index(len(d.reads), "union")
 	}
 	d.reads[i](in)
-	if len(in.src) > 0 {
-		in.fail(fmt.Errorf("%d bytes follow the value, so it was written with another schema", len(in.src)))
-	}
 	if in.path != "" {
 		in.err = fmt.Errorf("field %.200s: %w", in.path[1:], in.err)
 	}
-	return in.out, d.events[i], in.err
+	return d.events[i]
 }
 
 type avroCompiler struct {

@@ -1,6 +1,6 @@
 // Package transcode turns values that have a schema (Avro, Protobuf, JSON Schema) into JSON, and the schema into column
 // types. Jobs then treat them like any JSON record: in steps, in tests, and as dead letters that can be read and replayed.
-// It also writes rows as Avro.
+// It also writes rows as Avro, and reads and writes Avro container files.
 //
 // The JSON is what codec.RowReader reads into those types: bytes are Base64, times are RFC 3339, and decimals are exact
 // numbers. docs/connectors/formats.md has the mapping.

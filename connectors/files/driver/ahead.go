@@ -9,13 +9,14 @@ import (
 	"io/fs"
 	"os"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/sftp"
 	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 const (
@@ -58,11 +59,16 @@ func (c *chunk) size() int {
 	return len(c.data)
 }
 
+// A cellReader decodes the CSV records of one file. empty tells that a record holds no row.
+type cellReader interface {
+	Decode(record []byte, p unsafe.Pointer, a *spi.Arena) (empty bool, err error)
+}
+
 // rows is how the records of one file become rows.
 type rows struct {
 	form  *textfile.Form
-	cells *codec.CSVReader // nil: records have a codec of their own
-	told  bool             // the text was decoded as the user said
+	cells cellReader // nil: records have a codec of their own
+	told  bool       // the text was decoded as the user said
 }
 
 // read reads the files one after the other until the reader closes.
@@ -76,7 +82,7 @@ func (r *reader) read() {
 			r.mu.Unlock()
 			return
 		}
-		v := &visit{reader: r, split: r.todo[0].split, final: r.watch == 0 || r.todo[0].final}
+		v := &visit{reader: r, split: r.todo[0].split, final: r.watch == 0 || r.repeats || r.todo[0].final}
 		r.todo = r.todo[1:]
 		v.split.visits++
 		r.mu.Unlock()
@@ -210,13 +216,19 @@ func (v *visit) run() error {
 		return err
 	}
 	form, whole, err := text.Form(options)
+	var cells cellReader
+	if err == nil && v.csv != nil {
+		cells = v.csv.For(form)
+	} else if err == nil && v.content == csvObjects {
+		cells, err = v.readHeader(form)
+	}
+	if errors.Is(err, errNoHeader) {
+		return v.leave(v.size, !v.final)
+	}
 	if err != nil {
 		return v.fault(err, v.final || !whole)
 	}
-	v.rows = &rows{form: form, told: text.Told()}
-	if v.csv != nil {
-		v.rows.cells = v.csv.For(form)
-	}
+	v.rows = &rows{form: form, cells: cells, told: text.Told()}
 	if err := v.resume(); errors.Is(err, errAnew) {
 		return v.rewritten()
 	} else if err != nil {
@@ -354,7 +366,7 @@ func (v *visit) compare() error {
 		return fmt.Errorf("what stands before byte %d is no end of a line: files must not be written anew", v.at)
 	}
 	// A line that was taken as whole, at the end of the file, was not. What plain text has there is a line, too.
-	v.goesOn = v.csv != nil || v.spaces
+	v.goesOn = v.rows.cells != nil || v.spaces
 	v.env.Log.Warn("files source: a line goes on that was read when it had rested: files may grow by whole lines", "path", v.path, "offset", v.at)
 	return v.text.SeekTo(v.at)
 }

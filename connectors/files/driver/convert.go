@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/internal/xmlrows"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -24,6 +25,8 @@ func (v *visit) converter() textfile.Conversion {
 			text, free := xmlrows.Lines(in, v.element, v.lists, v.form.Encoding != "")
 			return text, free, nil
 		}
+	case avroFormat:
+		return avroLines
 	case "parquet":
 		return func(io.Reader) (io.Reader, func(), error) {
 			r, w := io.Pipe()
@@ -32,6 +35,20 @@ func (v *visit) converter() textfile.Conversion {
 		}
 	}
 	return nil
+}
+
+func avroLines(in io.Reader) (io.Reader, func(), error) {
+	r, w := io.Pipe()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		out := bufio.NewWriterSize(w, 64<<10)
+		w.CloseWithError(errors.Join(transcode.AvroFileToJSON(out, in), out.Flush()))
+	}()
+	return r, func() {
+		r.Close()
+		<-ended // the next conversion reads the same file
+	}, nil
 }
 
 // parquet writes the rows of the file as lines of JSON.

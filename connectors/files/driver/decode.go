@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"unicode/utf8"
@@ -210,6 +211,11 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 		rejected := spi.Rejected{Source: path, Split: path, Offset: at, Error: where + ": " + why.Error(), Value: bytes.Clone(record)}
 		if line > 0 && option.Untyped(r.env.Elem) { // the offsets of a flow's records are lines
 			rejected.Offset, rejected.Error = line, why.Error()
+		}
+		if exact, ok := errors.AsType[*offsetError](why); ok {
+			rejected.Offset, rejected.Error = exact.offset, why.Error()
+		} else if h.rows == nil && r.content == avroFormat {
+			rejected.Error = why.Error() // it counts records
 		}
 		*bad = append(*bad, rejected)
 		return nil

@@ -8,9 +8,13 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/parquetfile"
+	"github.com/weirstream/weir/internal/transcode"
 )
 
-const parquetFormat = "parquet"
+const parquetFormat, avroFormat = "parquet", "avro"
+
+// columnar reports whether the encoder of a format takes the columns of rows, and not lines.
+func columnar(format string) bool { return format == parquetFormat || format == avroFormat }
 
 // A fileFormat says how batches become files. Checkpoints store it with spooled rows, because an upgrade may change it.
 type fileFormat struct {
@@ -22,7 +26,7 @@ type fileFormat struct {
 }
 
 // plain reports whether a file's size is that of its lines.
-func (f fileFormat) plain() bool { return f.Format != parquetFormat && f.Compression == "none" }
+func (f fileFormat) plain() bool { return !columnar(f.Format) && f.Compression == "none" }
 
 // An encoder writes the content of one file.
 type encoder interface {
@@ -31,13 +35,20 @@ type encoder interface {
 	Close() error
 }
 
-func (f fileFormat) newEncoder(to io.Writer, schema *column.Schema, groupBytes int64) (_ encoder, err error) {
+func (f fileFormat) newEncoder(to io.Writer, schema *column.Schema, groupBytes int64) (encoder, error) {
 	if f.Format == parquetFormat {
 		return parquetfile.NewWriter(to, schema, f.Compression, groupBytes)
+	}
+	if f.Format == avroFormat {
+		return transcode.NewAvroFileWriter(to, schema, f.Compression)
 	}
 	if f.Sequence != "" {
 		return newSequenceEncoder(to, sequenceClasses[f.Sequence])
 	}
+	return f.newLineEncoder(to)
+}
+
+func (f fileFormat) newLineEncoder(to io.Writer) (_ *lineEncoder, err error) {
 	e := &lineEncoder{file: countingWriter{to: to}}
 	switch f.Compression {
 	case "gzip":

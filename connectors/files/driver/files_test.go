@@ -439,7 +439,7 @@ func TestSinkFaults(t *testing.T) {
 		want    string
 	}{
 		{"no path", "raw", nil, `files sink: option "path" is missing`},
-		{"format", "avro", []string{"path", dir}, `files sink: format "avro": want json, csv, raw, parquet or whole`},
+		{"format", "orc", []string{"path", dir}, `files sink: format "orc": want json, csv, raw, parquet, avro or whole`},
 		{"unknown", "raw", []string{"path", dir, "target_filesize", "1"}, `files sink: unknown option "target_filesize": did you mean "target_file_size"?`},
 		{"not a folder", "raw", []string{"path", dir + "/file"}, `files sink: mkdir ` + dir + `/file: not a directory`},
 	} {

@@ -13,8 +13,9 @@ const jsonArray = "json_array"
 // arrayLines turns one JSON array into a line for each element, in constant memory. It only finds where elements end,
 // so an invalid element is a bad record like an invalid line.
 type arrayLines struct {
-	in  io.Reader
-	err error
+	in     io.Reader
+	err    error
+	offset int64 // of the next byte, or of the one that caused err
 
 	depth    int  // of brackets and braces; 1 between the elements
 	closed   bool // the array has ended
@@ -31,6 +32,9 @@ func (a *arrayLines) Read(p []byte) (int, error) {
 		n, err := a.in.Read(p)
 		for i := 0; i < n && a.err == nil; i++ {
 			out = a.convert(out, p[i])
+			if a.err == nil {
+				a.offset++
+			}
 		}
 		if errors.Is(err, io.EOF) && a.depth > 0 || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = errors.New("the JSON array does not end: the file is cut off, or still being written")
@@ -40,8 +44,20 @@ func (a *arrayLines) Read(p []byte) (int, error) {
 	if len(out) > 0 {
 		return len(out), nil
 	}
-	return 0, a.err
+	if a.err == nil || errors.Is(a.err, io.EOF) {
+		return 0, a.err
+	}
+	return 0, &offsetError{a.offset, a.err}
 }
+
+// An offsetError is a fault at a byte of a file's text before its conversion to lines.
+type offsetError struct {
+	offset int64
+	err    error
+}
+
+func (e *offsetError) Error() string { return fmt.Sprintf("at byte %d: %v", e.offset, e.err) }
+func (e *offsetError) Unwrap() error { return e.err }
 
 func (a *arrayLines) convert(out []byte, c byte) []byte {
 	switch {

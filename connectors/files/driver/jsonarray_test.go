@@ -12,8 +12,8 @@ import (
 func TestJSONArray(t *testing.T) {
 	for in, want := range map[string][2]string{ // records, and a part of the error
 		"\ufeff [ {\"a\":\r\n[1,2]},\n\"],\\\"\\\\\",3]\n": {`{"a":  [1,2]}|"],\"\\"|3`},
-		"[]": {}, "": {}, "[1,bad,2]": {"1|2", "it is bad"}, "[1,2,3": {"", "does not end"}, `{"a":1}`: {"", "not a JSON array"},
-		"[1][2]": {"", "text follows"}, "[1,,2]": {"", "unexpected"}, "[1,]": {"", "unexpected"},
+		"[]": {}, "": {}, "[1,bad,2]": {"1|2", "it is bad"}, "[1,2,3": {"", "at byte 6: the JSON array does not end"}, `{"a":1}`: {"", "not a JSON array"},
+		"[1][2]": {"", "at byte 3: text follows"}, "[1,,2]": {"", "unexpected"}, "[1,]": {"", "unexpected"},
 	} {
 		s, name := newStage(t), t.TempDir()+"/a.json"
 		put(t, name, in)

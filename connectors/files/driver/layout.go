@@ -28,12 +28,14 @@ const (
 type partition struct {
 	Folder string `json:"folder,omitempty"` // relative to the sink's
 	Prefix string `json:"prefix"`
-	End    int64  `json:"end"` // of the folder's period, in microseconds; dataflow.MaxTime if it has none
+	End    int64  `json:"end"`              // of the folder's period, in microseconds; dataflow.MaxTime if it has none
+	Header string `json:"header,omitempty"` // of CSV with inferred columns
 }
 
 // A layout maps rows to partitions. It is immutable.
 type layout struct {
 	folder, prefix template
+	name           template      // of a whole file; nil: its own
 	columns        []string      // in the templates
 	unit           time.Duration // of the templates
 	timeColumn     string
@@ -52,6 +54,12 @@ func readLayout(o option.Set, fail faultFunc) *layout {
 		return t
 	}
 	l.folder, l.prefix = parse("folder"), parse("file_prefix")
+	if name := o.Text("folder_column"); name != "" {
+		l.folder = append(l.folder, token{text: "/"}, token{column: name, verbatim: true})
+	}
+	if name := o.Text("name_column"); name != "" {
+		l.name = template{{column: name, verbatim: true}}
+	}
 	by := o.List("partition_by")
 	for i, name := range by {
 		if column.ContainsFold(by[:i], name) {
@@ -62,7 +70,7 @@ func readLayout(o option.Set, fail faultFunc) *layout {
 		}
 		l.folder = append(l.folder, token{text: string(appendEscaped(nil, name)) + "="}, token{column: name})
 	}
-	both := slices.Concat(l.folder, l.prefix)
+	both := slices.Concat(l.folder, l.prefix, l.name)
 	for _, k := range both {
 		if k.column != "" {
 			l.columns = append(l.columns, k.column)

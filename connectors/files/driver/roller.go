@@ -79,7 +79,7 @@ func (r *roller) pendingName(extension string) string {
 func (r *roller) bucket(p partition) *bucket {
 	b := r.buckets[p]
 	if b == nil {
-		b = &bucket{partition: p, bytes: int64(len(r.format.Header))}
+		b = &bucket{partition: p, bytes: int64(len(r.format.Header) + len(p.Header))}
 		r.buckets[p] = b
 	}
 	return b
@@ -161,7 +161,10 @@ func (r *roller) encode(b *bucket, rows *column.Batch) error {
 		}
 		r.open++
 		b.file = &openFile{name: name, out: out, buffer: bufio.NewWriterSize(out, 16<<10)}
-		b.file.encoder, err = r.format.newEncoder(b.file.buffer, rows.Schema, r.cfg.bufferSize/8)
+		format := r.format
+		format.Header += b.Header
+		b.file.encoder, err = format.newEncoder(b.file.buffer, rows.Schema, r.cfg.bufferSize/8)
+		err = errors.Join(err, r.cfg.setMode(name))
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -34,7 +35,7 @@ type piece struct {
 // A block is what the subtask hands to the writer's goroutine at once.
 type block struct {
 	pieces []piece
-	lines  *column.Batch // nil for Parquet, whose pieces point into the immutable input
+	lines  *column.Batch // nil for Parquet and Avro, whose pieces point into the immutable input
 	bytes  int64
 }
 
@@ -43,15 +44,18 @@ type route struct {
 	partition
 	batch int // the router's count of batches when piece was set
 	piece int // in the block
+
+	headed *route // see withHeader
 }
 
 // A router encodes rows, rejects those that cannot be written, and groups the others by partition. It belongs to the
 // subtask's turn.
 type router struct {
-	env     *spi.Env
-	cfg     *sinkConfig
-	structs *structColumns     // nil unless rows are Go structs whose columns are needed
-	spare   chan *column.Batch // for lines
+	env      *spi.Env
+	cfg      *sinkConfig
+	structs  *structColumns     // nil unless rows are Go structs whose columns are needed
+	spare    chan *column.Batch // for lines
+	inferred *inferredCSV       // nil without infer_columns
 
 	input, output *column.Schema
 	inPath, kept  []int // indexes in input
@@ -89,18 +93,23 @@ func (r *router) bind(input *column.Schema) error {
 		r.inPath = append(r.inPath, i)
 	}
 	for i, f := range input.Fields {
-		keep := !slices.ContainsFunc(r.cfg.partitionBy, func(name string) bool { return input.Index(name) == i })
+		keep := !slices.ContainsFunc(r.cfg.omitted, func(name string) bool { return input.Index(name) == i })
 		if r.cfg.Format == "raw" {
 			keep = i == max(input.Index(r.cfg.textColumn), 0)
 		}
-		if keep && r.cfg.Format == parquetFormat && f.Type.IsVoid() {
+		if keep && columnar(r.cfg.Format) && f.Type.IsVoid() {
 			return fmt.Errorf("column %s has no type: cast it", f.Name)
 		}
 		if keep {
 			r.kept, r.output.Fields = append(r.kept, i), append(r.output.Fields, column.Col(f.Name, f.Type))
 		}
 	}
-	if r.kept == nil {
+	if r.cfg.Format == avroFormat {
+		if _, err := transcode.AvroSchema("Row", r.output.Fields); err != nil {
+			return err
+		}
+	}
+	if r.kept == nil && r.cfg.Format != wholeFormat {
 		return errors.New("every column is in partition_by: at least one must remain for the files")
 	}
 	r.input, r.routes, r.last = input, map[string]*route{}, nil
@@ -142,7 +151,7 @@ func (r *router) add(b spi.Batch, from int) (n int, err error) {
 	if r.routes == nil || len(r.routes) > cachedRoutes {
 		r.routes, r.last = map[string]*route{}, nil
 	}
-	if r.cfg.Format == parquetFormat {
+	if columnar(r.cfg.Format) {
 		return r.addColumns(b, from, rows[:n], data)
 	}
 	return r.addLines(b, from, n, rows, data)
@@ -217,6 +226,9 @@ func (r *router) addLines(b spi.Batch, from, n int, rows []record.Row, data *col
 		if err == nil {
 			err = r.appendLine(value)
 		}
+		if err == nil && r.inferred != nil {
+			to = to.withHeader(r.inferred.header)
+		}
 		if err == nil {
 			r.assign(to, r.block.lines, int32(r.block.lines.Len-1))
 		} else if err := r.refuse(b, from+i, err); err != nil {
@@ -267,7 +279,7 @@ func (r *router) assign(to *route, batch *column.Batch, row int32) {
 	if to.batch != r.batches {
 		to.batch, to.piece = r.batches, len(r.block.pieces)
 		r.block.pieces = append(r.block.pieces, piece{partition: to.partition, batch: batch})
-		r.block.bytes += pieceBytes
+		r.block.bytes += pieceBytes + int64(len(to.Header))
 	}
 	p := &r.block.pieces[to.piece]
 	p.rows = append(p.rows, row)

@@ -129,7 +129,7 @@ func (w *writer) chooseCodec() (err error) {
 		}
 		w.router.structs = &structColumns{fields, codec.TableSchema(fields)}
 		err = w.router.bind(w.router.structs.schema)
-		if err == nil && cfg.projects() && cfg.Format == "csv" {
+		if err == nil && cfg.projects() && cfg.Format == "csv" && !cfg.infers {
 			cfg.columns, err = csvHeader(cfg.style, w.router.output)
 		}
 		if err != nil {
@@ -140,13 +140,17 @@ func (w *writer) chooseCodec() (err error) {
 		elem, w.env.Value = typeRow, nil
 	}
 	switch {
+	case cfg.infers:
+		w.env.Value, err = codec.ForFormat("json", elem)
+		w.router.inferred = newInferredCSV(w.env.Value, cfg.style)
+		w.env.Value = w.router.inferred
 	case cfg.Format == "csv":
 		var header []byte
 		w.env.Value, header, err = cfg.csv(elem)
 		if cfg.header {
 			cfg.Header = string(header) + "\n"
 		}
-	case w.env.Value == nil && cfg.Format != parquetFormat && cfg.Format != wholeFormat:
+	case w.env.Value == nil && !columnar(cfg.Format) && cfg.Format != wholeFormat:
 		w.env.Value, err = codec.ForFormat(cfg.Format, elem)
 	}
 	return err

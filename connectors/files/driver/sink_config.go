@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math"
+	"os"
 	"path"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +28,7 @@ import (
 // maxBufferSize keeps the 32-bit offsets of the buffer's vectors from overflowing.
 const maxBufferSize = 1 << 30
 
-var extensions = map[string]string{"json": ".jsonl", "csv": ".csv", "raw": ".txt", parquetFormat: ".parquet", wholeFormat: ""}
+var extensions = map[string]string{"json": ".jsonl", "csv": ".csv", "raw": ".txt", parquetFormat: ".parquet", avroFormat: ".avro", wholeFormat: ""}
 
 type sinkConfig struct {
 	disk   disk
@@ -40,9 +43,11 @@ type sinkConfig struct {
 	textColumn string
 
 	sequenceKey string
+	infers      bool        // the columns of CSV
+	mode        fs.FileMode // 0: the default
 
-	layout      *layout
-	partitionBy []string
+	layout  *layout
+	omitted []string // columns that are only in the path
 
 	fileSize, fileRows, bufferSize int64
 	interval                       time.Duration
@@ -56,7 +61,7 @@ type faultFunc func(option, format string, args ...any)
 func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) {
 	o, err := option.Read(sinkWho, sinkOptions, c.Options, nil)
 	if _, ok := extensions[c.Format]; !ok {
-		err = errors.Join(err, fmt.Errorf("%s: format %q: want json, csv, raw, parquet or whole", sinkWho, c.Format))
+		err = errors.Join(err, fmt.Errorf("%s: format %q: want json, csv, raw, parquet, avro or whole", sinkWho, c.Format))
 	}
 	if err != nil {
 		return nil, err
@@ -113,17 +118,20 @@ func (s Sink) checkPath(location string) error {
 func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig {
 	c := &sinkConfig{
 		fileFormat: readFormat(o, format, fail), header: o.Switch("header") && format == "csv", columns: o.Text("columns"),
-		style:  codec.CSVStyle{EscapeFormulas: o.Switch("escape_formulas"), LineBreaks: true},
+		style:  readStyle(o, format, fail), infers: o.Switch("infer_columns"), mode: readMode(o, fail),
 		breaks: o.Switch("line_breaks"), textColumn: o.Text("column"), sequenceKey: o.Text("sequence_key"),
-		layout: readLayout(o, fail), partitionBy: o.List("partition_by"),
+		layout: readLayout(o, fail), omitted: o.List("partition_by"),
 		fileSize: o.Size("target_file_size"), fileRows: cmp.Or(o.Whole("max_file_rows"), math.MaxInt64), bufferSize: o.Size("buffer_size"),
 		interval: o.Span("roll_interval"), marker: o.Text("success_file"), markerDelay: o.Span("success_delay"),
+	}
+	if name := o.Text("folder_column"); name != "" {
+		c.omitted = append(c.omitted, name)
 	}
 	if err := s.checkPath(o.Text("path")); err != nil {
 		fail("path", "%v", err)
 	}
 	for _, known := range layoutOptions {
-		if format == wholeFormat && o.Has(known.Name) {
+		if format == wholeFormat && o.Has(known.Name) && !slices.Contains(wholeOptions, known.Name) {
 			fail(known.Name, "whole files are copied unchanged, under their names: leave %s out", known.Name)
 		}
 	}
@@ -132,6 +140,12 @@ func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig
 		if text != "" && (objstore.CheckKey(text) != nil || strings.Contains(text, "/") || len(text) > limit || text == pendingFolder) {
 			fail(name, "%s is %q: want a name of at most %d bytes, without a slash", name, text, limit)
 		}
+	}
+	if o.Has("name_column") && format != wholeFormat {
+		fail("name_column", "name_column belongs to as: whole: files of records have file_prefix")
+	}
+	if c.infers && !c.header {
+		fail("infer_columns", "infer_columns needs format: csv and header: true")
 	}
 	if c.textColumn != "" && format != "raw" {
 		fail("column", "column belongs to format: text")
@@ -145,17 +159,50 @@ func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig
 	return c
 }
 
+func readStyle(o option.Set, format string, fail faultFunc) codec.CSVStyle {
+	separator := cmp.Or(strings.NewReplacer("tab", "\t", `\t`, "\t").Replace(o.Text("separator")), ",")
+	if o.Has("separator") && format != "csv" {
+		fail("separator", "separator belongs to format: csv")
+	} else if len(separator) > 1 || !strings.Contains("\t,;|~^", separator) {
+		fail("separator", "separator is %q: want tab, or one of , ; | ~ ^", separator)
+	}
+	return codec.CSVStyle{Separator: separator[0], EscapeFormulas: o.Switch("escape_formulas"), LineBreaks: true}
+}
+
+func readMode(o option.Set, fail faultFunc) fs.FileMode {
+	mode, err := strconv.ParseUint(o.Text("permissions"), 8, 9)
+	switch {
+	case !o.Has("permissions"):
+	case err != nil || mode == 0:
+		fail("permissions", "permissions is %q: want three octal digits, such as 640", o.Text("permissions"))
+	case strings.Contains(o.Text("path"), "://"):
+		fail("permissions", "permissions needs the path of a local directory, not a URL")
+	}
+	return fs.FileMode(mode)
+}
+
+// setMode applies the option permissions to a pending file.
+func (c *sinkConfig) setMode(name string) error {
+	if c.mode == 0 {
+		return nil
+	}
+	return os.Chmod(path.Join(c.folder, name), c.mode)
+}
+
 func readFormat(o option.Set, format string, fail faultFunc) fileFormat {
 	f := fileFormat{Format: format, Suffix: cmp.Or(o.Text("file_suffix"), extensions[format])}
 	codecs := []string{"none", "gzip", "zstd"}
 	if format == parquetFormat {
 		codecs = []string{"snappy", "zstd", "none"}
 	}
+	if format == avroFormat {
+		codecs = []string{"snappy", "zstd", "gzip", "none"}
+	}
 	f.Compression = cmp.Or(o.Text("compression"), codecs[0])
 	if !slices.Contains(codecs, f.Compression) {
 		fail("compression", "compression is %s: for this format, want one of %s", f.Compression, strings.Join(codecs, ", "))
 	}
-	if format != parquetFormat {
+	if !columnar(format) {
 		extension := map[string]string{"gzip": ".gz", "zstd": ".zst"}[f.Compression]
 		f.Suffix = strings.TrimSuffix(f.Suffix, extension) + extension
 	}
@@ -174,7 +221,7 @@ func readFormat(o option.Set, format string, fail faultFunc) fileFormat {
 
 // projects reports whether files get chosen columns, and not rows as their own codec writes them.
 func (c *sinkConfig) projects() bool {
-	return c.Format == parquetFormat || c.textColumn != "" || len(c.partitionBy) > 0
+	return columnar(c.Format) || c.textColumn != "" || len(c.omitted) > 0
 }
 
 func (c *sinkConfig) needsColumns() bool {

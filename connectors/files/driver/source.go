@@ -45,6 +45,9 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 	if err == nil {
 		_, _, err = placeOf(o)
 	}
+	if err == nil {
+		err = checkRepeat(c.Options)
+	}
 	return err
 }
 
@@ -68,6 +71,9 @@ func placeOf(o option.Set) (disk, string, error) {
 
 // Bound implements spi.Bounder.
 func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
+	if c.Options["repeat"] != "" {
+		return map[string]string{"repeat": "0s"}, nil
+	}
 	if c.Options["watch_interval"] == "" {
 		return nil, nil
 	}
@@ -126,6 +132,10 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		env: env, watch: o.Span("watch_interval"), bad: spi.BadRecords(o.Text("bad_records")),
 		maxLine: int(o.Size("max_record_bytes")), clock: s.Clock, known: map[string]*split{}, told: map[string]bool{}, arena: new(spi.Arena),
 		after: o.Text("after"), moveTo: o.Text("move_to"), suffix: cmp.Or(o.Text("suffix"), doneSuffix), exact: o.Switch("exact"), content: o.Text("content"), element: o.Text("element"), lists: o.List("lists"),
+	}
+	r.cellRules = cellRules{trim: o.Switch("trim"), infer: o.Switch("infer_types"), null: o.Text("null_value")}
+	if every := o.Span("repeat"); every > 0 {
+		r.watch, r.repeats = every, true
 	}
 	if r.over = o.Text("suffix"); r.after == afterRename {
 		r.over = r.suffix
@@ -213,7 +223,11 @@ func (r *reader) codec(columns string) (err error) {
 	if r.env.Value == nil {
 		return errors.New("files source: no format is set for the lines: use json, csv or raw")
 	}
-	r.form.AnyBytes = r.content == "parquet" || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
+	if r.content == csvObjects {
+		r.form.Cells, r.form.Header = true, textfile.Absent // readHeader takes it
+		return nil
+	}
+	r.form.AnyBytes = columnar(r.content) || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
 	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
 	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && named != nil
 	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
@@ -266,6 +280,8 @@ type reader struct {
 	outside.State
 
 	mayBeEmpty bool // it resumes, and may have moved or deleted all its files
+	repeats    bool // each listing reads the files again
+	cellRules  cellRules
 
 	env     spi.Env
 	path    string
@@ -401,7 +417,7 @@ func (r *reader) again(s *split, size int64, replaced bool) {
 		rested = !now
 	}
 	switch {
-	case s.queued, s.away, size == s.size && !rested && !replaced:
+	case s.queued, s.away, r.repeats, size == s.size && !rested && !replaced:
 		return
 	case r.after == afterKeep && (size < s.size || size == s.size && !rested):
 		if !s.warned {
@@ -421,6 +437,9 @@ func (r *reader) look() {
 		found, err := r.list(r.ctx)
 		if err == nil {
 			said = ""
+			if r.repeats {
+				r.forgetFinished()
+			}
 			r.add(found)
 			continue
 		}

@@ -21,7 +21,7 @@ func Spec() spec.Spec {
 		Name: filesdecl.Kind,
 		Source: &spec.Source{
 			Endpoint: spec.Endpoint{
-				Doc: "records of files: lines of JSON, or CSV, Excel, XML and Parquet; or files as they are", Options: sourceOptions, BadRecords: true, Codec: valueCodec,
+				Doc: "records of files: lines of JSON, or CSV, Excel, XML, Avro and Parquet; or files as they are", Options: sourceOptions, BadRecords: true, Codec: valueCodec,
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
 			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Columnar: true, Records: true,
@@ -33,11 +33,13 @@ func Spec() spec.Spec {
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{
-				Doc: "JSON Lines, text, CSV or Parquet files in partitioned folders, exactly once", Options: sinkOptions, BadRecords: true, Codec: sinkCodec,
+				Doc: "JSON Lines, text, CSV, Avro or Parquet files in partitioned folders, exactly once", Options: sinkOptions, BadRecords: true, Codec: sinkCodec,
 				ExactlyOnce: true, Guarantee: "files appear when their checkpoint is complete",
 			},
 			Driver: Sink{}, Declare: declareSink,
-			TypedWith: func(v spec.Values) bool { return v.Text("format") == "csv" || v.Text("format") == parquetFormat },
+			TypedWith: func(v spec.Values) bool {
+				return v.Text("format") == "csv" && v.Text("infer_columns") != "true" || columnar(v.Text("format"))
+			},
 		},
 	}
 }
@@ -50,7 +52,7 @@ func valueCodec(format string, elem reflect.Type) (spi.Codec, error) {
 }
 
 func sinkCodec(format string, elem reflect.Type) (spi.Codec, error) {
-	if format == parquetFormat || format == "raw" && elem.Kind() == reflect.Struct && !codec.IsRow(elem) {
+	if columnar(format) || format == "raw" && elem.Kind() == reflect.Struct && !codec.IsRow(elem) {
 		return nil, nil // the writer takes the rows apart into columns
 	}
 	return valueCodec(format, elem)
@@ -71,12 +73,16 @@ var sourceOptions = slices.Concat([]spec.Option{
 	option.Names,
 	option.Except,
 	{Name: "watch", Stored: "watch_interval", Type: spec.Duration, Doc: "How often to look for new files and lines. Without it, the source ends."},
-	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet", jsonArray}, Default: "json", Doc: "The format of the files."},
+	{Name: "repeat", Type: spec.Duration, Doc: "In place of `watch`: how often to read all files again from their start."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet", avroFormat, jsonArray}, Default: "json", Doc: "The format of the files."},
 	{Name: "separator", Doc: "For `csv`: the field separator, if it is not to be detected."},
 	{Name: "decimal", Type: spec.Choice, Choices: []string{".", ","}, Doc: "For `csv`: `\".\"` for 1,234.5 or `\",\"` for 1.234,5, if it is not to be detected."},
 	{Name: "dates", Type: spec.Choice, Choices: []string{"day-first", "month-first"}, Doc: "For `csv`: what 03/04/2026 means, if it is not to be detected."},
 	{Name: "header", Type: spec.Boolean, Doc: "For `csv`: whether files name their columns, if it is not to be detected."},
 	{Name: "extra_columns", Type: spec.Choice, Choices: []string{"ignore", "refuse"}, Default: "ignore", Doc: "For `csv`: what to do with undeclared columns."},
+	{Name: "infer_types", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: reads values such as `7`, `2.5` and `true` as numbers and booleans."},
+	{Name: "trim", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: removes the white space around names and values."},
+	{Name: "null_value", Doc: "For `csv` without `fields`: a text that means null, as an empty value does."},
 	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, if it is not to be detected."},
 	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
 	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
@@ -88,7 +94,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A longer line is a bad record."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "Yields [one record for each file](#copying-whole-files)."},
 }, accountOptions, []spec.Option{
-	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", jsonArray, wholeFormat}, Default: "text", Internal: true}, // from format and as
+	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", avroFormat, csvObjects, jsonArray, wholeFormat}, Default: "text", Internal: true}, // from format and as
 	{Name: "columns", Internal: true}, // the schema of the declared fields
 	option.BadRecords,
 })
@@ -103,7 +109,7 @@ func declareSource(in *spec.Input) {
 		declareCells(in)
 	case "parquet":
 		in.Options["content"], in.Encoding = format, spec.ColumnBatches
-	case jsonArray:
+	case jsonArray, avroFormat:
 		in.Options["content"] = format
 	case "xml":
 		in.Options["content"] = format
@@ -122,6 +128,12 @@ func declareSource(in *spec.Input) {
 			in.Fail("as", "a whole file has no format: leave format out")
 		}
 	}
+	for _, name := range []string{"infer_types", "trim", "null_value"} {
+		if v.Has(name) && in.Options["content"] != csvObjects {
+			in.Fail(name, "%s belongs to format: csv without fields", name)
+		}
+	}
+	in.Check("repeat", checkRepeat(in.Options))
 	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {
 		in.Fail("after", "after: move and move_to: FOLDER belong together")
 	}
@@ -139,20 +151,30 @@ func adaptForPreview(options map[string]string, _ int) error {
 	if options["after"] == afterRename { // the files that were renamed are still skipped
 		options["suffix"] = cmp.Or(options["suffix"], doneSuffix)
 	}
-	for _, name := range []string{"after", "move_to", "watch_interval"} {
+	for _, name := range []string{"after", "move_to", "watch_interval", "repeat"} {
 		delete(options, name)
 	}
 	return nil
 }
 
 func declareCells(in *spec.Input) {
-	in.Format, in.Tabular = "csv", "lines of CSV files"
+	in.Tabular = "lines of CSV files"
 	if in.Values.Text("format") == "excel" {
 		in.Tabular = "rows of workbooks"
 	}
 	if len(in.Fields) == 0 {
-		in.Fail("format", "fields must tell the columns of CSV files and workbooks, such as fields: {sku: string}")
+		in.Options["content"] = csvObjects
+		for _, name := range []string{"decimal", "dates", "extra_columns"} {
+			if in.Values.Has(name) {
+				in.Fail(name, "%s needs fields, such as fields: {sku: string}", name)
+			}
+		}
+		if in.Values.Text("header") == "false" {
+			in.Fail("header", "without a header, fields must name the columns, such as fields: {sku: string}")
+		}
+		return
 	}
+	in.Format = "csv"
 	text, err := (&column.Schema{Fields: in.Fields}).MarshalJSON()
 	in.Check("format", err)
 	in.Options["columns"] = string(text)
@@ -160,9 +182,11 @@ func declareCells(in *spec.Input) {
 
 // layoutOptions say how rows are divided into folders and files.
 var layoutOptions = []spec.Option{
-	{Name: "compression", Type: spec.Choice, Choices: []string{"none", "gzip", "zstd", "snappy"}, Doc: "By default `snappy` for Parquet, and otherwise `none`. `snappy` is only for Parquet, `gzip` only for the other formats."},
+	{Name: "compression", Type: spec.Choice, Choices: []string{"none", "gzip", "zstd", "snappy"}, Doc: "By default `snappy` for Parquet and Avro, which alone can have it, and otherwise `none`. `gzip` is not for Parquet, and is `deflate` in Avro."},
 	{Name: "partition_by", Type: spec.Columns, Doc: "Columns that become Hive-style folders such as `shop=7`, below `folder`. The files omit them."},
 	{Name: "folder", Type: spec.Template, Doc: "A template for subfolders, with columns and time escapes, such as `{host}/%Y-%m-%d`."},
+	{Name: "folder_column", Type: spec.Column, Doc: "A column with a relative path of any depth, below `folder`. The files omit it."},
+	{Name: "name_column", Type: spec.Column, Doc: "For `as: whole`: a column with the name or the relative path of the copy."},
 	{Name: "file_prefix", Type: spec.Template, Default: "part", Doc: "A template for the start of file names."},
 	{Name: "file_suffix", Doc: "Replaces the format's file extension. Compressed lines still get `.gz` or `.zst`."},
 	{Name: "time", Type: spec.Choice, Choices: []string{"event", "clock"}, Default: "event", Doc: "Whether time escapes use event time or processing time."},
@@ -178,12 +202,15 @@ var layoutOptions = []spec.Option{
 
 var sinkOptions = slices.Concat([]spec.Option{
 	{Name: "path", Required: true, Dataset: spec.Files, Doc: "The output directory: a local path, or the URL of an object store or a server."},
-	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", parquetFormat}, Default: "json", Doc: "`text` writes one column of each row as a line."},
+	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", parquetFormat, avroFormat}, Default: "json", Doc: "`text` writes one column of each row as a line."},
 	{Name: "column", Type: spec.Column, Doc: "For `text`: the column to write, if it is not the first."},
 	{Name: "sequence_file", Type: spec.Choice, Choices: []string{"bytes", "text"}, Doc: "For `text`: writes Hadoop SequenceFiles as Flume does, with `BytesWritable` or `Text` values instead of lines."},
 	{Name: "sequence_key", Type: spec.Column, Doc: "The time column whose milliseconds are the `LongWritable` keys. Without it, or for null, a key is the time of writing."},
 	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
 	{Name: "header", Type: spec.Boolean, Default: "false", Doc: "For `csv`: names the columns in the first line of each file."},
+	{Name: "separator", Default: ",", Doc: "For `csv`: the field separator, such as `;` or `tab`."},
+	{Name: "infer_columns", Type: spec.Boolean, Default: "false", Doc: "For `csv` with `header`: writes all fields, declared or not. Records with other field names go to other files."},
+	{Name: "permissions", Doc: "For a local directory: the mode of each file in octal, such as `640`."},
 	{Name: "escape_formulas", Type: spec.Boolean, Default: "false", Doc: "For `csv`: puts an apostrophe before text that a spreadsheet would evaluate."},
 	{Name: "target_file_size", Type: spec.Size, Min: 1, Default: "128MiB", Doc: "The size at which a file is closed."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "[Copies the source's files](#copying-whole-files) unchanged."},
@@ -207,11 +234,11 @@ func declareSink(out *spec.Output) {
 		}
 	}
 	switch {
-	case v.Has("as") && (format == "csv" || format == parquetFormat):
+	case v.Has("as") && (format == "csv" || columnar(format)):
 		out.Fail("as", "a whole file has no format: leave format out")
 	case format == "text":
 		out.Format = "raw"
-	case format == "csv" || format == parquetFormat:
+	case format == "csv" || columnar(format):
 		out.Format = format
 	case v.Has("as"):
 		declareCopy(out)
@@ -222,8 +249,8 @@ func declareSink(out *spec.Output) {
 		return
 	}
 	cfg := Sink{}.configure(o, out.Format, out.Fail)
-	if out.Format == "csv" {
-		out.Options["columns"], err = csvHeader(cfg.style, out.Schema.Without(v["partition_by"]))
+	if out.Format == "csv" && !cfg.infers {
+		out.Options["columns"], err = csvHeader(cfg.style, out.Schema.Without(cfg.omitted))
 		out.Check("format", err)
 	}
 	if cfg.needsColumns() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -55,6 +56,8 @@ type template []token
 type token struct {
 	text, column string
 	timeEscape
+
+	verbatim bool // with column: its value is a relative path
 }
 
 var templateToken = regexp.MustCompile(`%.?|\{[^{}]+\}|[^%{}]+|[{}]`)
@@ -92,7 +95,8 @@ func (t template) unit() time.Duration {
 	return unit
 }
 
-// expand returns the path for a row. No value can add a level, leave the folder or hide a file.
+// expand returns the path for a row. No value can leave the folder or hide a file, and only a verbatim one can add a
+// level.
 func (t template) expand(row record.Row, at time.Time) (string, error) {
 	var out []byte
 	for _, k := range t {
@@ -108,6 +112,13 @@ func (t template) expand(row record.Row, at time.Time) (string, error) {
 			if err != nil {
 				return "", err
 			}
+			if k.verbatim {
+				if err := checkRelative(value); err != nil {
+					return "", fmt.Errorf("column %s is %.60q: %w", k.column, value, err)
+				}
+				out = append(out, value...)
+				continue
+			}
 			null := "null" // readers skip names that begin with an underscore
 			if bytes.HasSuffix(out, []byte("=")) {
 				null = hiveNull
@@ -115,7 +126,17 @@ func (t template) expand(row record.Row, at time.Time) (string, error) {
 			out = appendEscaped(out, cmp.Or(value, null))
 		}
 	}
-	return string(out), nil
+	return path.Clean("/" + string(out))[1:], nil
+}
+
+// checkRelative refuses a path that leaves its folder, is hidden, or is not valid in every store.
+func checkRelative(text string) error {
+	for name := range strings.SplitSeq(text, "/") {
+		if name != "" && name != "." && (name[0] == '.' || len(name) > maxNameBytes || objstore.CheckKey(name) != nil || strings.Contains(name, `\`)) {
+			return fmt.Errorf("want a path without control characters or backslashes, whose names have at most %d bytes and do not begin with a dot", maxNameBytes)
+		}
+	}
+	return nil
 }
 
 // pathValue returns a column's value as text, and "" for null.

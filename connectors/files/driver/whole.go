@@ -1,14 +1,17 @@
 package driver
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
+	"time"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/internal/clock"
@@ -19,6 +22,9 @@ import (
 
 // wholeFormat is the format of a sink that gets files as they are.
 const wholeFormat = "whole"
+
+// wholeOptions are the layoutOptions that apply to whole files.
+var wholeOptions = strings.Fields("compression folder folder_column name_column time time_column time_zone time_round")
 
 var typeFile, typeRow = reflect.TypeFor[filesdecl.File](), reflect.TypeFor[record.Row]()
 
@@ -90,7 +96,8 @@ func pathOf(b spi.Batch, i int) string {
 func (w *writer) writeWhole(b spi.Batch, from int) (consumed int, err error) {
 	for i := from; i < b.Len(); i++ {
 		path := pathOf(b, i)
-		if err := w.cfg.reaches(path); err != nil {
+		to, err := w.router.wholeName(b, i, path)
+		if err := cmp.Or(w.cfg.reaches(path), err); err != nil {
 			if err = w.env.Refuse(b, i, spi.Refusal{Sink: w.cfg.folder, Err: err}); err != nil {
 				return consumed, fmt.Errorf("%s: folder %q: %w", sinkWho, w.cfg.folder, err)
 			}
@@ -100,10 +107,57 @@ func (w *writer) writeWhole(b spi.Batch, from int) (consumed int, err error) {
 		if w.full() {
 			break
 		}
-		w.enqueue(command{bytes: blockBytes, run: func() error { return w.copyWhole(path) }})
+		w.enqueue(command{bytes: blockBytes, run: func() error { return w.copyWhole(path, to) }})
 		consumed++
 	}
 	return consumed, w.failed()
+}
+
+// wholeName returns the path of a file's copy within the sink's folder.
+func (r *router) wholeName(b spi.Batch, i int, path string) (string, error) {
+	var row record.Row
+	if r.structs != nil {
+		rows, err := r.structs.convert(b, i, 1)
+		if err != nil {
+			return "", err
+		}
+		row = rows[0]
+	} else if r.cfg.needsColumns() {
+		row = *(*record.Row)(rowAt(b, i))
+		if err := r.bind(row.Batch.Schema); err != nil {
+			return "", err
+		}
+	}
+	r.routes = map[string]*route{} // few files share one
+	to, err := r.find(row, b, i)
+	if err != nil {
+		return "", err
+	}
+	name := filepath.Base(path) + r.cfg.Suffix
+	if r.cfg.layout.name != nil {
+		name, err = r.cfg.layout.name.expand(row, time.Time{})
+	}
+	if err == nil && (name == "" || len(name) > maxFolderBytes) {
+		err = fmt.Errorf("the name of its copy has %d bytes: want 1 to %d", len(name), maxFolderBytes)
+	}
+	return filepath.Join(to.Folder, name), err
+}
+
+// compress writes a compressed copy of a file.
+func (c *sinkConfig) compress(in io.Reader, to string) error {
+	out, err := c.disk.Create(to)
+	if err != nil {
+		return err
+	}
+	e, err := c.newLineEncoder(out)
+	if err == nil {
+		_, err = io.Copy(e.out, in)
+		err = errors.Join(err, e.Close())
+	}
+	if err == nil {
+		err = out.Sync()
+	}
+	return errors.Join(err, out.Close())
 }
 
 // reaches tells whether files can be copied from a path.
@@ -119,7 +173,7 @@ func (c *sinkConfig) reaches(path string) error {
 
 // take copies a whole file.
 func (c *sinkConfig) take(from string, info fs.FileInfo, to string) error {
-	if _, here := c.from.(local); here {
+	if _, here := c.from.(local); here && c.plain() {
 		return c.disk.Take(from, to)
 	}
 	in, err := c.from.Open(from)
@@ -127,6 +181,9 @@ func (c *sinkConfig) take(from string, info fs.FileInfo, to string) error {
 		return err
 	}
 	defer in.Close()
+	if !c.plain() {
+		return c.compress(in, to)
+	}
 	err = write(c.disk, to, in)
 	if _, here := c.disk.(local); here && err == nil {
 		err = os.Chtimes(to, info.ModTime(), info.ModTime())
@@ -135,7 +192,7 @@ func (c *sinkConfig) take(from string, info fs.FileInfo, to string) error {
 }
 
 // copyWhole copies a file to where the commit finds it.
-func (w *writer) copyWhole(path string) error {
+func (w *writer) copyWhole(path, to string) error {
 	before, err := w.cfg.from.Stat(path)
 	if err != nil {
 		return fmt.Errorf("a file was to be moved as a whole (the source and the sink must see the same folders): %w", err)
@@ -148,8 +205,8 @@ func (w *writer) copyWhole(path string) error {
 	if after, err := w.cfg.from.Stat(path); err != nil || after.Size() != before.Size() || !after.ModTime().Equal(before.ModTime()) {
 		return errors.Join(fmt.Errorf("%s was written while it was copied: put files there whole, by renaming them", path), err, w.cfg.disk.Remove(pending))
 	}
-	w.files.done = append(w.files.done, handle{From: name, To: filepath.Base(path), Rows: 1, Whole: true})
-	return nil
+	w.files.done = append(w.files.done, handle{From: name, To: to, Rows: 1, Whole: true})
+	return w.cfg.setMode(name)
 }
 
 // secondName is the name of a whole file whose own is taken.
