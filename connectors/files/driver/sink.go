@@ -183,7 +183,7 @@ func (w *writer) Start(ctx context.Context) error {
 		if a, err := strconv.Atoi(attempt); err == nil && a > int(w.env.Attempt) {
 			continue
 		}
-		if slices.ContainsFunc(w.restored, func(h *heldRows) bool { return strings.HasPrefix(e.info.Name(), filepath.Base(h.Name)) }) {
+		if slices.ContainsFunc(w.restored, func(h *heldRows) bool { return h.includes(e.info.Name()) }) {
 			continue
 		}
 		if err := removeIfExists(w.cfg.disk, e.name); err != nil {

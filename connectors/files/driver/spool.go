@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/klauspost/compress/s2"
 
@@ -41,6 +42,13 @@ type segments struct {
 
 func (s segments) path(folder string, i int) string {
 	return filepath.Join(folder, s.Name+"-"+strconv.Itoa(i))
+}
+
+// includes reports whether a file of the pending folder is one of the segments. Later ones are of aborted checkpoints.
+func (s segments) includes(name string) bool {
+	number, ok := strings.CutPrefix(name, filepath.Base(s.Name)+"-")
+	i, err := strconv.Atoi(number)
+	return ok && err == nil && i < s.Count
 }
 
 // An entryHead precedes the rows of an entry. Without rows, it says that the partition's earlier rows are in a file.
