@@ -8,7 +8,7 @@ import (
 
 // This file translates the processors that decide how many FlowFiles go where, and how fast.
 
-// maxCopies limits the copies of a row, each of which holds the list of all their numbers.
+// maxCopies limits the copies of a row, because the flow lists their numbers.
 const maxCopies = 1000
 
 // repeat adds the steps that turn each row into so many, and returns the expression of their numbers from 0.
@@ -21,10 +21,9 @@ func (w *way) repeat(p *processor, times int) string {
 	for i := range numbers {
 		numbers[i] = strconv.Itoa(i)
 	}
-	all, number := w.store("copies", "array("+strings.Join(numbers, ",")+")"), w.newColumn("copy")
-	w.add("each: {" + number + ": " + quoted("$."+all+"[*]") + "}")
+	number := w.each("copy", "array("+strings.Join(numbers, ",")+")")
 	if w.text == "" {
-		w.add("drop: [" + all + ", " + number + "]")
+		w.add("drop: [" + number + "]")
 	}
 	return "cast(" + number + " as string)"
 }

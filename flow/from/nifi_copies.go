@@ -2,9 +2,7 @@ package from
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 )
 
 // The relationship original, and success after a write, carry a processor's input once it has succeeded. A flow has
@@ -53,8 +51,6 @@ func (p *processor) alwaysReaches(x *processor) bool {
 	return slices.Contains(p.next(p.passesOn), x) && p.allNext(p.passesOn, p.getsFailures)
 }
 
-var plainSplit = regexp.MustCompile(`^\$((?:\.\w+)*)(\.\*|\.?\[\*\])?$`)
-
 // copyOf returns the way of the input that a processor passes on, or nil. It is called before p is translated.
 func (n *nifi) copyOf(p *processor, w *way) *way {
 	if p.passesOn == "" {
@@ -63,31 +59,14 @@ func (n *nifi) copyOf(p *processor, w *way) *way {
 	w.forked = true
 	switch {
 	case w.opaque:
-	case w.text == "" && (p.parses() || p.kind == "InvokeHTTP"):
+	case w.text == "" && (p.parses() || p.kind == "InvokeHTTP"), w.content != "":
 		p.fault("", "its relationship %s needs the input as text, and the flow has already parsed it: connect what follows beside this processor", p.passesOn)
 	case p.kind == "SplitJson" && !p.allNext(p.passesOn, p.getsFailures):
-		return n.splittable(p, w)
+		// What cannot be split is rejected before the fork.
+		parts := sqlCall("nifi_split_json", w.text, sqlText(p.nullOption()), sqlText(p.jsonPath(splitProperty)))
+		w.add("where: " + quoted("to_json("+parts+") != ''"))
 	case p.writes():
 		n.note(p.at, "%s: the flow writes to what follows it in the same checkpoint, not afterwards", p.name)
 	}
 	return w.fork()
-}
-
-// splittable returns the way of the input in which SplitJson finds something to split.
-func (n *nifi) splittable(p *processor, w *way) *way {
-	m := plainSplit.FindStringSubmatch(p.word("JsonPath Expression"))
-	if m == nil || w.content != "" {
-		p.fault("", "its relationship original is translated only for a path of names, such as $.order.items[*]")
-		return w.fork()
-	}
-	value, start := w.json(), `^\[`
-	for _, name := range strings.Split(m[1], ".")[1:] {
-		value += "." + sqlName(name)
-	}
-	if m[2] != "" { // a wildcard accepts any value
-		start = "^[^n]"
-	}
-	original := w.fork()
-	original.add("where: " + quoted("regexp_like(to_json(optional("+value+")), "+sqlText(start)+")"))
-	return original
 }

@@ -57,6 +57,7 @@ func TestNiFiGraphs(t *testing.T) {
 		{afterTimer(query, "S > q > Out", "S > original > Topic"), "!Topic follows the relationship original"},
 		{afterTimer(query, "S > q > Out", "S > original > Topic", "S > failure > Topic"), "Topic: {kafka:"},
 		{afterTimer(balance, "S > 1 > Out", "S > 2 > Topic"), "spread: evenly"},
+		{group(`G GenerateFlowFile {"Custom Text":"${UUID()}","Batch Size":"3"},"schedulingPeriod":"1 min"`, "G > success > Out"), `each: {_copy: "array(0,1,2)"}`},
 		{afterTimer(balance, "S > 1 > Out"), "!the relationship 2 one destination"},
 		{afterTimer(balance, "S > 1 > Out", "S > 2 > Topic", "Out > success > P"), "!remove the forks"},
 		{afterTimer(`ControlRate {"Rate Control Criteria":"flowfile count","Maximum Rate":"45"}`, "S > success > Out"), "limit: {rows: 45, per: 1m0s}"},
@@ -70,21 +71,22 @@ func TestNiFiGraphs(t *testing.T) {
 	})
 }
 
+func cronTimer(version, times string) string {
+	return group(`G GenerateFlowFile {},"bundle":{"version":"`+version+`"},"schedulingStrategy":"CRON_DRIVEN","schedulingPeriod":"`+times+`"`, "G > success > Out")
+}
+
 func TestNiFiCron(t *testing.T) {
-	at := func(version, times string) string {
-		return group(`G GenerateFlowFile {},"bundle":{"version":"`+version+`"},"schedulingStrategy":"CRON_DRIVEN","schedulingPeriod":"`+times+`"`, "G > success > Out")
-	}
 	checkGraphs(t, []graphCase{
-		{at("1.28.1", "0 30 4 ? * 1,2-4"), `cron: "30 4 * * 0,1-3"`},
-		{at("2.0.0", "0 30 4 ? * 1,2-4"), `cron: "30 4 * * 1,2-4"`},
-		{at("", "0 30 4 ? * 2"), "!depend on NiFi's version"},
-		{at("", "0 0 0 ? * 6#3 *"), `cron: "0 0 * * 5#3"`},
-		{at("", "0/10 * * * * ?"), `cron: "every 10s"`},
-		{at("", "0/7 * * * * ?"), "!whole minutes"},
-		{at("", "* * 4 * * ?"), "!whole minutes"},
-		{at("", "0 0 0 1 * ? 2030"), "!no year"},
-		{at("", "0 0 0 15W * ?"), `!day "15W"`},
-		{at("2.0.0", "0 0 0 13 * FRI"), "!either days of the month or weekdays"},
+		{cronTimer("1.28.1", "0 30 4 ? * 1,2-4"), `cron: "30 4 * * 0,1-3"`},
+		{cronTimer("2.0.0", "0 30 4 ? * 1,2-4"), `cron: "30 4 * * 1,2-4"`},
+		{cronTimer("", "0 30 4 ? * 2"), "!depend on NiFi's version"},
+		{cronTimer("", "0 0 0 ? * 6#3 *"), `cron: "0 0 * * 5#3"`},
+		{cronTimer("", "0/10 * * * * ?"), `cron: "every 10s"`},
+		{cronTimer("", "0/7 * * * * ?"), "!whole minutes"},
+		{cronTimer("", "* * 4 * * ?"), "!whole minutes"},
+		{cronTimer("", "0 0 0 1 * ? 2030"), "!no year"},
+		{cronTimer("", "0 0 0 15W * ?"), `!day "15W"`},
+		{cronTimer("2.0.0", "0 0 0 13 * FRI"), "!either days of the month or weekdays"},
 		{group(`R ExecuteProcess {"Command":"true"},"schedulingStrategy":"CRON_DRIVEN","schedulingPeriod":"0 0 0 * * ?"`, "R > success > Out"), "!CRON schedule"},
 	})
 }

@@ -109,7 +109,7 @@ func (n *nifi) requestOptions(p *processor, w *way) string {
 
 // headerColumn returns the column of a header that depends on the FlowFile. Its faults do not quote the property.
 func (n *nifi) headerColumn(p *processor, name string, w *way) string {
-	x := language{text: p.text("", name), way: w}
+	x := language{p.text("", name), w, p}
 	parts, err := x.parts()
 	if err != nil {
 		p.fault(name, "this header uses an attribute or a function that the flow lacks: add it to headers or header_columns by hand")

@@ -44,7 +44,7 @@ func (p *processor) varies(name string, w *way) bool {
 		return false
 	}
 	text, _ := p.scope.expand(p.props[name].Value)
-	x := language{text: text, way: w.fork()}
+	x := language{text, w.fork(), p}
 	value, err := x.all()
 	_, fixed := fixedText(value)
 	return err != nil || !fixed
