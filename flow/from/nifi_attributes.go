@@ -137,7 +137,8 @@ func (n *nifi) applyRules(p *processor, before, w *way) {
 		p.fault("", "its advanced rules use a parameter: copy that to an attribute before this processor")
 	}
 	var matches []string
-	w.attributes, w.left, before.attributes, before.left = before.attributes, before.left, w.attributes, w.left
+	attributes, left := w.attributes, w.left
+	w.attributes, w.left = before.attributes, before.left
 	for _, r := range c.Rules { // they may add columns to w, but see the earlier attributes
 		var all []string
 		for _, text := range r.Conditions {
@@ -145,7 +146,7 @@ func (n *nifi) applyRules(p *processor, before, w *way) {
 		}
 		matches = append(matches, cmp.Or(strings.Join(all, " and "), "true"))
 	}
-	w.attributes, w.left, before.attributes, before.left = before.attributes, before.left, w.attributes, w.left
+	w.attributes, w.left = attributes, left
 	if c.Policy != "USE_ORIGINAL" && len(matches) > 1 {
 		matches = w.cloneFor(p, matches)
 	}
@@ -188,6 +189,9 @@ func (w *way) listedAttributes(p *processor, list string) (all []field) {
 			continue
 		}
 		value, err := w.attribute(name)
+		if w.knowsAttributes(p) { // a list does not read variables or the environment
+			value, err = w.earlier(name)
+		}
 		if err != nil {
 			p.fault(list, "%v", err)
 		}
@@ -199,9 +203,13 @@ func (w *way) listedAttributes(p *processor, list string) (all []field) {
 // transparent are the processors of which the import knows all attributes.
 var transparent = strings.Fields("GenerateFlowFile UpdateAttribute EvaluateJsonPath ReplaceText JoltTransformJSON FlattenJson LogAttribute LogMessage")
 
+func (w *way) knowsAttributes(at *processor) bool {
+	return !w.opaque && !slices.ContainsFunc(w.passed, func(x *processor) bool { return x != at && !slices.Contains(transparent, x.kind) })
+}
+
 // allAttributes returns the attributes other than the core ones, or nil if it is not certain which a FlowFile has.
 func (w *way) allAttributes(p *processor) (all []field) {
-	if w.opaque || slices.ContainsFunc(w.passed, func(x *processor) bool { return x != p && !slices.Contains(transparent, x.kind) }) {
+	if !w.knowsAttributes(p) {
 		return nil
 	}
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(w.attributes)), slices.Collect(maps.Keys(w.left))) {

@@ -1,9 +1,11 @@
 package from
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/flow/nifi/jsondoc"
 )
@@ -91,7 +93,7 @@ func (n *nifi) evaluate(p *processor, w *way) {
 		}
 	case len(names) != 1:
 		p.fault("Destination", "flowfile-content takes exactly one path")
-	case fromFields && p.feedsSplit() && p.next("matched")[0].readsFields():
+	case fromFields && p.feedsSplit() && p.next("matched")[0].readsFields() && len(w.neededAttributes(p)) == 0:
 		w.content = p.word(names[0])
 	default:
 		w.setText(memberOf(w.readPaths(p), names[0]))
@@ -133,6 +135,7 @@ func (p *processor) standardPath() string {
 // split translates SplitJson.
 func (n *nifi) split(p *processor, w *way) {
 	written, path := p.jsonPath(splitProperty), p.standardPath()
+	fromFields := p.readsFields() && (w.content != "" || len(w.neededAttributes(p)) == 0)
 	if w.content != "" {
 		path, w.content = w.content+strings.TrimPrefix(path, "$"), ""
 	}
@@ -140,11 +143,10 @@ func (n *nifi) split(p *processor, w *way) {
 		path += "[*]"
 	}
 	path = strings.ReplaceAll(path, ".*", "[*]")
-	switch fromFields := p.readsFields(); {
+	switch {
 	case w.array && path == "$[*]": // the rows are its elements already
 	case w.text != "", !fromFields:
-		w.setText("cast(" + w.each("item", sqlCall("nifi_split_json", w.jsonText(p), sqlText(p.nullOption()), sqlText(written))) + " as string)")
-		w.bodies = true
+		w.splitDocument(p, written)
 	case w.asks && w.atSource():
 		w.late = ", items: " + quoted(path)
 		w.reshape(p, "")
@@ -159,12 +161,45 @@ func (n *nifi) split(p *processor, w *way) {
 	w.array, w.files, w.grouped, w.unsplit = false, false, nil, nil
 }
 
+// implicitAttributes are those that processors read without naming them.
+var implicitAttributes = strings.Fields("filename kafka.key mime.type")
+
+// neededAttributes returns the attributes that depend on the row, and that a processor after p may read.
+func (w *way) neededAttributes(p *processor) []string {
+	later := sync.OnceValue(p.laterText)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.attributes)), func(name string) bool {
+		_, fixed := fixedText(w.attributes[name])
+		return fixed || !slices.Contains(implicitAttributes, name) && !strings.Contains(later(), name)
+	})
+}
+
+// splitDocument makes a row of each element at a path. The rows keep only the attributes that are needed, because a
+// copy of the document in each of them would take quadratic space.
+func (w *way) splitDocument(p *processor, path string) {
+	arguments := []string{w.jsonText(p), sqlText(p.nullOption()), sqlText(path)}
+	columns, kept := []field{{"line", "cast(line as string)"}}, map[string]string{}
+	for _, name := range w.neededAttributes(p) {
+		kept[name] = w.newColumn("kept")
+		arguments = append(arguments, sqlText(kept[name]), w.attributes[name])
+		columns = append(columns, field{kept[name], "cast(optional(" + kept[name] + ") as string)"})
+		delete(w.attributes, name)
+	}
+	w.add("each: " + arrayExpression(sqlCall("nifi_split_json", arguments...)))
+	w.reshape(p, "select: "+fieldMap(columns))
+	maps.Copy(w.attributes, kept)
+	w.setText("line")
+	w.bodies, w.widened = true, len(kept) > 0
+}
+
 // each repeats each row for the elements of an array, and returns the column of the element.
 func (w *way) each(purpose, array string) string {
 	name := w.newColumn(purpose)
-	w.add("each: {" + name + ": " + quoted(strings.ReplaceAll(array, "[*]", `[\*]`)) + "}") // the step cuts its text at [*]
+	w.add("each: {" + name + ": " + arrayExpression(array) + "}")
 	return name
 }
+
+// arrayExpression quotes an expression for the step each, which would cut it at [*] even within a string.
+func arrayExpression(array string) string { return quoted(strings.ReplaceAll(array, "[*]", `[\*]`)) }
 
 // flatten translates FlattenJson.
 func (n *nifi) flatten(p *processor, w *way) {

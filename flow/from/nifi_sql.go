@@ -38,7 +38,8 @@ func (d dialect) expression(text string) (string, error) {
 	all := syntax.Lex(text, syntax.DuckDB)
 	var out strings.Builder
 	previous, end := "", 0
-	for i, t := range all {
+	for i := 0; i < len(all); i++ {
+		t := all[i]
 		if gap := text[end:t.From]; strings.TrimSpace(gap) != "" {
 			return "", fmt.Errorf("%s cannot be translated", strings.TrimSpace(gap)[:2]) // comments differ between dialects
 		} else if gap != "" {
@@ -46,8 +47,14 @@ func (d dialect) expression(text string) (string, error) {
 		}
 		token := t.Of(text)
 		word := strings.ToLower(token)
+		rewritten, size := rewriteCall(text[t.From:])
 		switch {
 		case t.Kind == syntax.EndToken:
+		case t.Kind == syntax.WordToken && rewritten != "":
+			for all[i].To < t.From+size {
+				i++
+			}
+			token, word = rewritten, ")"
 		case t.Kind == syntax.NameToken, t.Kind == syntax.StringToken && token[0] == '\'':
 			var err error
 			token, err = d.quoted(token[0], t.Text, previous)
@@ -60,16 +67,41 @@ func (d dialect) expression(text string) (string, error) {
 			if all[i+1].Is("(") && !slices.Contains(sameFunctions, word) && !slices.Contains(beforeParenthesis, word) {
 				return "", fmt.Errorf("the function %s cannot be translated: add it to the imported flow by hand, and use a window step for aggregates", token)
 			}
+		case token == "/" && (i > 2 && castsToDouble(text, all[i-3:i]) || doubleDivisor.MatchString(text[t.To:])):
 		case token == "/":
-			return "", fmt.Errorf("/ cannot be translated, because its result for integers differs between dialects: add it to the imported flow by hand")
+			return "", fmt.Errorf("/ cannot be translated, because its result for integers differs between dialects: cast an operand to DOUBLE, or add it to the imported flow by hand")
 		case token == "||" && d != mySQL, slices.Contains(sameSymbols, token), t.Kind == syntax.NumberToken:
 		default:
 			return "", fmt.Errorf("%s cannot be translated", token)
 		}
 		out.WriteString(token)
-		previous, end = word, t.To
+		previous, end = word, all[i].To
 	}
 	return strings.TrimSpace(out.String()), nil
+}
+
+const plainField = `(?:([a-z_]\w*)|"(\w+)")`
+
+var (
+	recordPathCall = regexp.MustCompile(`(?i)^rpath_string\s*\(\s*` + plainField + `\s*,\s*'((?:/\w+)+)'\s*\)`)
+	substringCall  = regexp.MustCompile(`(?i)^substring\s*\(\s*([a-z_]\w*)\s*(?:,|\sfrom\s)\s*([1-9]\d*)\s*(?:(?:,|\sfor\s)\s*(\d+)\s*)?\)`)
+	doubleDivisor  = regexp.MustCompile(`(?i)^\s*cast\s*\([\w\s"]+\sas\s+double\s*\)`)
+)
+
+// rewriteCall translates a call at the start of a text that is supported only with fixed arguments, and returns its length.
+func rewriteCall(text string) (call string, size int) {
+	if m := recordPathCall.FindStringSubmatch(text); m != nil {
+		return "cast(optional(`" + m[1] + m[2] + strings.ReplaceAll(m[3], "/", "`.`") + "`) as string)", len(m[0])
+	}
+	if m := substringCall.FindStringSubmatch(text); m != nil {
+		return "substring(" + strings.TrimSuffix(strings.Join(m[1:], ", "), ", ") + ")", len(m[0])
+	}
+	return "", 0
+}
+
+// castsToDouble reports whether three tokens are the end of a cast to DOUBLE.
+func castsToDouble(text string, end []syntax.Token) bool {
+	return strings.EqualFold(end[0].Of(text)+" "+end[1].Of(text)+end[2].Of(text), "as double)")
 }
 
 // quoted translates the text of a quoted identifier or a string, which stood between two of mark.
@@ -108,7 +140,7 @@ func (n *nifi) query(p *processor, name string) (condition, columns string) {
 	m := query.FindStringSubmatch(p.word(name))
 	switch {
 	case m == nil:
-		p.fault(name, "only SELECT ... FROM FLOWFILE WHERE ... can be kept: write a step window for sums")
+		p.fault(name, "only SELECT ... FROM FLOWFILE WHERE ... can be translated: use a window step for aggregates")
 		return "true", "*"
 	case m[2] == "":
 		return "true", strings.TrimSpace(m[1])
@@ -135,7 +167,9 @@ func (n *nifi) columns(p *processor, name string, d dialect, text string, w *way
 	var all []string
 	for _, column := range splitList(text) {
 		column = strings.TrimSpace(column)
-		if m := alias.FindStringSubmatch(column); m != nil {
+		if column == "*" {
+			all = append(all, `"*": "*"`)
+		} else if m := alias.FindStringSubmatch(column); m != nil {
 			all = append(all, m[2]+": "+quoted(p.sql(name, d, m[1])))
 		} else if m := identifier.FindStringSubmatch(column); m == nil {
 			p.fault(name, "%s needs a name: write %s as NAME", column, column)

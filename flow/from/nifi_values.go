@@ -81,7 +81,7 @@ func (w *way) attribute(name string) (string, error) {
 	case w.whole && name == "fileSize":
 		return "cast(size as string)", nil
 	}
-	return "", fmt.Errorf("there is no attribute %s here: EvaluateJsonPath and UpdateAttribute make some", name)
+	return "", fmt.Errorf("there is no attribute %s here: set it with EvaluateJsonPath or UpdateAttribute", name)
 }
 
 // template translates the text of a property part by part.

@@ -118,7 +118,7 @@ func TestNiFiMeaning(t *testing.T) {
 		{"quoted argument", group(`Run ExecuteProcess {"Command":"sh","Command Arguments":"-c \"echo a\""},"schedulingPeriod":"1 min"`, "Run > success > Out"), `["sh", "-c", "echo a"]`},
 
 		{"attribute of an earlier record", group(look, `S SplitJson {"JsonPath Expression":"$.items"}`, `R RouteOnAttribute {"r":"${n:isEmpty()}"}`,
-			"In > success > Look", "Look > matched > S", "S > split > R", "R > r > Out"), "!read before S changed the record"},
+			"In > success > Look", "Look > matched > S", "S > split > R", "R > r > Out"), "'n', _kept)"},
 		{"deleted attribute", group(look, `U UpdateAttribute {"Delete Attributes Expression":"(?!uuid).*"}`, `R RouteOnAttribute {"r":"${n:isEmpty()}"}`,
 			"In > success > Look", "Look > matched > U", "U > success > R", "R > r > Out"), "!U may delete it"},
 		{"integer division", route("${n:divide(2):gt(1)}"), "nifi_el('n:divide(2):gt(1)'"},

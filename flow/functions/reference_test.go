@@ -93,7 +93,7 @@ const referenceHead = `# Functions
 The expressions of [flows](flows.md) can call these functions. They behave as in Spark 4 in ANSI mode. If an argument is
 null, the result is null, unless the description says otherwise. An invalid argument is an error, not a null.
 
-No function reads the clock or generates random values. To aggregate rows, use the window step of a flow.
+None of them reads the clock or generates random values. To aggregate rows, use the window step of a flow.
 `
 
 // operators are the sections about values and operators, each with expressions and their results.
@@ -247,7 +247,7 @@ var reference = []struct {
 		{"to_json(x)", "Converts a value to a JSON string.", "to_json(map('a', 1))", `{"a":1}`},
 		{"parse_json(s)", "Parses a JSON string.", `parse_json('{"a": [1]}')`, `{"a":[1]}`},
 	}},
-	{"Functions of flows only", "Spark does not have these functions.", []function{
+	{"Functions of flows only", "Spark does not have these functions. Flows that were imported from NiFi call [some more](nifi-text.md).", []function{
 		{"optional(field)", "Reads a field that a record may lack. The result is null if the field is missing.", "", ""},
 		{"origin()", "In a `select`, returns the provenance of the row, such as `prices orders/3:1207`.", "", ""},
 		{"tick()", "In a `select`, returns the time of the poll or of the record's arrival. Kafka, Delta, file and database sources have none.", "", ""},

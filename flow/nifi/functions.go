@@ -39,7 +39,7 @@ func With(others expr.Functions) expr.Functions {
 		{name: "nifi_replace_lines", args: 5, returns: text, run: replaceLines},
 		{name: "nifi_extract", args: 3, pairs: true, returns: variant, run: extract},
 		{name: "nifi_json_paths", args: 2, pairs: true, returns: variant, run: readPaths},
-		{name: "nifi_split_json", args: 3, returns: variant, run: splitJSON},
+		{name: "nifi_split_json", args: 3, pairs: true, returns: variant, run: splitJSON},
 		{name: "nifi_jolt", args: 2, returns: text, run: transform},
 		{name: "nifi_flatten", args: 3, returns: text, run: flatten},
 	} {

@@ -54,7 +54,9 @@ func readPaths(c call) (column.Scalar, error) {
 	return objectOf(found), nil
 }
 
-// splitJSON does the work of SplitJson.
+const maxRepeatedBytes = 256 << 20
+
+// splitJSON does the work of SplitJson. Each element becomes an object of its text and the given names and values.
 func splitJSON(c call) (column.Scalar, error) {
 	document, invalid := el.JSONDocument(c.args[0])
 	has, err := options(c.args[1], "null")
@@ -69,9 +71,17 @@ func splitJSON(c call) (column.Scalar, error) {
 	if !ok {
 		return column.Scalar{}, fmt.Errorf("%s is not an array", c.args[2])
 	}
+	size := 0
+	for _, value := range c.pairs {
+		size += len(value) * len(array.Items)
+	}
+	if size > maxRepeatedBytes {
+		return column.Scalar{}, fmt.Errorf("the attributes of %d elements exceed %d MiB: pass shorter ones", len(array.Items), maxRepeatedBytes>>20)
+	}
 	items := make([]column.Scalar, len(array.Items))
 	for i, item := range array.Items {
-		items[i] = column.TextOf(valueText(item, has["null"]))
+		c.pairs["line"] = valueText(item, has["null"])
+		items[i] = objectOf(c.pairs)
 	}
 	return column.Nest(nil, items), nil
 }
@@ -85,7 +95,10 @@ func transform(c call) (column.Scalar, error) {
 		return column.Scalar{}, err
 	}
 	document, err = chain(document)
-	return column.TextOf(jsondoc.Format(document)), err
+	if err != nil {
+		return column.Scalar{}, err
+	}
+	return column.TextOf(jsondoc.Format(document)), nil
 }
 
 func flatten(c call) (column.Scalar, error) {

@@ -14,7 +14,7 @@ var (
 	millisText = regexp.MustCompile(`^\d+$`)
 	slashDate  = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d{3})?$`)
 	dateNumber = regexp.MustCompile(`^-?\d+`)
-	// offsetTexts match the zones of z and Z, and of X, XX and XXX.
+	// offsetTexts match the zones of z and Z, and of one to three letters X.
 	offsetTexts = []*regexp.Regexp{
 		regexp.MustCompile(`^(?:GMT[-+]\d\d?:[0-5]\d|[-+]\d\d[0-5]\d|GMT|UTC)`),
 		regexp.MustCompile(`^(?:Z|[-+]\d\d)`), regexp.MustCompile(`^(?:Z|[-+]\d\d[0-5]\d)`), regexp.MustCompile(`^(?:Z|[-+]\d\d:[0-5]\d)`),

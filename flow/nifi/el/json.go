@@ -109,6 +109,9 @@ func setValue(t target, a values) bool {
 }
 
 func addElement(t target, a values) bool {
+	if _, inArray := t.container.(*jsondoc.Array); inArray && t.value != nil {
+		return false // NiFi's library cannot add to an array within an array
+	}
 	array, ok := t.value.(*jsondoc.Array)
 	if ok {
 		array.Items = append(array.Items, jsonValue(a[2]))

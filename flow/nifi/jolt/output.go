@@ -176,7 +176,7 @@ func (s *shift) write(o output, value any) {
 			path = append(path, int(index))
 		}
 	}
-	s.result = s.put(s.result, path, jsondoc.Clone(value))
+	s.result = s.put(s.result, path, value)
 }
 
 // put returns old with a value at a path. Several values at one path become an array.

@@ -2,6 +2,7 @@ package jolt
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,6 +40,7 @@ type shift struct {
 	levels  []level
 	result  any
 	padding int // nulls that were added before an index
+	size    int // of the result, roughly in bytes
 	err     error
 }
 
@@ -47,8 +49,33 @@ func compileShift(spec *jsondoc.Object) (Transform, error) {
 	return func(document any) (any, error) {
 		s := shift{levels: []level{{document, []string{"root"}, new(int)}}}
 		s.match(&rule{action: root}, []string{"root"}, document)
+		s.measure(s.result, 0)
 		return s.result, s.err
 	}, err
+}
+
+const (
+	maxResultDepth = 1000
+	maxResultBytes = 128 << 20
+)
+
+var errResult = errors.New("the result contains itself, or exceeds 1000 levels or 128 MiB: write each array and object to one place")
+
+// measure checks the result. As in Jolt, a value that is written to several places is shared, so it can have cycles.
+func (s *shift) measure(value any, depth int) {
+	if text, ok := value.(string); ok {
+		s.size += len(text)
+	}
+	if depth > maxResultDepth || s.size > maxResultBytes {
+		s.err = errResult
+	}
+	for key, child := range jsondoc.Children(value) {
+		if s.err != nil {
+			return
+		}
+		s.size += len(key) + len(`"":0,`)
+		s.measure(child, depth+1)
+	}
 }
 
 func compileAction(spec any) (*action, error) {
@@ -152,7 +179,15 @@ func (s *shift) descend(a *action, value any) {
 			s.match(r, []string{r.key}, child)
 		}
 	}
+	if a.patterns == nil {
+		return
+	}
+	_, isObject := value.(*jsondoc.Object)
+	size := jsondoc.Len(value)
 	for key, child := range jsondoc.Children(value) {
+		if isObject && jsondoc.Len(value) != size {
+			s.err = errors.New("the specification adds a member to an object while it reads that: write the member elsewhere")
+		}
 		if i := slices.IndexFunc(a.literals, func(r *rule) bool { return r.key == key }); i >= 0 && a.overlaps {
 			s.match(a.literals[i], []string{key}, child)
 			continue
