@@ -78,6 +78,8 @@ func (p *processor) role(relation string) role {
 		return roleData
 	case p.kind == "InvokeHTTP" && p.in == 0 && name != "response":
 		return roleUnused // these carry the incoming FlowFile
+	case p.kind == "ValidateRecord" && (name == "valid" || name == "invalid"):
+		return roleData
 	case slices.Contains(failureRelationships, name):
 		return roleFailure
 	case name == "original" || p.writes():

@@ -1,10 +1,8 @@
 package from
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -14,6 +12,22 @@ var (
 )
 
 const jsonType = "'application/json'"
+
+// recordState is what a way knows of files and of the formats of records.
+type recordState struct {
+	unread    bool       // the rows come from files, and the next reader can choose their format
+	repeats   bool       // the source reads its files at every run
+	hasFile   bool       // the row is the content, except for fileColumn, on which all variable attributes depend
+	lineSplit *processor // the last SplitText
+	csvReader *processor // that made the rows, if no step has changed them since
+
+	times      []field // the columns that are dates or timestamps
+	timesKnown bool    // NiFi has no others
+
+	separator   string // of CSV
+	compression string
+	paths       []field // the columns that say where a sink writes
+}
 
 // records translates the services by which a processor reads and writes records.
 func (n *nifi) records(p *processor, w *way) {
@@ -38,9 +52,12 @@ func (n *nifi) recordService(p *processor, kinds, names []string) *processor {
 
 // readRecords makes a row of each record that a processor reads.
 func (n *nifi) readRecords(p *processor, w *way) {
-	kinds := []string{"JsonTreeReader", "CSVReader"}
+	kinds := []string{"JsonTreeReader", "CSVReader", "AvroReader", "ParquetReader"}
 	if w.format == "Avro" {
 		kinds = []string{"AvroReader"}
+	}
+	if !p.carriesFile() {
+		w.dropFile(p)
 	}
 	switch s := n.recordService(p, kinds, readerProperties); {
 	case s == nil:
@@ -48,11 +65,13 @@ func (n *nifi) readRecords(p *processor, w *way) {
 			w.toRows(p, true)
 		}
 	case s.kind == "CSVReader":
-		n.readCSV(p, s, w)
+		n.csvReaderOf(s, w).read(p, w)
 	case s.kind == "JsonTreeReader":
 		n.readJSON(p, s, w)
+	case s.kind == "AvroReader", s.kind == "ParquetReader":
+		n.readContainer(p, strings.TrimSuffix(s.kind, "Reader"), w)
 	}
-	w.files = false
+	w.files, w.unread = false, false
 }
 
 func (n *nifi) readJSON(p, s *processor, w *way) {
@@ -60,66 +79,77 @@ func (n *nifi) readJSON(p, s *processor, w *way) {
 	nested := s.word("starting-field-name", "Starting Field Name")
 	w.toRows(p, true)
 	fields := n.schema(s, w, "infer-schema")
+	s.checkTimeFormats(fields != nil)
+	w.timesKnown = w.timesKnown || w.writer == nil // else they may be those of a database
 	if s.text("", "starting-field-strategy", "Starting Field Strategy") == "NESTED_FIELD" {
 		if !column.MatchString(nested) || fields != nil || w.array {
 			s.fault("", "a starting field must be a plain name in one object, with an inferred schema")
 		}
+		w.dropFile(p)
 		w.reshape(p, "each: "+quoted("$."+nested+"[*]"))
 	}
-	w.conform(p, fields)
+	w.conform(p, s, fields, w.fieldValue)
 }
 
-// readCSV makes the source read CSV files.
-func (n *nifi) readCSV(p, s *processor, w *way) {
-	fields := n.schema(s, w, "infer-schema", "csv-header-derived")
-	header := s.text("false", "Skip Header Line", "Treat First Line as Header") == "true"
-	separator, trims := cmp.Or(strings.ReplaceAll(s.text("", "Value Separator"), `\t`, "\t"), ","), s.text("true", "Trim Fields") == "true"
+// setFileFormat makes the source read a format that p needs.
+func (w *way) setFileFormat(p *processor, options string) {
+	options = ", format: " + options
 	switch {
-	case fields == nil:
-		p.fault("", "%s takes the columns from the data, and a flow declares them: give the files source format: csv and fields", s.name)
-		return
-	case !w.files || w.forked || slices.ContainsFunc(w.steps, func(s *flowStep) bool { return !strings.HasPrefix(s.text, "placeholder") }):
-		p.fault("", "a flow reads CSV only from files, before any fork or split: give the files source format: csv and fields")
-		return
-	}
-	var declared, values []field
-	for _, f := range fields {
-		value := sqlName(f.name)
-		if f.value == "string" && trims {
-			value = "nullif(trim(" + value + "), '')"
+	case w.opaque:
+	case !w.unread || w.text != "":
+		p.fault("", "a flow reads this format only from files that all branches read with the same kind of reader: give this branch a flow of its own")
+	case w.late != "" && w.late != options:
+		p.fault("", "another branch reads the same files with other settings: give this branch a flow of its own")
+	default:
+		w.late = options
+		if w.lineSplit == nil {
+			w.unsplit = p
 		}
-		declared, values = append(declared, field{f.name, f.value + "?"}), append(values, field{f.name, value})
 	}
-	w.late = fmt.Sprintf(`, format: csv, header: %t, separator: %s, decimal: ".", fields: %s`, header, quoted(separator), fieldMap(declared))
-	n.note(s.at, "%s: a backslash in CSV is an ordinary character in a flow", s.name)
-	w.project(p, values)
+	w.unread, w.files = false, false
+}
+
+// readContainer reads Avro or Parquet, from files or from a processor that has written it.
+func (n *nifi) readContainer(p *processor, format string, w *way) {
+	if w.format == format {
+		return
+	}
+	if w.lineSplit != nil {
+		p.fault("", "%s cannot be read after %s has split it into lines", format, w.lineSplit.name)
+	}
+	w.setFileFormat(p, strings.ToLower(format))
+	w.format, w.writer, w.grouped = format, p, p
+	n.note(p.at, "%s: a flow has the times of %s files in ISO 8601, bytes in Base64, and a union of several types as an object", p.name, format)
 }
 
 // writeRecords applies the schema of a processor's writer, and notes the format that NiFi has from here on.
 func (n *nifi) writeRecords(p *processor, w *way) {
-	s := n.recordService(p, []string{"JsonRecordSetWriter", "CSVRecordSetWriter", "AvroRecordSetWriter"}, writerProperties)
+	s := n.recordService(p, []string{"JsonRecordSetWriter", "CSVRecordSetWriter", "AvroRecordSetWriter", "ParquetRecordSetWriter"}, writerProperties)
 	if s == nil {
 		return
 	}
-	w.conform(p, n.schema(s, w, "inherit-record-schema"))
+	w.conform(p, s, n.schema(s, w, "inherit-record-schema"), w.fieldValue)
 	w.format, w.array, w.writer, w.grouped = strings.TrimSuffix(s.kind, "RecordSetWriter"), false, p, p
 	switch w.format {
 	case "Json":
+		w.formatTimes(p, s)
 		w.format, w.attributes["mime.type"] = "", jsonType
 		w.array = s.text("output-array", "output-grouping", "Output Grouping") == "output-array"
 	case "CSV":
-		w.header = s.text("true", "Include Header Line") == "true"
+		w.formatTimes(p, s)
+		n.writeCSV(s, w)
 	}
 }
 
 // avro translates ConvertAvroToJSON and SplitAvro, which leave the rows as they are.
 func (n *nifi) avro(p *processor, w *way) {
-	if w.format != "Avro" && !w.opaque {
-		p.fault("", "only Avro from a query or a record writer can be translated")
-	}
+	n.readContainer(p, "Avro", w)
 	if p.kind == "SplitAvro" {
-		w.grouped, w.unsplit = nil, nil
+		w.splitInto(p, p.count(1, "Output Size"))
 		return
+	}
+	if w.times != nil {
+		p.fault("", "it writes dates and timestamps in a way of its own: use ConvertRecord")
 	}
 	wraps := p.text("false", "Wrap Single Record") == "true"
 	w.array = p.text("array", "JSON container options") == "array" && (wraps || w.grouped != nil)
@@ -132,7 +162,11 @@ func (n *nifi) queryRecords(p *processor, name string, w *way) {
 	if condition != "true" {
 		w.add("where: " + quoted(condition))
 	}
+	w.needNoTimes(p, name)
 	if columns != "*" {
+		if !strings.Contains(columns, "*") {
+			w.times = nil
+		}
 		n.columns(p, name, standardSQL, columns, w)
 	}
 	n.writeRecords(p, w)
@@ -155,6 +189,7 @@ func (n *nifi) updateRecords(p *processor, w *way) {
 	paths := p.text("", "replacement-value-strategy", "Replacement Value Strategy") == "record-path-value"
 	var fields []field
 	for _, name := range p.own() {
+		w.needNoTimes(p, name)
 		target := strings.TrimPrefix(name, "/")
 		switch {
 		case !recordPath.MatchString(name) || strings.Contains(target, "/"):
@@ -209,17 +244,18 @@ func (n *nifi) pathValue(p *processor, name, path string, w *way) string {
 func (n *nifi) recordStep(p *processor, w *way) map[string]string {
 	switch p.kind {
 	case "SplitText":
-		if !w.opaque && (!w.byLine || w.bodies || w.array || w.format != "") {
-			p.fault("", "only files, logs, commands and sockets are split into lines: a flow keeps each message of this source whole")
-		}
-		w.unsplit, w.grouped, w.files = nil, nil, false
+		n.splitText(p, w)
+	case "ValidateRecord":
+		return n.validate(p, w)
+	case "CompressContent":
+		n.compress(p, w)
 	case "MergeContent", "MergeRecord":
 		n.merge(p, w)
 	case "ConvertRecord":
 		n.records(p, w)
 	case "SplitRecord":
 		n.records(p, w)
-		w.unsplit, w.grouped = nil, nil
+		w.splitInto(p, p.count(1, "Records Per Split"))
 	case "UpdateRecord":
 		n.updateRecords(p, w)
 	case "QueryRecord":
@@ -234,18 +270,4 @@ func (n *nifi) recordStep(p *processor, w *way) map[string]string {
 		p.unlike()
 	}
 	return nil
-}
-
-// merge translates MergeContent and MergeRecord.
-func (n *nifi) merge(p *processor, w *way) {
-	n.note(p.at, "%s is left out: sinks write the rows of a checkpoint together", p.name)
-	for _, name := range []string{"Demarcator File", "Demarcator"} {
-		if between := p.text("", name); between != "" && between != "\n" {
-			p.fault(name, "only a line break can be translated: a flow writes one record per line")
-		}
-	}
-	if p.kind == "MergeRecord" {
-		n.records(p, w)
-	}
-	w.unsplit, w.grouped = p, p
 }

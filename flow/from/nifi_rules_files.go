@@ -28,6 +28,18 @@ var (
 		fixed: defaults{"Proxy Type": "DIRECT", "Ignore Dotted Files": "true", "follow-symlink": "false"},
 	}
 
+	ftpRules = sftpRules.with(propertyRules{
+		irrelevant: defaults{"Connection Mode": "Passive", "Internal Buffer Size": "*", "ftp-use-utf8": "*", "Use UTF-8 Encoding": "*"},
+		fixed:      defaults{"Transfer Mode": "Binary"},
+	})
+
+	uploadRules = propertyRules{irrelevant: defaults{"Batch Size": "500", "Dot Rename": "*", "Temporary Filename": "", "Conflict Resolution": "*", "Reject Zero-Byte Files": "true"}}
+
+	parquetRules = schemaRules.with(propertyRules{irrelevant: defaults{
+		"Cache Size": "*", "Compression Type": "SNAPPY", "Row Group Size": "", "Page Size": "", "Dictionary Page Size": "", "Max Padding Size": "", "Enable Dictionary Encoding": "",
+		"Enable Validation": "", "Writer Version": "", "Avro Write Old List Structure": "*", "Avro Add List Element Records": "*", "Avro Read Compatibility": "*",
+	}})
+
 	s3Rules = propertyRules{
 		irrelevant: defaults{
 			"Access Key": "*", "Secret Key": "*", "Credentials File": "*", "AWS Credentials Provider service": "*", "SSL Context Service": "",
@@ -42,7 +54,7 @@ var (
 	}
 
 	csvRules = schemaRules.with(propertyRules{fixed: defaults{
-		"CSV Format": "custom", "Record Separator": `\n`, "Quote Character": `"`, "Escape Character": `\`, "csvutils-character-set": "UTF-8", "Character Set": "UTF-8",
+		"Record Separator": `\n|\r\n`, "Quote Character": `"`, "Escape Character": `\`, "csvutils-character-set": "UTF-8", "Character Set": "UTF-8",
 	}})
 
 	schemaRules = propertyRules{irrelevant: defaults{"Schema Name": "*", "Schema Text": "*", "Schema Registry": "*", "Schema Version": "*", "Schema Branch": "*", "Schema Inference Cache": "*", "Schema Cache": "*", "schema-protocol-version": "*"}}
@@ -50,10 +62,13 @@ var (
 
 // fileComponents holds the rules of the components for files and records.
 var fileComponents = map[string]propertyRules{
-	"GetFile":   localFileRules.with(propertyRules{defaults{"Batch Size": "10|1", "Polling Interval": "0 sec"}, defaults{"Keep Source File": "false"}}),
+	"GetFile":   localFileRules.with(propertyRules{irrelevant: defaults{"Batch Size": "10|1", "Polling Interval": "0 sec"}}),
 	"ListFile":  listingRules.with(localFileRules),
 	"FetchFile": fetchRules,
-	"GetSFTP":   sftpRules.with(propertyRules{fixed: defaults{"Delete Original": "true"}}),
+	"GetSFTP":   sftpRules,
+	"GetFTP":    ftpRules,
+	"ListFTP":   listingRules.with(ftpRules),
+	"FetchFTP":  fetchRules.with(ftpRules),
 	"ListSFTP":  listingRules.with(sftpRules),
 	"FetchSFTP": fetchRules.with(sftpRules),
 	"ListS3": listingRules.with(s3Rules).with(propertyRules{
@@ -69,22 +84,26 @@ var fileComponents = map[string]propertyRules{
 	"FetchHDFS":         hdfsRules.with(propertyRules{fixed: defaults{"HDFS Filename": "${path}/${filename}"}}),
 	"UpdateRecord":      {},
 	"ConvertAvroToJSON": {},
-	"SplitAvro":         {defaults{"Transfer Metadata": "*"}, defaults{"Split Strategy": "Record", "Output Size": "1", "Output Strategy": "Datafile"}},
+	"SplitAvro":         {defaults{"Transfer Metadata": "*"}, defaults{"Split Strategy": "Record", "Output Strategy": "Datafile"}},
 	"SplitText": {
 		irrelevant: defaults{"Remove Trailing Newlines": "true"},
-		fixed:      defaults{"Line Split Count": "1", "Header Line Count": "0"},
 	},
-	"SplitRecord": {fixed: defaults{"Records Per Split": "1"}},
+	"SplitRecord": {},
+	"ValidateRecord": schemaRules.with(propertyRules{
+		irrelevant: defaults{"Maximum Validation Details Length": "*"},
+		fixed:      defaults{"Allow Extra Fields": "true", "Strict Type Checking": "true", "coerce-types": "false", "Force Types From Reader's Schema": "false"},
+	}),
+	"CompressContent": {irrelevant: defaults{"Compression Level": "*"}},
 	"MergeContent": {
 		irrelevant: defaults{
-			"Attribute Strategy": "*", "Correlation Attribute Name": "", "mergecontent-metadata-strategy": "*", "Metadata Strategy": "*", "Compression Level": "*", "Keep Path": "*", "Tar Modified Time": "*",
+			"Attribute Strategy": "*", "mergecontent-metadata-strategy": "*", "Metadata Strategy": "*", "Compression Level": "*", "Keep Path": "*", "Tar Modified Time": "*",
 			"Minimum Number of Entries": "*", "Maximum Number of Entries": "*", "Minimum Group Size": "*", "Maximum Group Size": "*", "Max Bin Age": "*", "Maximum number of Bins": "*", "FlowFile Insertion Strategy": "*",
 		},
-		fixed: defaults{"Merge Strategy": "Bin-Packing Algorithm", "Merge Format": "Binary Concatenation", "Delimiter Strategy": "Do Not Use Delimiters|Text|Filename"},
+		fixed: defaults{"Merge Strategy": "Bin-Packing Algorithm", "Delimiter Strategy": "Do Not Use Delimiters|Text|Filename"},
 	},
 	"MergeRecord": {
 		irrelevant: defaults{
-			"Attribute Strategy": "*", "Correlation Attribute Name": "", "min-records": "*", "Minimum Number of Records": "*", "max-records": "*", "Maximum Number of Records": "*",
+			"Attribute Strategy": "*", "min-records": "*", "Minimum Number of Records": "*", "max-records": "*", "Maximum Number of Records": "*",
 			"min-bin-size": "*", "Minimum Bin Size": "*", "max-bin-size": "*", "Maximum Bin Size": "*", "Max Bin Age": "*", "max.bin.count": "*", "Maximum Number of Bins": "*",
 		},
 		fixed: defaults{"Merge Strategy": "Bin-Packing Algorithm"},
@@ -94,10 +113,12 @@ var fileComponents = map[string]propertyRules{
 		"include-zero-record-flowfiles": "*", "Include Zero Record FlowFiles": "*", "cache-schema": "*",
 		"dbf-default-precision": "10", "Default Decimal Precision": "10", "dbf-default-scale": "0", "Default Decimal Scale": "0",
 	}},
-	"PutFile": {irrelevant: defaults{"Conflict Resolution Strategy": "*", "Create Missing Directories": "true"}, fixed: defaults{"Maximum File Count": "-1"}},
-	"PutSFTP": sftpRules.with(propertyRules{
-		irrelevant: defaults{"Batch Size": "500", "Dot Rename": "*", "Temporary Filename": "", "Conflict Resolution": "*", "Reject Zero-Byte Files": "true"},
-	}),
+	"PutFile":                {irrelevant: defaults{"Conflict Resolution Strategy": "*", "Create Missing Directories": "true"}, fixed: defaults{"Maximum File Count": "-1"}},
+	"PutSFTP":                sftpRules.with(uploadRules),
+	"PutFTP":                 ftpRules.with(uploadRules),
+	"PutParquet":             hdfsRules.with(parquetRules).with(propertyRules{irrelevant: defaults{"overwrite": "false", "Overwrite Files": "false", "Remove CRC Files": "*"}}),
+	"ParquetReader":          parquetRules,
+	"ParquetRecordSetWriter": parquetRules.with(propertyRules{fixed: defaults{"Schema Write Strategy": "no-schema|full-schema-attribute|schema-name"}}),
 	"PutS3Object": s3Rules.with(propertyRules{
 		irrelevant: defaults{
 			"Multipart Threshold": "*", "Multipart Part Size": "*", "Multipart Upload AgeOff Interval": "*", "Multipart Upload Max Age Threshold": "*",
@@ -126,11 +147,11 @@ var fileComponents = map[string]propertyRules{
 	}),
 	"CSVReader": csvRules.with(propertyRules{
 		irrelevant: defaults{"csv-reader-csv-parser": "*", "CSV Parser": "*", "csvutils-allow-duplicate-header-names": "*", "Allow Duplicate Header Names": "*"},
-		fixed:      defaults{"ignore-csv-header": "false", "Ignore CSV Header Column Names": "false", "Trim double quote": "true"},
+		fixed:      defaults{"Trim double quote": "true"},
 	}),
 	"CSVRecordSetWriter": csvRules.with(propertyRules{
-		irrelevant: defaults{"CSV Writer": "*", "Trim Fields": "false"},
-		fixed:      defaults{"Schema Write Strategy": "no-schema|full-schema-attribute|schema-name", "Value Separator": ",", "Quote Mode": "MINIMAL", "Include Trailing Delimiter": "false"},
+		irrelevant: defaults{"CSV Writer": "*"},
+		fixed:      defaults{"Schema Write Strategy": "no-schema|full-schema-attribute|schema-name", "Quote Mode": "MINIMAL", "Include Trailing Delimiter": "false"},
 	}),
 	"AvroRecordSetWriter": schemaRules.with(propertyRules{defaults{"Cache Size": "*", "Encoder Pool Size": "*", "Compression Format": "*"}, defaults{"Schema Write Strategy": "avro-embedded"}}),
 	"AvroReader":          schemaRules.with(propertyRules{defaults{"Cache Size": "*"}, defaults{"Schema Access Strategy": "embedded-avro-schema"}}),

@@ -7,13 +7,26 @@ import (
 	"strings"
 )
 
-// server returns where the files of a processor for SFTP are, and how it logs in.
+var defaultPorts = map[string]string{"sftp": "22", "ftp": "21"}
+
+// protocol returns sftp or ftp for the processors of those servers, and else "".
+func (p *processor) protocol() string {
+	switch {
+	case strings.HasSuffix(p.kind, "SFTP"):
+		return "sftp"
+	case strings.HasSuffix(p.kind, "FTP"):
+		return "ftp"
+	}
+	return ""
+}
+
+// server returns where the files of a processor for SFTP or FTP are, and how it logs in.
 func (n *nifi) server(p *processor, folder string) (where, login string) {
 	host, user := p.word("Hostname"), p.word("Username")
 	if host == "" || user == "" {
 		p.fault("Hostname", "it wants a host and a user")
 	}
-	if port := p.word("Port"); port != "" && port != "22" {
+	if port := p.word("Port"); port != "" && port != defaultPorts[p.protocol()] {
 		host += ":" + port
 	}
 	if !path.IsAbs(folder) {
@@ -22,14 +35,14 @@ func (n *nifi) server(p *processor, folder string) (where, login string) {
 	if key := p.word("Private Key Path"); key != "" {
 		login = ", key: " + quoted(key)
 	} else {
-		secret := named("sftp", p.word("Hostname"))
+		secret := named(p.protocol(), p.word("Hostname"))
 		login = `, password: "${secret:` + secret + `}"`
 		n.note(p.at, "%s: definitions have no passwords: put it into the secret %s", p.name, secret)
 	}
 	if known := p.word("Host Key File"); known != "" {
 		login += ", known_hosts: " + quoted(known)
 	}
-	return "sftp://" + user + "@" + host + folder, login
+	return p.protocol() + "://" + user + "@" + host + folder, login
 }
 
 // program makes a source of a command.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 )
 
@@ -17,7 +16,7 @@ func (n *nifi) store(p *processor, w *way) (root, query string) {
 			options.Set(name, value)
 		}
 	}
-	if strings.HasSuffix(p.kind, "HDFS") {
+	if strings.HasSuffix(p.kind, "HDFS") || p.kind == "PutParquet" {
 		root = "hdfs://"
 		set("conf_dir", p.hadoopFolder())
 		set("principal", p.word("Kerberos Principal"))
@@ -94,52 +93,4 @@ func (n *nifi) objects(p, at *processor, after string, w *way) string {
 		}
 	}
 	return fmt.Sprintf("files: {path: %s%s, watch: 10s%s%s}", quoted(where+query), names, n.content(p, at, w), after)
-}
-
-var (
-	formattedNow = regexp.MustCompile(`\$\{now\(\):format\(['"]((?:yyyy|MM|dd|HH|mm|[-/_.])+)['"]\)\}`)
-	timeEscapes  = strings.NewReplacer("yyyy", "%Y", "MM", "%m", "dd", "%d", "HH", "%H", "mm", "%M")
-)
-
-// datedFolder splits a directory into its fixed start, and the options for the rest if that has the current time.
-func (n *nifi) datedFolder(p *processor, name, text string, w *way) (folder, options string) {
-	dated := formattedNow.ReplaceAllStringFunc(text, func(now string) string {
-		return timeEscapes.Replace(formattedNow.FindStringSubmatch(now)[1])
-	})
-	folder = p.fixedValue(w, name, dated)
-	if dated == text || folder == "" {
-		return folder, ""
-	}
-	start, _, _ := strings.Cut(folder, "%")
-	start, _ = path.Split(start)
-	if w.whole || strings.Contains(text, "%") || strings.Count(folder, "%") != strings.Count(dated, "%") || strings.Contains(folder, "{") || strings.Contains(folder, "%m%m") {
-		p.fault(name, "the time can be in a directory only as numbers, beside plain text, and not for files that are copied whole")
-	}
-	n.note(p.spotOf(name), "%s: the time in the directory is UTC: set time_zone in the sink if NiFi ran in another zone", p.name)
-	return start, ", folder: " + quoted(folder[len(start):]) + ", time: clock"
-}
-
-// destination returns the options that say where a processor writes files.
-func (n *nifi) destination(p *processor, w *way) string {
-	name := p.has("Directory", "Remote Path", "Object Key")
-	text := strings.TrimSpace(p.text("", name))
-	if p.kind == "PutS3Object" {
-		var ok bool
-		text, ok = strings.CutSuffix(cmp.Or(text, "${filename}"), "${filename}")
-		if !ok || text != "" && !strings.HasSuffix(text, "/") || strings.Contains(w.attributes["filename"], "/") {
-			p.fault(name, "a flow names its own files: want a folder followed by ${filename}")
-		}
-	} else if text == "" && p.kind != "PutSFTP" {
-		p.fault(name, "it is missing")
-	}
-	folder, options := n.datedFolder(p, name, text, w)
-	switch p.kind {
-	case "PutFile":
-		return "path: " + quoted(folder) + options
-	case "PutSFTP":
-		where, login := n.server(p, folder)
-		return "path: " + quoted(where) + login + options
-	}
-	root, query := n.store(p, w)
-	return "path: " + quoted(p.storeFolder(root, folder)+query) + options
 }

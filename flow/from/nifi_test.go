@@ -76,7 +76,7 @@ func TestNiFiSourcesAndSinks(t *testing.T) {
 			{"identifier":"json","type":"x.JsonTreeReader"},{"identifier":"to-json","type":"x.JsonRecordSetWriter"},
 			{"identifier":"any-csv","type":"x.CSVReader"},{"identifier":"to-csv","type":"x.CSVRecordSetWriter"},
 			{"identifier":"csv","type":"x.CSVReader","properties":{"Schema Access Strategy":"schema-name","Schema Registry":"schemas","Schema Name":"s"}},
-			{"identifier":"schemas","type":"x.AvroSchemaRegistry","properties":{"s":"{\"fields\":[{\"name\":\"n\",\"type\":\"int\"}]} // one field"}}]`
+			{"identifier":"schemas","type":"x.AvroSchemaRegistry","properties":{"s":"{\"type\":\"record\",\"name\":\"r\",\"fields\":[{\"name\":\"n\",\"type\":\"int\"}]} // one field"}}]`
 		tick  = `G GenerateFlowFile {"Custom Text":"{}","shop":"north"},"schedulingPeriod":"1 hour"`
 		get   = `Get GetFile {"Input Directory":"/in"}`
 		look  = `Look EvaluateJsonPath {"Destination":"flowfile-attribute","n":"$.n"}`
@@ -107,10 +107,10 @@ func TestNiFiSourcesAndSinks(t *testing.T) {
 		{to(`PutDatabaseRecord {"Record Reader":"json","Database Connection Pooling Service":"db",` + table + `}`), `mysql: {table: "t", match_columns: true, extra_fields: ignore}`},
 		{group(`C ConvertJSONToSQL {`+table+`}`, `S PutSQL {"JDBC Connection Pool":"db"}`, "In > success > C", "C > sql > S"), "match_columns"},
 		{to(`PutSQL {}`), "!only for the inserts"},
-		{convert("csv", "to-json"), `format: csv, header: false, separator: ",", decimal: ".", fields: {"n": "int?"}`},
+		{convert("csv", "to-json"), `format: csv, separator: ",", header: false, fields: {"n": "string?"}`},
 		{convert("csv", "to-csv"), `path: "/out", format: csv, header: true`},
-		{convert("any-csv", "to-json"), "!takes the columns from the data"},
-		{convert("json", "to-csv"), "!needs the columns of CSV"},
+		{convert("any-csv", "to-json"), "infer_types: true"},
+		{convert("json", "to-csv"), "infer_columns: true"},
 		{group(get, `S SplitJson {"JsonPath Expression":"$"}`, "Get > success > S", "S > split > Topic"), "format: json_array"},
 		{group(get, `X ExtractText {"a":"(.)"}`, "Get > success > X", "X > matched > Out"), "!acts once for each FlowFile of Get"},
 		{ask("https://api.test/${shop}/${n}"), `request: {url: "https://api.test/north/{_url}"`},

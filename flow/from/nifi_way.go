@@ -13,6 +13,7 @@ import (
 // form steps only add columns, so that attributes stay valid when the content changes.
 type way struct {
 	*translation
+	recordState
 	steps  []*flowStep
 	passed []*processor
 	forked bool // other ways get the rows of the source too
@@ -35,7 +36,7 @@ type way struct {
 
 	grouped *processor // after which one FlowFile stands for several rows
 	unsplit *processor // the same, where it matters to a sink of messages
-	format  string     // of the content in NiFi, if that is not JSON or text: Avro or CSV
+	format  string     // of the content in NiFi, if that is not JSON or text: Avro, CSV or Parquet
 	array   bool       // NiFi has the records in a JSON array
 	header  bool       // CSV has a header line
 	writer  *processor // that chose these three
@@ -116,8 +117,9 @@ func (w *way) json() string {
 func (w *way) reshape(p *processor, step string) {
 	w.add(step)
 	w.text, w.parsed, w.object, w.columns, w.bodies = "", "", nil, nil, false
+	w.unread, w.csvReader = false, nil
 	for name, value := range w.attributes {
-		if _, ok := fixedText(value); !ok {
+		if _, ok := fixedText(value); !ok && !w.hasFile {
 			delete(w.attributes, name)
 			w.left[name] = fmt.Errorf("it was read before %s changed the record, so keep the value in the record and read it afterwards", p.name)
 		}
@@ -126,7 +128,11 @@ func (w *way) reshape(p *processor, step string) {
 
 // project makes the content a row of typed columns.
 func (w *way) project(p *processor, fields []field) {
-	w.reshape(p, "select: "+fieldMap(fields))
+	all := slices.Clip(fields)
+	if w.hasFile {
+		all = append(all, field{fileColumn, fileColumn})
+	}
+	w.reshape(p, "select: "+fieldMap(all))
 	w.declare(fields)
 }
 

@@ -114,7 +114,7 @@ func TestNiFiMeaning(t *testing.T) {
 		{"header lines", group(get, `S SplitText {"Header Line Count":"1"}`, "Get > success > S", "S > splits > Topic"), "!Header Line Count"},
 		{"repetition in a file filter", group(`Get GetFile {"Input Directory":"/in","File Filter":"ab*"}`, "Get > success > Out"), `names: "ab*"`},
 		{"Avro", group(`T QueryDatabaseTable {"Database Connection Pooling Service":"d","Table Name":"t","Maximum-value Columns":"id"},"schedulingPeriod":"1 min"`, "T > success > Out") +
-			`,"controllerServices":[{"identifier":"d","type":"x.DBCPConnectionPool","properties":{"Database Connection URL":"jdbc:postgresql://db/shop"}}]`, "!it gets Avro from T"},
+			`,"controllerServices":[{"identifier":"d","type":"x.DBCPConnectionPool","properties":{"Database Connection URL":"jdbc:postgresql://db/shop"}}]`, "!needs the columns of Avro"},
 		{"quoted argument", group(`Run ExecuteProcess {"Command":"sh","Command Arguments":"-c \"echo a\""},"schedulingPeriod":"1 min"`, "Run > success > Out"), `["sh", "-c", "echo a"]`},
 
 		{"attribute of an earlier record", group(look, `S SplitJson {"JsonPath Expression":"$.items"}`, `R RouteOnAttribute {"r":"${n:isEmpty()}"}`,
