@@ -86,9 +86,9 @@ func (n *nifi) content(p, at *processor, w *way) string {
 		w.unread = at.allReaders(func(x *processor) bool { return x.readerKind() == kind })
 		if kind == "" || kind == "JsonTreeReader" {
 			n.note(p.at, "%s: each line of a file is a record: a document of several lines stops the flow, unless errors has a place for them", p.name)
+			w.errors = "fail" // NiFi could read what would be dropped
 		}
-		w.files = true
-		w.errors = "fail" // NiFi could read what would be dropped
+		w.files, w.keeps = true, true
 		return ""
 	}
 	w.unsplit = p

@@ -132,6 +132,7 @@ func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
 	if only := p.text("", "Path Filter", "Path Filter Regex"); below && only != "" {
 		p.fault(p.has("Path Filter", "Path Filter Regex"), "%s: all folders below are read, or none", only)
 	}
+	n.noteRivals(p)
 	content, when := n.content(p, at, w), "watch: 10s"
 	if w.repeats && w.whole {
 		p.fault(p.has("Keep Source File", "Delete Original"), "NiFi copies the files again at every run, and a flow copies a whole file once: list and fetch them instead")
@@ -141,6 +142,20 @@ func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
 		n.note(p.at, "%s keeps its files and reads them again at every run, and so does the flow: replace repeat by watch to read each once", p.name)
 	}
 	return fmt.Sprintf("files: {%s, %s%s%s%s}", which, when, content+w.fileAttributes(p, at, folder), after, login)
+}
+
+// noteRivals warns of another GetFile that takes the same files.
+func (n *nifi) noteRivals(p *processor) {
+	rival := slices.IndexFunc(n.all, func(x *processor) bool {
+		same := func(name string) bool {
+			a, b := p.props[name], x.props[name]
+			return a == b || a != nil && b != nil && a.Value == b.Value
+		}
+		return p.kind == "GetFile" && x.kind == p.kind && x != p && !x.off && same("Input Directory") && same("File Filter")
+	})
+	if rival >= 0 {
+		n.strange(p.at, "%s competes with %s for the same files, and so do their flows, of which one or both may read a file: give each its own pattern", p.name, n.all[rival].name)
+	}
 }
 
 // listingInterval returns the longer of a processor's schedule and its polling interval.
