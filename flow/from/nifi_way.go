@@ -23,7 +23,6 @@ type way struct {
 	left       map[string]error  // attributes that no expression makes, and why
 
 	text    string   // the content as an expression; "" if the row is the content
-	parsed  string   // the column that holds text as a JSON value, if one does
 	object  []field  // the members of text, if it is known to be such an object
 	columns []string // of a row that is the content, if all are known and have types
 	widened bool     // rows have more columns than line
@@ -101,22 +100,14 @@ func (w *way) setText(text string) {
 	if len(text) > maxInlineText {
 		text = w.store("text", text)
 	}
-	w.text, w.parsed, w.object, w.columns, w.format, w.array = text, "", nil, nil, "", false
-}
-
-// json returns the column that holds the text as a JSON value.
-func (w *way) json() string {
-	if w.parsed == "" {
-		w.parsed = w.store("json", "parse_json("+w.text+")")
-	}
-	return w.parsed
+	w.text, w.object, w.columns, w.format, w.array = text, nil, nil, "", false
 }
 
 // reshape adds a step after which the row is the content. An attribute is an expression over the earlier row, so only
 // constant ones stay available.
 func (w *way) reshape(p *processor, step string) {
 	w.add(step)
-	w.text, w.parsed, w.object, w.columns, w.bodies = "", "", nil, nil, false
+	w.text, w.object, w.columns, w.bodies = "", nil, nil, false
 	w.unread, w.csvReader = false, nil
 	for name, value := range w.attributes {
 		if _, ok := fixedText(value); !ok && !w.hasFile {
