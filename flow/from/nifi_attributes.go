@@ -87,10 +87,7 @@ func (n *nifi) setAttribute(p *processor, w *way, name, value string, err error)
 	if w.attributes[name] = value; err != nil {
 		w.lose(name, err)
 	}
-	switch {
-	case name == "filename" && w.whole:
-		p.fault(name, "a flow copies files under their own names and cannot rename them")
-	case name == "filename":
+	if name == "filename" && !w.whole {
 		n.note(p.spotOf(name), "%s, filename has no effect in a flow: a sink names its own files", p.name)
 	}
 }

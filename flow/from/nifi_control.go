@@ -21,7 +21,7 @@ func (w *way) repeat(p *processor, times int) string {
 	for i := range numbers {
 		numbers[i] = strconv.Itoa(i)
 	}
-	number := w.each("copy", "array("+strings.Join(numbers, ",")+")")
+	number := w.each("copy", "split('"+strings.Join(numbers, ",")+"', ',')")
 	if w.text == "" {
 		w.add("drop: [" + number + "]")
 	}

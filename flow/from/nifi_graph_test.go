@@ -57,7 +57,7 @@ func TestNiFiGraphs(t *testing.T) {
 		{afterTimer(query, "S > q > Out", "S > original > Topic"), "!Topic follows the relationship original"},
 		{afterTimer(query, "S > q > Out", "S > original > Topic", "S > failure > Topic"), "Topic: {kafka:"},
 		{afterTimer(balance, "S > 1 > Out", "S > 2 > Topic"), "spread: evenly"},
-		{group(`G GenerateFlowFile {"Custom Text":"${UUID()}","Batch Size":"3"},"schedulingPeriod":"1 min"`, "G > success > Out"), `each: {_copy: "array(0,1,2)"}`},
+		{group(`G GenerateFlowFile {"Custom Text":"${UUID()}","Batch Size":"3"},"schedulingPeriod":"1 min"`, "G > success > Out"), `each: {_copy: "split('0,1,2', ',')"}`},
 		{afterTimer(balance, "S > 1 > Out"), "!the relationship 2 one destination"},
 		{afterTimer(balance, "S > 1 > Out", "S > 2 > Topic", "Out > success > P"), "!remove the forks"},
 		{afterTimer(`ControlRate {"Rate Control Criteria":"flowfile count","Maximum Rate":"45"}`, "S > success > Out"), "limit: {rows: 45, per: 1m0s}"},

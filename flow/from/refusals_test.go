@@ -108,7 +108,8 @@ func TestNiFiMeaning(t *testing.T) {
 		{"equal names", group(`A#1 TailFile {"File to Tail":"/a"}`, `a#2 TailFile {"File to Tail":"/b"}`, "A#1 > success > Out", "a#2 > success > Out"), "flow: a-2"},
 
 		{"files past a route", group(get, `R RouteOnAttribute {"r":"${filename:endsWith('.pdf')}"}`, "Get > success > R", "R > r > Out"), `path: "/out", as: whole`},
-		{"files renamed", group(get, `U UpdateAttribute {"filename":"x"}`, "Get > success > U", "U > success > Out"), "!cannot rename"},
+		{"files renamed", group(get, `U UpdateAttribute {"filename":"x"}`, "Get > success > U", "U > success > Out"), "name_column"},
+		{"more copies than a function has arguments", group(`G GenerateFlowFile {"Custom Text":"x"},"schedulingPeriod":"1 sec"`, `D DuplicateFlowFile {"Number of Copies":"100"}`, "G > success > D", "D > success > Out"), ",99,100'"},
 		{"file as one message", group(get, "Get > success > Topic"), "!each FlowFile of Get as one message"},
 		{"file split into lines", group(get, `S SplitText {}`, "Get > success > S", "S > splits > Topic"), "value: line"},
 		{"header lines", group(get, `S SplitText {"Header Line Count":"1"}`, "Get > success > S", "S > splits > Topic"), "!Header Line Count"},
