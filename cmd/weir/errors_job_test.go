@@ -263,6 +263,7 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 	broken.Store(false)
 	want := []string{saleRow("", 5), saleRow("ann", 1), saleRow("ann", 103), saleRow("ann", 3), saleRow("bob", 200)}
 	r.awaitRows(want...)
+	r.await("the replay is committed", func(j jobmanager.Info) bool { return !j.Replay.Pending })
 	again := r.pending(1)
 	if again[0].Record != saleRow("cy", 666) || again[0].ID == first[3].ID {
 		r.Errorf("the row that failed again is %+v, and was %+v", again[0], first[3])
