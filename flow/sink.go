@@ -164,6 +164,7 @@ func (c *compiler) planSink(first *sink, in *shape) {
 	for i, s := range chain {
 		s.changes = first.changes
 		c.openSink(s, s.spec, in)
+		c.checkEventTime(s)
 		if in.open && s.spec.Infers(s.settings.values) {
 			c.warnOfHiddenFields(s)
 		}
@@ -180,6 +181,20 @@ func (c *compiler) planSink(first *sink, in *shape) {
 		}
 	}
 	c.add(first.key, first.name, first.name, op, in.node)
+}
+
+// checkEventTime reports the sources that lack the event time which a sink uses.
+func (c *compiler) checkEventTime(s *sink) {
+	for _, from := range c.sources {
+		switch {
+		case from.time != nil:
+		case s.out.TimedBy != "":
+			s.settings.Fault(s.out.TimedBy, "%s uses event time, and %s has none: set time: FIELD there, or time_column or time: clock here", s.out.TimedBy, from.name)
+		case s.out.WatermarkBy != "":
+			text := fmt.Sprintf("%s waits for the end of the input, because %s has no event time: set time: FIELD there", s.out.WatermarkBy, from.name)
+			c.warnings = append(c.warnings, Fault{File: c.File, Line: s.key.Line, Column: s.key.Column, Text: text})
+		}
+	}
 }
 
 // warnOfHiddenFields names the ways in which a field would not reach a sink that is meant to keep all of them.

@@ -49,3 +49,26 @@ func TestSinksTellOfDroppedRows(t *testing.T) {
 		}
 	}
 }
+
+// A sink that would reject every row, or never mark a folder, is reported before the flow runs.
+func TestSinkWithoutEventTime(t *testing.T) {
+	for _, tt := range []struct{ source, sink, want string }{
+		{"", `folder: "%Y"`, "folder uses event time"},
+		{"", `file_prefix: "%Y"`, "file_prefix uses event time"},
+		{"", `folder: "%Y", time_column: at, success_file: _SUCCESS`, "success_file waits for the end of the input"},
+		{"", `folder: "%Y", time_column: at`, ""},
+		{"", `folder: "%Y", time: clock, success_file: _SUCCESS`, ""},
+		{"time: at", `folder: "%Y", success_file: _SUCCESS`, ""},
+	} {
+		const text = "flow: f\nsource: {files: {path: in, fields: {at: timestamp}, %s}}\nsink: {files: {path: out, %s}}"
+		got := ""
+		if f, err := Parse("f.yaml", fmt.Appendf(nil, text, tt.source, tt.sink)); err != nil {
+			got = err.Error()
+		} else if warnings := f.Warnings(); len(warnings) > 0 {
+			got = fmt.Sprint(warnings)
+		}
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", tt.sink, got, tt.want)
+		}
+	}
+}

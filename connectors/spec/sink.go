@@ -96,6 +96,9 @@ type Output struct {
 	// HeldBy names the option because of which the writer keeps rows in its state over checkpoints, if there is one.
 	// Such a sink cannot be part of a failover sink, whose writers have no state.
 	HeldBy string
+	// TimedBy names the option that reads the event time of each row, and WatermarkBy the one that waits for the
+	// watermark. Each may be empty.
+	TimedBy, WatermarkBy string
 }
 
 // A ColumnRef is a column that an option names.

@@ -262,6 +262,25 @@ func declareSink(out *spec.Output) {
 	if cfg.interval > 0 {
 		out.HeldBy = "roll_interval"
 	}
+	declareTime(out, cfg)
+}
+
+// declareTime says which options depend on event time.
+func declareTime(out *spec.Output, cfg *sinkConfig) {
+	l := cfg.layout
+	if l.clock || l.unit == forever {
+		return
+	}
+	option := "file_prefix"
+	if l.folder.unit() != forever {
+		option = "folder"
+	}
+	if l.timeColumn == "" {
+		out.TimedBy = option
+	}
+	if cfg.marker != "" && option == "folder" {
+		out.WatermarkBy = "success_file"
+	}
 }
 
 // declareCopy declares a sink that copies the files of its sources.
