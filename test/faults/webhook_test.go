@@ -30,6 +30,18 @@ func TestWebhookIsKilled(t *testing.T) {
 	})
 }
 
+// The same holds for the events that a Flume source has acknowledged.
+func TestFlumeSourceIsKilled(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	outlives(t, "flume: {address: %q, protocol: http, format: json, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {
+		resp, err := http.Post("http://"+at, "application/json", strings.NewReader(fmt.Sprintf(`[{"headers":{},"body":"{\"n\":%d}"}]`, n)))
+		if err != nil {
+			return false, err
+		}
+		return resp.StatusCode == http.StatusOK, resp.Body.Close()
+	})
+}
+
 // Lines that are acknowledged are kept like that.
 func TestLinesAreKilled(t *testing.T) {
 	testenv.Part(t, "scenarios")
