@@ -119,11 +119,7 @@ def configure(run: str, port: int, keystore: bool) -> tuple[Agent, Agent]:
             collector.add(link, "", hdfs, f"{channel} {group}")
         else:
             both = f"{brokers} useFlumeEventFormat={whole}"
-            edge.add(
-                link,
-                source,
-                f"type=org.apache.flume.sink.kafka.KafkaSink {both} kafka.topic={topic} allowTopicOverride=false",
-            )
+            edge.add(link, source, f"type=org.apache.flume.sink.kafka.KafkaSink {both} kafka.topic={topic}")
             collector.add(
                 link,
                 f"type=org.apache.flume.source.kafka.KafkaSource {both} kafka.topics={topic} batchSize=100 {group}",
