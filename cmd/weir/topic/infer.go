@@ -48,7 +48,7 @@ It reads the first records of a file or of standard input, as JSON objects or on
 or the newest records of a topic. Values in Avro, Protobuf and JSON Schema get the types of their
 schemas in the registry. A field that was ever missing or null is optional.`,
 		Example: `  weir infer orders.jsonl
-  weir infer --topic orders --registry http://localhost:8081 --sql`,
+  weir infer --topic orders --registry http://registry:8081 --sql`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := x.read(cmd, args); err != nil {
 				return err
@@ -157,7 +157,7 @@ func (x *inference) readTopic(ctx context.Context, w *where) error {
 func registryProperties(address string) (map[string]string, error) {
 	u, err := url.Parse(address)
 	if err != nil {
-		return nil, errors.New("--registry: want a URL such as http://localhost:8081")
+		return nil, errors.New("--registry: want a URL such as http://registry:8081")
 	}
 	properties := map[string]string{}
 	if password, ok := u.User.Password(); ok {
