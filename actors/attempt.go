@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/jobsettings"
 )
 
 // An Attempt is the subtasks of one execution of a job's plan that run in this
@@ -48,7 +49,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(joblog.NewContext(context.Background(), o.Log))
+	ctx, cancel := context.WithCancel(jobsettings.NewContext(joblog.NewContext(context.Background(), o.Log), o.Settings))
 	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*driver{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
 	for _, id := range o.Subtasks {
 		d := &driver{a: a, id: id, box: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}

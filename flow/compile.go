@@ -135,7 +135,7 @@ var elsewhere = map[string]string{
 	"log": "tail", "logs": "tail", "topic": "kafka", "lake": "delta", "table": "delta", "print": "console", "stdout": "console",
 	"filter": "where", "map": "select", "project": "select", "explode": "each", "flatten": "each", "split": "route", "switch": "route", "join": "enrich", "lookup": "enrich",
 	"aggregate": "window", "group": "window", "group_by": "window", "distinct": "dedupe", "deduplicate": "dedupe", "unique": "dedupe", "throttle": "limit",
-	"query": "sql", "add": "set", "remove": "drop", "exclude": "drop",
+	"add": "set", "remove": "drop", "exclude": "drop",
 }
 
 // unknown names the word that is meant here.

@@ -44,7 +44,7 @@ var requestSettings = []Setting{
 	{Name: "max_bytes", Type: spec.Size, Min: 1, Doc: "the size limit of a response; 1MiB by default"},
 }
 
-// A request sends an HTTP request for each row, and adds columns from the response.
+// A request sends an HTTP request or a query for each row, and adds columns from the response.
 type request struct {
 	*Settings
 	op rel.Lookup
@@ -113,7 +113,7 @@ func checkRequest(s *Settings, r *rel.Request) {
 }
 
 func (r request) demand(d *demand) {
-	if r.op.Request.Body == rel.WholeRow {
+	if r.op.Request != nil && r.op.Request.Body == rel.WholeRow {
 		d.all()
 	}
 	d.columns(r.op.Reads())

@@ -35,6 +35,7 @@ func Steps() []Step {
 		{Name: "each", Type: Text, read: readEach, Doc: "makes a row of each element of an array: \"$.items[*]\"; {item: \"$.items[*]\"} keeps the other fields beside it"},
 		{Name: "enrich", Type: Block, Settings: enrichSettings, State: true, read: readEnrich, Doc: "adds columns from a table, a file or a server, by the value of a column", Why: "the server or file may be asked again after a failure, and answer otherwise"},
 		{Name: "request", Type: Block, Settings: requestSettings, State: true, read: readRequest, Doc: "sends an HTTP request for each row and adds columns from the response", Why: "a request may be sent again after a failure, and get another response"},
+		{Name: "query", Type: Block, Settings: rowQuerySettings, State: true, read: readRowQuery, Doc: "runs a database query for each row and adds its result", Why: "a query may run again after a failure, and get another result"},
 		{Name: "script", Type: Block, Settings: scriptSettings, State: true, read: readScript, Doc: "sends each row to a program and emits the rows that it returns", Why: "the program may be asked again after a failure: it should answer the same then"},
 		{Name: "limit", Type: Block, Settings: limitSettings, State: true, read: readLimit, Doc: "lets rows go on at a rate"},
 		{Name: "sample", Type: Text, read: readSample, Doc: "keeps a share of the rows, such as 10%"},

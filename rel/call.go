@@ -22,9 +22,14 @@ type Lookup struct {
 
 	// Request, if set, is sent for each row in place of a lookup by key. URL is then a template, and nothing is cached.
 	Request *Request
+	// Query, if set, runs for each row in place of a lookup by key. Nothing is cached.
+	Query *RowQuery
 }
 
 func (o Lookup) String() string {
+	if o.Query != nil {
+		return "Query " + o.Query.Database + " for each row"
+	}
 	if o.Request != nil {
 		return "Request " + o.Request.Method + " for each row"
 	}
@@ -34,7 +39,7 @@ func (o Lookup) String() string {
 func (Lookup) arity() int { return 1 }
 
 func (o Lookup) derive(n *Node) error {
-	if o.Request != nil && n.Inputs[0].Mode == Retract {
+	if (o.Request != nil || o.Query != nil) && n.Inputs[0].Mode == Retract {
 		return errRetractedRequest
 	}
 	if _, err := n.Inputs[0].Indexes(o.Reads()); err != nil {

@@ -38,6 +38,9 @@ func (r *Request) Safe() bool { return r.Method == "GET" || r.Method == "HEAD" }
 
 // Reads returns the columns that the lookup names.
 func (o Lookup) Reads() []string {
+	if o.Query != nil {
+		return o.Query.Parameters
+	}
 	r := o.Request
 	if r == nil {
 		return []string{o.By}

@@ -80,10 +80,15 @@ func (n *nifi) triggered(p *processor, content string, w *way) (source string, a
 	if polls && (len(trigger.steps) > 0 || at.variesRequest(trigger)) {
 		return "", nil
 	}
+	for _, x := range updates {
+		n.update(x, trigger)
+	}
+	if !polls && (at.varies(at.has(queryProperties...), trigger) || trigger.attributes["sql.args.1.type"] != "") {
+		return "", nil
+	}
 	n.onward(p, w)
 	for _, x := range updates {
 		x.reached = true
-		n.update(x, trigger)
 		x.check()
 		n.onward(x, w)
 	}

@@ -190,6 +190,8 @@ func (n *nifi) step(p *processor, w *way) map[string]string {
 		n.note(p.at, "%s only logs the records that pass it, and is left out", p.name)
 	case "ConvertJSONToSQL":
 		n.prepareInsert(p, w)
+	case "ExecuteSQL", "ExecuteSQLRecord":
+		n.queryPerRow(p, w)
 	case "UpdateCounter":
 		n.note(p.at, "%s is left out: the metrics of a flow count the records of each step", p.name)
 	case "DuplicateFlowFile":

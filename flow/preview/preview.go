@@ -87,6 +87,8 @@ func (r *run) admit(ctx context.Context, op rel.Op, python bool) error {
 		return errors.New("programs run only on task managers, as the user that these choose; try the step with weir test or weir dev")
 	case lookup.Request != nil && !lookup.Request.Safe():
 		return errors.New("its requests use " + lookup.Request.Method + ", which may change something on the server")
+	case lookup.Query != nil:
+		return errors.New("a preview does not run the queries of a step; try it with weir dev")
 	case lookup.Table != "":
 		return r.MayRead(ctx, lookup.Table)
 	}

@@ -157,6 +157,9 @@ func (t *tracer) compute(n *rel.Node) *rows {
 		return rowsOf(op.Columns.Fields, false, lookedUp(op.Table, "", op.URL))
 	case rel.Lookup:
 		found := rowsOf(op.Add, false, lookedUp(op.Table, op.File, op.URL))
+		if op.Query != nil { // only the database knows which tables that reads
+			found = rowsOf(op.Add, false)
+		}
 		out.inputs = joinInputs(in.inputs, found.inputs)
 		maps.Copy(out.columns, found.columns)
 	case rel.Project:

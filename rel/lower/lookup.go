@@ -23,10 +23,8 @@ func (b *builder) lookup(n *rel.Node, op rel.Lookup, rows Rows) Rows {
 // lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
 func (b *builder) lookupWith(n *rel.Node, by int, find finder, skipNulls bool, rows Rows) Rows {
 	b.trial.stop(b.rejected)
-	tries := []stream.CallOption{stream.Tries(5)}
 	if b.retry.Times > 0 {
 		find = b.withRetries(find)
-		tries = []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
 	}
 	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		value := r.Value(by)
@@ -34,7 +32,15 @@ func (b *builder) lookupWith(n *rel.Node, by int, find finder, skipNulls bool, r
 			return nil, nil
 		}
 		return find(ctx, value.Text())
-	}, tries...)
+	}, b.lookupTries()...)
+}
+
+// lookupTries returns how a call is repeated. With a retry policy, withRetries does that.
+func (b *builder) lookupTries() []stream.CallOption {
+	if b.retry.Times > 0 {
+		return []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
+	}
+	return []stream.CallOption{stream.Tries(5)}
 }
 
 // addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.

@@ -253,6 +253,9 @@ func (b *builder) node(n *rel.Node, in []Rows) (Rows, error) {
 	case rel.OnlyDeclared:
 		return b.onlyDeclared(n, op, in[0]), nil
 	case rel.Lookup:
+		if op.Query != nil {
+			return b.rowQuery(n, op, in[0])
+		}
 		if op.Request != nil {
 			return b.request(n, op, in[0])
 		}

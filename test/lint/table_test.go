@@ -64,6 +64,7 @@ var houses = []house{
 	{row: 0, path: "internal/xmlrows", only: []string{"golang.org/x/text/encoding/htmlindex"}},
 	{row: 1, path: "stream/spi", only: within("dataflow")},
 	{row: 1, path: "internal/joblog"},
+	{row: 1, path: "internal/jobsettings", only: []string{}},
 	{row: 1, path: "internal/ftp", never: within("dataflow")},
 	{row: 1, path: "internal/sftp", never: within("dataflow")},
 	{row: 1, path: "internal/textfile"},

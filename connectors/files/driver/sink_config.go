@@ -118,7 +118,7 @@ func (s Sink) checkPath(location string) error {
 func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig {
 	c := &sinkConfig{
 		fileFormat: readFormat(o, format, fail), header: o.Switch("header") && format == "csv", columns: o.Text("columns"),
-		style:  readStyle(o, format, fail), infers: o.Switch("infer_columns"), mode: readMode(o, fail),
+		style: readStyle(o, format, fail), infers: o.Switch("infer_columns"), mode: readMode(o, fail),
 		breaks: o.Switch("line_breaks"), textColumn: o.Text("column"), sequenceKey: o.Text("sequence_key"),
 		layout: readLayout(o, fail), omitted: o.List("partition_by"),
 		fileSize: o.Size("target_file_size"), fileRows: cmp.Or(o.Whole("max_file_rows"), math.MaxInt64), bufferSize: o.Size("buffer_size"),

@@ -221,6 +221,7 @@ func TestGrowing(t *testing.T) {
 		d.want(x.Rows(2), "<nil> id=2 v=late", "<nil> id=3 v=early")
 		batchtest.SameTime(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 		batchtest.Scheduled(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
+		batchtest.Bound(d.t, Source{}.Querier("default", d.settings), "?", d.do)
 		batchtest.Repeated(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 	})
 }

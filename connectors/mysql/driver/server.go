@@ -141,10 +141,15 @@ func (s *session) Close() {
 
 // Query hands on the rows of a statement.
 func (s *session) Query(ctx context.Context, sql string, fields func([]changes.Column), row func(values [][]byte) error) error {
+	return s.QueryWith(ctx, sql, nil, fields, row)
+}
+
+// QueryWith implements changes.BoundSession.
+func (s *session) QueryWith(ctx context.Context, sql string, parameters [][]byte, fields func([]changes.Column), row func(values [][]byte) error) error {
 	defer context.AfterFunc(ctx, func() { _ = s.Conn.Close() })() // it knows no context
 	var values [][]byte
 	text := []byte{} // not nil, or an empty value at its start would be null
-	err := s.ExecuteSelectStreaming(sql, new(mysql.Result), func(of []mysql.FieldValue) error {
+	err := s.execute(sql, parameters, func(of []mysql.FieldValue) error {
 		values, text = values[:0], text[:0]
 		for i := range of {
 			v := &of[i]
@@ -182,6 +187,25 @@ func (s *session) Query(ctx context.Context, sql string, fields func([]changes.C
 		return ctx.Err()
 	}
 	return err
+}
+
+// execute streams the result of a statement, which it prepares if there are parameters.
+func (s *session) execute(sql string, parameters [][]byte, row client.SelectPerRowCallback, fields client.SelectPerResultCallback) error {
+	if len(parameters) == 0 {
+		return s.ExecuteSelectStreaming(sql, new(mysql.Result), row, fields)
+	}
+	statement, err := s.Prepare(sql)
+	if err != nil {
+		return err
+	}
+	defer statement.Close()
+	arguments := make([]any, len(parameters))
+	for i, text := range parameters {
+		if text != nil {
+			arguments[i] = string(text)
+		}
+	}
+	return statement.ExecuteSelectStreaming(new(mysql.Result), row, fields, arguments...)
 }
 
 // all returns the rows of a statement.

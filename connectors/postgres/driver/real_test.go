@@ -316,6 +316,7 @@ func TestGrowing(t *testing.T) {
 	d.want(x.Rows(1), "<nil> id=4 v=MORE")
 	batchtest.SameTime(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 	batchtest.Scheduled(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
+	batchtest.Bound(t, Source{}.Querier("default", d.settings), "$1", d.do)
 	batchtest.Repeated(t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 }
 

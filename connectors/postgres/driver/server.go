@@ -48,12 +48,17 @@ func (s *session) Close() {
 
 // Query hands on the rows of a statement.
 func (s *session) Query(ctx context.Context, sql string, fields func([]changes.Column), row func(values [][]byte) error) error {
+	return s.QueryWith(ctx, sql, nil, fields, row)
+}
+
+// QueryWith implements changes.BoundSession.
+func (s *session) QueryWith(ctx context.Context, sql string, parameters [][]byte, fields func([]changes.Column), row func(values [][]byte) error) error {
 	if s.yields {
 		if err := yield(ctx, s); err != nil {
 			return err
 		}
 	}
-	res := s.ExecParams(ctx, sql, nil, nil, nil, nil)
+	res := s.ExecParams(ctx, sql, parameters, nil, nil, nil)
 	if fields != nil {
 		var columns []changes.Column
 		for _, f := range res.FieldDescriptions() {
