@@ -37,6 +37,11 @@ func (c *compiler) readErrors() {
 		}
 		c.openSink(c.queue, c.queue.spec, shapeOf(lower.DeadLetterSchema))
 		policy.Action, policy.Queue = rel.DeadLetter, c.queue.connector()
+		for _, s := range c.sources {
+			if s.input.WholeFiles && s.settings.Text("after") == "delete" {
+				c.warn(n, "%s also deletes a file that a step rejects, and its dead letter lacks the content: use after: move, or leave errors out", s.name)
+			}
+		}
 	}
 }
 

@@ -183,6 +183,10 @@ func (c *compiler) planSink(first *sink, in *shape) {
 	c.add(first.key, first.name, first.name, op, in.node)
 }
 
+func (c *compiler) warn(at *yaml.Node, format string, args ...any) {
+	c.warnings = append(c.warnings, Fault{File: c.File, Line: at.Line, Column: at.Column, Text: fmt.Sprintf(format, args...)})
+}
+
 // checkEventTime reports the sources that lack the event time which a sink uses.
 func (c *compiler) checkEventTime(s *sink) {
 	for _, from := range c.sources {
@@ -191,26 +195,22 @@ func (c *compiler) checkEventTime(s *sink) {
 		case s.out.TimedBy != "":
 			s.settings.Fault(s.out.TimedBy, "%s uses event time, and %s has none: set time: FIELD there, or time_column or time: clock here", s.out.TimedBy, from.name)
 		case s.out.WatermarkBy != "":
-			text := fmt.Sprintf("%s waits for the end of the input, because %s has no event time: set time: FIELD there", s.out.WatermarkBy, from.name)
-			c.warnings = append(c.warnings, Fault{File: c.File, Line: s.key.Line, Column: s.key.Column, Text: text})
+			c.warn(s.key, "%s waits for the end of the input, because %s has no event time: set time: FIELD there", s.out.WatermarkBy, from.name)
 		}
 	}
 }
 
 // warnOfHiddenFields names the ways in which a field would not reach a sink that is meant to keep all of them.
 func (c *compiler) warnOfHiddenFields(s *sink) {
-	warn := func(format, name string) {
-		c.warnings = append(c.warnings, Fault{File: c.File, Line: s.key.Line, Column: s.key.Column, Text: fmt.Sprintf(format, name)})
-	}
 	for _, from := range c.sources {
 		for _, f := range from.input.Fields {
 			if infer.Count(f.Type) > 0 {
-				warn("the declared field %s keeps only its declared members: leave it out of fields, so that the table gets new ones", f.Name)
+				c.warn(s.key, "the declared field %s keeps only its declared members: leave it out of fields, so that the table gets new ones", f.Name)
 			}
 		}
 		for _, m := range from.input.Metadata {
 			if !strings.HasPrefix(m.Column, "_") {
-				warn("the metadata column %s hides a field of that name: call it _%[1]s", m.Column)
+				c.warn(s.key, "the metadata column %s hides a field of that name: call it _%[1]s", m.Column)
 			}
 		}
 	}

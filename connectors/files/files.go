@@ -161,17 +161,21 @@ func Avro() SourceOption { return func(d *declaration) { d.options["content"] = 
 
 // CSVValues says how CSVObjects reads values. The zero value makes strings of all but empty ones, which are null.
 type CSVValues struct {
-	InferTypes bool   // values such as 7, 2.5 and true are numbers and booleans
-	Trim       bool   // white space around names and values is removed
-	Null       string // this text is null too
+	InferTypes bool     // values such as 7, 2.5 and true are numbers and booleans
+	Trim       bool     // white space around names and values is removed
+	Null       string   // this text is null too
+	Names      []string // of the columns, in place of those in the header
 }
 
 // CSVObjects reads the records of CSV files as JSON objects with the names of each file's header, for the codec
-// stream.JSON. Options content, infer_types, trim and null_value.
+// stream.JSON. Options content, infer_types, trim, null_value and header_names.
 func CSVObjects(values CSVValues) SourceOption {
 	return func(d *declaration) {
 		d.options["content"], d.options["null_value"] = "csv_objects", values.Null
 		d.options["infer_types"], d.options["trim"] = strconv.FormatBool(values.InferTypes), strconv.FormatBool(values.Trim)
+		if len(values.Names) > 0 {
+			d.options["header_names"] = strings.Join(values.Names, ",")
+		}
 	}
 }
 

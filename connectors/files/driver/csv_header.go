@@ -31,6 +31,7 @@ var errNoHeader = errors.New("the file has no header yet")
 type cellRules struct {
 	trim, infer bool
 	null        string
+	names       []string // in place of those in the header
 }
 
 // A headerReader decodes the records of one file.
@@ -91,15 +92,28 @@ func commonSeparator(text []byte, end byte) byte {
 }
 
 func (h *headerReader) setKeys(line []byte) error {
-	seen := map[string]bool{}
-	return h.eachCell(line, func(name []byte) error {
-		if seen[string(name)] {
-			return fmt.Errorf("two columns have the name %q: rename one, or declare fields", cell.Clip(name))
+	names := h.names
+	if len(names) == 0 {
+		err := h.eachCell(line, func(name []byte) error {
+			names = append(names, string(name))
+			return nil
+		})
+		if err != nil {
+			return err
 		}
-		seen[string(name)] = true
-		h.keys = append(h.keys, append(codec.AppendString(nil, string(name)), ':'))
-		return nil
-	})
+	}
+	for len(names) > 1 && names[len(names)-1] == "" { // spreadsheets pad their lines
+		names = names[:len(names)-1]
+	}
+	seen := map[string]bool{}
+	for _, name := range names {
+		if seen[name] {
+			return fmt.Errorf("two columns have the name %q: rename one, or set header_names", cell.Clip([]byte(name)))
+		}
+		seen[name] = true
+		h.keys = append(h.keys, append(codec.AppendString(nil, name), ':'))
+	}
+	return nil
 }
 
 func (h *headerReader) eachCell(record []byte, visit func(text []byte) error) (err error) {

@@ -25,6 +25,8 @@ type position struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// Decoded says that Next counts text in UTF-8 although the rows are bytes.
 	Decoded bool `json:"decoded,omitempty"`
+	// Pass is reader.lastPass.
+	Pass int64 `json:"pass,omitempty"`
 	// The file, whatever its name is.
 	File uint64 `json:"file,omitempty"`
 	Born int64  `json:"born,omitempty"`
@@ -45,6 +47,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		if err != nil || p.Next < 0 || p.Next > p.Size && !p.Text {
 			return fmt.Errorf("%s: restored state of split %q is damaged: %q", sourceWho, st.Split, st.Position)
 		}
+		r.lastPass = max(r.lastPass, p.Pass)
 		if !spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism) {
 			continue
 		}
@@ -95,16 +98,19 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 	out := make([]dataflow.SplitState, 0, len(r.splits))
 	for _, s := range r.splits {
 		if !s.gone && !s.lost {
-			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.rowJSON != nil)})
+			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.rowJSON != nil, r.lastPass)})
 		}
 	}
 	return out
 }
 
-func (s *split) position(more, goes, byRows bool) []byte {
+func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 	text, next := "", s.next
 	if more {
 		text = `,"more":true`
+	}
+	if pass != 0 {
+		text += fmt.Sprintf(`,"pass":%d`, pass)
 	}
 	if !s.raw {
 		text += `,"text":true`

@@ -15,6 +15,9 @@ import (
 	"github.com/linkedin/goavro/v2"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/batchtest"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -53,6 +56,8 @@ func TestCSVWithoutFields(t *testing.T) {
 	for _, tt := range [][]string{ // file, records, a part of the error, options
 		{"\ufeff\r\na;\"b,c,d\";2026\r\n007;\"x\ny\"\r\n\r\n;;", `{"a":"007","b,c,d":"x\ny","2026":null}{"a":null,"b,c,d":null,"2026":null}`, ""},
 		{"a, b\n007, -.50\nTRUE,NA\n1-2,1.\n", `{"a":7,"b":-0.50}{"a":true,"b":null}{"a":"1-2","b":"1."}`, "", "trim", "true", "infer_types", "true", "null_value", "NA"},
+		{"a,b,,\n1,2,,\n3,4,5,\n", `{"a":"1","b":"2"}`, "more than the 2 cells"},
+		{"\nh,h\n1,2\n", `{"a":"1","b":"2"}`, "", "header_names", "a,b"},
 		{"sep=;\na,b\n1,2\n", `{"a,b":"1,2"}`, ""},
 		{"a\n" + strings.Repeat("a\n", 120), strings.Repeat(`{"a":"a"}`, 120), ""},
 		{"a\n1,2\n3\n", `{"a":"3"}`, "line 2: "},
@@ -161,11 +166,16 @@ func TestFolderColumn(t *testing.T) {
 func TestWholeFilesRenamedAndCompressed(t *testing.T) {
 	from := t.TempDir() + "/a"
 	put(t, from, "content")
-	var rows []filesdecl.File
-	for _, name := range append([]string{"b/c.gz", "", "."}, badPaths...) {
-		rows = append(rows, filesdecl.File{Path: from, Name: name})
+	j := newSinkJob(t, filesdecl.Sink(t.TempDir(), wholeFormat, filesdecl.NameColumn("name"), filesdecl.BadRows(stream.DropBad)))
+	j.elem = typeFile
+	w := j.start(1).writers[0]
+	for _, name := range append([]string{"", "."}, badPaths...) {
+		if n, err := w.Write(&batchtest.Batch[filesdecl.File]{Values: []filesdecl.File{{Path: from, Name: name}}}, 0); n != 0 || err == nil {
+			t.Errorf("the name %q does not fail the job, so the source may delete the file", name)
+		}
 	}
-	names, got := writeRows(t, wholeFormat, rows, filesdecl.NameColumn("name"), filesdecl.Folder("%Y"), filesdecl.ClockTime(), filesdecl.Compression("gzip"), filesdecl.BadRows(stream.DropBad))
+	rows := []filesdecl.File{{Path: from, Name: "b/c.gz"}}
+	names, got := writeRows(t, wholeFormat, rows, filesdecl.NameColumn("name"), filesdecl.Folder("%Y"), filesdecl.ClockTime(), filesdecl.Compression("gzip"))
 	if !slices.Equal(names, []string{"2026/b/c.gz"}) || string(must(io.ReadAll(must(gzip.NewReader(strings.NewReader(got[0])))))) != "content" {
 		t.Errorf("got %q, %q", names, got)
 	}
@@ -193,5 +203,19 @@ func TestRepeat(t *testing.T) {
 		if polls > 20 {
 			t.Fatal("the file's replacement is not read")
 		}
+	}
+}
+
+func TestRepeatKeepsItsScheduleOverARestart(t *testing.T) {
+	s, dir, start := newStage(t), t.TempDir(), time.Unix(1e9, 0)
+	put(t, dir+"/a", "line\n")
+	var state []dataflow.SplitState
+	for _, passed := range []time.Duration{0, 20 * time.Hour, 23 * time.Hour} {
+		r := must(Source{Clock: clock.NewFake(start.Add(passed))}.open(t.Context(), s.env(0, 1, "path", dir, "repeat", "24h"), state))
+		if got, want := r.firstPause(), 24*time.Hour-passed; got != want {
+			t.Errorf("after %v the next pass is due in %v, want %v", passed, got, want)
+		}
+		state = r.Snapshot()
+		check(t, r.Close())
 	}
 }

@@ -3,6 +3,7 @@ package driver
 import (
 	"cmp"
 	"errors"
+	"time"
 )
 
 func checkRepeat(options map[string]string) error {
@@ -12,10 +13,20 @@ func checkRepeat(options map[string]string) error {
 	return nil
 }
 
+// firstPause returns the time until the first listing after the start. A restored source that repeats waits only for the
+// rest of its interval, or frequent restarts would keep it from reading.
+func (r *reader) firstPause() time.Duration {
+	if !r.repeats {
+		return r.watch
+	}
+	return r.watch - max(0, r.clock.Now().Sub(time.UnixMilli(r.lastPass)))
+}
+
 // forgetFinished drops the files that were handed out completely, so that a listing takes them for new ones.
 func (r *reader) forgetFinished() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.lastPass = r.clock.Now().UnixMilli()
 	for path, s := range r.known {
 		if s.done && !s.queued {
 			s.gone = true

@@ -133,7 +133,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		maxLine: int(o.Size("max_record_bytes")), clock: s.Clock, known: map[string]*split{}, told: map[string]bool{}, arena: new(spi.Arena),
 		after: o.Text("after"), moveTo: o.Text("move_to"), suffix: cmp.Or(o.Text("suffix"), doneSuffix), exact: o.Switch("exact"), content: o.Text("content"), element: o.Text("element"), lists: o.List("lists"),
 	}
-	r.cellRules = cellRules{trim: o.Switch("trim"), infer: o.Switch("infer_types"), null: o.Text("null_value")}
+	r.cellRules = cellRules{trim: o.Switch("trim"), infer: o.Switch("infer_types"), null: o.Text("null_value"), names: o.List("header_names")}
 	if every := o.Span("repeat"); every > 0 {
 		r.watch, r.repeats = every, true
 	}
@@ -163,6 +163,9 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	r.claims = samefile.Join(env)
 	if err := r.restore(restored); err != nil {
 		return nil, err
+	}
+	if r.repeats {
+		r.lastPass = cmp.Or(r.lastPass, r.clock.Now().UnixMilli())
 	}
 	r.mayBeEmpty = restored != nil && r.after != afterKeep
 	found, err := r.list(ctx)
@@ -282,6 +285,7 @@ type reader struct {
 	mayBeEmpty bool // it resumes, and may have moved or deleted all its files
 	repeats    bool // each listing reads the files again
 	cellRules  cellRules
+	lastPass   int64 // with repeats: when it began, in Unix milliseconds; guarded by mu
 
 	env     spi.Env
 	path    string
@@ -433,7 +437,7 @@ func (r *reader) again(s *split, size int64, replaced bool) {
 // look finds new files and new lines until the reader closes.
 func (r *reader) look() {
 	said := ""
-	for clock.Sleep(r.ctx, r.clock, r.watch) == nil {
+	for pause := r.firstPause(); clock.Sleep(r.ctx, r.clock, pause) == nil; pause = r.watch {
 		found, err := r.list(r.ctx)
 		if err == nil {
 			said = ""

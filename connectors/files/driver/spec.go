@@ -82,6 +82,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "extra_columns", Type: spec.Choice, Choices: []string{"ignore", "refuse"}, Default: "ignore", Doc: "For `csv`: what to do with undeclared columns."},
 	{Name: "infer_types", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: reads values such as `7`, `2.5` and `true` as numbers and booleans."},
 	{Name: "trim", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: removes the white space around names and values."},
+	{Name: "header_names", Type: spec.List, Doc: "For `csv` without `fields`: the names of the columns in their order, in place of those in the header."},
 	{Name: "null_value", Doc: "For `csv` without `fields`: a text that means null, as an empty value does."},
 	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, if it is not to be detected."},
 	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
@@ -128,7 +129,7 @@ func declareSource(in *spec.Input) {
 			in.Fail("as", "a whole file has no format: leave format out")
 		}
 	}
-	for _, name := range []string{"infer_types", "trim", "null_value"} {
+	for _, name := range []string{"infer_types", "trim", "header_names", "null_value"} {
 		if v.Has(name) && in.Options["content"] != csvObjects {
 			in.Fail(name, "%s belongs to format: csv without fields", name)
 		}

@@ -1,7 +1,6 @@
 package driver
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -96,13 +95,16 @@ func pathOf(b spi.Batch, i int) string {
 func (w *writer) writeWhole(b spi.Batch, from int) (consumed int, err error) {
 	for i := from; i < b.Len(); i++ {
 		path := pathOf(b, i)
-		to, err := w.router.wholeName(b, i, path)
-		if err := cmp.Or(w.cfg.reaches(path), err); err != nil {
+		if err := w.cfg.reaches(path); err != nil {
 			if err = w.env.Refuse(b, i, spi.Refusal{Sink: w.cfg.folder, Err: err}); err != nil {
 				return consumed, fmt.Errorf("%s: folder %q: %w", sinkWho, w.cfg.folder, err)
 			}
 			consumed++
 			continue
+		}
+		to, err := w.router.wholeName(b, i, path)
+		if err != nil { // not a bad record: a dead letter lacks the content, and the source may delete the file
+			return consumed, fmt.Errorf("%s: %s cannot be copied, so rename it or move it away: %w", sinkWho, path, err)
 		}
 		if w.full() {
 			break
