@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,9 @@ import (
 
 // coreAttributes are those that NiFi itself may set.
 var coreAttributes = strings.Fields("path absolute.path filename uuid priority mime.type discard.reason alternate.identifier")
+
+// processorAttribute matches the attributes that supported processors set by themselves.
+var processorAttribute = regexp.MustCompile(`^(kafka|mqtt|http|invokehttp|restlistener|syslog|tcp|udp|file|tailfile|s3|hdfs|s?ftp|fragment|segment|merge|record|executesql|querydbtable)\.`)
 
 // update translates UpdateAttribute.
 func (n *nifi) update(p *processor, w *way) {
@@ -26,7 +30,11 @@ func (n *nifi) update(p *processor, w *way) {
 		p.fault(deletes, "%v", err)
 		return
 	}
-	for name := range w.attributes {
+	names := slices.Collect(maps.Keys(w.attributes))
+	if strings.HasPrefix(w.source, "kafka:") { // a Kafka sink would inherit it
+		names = append(names, "kafka.key")
+	}
+	for _, name := range names {
 		found, err := deleted.Matches(name, 1)
 		if err != nil {
 			p.fault(deletes, "%v", err)
@@ -47,7 +55,7 @@ func (w *way) lose(name string, reason error) {
 // earlier returns the value that an attribute keeps if a processor does not set it.
 func (w *way) earlier(name string) (string, error) {
 	value, err := w.attribute(name)
-	if w.attributes[name] == "" && w.left[name] == nil && !slices.Contains(coreAttributes, name) {
+	if w.attributes[name] == "" && w.left[name] == nil && !slices.Contains(coreAttributes, name) && !processorAttribute.MatchString(name) {
 		return "null", nil
 	}
 	return value, err

@@ -14,8 +14,8 @@ const hole = "\x00"
 
 var (
 	// sqlValue matches strings, quoted names, placeholders, comments, and holes with the comparison before them.
-	sqlValue     = regexp.MustCompile(`(?i)(?:\b(?:date|time|timestamp|timestamptz|interval|as)\s*|\w)?'(?:[^']|'')*'|"[^"]*"|` + "`[^`]*`" + `|--[^\n]*|(?s:/\*.*?\*/)|\?|[<>=]?\s*\x00[\w.\x00]*`)
-	comparedHole = regexp.MustCompile(`^[<>=]\s*\x00$`)
+	sqlValue     = regexp.MustCompile(`(?i)(?:\b(?:date|time|timestamp|timestamptz|interval|as)\s*|\w)?'(?:[^']|'')*'|"[^"]*"|` + "`[^`]*`" + `|--[^\n]*|(?s:/\*.*?\*/)|\?|[-#<>=!]*\s*\x00[\w.\x00]*`)
+	comparedHole = regexp.MustCompile(`^([<>!]?=|<>?|>)\s*\x00$`)
 
 	// These are constants of java.sql.Types: those of numbers, and those of numbers and text.
 	numericJDBCTypes = strings.Fields("-6 -5 2 3 4 5 6 7 8")
@@ -89,7 +89,7 @@ func (b *binder) replace(token string) string {
 		return b.bind(concatText(parts...))
 	case comparedHole.MatchString(token):
 		b.p.n.note(b.p.spotOf(b.property), "%s: an attribute outside quotes must be a number, or the record is a bad record", b.p.name)
-		return token[:1] + " " + b.bind(b.number(concatText(values...)))
+		return comparedHole.FindStringSubmatch(token)[1] + " " + b.bind(b.number(concatText(values...)))
 	}
 	b.p.fault(b.property, "a flow binds attributes as values: use them only within a plain string, or as a number after a comparison")
 	return ""

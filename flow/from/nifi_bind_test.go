@@ -15,6 +15,8 @@ func TestNiFiBindsAttributes(t *testing.T) {
 		{query("SELECT * FROM t WHERE a = ${id}0"), "!binds attributes as values"},
 		{query("SELECT * FROM t WHERE a IN (${id})"), "!binds attributes as values"},
 		{query("SELECT * FROM t WHERE a = DATE '${id}'"), "!binds attributes as values"},
+		{query("SELECT j->>${id} FROM t"), "!binds attributes as values"},
+		{query("SELECT 1 << ${id}"), "!binds attributes as values"},
 		{query("SELECT ?, ?"), "!set sql.args.2.value"},
 		{query("DELETE FROM t WHERE a = ?"), "!want one SELECT"},
 	})

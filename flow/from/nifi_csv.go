@@ -100,7 +100,10 @@ func (r csvReader) readFiles(p *processor, w *way) {
 	if charset := r.word("csvutils-character-set", "Character Set"); charset != "" && !strings.EqualFold(charset, "UTF-8") {
 		options += ", encoding: " + quoted(charset)
 	}
-	if r.byName {
+	if r.header {
+		if !r.byName {
+			options += ", header_names: " + quotedList(r.names())
+		}
 		options += fmt.Sprintf(", trim: %t, infer_types: %t", r.trims, r.infers)
 		if r.null != "" {
 			options += ", null_value: " + quoted(r.null)
@@ -113,21 +116,20 @@ func (r csvReader) readFiles(p *processor, w *way) {
 	for _, f := range r.fields {
 		declared = append(declared, field{f.name, "string?"})
 	}
-	if r.header {
-		options += ", metadata: {_line: line}"
-		w.add("where: _line > 1")
-	}
 	w.setFileFormat(p, options+", header: false, fields: "+fieldMap(declared))
 	w.conform(p, r.processor, r.fields, func(name ...string) string { return r.cell(sqlName(name[0])) })
 }
 
-// readWritten reads the output of a CSV writer, for which the flow still has the rows.
-func (r csvReader) readWritten(p *processor, w *way) {
-	var names []string
+func (r csvReader) names() (names []string) {
 	for _, f := range r.fields {
 		names = append(names, f.name)
 	}
-	matched := r.header == w.header && r.separator == w.separator && (r.byName || slices.Equal(names, w.columns))
+	return names
+}
+
+// readWritten reads the output of a CSV writer, for which the flow still has the rows.
+func (r csvReader) readWritten(p *processor, w *way) {
+	matched := r.header == w.header && r.separator == w.separator && (r.byName || slices.Equal(r.names(), w.columns))
 	if !matched || r.fields == nil && w.csvReader != r.processor {
 		p.fault("", "it reads the CSV of %s: give %s a schema, and the writer's header and separator", w.writer.name, r.name)
 	}
@@ -143,7 +145,7 @@ func (r csvReader) readText(p *processor, w *way) {
 	separator := regexp.QuoteMeta(r.separator)
 	cell := `(?:"(?:[^"]|"")*")?[^` + separator + `\r\n]*`
 	if w.bodies {
-		w.splitMatches(cell + "(?:" + separator + cell + ")*")
+		w.splitMatches(p, cell+"(?:"+separator+cell+")*")
 	}
 	w.add("where: " + quoted(w.text+" <> ''"))
 	cells := w.store("cells", fmt.Sprintf("regexp_extract_all(concat(%s, %s), %s, 1)", w.text, sqlText(r.separator), sqlText("("+cell+")"+separator)))

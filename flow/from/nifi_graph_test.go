@@ -155,3 +155,16 @@ func TestNiFiDatabases(t *testing.T) {
 		expect(t, got, want)
 	}
 }
+
+// These would import with another meaning, with a password, or with a copy of the content in each of its lines.
+func TestNiFiHiddenEffects(t *testing.T) {
+	checkGraphs(t, []graphCase{
+		{group(`K ConsumeKafka {"topic":"a","bootstrap.servers":"k:1"}`, `U UpdateAttribute {"Delete Attributes Expression":"kafka.*"}`,
+			"K > success > U", "U > success > Topic"), "!U may delete it"},
+		{group(`M ConsumeMQTT {"Broker URI":"tcp://ann:hidden@m:1883","Topic Filter":"t"}`, "M > Message > Out"), "!it has a login"},
+		{group(`U UpdateRecord {"record-reader":"json","record-writer":"to-json","/a":"${random()}"}`, "In > success > U", "U > success > Out"),
+			"_value, to_json(_value)))"},
+		{group(everyHour, readID, `R ReplaceText {"Replacement Strategy":"Always Replace","Evaluation Mode":"Entire text","Replacement Value":"${id}"}`, `S SplitText {"Line Split Count":"1"}`,
+			"G > success > Look", "Look > matched > R", "R > success > S", "S > splits > Out"), `'', '$')"`},
+	})
+}

@@ -121,6 +121,9 @@ func (n *nifi) headerColumn(p *processor, name string, w *way) string {
 			return "line"
 		}
 	}
+	if !publicHeader.MatchString(name) && strings.Contains(p.text("", name), "(") {
+		n.note(p.spotOf(name), "%s, %s: the constants of this expression are copied into the flow, so check it for credentials", p.name, name)
+	}
 	return w.store("header", n.textValue(p, name, p.text("", name), w))
 }
 

@@ -176,7 +176,12 @@ func (w *way) neededAttributes(p *processor) []string {
 // splitDocument makes a row of each element at a path. The rows keep only the attributes that are needed, because a
 // copy of the document in each of them would take quadratic space.
 func (w *way) splitDocument(p *processor, path string) {
-	arguments := []string{w.jsonText(p), sqlText(p.nullOption()), sqlText(path)}
+	w.splitArray(p, w.jsonText(p), p.nullOption(), path)
+}
+
+// splitArray makes a row of each element at a path in a JSON text, with only the attributes that are still needed.
+func (w *way) splitArray(p *processor, text, options, path string) {
+	arguments := []string{text, sqlText(options), sqlText(path)}
 	columns, kept := []field{{"line", "cast(line as string)"}}, map[string]string{}
 	for _, name := range w.neededAttributes(p) {
 		kept[name] = w.newColumn("kept")

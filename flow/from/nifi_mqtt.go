@@ -9,6 +9,10 @@ func (n *nifi) mqttBroker(p *processor) string {
 	if scheme == "" || strings.Contains(host, ",") {
 		p.fault("Broker URI", "want one broker, such as tcp://host:1883 or ssl://host:8883")
 	}
+	if at := strings.LastIndex(host, "@"); at >= 0 {
+		host = host[at+1:]
+		p.fault("Broker URI", "it has a login: give the connector user, and password as a secret")
+	}
 	n.note(p.at, "%s: a flow needs a broker with MQTT 5, and chooses the client ID, the session and the quality of service itself", p.name)
 	return "url: " + quoted(scheme+"://"+host) + n.login(p, "Username")
 }

@@ -188,6 +188,7 @@ func (n *nifi) updateRecords(p *processor, w *way) {
 	p.seen(writerProperties...)
 	paths := p.text("", "replacement-value-strategy", "Replacement Value Strategy") == "record-path-value"
 	var fields []field
+	var temporary []string
 	for _, name := range p.own() {
 		w.needNoTimes(p, name)
 		target := strings.TrimPrefix(name, "/")
@@ -197,18 +198,31 @@ func (n *nifi) updateRecords(p *processor, w *way) {
 		case paths:
 			fields = append(fields, field{target, n.pathValue(p, name, p.word(name), w)})
 		default:
-			fields = append(fields, field{target, n.literalValue(p, name, w.fieldValue(target), w)})
+			old := w.fieldValue(target)
+			value := n.literalValue(p, name, old, w)
+			if isVolatile(value) { // keepType reads it several times
+				value = w.store("value", value)
+				temporary = append(temporary, value)
+			}
+			fields = append(fields, field{target, keepType(value, old)})
 		}
 	}
 	w.reshape(p, "set: "+fieldMap(fields))
+	if temporary != nil {
+		w.add("drop: " + quotedList(temporary))
+	}
 	n.writeRecords(p, w)
 }
 
-// literalValue returns the new value of a field. It is a string, unless it fits the type of the old value.
+// literalValue returns the new value of a field as text.
 func (n *nifi) literalValue(p *processor, name, old string, w *way) string {
 	inner := w.fork()
 	inner.attributes["field.value"], inner.attributes["field.name"] = "cast("+old+" as string)", sqlText(name[1:])
-	value := n.textValue(p, name, p.text("", name), inner)
+	return n.textValue(p, name, p.text("", name), inner)
+}
+
+// keepType returns a text as a string, unless it fits the type of the old value.
+func keepType(value, old string) string {
 	if text, fixed := fixedText(value); fixed && !scalarText.MatchString(text) || old == "null" {
 		return value
 	}

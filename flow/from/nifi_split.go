@@ -2,7 +2,6 @@ package from
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -21,7 +20,7 @@ func (n *nifi) splitText(p *processor, w *way) {
 	case header && (p.word("Header Line Count") != "1" || !w.unread || !p.allReaders(readsCSV)), w.lineSplit != nil && w.lineSplit.repeatsHeader() != header:
 		p.fault("Header Line Count", "a flow repeats no header: want 0, or 1 between files and a CSVReader")
 	case w.text != "" && (w.bodies || !w.byLine):
-		w.splitMatches(`[^\r\n]+`)
+		w.splitMatches(p, `[^\r\n]+`)
 	case w.array || !w.byLine && w.writer == nil:
 		p.fault("", "it splits the text of records that the flow has already parsed: use SplitRecord or SplitJson")
 	}
@@ -37,27 +36,9 @@ func (w *way) splitInto(p *processor, rows int) {
 	}
 }
 
-// splitMatches makes a row of each match in the text. It builds an object for each, with the attributes, because an each
-// step that keeps other columns would give every row a copy of the whole text.
-func (w *way) splitMatches(pattern string) {
-	columns := []field{{"line", "cast(line as string)"}}
-	var members []string
-	for _, name := range slices.Sorted(maps.Keys(w.attributes)) {
-		if _, fixed := fixedText(w.attributes[name]); !fixed {
-			kept := w.newColumn("kept")
-			members = append(members, `',"`+kept+`":'`, "coalesce(to_json("+w.attributes[name]+"), 'null')")
-			columns, w.attributes[name] = append(columns, field{kept, "cast(" + kept + " as string)"}), kept
-		}
-	}
-	matches := fmt.Sprintf("to_json(regexp_extract_all(%s, %s, 0))", w.text, sqlText(pattern))
-	objects := sqlCall("regexp_replace", matches, sqlText(`"(?:[^"\\]|\\.)*"`), `'{"line":$0\n}'`)
-	if members != nil { // to_json writes no other line breaks
-		objects = sqlCall("replace", objects, `'\n'`, concatText(members...))
-	}
-	w.add("select: {lines: " + quoted("parse_json("+objects+")") + "}")
-	w.add(`each: "$.lines[*]"`)
-	w.add("select: " + fieldMap(columns))
-	w.setText("line")
+// splitMatches makes a row of each match in the text.
+func (w *way) splitMatches(p *processor, pattern string) {
+	w.splitArray(p, fmt.Sprintf("to_json(regexp_extract_all(%s, %s, 0))", w.text, sqlText(pattern)), "", "$")
 	w.bodies = false
 }
 

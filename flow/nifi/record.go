@@ -46,7 +46,7 @@ func columnValue(name string, x column.Scalar) (any, error) {
 	case x.Kind == column.FloatScalar:
 		return jsondoc.Number(jsondoc.FormatDouble(x.Real)), nil
 	case name == record.Rest:
-		return jsondoc.Parse("{" + x.Text() + "}")
+		return jsondoc.ParseExact("{" + x.Text() + "}")
 	}
 	v, ok := x.Variant()
 	if !ok {
@@ -56,5 +56,5 @@ func columnValue(name string, x column.Scalar) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsondoc.Parse(string(text))
+	return jsondoc.ParseExact(string(text))
 }

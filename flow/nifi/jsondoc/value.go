@@ -141,11 +141,23 @@ func Clone(value any) any {
 const maxDepth = 1000 // as in NiFi
 
 // Parse reads the first value of a text. Like NiFi, it ignores what follows an array, an object or a string.
-func Parse(text string) (any, error) {
+func Parse(text string) (any, error) { return parse(text, javaNumber) }
+
+// ParseExact is Parse for a text that NiFi would not rewrite: numbers keep their digits.
+func ParseExact(text string) (any, error) { return parse(text, func(n Number) Number { return n }) }
+
+func javaNumber(n Number) Number {
+	if strings.ContainsAny(string(n), ".eE") {
+		return Number(FormatDouble(n.Float()))
+	}
+	return Number(strings.Replace(string(n), "-0", "0", 1))
+}
+
+func parse(text string, number func(Number) Number) (any, error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
-	value, err := read(d, 0)
+	value, err := read(d, 0, number)
 	if err != nil {
 		return nil, fmt.Errorf("the text is not JSON: %w", err)
 	}
@@ -156,13 +168,10 @@ func Parse(text string) (any, error) {
 	return value, nil
 }
 
-func read(d *json.Decoder, depth int) (any, error) {
+func read(d *json.Decoder, depth int, number func(Number) Number) (any, error) {
 	token, err := d.Token()
 	if n, ok := token.(json.Number); ok {
-		if strings.ContainsAny(string(n), ".eE") {
-			return Number(FormatDouble(Number(n).Float())), nil
-		}
-		return Number(strings.Replace(string(n), "-0", "0", 1)), nil
+		return number(Number(n)), nil
 	}
 	open, nested := token.(json.Delim)
 	switch {
@@ -173,9 +182,9 @@ func read(d *json.Decoder, depth int) (any, error) {
 	}
 	array, object := new(Array), new(Object)
 	for d.More() {
-		first, err := read(d, depth+1)
+		first, err := read(d, depth+1, number)
 		if name, ok := first.(string); ok && open == '{' {
-			first, err = read(d, depth+1)
+			first, err = read(d, depth+1, number)
 			object.Set(name, first)
 		} else {
 			array.Items = append(array.Items, first)
