@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -19,5 +22,18 @@ func TestBufferTellsOfRefusal(t *testing.T) {
 	f.run()
 	if !strings.Contains(log.String(), "sink=http") || !strings.Contains(log.String(), "it answers 401 Unauthorized") {
 		t.Errorf("the log says %q", log.String())
+	}
+}
+
+// An agent does not buffer the rows of a database sink. Those that the database rejects still become dead letters.
+func TestDeadLettersOfAnUnbufferedSink(t *testing.T) {
+	for _, kind := range []string{"postgres", "mysql"} {
+		to := Declare("sink", Config{
+			Targets: targets(kind, stream.Sink{Kind: kind}), Connectors: builtin.Connectors(), Buffer: 1 << 20,
+			DeadLetters: &DeadLetters{Sink: files.Sink("bad", "json")},
+		})
+		if s, ok := to.Driver.(*chain); !ok || !s.alone || to.Options["continues"] != kind {
+			t.Errorf("%s is declared without its dead-letter output: %+v", kind, to)
+		}
 	}
 }

@@ -82,14 +82,15 @@ func Declare(operator string, c Config) stream.Sink {
 		last.Sink, s.turned = c.DeadLetters.Sink, c.DeadLetters.Convert
 	}
 	s.sinks = append(s.sinks, last)
+	buffered := c.Buffer > 0 && s.spec(0).Remote
 	switch {
 	case c.DeadLetters != nil && c.Retry.Times > 0:
-	case c.DeadLetters != nil && c.Buffer == 0 && s.spec(0).Rejects != spec.RejectsNothing:
+	case c.DeadLetters != nil && !buffered && s.spec(0).Rejects != spec.RejectsNothing:
 		s.alone = true
 		if n, err := spi.ParseSize(first.Options["quota"]); err == nil { // Check reports a wrong size
 			s.most = n
 		}
-	case c.Buffer > 0 && s.spec(0).Remote:
+	case buffered:
 		s.alone, s.patience, s.most, s.dropped = true, Retry{}, c.Buffer, c.Dropped
 		to := s.declared(operator)
 		to.Driver = &buffer{s}
