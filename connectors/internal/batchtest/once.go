@@ -1,10 +1,13 @@
 package batchtest
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -138,6 +141,17 @@ func Refuses(t *testing.T, driver spi.SinkDriver, settings map[string]string, qu
 		if got, want := query("SELECT id, text FROM weir_once ORDER BY id"), "[[1 a] [3 c] [4 d]]"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+	var batch struct{ Object string }
+	s.check(json.Unmarshal(handles[0].Data, &batch))
+	staged := filepath.Join(s.env.Settings["lake.root"], batch.Object)
+	if _, err := os.ReadFile(staged); err != nil {
+		t.Errorf("the rejected rows are deleted before a dead-letter output has them: %v", err)
+	}
+	_, err := s.c.Commit(t.Context(), 2, s.prepare(2, keyed{5, "e"}))
+	s.check(err)
+	if _, err := os.Stat(staged); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the rejected rows are still there after the next commit: %v", err)
 	}
 	s = openDatabase(t, driver, settings, query, map[string]string{})
 	if _, err := s.c.Commit(t.Context(), 1, s.prepare(1, rows...)); !errors.Is(err, spi.ErrStop) || errors.As(err, new(*spi.RowsError)) {

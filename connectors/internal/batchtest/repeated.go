@@ -46,6 +46,15 @@ func Matched(t *testing.T, driver spi.SinkDriver, settings map[string]string, qu
 	if got := query("SELECT concat(i_d, shop) FROM weir_once"); got != "[[7north]]" {
 		t.Errorf("got %q, want 7north", got)
 	}
+
+	s = openDatabase(t, driver, settings, query, map[string]string{"key": "", "match_columns": "true"})
+	query("DROP TABLE weir_once")
+	query("CREATE TABLE weir_once (id bigint PRIMARY KEY, text boolean)")
+	s.begin(0, nil)
+	s.begin(1, s.prepare(1, keyed{1, "True"}, keyed{2, "false"}, keyed{3, ""}))
+	if got := query("SELECT CASE WHEN text THEN 'y' WHEN NOT text THEN 'n' ELSE '-' END FROM weir_once ORDER BY id"); got != "[[y] [n] [-]]" {
+		t.Errorf("got %s, want true, false and null", got)
+	}
 }
 
 // Scheduled checks that a query and an incremental column are read at the times of a cron schedule, and not before.

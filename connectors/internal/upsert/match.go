@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/deltalake/column"
 )
 
 // A matcher finds the columns of a table for the fields of rows, which may differ from row to row.
@@ -61,4 +62,18 @@ func (m *matcher) byColumn(text []byte) (map[string]json.RawMessage, error) {
 		return nil, fmt.Errorf("no field of the row matches a column of table %s", m.table)
 	}
 	return values, nil
+}
+
+// convertText returns the literal for an untyped text that a database would reject although its meaning is clear, or "".
+func convertText(text string, t *column.Type) string {
+	switch {
+	case text == "" && t.Kind != column.KindString:
+		return "NULL"
+	case t.Kind != column.KindBoolean && t.Kind != column.KindInteger: // MySQL's BOOLEAN is an integer
+	case strings.EqualFold(text, "true"):
+		return "'1'"
+	case strings.EqualFold(text, "false"):
+		return "'0'"
+	}
+	return ""
 }

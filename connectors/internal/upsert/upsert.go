@@ -263,12 +263,14 @@ func (c *Committer) commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if err := c.do(ctx, "COMMIT"); err != nil {
 		return "", err
 	}
-	if err := batches.Delete(ctx); err != nil {
-		return "", err
-	}
 	said := no.Err()
+	if said == nil { // otherwise the batches may be the only copy of the rejected rows
+		if err := batches.Delete(ctx); err != nil {
+			return "", err
+		}
+	}
 	if c.noted != nil && have < int64(epoch) { // its rows are elsewhere by now
-		if err := c.noted.Forget(ctx); err != nil {
+		if err := errors.Join(c.noted.Delete(ctx), c.noted.Forget(ctx)); err != nil {
 			return "", err
 		}
 		c.noted = nil

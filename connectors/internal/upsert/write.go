@@ -285,6 +285,9 @@ func (c *Committer) value(v json.RawMessage, t *column.Type) (string, error) {
 	}
 	var text string
 	err := json.Unmarshal(v, &text)
+	if converted := convertText(text, t); converted != "" && c.matcher != nil {
+		return converted, err
+	}
 	return c.dialect.Literal(text, t), err
 }
 
