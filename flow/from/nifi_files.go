@@ -133,6 +133,7 @@ func (n *nifi) files(p *processor, after string, w *way, at *processor) string {
 		p.fault(p.has("Path Filter", "Path Filter Regex"), "%s: all folders below are read, or none", only)
 	}
 	n.noteRivals(p)
+	n.note(p.at, "%s: unlike NiFi, a flow does not read files and folders whose names begin with an underscore", p.name)
 	content, when := n.content(p, at, w), "watch: 10s"
 	if w.repeats && w.whole {
 		p.fault(p.has("Keep Source File", "Delete Original"), "NiFi copies the files again at every run, and a flow copies a whole file once: list and fetch them instead")
