@@ -63,7 +63,7 @@ func TimerSpec() spec.Spec {
 }
 
 var timerOptions = []spec.Option{
-	{Name: "every", Type: spec.Duration, Doc: "The interval between ticks, at least `1ms`. Set this or `cron`."},
+	{Name: "every", Type: spec.Duration, Required: true, Unless: "cron", Doc: "The interval between ticks, at least `1ms`."},
 	cron.Option, cron.Zone,
 	{Name: "text", Doc: "The content of each record, which is empty otherwise."},
 	{Name: "random_size", Type: spec.Size, Doc: "Fills each record with so many random letters and digits, at most `16MiB`."},
