@@ -65,3 +65,34 @@ func TestStrangersAreCounted(t *testing.T) {
 		t.Errorf("the log has\n%s\nand the audit log %q", &log, &changes)
 	}
 }
+
+// Without authentication, a DNS name works for programs and not for browsers, whichever headers a page changes.
+func TestDNSRebinding(t *testing.T) {
+	get := []operation{{route: "GET /x", role: token.Admin, handler: text(func(http.ResponseWriter, *http.Request) {})}}
+	for headers, underName := range map[string]int{
+		"User-Agent=Mozilla/5.0 Firefox/140.0":                      403,
+		"User-Agent=curl/8,Accept-Language=*":                       403,
+		"User-Agent=curl/8,Accept-Language=":                        403,
+		"Referer=http://weir.example/":                              403,
+		"Origin=http://weir.example":                                403,
+		"User-Agent=curl/8":                                         200,
+		"User-Agent=node,Accept-Language=*,Sec-Fetch-Mode=cors":     200,
+		"User-Agent=Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4.1": 200,
+	} {
+		for _, tt := range []struct {
+			host, secret string
+			want         int
+		}{{"weir.example", "", underName}, {"LocalHost:1", "", 200}, {"weir.example", "of the cluster", 200}} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "http://"+tt.host+"/x", nil)
+			r.SetBasicAuth("", tt.secret)
+			for pair := range strings.SplitSeq(headers, ",") {
+				name, value, _ := strings.Cut(pair, "=")
+				r.Header.Set(name, value)
+			}
+			newRouter(&token.Keeper{Book: new(token.Book), Secret: tt.secret}, nil, get).ServeHTTP(w, r)
+			if w.Code != tt.want {
+				t.Errorf("%s, %+v: %d %s", headers, tt, w.Code, w.Body)
+			}
+		}
+	}
+}

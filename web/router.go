@@ -114,10 +114,10 @@ func (rt *router) checkSite(r *http.Request) *api.Error {
 	if err := crossOrigin.Check(r); err != nil {
 		return api.Errorf(api.CrossSite, "this request comes from another page: %w", err)
 	}
-	if r.Header.Get("Sec-Fetch-Site") == "" || rt.keeper.Secret != "" {
+	if rt.keeper.Secret != "" || !fromBrowser(r.Header) {
 		return nil
 	}
-	host := r.Host
+	host := strings.ToLower(r.Host)
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
@@ -125,6 +125,20 @@ func (rt *router) checkSite(r *http.Request) *api.Error {
 		return nil
 	}
 	return api.Errorf(api.CrossSite, "this cluster has no authentication, so it answers browsers only at localhost, not at %s: start it with --secret-file", host)
+}
+
+// fromBrowser reports whether a browser may have sent a request. Programs may use any host name, but a page must not,
+// because its author can point that name at this machine (DNS rebinding).
+//
+// Over plain HTTP a browser sends no Sec-Fetch headers, and it sends no Origin with a GET. A page can also suppress
+// Referer and replace User-Agent, which leaves Accept-Language. Node.js sends that too, but with a Sec-Fetch-Mode, which
+// no page can add. PowerShell calls itself Mozilla.
+func fromBrowser(h http.Header) bool {
+	has := func(name string) bool { return len(h.Values(name)) > 0 }
+	agent := h.Get("User-Agent")
+	return has("Sec-Fetch-Site") || has("Origin") || has("Referer") ||
+		has("Accept-Language") && !has("Sec-Fetch-Mode") ||
+		strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/")
 }
 
 // tokenOf returns the token of a request. Programs send it as a bearer token, and browsers as the password of any user.
