@@ -15,11 +15,12 @@ import (
 	"github.com/weirstream/weir/internal/objstore/s3"
 )
 
-// Openers returns the drivers by scheme. The map belongs to the caller.
+// Openers returns the drivers by scheme. The map belongs to the caller. HDFS needs no probe, because it has no
+// condition to ignore: it creates an object by a rename.
 func Openers() objstore.Openers {
-	o := objstore.Openers{"s3": s3.Open, "s3a": s3.Open, "gs": gcs.Open, "hdfs": hdfs.Open}
+	o := objstore.Openers{"s3": probing(s3.Open), "s3a": probing(s3.Open), "gs": probing(gcs.Open), "hdfs": hdfs.Open}
 	for _, scheme := range azure.Schemes() {
-		o[scheme] = azure.Open
+		o[scheme] = probing(azure.Open)
 	}
 	return o
 }
