@@ -13,6 +13,8 @@ type Me struct {
 	Name  string `json:"name,omitempty" doc:"It is missing if the cluster has no authentication."`
 	Role  Role   `json:"role"`
 	Known *bool  `json:"known,omitempty" doc:"Whether a token has the name of the parameter, if that was given."`
+
+	SignedPacks bool `json:"signed_packs,omitempty" doc:"The cluster runs only signed packs."`
 }
 
 // MeParams are the parameters of Me.

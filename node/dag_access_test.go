@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,7 +69,7 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 	})
 }
 
-// A cluster with signers runs the processes only of DAGs that one of them signed, whenever those were submitted.
+// A cluster that requires it runs the processes only of DAGs that a signer signed, whenever those were submitted.
 func TestSignedDAGs(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -108,6 +109,18 @@ func TestSignedDAGs(t *testing.T) {
 	}
 
 	opts.Signers = []string{trusted}
+	if c, err = Start(t.Context(), opts); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SubmitDAG(t.Context(), dag("foreign", "other"), "me"); err == nil {
+		t.Error("a DAG with an untrusted key is accepted")
+	}
+	ended := runDAGOnce(t, c, "earlier", "first", nil)
+	if err := errors.Join(os.Remove(at("earlier")), c.Close()); err != nil {
+		t.Fatalf("an unsigned DAG without the setting: %s: %v", ended, err)
+	}
+
+	opts.Settings = map[string]string{dagSignatures: "true"}
 	if c, err = Start(t.Context(), opts); err != nil {
 		t.Fatal(err)
 	}

@@ -65,7 +65,7 @@ func (c *Cluster) schedule() {
 	users := c.Tokens(c.opts.Secret)
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
-		Tell: c.tell, May: mayRun(users), Pass: passes(users), Signers: c.opts.Signers,
+		Tell: c.tell, May: mayRun(users), Pass: passes(users), Signers: c.opts.dagSigners(),
 		Archive: c.history, MayUpgrade: func() bool { return c.level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
 			if c.level() < control.Schedules {
@@ -330,7 +330,7 @@ func (l lakeLook) File(ctx context.Context, pattern string) (newest time.Time, e
 
 // SubmitDAG adds a DAG, or replaces the one of its name. Its files and packs are kept first.
 func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) error {
-	if err := verifyDAG(&d, c.opts.Signers); err != nil {
+	if err := verifyDAG(&d, c.opts.dagSigners()); err != nil {
 		return err
 	}
 	if err := d.Check(); err != nil {

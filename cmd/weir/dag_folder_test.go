@@ -145,7 +145,8 @@ func TestDAGFolderFromGit(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	signer, err := pack.NewKey(key)
 	noError(t, err)
-	c := startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{signer}})
+	strict := map[string]string{"dags.require_signature": "true"}
+	c := startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{signer}, Settings: strict})
 	sync := "dag sync file://" + dir + " --subfolder dags"
 	expectOutput(t, "!"+sync, "is not signed")
 	sync += " --sign " + key

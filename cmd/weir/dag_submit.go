@@ -138,7 +138,7 @@ func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG,
 		}
 		t.Job.Pack = kept
 	}
-	return c.api.SubmitDAG(ctx, *d)
+	return c.sendDAG(ctx, *d)
 }
 
 // jobPath returns the file or the folder of a task's job, for a DAG in the folder dir.

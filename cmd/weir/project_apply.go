@@ -213,7 +213,7 @@ func (o projectOperations) SubmitDAG(ctx context.Context, d *project.DAG) (err e
 			return fmt.Errorf("task %s: %w", t.Name, err)
 		}
 	}
-	return o.c.api.SubmitDAG(ctx, def)
+	return o.c.sendDAG(ctx, def)
 }
 
 func (o projectOperations) AwaitRunning(ctx context.Context, job string) error {
