@@ -189,6 +189,9 @@ func (o Options) withDefaults() (_ Options, err error) {
 			return o, fmt.Errorf("signers: %w", err)
 		}
 	}
+	if err := o.checkDAGSignatures(); err != nil {
+		return o, err
+	}
 	o.Checkpoints = cmp.Or(o.Checkpoints, filepath.Join(o.Dir, "checkpoints"))
 	o.Lake = cmp.Or(o.Lake, filepath.Join(o.Dir, "lake"))
 	o.Slots = cmp.Or(o.Slots, 6)
@@ -273,7 +276,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		}
 		tms = c.members
 	}
-	tms = c.diagnostics.down(tms)
+	tms = c.diagnostics.down(c.withIdentity(tms))
 	down.to.Store(&tms)
 	named := c.Jobs.Packs()
 	maps.Copy(named, scheduledPacks(c.book))

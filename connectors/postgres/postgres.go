@@ -73,7 +73,7 @@ func FromNow() Option { return set("start", "now") }
 func Once() Option { return set("once", "true") }
 
 // Slot names the replication slot that keeps the log for the job. By default it is weir_PIPELINE_SOURCE,
-// and made anew when a job starts without a checkpoint. Option slot.
+// and made anew when a job starts without a checkpoint, unless it belongs to another pipeline. Option slot.
 func Slot(name string) Option { return set("slot", name) }
 
 // Publication names one that has the tables already, for a user who may not make one. Option publication.

@@ -32,6 +32,8 @@ type transaction struct {
 
 // syncer returns a connection for reading the log. Those of one source that are open together need different numbers.
 func (r *reader) syncer(number uint32) *replication.BinlogSyncer {
+	// The server disconnects a reader when another one with its id connects, so the id differs between clusters.
+	number ^= crc32.ChecksumIEEE([]byte(r.Env.Settings["cluster.store"])) >> 1
 	return replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
 		ServerID: 1<<31 | crc32.ChecksumIEEE([]byte(string(r.Env.Pipeline)+"/"+string(r.Env.Operator))) ^ number, Flavor: r.server.flavor,
 		Host: r.cfg.host, Port: r.cfg.port, User: r.cfg.user, Password: r.cfg.password, TLSConfig: r.cfg.tls,

@@ -59,6 +59,11 @@ func (r *reader) slot(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
+	if r.recorded { // another cluster may have started at the same time
+		if err := r.claim().check(ctx, c); err != nil {
+			return err
+		}
+	}
 	republished, err := r.watch.prepareSnapshot(ctx, c)
 	if err != nil {
 		return err
@@ -78,6 +83,9 @@ func (r *reader) slot(ctx context.Context) error {
 	lsn, err := one(ctx, c, `SELECT lsn FROM pg_create_logical_replication_slot($1, 'pgoutput')`, r.cfg.slot)
 	if code(err) == "42501" {
 		return changes.Stop("user %s may not read the log: ALTER ROLE %[1]s REPLICATION lets it: %w", r.cfg.server.User, err)
+	}
+	if err == nil && !r.recorded {
+		r.claim().writeReceipt(lsn)
 	}
 	r.At.At = lsn
 	return err

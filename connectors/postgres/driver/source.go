@@ -40,6 +40,8 @@ type reader struct {
 	watch   *watcher
 	tx      pglogrepl.BeginMessage
 	open    bool // tx is being read, or comes again because the connection broke
+
+	recorded bool // the server names this pipeline as the owner of the slot
 }
 
 // Open looks whether what is to be read is there, and begins to read it.
@@ -82,6 +84,9 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 
 // prepare finds the tables whose log is read, publishes them, and refuses a position from which the log cannot be read.
 func (r *reader) prepare(ctx context.Context, c *session) (err error) {
+	if err := r.claim().check(ctx, c); err != nil {
+		return err
+	}
 	if err := r.look(ctx, c); err != nil {
 		return r.withdraw(ctx, c, err)
 	}
@@ -92,11 +97,14 @@ func (r *reader) prepare(ctx context.Context, c *session) (err error) {
 	if err := r.publish(ctx, c); err != nil && code(err) != lockTimeout { // slot tries again
 		return err
 	}
-	if r.At.At == "" {
-		return nil
+	if r.At.At != "" {
+		r.durable.Store(uint64(parseLSN(r.At.At)))
+		if err := r.checkSlot(ctx, c); err != nil {
+			return err
+		}
 	}
-	r.durable.Store(uint64(parseLSN(r.At.At)))
-	return r.checkSlot(ctx, c)
+	r.recorded, err = r.claim().record(ctx, c)
+	return err
 }
 
 // checkDistinct refuses two names for one table, because its changes would reach only one of them.
