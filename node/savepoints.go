@@ -107,13 +107,17 @@ func (c *Cluster) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline,
 	return committed, err
 }
 
-// ownCheckpoint is Manager.Source. If the cluster has the checkpoint and cannot read it, that is its own fault.
+// ownCheckpoint is Manager.Source for a caller who may read the checkpoint's state. If the cluster has the checkpoint
+// and cannot read it, that is its own fault.
 func (c *Cluster) ownCheckpoint(ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch) (*checkpoint.Source, error) {
 	from, err := c.Jobs.Source(ctx, pipeline, epoch)
 	if err != nil && !errors.Is(err, jobmanager.ErrNotFound) {
 		return nil, api.Wrap(api.Internal, err)
 	}
-	return from, err
+	if err != nil {
+		return nil, err
+	}
+	return from, c.mayReadState(ctx, from.Manifest)
 }
 
 // withSavepoint calls f with the checkpoint at a location outside the cluster's store.

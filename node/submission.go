@@ -65,6 +65,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.mayTouch(ctx, &s); err != nil {
 		return s, err
 	}
+	if err := c.mayResume(ctx, &s, restore); err != nil {
+		return s, err
+	}
 	return s, again.check(ctx, &s)
 }
 

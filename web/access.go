@@ -23,8 +23,21 @@ func (s *server) accessOperations() []operation {
 	}
 }
 
+// showsRows wraps a handler whose response has rows or keys of the job in its path. The caller needs the grants of that
+// job's inputs. For state and savepoints, package node checks the job that wrote the checkpoint.
+func (s *server) showsRows(h handler) handler {
+	serve := h.serve
+	h.serve = func(w http.ResponseWriter, r *http.Request, show view) error {
+		if err := s.cluster.MayInspect(r.Context(), r.PathValue("id")); err != nil {
+			return err
+		}
+		return serve(w, r, show)
+	}
+	return h
+}
+
 func (s *server) me(r *http.Request, p api.MeParams) (api.Me, error) {
-	me := api.Me{Role: api.Role(caller(r).Role)}
+	me := api.Me{Role: api.Role(caller(r).Role), SignedPacks: s.cluster.RequiresSignatures()}
 	if s.tokens.Secret != "" {
 		me.Name = caller(r).Name
 	}

@@ -33,11 +33,14 @@ func (s *server) deadLetterOperations() []operation {
 	fails := []api.Code{api.InvalidSource, api.Conflict, api.Timeout}
 	return []operation{
 		// A cause may quote a record, so this is audited too.
-		{name: "DeadLetterGroups", route: "POST /jobs/{id}/dead-letters/groups", role: token.Operator, fails: fails, handler: plain(s.deadLetterGroups),
+		{name: "DeadLetterGroups", route: "POST /jobs/{id}/dead-letters/groups", role: token.Operator, fails: fails,
+			handler: s.showsRows(plain(s.deadLetterGroups)),
 			summary: "Count the pending dead letters of a job by step and cause"},
-		{name: "DeadLetters", route: "POST /jobs/{id}/dead-letters/list", role: token.Operator, fails: fails, handler: withOptionalBody(s.listDeadLetters),
+		{name: "DeadLetters", route: "POST /jobs/{id}/dead-letters/list", role: token.Operator, fails: fails,
+			handler: s.showsRows(withOptionalBody(s.listDeadLetters)),
 			summary: "List pending dead letters of a job"},
-		{name: "ReplayDeadLetters", route: "POST /jobs/{id}/dead-letters/replay", role: token.Submitter, fails: fails, handler: withBody(s.replayDeadLetters),
+		{name: "ReplayDeadLetters", route: "POST /jobs/{id}/dead-letters/replay", role: token.Submitter, fails: fails,
+			handler: s.showsRows(withBody(s.replayDeadLetters)),
 			summary: "Replay pending dead letters, or one with an edited record"},
 		{name: "MarkDeadLettersDone", route: "POST /jobs/{id}/dead-letters/done", role: token.Submitter, fails: fails, handler: withBody(s.markDeadLettersDone),
 			summary: "Mark pending dead letters as done without replaying them"},

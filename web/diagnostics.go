@@ -21,11 +21,13 @@ func (s *server) diagnosticOperations() []operation {
 		// The handler hides the quoted errors from a viewer, before they become sentences.
 		{name: "Why", route: "GET /jobs/{id}/operators/{operator}/why", role: token.Viewer, viewer: everything, handler: plain(s.why),
 			summary: "Explain what an operator waits for"},
-		{name: "HotKeys", route: "POST /jobs/{id}/operators/{operator}/hotkeys", role: token.Operator, handler: plain(s.hotKeys),
+		{name: "HotKeys", route: "POST /jobs/{id}/operators/{operator}/hotkeys", role: token.Operator,
+			handler: s.showsRows(plain(s.hotKeys)),
 			summary: "Name the keys that most rows of a subtask have"},
-		{name: "SampleEdge", route: "POST /jobs/{id}/edges/{from}/{to}/sample", role: token.Operator, handler: plain(s.sample),
+		{name: "SampleEdge", route: "POST /jobs/{id}/edges/{from}/{to}/sample", role: token.Operator,
+			handler: s.showsRows(plain(s.sample)),
 			summary: "Get up to ten rows that pass between two operators within five seconds, or wait between them"},
-		{name: "JobLog", route: "GET /jobs/{id}/log", role: token.Viewer, viewer: jobLog, handler: withQuery(s.jobLog),
+		{name: "JobLog", route: "GET /jobs/{id}/log", role: token.Viewer, viewer: jobLog, handler: withQuery(s.grantedLog),
 			summary: "Get the log of a job from all nodes, merged by time"},
 		{name: "Profile", route: "POST /jobs/{id}/profiles", role: token.Operator, fails: []api.Code{api.Conflict}, handler: withOptionalBody(s.profile),
 			summary: "Profile the processes of a running job"},
@@ -52,6 +54,19 @@ func (s *server) hotKeys(r *http.Request) (api.HotKeys, error) {
 func (s *server) sample(r *http.Request) (api.Sample, error) {
 	rows, err := s.jobs.Sample(r.Context(), r.PathValue("id"), dataflow.OperatorID(r.PathValue("from")), dataflow.OperatorID(r.PathValue("to")))
 	return api.Sample{Rows: append([]string{}, rows...)}, err
+}
+
+// grantedLog hides the messages of a job's log from a caller who may not read its inputs. A job can print its rows.
+func (s *server) grantedLog(r *http.Request, p api.JobLogParams) (api.Log, error) {
+	log, err := s.jobLog(r, p)
+	if err != nil || log.Text == "" || !seesData(caller(r)) { // a viewer gets no messages anyway
+		return log, err
+	}
+	if denied := s.cluster.MayInspect(r.Context(), string(log.Job)); denied != nil {
+		log.Text = string(replaceMessages([]byte(log.Text), "[hidden: needs a grant on the job's inputs]"))
+		log.Warnings = append(log.Warnings, "the messages are hidden: "+denied.Error())
+	}
+	return log, nil
 }
 
 func (s *server) jobLog(r *http.Request, p api.JobLogParams) (api.Log, error) {

@@ -154,7 +154,10 @@ func (s *server) target(ctx context.Context, job dataflow.JobID, req *savepointR
 		req.ignored = err
 		return "", nil
 	}
-	return to, err
+	if err != nil {
+		return "", err
+	}
+	return to, s.cluster.MayInspect(ctx, string(job)) // before the job is stopped for a copy that would be refused
 }
 
 // poll answers with the target folder of a savepoint, if this leader wrote it. Another leader answers with the

@@ -117,13 +117,15 @@ func event(v any) any {
 var logLine = regexp.MustCompile(`(?m)^time=[0-9T:.+Z-]+ level=[A-Z0-9+-]+ `)
 
 // jobLog keeps the time and the level of each line.
-func jobLog(body []byte) ([]byte, error) {
+func jobLog(body []byte) ([]byte, error) { return replaceMessages(body, hidden), nil }
+
+func replaceMessages(body []byte, with string) []byte {
 	var out bytes.Buffer
 	for _, start := range logLine.FindAll(body, -1) {
 		out.Write(start)
-		out.WriteString(`msg="` + hidden + "\"\n")
+		out.WriteString(`msg="` + with + "\"\n")
 	}
-	return out.Bytes(), nil
+	return out.Bytes()
 }
 
 // taskLog tells only that the task printed something.

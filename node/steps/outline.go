@@ -197,7 +197,7 @@ func unique[T ~string](text T, taken map[T]bool) T {
 	return own
 }
 
-// isFile reports whether a graph may be that of a flow or an SQL job. Their rows have no Go type.
-func isFile(g *dataflow.Graph) bool {
+// IsFile reports whether a graph may be that of a flow or an SQL job. Their rows have no Go type.
+func IsFile(g *dataflow.Graph) bool {
 	return slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return strings.HasSuffix(op.Elem, "record.Row") })
 }

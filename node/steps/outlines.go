@@ -38,7 +38,7 @@ func (c *Outlines) Of(ctx context.Context, j *jobmanager.Info) *Outline {
 		return o
 	}
 	o = OfGraph(&j.Plan.Graph, c.Connectors)
-	if isFile(&j.Plan.Graph) {
+	if IsFile(&j.Plan.Graph) {
 		o.language, o.unknown = api.FlowLanguage, "the job's file cannot be read: "+err.Error()
 	}
 	return o
@@ -59,7 +59,7 @@ func (c *Outlines) loader(j *jobmanager.Info) func() (*Outline, error) {
 	id, graph, params := j.ID, j.Plan.Graph, j.Params
 	return func() (_ *Outline, err error) {
 		var text []byte
-		if isFile(&graph) {
+		if IsFile(&graph) {
 			if text, err = c.Text(id); err != nil {
 				return nil, err
 			}
