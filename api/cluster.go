@@ -78,6 +78,9 @@ type Connection struct {
 	Name    string `json:"name"`
 	Servers string `json:"bootstrap.servers,omitempty"`
 	Root    string `json:"root,omitempty" doc:"Of the lake."`
+
+	Options        string `json:"options,omitempty" doc:"The query of the lake's URL, without its credentials."`
+	HiddenEndpoint bool   `json:"hidden_endpoint,omitempty" doc:"The lake's endpoint is left out as a secret."`
 }
 
 // Sinks lists the Delta tables that unfinished jobs write.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 func (s *server) clusterOperations() []operation {
@@ -32,7 +34,7 @@ func (s *server) clusterOperations() []operation {
 		{name: "Keys", route: "GET /keys", role: token.Admin, handler: plain(s.listKeys),
 			summary: "List the fingerprints of the secrets and certificates that each node uses"},
 		{name: "Connections", route: "GET /connections", role: token.Viewer, handler: plain(s.connections),
-			viewer:  fields{"connections": fields{"root": location, "bootstrap.servers": location}.showing("kind", "name").filter}.view,
+			viewer:  fields{"connections": fields{"root": location, "bootstrap.servers": location}.showing("kind", "name", "options").filter}.view,
 			summary: "List the named Kafka connections and the lake"},
 		{name: "Sinks", route: "GET /sinks", role: token.Viewer, handler: plain(s.sinks),
 			viewer:  fields{"sinks": fields{"location": location}.showing("job", "app").filter}.view,
@@ -119,11 +121,15 @@ func (s *server) connections(r *http.Request) (api.Connections, error) {
 			list = append(list, api.Connection{Kind: "kafka", Name: name, Servers: settings[k]})
 		}
 	}
-	if root, _, _ := strings.Cut(s.cluster.Settings()["lake.root"], "?"); root != "" { // options may hold secrets
-		if at, err := filepath.Abs(root); err == nil && !strings.Contains(root, "://") {
+	lake := s.cluster.Settings()["lake.root"]
+	if root, _, _ := strings.Cut(lake, "?"); root != "" { // options may hold secrets
+		if at, err := filepath.Abs(root); err == nil && !strings.Contains(root, "://") && !secret.Refers(root) {
 			root = at
 		}
-		list = append(list, api.Connection{Kind: "lake", Name: "default", Root: root})
+		options, hiddenEndpoint := stores.PublicOptions(lake)
+		list = append(list, api.Connection{
+			Kind: "lake", Name: "default", Root: root, Options: options.Encode(), HiddenEndpoint: hiddenEndpoint,
+		})
 	}
 	return api.Connections{Connections: list}, nil
 }

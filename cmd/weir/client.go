@@ -34,6 +34,7 @@ type client struct {
 	env     string         // of --env or WEIR_ENV; "" if neither is given
 	secrets string         // their folder
 	project *config.Config // nil outside a project
+	target  *target.Target // nil before locate
 	lost    error          // why locate found no cluster
 	api     *api.Client    // nil before reach
 	reached bool
@@ -88,7 +89,7 @@ func clientCommands() []*cobra.Command {
 func (c *client) locate(cmd *cobra.Command, dir string) error {
 	t := target.Find(cmd, dir)
 	c.addr, c.keys, c.token, c.env, c.project, c.lost = t.Address, t.Keys, t.Token, t.Env, t.Project, t.Err()
-	c.api, c.reached, c.secrets = nil, false, t.SecretsDir()
+	c.api, c.reached, c.secrets, c.target = nil, false, t.SecretsDir(), t
 	return c.lost
 }
 
@@ -111,6 +112,14 @@ func (c *client) reach(ctx context.Context) (err error) {
 // connection asks the cluster where something is.
 func (c *client) connection(ctx context.Context, kind, name string) (api.Connection, error) {
 	return target.Connection(ctx, c.api, kind, name)
+}
+
+// lake returns the cluster's lake, ready to be opened.
+func (c *client) lake(ctx context.Context) (string, error) {
+	if err := c.reach(ctx); err != nil {
+		return "", err
+	}
+	return c.target.ClusterLake(ctx, c.api)
 }
 
 // orTooOld explains the error of an operation that the job manager does not have.

@@ -114,6 +114,7 @@ code.`,
 	f.StringArrayVar(&o.params, "param", nil, "parameter of the jobs on the command line, as KEY=VALUE; may be repeated")
 	addKeys(f, &o.keys)
 	addFlinkConfig(f)
+	cli.ByVariable(cmd, "secret-file")
 	return cmd
 }
 
@@ -387,7 +388,7 @@ func checkpointOptions(o devOptions) checkpoint.Options {
 
 // compiler returns what reads the files on the command line, with its parameters.
 func (d *dev) compiler() (compiler, error) {
-	c := compiler{lake: lakeAt(d.location("")), stderr: d.out.out, params: map[string]string{}}
+	c := compiler{lake: lakeAt(d.location(""), d.opts.secrets), stderr: d.out.out, params: map[string]string{}}
 	return c, parsePairs("--param", d.opts.params, c.params)
 }
 

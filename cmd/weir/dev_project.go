@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -48,6 +49,11 @@ func enterProject(flags *pflag.FlagSet, o *devOptions, args []string) (bool, err
 	} {
 		if flags.Changed(name) && *path != "" && *path != "-" && !strings.Contains(*path, "://") {
 			*path = where(*path)
+		}
+	}
+	if name := cli.Variable("secret-file"); os.Getenv(name) != "" { // child processes inherit it
+		if err := os.Setenv(name, o.keys.Secret); err != nil {
+			return false, err
 		}
 	}
 	if err := os.Chdir(dir); err != nil { // the paths in its files are relative to it
@@ -99,6 +105,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 		client: &client{addr: d.rest, keys: cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}, out: out, said: cli.NewProgress(out, 5*time.Second)},
 		reader: projectReader{params: map[string]string{}, secrets: d.opts.secrets, secretFile: d.opts.keys.Secret, stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
+	r.client.target = target.OfDev(d.running, d.opts.secrets)
 	if d.opts.broker == "" {
 		r.brokers = d.brokers
 	}

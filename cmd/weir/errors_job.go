@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/browse"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -58,20 +59,16 @@ func (c *client) cancelReplay(ctx context.Context, args []string) error {
 func (c *client) tableOf(ctx context.Context, path string) (*deltalake.Table, error) {
 	root := ""
 	if !filepath.IsAbs(path) {
-		if err := c.reach(ctx); err != nil {
+		var err error
+		if root, err = c.lake(ctx); err != nil {
 			return nil, err
 		}
-		lake, err := c.connection(ctx, "lake", "default")
-		if err != nil {
-			return nil, err
-		}
-		root = lake.Root
 	}
 	uri, err := driver.Find(ctx, path, root, nil)
 	if err != nil {
 		return nil, err
 	}
-	return table.Open(ctx, uri)
+	return table.Open(ctx, catalog.Reach(root, uri))
 }
 
 // A remoteCluster is the deadletter.Cluster of a command.

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/sqljob"
 )
@@ -42,26 +43,20 @@ func (c compiler) with(params map[string]string) compiler {
 	return c
 }
 
-// lakeAt returns a lake whose place is known.
-func lakeAt(root string) sqljob.Lake {
-	return func(context.Context) (string, error) { return root, nil }
+// lakeAt returns a lake whose place is known. secrets is the folder of the secrets that it refers to.
+func lakeAt(root, secrets string) sqljob.Lake {
+	return func(context.Context) (string, error) { return secret.New(secrets).Reveal(root) }
 }
 
 // localCompiler is for a command with the flags of target.AddLakeFlags. It looks for the lake only when an SQL
 // job reads a table.
 func localCompiler(cmd *cobra.Command, params map[string]string) compiler {
-	return compiler{lake: target.Find(cmd, ".").Lake, stderr: cmd.ErrOrStderr(), params: params}
+	return compiler{lake: target.Find(cmd, ".").RevealedLake, stderr: cmd.ErrOrStderr(), params: params}
 }
 
 // compiler returns one that takes the tables of SQL jobs from the cluster's lake.
 func (c *client) compiler(stderr io.Writer) compiler {
-	return compiler{stderr: stderr, project: c.loaded, lake: func(ctx context.Context) (string, error) {
-		if err := c.reach(ctx); err != nil {
-			return "", err
-		}
-		lake, err := c.connection(ctx, "lake", "default")
-		return lake.Root, err
-	}}
+	return compiler{stderr: stderr, project: c.loaded, lake: c.lake}
 }
 
 func (c compiler) read(ctx context.Context, path string) (jobfile.Definition, error) {

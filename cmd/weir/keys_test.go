@@ -65,3 +65,22 @@ func TestGuardedAPI(t *testing.T) {
 		t.Errorf("by variables: %v", err)
 	}
 }
+
+func TestDevReadsSecretFileVariable(t *testing.T) {
+	t.Setenv("WEIR_SECRET_FILE", filepath.Join(t.TempDir(), "missing-secret"))
+	t.Setenv("WEIR_TLS_CA", "meant-for-clients.pem")
+	expectOutput(t, "!dev --until-done --listen= --kafka 127.0.0.1:0 --dir "+t.TempDir(), "missing-secret")
+}
+
+// A cluster with signers takes an unsigned DAG, with a warning.
+func TestUnsignedDAGWarns(t *testing.T) {
+	t.Chdir(t.TempDir())
+	signer, _, err := weir(t, "key", "new", "key")
+	noError(t, err)
+	startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{strings.TrimSpace(signer)}})
+	saveDAGFile(t, "d.yaml", yamlDAG("d"))
+	expectOutput(t, "dag submit d.yaml", "warning: DAG d is not signed")
+	if said := expectOutput(t, "dag submit d.yaml --sign key"); strings.Contains(said, "not signed") {
+		t.Error(said)
+	}
+}

@@ -83,7 +83,7 @@ func lineageOfFiles(cmd *cobra.Command, t *target.Target, params []string) ([]ap
 	if err := parsePairs("--param", params, values); err != nil {
 		return nil, err
 	}
-	p, remove, err := projectReader{env: t.Env, params: values, lake: t.Lake, secrets: t.SecretsDir(), stderr: cmd.ErrOrStderr()}.load(cmd.Context(), t.Project)
+	p, remove, err := projectReader{env: t.Env, params: values, lake: t.RevealedLake, secrets: t.SecretsDir(), stderr: cmd.ErrOrStderr()}.load(cmd.Context(), t.Project)
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func (x *examiner) enterProject() (files []string, whole bool, done func(), err 
 	at, stderr := append(slices.Clone(x.named), ".")[0], x.cmd.ErrOrStderr()
 	reader := projectReader{env: target.Find(x.cmd, ".").Env, params: x.params, lake: x.jobs.lake, secrets: target.Find(x.cmd, ".").SecretsDir(), stderr: stderr}
 	if dir, found := config.Locate(at); found {
-		reader.lake = target.Find(x.cmd, dir).Lake
+		reader.lake = target.Find(x.cmd, dir).RevealedLake
 	}
 	l, done, err := reader.around(x.cmd.Context(), at)
 	switch {

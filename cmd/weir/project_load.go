@@ -30,9 +30,12 @@ type projectReader struct {
 // load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
 func (r projectReader) load(ctx context.Context, c *config.Config) (p *project.Project, remove func(), err error) {
 	if r.lake == nil {
-		r.lake = func(context.Context) (string, error) {
+		r.lake = func(ctx context.Context) (string, error) {
 			running, err := c.Running()
-			return running.Lake, err
+			if err != nil {
+				return "", err
+			}
+			return lakeAt(running.Lake, r.secrets)(ctx)
 		}
 	}
 	packs, err := os.MkdirTemp("", "weir-project-*")

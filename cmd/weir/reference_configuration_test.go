@@ -63,7 +63,8 @@ func TestReferenceConfiguration(t *testing.T) {
 	p := newReferencePage("Configuration")
 	p.Prose("A job names its connections and tables, and the cluster's configuration says where they are. This page lists " +
 		"the keys of configuration files, the cluster settings and the environment variables. The [command reference](commands.md) " +
-		"lists all flags, including those of `weir dev`, which reads no configuration file and takes no flags from the environment.")
+		"lists all flags, including those of `weir dev`, which reads no configuration file " +
+		"and takes only `--secret-file` from the environment.")
 	describeConfigurationFiles(p)
 
 	clients := map[string][]string{} // commands by variable
@@ -89,6 +90,8 @@ func TestReferenceConfiguration(t *testing.T) {
 	p.Prose("The alerts of [DAGs](dags.md) go to named channels, and a channel may have several destinations.")
 	listEntries(p, "alerts.<channel>.NAME", alertSettings)
 	p.Item("`alerts.page`: the public URL of the web console, which alerts link to.")
+	p.Prose("With `dags.require_signature=true`, a cluster with `--signers` refuses " +
+		"[unsigned DAGs](security.md#signed-packs).")
 
 	p.Block("## Environment variables of client commands")
 	p.Prose("These variables set a flag of the listed commands, and of those of their subcommands that have the flag. " +

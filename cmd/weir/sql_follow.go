@@ -112,7 +112,7 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 	for _, text := range args {
 		script.add("query", text)
 	}
-	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: f.target.Lake, Dialect: f.dialect, Params: map[string]string{}}
+	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: f.target.RevealedLake, Dialect: f.dialect, Params: map[string]string{}}
 	if err := parsePairs("--param", f.params, o.Params); err != nil {
 		return nil, err
 	}

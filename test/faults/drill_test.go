@@ -121,7 +121,7 @@ func (c *crew) startDev() {
 	o := c.managers[0]
 	o.run = c.w.launch([]string{"dev", "--dir", o.dir, "--log", c.w.log.Name(), "--kafka", c.w.brokers, "--listen", "127.0.0.1:0",
 		"--checkpoints", filepath.Join(c.w.dir, "checkpoints"), "--lake", filepath.Join(c.w.dir, "lake"),
-		"--secret-file", os.Getenv("WEIR_SECRET_FILE")}) // weir dev takes no flags from the environment
+		"--secret-file", os.Getenv("WEIR_SECRET_FILE")})
 	o.rest()
 }
 

@@ -21,7 +21,7 @@ func AcceptNames(cmd *cobra.Command) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t := target.Find(cmd, ".")
 		if !inLake(cmd, t, args[0]) {
-			return run(cmd, args)
+			return run(cmd, append([]string{catalog.Reach(t.KnownLake(), args[0])}, args[1:]...))
 		}
 		return t.WithLake(cmd.Context(), func(root string) error {
 			at, err := locate(cmd, root, args[0])

@@ -53,6 +53,20 @@ func (t *Target) WithLake(ctx context.Context, f func(root string) error) error 
 	return secrets.HideError(f(root))
 }
 
+// RevealedLake is Lake with the values of secrets. It is to be opened, and not shown.
+func (t *Target) RevealedLake(ctx context.Context) (string, error) {
+	root, err := t.Lake(ctx)
+	if err != nil {
+		return "", err
+	}
+	return t.reveal(root)
+}
+
+func (t *Target) reveal(root string) (string, error) { return secret.New(t.SecretsDir()).Reveal(root) }
+
+// KnownLake returns the lake of a flag, a variable or the project's weir dev, or "". It asks no cluster.
+func (t *Target) KnownLake() string { return cmp.Or(t.given("lake"), t.dev.Lake) }
+
 // HasLake reports whether anything points to a lake: a flag, a variable, a project, or the default folder.
 func (t *Target) HasLake() bool {
 	return t.given("lake") != "" || t.Named || t.Env != "" || t.Project != nil || t.unusable != nil || !missing(DefaultLake)
@@ -74,19 +88,23 @@ func (t *Target) Lake(ctx context.Context) (string, error) {
 	switch {
 	case err != nil || given == "":
 		return root, err
-	case place(given) == place(root):
-		return given, nil // it may have options, which a cluster does not tell
+	case t.samePlace(given, root):
+		if t.Named || !strings.Contains(given, "?") && strings.Contains(root, "?") {
+			return root, nil // with the options of both
+		}
+		return given, nil
 	}
 	return "", fmt.Errorf("the lake of %s is %s, but %s is %s: unset the variable, or choose one with --lake", t.envText(), place(root), cli.Variable("lake"), place(given))
 }
 
 func (t *Target) clusterLake(ctx context.Context) (string, error) {
 	lake, err := t.ask(ctx, "lake")
-	if err == nil && !strings.Contains(lake.Root, "://") && missing(lake.Root) && missing(filepath.Dir(lake.Root)) { // a new lake has no folder yet
+	isFolder := !strings.Contains(lake.Root, "://") && !secret.Refers(lake.Root)
+	if err == nil && isFolder && missing(lake.Root) && missing(filepath.Dir(lake.Root)) { // a new lake has no folder yet
 		err = fmt.Errorf("it is the folder %s, which this machine does not have", lake.Root)
 	}
 	if err == nil {
-		return lake.Root, nil
+		return t.locate(ctx, lake)
 	}
 	// A server with --login names its cluster to verify the tokens of its clients, and need not have one itself.
 	if t.flagged("login") && t.Env == "" && !missing(DefaultLake) {

@@ -69,6 +69,14 @@ func Find(cmd *cobra.Command, dir string) *Target {
 	return t
 }
 
+// OfDev returns the target of what a weir dev does itself. secrets is its folder of secrets.
+func OfDev(dev config.Running, secrets string) *Target {
+	cmd := new(cobra.Command)
+	AddLakeFlags(cmd)
+	_ = cmd.ParseFlags([]string{"--lake", dev.Lake, "--secrets", secrets}) // both take any text
+	return &Target{Cluster: Cluster{Address: dev.REST}, cmd: cmd, dev: dev}
+}
+
 // enter takes the cluster of the environment, which counts before the variables.
 func (t *Target) enter() error {
 	if t.unusable != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/config"
 )
 
@@ -108,5 +109,20 @@ func TestFind(t *testing.T) {
 				t.Errorf("it printed %q, want %s", got, cmp.Or(tt.warning, "nothing"))
 			}
 		})
+	}
+}
+
+// A command fails rather than guess an endpoint that the cluster does not tell.
+func TestHiddenEndpoint(t *testing.T) {
+	for _, name := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "WEIR_LAKE"} {
+		t.Setenv(name, "")
+	}
+	lake := api.Connection{Root: "s3://b/lake", HiddenEndpoint: true}
+	if root, err := OfDev(config.Running{}, "").locate(t.Context(), lake); err == nil {
+		t.Errorf("the lake is %s", root)
+	}
+	const whole = "s3a://b/lake/?endpoint=${secret:endpoint}"
+	if root, err := OfDev(config.Running{Lake: whole}, t.TempDir()).locate(t.Context(), lake); root != whole {
+		t.Errorf("the lake is %s, %v", root, err)
 	}
 }

@@ -1,0 +1,89 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/objstore/stores"
+)
+
+// ClusterLake returns the lake that a cluster's jobs use, ready to be opened on this machine. Unlike in Lake, a
+// WEIR_LAKE that names another place does not count.
+func (t *Target) ClusterLake(ctx context.Context, client *api.Client) (string, error) {
+	lake, err := Connection(ctx, client, "lake", "default")
+	if err != nil {
+		return "", err
+	}
+	root, err := t.locate(ctx, lake)
+	if err != nil {
+		return "", err
+	}
+	return t.reveal(root)
+}
+
+// locate returns the whole URL of the lake that a cluster has named. Every command gets it here, so that none opens
+// the bucket at the provider's default endpoint. Options that this machine has for that place override the cluster's.
+func (t *Target) locate(ctx context.Context, lake api.Connection) (string, error) {
+	root := lake.Root
+	for _, known := range []string{t.dev.Lake, t.given("lake")} {
+		if known != "" && t.samePlace(known, lake.Root) {
+			root = known
+		}
+	}
+	own, ownHidden := stores.PublicOptions(root)
+	if !strings.Contains(root, "://") || own.Has("endpoint") || ownHidden {
+		return root, nil
+	}
+	options, _ := stores.PublicOptions("?" + lake.Options)
+	for name := range own {
+		options.Del(name)
+	}
+	hasOwnServer := strings.HasPrefix(root, "s3") &&
+		cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL")) != ""
+	switch {
+	case hasOwnServer && (lake.HiddenEndpoint || isUnknownHost(ctx, options.Get("endpoint"))):
+		options.Del("endpoint")
+		fmt.Fprintf(t.cmd.ErrOrStderr(), "warning: using AWS_ENDPOINT_URL for %s, because this machine does not know "+
+			"the cluster's endpoint; set %s to the whole URL to avoid this warning\n", place(root), cli.Variable("lake"))
+	case lake.HiddenEndpoint:
+		return "", fmt.Errorf("the cluster does not tell the endpoint of %s, because it contains a secret: set %s to "+
+			"the whole URL", place(root), cli.Variable("lake"))
+	}
+	switch {
+	case len(options) == 0:
+		return root, nil
+	case strings.Contains(root, "?"):
+		return root + "&" + options.Encode(), nil
+	}
+	return root + "?" + options.Encode(), nil
+}
+
+// isUnknownHost reports whether an endpoint has a name that does not resolve here, as that of a Kubernetes service.
+func isUnknownHost(ctx context.Context, endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	_, err = net.DefaultResolver.LookupHost(ctx, u.Hostname())
+	failure, ok := errors.AsType[*net.DNSError](err)
+	return ok && failure.IsNotFound
+}
+
+// samePlace reports whether two lakes differ only in their options, or in how they refer to secrets.
+func (t *Target) samePlace(a, b string) bool {
+	resolve := func(root string) string {
+		if revealed, err := t.reveal(root); err == nil {
+			root = revealed
+		}
+		return strings.Replace(place(root), "s3a://", "s3://", 1)
+	}
+	return resolve(a) == resolve(b)
+}
