@@ -18,10 +18,11 @@ import (
 
 // Whatever shows the rows or keys of a job needs the grants of its sources and of its lookup tables.
 func TestJobDataNeedsGrantsOfInputs(t *testing.T) {
-	const open = "source: {delta: public.visits}\n"
+	const open = "source: {delta: {table: public.visits, fields: {id: long}}}\n"
 	for name, reads := range map[string]string{
-		"source": "source: {delta: clinic.patients}\nsteps: [{select: [id]}]\n",
-		"lookup": open + "steps: [{select: [id]}, {enrich: {by: id, table: clinic.patients, add: {text: string}}}]\n",
+		"source": "source: {delta: {table: clinic.patients, fields: {id: long}}}\nsteps: [{select: [id]}]\n",
+		"lookup": open + "steps: [{name: e, enrich: {by: id, table: clinic.patients, add: {text: string}}},\n" +
+			"  {select: [id]}]\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, ctx, dir := newConsole(t, node.Options{}), t.Context(), t.TempDir()
