@@ -113,11 +113,12 @@ const (
 	Lease     Guard = "lease"     // a worker ends with its lease, and nobody else gets its key groups before
 	Verify    Guard = "verify"    // a job manager asks the others whether it still leads before it answers a user
 	Journal   Guard = "journal"   // the checkpoint store decides a pipeline's history and its owner
+	Publish   Guard = "publish"   // a job that ends or changes publishes or keeps the output of its complete checkpoints
 )
 
 // Guards returns every guard.
 func Guards() []Guard {
-	return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal}
+	return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish}
 }
 
 // A Field is one key=value of the line that is logged before death.

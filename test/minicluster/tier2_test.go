@@ -232,6 +232,9 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Lease || g == failpoint.Verify || g == failpoint.Journal { // between processes, and so in test/faults
 			continue
 		}
+		if g == failpoint.Publish { // TestEndings in cmd/weir has its control
+			continue
+		}
 		t.Run(string(g), func(t *testing.T) {
 			defer failpoint.SwitchOff(g)()
 			for seed := uint64(1); seed <= 150; seed++ {
