@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/jobsettings"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // An Attempt is the subtasks of one execution of a job's plan that run in this
@@ -148,6 +149,17 @@ func (a *Attempt) Start() { a.order(start, 0) }
 // complete epoch must have been called before, once more if it may have been lost:
 // else the acks carry again what is in its manifest, and it is committed twice.
 func (a *Attempt) Trigger(e dataflow.Epoch) { a.order(trigger, e) }
+
+// Flush tells the subtasks, before the Trigger of an epoch, what that epoch asks of sinks that buffer rows.
+func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
+	switch flush {
+	case spi.FlushNone:
+	case spi.FlushWriters:
+		a.order(flushWriters, e)
+	case spi.FlushQueues:
+		a.order(flushQueues, e)
+	}
+}
 
 // Abort gives an epoch up.
 func (a *Attempt) Abort(e dataflow.Epoch) { a.order(abort, e) }

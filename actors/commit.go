@@ -108,6 +108,10 @@ func (c *commits) run(ctx context.Context) {
 	}
 }
 
+// afterFailedCommit names the ways forward that every sink has after a permanent error.
+const afterFailedCommit = "The checkpoint is kept, and weir run repeats the commit. To continue without this output, " +
+	"rename the sink and use weir run -n --allow-lost-output"
+
 // commit tries until it succeeds, the attempt is stopped, or the answer is final.
 func (c *commits) commit(ctx context.Context, next commit) (result string, err error) {
 	if len(next.handles) == 0 {
@@ -128,7 +132,8 @@ func (c *commits) commit(ctx context.Context, next commit) (result string, err e
 			return result, err
 		}
 		if errors.Is(err, spi.ErrStop) {
-			return "", fmt.Errorf("epoch %d could not be committed, in try %d: %w", next.epoch, tries, err)
+			return "", fmt.Errorf("epoch %d could not be committed, in try %d: %w. %s",
+				next.epoch, tries, err, afterFailedCommit)
 		}
 		c.d.log.Warn("commit failed, will be tried again", "operator", string(c.sink), "epoch", uint64(next.epoch), "tries", tries, "pause", pause.String(), "err", err)
 		c.d.a.opts.Events.CommitRetry(c.sink, next.epoch, tries, err)

@@ -217,6 +217,10 @@ func (d *driver) obey(o order) {
 		d.m.Leave(o.epoch)
 	case move:
 		d.m.Move(o.epoch)
+	case flushWriters:
+		d.m.Flush(o.epoch, spi.FlushWriters)
+	case flushQueues:
+		d.m.Flush(o.epoch, spi.FlushQueues)
 	case trigger:
 		d.m.Trigger(o.epoch)
 	case abort:

@@ -106,6 +106,8 @@ const (
 	start verb = iota + 1
 	leave
 	move
+	flushWriters
+	flushQueues
 	trigger
 	abort
 	complete

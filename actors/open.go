@@ -174,7 +174,7 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 	env := spi.Env{
 		Pipeline: a.opts.Pipeline, Operator: op.Name, Attempt: a.opts.Attempt,
 		Index: d.id.Index, Parallelism: a.opts.Plan.Chain(d.id.Chain).Parallelism,
-		Connector: *op.Connector, Settings: a.opts.Settings,
+		Connector: *op.Connector, Settings: a.opts.Settings, Abandoned: a.opts.Abandoned,
 		Elem: a.opts.Job.Elem(op.Name, 0), Schema: op.Schema, Hooks: a.opts.Job.Hooks(op.Name),
 		Log:   d.log.With("operator", string(op.Name)),
 		Now:   func() int64 { return a.rt.clock.Now().UnixMicro() },
@@ -250,6 +250,7 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 	if err != nil {
 		return err
 	}
+	c.Flusher, _ = w.(spi.Flusher)
 	for _, h := range env.Hooks {
 		if h.Wrap != nil {
 			w = h.Wrap(w)

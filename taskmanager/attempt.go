@@ -120,7 +120,7 @@ func (a *attempt) open() error {
 	}
 	opts := actors.Options{
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
-		LastEpoch: d.LastEpoch, OpenStore: a.openStore, State: a.states.lookup,
+		LastEpoch: d.LastEpoch, Abandoned: d.Abandoned, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		OlderPeers: !d.SameBuild,
@@ -332,6 +332,7 @@ func order(live *actors.Attempt, m control.Message) {
 			live.Start()
 		}
 	case control.Trigger:
+		live.Flush(m.Epoch, spi.Flush(m.Flush))
 		if m.Moves {
 			live.Move(m.Epoch)
 		} else if m.Last {

@@ -74,6 +74,8 @@ type Item struct {
 	Complete dataflow.Epoch
 	// Moves says of a Barrier that it is the last of its attempt, and that keyed operators go on in the next one.
 	Moves bool
+	// Flush is what a Barrier asks of sinks. The barrier carries it because it may overtake the trigger.
+	Flush spi.Flush
 }
 
 // A Credit travels against the items.

@@ -188,8 +188,12 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 	case channel.Barrier:
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Epoch))
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Complete))
+		flags := byte(it.Flush) << 1
 		if it.Moves {
-			p = append(p, 1)
+			flags |= 1
+		}
+		if flags != 0 {
+			p = append(p, flags)
 		}
 	case channel.End:
 	default:
@@ -344,7 +348,9 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 	case channel.Idle:
 		want = 16
 	case channel.Barrier:
-		if want, it.Moves = 16, len(p) == 17 && p[16] == 1; it.Moves {
+		want = 16
+		if len(p) == 17 && p[16] != 0 && spi.Flush(p[16]>>1) <= spi.FlushQueues {
+			it.Moves, it.Flush = p[16]&1 != 0, spi.Flush(p[16]>>1)
 			want++
 		}
 	case channel.End:

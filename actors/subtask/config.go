@@ -78,6 +78,8 @@ type Op struct {
 	Bad func(capacity int) spi.Batch
 	// Letters is where a sink's writer leaves the rows that it refused.
 	Letters *Letters
+	// Flusher is the writer of a sink that buffers rows across checkpoints, or nil.
+	Flusher spi.Flusher
 
 	// Watchers are the sinks that get the spi.Progress of this source or sink.
 	Watchers []dataflow.OperatorID

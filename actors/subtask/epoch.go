@@ -20,6 +20,9 @@ type epochState struct {
 	triggered dataflow.Epoch // ordered, to be cut if the inputs end before its barrier comes
 	completed dataflow.Epoch // newest known to be complete
 
+	flushEpoch dataflow.Epoch // the newest epoch that asks sinks to flush
+	flush      spi.Flush
+
 	open    *cut
 	handles []held
 	at      map[dataflow.Epoch][]dataflow.SplitState // positions of cuts that may complete
@@ -78,6 +81,20 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 		return
 	}
 	m.triggered = max(m.triggered, e)
+}
+
+// Flush notes what an epoch asks of sinks that buffer rows. It must come before the epoch is cut.
+func (m *Machine) Flush(e dataflow.Epoch, flush spi.Flush) {
+	if flush != spi.FlushNone && e >= m.flushEpoch {
+		m.flushEpoch, m.flush = e, flush
+	}
+}
+
+func (m *Machine) flushOf(e dataflow.Epoch) spi.Flush {
+	if e != m.flushEpoch {
+		return spi.FlushNone
+	}
+	return m.flush
 }
 
 // Abort gives an epoch up, at any moment. What was made for it rides in the next
@@ -155,6 +172,7 @@ func (m *Machine) arrived(i int) {
 	if m.Complete(it.Complete); it.Moves {
 		m.Move(e)
 	}
+	m.Flush(e, it.Flush)
 	done, gone := m.align.Barrier(i, e)
 	if gone != 0 {
 		m.decline(gone, fmt.Errorf("epoch %d came before it was aligned", e))
@@ -219,7 +237,9 @@ func (m *Machine) barrier() {
 	m.open = c
 	m.prepare(c)
 	for _, out := range m.outs {
-		out.broadcast(channel.Item{Kind: channel.Barrier, Epoch: e, Complete: m.completed, Moves: e == m.moves})
+		out.broadcast(channel.Item{
+			Kind: channel.Barrier, Epoch: e, Complete: m.completed, Moves: e == m.moves, Flush: m.flushOf(e),
+		})
 	}
 	m.write(c)
 	m.pass(c)
@@ -257,6 +277,9 @@ func (m *Machine) prepare(c *cut) {
 		c.prepares++
 		e := c.epoch
 		was := m.enter(i)
+		if o.cfg.Flusher != nil {
+			o.cfg.Flusher.BeforePrepare(m.flushOf(e), o.told)
+		}
 		o.cfg.Writer.Prepare(e, m.phase >= ended, func(p spi.Prepared, err error) { m.fx.Prepared(i, e, p, err) })
 		m.leave(was)
 	}

@@ -116,6 +116,7 @@ type (
 		States    []dataflow.StateInfo `json:"states,omitempty"`
 		Subtasks  []dataflow.SubtaskID `json:"subtasks"`             // those for the receiver
 		LastEpoch dataflow.Epoch       `json:"last_epoch,omitempty"` // newest ever opened
+		Abandoned dataflow.Epoch       `json:"abandoned,omitempty"`  // see spi.Env
 		Restored  dataflow.Epoch       `json:"restored,omitempty"`   // 0: fresh start
 		Parts     []dataflow.Part      `json:"parts,omitempty"`      // all of the restored manifest
 		Trace     bool                 `json:"trace,omitempty"`      // the job's code failed before: it is to say at which record
@@ -175,6 +176,7 @@ type (
 		Moves    bool           `json:"moves,omitempty"`    // and has heirs, so that this one cannot go on behind the epoch
 		Followed bool           `json:"followed,omitempty"` // one may follow: until the next Trigger files are only added to
 		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
+		Flush    uint8          `json:"flush,omitempty"`    // an spi.Flush
 	}
 	// Abort gives an epoch up.
 	Abort struct {
