@@ -1,14 +1,18 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,6 +40,9 @@ type handle struct {
 type committer struct {
 	cfg     *sinkConfig
 	markers *markers // nil without success_file
+	log     *slog.Logger
+	// renaming has the pending files that existed when a try of the current commit began to rename them.
+	renaming *sync.Map
 }
 
 // OpenCommitter opens the committer of a sink.
@@ -44,7 +51,7 @@ func (s Sink) OpenCommitter(_ context.Context, env spi.Env) (spi.Committer, erro
 	if err != nil {
 		return nil, err
 	}
-	c := committer{cfg: cfg}
+	c := committer{cfg: cfg, log: env.Log, renaming: new(sync.Map)}
 	if cfg.marker != "" {
 		c.markers = &markers{cfg: cfg, env: env, subtasks: map[int]activity{}}
 	}
@@ -89,6 +96,7 @@ func (c committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []d
 	case files == nil:
 		return "nothing to commit", nil
 	}
+	c.renaming.Clear()
 	return fmt.Sprintf("%d files of %d rows", len(files), rows), nil
 }
 
@@ -123,7 +131,21 @@ func (c committer) publishAll(ctx context.Context, files []handle) error {
 			changed[folder] = true
 		}
 	}
-	if err := inParallel(ctx, limit, files, c.publish); err != nil {
+	var mu sync.Mutex
+	var missing []handle
+	err := inParallel(ctx, limit, files, func(h handle) error {
+		gone, err := c.publish(h)
+		if gone {
+			mu.Lock()
+			defer mu.Unlock()
+			missing = append(missing, h)
+		}
+		return err
+	})
+	if err == nil {
+		err = c.reportMissing(missing)
+	}
+	if err != nil {
 		return err
 	}
 	return inParallel(ctx, transfers, slices.Collect(maps.Keys(changed)), func(folder string) error {
@@ -131,20 +153,54 @@ func (c committer) publishAll(ctx context.Context, files []handle) error {
 	})
 }
 
-func (c committer) publish(h handle) (err error) {
-	from, to := filepath.Join(c.cfg.folder, h.From), filepath.Join(c.cfg.folder, h.To)
+// publish gives a file its name. It reports whether the file is in neither place, and not known to have been renamed.
+func (c committer) publish(h handle) (missing bool, err error) {
+	d, from, to := c.cfg.disk, filepath.Join(c.cfg.folder, h.From), filepath.Join(c.cfg.folder, h.To)
+	if _, err := d.Stat(from); err == nil {
+		c.renaming.Store(h.From, true)
+	}
 	if h.Whole {
-		to, err = placeWhole(c.cfg.disk, from, to)
+		to, err = placeWhole(d, from, to)
 	} else {
-		err = c.cfg.disk.Rename(from, to)
+		err = d.Rename(from, to)
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		_, err = c.cfg.disk.Stat(to)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return false, err
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("the file %s of %d rows that subtask %d prepared is gone, and %s is not there either: its rows are lost unless they are restored from a copy: %w", from, h.Rows, h.subtask, to, spi.ErrStop)
+	if _, err := d.Stat(to); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
 	}
-	return err
+	if _, left := d.Stat(from); !errors.Is(left, fs.ErrNotExist) {
+		return false, cmp.Or(left, err) // the target's folder was removed, and the next try creates it
+	}
+	_, renamed := c.renaming.Load(h.From) // and a consumer has collected it since
+	return !renamed, nil
+}
+
+// reportMissing stops the job once for files that were either collected or lost, which only its owner can tell.
+// It leaves a note, by which the next run continues. The writers' Start removes the note.
+func (c committer) reportMissing(missing []handle) error {
+	var unreported []handle
+	for _, h := range missing {
+		note := filepath.Join(c.cfg.folder, h.From+".missing")
+		_, err := c.cfg.disk.Stat(note)
+		if errors.Is(err, fs.ErrNotExist) {
+			unreported = append(unreported, h)
+			err = cmp.Or(c.cfg.disk.MkdirAll(filepath.Dir(note)), write(c.cfg.disk, note, strings.NewReader(h.To)))
+		}
+		if err != nil {
+			return err
+		}
+		c.log.Warn("a prepared file was collected or lost", "folder", c.cfg.folder, "file", h.To, "rows", h.Rows)
+	}
+	if unreported == nil {
+		return nil
+	}
+	h := unreported[0]
+	return fmt.Errorf("the file %s of %d rows that subtask %d prepared is gone, and %s is not there either "+
+		"(missing files: %d, all in the job's log): if a consumer has collected it, run the job again, which "+
+		"continues without it; otherwise first restore the file, or the sink's former path: %w",
+		filepath.Join(c.cfg.folder, h.From), h.Rows, h.subtask, h.To, len(missing), spi.ErrStop)
 }
 
 // Close lets the disk go.

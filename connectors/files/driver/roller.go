@@ -178,7 +178,7 @@ func (r *roller) encode(b *bucket, rows *column.Batch) error {
 func (r *roller) spill() error {
 	for _, b := range r.buckets {
 		for rows := range slices.Chunk(b.buffered, runRows) {
-			at, err := r.spool.append(b.partition, record.All(r.pick(r.buffer, rows)))
+			at, err := r.spool.append(entryHead{partition: b.partition}, record.All(r.pick(r.buffer, rows)))
 			if err != nil {
 				return err
 			}
@@ -233,7 +233,7 @@ func (r *roller) roll(b *bucket) error {
 	if b.spooled == nil {
 		return nil
 	}
-	_, err := r.spool.append(b.partition, nil)
+	_, err := r.spool.append(entryHead{partition: b.partition}, nil)
 	return err
 }
 
@@ -283,14 +283,14 @@ func (r *roller) rollUntil(end int64) error {
 }
 
 // checkpoint rolls as rollUntil does and makes everything durable. It returns nil if all rows are in files.
-func (r *roller) checkpoint(end int64) (held *heldRows, err error) {
+func (r *roller) checkpoint(epoch dataflow.Epoch, end int64) (held *heldRows, err error) {
 	err = r.rollUntil(end)
 	if err == nil {
 		err = r.spill()
 	}
 	if err == nil && len(r.buckets) > 0 {
-		r.spool.Name = cmp.Or(r.spool.Name, r.pendingName(".spool"))
-		err = r.spool.save(r.cfg.disk, r.cfg.folder)
+		r.spool.Name = cmp.Or(r.spool.Name, r.pendingName(sealedSpool))
+		err = r.spool.save(r.cfg.disk, r.cfg.folder, segmentSeal{epoch, r.format})
 		held = &heldRows{r.spool.segments, r.format, r.spool.size, dataflow.MaxTime}
 		for p := range r.buckets {
 			held.End = min(held.End, p.End)
@@ -307,20 +307,26 @@ func (r *roller) restore(held *heldRows) error {
 	if err := r.spool.load(r.cfg.disk, r.cfg.folder, held); err != nil {
 		return err
 	}
-	for at := int64(0); at < r.spool.size; {
+	return r.rollSpool(held.Bytes, held.fileFormat, held.Bytes)
+}
+
+// rollSpool writes the rows in the first bytes of a loaded spool to files. Rows that are already in a file are left
+// out if an entry before the offset committed says so.
+func (r *roller) rollSpool(size int64, format fileFormat, committed int64) error {
+	for at := int64(0); at < size; {
 		head, _, next, err := r.spool.read(at)
 		if err != nil {
 			return err
 		}
-		if head.Rows == 0 {
-			delete(r.buckets, head.partition)
-		} else {
+		if head.Rows > 0 {
 			b := r.bucket(head.partition)
 			b.spooled = append(b.spooled, at)
+		} else if at < committed {
+			delete(r.buckets, head.partition)
 		}
 		at = next
 	}
-	r.format = held.fileFormat
+	r.format = format
 	err := r.rollUntil(dataflow.MaxTime)
 	r.format = r.cfg.fileFormat
 	return err

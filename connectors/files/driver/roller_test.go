@@ -60,6 +60,7 @@ type sinkJob struct {
 	now       int64
 	attempt   dataflow.Attempt
 	epoch     dataflow.Epoch
+	abandoned dataflow.Epoch
 	writers   []spi.Writer
 	committer spi.Committer
 	handles   []dataflow.CommitHandle // of the epochs since the last commit
@@ -91,6 +92,7 @@ func (j *sinkJob) start(parallelism int) *sinkJob {
 		env := j.env(i, parallelism)
 		env.Connector.Options, env.Connector.Format, env.Attempt = j.to.Options, j.to.Format, j.attempt
 		env.Elem, env.Value, env.Now = j.elem, must(sinkCodec(j.to.Format, j.elem)), func() int64 { return j.now }
+		env.Abandoned = j.abandoned
 		if i == 0 {
 			j.committer = must(j.sink.OpenCommitter(j.t.Context(), env))
 			check(j.t, j.commit())

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -59,6 +58,7 @@ type writer struct {
 	env      spi.Env
 	cfg      *sinkConfig
 	restored []*heldRows
+	resumes  bool // the restored checkpoint has state of this sink
 	cancel   context.CancelFunc
 	ended    chan struct{}
 
@@ -66,7 +66,8 @@ type writer struct {
 	router   router
 	firstRow int64 // the processing time of the first row since all files rolled; 0 if there is none
 	lastRow  int64
-	newest   int64 // the highest event time since the last checkpoint
+	newest   int64 // the highest event time or watermark since the last checkpoint
+	rollAll  bool  // the next checkpoint closes all files
 
 	// mu guards what the turn and the goroutine share.
 	mu      sync.Mutex
@@ -103,6 +104,7 @@ func (s Sink) OpenWriter(_ context.Context, env spi.Env, restored map[int][]byte
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", sinkWho, err)
 		}
+		w.resumes = w.resumes || len(data) > 0
 		if state.Held != nil && former%env.Parallelism == env.Index {
 			w.restored = append(w.restored, state.Held)
 		}
@@ -159,41 +161,6 @@ func (w *writer) chooseCodec() (err error) {
 func pendingStem(p dataflow.Pipeline, op dataflow.OperatorID, index int) string {
 	safe := strings.NewReplacer("/", "_", "\\", "_", string(filepath.Separator), "_")
 	return safe.Replace(string(p)) + "~" + safe.Replace(string(op)) + "~" + strconv.Itoa(index) + "~"
-}
-
-// Start removes what former attempts left: everything that a manifest names was
-// renamed before, except for spooled rows. The files of later attempts stay, because they are those of a cluster
-// that has taken the pipeline over.
-func (w *writer) Start(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() { interrupt(w.cfg.disk) })()
-	dir := filepath.Join(w.cfg.folder, pendingFolder)
-	entries, err := w.cfg.disk.Find(dir)
-	if err != nil {
-		return fmt.Errorf("%s: %w%s", sinkWho, err, cure(err))
-	}
-	prefix := strings.TrimSuffix(pendingStem(w.env.Pipeline, w.env.Operator, 0), "0~")
-	for _, e := range entries {
-		rest, ok := strings.CutPrefix(e.info.Name(), prefix)
-		index, rest, _ := strings.Cut(rest, "~")
-		n, err := strconv.Atoi(index)
-		if !ok || err != nil || n%w.env.Parallelism != w.env.Index {
-			continue
-		}
-		attempt, _, _ := strings.Cut(rest, "~") // older versions wrote none
-		if a, err := strconv.Atoi(attempt); err == nil && a > int(w.env.Attempt) {
-			continue
-		}
-		if slices.ContainsFunc(w.restored, func(h *heldRows) bool { return h.includes(e.info.Name()) }) {
-			continue
-		}
-		if err := removeIfExists(w.cfg.disk, e.name); err != nil {
-			return fmt.Errorf("%s: %w%s", sinkWho, err, cure(err))
-		}
-	}
-	for _, held := range w.restored {
-		w.enqueue(command{run: func() error { return w.files.restore(held) }})
-	}
-	return nil
 }
 
 // Write routes rows into blocks and hands full ones to the goroutine.
@@ -259,6 +226,11 @@ func (w *writer) flush() {
 	}})
 }
 
+// BeforePrepare implements spi.Flusher.
+func (w *writer) BeforePrepare(flush spi.Flush, watermark int64) {
+	w.rollAll, w.newest = flush != spi.FlushNone, max(w.newest, watermark)
+}
+
 // Prepare closes the files that are due, and saves the rows of the others.
 func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
 	w.flush()
@@ -268,17 +240,17 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 	}
 	until := int64(dataflow.MinTime)
 	switch {
-	case last || w.cfg.interval == 0 || state.Now-w.firstRow >= w.cfg.interval.Microseconds():
+	case last || w.rollAll || w.cfg.interval == 0 || state.Now-w.firstRow >= w.cfg.interval.Microseconds():
 		until, w.firstRow = dataflow.MaxTime, 0
 	case w.cfg.layout.clock:
 		until = state.Now
-	case w.cfg.marker != "": // a writer sees no watermarks, so it rolls what the committer may soon wait for
+	case w.cfg.marker != "": // it rolls what the committer may soon wait for
 		until = w.cfg.delayed(w.newest)
 	}
 	w.newest = dataflow.MinTime
 	var p spi.Prepared
 	w.enqueue(command{answer: func(err error) { done(p, err) }, run: func() (err error) {
-		state.Held, err = w.files.checkpoint(until)
+		state.Held, err = w.files.checkpoint(epoch, until)
 		if err != nil {
 			return err
 		}

@@ -13,10 +13,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
@@ -44,30 +44,32 @@ func (s segments) path(folder string, i int) string {
 	return filepath.Join(folder, s.Name+"-"+strconv.Itoa(i))
 }
 
-// includes reports whether a file of the pending folder is one of the segments. Later ones are of aborted checkpoints.
-func (s segments) includes(name string) bool {
-	number, ok := strings.CutPrefix(name, filepath.Base(s.Name)+"-")
-	i, err := strconv.Atoi(number)
-	return ok && err == nil && i < s.Count
-}
-
 // An entryHead precedes the rows of an entry. Without rows, it says that the partition's earlier rows are in a file.
 type entryHead struct {
 	partition
 	Rows int `json:"rows"`
+	// Seal is in the last entry of each segment, which has neither rows nor a partition.
+	Seal *segmentSeal `json:"seal,omitempty"`
+}
+
+// A segmentSeal has what is needed to publish a spool whose checkpoint is gone.
+type segmentSeal struct {
+	Epoch dataflow.Epoch `json:"epoch"`
+	fileFormat
 }
 
 const frameBytes = 8 // length and checksum
 
 // append adds an entry and returns its offset.
-func (s *spool) append(p partition, rows []record.Row) (at int64, err error) {
+func (s *spool) append(entry entryHead, rows []record.Row) (at int64, err error) {
 	if s.file == nil {
 		s.file, err = tempFile()
 		if err != nil {
 			return 0, err
 		}
 	}
-	head, _ := json.Marshal(entryHead{p, len(rows)}) // plain fields cannot fail
+	entry.Rows = len(rows)
+	head, _ := json.Marshal(entry) // plain fields cannot fail
 	s.raw, err = record.AppendRows(append(append(s.raw[:0], head...), '\n'), rows)
 	if err != nil {
 		return 0, err
@@ -95,7 +97,8 @@ func (s *spool) read(at int64) (head entryHead, rows []byte, next int64, err err
 		return head, nil, 0, err
 	}
 	if crc32.ChecksumIEEE(s.packed) != binary.LittleEndian.Uint32(frame[4:]) {
-		return head, nil, 0, fmt.Errorf("the spooled rows %s are damaged at byte %d: restore them from a copy: %w", s.Name, at, spi.ErrStop)
+		return head, nil, 0, fmt.Errorf("the spooled rows %s are damaged at byte %d: restore them from a copy; %s: %w",
+			s.Name, at, withoutSpool, spi.ErrStop)
 	}
 	s.raw, err = s2.Decode(s.raw[:cap(s.raw)], s.packed)
 	text, rows, _ := bytes.Cut(s.raw, []byte("\n"))
@@ -115,40 +118,56 @@ func (s *spool) batch(at int64) (*column.Batch, error) {
 }
 
 // save makes all entries durable.
-func (s *spool) save(d disk, folder string) error {
+func (s *spool) save(d disk, folder string, seal segmentSeal) error {
 	if s.saved == s.size {
 		return nil
+	}
+	if _, err := s.append(entryHead{partition: partition{Folder: pendingFolder}, Seal: &seal}, nil); err != nil {
+		return err
 	}
 	err := write(d, s.path(folder, s.Count), io.NewSectionReader(s.file, s.saved, s.size-s.saved))
 	s.saved, s.Count = s.size, s.Count+1
 	return err
 }
 
+// withoutSpool is the way forward when spooled rows cannot be brought back.
+const withoutSpool = "to continue without them, rename the sink and use weir run -n --allow-lost-output"
+
 // load fills an empty spool from the segments of a checkpoint.
-func (s *spool) load(d disk, folder string, from *heldRows) (err error) {
+func (s *spool) load(d disk, folder string, from *heldRows) error {
 	s.segments = from.segments
-	s.file, err = tempFile()
-	if err != nil {
-		return err
-	}
 	for i := range s.Count {
-		in, err := d.Open(s.path(folder, i))
+		err := s.loadSegment(d, folder, i)
 		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("the checkpoint has rows that wait for roll_interval in %s, which is gone, probably because a later checkpoint published them: restore the latest checkpoint: %w", s.path(folder, i), spi.ErrStop)
+			return fmt.Errorf("the checkpoint has rows that wait for roll_interval in %s, which is gone: if the sink's "+
+				"path has changed, run the job once with the old path; if a later checkpoint has published them, "+
+				"restore that one; %s: %w", s.path(folder, i), withoutSpool, spi.ErrStop)
 		}
 		if err != nil {
 			return err
 		}
-		n, err := io.Copy(s.file, in)
-		s.size += n
-		if err := errors.Join(err, in.Close()); err != nil {
+	}
+	if s.size != from.Bytes {
+		return fmt.Errorf("the spooled rows %s have %d bytes and had %d: restore them from a copy; %s: %w",
+			s.Name, s.size, from.Bytes, withoutSpool, spi.ErrStop)
+	}
+	return nil
+}
+
+func (s *spool) loadSegment(d disk, folder string, i int) (err error) {
+	if s.file == nil {
+		s.file, err = tempFile()
+		if err != nil {
 			return err
 		}
 	}
-	if s.size != from.Bytes {
-		return fmt.Errorf("the spooled rows %s have %d bytes and had %d: restore them from a copy: %w", s.Name, s.size, from.Bytes, spi.ErrStop)
+	in, err := d.Open(s.path(folder, i))
+	if err != nil {
+		return err
 	}
-	return nil
+	n, err := io.Copy(s.file, in)
+	s.size += n
+	return errors.Join(err, in.Close())
 }
 
 func (s *spool) reset() {
