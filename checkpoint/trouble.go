@@ -106,6 +106,14 @@ func (c *Coordinator) Trouble(now time.Time) string {
 // CommitsInTrouble reports whether Trouble is about commits.
 func (c *Coordinator) CommitsInTrouble(now time.Time) bool { return c.commitTrouble(now) != "" }
 
+// FailingSinks returns the sinks whose last try to commit has failed.
+func (c *Coordinator) FailingSinks() []dataflow.OperatorID {
+	if len(c.unfinished) == 0 {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(c.unfinished[0].trouble))
+}
+
 func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(c.unfinished) == 0 {
 		return ""

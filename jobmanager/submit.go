@@ -31,6 +31,9 @@ type Submission struct {
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
+
+	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
+	Consumes func(dataflow.Operator) bool
 }
 
 func (s *Submission) job(plan dataflow.Plan) fsm.Job {
@@ -107,6 +110,9 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 			j.Resumed.Changes = append(j.Resumed.Changes, c.String())
 		}
 		j.Resumed.Changes = append(j.Resumed.Changes, changedParameters(from.Plan.Graph.Params, plan.Graph.Params, s.Params)...)
+	}
+	if err := m.checkUnpublished(ctx, &s, p, ref); err != nil {
+		return nil, err
 	}
 	submit := &fsm.Submit{Job: j, States: states}
 	if from != nil && s.Restore == "" {

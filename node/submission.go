@@ -36,6 +36,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			old = c.older(&s)
 		}
 	}
+	s.Consumes = c.consumes
 	given, settings := r.Params, r.Settings
 	if old != nil {
 		if err := succeed(&s, old); err != nil {

@@ -314,12 +314,19 @@ func (c *client) cancelCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cancel JOB | PIPELINE", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
 		Long: `Stops a job immediately and deletes its checkpoints, unless the job was run with --retain-on-cancel.
-Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.`,
+Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.
+
+Sinks first get up to 15 seconds to publish the rows of complete checkpoints. If they cannot, the
+checkpoints are kept, and the next weir run resumes from them and publishes the rows.`,
 		Example: `  weir cancel orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, err := c.api.CancelJob(cmd.Context(), args[0])
 			if err != nil {
 				return err
+			}
+			j, err := c.job(cmd.Context(), string(v.Job))
+			if err == nil && j.Reason != "" && len(j.Own()) > 0 {
+				c.said.Linef("%s: %s", v.Job, j.Reason)
 			}
 			return c.print(v, func(w io.Writer) { fmt.Fprintln(w, v.Job, fsm.Canceled) })
 		},

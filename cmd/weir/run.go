@@ -134,7 +134,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 	f.IntVar(&req.KeyGroups, "max-parallelism", 0, "number of key groups, which limits the parallelism and is fixed for the pipeline (default 128)")
 	f.StringVarP(&req.Restore, "restore", "s", "", "savepoint to restore: the location that weir savepoint printed, or the path or URL of a savepoint folder or manifest")
 	f.StringArrayVar(&tables, "state", nil, "replace an operator's state by the rows of a Delta table, as OPERATOR=TABLE; may be repeated")
-	f.BoolVar(&req.LoseOutput, "allow-lost-output", false, "restore a checkpoint of a lost cluster even though there is no record that its output was committed")
+	f.BoolVar(&req.LoseOutput, "allow-lost-output", false, "start even though output of earlier checkpoints may never be published")
 	f.BoolVar(&req.TakeOver, "take-over", false, "take the pipeline from another cluster on the same checkpoint store, which can then no longer commit")
 	f.BoolVar(&req.Bounded, "bounded", false, "run as a batch job: read what topics, tables and folders hold now, fire all windows, and finish")
 	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")

@@ -92,6 +92,7 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	j := d.job
 	msg := d.deployOf()
 	msg.Restored, msg.Parts = d.origin(m)
+	msg.Abandoned = d.abandoned(m)
 	d.restored, d.regions, d.left, d.lagging = msg.Restored, nil, nil, nil
 	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
 		var err error

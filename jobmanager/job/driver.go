@@ -163,6 +163,10 @@ type Driver struct {
 	draining []int                                   // questions that wait for the job to drain
 	stopping bool                                    // a user has asked it to stop with a savepoint
 	over     bool
+
+	opening    checkpoint.Kind // of the newest epoch
+	completing dataflow.Epoch  // the newest one that the log was asked to complete
+	cancelling *cancellation   // nil: no cancel waits for the sinks
 }
 
 // New returns the Driver of a job that is not over, as the log has it.
@@ -240,7 +244,7 @@ func (d *Driver) handle(ev Event) {
 	case Nodes:
 		d.nodes(ev.Nodes)
 	case Cancel:
-		d.end(ending{phase: fsm.Canceled, asked: ev.ID})
+		d.cancel(ev.ID)
 	case Stop:
 		if ev.Suspend {
 			d.restartAll() // the cluster does not wait for a region
@@ -306,6 +310,9 @@ func (d *Driver) tick() {
 		}
 		d.retryJournal()
 		d.step(checkpoint.Tick{})
+		if d.cancelling != nil {
+			return
+		}
 		d.tendMend()
 		d.vacate()
 		d.rebalance()

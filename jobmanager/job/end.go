@@ -20,6 +20,8 @@ type ending struct {
 	ref    checkpoint.Ref // the epoch behind which the job stops, if it does
 	next   *handover      // Restarting: what follows, if that is not the same again
 	atOnce bool           // Restarting: the next attempt is no restart
+
+	flushed bool // Canceled: the last checkpoint has no buffered rows
 }
 
 // stop takes a savepoint and then ends the job, or drains it first.
@@ -29,7 +31,8 @@ func (d *Driver) stop(ev Stop) {
 		e.phase = fsm.Suspended
 	}
 	switch {
-	case ev.Suspend && d.ending != nil && d.ending.phase.Terminal(): // it ends anyway, and must not come back
+	case ev.Suspend && (d.cancelling != nil || d.ending != nil && d.ending.phase.Terminal()):
+		// The job ends anyway, and must not come back.
 	case d.stage != running && ev.Suspend:
 		d.end(e)
 	case d.stage != running:
@@ -99,6 +102,11 @@ func (d *Driver) failed(msg control.Failed) { d.failedAnd(msg, nil) }
 // failedAnd is failed where the region needs a move to restart by itself; nil: it does not.
 func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 	if d.stage != claiming && d.stage != deploying && d.stage != running {
+		return
+	}
+	if d.cancelling != nil {
+		d.note(Error, "attempt failed", "attempt", d.job.Attempt, "reason", reasonOf(msg))
+		d.end(ending{phase: fsm.Canceled})
 		return
 	}
 	d.trace = msg.Code
@@ -189,6 +197,7 @@ func (d *Driver) backoff() time.Duration {
 // end stops the attempt, if one runs, and then takes the job to its next phase. What a
 // user asks for comes before what was to follow.
 func (d *Driver) end(e ending) {
+	e = d.orCancel(e)
 	if d.ending != nil && e.asked == 0 {
 		return
 	}
@@ -263,9 +272,7 @@ func (d *Driver) settle() {
 		d.set(fsm.Restarting, e.reason, func(error) { d.rest() })
 	case e.phase == fsm.Canceled: // whatever becomes of this job manager, the job is not deployed again
 		d.set(fsm.Cancelling, "", func(error) {
-			if gone := d.pipe.Own(d.job); len(gone) > 0 && !d.job.Options.RetainOnCancel {
-				d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: gone, All: true}}, nil)
-			}
+			d.dropCheckpoints(e)
 			d.leave(e)
 		})
 	case e.phase == fsm.Failed: // a takeover can be the cause, if a sink noticed it before the journal did

@@ -24,12 +24,17 @@ func (d *Driver) step(ev checkpoint.Event) {
 		d.behind = nil
 		d.end(*b)
 	}
+	d.tendCancel()
 }
 
 // act carries out one effect of the Coordinator.
 func (d *Driver) act(e checkpoint.Effect) {
+	if d.cancelling.blocks(e) {
+		return
+	}
 	switch e := e.(type) {
 	case checkpoint.OpenEpoch:
+		d.opening = e.Kind
 		d.mayOpen(func() {
 			d.append(fsm.Command{Open: &fsm.OpenEpoch{Job: d.job.ID, Attempt: e.Attempt}}, func(a Done) {
 				d.step(checkpoint.Opened{Attempt: e.Attempt, Epoch: a.Result.Epoch, Err: a.Err})
@@ -40,10 +45,12 @@ func (d *Driver) act(e checkpoint.Effect) {
 			d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e.Complete} })
 		}
 		t := d.triggerOf(e)
+		t.Flush = uint8(d.flushOf(e))
 		d.tell(func(to control.To) control.Message { t.To = to; return t })
 	case checkpoint.PublishManifest:
 		d.publish(e)
 	case checkpoint.RecordComplete:
+		d.completing = e.Ref.Epoch
 		d.complete(e)
 	case checkpoint.NotifyComplete:
 		if d.mend == nil {

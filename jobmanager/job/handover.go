@@ -51,7 +51,11 @@ var ErrFailed = errors.New("the job failed meanwhile and restarts as it was")
 // not be the one that ran, or failed, when it was asked for.
 func (d *Driver) upgrade(ev Upgrade) {
 	if d.stage == running {
-		if err := CheckRestore(Coming(d.job, d.pipe), &ev.Job.Plan, !ev.Strict); err != nil {
+		err := CheckRestore(Coming(d.job, d.pipe), &ev.Job.Plan, !ev.Strict)
+		if err == nil {
+			err = d.checkDisplaced(&ev.Job.Plan.Graph)
+		}
+		if err != nil {
 			d.reply(ev.ID, checkpoint.Ref{}, err)
 			return
 		}
@@ -160,6 +164,8 @@ func (d *Driver) tend() {
 	n := d.next
 	switch {
 	case n == nil || d.stage != running && d.stage != idle:
+	case n.code && !n.trial && n.ready() && d.repairs(n):
+		d.end(ending{phase: fsm.Restarting, atOnce: true})
 	case n.asking:
 		d.remind()
 	case !d.now.Before(n.until) && n.reason != "":
@@ -261,6 +267,9 @@ func (d *Driver) follow(e *ending) {
 	}()
 	switch {
 	case n == nil || e.next != nil:
+	case e.phase == fsm.Restarting && !n.trial && d.strands(n):
+		d.reply(n.asked, checkpoint.Ref{}, fmt.Errorf("the job failed before its sinks had published their rows, and "+
+			"restarts unchanged (%s): repeat the upgrade, or use weir cancel and weir run", e.reason))
 	case e.phase == fsm.Restarting && n.ready() && !n.trial:
 		e.next = n
 	case e.phase == fsm.Restarting:

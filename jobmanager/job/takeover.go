@@ -94,7 +94,8 @@ func (d *Driver) hold(ev Event) bool {
 
 // waits reports whether ev has to: one handover comes after the other.
 func (d *Driver) waits(ev Event) bool {
-	soon := d.coming || d.stage == recording || d.stage == deploying || d.stage == halting || d.mend != nil
+	soon := d.coming || d.stage == recording || d.stage == deploying || d.stage == halting || d.mend != nil ||
+		d.cancelling != nil
 	switch ev.(type) {
 	case Rescale, Upgrade:
 		return soon || d.next != nil

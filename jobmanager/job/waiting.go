@@ -50,6 +50,9 @@ func (d *Driver) stopWaiting(ev Stop, e ending) {
 			return
 		}
 		e.ref = ref
+		if buffersRows(&d.job.Plan.Graph) {
+			e.reason = "the job was not running, so rows may still wait for roll_interval: weir run publishes them"
+		}
 		d.end(e)
 	})
 }
