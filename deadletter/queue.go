@@ -58,6 +58,8 @@ type Queue struct {
 	MaxBytes int
 	// Pending has the letters that were neither replayed nor marked as done when Read was last called.
 	Pending []flow.Refusal
+	// RejectedAgain is how many records of the last Replay became dead letters again.
+	RejectedAgain int
 
 	cluster Cluster
 	flow    jobfile.Definition // nil for a Go job
@@ -127,14 +129,10 @@ const letterBytes = 256
 
 // Read reads the whole queue and sets Pending.
 func (q *Queue) Read(ctx context.Context) error {
-	to, err := q.sink()
-	if err != nil {
-		return err
-	}
 	var letters []flow.Refusal
 	var marks []string
 	size := 0
-	err = read(ctx, q.cluster, to, func(x flow.Refusal) error {
+	err := q.readSinks(ctx, func(x flow.Refusal) error {
 		if x.Reason == flow.PutBack || x.Reason == flow.Done {
 			marks, size = append(marks, x.ID), size+letterBytes
 		} else {

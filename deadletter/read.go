@@ -26,6 +26,48 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// A failingOver is a definition whose dead-letter queue can have failover sinks.
+type failingOver interface {
+	ErrorsFailover(params map[string]string) ([]stream.Sink, error)
+}
+
+// readSinks reads the queue's sink and its failover sinks. A letter and its mark may be in different ones, so each
+// must be read, unless it was never written.
+func (q *Queue) readSinks(ctx context.Context, each func(flow.Refusal) error) error {
+	first, err := q.sink()
+	var others []stream.Sink
+	if f, ok := q.flow.(failingOver); ok && err == nil {
+		others, err = f.ErrorsFailover(q.params)
+	}
+	if err != nil {
+		return err
+	}
+	var absent []error
+	for i, from := range append([]stream.Sink{first}, others...) {
+		err := read(ctx, q.cluster, from, each)
+		switch {
+		case errors.As(err, new(unwritten)):
+			absent = append(absent, err)
+		case i > 0 && errors.As(err, new(unreadable)):
+			q.cluster.Warn("dead letters in the failover sink %s are left out: %v", from.Kind, err)
+		case err != nil:
+			return err
+		}
+	}
+	if len(absent) > len(others) {
+		return absent[0]
+	}
+	return nil
+}
+
+// An unwritten says that the folder or the table of a sink does not exist.
+type unwritten struct{ error }
+
+func (e unwritten) Unwrap() error { return e.error }
+
+// An unreadable says that there is no reader for what a sink writes.
+type unreadable struct{ error }
+
 // read calls each for the letters and marks that a sink has written.
 func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refusal) error) error {
 	decode := func(line []byte) error {
@@ -39,11 +81,11 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refus
 	case files.Kind:
 		for _, name := range []string{"folder", "partition_by", "file_prefix", "file_suffix", "compression"} {
 			if from.Options[name] != "" {
-				return fmt.Errorf("weir errors cannot read dead letters that were written with %s: use a plain folder, a topic or a table", name)
+				return unreadable{fmt.Errorf("weir errors cannot read dead letters that were written with %s: use a plain folder, a topic or a table", name)}
 			}
 		}
 		if strings.Contains(from.Options["path"], "://") || from.Format == "parquet" {
-			return errors.New("weir errors reads files of dead letters only as JSON in a local folder: use such a folder, a topic or a table")
+			return unreadable{errors.New("weir errors reads files of dead letters only as JSON in a local folder: use such a folder, a topic or a table")}
 		}
 		return readFolder(from.Options["path"], decode)
 	case kafka.Kind:
@@ -55,17 +97,22 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refus
 		return readTopic(ctx, cl, from.Options["topic"], decode)
 	case delta.Kind:
 		t, err := c.Table(ctx, from.Options["path"])
+		if errors.Is(err, deltalake.ErrNotFound) {
+			return unwritten{err}
+		}
 		if err != nil {
 			return err
 		}
 		return readTable(ctx, t, each)
 	}
-	return errors.New("the dead-letter queue is the console, which keeps nothing: name another sink, such as errors: {files: {path: refused}}")
+	return unreadable{fmt.Errorf("weir errors cannot read dead letters from the %s sink: "+
+		"name another sink, such as errors: {files: {path: refused}}", from.Kind)}
 }
 
 func readFolder(folder string, each func([]byte) error) error {
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there is no folder %s here: there are no dead letters yet, or the job runs on another machine or in another folder", folder)
+		return unwritten{fmt.Errorf("there is no folder %s here: there are no dead letters yet, "+
+			"or the job runs on another machine or in another folder", folder)}
 	}
 	names, err := filepath.Glob(filepath.Join(folder, "part-*.jsonl"))
 	if err != nil {

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,25 +35,33 @@ func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apar
 	case len(stay) > 0:
 		err = errors.New(strings.Join(stay, "\n"))
 	}
-	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay, Rejected: q.rejectedAgain(some, before)}, err
+	done := api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay}
+	q.RejectedAgain, done.Rejected = q.rejectedAgain(some, before)
+	return done, err
 }
 
-// rejectedAgain returns the reason of the first new letter that has the record or the origin of a replayed one, or "".
-func (q *Queue) rejectedAgain(replayed []flow.Refusal, old map[string]bool) string {
+// rejectedAgain counts the replayed letters whose origin or record a new letter has, and returns the first reason.
+func (q *Queue) rejectedAgain(replayed []flow.Refusal, old map[string]bool) (n int, reason string) {
 	type origin struct {
 		split  string
 		offset int64
 	}
-	records, origins := map[string]bool{}, map[origin]bool{}
+	records, origins := map[string]int{}, map[origin]int{}
 	for _, letter := range replayed {
-		records[letter.Record], origins[origin{letter.Split, letter.Offset}] = true, letter.Split != ""
-	}
-	for _, letter := range q.Pending {
-		if !old[letter.ID] && (records[letter.Record] || origins[origin{letter.Split, letter.Offset}]) {
-			return letter.Reason
+		records[letter.Record]++
+		if letter.Split != "" {
+			origins[origin{letter.Split, letter.Offset}]++
 		}
 	}
-	return ""
+	for _, letter := range q.Pending {
+		from := origin{letter.Split, letter.Offset}
+		if !old[letter.ID] && (records[letter.Record] > 0 || origins[from] > 0) {
+			records[letter.Record]--
+			origins[from]--
+			n, reason = n+1, cmp.Or(reason, letter.Reason)
+		}
+	}
+	return min(n, len(replayed)), reason
 }
 
 // Edit replaces the record of a letter that Select has returned, for Replay. The queue keeps the original.

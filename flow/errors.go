@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/stream"
 )
 
 var retrySettings = []Setting{
@@ -32,10 +33,8 @@ func (c *compiler) readErrors() {
 		if c.queue = c.readSink("errors", n); c.queue == nil {
 			return
 		}
-		if add := c.queue.spec.AddColumnsOption; add != "" { // a later version may tell more of a record
-			c.queue.settings.values[add] = []string{"true"}
-		}
-		c.openSink(c.queue, c.queue.spec, shapeOf(lower.DeadLetterSchema))
+		c.openQueue(c.queue)
+		c.readQueueFailover()
 		policy.Action, policy.Queue = rel.DeadLetter, c.queue.connector()
 		for _, s := range c.sources {
 			if s.input.WholeFiles && s.settings.Text("after") == "delete" {
@@ -43,6 +42,47 @@ func (c *compiler) readErrors() {
 			}
 		}
 	}
+}
+
+func (c *compiler) openQueue(s *sink) {
+	if add := s.spec.AddColumnsOption; add != "" { // a later version may tell more of a record
+		s.settings.values[add] = []string{"true"}
+	}
+	c.openSink(s, s.spec, shapeOf(lower.DeadLetterSchema))
+}
+
+// readQueueFailover adds the failover sinks of the dead-letter queue. One that cannot work is left out with a warning,
+// because released versions ran such flows.
+func (c *compiler) readQueueFailover() {
+	for s := c.queue; s.failover != nil; s = s.failover {
+		faults := len(c.All)
+		c.openQueue(s.failover)
+		switch {
+		case len(c.All) > faults:
+			c.warn(s.failoverAt, "this failover is not used: %s", c.All[faults].Text)
+			c.All = c.All[:faults]
+		case !s.canFailOver() || !s.failover.canFailOver():
+			c.warn(s.failoverAt, "this failover is not used: it needs two sinks that store rows, "+
+				"without roll_interval and success_file")
+		default:
+			c.plan.Errors.Failover = append(c.plan.Errors.Failover, s.failover.connector())
+			continue
+		}
+		s.failover = nil
+		return
+	}
+}
+
+// ErrorsFailover returns the failover sinks of the sink that Errors returns.
+func (f *Flow) ErrorsFailover(params map[string]string) (all []stream.Sink, err error) {
+	p, err := f.compile(params)
+	if err != nil || p.queue == nil {
+		return nil, err
+	}
+	for _, s := range p.queue.failover.chain() {
+		all = append(all, s.out.Stream())
+	}
+	return all, nil
 }
 
 // readRetry reads {retry: ..., then: ...} and returns what stands behind then. Any other n is returned as it is.

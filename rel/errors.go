@@ -12,6 +12,8 @@ type Errors struct {
 	Queue  Connector // the sink of dead letters, if the action is DeadLetter
 	Retry  Retry
 	SQL    bool // the policy comes from an SQL file, for messages that say how to change it
+
+	Failover []Connector `json:",omitempty"` // each takes the dead letters while the sinks before it do not
 }
 
 // DeadLetterSchema has the columns of the dead-letter queue.

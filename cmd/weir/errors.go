@@ -200,7 +200,8 @@ state. A flow's replay is a separate job that runs next to the flow. It uses the
 name, or the version on the cluster if you name the job.
 
 Each record is replayed once. A record that is rejected again becomes a new dead letter. A record
-that cannot be replayed stays pending, and the command says why.`,
+that cannot be replayed stays pending, and the command says why. The command fails if every replayed
+record is rejected again.`,
 		Example: `  weir errors replay prices.yaml
   weir errors replay orders k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -227,12 +228,21 @@ that cannot be replayed stays pending, and the command says why.`,
 			if err != nil {
 				return err
 			}
-			return c.print(map[string]any{"put_back": done.Count, "waiting": done.Pending, "stay": done.Stay}, func(w io.Writer) {
+			err = c.print(map[string]any{"put_back": done.Count, "waiting": done.Pending, "stay": done.Stay}, func(w io.Writer) {
 				fmt.Fprintf(w, "replayed: %d, pending: %d\n", done.Count, done.Pending)
 				for _, why := range done.Stay {
 					fmt.Fprintln(w, why)
 				}
 			})
+			switch {
+			case err != nil || q.RejectedAgain == 0:
+			case q.RejectedAgain == done.Count:
+				err = fmt.Errorf("every replayed record was rejected again, and is pending under a new ID: %s: "+
+					"correct the job, or the record with --record, and replay again", done.Rejected)
+			default:
+				c.said.Linef("%d of %d records were rejected again: %s", q.RejectedAgain, done.Count, done.Rejected)
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVar(&step, "step", "", "replay only the records that this step rejected")

@@ -269,7 +269,7 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 		r.Errorf("the row that failed again is %+v, and was %+v", again[0], first[3])
 	}
 	r.refuses("may have been replayed", "errors", "replay", "shop", first[1].ID)
-	r.says("replayed: 1, pending: 1", "errors", "replay", "shop")
+	r.refuses("every replayed record was rejected again", "errors", "replay", "shop")
 	r.says("marked as done: 1, pending: 0", "errors", "done", "shop", r.pending(1)[0].ID)
 	r.says("1 dead letters", "history", "shop")
 	r.start()

@@ -70,3 +70,32 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 		}
 	}
 }
+
+// The dead letters of steps and of sinks go to the queue's failover while the queue is down, and are listed from there.
+func TestErrorsFailOver(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusConflict)
+	}))
+	defer server.Close()
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"blocked":  "a file in place of the queue's folder",
+		"in.jsonl": `{"n": "1"}` + "\n" + `{"n": "one"}` + "\n",
+		"f.yaml": fmt.Sprintf(`flow: f
+source: {files: %[1]s/in.jsonl}
+steps: [{select: {n: "cast(n as int)"}}]
+sink: {http: {url: %[2]q}}
+errors: {files: %[1]s/blocked, failover: {files: %[1]s/spare, failover: {delta: unused.letters, failover: {console: {}}}}}
+`, dir, server.URL)} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, run := clusterFor(t, nil)
+	finish(t, c, run, filepath.Join(dir, "f.yaml"))
+	var all []flow.Refusal
+	err := json.Unmarshal([]byte(run("errors", "list", "f", "-o", "json")), &all)
+	if stored := linesIn(t, filepath.Join(dir, "spare")); err != nil || len(all) != 2 || len(stored) != 2 {
+		t.Errorf("listed %+v (%v), stored %q", all, err, stored)
+	}
+}

@@ -63,8 +63,9 @@ errors: {retry: {times: 2, within: 30ms}, then: {files: %q}}
 		!strings.Contains(all[0].Reason, "503") || !strings.Contains(all[1].Reason, "503") || !strings.Contains(all[1].Reason, "tried 3 times") {
 		t.Fatalf("refused: %+v", all)
 	}
-	if said := run("errors", "replay", file); said != "replayed: 2, pending: 2\n" {
-		t.Error(said)
+	said, _, err := weir(t, "errors", "replay", file, "--job-manager", c.api)
+	if said != "replayed: 2, pending: 2\n" || err == nil {
+		t.Errorf("a replay in which every record fails again: %q, %v", said, err)
 	}
 	well.Store(true)
 	if said := run("errors", "replay", file); said != "replayed: 2, pending: 0\n" {

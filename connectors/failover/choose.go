@@ -52,6 +52,7 @@ func (s *chain) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, 
 }
 
 func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
+	s = s.storedIn(env.Connector)
 	c := &chooser{chain: s, env: env, clock: clock.Wall()}
 	var err error
 	if c.box, err = outbox.OpenBox(ctx, env, folderSuffix); err != nil {
@@ -108,6 +109,9 @@ func (c *chooser) awaited() *side {
 
 // Commit notes the epoch, from when on its rows are safe, and gives what waits to the sinks as far as they take it.
 func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (result string, err error) {
+	if c.continues && !c.staged(handles) {
+		return c.sides[0].commitHandles(ctx, epoch, handles)
+	}
 	n, last, err := noteOf(epoch, handles)
 	if err != nil {
 		return "", err
@@ -327,6 +331,11 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		rows = &rowBatch{rows: c.turned(rows.rows, left.whys), head: rows.head}
 	}
 	p, _, err := c.sides[k].take(ctx, n.Epoch, rows.alone())
+	for err != nil && k+1 < len(c.sides) {
+		c.env.Log.Warn("a sink refuses dead letters, which go to its failover", "sink", c.sides[k].name, "error", err)
+		k++
+		p, _, err = c.sides[k].take(ctx, n.Epoch, rows.alone())
+	}
 	if err != nil {
 		refuse := " refuses"
 		if k > 1 {

@@ -24,6 +24,19 @@ import (
 // isDirect tells whether the objects of an epoch are batches of the sink's own outbox.
 func isDirect(n *note) bool { return len(n.Objects) > 0 && strings.HasSuffix(n.Objects[0], ".json") }
 
+// staged reports whether handles come from the chain's writers, and not from its first sink before it had a failover.
+func (c *chooser) staged(handles []dataflow.CommitHandle) bool {
+	for _, ch := range handles {
+		var h outbox.Handle
+		strict := json.NewDecoder(bytes.NewReader(ch.Data))
+		strict.DisallowUnknownFields()
+		if strict.Decode(&h) != nil || h.Object != "" && !strings.HasSuffix(h.Object, ".rows") {
+			return false
+		}
+	}
+	return true
+}
+
 // adopt notes an epoch of direct batches, with the decision that the first sink has them. It copies their rows, because
 // the sink deletes a batch when it has sent it. The batches keep their keys. It returns nil if all were sent before.
 func (c *chooser) adopt(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*note, error) {

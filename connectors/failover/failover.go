@@ -51,6 +51,8 @@ type DeadLetters struct {
 	Sink stream.Sink
 	// Convert returns a dead letter for each row. There is a reason for each row, or one for all.
 	Convert func(rows []Row, reasons []error) []Row
+	// Failover are the sinks that take the dead letters while those before them do not.
+	Failover []Target
 }
 
 // A Config describes a sink and what happens when it does not take rows.
@@ -58,6 +60,9 @@ type Config struct {
 	Targets    []Target       // one or more, the preferred one first
 	Retry      Retry          // of each target, before the next one takes over
 	Connectors *spec.Registry // has the drivers and the abilities of the targets
+
+	// Continues lets several targets restore a checkpoint that the first one took alone.
+	Continues bool
 
 	// The rest applies only if there is one target.
 
@@ -75,13 +80,20 @@ func Declare(operator string, c Config) stream.Sink {
 	first := c.Targets[0]
 	s := &chain{sinks: slices.Clone(c.Targets), connectors: c.Connectors, patience: c.Retry, most: defaultQuota}
 	if len(c.Targets) > 1 {
-		return s.declared(operator)
+		to := s.declared(operator)
+		if c.Continues {
+			s.continues, to.Options["continues"] = true, first.Kind
+		}
+		return to
 	}
 	last := Target{Name: "the errors"}
 	if c.DeadLetters != nil {
 		last.Sink, s.turned = c.DeadLetters.Sink, c.DeadLetters.Convert
 	}
 	s.sinks = append(s.sinks, last)
+	if c.DeadLetters != nil {
+		s.sinks = append(s.sinks, c.DeadLetters.Failover...)
+	}
 	buffered := c.Buffer > 0 && s.spec(0).Remote
 	switch {
 	case c.DeadLetters != nil && c.Retry.Times > 0:
@@ -114,6 +126,18 @@ type chain struct {
 	turned     func(rows []Row, whys []error) []Row // makes the rows of the last sink; nil: it gets the rows as they are
 	dropped    func(n int, why error)               // nil: a row that no sink can write stops the job
 	most       int64                                // bytes of rows that may wait, about
+	continues  bool                                 // see Config.Continues
+}
+
+// storedIn returns the chain that a job's stored graph describes. Earlier releases left out the failover of dead
+// letters, which such a job gets with its next upgrade.
+func (s *chain) storedIn(c dataflow.Connector) *chain {
+	if s.turned == nil || len(s.sinks) == 2 || len(s.connector(2, c).Options) > 0 {
+		return s
+	}
+	stored := *s
+	stored.sinks = s.sinks[:2]
+	return &stored
 }
 
 // ordinal names a sink, counted from 0, in options, operators and stored objects.
@@ -164,7 +188,7 @@ func (s *chain) connector(k int, c dataflow.Connector) dataflow.Connector {
 // Check implements spi.SinkDriver.
 func (s *chain) Check(c dataflow.Connector, settings map[string]string) error {
 	var errs []error
-	for k, to := range s.sinks {
+	for k, to := range s.storedIn(c).sinks {
 		if to.Kind != "" {
 			errs = append(errs, s.spec(k).Driver.Check(s.connector(k, c), settings))
 		}

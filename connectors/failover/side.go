@@ -20,7 +20,7 @@ const takeTimeout = 15 * time.Second
 type side struct {
 	name      string // for people
 	rejects   spec.Rejection
-	last      bool // nothing is behind it
+	last      bool // it passes no rejected rows on: it is the last sink, or takes dead letters
 	driver    spi.SinkDriver
 	env       spi.Env
 	writer    spi.Writer    // nil: it is to be opened
@@ -42,6 +42,7 @@ type side struct {
 
 func (s *chain) side(k int, env spi.Env) (*side, error) {
 	x := &side{name: s.sinks[k].Name, rejects: s.spec(k).Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
+	x.last = x.last || k > 0 && s.turned != nil
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}
@@ -175,14 +176,20 @@ func (x *side) write(ctx context.Context, rows *rowBatch) error {
 
 // commit makes visible what was prepared for an epoch.
 func (x *side) commit(ctx context.Context, epoch dataflow.Epoch, handles [][]byte) (result string, err error) {
+	var all []dataflow.CommitHandle
+	for i, h := range handles {
+		all = append(all, dataflow.CommitHandle{Epoch: epoch, Seq: i, Data: h})
+	}
+	return x.commitHandles(ctx, epoch, all)
+}
+
+func (x *side) commitHandles(
+	ctx context.Context, epoch dataflow.Epoch, all []dataflow.CommitHandle,
+) (result string, err error) {
 	if x.committer == nil {
 		if x.committer, err = x.driver.OpenCommitter(ctx, x.env); err != nil {
 			return "", err
 		}
-	}
-	var all []dataflow.CommitHandle
-	for i, h := range handles {
-		all = append(all, dataflow.CommitHandle{Epoch: epoch, Seq: i, Data: h})
 	}
 	if len(all) > 0 {
 		if result, err = x.committer.Commit(ctx, epoch, all); err != nil {

@@ -110,6 +110,7 @@ type writer struct {
 	bytes int64 // of rows
 	most  int64 // of one object, about
 	quiet bool  // an epoch without rows has no handle
+	drain bool  // the next commit waits until no rows are queued
 }
 
 // OpenWriter implements spi.SinkDriver.
@@ -167,8 +168,12 @@ func (w *writer) flush() {
 	}
 }
 
+// BeforePrepare implements spi.Flusher.
+func (w *writer) BeforePrepare(flush spi.Flush, _ int64) { w.drain = flush == spi.FlushQueues }
+
 // Prepare answers when all rows are in the lake. Each epoch has a handle, so that the committer looks after what waits.
 func (w *writer) Prepare(e dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
+	last = last || w.drain
 	w.flush()
 	w.Seal(e, func(handles []outbox.Handle, err error) {
 		if len(handles) == 0 && !w.quiet || last {

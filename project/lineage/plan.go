@@ -57,8 +57,8 @@ func OfEndpoints(p *rel.Plan, connectors *spec.Registry) (map[dataflow.OperatorI
 	for _, in := range ends.Inputs {
 		add(in.Name, ofConnector(in.Source.Name, in.Name, in.Datasets())...)
 	}
-	if ends.Queue != nil {
-		ends.Outputs = append(ends.Outputs, lower.NamedOutput{Name: lower.QueueSink, Output: ends.Queue})
+	for _, queue := range ends.Queues() {
+		ends.Outputs = append(ends.Outputs, lower.NamedOutput{Name: lower.QueueSink, Output: queue})
 	}
 	for _, out := range ends.Outputs {
 		add(out.Name, ofConnector(out.Sink.Name, out.Name, out.Datasets())...)
@@ -101,13 +101,13 @@ func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
 			t.mirror(n, op, sinks[op.SinkName][0], &set)
 		}
 	}
-	if ends.Queue != nil {
+	for _, queue := range ends.Queues() {
 		o := api.Output{Mode: api.WriteDeadLetters, Columns: new(rows).describe(rel.DeadLetterSchema)}
 		for _, in := range ends.Inputs {
 			o.Inputs = append(o.Inputs, inputsOf(false, ofConnector(in.Source.Name, in.Name, in.Datasets())...)...)
 		}
 		o.Inputs = joinInputs(o.Inputs)
-		for _, o.Dataset = range ofConnector(ends.Queue.Sink.Name, lower.QueueSink, ends.Queue.Datasets()) {
+		for _, o.Dataset = range ofConnector(queue.Sink.Name, lower.QueueSink, queue.Datasets()) {
 			set.add(o)
 		}
 	}

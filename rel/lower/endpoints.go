@@ -14,6 +14,8 @@ type Endpoints struct {
 	Queue   *spec.Output  // of dead letters, or nil
 	Views   []string
 	Lookups []string // the tables of the lake that are looked into
+
+	QueueFailover []*spec.Output
 }
 
 // A NamedOutput is a sink with the name of its node.
@@ -33,7 +35,7 @@ func EndpointsOf(p *rel.Plan, connectors *spec.Registry) (e Endpoints, err error
 			return Endpoints{}, fmt.Errorf("%s: %w", n.Name, err)
 		}
 	}
-	e.Inputs, e.Queue = b.sources, b.queue
+	e.Inputs, e.Queue, e.QueueFailover = b.sources, b.queue, b.standbys
 	return e, nil
 }
 
@@ -65,6 +67,14 @@ func (e *Endpoints) add(b *builder, n *rel.Node) (err error) {
 	return err
 }
 
+// Queues returns the sink of dead letters and its failover sinks.
+func (e Endpoints) Queues() []*spec.Output {
+	if e.Queue == nil {
+		return nil
+	}
+	return append([]*spec.Output{e.Queue}, e.QueueFailover...)
+}
+
 // Reads returns the datasets of the sources.
 func (e Endpoints) Reads() (all []spec.Dataset) {
 	for _, in := range e.Inputs {
@@ -81,8 +91,8 @@ func (e Endpoints) Writes() (all []spec.Dataset) {
 	for _, table := range e.Views {
 		all = append(all, spec.Dataset{Kind: spec.LakeTable, Name: table})
 	}
-	if e.Queue != nil {
-		all = append(all, e.Queue.Datasets()...)
+	for _, queue := range e.Queues() {
+		all = append(all, queue.Datasets()...)
 	}
 	return all
 }

@@ -99,11 +99,12 @@ type builder struct {
 
 	action   rel.Action
 	retry    rel.Retry
-	sql      bool         // as rel.Errors.SQL
-	queue    *spec.Output // the sink of dead letters, or nil
-	rejected []Rows       // the dead letters of each operator
-	dropped  *reporter    // of rejected rows, if the action is Drop
-	late     *reporter    // of late rows, unless the action is DeadLetter
+	sql      bool           // as rel.Errors.SQL
+	queue    *spec.Output   // the sink of dead letters, or nil
+	standbys []*spec.Output // its failover sinks
+	rejected []Rows         // the dead letters of each operator
+	dropped  *reporter      // of rejected rows, if the action is Drop
+	late     *reporter      // of late rows, unless the action is DeadLetter
 
 	shifts map[string]timeShift // by the name of a node
 

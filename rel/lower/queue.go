@@ -3,6 +3,7 @@ package lower
 import (
 	"strings"
 
+	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -32,6 +33,13 @@ func (b *builder) openQueue(e rel.Errors) (err error) {
 	if e.Action == rel.DeadLetter && e.Queue.Name != "" {
 		b.queue, err = b.openSink(e.Queue, spec.Rows{Schema: DeadLetterSchema})
 	}
+	for _, c := range e.Failover {
+		out, err := b.openSink(c, spec.Rows{Schema: DeadLetterSchema})
+		if err != nil {
+			return err
+		}
+		b.standbys = append(b.standbys, out)
+	}
 	return err
 }
 
@@ -44,7 +52,9 @@ func (b *builder) writeDeadLetters() {
 	case b.queue == nil:
 		stream.Discard(union(b.rejected), Rejected)
 	default:
-		stream.Write(union(b.rejected), QueueSink, b.queue.Stream())
+		chain := targets(append([]*spec.Output{b.queue}, b.standbys...))
+		to := failover.Declare(QueueSink, failover.Config{Targets: chain, Connectors: b.Connectors, Continues: true})
+		stream.Write(union(b.rejected), QueueSink, to)
 	}
 }
 

@@ -91,16 +91,22 @@ func (b *builder) declare(name string, chain []*spec.Output) stream.Sink {
 		return chain[0].Stream()
 	}
 	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer, Connectors: b.Connectors}
-	for _, out := range chain {
-		c.Targets = append(c.Targets, failover.Target{Name: out.Sink.Name, Sink: out.Stream()})
-	}
+	c.Targets = targets(chain)
 	switch {
 	case b.action == rel.Drop:
 		c.Dropped = b.countDropped(name)
 	case b.action == rel.DeadLetter && CanFailOver(b.queue):
 		c.DeadLetters = &failover.DeadLetters{Sink: b.queue.Stream(), Convert: rejectedBy(name)}
+		c.DeadLetters.Failover = targets(b.standbys)
 	}
 	return failover.Declare(name, c)
+}
+
+func targets(chain []*spec.Output) (all []failover.Target) {
+	for _, out := range chain {
+		all = append(all, failover.Target{Name: out.Sink.Name, Sink: out.Stream()})
+	}
+	return all
 }
 
 // rejectedBy returns the function that makes dead letters of the rows that a sink rejected.

@@ -72,6 +72,11 @@ func (j *job) sink() stream.Sink {
 		return first.Sink
 	case "failover":
 		c.Targets = append(c.Targets, failover.Target{Name: "files", Sink: files.Sink(filepath.Join(j.Dir, "spare"), "json")})
+	case "files":
+		return files.Sink(filepath.Join(j.Dir, "out"), "json")
+	case "continued":
+		folder := failover.Target{Name: "files", Sink: files.Sink(filepath.Join(j.Dir, "out"), "json")}
+		c.Targets, c.Continues = []failover.Target{folder, first}, true
 	case "buffer":
 		c.Buffer = 1 << 20
 	case "mirror":
@@ -298,4 +303,25 @@ func (j *job) verify(ctx context.Context, s *server) error {
 		}
 	}
 	return nil
+}
+
+// A chain that continues a single sink commits what that sink had prepared, as when dead letters gain a failover.
+func TestChainContinuesItsFirstSink(t *testing.T) {
+	j := &job{User: "files", Dir: t.TempDir()}
+	_, err := j.open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := j.prepare(1)
+	j.User = "continued"
+	err = errors.Join(err, j.writer.Close(), j.committer.Close())
+	if err == nil {
+		_, err = j.open(t.Context())
+	}
+	if err == nil {
+		err = errors.Join(j.commit(t.Context(), c), j.writer.Close(), j.committer.Close())
+	}
+	if names, _ := filepath.Glob(filepath.Join(j.Dir, "out", "part-*")); err != nil || len(names) != 1 {
+		t.Errorf("published %q: %v", names, err)
+	}
 }
