@@ -16,11 +16,11 @@ import (
 
 // A setting is one of Kafka's for topics: its value here unless a topic has its own.
 type setting struct {
-	value string
-	kind  kmsg.ConfigType
-	words []string // what a value may be, where it is one of a few words
-	least int64    // of a number
-	fixed string   // why no value but the default can be honoured; "" if others can
+	value      string
+	kind       kmsg.ConfigType
+	words      []string // what a value may be, where it is one of a few words
+	least      int64    // of a number
+	whyIgnored string   // why values other than the default have no effect; "" if they have one
 }
 
 func number(v string) setting { return atLeast(math.MinInt64, v) }
@@ -31,16 +31,16 @@ func word(v string, words ...string) setting {
 	return setting{value: v, kind: kmsg.ConfigTypeString, words: append(words, v)}
 }
 
-// only marks a setting whose other values the broker would violate.
-func (k setting) only(because string) setting {
-	k.fixed = because
+// ignored marks a setting that is stored and has no effect. It changes no record that a consumer gets.
+func (k setting) ignored(because string) setting {
+	k.whyIgnored = because
 	return k
 }
 
 // forever is the largest limit, which is none.
 var forever = strconv.FormatInt(math.MaxInt64, 10)
 
-// topicSettings are those that Kafka knows. The broker honours each, or accepts only its default.
+// topicSettings are those that Kafka knows. The broker honours each, or warns that it does not.
 func topicSettings() map[string]setting {
 	const (
 		byProducer = "batches are stored as producers send them, so set the compression in the producer"
@@ -48,19 +48,20 @@ func topicSettings() map[string]setting {
 		noTiers    = "there is no tiered storage"
 		oneReplica = "there is one replica"
 	)
+	codecs := []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"}
 	return map[string]setting{
 		"cleanup.policy":                          word("delete", "compact", "compact,delete", "delete,compact"),
-		"compression.type":                        word("producer").only(byProducer),
-		"compression.gzip.level":                  number("-1").only(byProducer),
-		"compression.lz4.level":                   number("9").only(byProducer),
-		"compression.zstd.level":                  number("3").only(byProducer),
+		"compression.type":                        word("producer", codecs...).ignored(byProducer),
+		"compression.gzip.level":                  number("-1").ignored(byProducer),
+		"compression.lz4.level":                   number("9").ignored(byProducer),
+		"compression.zstd.level":                  number("3").ignored(byProducer),
 		"delete.retention.ms":                     atLeast(0, "86400000"),
-		"file.delete.delay.ms":                    number("60000").only(ownFiles),
+		"file.delete.delay.ms":                    number("60000").ignored(ownFiles),
 		"flush.messages":                          number("1"), // every answered record is on disk
 		"flush.ms":                                number("0"),
-		"index.interval.bytes":                    number("32768").only(ownFiles),
-		"local.retention.bytes":                   number("-2").only(noTiers),
-		"local.retention.ms":                      number("-2").only(noTiers),
+		"index.interval.bytes":                    number("32768").ignored(ownFiles),
+		"local.retention.bytes":                   number("-2").ignored(noTiers),
+		"local.retention.ms":                      number("-2").ignored(noTiers),
 		"max.compaction.lag.ms":                   atLeast(1, forever),
 		"max.message.bytes":                       atLeast(0, "1048588"),
 		"message.timestamp.after.max.ms":          atLeast(0, forever),
@@ -68,18 +69,18 @@ func topicSettings() map[string]setting {
 		"message.timestamp.type":                  word("CreateTime", "LogAppendTime"),
 		"min.cleanable.dirty.ratio":               {value: "0.5", kind: kmsg.ConfigTypeDouble},
 		"min.compaction.lag.ms":                   atLeast(0, "0"),
-		"min.insync.replicas":                     number("1").only(oneReplica),
-		"preallocate":                             word("false").only(ownFiles),
+		"min.insync.replicas":                     number("1").ignored(oneReplica),
+		"preallocate":                             word("false", "true").ignored(ownFiles),
 		"remote.storage.enable":                   word("false"),
 		"retention.bytes":                         number("-1"),
 		"retention.ms":                            atLeast(-1, "-1"),
 		"segment.bytes":                           atLeast(14, "104857600"),
-		"segment.index.bytes":                     number("10485760").only(ownFiles),
-		"segment.jitter.ms":                       number("0").only(ownFiles),
+		"segment.index.bytes":                     number("10485760").ignored(ownFiles),
+		"segment.jitter.ms":                       number("0").ignored(ownFiles),
 		"segment.ms":                              atLeast(1, "604800000"),
-		"unclean.leader.election.enable":          word("false").only(oneReplica),
-		"follower.replication.throttled.replicas": setting{kind: kmsg.ConfigTypeList}.only(oneReplica),
-		"leader.replication.throttled.replicas":   setting{kind: kmsg.ConfigTypeList}.only(oneReplica),
+		"unclean.leader.election.enable":          word("false", "true").ignored(oneReplica),
+		"follower.replication.throttled.replicas": setting{kind: kmsg.ConfigTypeList}.ignored(oneReplica),
+		"leader.replication.throttled.replicas":   setting{kind: kmsg.ConfigTypeList}.ignored(oneReplica),
 	}
 }
 
@@ -103,11 +104,13 @@ func (b *Broker) nodeSettings() map[string]setting {
 // settings are what a topic has of its own.
 type settings struct{ set map[string]string }
 
+// get returns the value that is in effect.
 func (s settings) get(name string) string {
-	if v, ok := s.set[name]; ok {
+	k := topicSettings()[name]
+	if v, ok := s.set[name]; ok && k.whyNoEffect(v) == "" {
 		return v
 	}
-	return topicSettings()[name].value
+	return k.value
 }
 
 func (s settings) number(name string) int64 {
@@ -164,25 +167,41 @@ func (s settings) with(changes map[string]*string) (settings, error) {
 }
 
 func (k setting) check(v string) error {
-	switch {
-	case k.fixed != "" && v != k.value:
-		return fmt.Errorf("the embedded broker supports only %q: %s", k.value, k.fixed)
-	case k.words != nil && !slices.Contains(k.words, v):
+	if k.words != nil && !slices.Contains(k.words, v) {
 		return fmt.Errorf("want one of %s", strings.Join(k.words, ", "))
+	}
+	if _, err := strconv.ParseInt(v, 10, 64); err != nil && k.kind == kmsg.ConfigTypeLong {
+		return fmt.Errorf("want a whole number")
+	}
+	return nil
+}
+
+// whyNoEffect returns why the default applies in place of a value, or "" if the value applies.
+func (k setting) whyNoEffect(v string) string {
+	switch {
+	case v == k.value:
+		return ""
 	case k.kind == kmsg.ConfigTypeLong:
-		n, err := strconv.ParseInt(v, 10, 64)
-		if err != nil {
-			return fmt.Errorf("want a whole number")
-		}
-		if n < k.least {
-			return fmt.Errorf("want at least %d", k.least)
+		if n, err := strconv.ParseInt(v, 10, 64); err == nil && n < k.least {
+			return fmt.Sprintf("Kafka requires at least %d", k.least)
 		}
 	case k.kind == kmsg.ConfigTypeDouble:
 		if x, err := strconv.ParseFloat(v, 64); err != nil || !(x >= 0 && x <= 1) {
-			return fmt.Errorf("want a number from 0 to 1")
+			return "Kafka requires a number from 0 to 1"
 		}
 	}
-	return nil
+	return k.whyIgnored
+}
+
+// warnIgnored logs the settings of a topic that have no effect.
+func (b *Broker) warnIgnored(t *topic) {
+	known := topicSettings()
+	for _, name := range slices.Sorted(maps.Keys(t.set)) {
+		if why := known[name].whyNoEffect(t.set[name]); why != "" {
+			b.log.Warn("a topic setting has no effect in the embedded broker",
+				"topic", t.name, "setting", name, "value", t.set[name], "reason", why)
+		}
+	}
 }
 
 func (c *call) describeConfigs(req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) {

@@ -2,6 +2,8 @@ package broker
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,11 +56,14 @@ func TestRetentionFollowsCleanupPolicy(t *testing.T) {
 	}
 }
 
-// A setting that the broker would not honour is refused.
-func TestSettingsAreHonouredOrRefused(t *testing.T) {
-	for _, tt := range []struct{ name, good, bad string }{
+// A setting that the broker does not honour is accepted with a warning, and its default applies.
+func TestSettingsAreHonouredOrReported(t *testing.T) {
+	for _, tt := range []struct{ name, honoured, ignored string }{
 		{"min.insync.replicas", "1", "2"},
 		{"compression.type", "producer", "zstd"},
+		{"preallocate", "false", "true"},
+		{"unclean.leader.election.enable", "false", "true"},
+		{"leader.replication.throttled.replicas", "", "*"},
 		{"max.compaction.lag.ms", "60000", "0"},
 		{"segment.jitter.ms", "0", "5"},
 		{"local.retention.ms", "-2", "60000"},
@@ -66,10 +71,18 @@ func TestSettingsAreHonouredOrRefused(t *testing.T) {
 		{"segment.bytes", "14", "0"},
 		{"min.cleanable.dirty.ratio", "0.01", "half"},
 	} {
-		_, good := settings{}.with(map[string]*string{tt.name: &tt.good})
-		_, bad := settings{}.with(map[string]*string{tt.name: &tt.bad})
-		if good != nil || !errors.Is(bad, kerr.InvalidConfig) {
-			t.Errorf("%s: %v for %s, and %v for %s", tt.name, good, tt.good, bad, tt.bad)
+		for value, applies := range map[string]bool{tt.honoured: true, tt.ignored: false} {
+			var log strings.Builder
+			s, err := settings{}.with(map[string]*string{tt.name: &value})
+			(&Broker{log: slog.New(slog.NewTextHandler(&log, nil))}).warnIgnored(&topic{settings: s})
+			if err != nil || (s.get(tt.name) == value) != applies || strings.Contains(log.String(), tt.name) == applies {
+				t.Errorf("%s=%s: %s is in effect, with %v and the log %q", tt.name, value, s.get(tt.name), err, log.String())
+			}
+		}
+	}
+	for name, value := range map[string]string{"compression.type": "zip", "segment.ms": "soon", "colour": "red"} {
+		if _, err := (settings{}).with(map[string]*string{name: &value}); !errors.Is(err, kerr.InvalidConfig) {
+			t.Errorf("%s=%s: got %v", name, value, err)
 		}
 	}
 	if got := (settings{map[string]string{"retention.ms": "7d"}}).number("retention.ms"); got != -1 {

@@ -224,6 +224,7 @@ func (b *Broker) put(t, old *topic) error {
 	}
 	t.limits = t.settings.limits()
 	b.topics[t.name], b.byID[t.id] = t, t
+	b.warnIgnored(t)
 	return nil
 }
 
