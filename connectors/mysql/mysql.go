@@ -74,7 +74,7 @@ func Once() Option { return set("once", "true") }
 
 // UnloggedChanges sets what happens when rows change without appearing in the binary log, as with a foreign key cascade
 // or a dropped partition: "stop" (the default), "snapshot" to read the whole table again after a truncate record, or
-// "ignore". Option unlogged_changes.
+// "ignore". Without it, a possible cascade is only logged and counted. Option unlogged_changes.
 func UnloggedChanges(action string) Option { return set("unlogged_changes", action) }
 
 // To declares a sink that writes rows to a table, exactly once: the rows of a checkpoint come in one transaction,

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -78,12 +79,27 @@ func TestStops(t *testing.T) {
 				"CREATE TABLE twig (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES root (id) ON DELETE CASCADE)",
 				"CREATE TABLE leaf (id int PRIMARY KEY, n int, j json, b blob, FOREIGN KEY (id) REFERENCES twig (id) ON DELETE CASCADE)",
 				"INSERT INTO root VALUES (1)", "INSERT INTO twig VALUES (1)", "INSERT INTO leaf VALUES (1, 1, json_object('a', repeat('x', 99), 'b', 1), 'b')")
-			x := d.open(nil, "tables", "leaf")
+			x := d.open(nil, "tables", "leaf", "unlogged_changes", "stop")
 			x.Rows(1)
 			d.other().do(sql...)
 			d.stops(x, "leaf", cause)
 		}
 	})
+}
+
+// A possible cascade is counted, and stops only a source that asks for that.
+func TestPossibleCascade(t *testing.T) {
+	for option, want := range map[string]int64{"": 1, stopFlow: 0, ignore: 0} {
+		cfg, counted := &config{database: "shop", unlogged: option}, int64(0)
+		r := &reader{Reader: new(changes.Reader), cfg: cfg, server: &server{cfg: cfg}, warned: map[string]time.Duration{}}
+		r.Env = spi.Env{Log: slog.New(slog.DiscardHandler), Count: func(_ string, n int64) { counted += n }}
+		r.Clock, r.Relations = clock.Wall(), []*changes.Relation{{Table: &changes.Table{Name: "lines"}}}
+		r.At.Tables = map[string]uint32{"lines": 0}
+		err := r.cascade([]tableName{{"shop", "lines"}}, tableName{"shop", "orders"})
+		if counted != want || errors.Is(err, spi.ErrStop) != (option == stopFlow) {
+			t.Errorf("unlogged_changes %q: counted %d, with %v", option, counted, err)
+		}
+	}
 }
 
 // A checkpoint knows the old types, so a harmless change during downtime is no reason to stop. After any other, the

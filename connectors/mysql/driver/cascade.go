@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/pingcap/tidb/pkg/parser"
@@ -125,7 +126,9 @@ func (r *reader) loadForeignKeys(ctx context.Context) error {
 			return err
 		}
 		found, err := parseForeignKeys(tables[i], rows[0][1])
-		if err != nil {
+		if err != nil && r.warnsOfCascades() {
+			r.Env.Log.Warn(who+": cascades to a table are not detected", "table", tables[i].String(), "reason", err)
+		} else if err != nil {
 			return err
 		}
 		for _, f := range found {
@@ -147,11 +150,34 @@ func (r *reader) loadForeignKeys(ctx context.Context) error {
 func (r *reader) cascade(tables []tableName, parent tableName) error {
 	for _, name := range tables {
 		for _, rel := range r.captured(name) {
+			react := r.unlogged
+			if r.warnsOfCascades() {
+				react = r.warnOfCascade
+			}
 			r.tx.cascaded = true
-			if err := r.unlogged(rel, fmt.Sprintf("a foreign key may cascade a change of %s to it", parent)); err != nil {
+			if err := react(rel, fmt.Sprintf("a foreign key may cascade a change of %s to it", parent)); err != nil {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// warnsOfCascades reports whether a possible cascade is only reported. The log does not say whether a parent row had
+// children, so a stop would also hit every flow whose application deletes the children first.
+func (r *reader) warnsOfCascades() bool { return r.cfg.unlogged == "" && !r.Keeps }
+
+// warnOfCascade counts a possible cascade, and logs it at most once an hour for each table.
+func (r *reader) warnOfCascade(rel *changes.Relation, why string) error {
+	if skip, err := r.skips(rel); skip || err != nil {
+		return err
+	}
+	r.Env.Count("possible_cascades_total", 1)
+	now := r.Clock.Monotonic()
+	if last, ok := r.warned[rel.Name]; !ok || now-last >= time.Hour {
+		r.warned[rel.Name] = now
+		r.Env.Log.Warn(who+": changes may be missing, because the binary log does not contain cascaded rows: "+
+			"set unlogged_changes to snapshot, stop or ignore", "table", rel.Name, "reason", why)
 	}
 	return nil
 }

@@ -76,6 +76,8 @@ type reader struct {
 
 	copying []*definition // the tables of the snapshot that is under way
 	rested  time.Duration // the earliest time of a snapshot for a cascade
+
+	warned map[string]time.Duration // when a possible cascade was last logged, by table
 }
 
 // Open looks whether what is to be read is there, and begins to read it.
@@ -96,6 +98,7 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 		return nil, err
 	}
 	r := &reader{cfg: cfg, server: &server{cfg: cfg}, prepared: map[string]buffer{}, schemas: map[string]*schema{}, shapes: map[shapeKey]*shape{}}
+	r.warned = map[string]time.Duration{}
 	if r.Reader, err = changes.NewReader(who, logServer{r.server, r}, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
 		return r, err
 	}

@@ -19,5 +19,5 @@ func Spec() spec.Spec {
 
 var sourceOptions = []spec.Option{
 	{Name: "unlogged_changes", Type: spec.Choice, Choices: []string{takeSnapshot, stopFlow, ignore},
-		Doc: "The reaction to [unlogged changes](#schema-changes-and-unlogged-changes): `snapshot` in a mirror, otherwise `stop`."},
+		Doc: "The reaction to [unlogged changes](#schema-changes-and-unlogged-changes): `snapshot` in a mirror, otherwise `stop`, with only a warning for cascades."},
 }
