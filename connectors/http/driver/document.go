@@ -42,24 +42,29 @@ func decodeJSON(body []byte) (doc any, err error) {
 }
 
 // checkDocument returns an errorPage if a JSON response must not be taken for an empty or a last page.
-func (f *config) checkDocument(got *page) error {
-	lastPage := f.next != nil && isEmpty(first(f.next.Select(got.doc)))
-	noItems := lastPage
+func (p *poller) checkDocument(got *page) error {
+	lastPage := p.config.next != nil && isEmpty(first(p.config.next.Select(got.doc)))
+	object, _ := got.doc.(map[string]any)
+	// Without items, a response with the same members as the one before is a record, even if its status is "failed".
+	noItems := lastPage && !p.full.hasShapeOf(object)
 	var container any
 	var depth int
-	if f.items != nil {
-		container, depth = containerOf(f.items, got.doc)
-		noItems = len(got.items) == 0 || depth == 0 // $[*] also selects the members of an error object
+	if p.items != nil {
+		container, depth = containerOf(p.items, got.doc)
+		noItems = len(got.items) == 0 || depth == 0 && selectsMembers(p.items)
 	}
 	more, _ := hasMore(got.doc)
 	switch {
+	case p.items != nil && len(got.items) == 0 && !more && saysEmpty(got.doc) && !hasErrorCode(got.doc):
+		return nil
 	case noItems && reportsError(got.doc):
 		return &errorPage{"the response reports an error", got.body}
-	case (f.tokenParameter().inBody() || f.incremental != nil) && isPartial(got.doc):
+	case (p.tokenParameter().inBody() || p.incremental != nil) && isPartial(got.doc):
 		return &errorPage{"the response reports errors beside its data, so records may be missing", got.body}
 	case lastPage && more:
-		return &errorPage{fmt.Sprintf("the response announces more pages, but next, %s, finds none: correct next", f.next), got.body}
-	case f.items == nil || len(got.items) > 0:
+		return &errorPage{fmt.Sprintf("the response announces more pages, but next, %s, finds none: correct next", p.config.next), got.body}
+	case p.items == nil || len(got.items) > 0:
+		p.full = fullPage{got.status, object}
 		return nil
 	}
 	if hasErrorCode(got.doc) {
@@ -69,15 +74,24 @@ func (f *config) checkDocument(got *page) error {
 	case []any, map[string]any:
 		return nil
 	case nil:
-		if f.Switch("items_optional") || !hasComplaint(got.doc) {
+		if p.Switch("items_optional") || !hasComplaint(got.doc) {
 			return nil
 		}
 	case missing:
-		if f.Switch("items_optional") || isBlank(got.doc) {
+		if p.Switch("items_optional") || isBlank(got.doc) {
 			return nil
 		}
 	}
-	return &errorPage{fmt.Sprintf("the response does not have what items, %s, selects from: correct items, or set items_optional if the server omits an empty list", f.items), got.body}
+	if (isEmpty(container) || container == missing{}) && p.omitsList(got) {
+		return nil
+	}
+	return &errorPage{fmt.Sprintf("the response does not have what items, %s, selects from: correct items, or set items_optional if the server omits an empty list", p.items), got.body}
+}
+
+// selectsMembers reports whether a path is one such as $[*], which also selects the members of an error object.
+func selectsMembers(path *jsonpath.Path) bool {
+	segments := path.Query().Segments()
+	return len(segments) > 0 && !segments[0].IsDescendant()
 }
 
 // missing stands for a member that a document does not have.

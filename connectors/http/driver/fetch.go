@@ -35,6 +35,9 @@ type poller struct {
 	known   bool // the server has answered once
 
 	visited map[[sha256.Size]byte]bool // hashes of the addresses that this poll has read
+
+	full         fullPage
+	warnedOfList bool
 }
 
 // A page is what a server answered.

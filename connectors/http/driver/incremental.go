@@ -140,7 +140,7 @@ type seenRecord struct {
 
 // nextFrom returns where the next poll starts if this one is complete.
 func (c *incremental) nextFrom(s cursorState) cursorValue {
-	next := s.Highest
+	next := c.highestPast(s)
 	switch {
 	case !next.isSet() || s.Began.IsZero():
 		return s.From
@@ -163,6 +163,7 @@ type tracker struct {
 	log     *slog.Logger
 	digests map[string]bool // of the newest state's Seen
 	pruneAt int             // the length of Seen at which it is pruned next
+	warned  bool            // that the cursor is in the future
 }
 
 func (t *tracker) index(s cursorState) {
@@ -240,6 +241,7 @@ func (p *poller) advanceCursor(at position, got *page, a *answer) (err error) {
 			now = p.clock.Now()
 		}
 		s.Began = now.Add(-p.Span("timeout")) // the server cannot have begun this page earlier
+		t.warnIfAhead(s.From, now)
 	}
 	var complete cursorValue
 	if a.items, complete, err = t.filter(s, a.items); err != nil {

@@ -181,3 +181,44 @@ func TestFailedPollKeepsCursor(t *testing.T) {
 		t.Errorf("got %q, %v", skus(rows), err)
 	}
 }
+
+// Each case has the cursors of the first poll, and that of a record which appears before the second.
+func TestFutureCursorHidesNothing(t *testing.T) {
+	past, future := noon.Add(-6*time.Hour), noon.AddDate(70, 0, 0)
+	later := past.Add(time.Minute)
+	for name, cursors := range map[string][]any{
+		"seconds":      {past.Unix(), future.Unix(), later.Unix()},
+		"milliseconds": {future.UnixMilli(), past.UnixMilli(), later.UnixMilli()},
+		"wrong unit":   {past.Unix(), past.UnixMilli(), later.Unix()},
+		"only record":  {future.Unix(), later.Unix()},
+		"local time":   {past.Format(time.DateTime), future.Format(time.DateTime), later.Format(time.DateTime)},
+	} {
+		s := newStage(t, func(n int, w http.ResponseWriter, _ *http.Request) {
+			var tickets []ticket
+			for i, cursor := range cursors[:len(cursors)-1+min(n, 1)] {
+				tickets = append(tickets, ticket{ID: int64(i), Updated: fmt.Sprint(cursor)})
+			}
+			w.Header().Set("Date", noon.Format(http.TimeFormat))
+			fmt.Fprint(w, batchtest.JSON(tickets))
+		})
+		how := optionList{httpdecl.Items("$[*]"), httpdecl.Incremental(httpdecl.Increment{Cursor: "$.updated_at"})}
+		var last position
+		var got []ticket
+		for range 3 {
+			due := []dataflow.SplitState{{Split: family, Position: []byte(batchtest.JSON(position{Cursor: last.Cursor}))}}
+			rows, state, err := pollWithRestores[ticket](s, due, all, how)
+			if last = (position{}); err != nil || json.Unmarshal(state[0].Position, &last) != nil {
+				t.Fatal(err, state)
+			}
+			got = append(got, rows...)
+		}
+		if len(got) != len(cursors) || last.Cursor.From.text != fmt.Sprint(cursors[len(cursors)-1]) {
+			t.Errorf("%s: got %v, and the cursor is %s", name, got, last.Cursor.From.text)
+		}
+	}
+	id := unixCursor(future.Unix(), 1)
+	state := cursorState{Highest: id, Seen: []seenRecord{{Cursor: id}}, Began: noon}
+	if next := new(incremental).nextFrom(state); next.text != id.text {
+		t.Errorf("a large ID moves the cursor to %q", next.text)
+	}
+}

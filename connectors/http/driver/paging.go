@@ -175,15 +175,18 @@ func (a *answer) skipUnchanged(at position) {
 func (p *position) forgetPagesFrom(index int) { p.Digests = p.Digests[:min(index, len(p.Digests))] }
 
 // checkComplete returns an errorPage if a successful response stands in for a page that has yet to come.
-func (f *config) checkComplete(at position, got *page) error {
-	empty := f.items != nil && len(got.items) == 0
-	if got.status == http.StatusAccepted && (empty || f.items == nil && at.Later) {
+func (p *poller) checkComplete(at position, got *page) error {
+	empty := p.items != nil && len(got.items) == 0
+	if empty && got.status == p.full.status && p.full.hasNamesOf(got.doc) && isEnvelope(got.doc, p.full.members) {
+		return nil // it differs from a full page only in having no items
+	}
+	if got.status == http.StatusAccepted && (empty || p.items == nil && at.Later) {
 		return &errorPage{"it answers 202 Accepted, so the page is not ready: poll an address that returns the finished result", got.body}
 	}
-	if !empty || !at.More || got.moreKnown || got.fault != nil || got.status == http.StatusNoContent || f.Switch("items_optional") {
+	if !empty || !at.More || got.moreKnown || got.fault != nil || got.status == http.StatusNoContent || p.Switch("items_optional") {
 		return nil
 	}
-	switch container, _ := containerOf(f.items, got.doc); container.(type) {
+	switch container, _ := containerOf(p.items, got.doc); container.(type) {
 	case nil, missing:
 		return &errorPage{"the previous page announced more, but the response has no list of items: set items_optional if the server omits an empty list", got.body}
 	}
@@ -284,6 +287,10 @@ func linked(headers []string) (string, error) {
 	rest := strings.Join(headers, ",")
 	for strings.Trim(rest, " \t,") != "" {
 		link := linkValue.FindStringSubmatch(rest)
+		if junk, after, _ := strings.Cut(rest, ","); link == nil && !strings.Contains(strings.ToLower(junk), "next") {
+			rest = after
+			continue
+		}
 		if link == nil {
 			return "", fmt.Errorf("the Link header cannot be read at %.100q: want <URL>; rel=\"next\"", rest)
 		}

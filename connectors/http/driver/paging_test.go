@@ -51,6 +51,18 @@ func TestEndOfPages(t *testing.T) {
 		{"cursor is elsewhere", cursor, []string{page(1, `,"cursor":"x","has_more":true`)}, "", "announces more pages"},
 		{"passing error", cursor, []string{page(1, `,"next":"x"`), `{"message":"slow down"}`, page(2, "")}, "A1 A2", ""},
 		{"lasting error", cursor, []string{page(1, `,"next":"x"`), `{"data":null,"errors":[{"message":"quota"}]}`}, "A1", "quota"},
+		{"omitted list", cursor, []string{page(1, `,"next":"x"`), `{"etag":"e2","meta":{"total":1}}`}, "A1", ""},
+		{"omitted list in between", cursor, []string{`{"kind":"list","next":"x"}`, page(1, "")}, "A1", ""},
+		{"omitted list, same text", number, []string{page(1, `,"msg":"as you wish"`), `{"msg":"as you wish"}`}, "A1", ""},
+		{"omitted list, other text", number, []string{page(1, `,"msg":"as you wish"`), `{"msg":"busy"}`}, "A1", "busy"},
+		{"omitted announced list", number, []string{page(1, `,"has_more":true,"page":1`), `{"page":2}`}, "A1", ""},
+		{"false for a list", number, []string{page(1, ""), `{"data":false}`}, "A1", ""},
+		{"no more results", number, []string{page(1, ""), `{"success":false,"error":"No records found."}`}, "A1", ""},
+		{"always 202", number, []string{"202 " + page(1, ""), `202 {"data":[]}`}, "A1", ""},
+		{"unknown status", number, []string{page(1, ""), `{"status":"OVER_LIMIT"}`}, "A1", "OVER_LIMIT"},
+		{"unknown sentence", number, []string{page(1, ""), `{"Note":"Please call less often"}`}, "A1", "less often"},
+		{"nested error", number, []string{page(1, ""), `{"meta":{"code":429}}`}, "A1", "429"},
+		{"record of a failure", httpdecl.Items("$"), []string{`{"sku":"A1","cents":100,"status":"failed"}`}, "A1", ""},
 		{"mistyped items", number, []string{`{"rows":[1]}`}, "", "correct items"},
 		{"optional items", httpdecl.ItemsOptional(), []string{`{"kind":"list"}`}, "", ""},
 		{"error despite optional items", httpdecl.ItemsOptional(), []string{`{"error":"denied"}`}, "", "denied"},
@@ -133,7 +145,7 @@ func TestRelativeLinkAfterRedirect(t *testing.T) {
 		case "/items":
 			http.Redirect(w, r, "/v2/one", http.StatusMovedPermanently)
 		case "/v2/one":
-			w.Header().Set("Link", `<two>; title="a, <b>"; rel = "next", <one>; rel=first`)
+			w.Header().Set("Link", `style.css; rel=preload, <two>; title="a, <b>"; rel = "next", <one>; rel=first`)
 			fmt.Fprint(w, items(1, 1))
 		case "/v2/two":
 			fmt.Fprint(w, items(2, 1))
