@@ -3,7 +3,6 @@ package transcode
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"errors"
 	"fmt"
 
@@ -26,11 +25,6 @@ type Debezium struct {
 	schemas map[string]*connectRow
 	row     []byte
 }
-
-// unavailable stands for a large value of PostgreSQL that an update has not changed.
-const unavailable = "__debezium_unavailable_value"
-
-var unavailableBytes = base64.StdEncoding.EncodeToString([]byte(unavailable))
 
 type changeEvent struct{ before, after, op, source, schema, payload []byte }
 
@@ -94,9 +88,13 @@ func (d *Debezium) convert(row []byte, schema *connectRow, kind dataflow.ChangeK
 	d.row = append(d.row[:0], '{')
 	_ = codec.EachMember(row, func(name string, value []byte) { // Read has checked the syntax
 		var wrong error
-		d.row, wrong = schema.fields[name].append(appendName(d.row, name), value)
-		if text := bytes.Trim(value, `["]`); kind != dataflow.Delete && (string(text) == unavailable || string(text) == unavailableBytes) {
-			wrong = errors.New("the event has a placeholder for this unchanged value: give the PostgreSQL table REPLICA IDENTITY FULL")
+		switch {
+		case !isPlaceholder(value):
+			d.row, wrong = schema.fields[name].append(appendName(d.row, name), value)
+		case kind == dataflow.Delete:
+			d.row = append(appendName(d.row, name), "null"...)
+		default:
+			wrong = ErrPlaceholder
 		}
 		if wrong != nil {
 			err = cmp.Or(err, fmt.Errorf("field %s: %w", name, wrong))

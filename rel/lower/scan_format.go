@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
@@ -251,6 +252,16 @@ func (d *debezium) expand(out stream.Emitter[Row], rows []Row, from int, run rec
 				add(before, stream.Delete)
 			}
 			add(after, stream.UpdateAfter)
+		}
+	}
+	for i, c := range changes {
+		if d.byKey && c.kind == stream.Delete { // only its key is used
+			continue
+		}
+		for k, v := range made.Columns {
+			if transcode.HasPlaceholder(v, i) {
+				return fmt.Errorf("field %s: %w", d.rows.Fields[k].Name, transcode.ErrPlaceholder)
+			}
 		}
 	}
 	for i, c := range changes {

@@ -95,6 +95,24 @@ func TestDebezium(t *testing.T) {
 	}
 }
 
+// A change is a bad record if the job would use Debezium's placeholder.
+func TestDebeziumPlaceholder(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	const unknown = `"s":"__debezium_unavailable_value"`
+	b.write("in.json", `{"op":"c","after":{"id":1,"s":"a"}}`, `{"op":"c","after":{"id":2,"s":"b"}}`,
+		`{"op":"u","before":{"id":1,"s":"a"},"after":{"id":1,`+unknown+`}}`, `{"op":"d","before":{"id":2,`+unknown+`}}`)
+	b.run(`SET 'errors' = 'files'; SET 'errors.path' = '${dir}/errors';
+		CREATE TABLE whole (id INT, s STRING) ` + files("in.json", "debezium-json") + `;
+		CREATE TABLE keyed (id INT PRIMARY KEY, s STRING) ` + files("in.json", "debezium-json") + `;
+		CREATE TABLE o ` + files("out", "debezium-json") + ` AS
+		SELECT 'whole' AS t, s FROM whole UNION ALL SELECT 'keyed', s FROM keyed`)
+	same(t, b.remaining("out"), `{"t":"whole","s":"a"}`, `{"t":"whole","s":"b"}`, `{"t":"keyed","s":"a"}`)
+	if letters := b.lines("errors"); len(letters) != 3 || !strings.Contains(letters[0], "placeholder") {
+		t.Errorf("the dead letters are %q", letters)
+	}
+}
+
 // Each partition has a watermark of its own, also if the event time is computed.
 func TestComputedAndMetadataColumns(t *testing.T) {
 	t.Parallel()
