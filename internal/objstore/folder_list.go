@@ -117,7 +117,7 @@ func (l *lister) add(key string, entry fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
-	if fi.Mode().IsRegular() && CheckKey(key) == nil {
+	if fi.Mode().IsRegular() && Listable(l.ctx, key, fi.Size(), CheckKey) {
 		l.page = append(l.page, fileInfo(key, fi))
 	}
 	return nil

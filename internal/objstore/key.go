@@ -64,3 +64,23 @@ func JoinKey(segments ...string) string {
 	}
 	return strings.Join(kept, "/")
 }
+
+type unlistedKey struct{}
+
+// WithUnlisted returns a context with which List reports the objects that it leaves out because of their keys. Only
+// other programs write such objects. Empty ones, such as folder markers, are not reported, and others may be reported
+// twice. The function travels in the context so that it passes through every wrapper of a Store.
+func WithUnlisted(ctx context.Context, report func(key string)) context.Context {
+	return context.WithValue(ctx, unlistedKey{}, report)
+}
+
+// Listable reports whether a driver's List returns an object. check is the driver's rule for keys.
+func Listable(ctx context.Context, key string, size int64, check func(key string) error) bool {
+	if check(key) == nil {
+		return true
+	}
+	if report, ok := ctx.Value(unlistedKey{}).(func(string)); ok && size > 0 {
+		report(key)
+	}
+	return false
+}

@@ -251,7 +251,8 @@ func (s *Store) page(ctx context.Context, prefix, from, marker string, count int
 		}
 		folders = folders || b.Properties.ResourceType != ""
 		key, ok := strings.CutPrefix(name, s.base)
-		if !ok || checkKey(key) != nil || strings.EqualFold(b.Properties.ResourceType, "directory") {
+		isFolder := strings.EqualFold(b.Properties.ResourceType, "directory")
+		if !ok || isFolder || !objstore.Listable(ctx, key, b.Properties.Size, checkKey) {
 			continue
 		}
 		modified, err := http.ParseTime(b.Properties.Modified)

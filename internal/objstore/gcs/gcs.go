@@ -182,7 +182,8 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 		var page []objstore.Info
 		for _, o := range out.Items {
 			i := s.info(o)
-			if strings.HasPrefix(o.Name, s.base) && i.Key > startAfter && objstore.CheckKey(i.Key) == nil && len(page) < limit {
+			inPage := strings.HasPrefix(o.Name, s.base) && i.Key > startAfter && len(page) < limit
+			if inPage && objstore.Listable(ctx, i.Key, i.Size, objstore.CheckKey) {
 				page = append(page, i)
 			}
 		}

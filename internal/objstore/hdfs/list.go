@@ -57,7 +57,7 @@ func (l *lister) walk(ctx context.Context, dir string) error {
 		case !strings.HasPrefix(key, l.prefix):
 		case fi.IsDir() && (key > l.after || strings.HasPrefix(l.after, key)):
 			err = l.walk(ctx, key)
-		case key > l.after:
+		case key > l.after && objstore.Listable(ctx, key, fi.Size(), objstore.CheckKey):
 			l.page = append(l.page, infoOf(key, fi))
 		}
 	}

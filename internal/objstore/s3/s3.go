@@ -279,7 +279,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 				}
 			}
 			key, ok := strings.CutPrefix(name, s.base)
-			if ok && objstore.CheckKey(key) == nil {
+			if ok && objstore.Listable(ctx, key, aws.ToInt64(o.Size), objstore.CheckKey) {
 				page = append(page, objstore.Info{Key: key, Size: aws.ToInt64(o.Size), ModTime: aws.ToTime(o.LastModified), ETag: etag(o.ETag)})
 			}
 		}
