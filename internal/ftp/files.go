@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jlaffaye/ftp"
@@ -24,6 +22,9 @@ func (i fileInfo) Sys() any           { return nil }
 func (i fileInfo) Mode() fs.FileMode {
 	if i.IsDir() {
 		return fs.ModeDir
+	}
+	if i.entry.Type == ftp.EntryTypeLink {
+		return fs.ModeSymlink
 	}
 	return 0
 }
@@ -60,33 +61,6 @@ func (s *Server) Stat(name string) (info fs.FileInfo, err error) {
 		return err
 	})
 	return info, err
-}
-
-// ReadDir lists a folder, sorted by name. It follows links.
-func (s *Server) ReadDir(name string) (infos []fs.FileInfo, err error) {
-	err = s.do("list", name, func(name string) error {
-		if err := s.conn.ChangeDir(name); err != nil { // LIST would take the name for a pattern
-			return s.explain(name, err)
-		}
-		entries, err := s.conn.List("")
-		infos = nil
-		for _, e := range entries {
-			e.Name = path.Base(e.Name)
-			if e.Name == "." || e.Name == ".." || e.Name == "/" {
-				continue
-			}
-			if e.Type != ftp.EntryTypeLink {
-				infos = append(infos, fileInfo{e})
-			} else if target, err := s.stat(path.Join(name, e.Name)); err == nil {
-				infos = append(infos, target)
-			} else if !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-		return err
-	})
-	slices.SortFunc(infos, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
-	return infos, err
 }
 
 // Rename renames a file. Whether it replaces another depends on the server.

@@ -56,7 +56,8 @@ type Server struct {
 	mu      sync.Mutex // held for a whole call
 	conn    *ftp.ServerConn
 	home    string
-	listAll bool // the server has no MLSD, and its LIST needs -a to show hidden files
+	listAll bool             // the server has no MLSD, and its LIST needs -a to show hidden files
+	listing *strings.Builder // during a listing: gets a copy of what the data connection reads
 }
 
 // New returns a client that has not connected yet.
@@ -135,11 +136,11 @@ func (s *Server) dial() (*ftp.ServerConn, error) {
 		dialed++
 		switch {
 		case s.o.TLS && dialed > 1:
-			return dataConn{tls.Client(conn, config)}, nil
+			return s.recorded(dataConn{tls.Client(conn, config)}), nil
 		case s.o.Implicit:
 			return tls.Client(conn, config), nil
 		}
-		return conn, nil
+		return s.recorded(conn), nil
 	})}
 	if s.o.Implicit {
 		options = append(options, ftp.DialWithTLS(config))
