@@ -67,6 +67,7 @@ var houses = []house{
 	{row: 1, path: "internal/jobsettings", only: []string{}},
 	{row: 1, path: "internal/ftp", never: within("dataflow")},
 	{row: 1, path: "internal/sftp", never: within("dataflow")},
+	{row: 1, path: "internal/landing"},
 	{row: 1, path: "internal/textfile"},
 	{row: 1, path: "internal/webrequest", also: []string{"internal/textfile"}},
 	{row: 1, path: "internal/yamlfile", only: append(within("dataflow"), "go.yaml.in/yaml/v3")},
