@@ -254,6 +254,7 @@ func (a *agent) watch(ctx context.Context, interrupted, again <-chan os.Signal) 
 	for {
 		infos := slices.DeleteFunc(a.cluster.Jobs.Jobs(), func(i jobmanager.Info) bool { return a.aside[i.ID] })
 		if !slices.ContainsFunc(infos, func(i jobmanager.Info) bool { return !i.Phase.Terminal() }) {
+			sayUnreadFiles(a.out, infos)
 			return firstFailure(infos)
 		}
 		a.tell(infos)

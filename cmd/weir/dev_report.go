@@ -113,6 +113,7 @@ func (d *dev) report(ctx context.Context) error {
 		r.Topics[name] = topicReport{n}
 	}
 	infos := d.cluster.Jobs.Jobs()
+	sayUnreadFiles(d.out, infos)
 	for _, i := range infos {
 		for _, op := range i.Plan.Graph.Operators {
 			if op.Kind != dataflow.KindSink {

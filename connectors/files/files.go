@@ -19,6 +19,13 @@ import (
 // Kind is the name under which the implementation is linked.
 const Kind = "files"
 
+// The counters of a source. The job's log has the names of the files.
+const (
+	SkippedFiles   = "skipped_files_total"   // files that the source found and did not read to their end
+	SkippedFolders = "skipped_folders_total" // folders that it did not enter
+	ResentFiles    = "resent_files_total"    // times that it found a file overwritten which it had read
+)
+
 type declaration struct {
 	options map[string]string
 	errs    []error

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/sftp"
 	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
@@ -82,7 +83,7 @@ func (r *reader) read() {
 			r.mu.Unlock()
 			return
 		}
-		v := &visit{reader: r, split: r.todo[0].split, final: r.watch == 0 || r.repeats || r.todo[0].final}
+		v := &visit{reader: r, split: r.todo[0].split, final: r.repeats || r.todo[0].final}
 		r.todo = r.todo[1:]
 		v.split.visits++
 		r.mu.Unlock()
@@ -113,6 +114,7 @@ func (r *reader) forget(s *split) bool {
 		return false
 	}
 	s.gone, s.done = true, true
+	r.noteUnopened(s)
 	delete(r.known, s.path)
 	r.claims.Drop(s.id)
 	return true
@@ -157,13 +159,21 @@ type visit struct {
 	goesOn bool // the text at at ends a line that was read without it
 	ahead  int  // bytes to read at once: records are about as long
 	waited bool // for a file that was written just now
+
+	endsWithObject bool // what follows the last line end is a JSON object
 }
 
 // findAndRun reads the split's file under the name that it has now.
-func (v *visit) findAndRun() error {
+func (v *visit) findAndRun() (err error) {
 	for {
 		if v.path = v.find(v.split); v.path == "" {
 			return v.put(chunk{split: v.split, at: v.split.from, line: v.split.fromLine, last: true})
+		}
+		if v.watch == 0 {
+			v.final, err = v.finished()
+			if err != nil {
+				return err
+			}
 		}
 		if err := v.run(); !errors.Is(err, errRenamed) {
 			return err
@@ -215,6 +225,9 @@ func (v *visit) run() error {
 	if v.size, err = text.Size(); err != nil {
 		return err
 	}
+	if v.watch > 0 && !v.repeats && v.size > v.split.size { // it has grown since it rested
+		v.final = false
+	}
 	form, whole, err := text.Form(options)
 	var cells cellReader
 	if err == nil && v.csv != nil {
@@ -252,7 +265,9 @@ func (v *visit) rewritten() error {
 	if v.after != afterKeep {
 		return v.anew()
 	}
-	v.env.Log.Warn("files source: a file was written anew after it was read, and is not read again: write new content under a new name", "path", v.path)
+	v.mu.Lock()
+	v.reportResent(v.split)
+	v.mu.Unlock()
 	return v.leave(v.size, false)
 }
 
@@ -287,13 +302,24 @@ func (v *visit) leave(size int64, pending bool) error {
 			mod, rests = info.ModTime().UnixNano(), v.rests(path, info, since)
 		}
 	}
+	rest := settled
+	if pending {
+		rest = v.restNeeded()
+	}
 	v.mu.Lock()
 	if v.at != s.from {
 		s.before = v.before
 	}
 	s.from, s.fromLine, s.size, s.mod, s.rests = v.at, v.line, size, mod, rests
-	s.pending, s.since, s.queued = pending, since, mod != 0 && mod != v.mod
-	if s.queued { // it was written meanwhile, and its size does not tell whether that was read
+	s.pending, s.since, s.rest = pending, since, rest
+	s.queued = mod != 0 && mod != v.mod      // it was written meanwhile, and its size does not tell whether that was read
+	if pending && v.watch == 0 && !v.final { // no listing will bring it back
+		s.queued = s.visits < maxVisits
+		if !s.queued {
+			v.reportSkip(s.path, landing.BeingWritten)
+		}
+	}
+	if s.queued {
 		s.again = true
 		v.todo = append(v.todo, task{split: s})
 	}
@@ -412,6 +438,7 @@ func (v *visit) records() (rest int, err error) {
 			return 0, e
 		}
 		if held = buf[whole:]; last || end && !v.final || errors.Is(err, textfile.ErrCut) {
+			v.endsWithObject = v.rows.cells == nil && isObject(held)
 			return len(held), notEnd(err)
 		}
 	}

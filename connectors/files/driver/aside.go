@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/ftp"
@@ -50,7 +51,7 @@ func (r *reader) sweep() {
 	}
 	all, err := r.disk.Find(folder + "/" + asidePrefix + "*")
 	if err != nil {
-		r.env.Log.Warn("files source: files that were read and set aside stay", "path", r.where(), "error", err)
+		r.env.Log.Warn("files source: files that were read and set aside stay", "path", r.pattern, "error", err)
 		return
 	}
 	for _, f := range all {
@@ -60,6 +61,7 @@ func (r *reader) sweep() {
 		case f.info.Size() != size:
 			if !r.told[f.name] {
 				r.env.Log.Warn("files source: an upload went on when it had rested for long and was read: what came then lies in a hidden file: read it there, and have files come whole, by being renamed", "file", name, "hidden", f.name, "behind byte", size)
+				r.env.Count(filesdecl.SkippedFiles, 1)
 			}
 			r.told[f.name] = true
 		case r.clock.Now().Sub(at) >= asideFor:

@@ -18,6 +18,8 @@ type disk interface {
 	// Find returns the files that a pattern names, or those of a folder, in order. That there are none
 	// is no error.
 	Find(pattern string) ([]found, error)
+	// Search is Find, and adds to skipped what it cannot list or does not enter.
+	Search(pattern string, skipped skipList) ([]found, error)
 	Stat(name string) (fs.FileInfo, error)
 	Open(name string) (textfile.File, error)
 	// Writing tells whether somebody writes a file now. known is false where nobody can say.
@@ -125,17 +127,29 @@ func (r *reader) whole(name string) string {
 // local is the disk of this machine.
 type local struct{}
 
-func (local) Find(pattern string) (out []found, err error) {
+func (l local) Find(pattern string) ([]found, error) { return l.Search(pattern, skipList{}) }
+
+func (local) Search(pattern string, skipped skipList) (out []found, err error) {
 	var names []string
 	if entries, e := os.ReadDir(pattern); e == nil {
 		for _, entry := range entries {
 			names = append(names, filepath.Join(pattern, entry.Name()))
 		}
 	} else {
-		names, err = glob.Files(pattern)
+		if errors.Is(e, fs.ErrPermission) {
+			skipped.addFolder(pattern, e)
+		}
+		names, err = glob.Search(pattern, skipped.addFolder)
 	}
 	for _, n := range names {
-		if info, err := os.Stat(n); err == nil {
+		info, err := os.Stat(n)
+		if err != nil {
+			info, err = os.Lstat(n) // a broken link
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			skipped[n] = skip{why: unopenable}
+		}
+		if err == nil {
 			if path, err := filepath.Abs(n); err == nil {
 				n = path
 			}

@@ -441,7 +441,7 @@ func TestWrittenAnew(t *testing.T) {
 	put(t, path, "0ther content\nand more of it\n")
 	for _, state := range [][]dataflow.SplitState{r.Snapshot(), released} {
 		log.Reset()
-		if got := rest(open(state)); len(got) > 0 || !strings.Contains(log.String(), "was written anew after it was read") {
+		if got := rest(open(state)); len(got) > 0 || !strings.Contains(log.String(), "was overwritten after it was read") {
 			t.Errorf("from %s: %q; the log says %q", state[0].Position, got, log.String())
 		}
 	}

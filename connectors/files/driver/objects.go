@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/glob"
+	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/textfile"
@@ -108,23 +109,39 @@ func (objectInfo) IsDir() bool          { return false }
 func (objectInfo) Sys() any             { return nil }
 
 // Find returns an object, all objects below a folder at any depth, or those that match a pattern.
-func (o *objects) Find(pattern string) (out []found, err error) {
+func (o *objects) Find(pattern string) ([]found, error) { return o.Search(pattern, skipList{}) }
+
+// unhide removes what makes the names in a path hidden.
+var unhide = strings.NewReplacer("/__", "/", "/_", "/", "/.", "/")
+
+func (o *objects) Search(pattern string, skipped skipList) (out []found, err error) {
 	err = o.do(pattern, func(s objstore.Store, pattern string) error {
 		prefix := pattern[:strings.IndexAny(pattern+"*", "*[")]
 		if _, err := path.Match(pattern, ""); err != nil && prefix != pattern {
 			return err
 		}
+		matches := func(key string) bool {
+			if prefix != pattern {
+				return glob.Match(pattern, key)
+			}
+			return prefix == "" || key == prefix || strings.HasPrefix(key, withSlash(prefix))
+		}
+		ctx := objstore.WithUnlisted(o.ctx, func(key string) {
+			if matches(key) || matches(path.Clean("/" + key)[1:]) {
+				skipped[o.base+o.root+key] = skip{why: landing.UnusualKey}
+			}
+		})
 		out = nil
-		for info, err := range objstore.All(o.ctx, s, prefix, "") {
+		for info, err := range objstore.All(ctx, s, prefix, "") {
 			if err != nil {
 				return err
 			}
-			in := prefix == "" || info.Key == prefix || strings.HasPrefix(info.Key, withSlash(prefix))
-			if prefix != pattern {
-				in = glob.Match(pattern, info.Key)
-			}
-			if in && !strings.HasSuffix(info.Key, "/") {
+			folder, name := path.Split(info.Key)
+			if matches(info.Key) {
 				out = append(out, found{o.base + o.root + info.Key, objectInfo{info}})
+			} else if strings.Contains(pattern, glob.Deep) && matches(unhide.Replace("/" + folder)[1:]+name) {
+				hidden := glob.HiddenFolder(o.root+pattern, o.root+info.Key)
+				skipped.addFolder(o.base+cmp.Or(hidden, o.root+folder), glob.ErrHidden)
 			}
 		}
 		return nil

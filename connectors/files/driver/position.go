@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -27,6 +28,9 @@ type position struct {
 	Decoded bool `json:"decoded,omitempty"`
 	// Pass is reader.lastPass.
 	Pass int64 `json:"pass,omitempty"`
+	// Listed and Tag are from the stamp of a file that is kept.
+	Listed int64  `json:"listed,omitempty"`
+	Tag    uint32 `json:"tag,omitempty"`
 	// The file, whatever its name is.
 	File uint64 `json:"file,omitempty"`
 	Born int64  `json:"born,omitempty"`
@@ -51,6 +55,9 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		if !spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism) {
 			continue
 		}
+		if r.hiddenFolder(st.Split) != "" { // an older release took it, and it must be neither read nor deleted
+			continue
+		}
 		path := cmp.Or(names[st.Split], st.Split)
 		if path == st.Split && overwritten(names, path) {
 			r.env.Log.Warn("files source: another file took the name of one that was read", "path", path, "read to its end", p.Done)
@@ -69,6 +76,9 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		}
 		if _, inStore := r.disk.(*objects); !done && !inStore {
 			info, err := r.disk.Stat(path)
+			if errors.Is(err, fs.ErrNotExist) && landing.IsUpload(path, r.path) {
+				continue // an older release began it, and it is read under its final name
+			}
 			if err != nil {
 				return fmt.Errorf("%s: a file of the checkpoint was not read to its end: %w", sourceWho, err)
 			}
@@ -78,6 +88,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
+		s.stamp = stamp{p.Size, p.Listed, p.Tag}
 		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
 		if s.undecoded && !done {
 			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
@@ -117,6 +128,9 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 	}
 	if s.damaged && goes {
 		text += `,"damaged":true`
+	}
+	if more && !goes && s.stamp.size == s.size {
+		text += fmt.Sprintf(`,"listed":%d,"tag":%d`, s.stamp.mod, s.stamp.tag)
 	}
 	if s.decoded {
 		text += `,"decoded":true`

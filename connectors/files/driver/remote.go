@@ -72,7 +72,9 @@ func (r remote) there(name string) string {
 	return path.Clean(name)
 }
 
-func (r remote) Find(pattern string) ([]found, error) {
+func (r remote) Find(pattern string) ([]found, error) { return r.Search(pattern, skipList{}) }
+
+func (r remote) Search(pattern string, skipped skipList) ([]found, error) {
 	if !strings.ContainsAny(pattern, "*?[") {
 		info, err := r.Stat(pattern)
 		if err != nil || !info.IsDir() {
@@ -86,7 +88,7 @@ func (r remote) Find(pattern string) ([]found, error) {
 	if strings.HasSuffix(pattern, "/"+glob.Deep) {
 		pattern += "/*"
 	}
-	out, err := r.match("/", strings.Split(pattern[1:], "/"))
+	out, err := r.match("/", strings.Split(pattern[1:], "/"), skipped)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -94,7 +96,7 @@ func (r remote) Find(pattern string) ([]found, error) {
 }
 
 // match returns the files of a folder whose paths match the parts.
-func (r remote) match(folder string, parts []string) (out []found, err error) {
+func (r remote) match(folder string, parts []string, skipped skipList) (out []found, err error) {
 	for len(parts) > 1 && !strings.ContainsAny(parts[0], "*?[") {
 		folder, parts = path.Join(folder, parts[0]), parts[1:]
 	}
@@ -103,8 +105,13 @@ func (r remote) match(folder string, parts []string) (out []found, err error) {
 		return nil, err
 	}
 	below := func(folder string, parts []string) error {
-		more, err := r.match(folder, parts)
+		more, err := r.match(folder, parts, skipped)
 		out = append(out, more...)
+		// FTP does not tell a forbidden folder from a missing one.
+		listed := len(parts) == 1 || glob.HasWildcard(parts[0])
+		if errors.Is(err, fs.ErrPermission) || listed && errors.Is(err, fs.ErrNotExist) {
+			skipped.addFolder(r.base+folder, err)
+		}
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 			return nil
 		}
@@ -120,6 +127,13 @@ func (r remote) match(folder string, parts []string) (out []found, err error) {
 	}
 	for _, info := range infos {
 		name := path.Join(folder, info.Name())
+		if _, unknown := info.(ftp.UnknownLine); unknown {
+			skipped[r.base+folder+": "+info.Name()] = skip{why: unknownLine}
+			continue
+		}
+		if deep && info.IsDir() && glob.Hidden(info.Name()) {
+			skipped.addFolder(r.base+name, glob.ErrHidden)
+		}
 		if ok, _ := path.Match(parts[0], info.Name()); !ok || deep && glob.Hidden(info.Name()) { // the pattern was tried
 			continue
 		}

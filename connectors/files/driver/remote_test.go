@@ -28,7 +28,7 @@ func TestReadServer(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		put(t, filepath.Join(dir, name), text)
+		rested(t, filepath.Join(dir, name), text)
 	}
 	for path, want := range map[string]string{"/in": "a1 a2 a3 b1", "/in/*.txt": "a1 a2 a3", "/*/*.txt": "a1 a2 a3 d1", "/old/d.txt": "d1", "/**/*.txt": "a1 a2 a3 d1", "/in/**": "a1 a2 a3 b1"} {
 		if got := s.drain(s.open(remoteEnv(s, server, dir+path), nil), -1, nil); strings.Join(got, " ") != want {
@@ -83,7 +83,7 @@ func TestServerFilesGo(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			put(t, filepath.Join(dir, "in/a.txt"), "a1")
+			rested(t, filepath.Join(dir, "in/a.txt"), "a1")
 			put(t, filepath.Join(dir, "done/a.txt"), "old")
 			if after == "delete" {
 				put(t, filepath.Join(dir, "in", strings.Repeat("a", 250)), "") // no other name that tells so much has room

@@ -6,11 +6,9 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path"
 	"slices"
-	"strings"
 
-	"github.com/weirstream/weir/connectors/internal/glob"
+	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/textfile"
@@ -18,17 +16,12 @@ import (
 )
 
 func (r *reader) newSplit(f found) *split {
-	s := &split{path: f.name, size: f.info.Size()}
+	s := &split{path: f.name, size: f.info.Size(), stamp: stampOf(f.info)}
 	if _, here := r.disk.(local); here {
 		s.listed = samefile.Number(f.info)
 		s.id.Number = s.listed
 	}
 	return s
-}
-
-// wanted tells whether a file is one that the source reads.
-func (r *reader) wanted(f found) bool {
-	return f.info.Mode().IsRegular() && !glob.Hidden(f.info.Name()) && r.named(f.name) && (r.moved == "" || path.Dir(f.name) != path.Clean(r.moved)) && (r.over == "" || !strings.HasSuffix(f.name, r.over))
 }
 
 // idOf returns the file that has a name now, as far as that can be told.
@@ -213,6 +206,7 @@ func (r *reader) whereIs(id samefile.ID) string {
 func (r *reader) lose(s *split) {
 	if s.lost = true; !s.done || s.queued {
 		r.env.Log.Warn("files source: a file took the name of another before all of that was read", "path", s.path)
+		r.env.Count(filesdecl.SkippedFiles, 1)
 	} else {
 		s.gone = true
 	}

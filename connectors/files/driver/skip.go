@@ -24,7 +24,8 @@ func (Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err 
 	if r.disk, r.path, err = placeOf(o); err != nil {
 		return nil, err
 	}
-	found, err := r.list(ctx)
+	r.pattern = r.whole(r.path)
+	found, err := r.search(ctx, skipList{})
 	for _, s := range found {
 		paths = append(paths, s.path)
 	}

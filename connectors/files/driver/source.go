@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -151,6 +149,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.disk, r.path, err = placeOf(o); err != nil {
 		return nil, err
 	}
+	r.pattern = r.whole(r.path)
 	if r.after == afterMove {
 		r.moved = r.whole(path.Clean(r.moveTo))
 	}
@@ -159,6 +158,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 			r.closePlace()
 		}
 	}()
+	r.unopened = map[string]failedOpens{}
 	r.changed = sync.NewCond(&r.mu)
 	r.claims = samefile.Join(env)
 	if err := r.restore(restored); err != nil {
@@ -170,7 +170,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	r.mayBeEmpty = restored != nil && r.after != afterKeep
 	found, err := r.list(ctx)
 	if err == nil && len(found) == 0 && r.watch > 0 {
-		r.env.Log.Warn("files source: no file matches yet", "path", r.where())
+		r.env.Log.Warn("files source: no file matches yet", "path", r.pattern)
 	}
 	if err != nil {
 		return nil, err
@@ -264,6 +264,7 @@ type split struct {
 	undecoded bool // an older release began to read it and ignored the encoding, so its offsets count undecoded bytes
 
 	listed uint64 // inode number in the listing that size is from; 0: unknown
+	stamp  stamp  // in the last listing
 
 	from     int64 // offset up to which records were queued
 	fromLine int64
@@ -275,7 +276,9 @@ type split struct {
 	visits   int           // that have begun
 	pending  bool          // something behind from was not read: it may not be whole
 	since    time.Duration // when size was found
-	warned   bool
+	rest     time.Duration // with pending: how long the file must keep its size before its end counts
+	resent   bool          // it was reported as overwritten
+	vanished bool          // it was reported as removed while pending
 }
 
 // A reader is the spi.Reader of one subtask.
@@ -287,53 +290,56 @@ type reader struct {
 	cellRules  cellRules
 	lastPass   int64 // with repeats: when it began, in Unix milliseconds; guarded by mu
 
-	env     spi.Env
-	path    string
-	named   func(path string) bool // whether a file that path finds is one that is read
-	watch   time.Duration
-	bad     spi.BadRecords
-	form    textfile.Options
-	shape   located.Shape
-	csv     *codec.CSV // nil: records are read by env.Value
-	rowJSON spi.Codec  // not nil: the rows are record.Rows, with the columns of Parquet files
-	spaces  bool       // a line of spaces holds nothing
-	shares  bool       // records point into their chunk, which is safe because no state keeps a spec.Record
-	decodes bool       // rows are bytes, and the option encoding names what they are converted from
-	maxLine int
-	after   string // what becomes of files that were read
-	moveTo  string
-	moved   string // the same as a whole path; "": nowhere
-	suffix  string // of files that were read, with afterRename
-	over    string // files whose names end so are passed over
-	exact   bool   // lines stay as they are
-	disk    disk
-	content string // of files
-	element string // of XML that is a record
-	lists   []string
-	clock   clock.Clock
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
-	tidying sync.WaitGroup
-	arena   *spi.Arena
-	claims  *samefile.Claims
-	told    map[string]bool // files set aside that have grown; those that the log told of
-	head    chunk           // being decoded
-	unended bool            // the last record that was decoded has no line end
+	env      spi.Env
+	path     string
+	pattern  string                 // path, in the form that the names of files have
+	named    func(path string) bool // whether a file that path finds is one that is read
+	watch    time.Duration
+	bad      spi.BadRecords
+	form     textfile.Options
+	shape    located.Shape
+	csv      *codec.CSV // nil: records are read by env.Value
+	rowJSON  spi.Codec  // not nil: the rows are record.Rows, with the columns of Parquet files
+	spaces   bool       // a line of spaces holds nothing
+	shares   bool       // records point into their chunk, which is safe because no state keeps a spec.Record
+	decodes  bool       // rows are bytes, and the option encoding names what they are converted from
+	maxLine  int
+	after    string // what becomes of files that were read
+	moveTo   string
+	moved    string // the same as a whole path; "": nowhere
+	suffix   string // of files that were read, with afterRename
+	over     string // files whose names end so are passed over
+	exact    bool   // lines stay as they are
+	disk     disk
+	content  string // of files
+	element  string // of XML that is a record
+	lists    []string
+	clock    clock.Clock
+	ctx      context.Context
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+	tidying  sync.WaitGroup
+	arena    *spi.Arena
+	claims   *samefile.Claims
+	listings listings
+	told     map[string]bool // files set aside that have grown; those that the log told of
+	head     chunk           // being decoded
+	unended  bool            // the last record that was decoded has no line end
 
 	// mu guards the rest.
-	mu      sync.Mutex
-	changed *sync.Cond // there is something to read, room was made, or the reader closes
-	splits  []*split   // those that went leave in Splits
-	ids     []string
-	version int               // of ids
-	known   map[string]*split // by path
-	away    []*split          // to be tidied
-	closed  bool
-	todo    []task
-	queue   []chunk
-	held    int // bytes of queue
-	failure error
+	mu       sync.Mutex
+	changed  *sync.Cond // there is something to read, room was made, or the reader closes
+	splits   []*split   // those that went leave in Splits
+	ids      []string
+	version  int               // of ids
+	known    map[string]*split // by path
+	away     []*split          // to be tidied
+	closed   bool
+	todo     []task
+	queue    []chunk
+	held     int // bytes of queue
+	failure  error
+	unopened map[string]failedOpens // listed files that were missing when their turn came
 }
 
 // A task is a file to read from where the last visit stopped.
@@ -355,53 +361,16 @@ func (r *reader) take(s *split) {
 	r.version++
 }
 
-// list returns the files that path names, sorted, with their sizes.
-func (r *reader) list(ctx context.Context) (out []*split, err error) {
-	if store, ok := r.disk.(*objects); ok {
-		return r.listObjects(ctx, store)
-	}
-	files, err := r.disk.Find(r.path)
-	if errors.Is(err, path.ErrBadPattern) || errors.Is(err, filepath.ErrBadPattern) {
-		return nil, fmt.Errorf("%s: option \"path\" is %q: %w", sourceWho, r.path, err)
-	}
-	if err == nil && len(files) == 0 && !strings.ContainsAny(r.path, "*?[") {
-		if _, err = r.disk.Stat(r.path); r.mayBeEmpty && errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w%s", sourceWho, err, cure(err))
-	}
-	for _, f := range files {
-		if r.wanted(f) {
-			out = append(out, r.newSplit(f))
-		}
-	}
-	if folder := r.missing(out); folder != "" && r.watch > 0 {
-		r.Say(fmt.Sprintf("the folder %s does not exist: correct the path, or create it", folder))
-	} else {
-		r.Here()
-	}
-	if len(out) == 0 && r.watch == 0 && len(r.known) == 0 && !r.mayBeEmpty {
-		return nil, fmt.Errorf("%s: no file matches %q: correct the path, or set watch to wait for files", sourceWho, r.where())
-	}
-	return out, nil
-}
-
-// where is the whole path.
-func (r *reader) where() string {
-	return r.whole(r.path)
-}
-
 // add takes up files that are new, and those of ours that have more to read.
 func (r *reader) add(found []*split) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.follow(found)
+	r.noteUnlisted(found)
 	for _, f := range found {
 		switch s := r.known[f.path]; {
 		case s != nil:
-			r.again(s, f.size, f.id.Number != s.id.Number && r.replaced(s.path, s.id))
+			r.again(s, f)
 		case spi.OwnsSplit(f.path, 0, r.env.Index, r.env.Parallelism) && !r.outdated(f) && r.claim(f):
 			r.take(f)
 		}
@@ -409,25 +378,24 @@ func (r *reader) add(found []*split) {
 	r.changed.Broadcast()
 }
 
-// again reads a file anew that has size bytes now, if there is reason to. replaced: another has its name.
-func (r *reader) again(s *split, size int64, replaced bool) {
-	rest := settled
-	if r.content == "whole" && showsUploads(r.disk) {
-		rest = uploaded // a copy of half of it could not be mended
+// again reads more of a file that a listing has as f, if there is reason to.
+func (r *reader) again(s, f *split) {
+	if s.queued && s.visits == 0 && s.from == 0 {
+		s.stamp = f.stamp
 	}
-	rested := s.pending && r.clock.Monotonic()-s.since >= max(rest, 2*r.watch)
+	if s.queued || s.away || r.repeats {
+		return
+	}
+	size, replaced := f.size, f.id.Number != s.id.Number && r.replaced(s.path, s.id)
+	if r.after == afterKeep {
+		r.compareStamp(s, f.stamp, replaced)
+	}
+	rested := s.pending && r.clock.Monotonic()-s.since >= max(s.rest, 2*r.watch)
 	if rested {
 		now, _ := r.disk.Writing(s.path)
 		rested = !now
 	}
-	switch {
-	case s.queued, s.away, r.repeats, size == s.size && !rested && !replaced:
-		return
-	case r.after == afterKeep && (size < s.size || size == s.size && !rested):
-		if !s.warned {
-			r.env.Log.Warn("files source: a file became shorter or was replaced after it was read; what was written anew is not read: write it under a new name", "path", s.path, "had", s.size, "has", size)
-		}
-		s.warned = true
+	if size == s.size && !rested && (!replaced || r.after == afterKeep) || size < s.size && r.after == afterKeep {
 		return
 	}
 	s.queued, s.done, s.again = true, false, true
@@ -482,7 +450,7 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.splits {
-		if s.done && (!s.pending || r.clock.Monotonic()-s.since >= max(2*settled, 4*r.watch)) {
+		if s.done && (!s.pending || r.clock.Monotonic()-s.since >= max(2*s.rest, 4*r.watch)) {
 			to = append(to, spi.Over)
 		} else {
 			to = append(to, spi.Waiting)

@@ -115,7 +115,7 @@ func TestContents(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, filepath.Join(dir, "f.xml"), "<a><row id='1'><city>Rome</city></row>\n<row id='2'/></a>")
-	put(t, filepath.Join(dir, "cut.xml"), "<a><row id='1'/>\n<row")
+	rested(t, filepath.Join(dir, "cut.xml"), "<a><row id='1'/>\n<row")
 	for _, tt := range []struct {
 		file, want string
 		options    []string

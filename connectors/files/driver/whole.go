@@ -37,14 +37,13 @@ func (v *visit) whole() error {
 	}
 	v.size, v.mod, v.at, v.line = info.Size(), info.ModTime().UnixNano(), s.from, s.fromLine
 	if s.from > 0 && v.after == afterKeep {
-		v.env.Log.Warn("files source: a file was written after it was taken as a whole, and is not taken again: write new content under a new name", "path", v.path)
-		return v.leave(v.size, false)
+		return v.rewritten()
 	}
 	rest := fresh
 	if v.watch > 0 {
 		rest = settled
 	}
-	if now, _ := v.disk.Writing(v.path); now && v.watch > 0 {
+	if now, _ := v.disk.Writing(v.path); now && (v.watch > 0 || !v.final) {
 		return v.leave(v.size, true)
 	}
 	age := v.clock.Now().Sub(info.ModTime())

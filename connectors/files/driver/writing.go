@@ -1,14 +1,17 @@
 package driver
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/textfile"
 )
 
@@ -16,21 +19,47 @@ import (
 // on a server, or for a file of another user.
 const uploaded = 30 * time.Second
 
-// Writing asks for a read lease, which the kernel gives of a file that nobody has open for writing.
-func (local) Writing(name string) (now, known bool) {
-	f, err := os.Open(name)
-	if err != nil {
-		return false, false
-	}
-	defer f.Close()
-	_, _, no := syscall.Syscall(syscall.SYS_FCNTL, f.Fd(), syscall.F_SETLEASE, syscall.F_RDLCK)
-	if no == 0 {
-		_, _, no = syscall.Syscall(syscall.SYS_FCNTL, f.Fd(), syscall.F_SETLEASE, syscall.F_UNLCK)
-	}
-	return no == syscall.EAGAIN, no == 0 || no == syscall.EAGAIN
-}
+// maxVisits is how often a source that ends returns to a file whose last record stays incomplete while it grows.
+const maxVisits = 4
+
+func (local) Writing(name string) (now, known bool) { return landing.Writing(name) }
 
 func (remote) Writing(string) (now, known bool) { return false, false }
+
+// restNeeded returns how long a file with an incomplete end must keep its size before that end is read.
+func (v *visit) restNeeded() time.Duration {
+	now, known := v.disk.Writing(v.path)
+	if v.endsWithObject || known && (!now || v.watch > 0) { // a watching source also waits for the writer
+		return settled
+	}
+	return uploaded
+}
+
+// isObject reports whether a line is a whole JSON object, which no interrupted upload ends with by chance.
+func isObject(line []byte) bool { return bytes.HasPrefix(line, []byte("{")) && json.Valid(line) }
+
+// finished reports whether a source that ends may take the end of the file for the end of a record. If an earlier
+// visit has left an incomplete record, it first waits until the file is closed or should have rested.
+func (v *visit) finished() (bool, error) {
+	for s := v.split; ; {
+		now, known := v.disk.Writing(v.path)
+		if known && !now {
+			return true, nil
+		}
+		info, err := v.disk.Stat(v.path)
+		switch {
+		case err != nil: // opening it reports that
+			return true, nil
+		case !s.pending:
+			return v.clock.Now().Sub(info.ModTime()) >= uploaded, nil
+		case v.clock.Monotonic()-s.since >= s.rest:
+			return info.Size() <= s.size, nil
+		}
+		if clock.Sleep(v.ctx, v.clock, fresh) != nil {
+			return false, errStopped
+		}
+	}
+}
 
 // rests tells whether a file that was read may go: who brought it seems to have done so. since is when its
 // size was found.
@@ -85,6 +114,7 @@ func (v *visit) anew() error {
 	v.mu.Lock()
 	s.from, s.fromLine, s.before, s.again = 0, 0, mark{}, false
 	s.decoded = v.decodes
+	v.reportResent(s)
 	v.mu.Unlock()
 	if err := v.put(chunk{split: s}); err != nil {
 		return err

@@ -5,7 +5,9 @@
 package glob
 
 import (
+	"errors"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -43,11 +45,21 @@ func Hidden(name string) bool { return strings.HasPrefix(name, ".") || strings.H
 
 // Files returns the files of this machine that a pattern finds, in order. Like filepath.Glob it passes over folders
 // that it cannot read.
-func Files(pattern string) ([]string, error) {
+func Files(pattern string) ([]string, error) { return Search(pattern, func(string, error) {}) }
+
+// The reasons for which Deep does not enter a folder that could be read.
+var (
+	ErrHidden = errors.New("the folder is hidden")
+	ErrLink   = errors.New("** does not follow links to folders")
+)
+
+// Search is Files, and calls skipped for each folder that it does not search.
+func Search(pattern string, skipped func(folder string, why error)) ([]string, error) {
 	head, tail, deep := strings.Cut("/"+pattern, "/"+Deep)
 	if !deep || tail != "" && tail[0] != '/' {
 		all, err := filepath.Glob(pattern)
 		slices.Sort(all)
+		reportUnreadable(pattern, skipped)
 		return all, err
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
@@ -59,15 +71,22 @@ func Files(pattern string) ([]string, error) {
 	}
 	if head = strings.TrimPrefix(head, "/"); head != "" {
 		roots, _ = filepath.Glob(head) // it was tried
+		reportUnreadable(head, skipped)
 	}
 	var all []string
 	for _, root := range roots {
 		_ = filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 			switch rel, _ := filepath.Rel(root, name); {
+			case errors.Is(err, fs.ErrNotExist):
+				return fs.SkipDir
 			case err != nil:
+				skipped(name, err)
 				return fs.SkipDir
 			case entry.IsDir() && name != root && Hidden(entry.Name()):
+				skipped(name, ErrHidden)
 				return fs.SkipDir
+			case entry.Type() == fs.ModeSymlink && isFolder(name):
+				skipped(name, ErrLink)
 			case !entry.IsDir() && Match(Deep+tail, filepath.ToSlash(rel)):
 				all = append(all, name)
 			}
@@ -76,4 +95,57 @@ func Files(pattern string) ([]string, error) {
 	}
 	slices.Sort(all)
 	return slices.Compact(all), nil
+}
+
+func isFolder(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.IsDir()
+}
+
+// reportUnreadable finds the folders that filepath.Glob ignores because it cannot open them.
+func reportUnreadable(pattern string, skipped func(string, error)) {
+	for HasWildcard(pattern) {
+		pattern = filepath.Dir(pattern)
+		names, _ := filepath.Glob(pattern) // the caller reports a bad pattern
+		for _, name := range names {
+			if !isFolder(name) {
+				continue
+			}
+			f, err := os.Open(name)
+			if err != nil {
+				skipped(name, err)
+				continue
+			}
+			f.Close()
+		}
+	}
+}
+
+// HasWildcard reports whether a path is a pattern.
+func HasWildcard(pattern string) bool { return strings.ContainsAny(pattern, "*?[") }
+
+// HiddenFolder returns the first hidden folder on the way to a file that a pattern or a folder's path has found, or "".
+// A folder does not count if the pattern asks for it, as _old and _* do, or if it is a partition such as _day=1.
+func HiddenFolder(pattern, name string) string {
+	if !strings.Contains(name, "/.") && !strings.Contains(name, "/_") {
+		return ""
+	}
+	parts := strings.Split(strings.TrimSuffix(path.Clean(pattern), "/"), "/")
+	folders := strings.Split(path.Dir(name), "/")
+	i := 0
+	for i < len(parts) && i < len(folders) && parts[i] == folders[i] {
+		i++
+	}
+	parts = parts[i:]
+	if len(parts) > 0 && !HasWildcard(parts[0]) { // the pattern is the file itself, or leads elsewhere
+		return ""
+	}
+	for ; i < len(folders); i++ {
+		folder := folders[i]
+		asked := slices.ContainsFunc(parts, func(part string) bool { return Hidden(part) && Match(part, folder) })
+		if Hidden(folder) && !asked && (folder[0] == '.' || !strings.Contains(folder, "=")) {
+			return strings.Join(folders[:i+1], "/")
+		}
+	}
+	return ""
 }
