@@ -31,6 +31,8 @@ type External struct {
 	Settings func(context.Context) (map[string]string, error)
 	// Reveal resolves the references to secrets in the options of a table. A Confined session does not call it.
 	Reveal func(map[string]string) (map[string]string, error)
+	// Warn, if set, is told of the files and folders that a query of a table skips.
+	Warn func(text string)
 }
 
 // The columns that the rows of a source have in DuckDB, beside ducksql.SequenceColumn and ducksql.DeletedColumn.
@@ -159,6 +161,7 @@ func (l *loader) scan(ctx context.Context, t *streaming.Table, scan *rel.Node, u
 		return nil, err
 	}
 	source := replay.Source{Scan: scan, Connectors: l.s.opts.External.Connectors, Settings: settings, Reveal: l.s.opts.External.Reveal, Until: until}
+	source.Warn = l.s.opts.External.Warn
 	if l.s.opts.Confined || source.Reveal == nil {
 		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }
 	}

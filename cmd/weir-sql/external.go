@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +47,8 @@ func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql
 		given["connections.kafka.default.bootstrap.servers"] = c.brokers
 	}
 	secrets := secret.New(t.SecretsDir())
-	return sql.External{Connectors: builtin.Connectors(), Reveal: secrets.RevealAll, Settings: func(ctx context.Context) (map[string]string, error) {
+	warn := func(text string) { fmt.Fprintln(os.Stderr, "warning:", text) }
+	return sql.External{Connectors: builtin.Connectors(), Reveal: secrets.RevealAll, Warn: warn, Settings: func(ctx context.Context) (map[string]string, error) {
 		settings, err := secrets.RevealAll(given)
 		if err != nil || hasBrokers || cluster == nil {
 			return settings, err

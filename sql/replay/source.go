@@ -29,6 +29,8 @@ type Source struct {
 
 	// Until has the positions of a job, before which reading ends. If it is nil, all that is there now is read.
 	Until []dataflow.SplitState
+	// Warn, if set, gets the notes of the connector, such as the files that it skips.
+	Warn func(text string)
 }
 
 // A Row is a row of a source.
@@ -170,6 +172,7 @@ func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Rea
 		return nil, err
 	}
 	env.Pipeline, env.Settings, env.Wake = "weir-sql", s.Settings, wake
+	env.Note = s.Warn
 	if h, ok := driver.(historian); ok && s.Until != nil {
 		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
 			return nil, err
