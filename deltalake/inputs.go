@@ -3,6 +3,7 @@ package deltalake
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"time"
 )
 
 // inputID returns the application id of the transaction action that records an input of AppendInputs.
@@ -15,6 +16,15 @@ func inputID(name string) string {
 func (s *Snapshot) HasInput(name string) bool {
 	_, ok := s.TxnVersion(inputID(name))
 	return ok
+}
+
+// InputTime returns when AppendInputs recorded a name, or false if the log does not say.
+func (s *Snapshot) InputTime(name string) (time.Time, bool) {
+	at := s.txns[inputID(name)].LastUpdated
+	if at == nil {
+		return time.Time{}, false
+	}
+	return time.UnixMilli(*at), true
 }
 
 // inputActions returns the actions that record the inputs of a commit on top of s.

@@ -55,17 +55,10 @@ func (l *fileLoad) run(ctx context.Context, out Output) error {
 	if err != nil {
 		return err
 	}
-	var inputs []string
-	list.files = slices.DeleteFunc(list.files, func(file deltalake.ObjectInfo) bool {
-		input := catalog.Canonical(list.location(file))
-		loaded := s.lake.seen[t].HasInput(input)
-		if !loaded {
-			inputs = append(inputs, input)
-		}
-		return loaded && !l.force
-	})
+	inputs := list.keepNew(s.lake.seen[t], l.force)
 	if len(list.files) == 0 {
-		return out.Done(fmt.Sprintf("%s stays at version %d: there are no new files", name, s.lake.seen[t].Version()), 0)
+		result := fmt.Sprintf("%s stays at version %d: there are no new files", name, s.lake.seen[t].Version())
+		return out.Done(list.withSkipped(result), 0)
 	}
 	if l.n.Items == nil && l.n.Columns == nil {
 		l.source.target = s.lake.seen[t].Schema().Fields
@@ -87,12 +80,13 @@ func (l *fileLoad) run(ctx context.Context, out Output) error {
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
-	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.n, len(list.files)), r.n)
+	result := fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.n, len(list.files))
+	return out.Done(list.withSkipped(result), r.n)
 }
 
 // list returns the files that the statement names.
 func (l *fileLoad) list(ctx context.Context) (*fileList, error) {
-	list, err := l.s.external.list(ctx, l.source.path)
+	list, err := l.s.external.search(ctx, l.source.path)
 	switch {
 	case err != nil:
 		return nil, err
@@ -101,6 +95,7 @@ func (l *fileLoad) list(ctx context.Context) (*fileList, error) {
 	case l.n.Files == nil:
 		return list, nil
 	}
+	clear(list.skipped) // a skipped file that FILES names is an error
 	missing := map[string]bool{}
 	for _, name := range l.n.Files {
 		missing[name.Value] = true

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -17,6 +18,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/landing"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/sql/duckscan"
 )
 
@@ -64,6 +67,8 @@ type fileList struct {
 	store deltalake.Store
 	root  string // an absolute path, or a URL without its options
 	files []deltalake.ObjectInfo
+
+	skipped map[string]landing.SkipReason // the other files that may have records, by path
 }
 
 func (l *fileList) location(file deltalake.ObjectInfo) string {
@@ -76,8 +81,22 @@ func (e *external) mayCopy() bool {
 	return !e.s.opts.Confined && (len(e.s.open) == 0 || !e.s.limited)
 }
 
-// list finds the files that a path means: a file, all below a folder, or those of a pattern.
+// list is search for a statement that cannot report skipped files. It fails if a data file cannot be read.
 func (e *external) list(ctx context.Context, at string) (*fileList, error) {
+	l, err := e.search(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.skipped)) {
+		if l.skipped[name] == landing.UnusualKey {
+			return nil, fmt.Errorf("%q in %s cannot be read, because %s", name, l.root, landing.UnusualKey)
+		}
+	}
+	return l, nil
+}
+
+// search finds the files that a path means: a file, all below a folder, or those of a pattern.
+func (e *external) search(ctx context.Context, at string) (*fileList, error) {
 	options := ""
 	if strings.HasPrefix(at, "file:") || !strings.Contains(at, "://") {
 		at = absolute(strings.TrimPrefix(at, "file:"))
@@ -88,6 +107,7 @@ func (e *external) list(ctx context.Context, at string) (*fileList, error) {
 	fixed := strings.IndexAny(at+"/*", wild+"{")
 	cut := strings.LastIndexByte((at + "/")[:fixed], '/')
 	l, pattern := &fileList{root: cmp.Or(at[:cut], "/")}, strings.TrimPrefix(at[cut:], "/")
+	l.skipped = map[string]landing.SkipReason{}
 	if !e.mayCopy() && !e.s.reaches(l.root) {
 		if e.s.opts.Confined {
 			return nil, cmp.Or(e.s.lake.shut(ctx, at), refused("%s is outside of what this server reads: run the statement with weir sql", at))
@@ -103,7 +123,7 @@ func (e *external) list(ctx context.Context, at string) (*fileList, error) {
 			return nil, err
 		}
 		if info, err := store.Stat(ctx, name); err == nil && info.Size > 0 {
-			return &fileList{store, folder, []deltalake.ObjectInfo{info}}, nil
+			return &fileList{store, folder, []deltalake.ObjectInfo{info}, l.skipped}, nil
 		} else if at[0] == '/' {
 			return nil, fmt.Errorf("there is no data at %s: check the path", at)
 		}
@@ -112,13 +132,25 @@ func (e *external) list(ctx context.Context, at string) (*fileList, error) {
 	if l.store, err = open(l.root); err != nil {
 		return nil, err
 	}
-	for info, err := range l.store.List(ctx, "", "") {
+	listing := objstore.WithUnlisted(ctx, func(key string) {
+		if !hiddenFile.MatchString(path.Clean("/" + key)) {
+			l.skipped[key] = landing.UnusualKey
+		}
+	})
+	for info, err := range l.store.List(listing, "", "") {
 		switch {
 		case err != nil:
 			return nil, err
 		case strings.HasPrefix(info.Path, "_delta_log/"):
 			return nil, fmt.Errorf("%s is a Delta table, whose files also hold deleted rows: read it as delta.`%[1]s`", l.root)
-		case info.Size > 0 && !hiddenFile.MatchString(info.Path):
+		case info.Size == 0, landing.IsBookkeeping(info.Path):
+		case hiddenFile.MatchString(path.Base(info.Path)):
+			l.skipped[info.Path] = landing.HiddenName
+		case hiddenFile.MatchString(info.Path):
+			l.skipped[info.Path] = landing.HiddenFolder
+		case landing.IsUpload(info.Path, pattern):
+			l.skipped[info.Path] = landing.UploadName
+		default:
 			l.files = append(l.files, info)
 		}
 	}
@@ -162,6 +194,9 @@ func (l *fileList) keep(pattern string) error {
 		return fmt.Errorf("%q is not a pattern for files: check its brackets", pattern)
 	}
 	l.files = slices.DeleteFunc(l.files, func(f deltalake.ObjectInfo) bool { return !matcher.MatchString(f.Path) })
+	maps.DeleteFunc(l.skipped, func(name string, _ landing.SkipReason) bool {
+		return !matcher.MatchString(name) && !matcher.MatchString(path.Clean("/" + name)[1:])
+	})
 	return nil
 }
 
