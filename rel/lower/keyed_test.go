@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	weirpack "github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -135,7 +136,7 @@ func (p *testPlan) expr(text string) *expr.Expr {
 
 // start runs the plan. The rows of its last node leave the operator "result".
 func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
-	return streamtest.New(p.t, func(g *stream.Graph) error {
+	h := streamtest.New(p.t, func(g *stream.Graph) error {
 		inputs := map[string]Rows{}
 		for _, n := range p.Nodes {
 			if _, ok := n.Op.(rel.Input); ok {
@@ -151,6 +152,10 @@ func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
 		}
 		return err
 	}, nil, options...)
+	if _, err := weirpack.Describe(h.Job()); err != nil { // as a submission does
+		p.t.Fatal(err)
+	}
+	return h
 }
 
 // run feeds the inputs in turns, with a restore at another parallelism on the way, and returns what remains of the

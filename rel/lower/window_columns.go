@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -9,12 +10,6 @@ import (
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
-
-// A windowedRow is a row with one of its windows.
-type windowedRow struct {
-	Row        Row
-	Start, End int64
-}
 
 // windowColumns adds the operators of a rel.Windows.
 func (b *builder) windowColumns(n *rel.Node, op rel.Windows, rows Rows) (Rows, error) {
@@ -29,27 +24,91 @@ func (b *builder) windowColumns(n *rel.Node, op rel.Windows, rows Rows) (Rows, e
 	if w.Tumbles() {
 		return tumble(n, w, at, rows), nil
 	}
-	repeated := stream.FlatMap(rows, n.Name, func(r Row) iter.Seq[windowedRow] {
-		return func(yield func(windowedRow) bool) {
+	if w.Size/cmp.Or(w.Step, w.Slide) <= fewWindows {
+		return repeatRuns(n, w, at, rows), nil
+	}
+	return repeatLazily(n, w, at, rows), nil
+}
+
+// fewWindows is the number of windows per row up to which all copies of a run of rows are made at once.
+const fewWindows = 16
+
+// windowCopies collects rows of a batch, each with one of its windows.
+type windowCopies struct {
+	at           []int32
+	starts, ends []int64
+}
+
+func (c *windowCopies) add(r Row, start, end int64) {
+	c.at, c.starts, c.ends = append(c.at, r.At), append(c.starts, start), append(c.ends, end)
+}
+
+// take returns the collected rows of a batch with the bounds of their windows, and forgets them.
+func (c *windowCopies) take(s *column.Schema, from *column.Batch) *column.Batch {
+	copies := column.NewBatch(from.Schema)
+	copies.Gather(from, c.at)
+	made := withBounds(s, copies, c.starts, c.ends)
+	*c = windowCopies{}
+	return made
+}
+
+// repeatRuns is windowColumns for rows with a few windows each.
+func repeatRuns(n *rel.Node, w *rel.Window, at int, rows Rows) Rows {
+	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
+		for from, run := range record.Runs(rows) {
+			var copies windowCopies
+			var originals []int
+			times := run.Batch.Columns[at]
+			for i, r := range rows[from : from+len(run.At)] {
+				if times.Null(int(r.At)) {
+					continue
+				}
+				for start, end := range w.Covering(times.Longs[r.At]) {
+					copies.add(r, start, end)
+					originals = append(originals, from+i)
+				}
+			}
+			if originals == nil {
+				continue
+			}
+			made := copies.take(n.Schema, run.Batch)
+			for k, i := range originals {
+				out.For(i)
+				out.Emit(derived(rows[i], made, k))
+			}
+		}
+		return nil
+	})
+}
+
+// repeatLazily is windowColumns for rows with any number of windows. It copies a row only as fast as the copies are
+// consumed.
+func repeatLazily(n *rel.Node, w *rel.Window, at int, rows Rows) Rows {
+	return stream.FlatMap(rows, n.Name, func(r Row) iter.Seq[Row] {
+		return func(yield func(Row) bool) {
 			times := r.Batch.Columns[at]
 			if times.Null(int(r.At)) {
 				return
 			}
+			var copies windowCopies
+			flush := func() bool {
+				made := copies.take(n.Schema, r.Batch)
+				for i := range made.Len {
+					if !yield(derived(r, made, i)) {
+						return false
+					}
+				}
+				return true
+			}
 			for start, end := range w.Covering(times.Longs[r.At]) {
-				if !yield(windowedRow{r, start, end}) {
+				if len(copies.at) == outputRows && !flush() {
 					return
 				}
+				copies.add(r, start, end)
 			}
+			flush()
 		}
 	})
-	return stream.ProcessMany(repeated, n.Name+" rows", func(out stream.Emitter[Row], windowed []windowedRow) error {
-		rows, starts, ends := make([]Row, len(windowed)), make([]int64, len(windowed)), make([]int64, len(windowed))
-		for i, w := range windowed {
-			rows[i], starts[i], ends[i] = w.Row, w.Start, w.End
-		}
-		emitAll(out, rows, 0, withBounds(n.Schema, record.Gather(rows), starts, ends))
-		return nil
-	}), nil
 }
 
 // clockColumn makes the watermark follow the clock, and sets a column of processing time to the time that it follows.

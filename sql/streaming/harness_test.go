@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/rel/optimize"
@@ -154,6 +155,9 @@ func startPlan(t testing.TB, plan *rel.Plan, tables map[string]testTable, option
 		}
 		return err
 	}, nil, options...)
+	if _, err := pack.Describe(q.Job()); err != nil { // as a submission does
+		t.Fatal(err)
+	}
 	return q
 }
 
