@@ -2,7 +2,6 @@ package record
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -93,7 +92,7 @@ func ReadRows(src []byte, n int) ([]Row, error) {
 	schema := new(column.Schema)
 	text, envelopes := cutEnvelopes(r.take(r.length()))
 	if r.err == nil {
-		r.err = json.Unmarshal(text, schema)
+		r.err = readSchema(text, schema)
 	}
 	b := column.NewBatch(schema)
 	b.Len = n
