@@ -106,7 +106,8 @@ type builder struct {
 	dropped  *reporter      // of rejected rows, if the action is Drop
 	late     *reporter      // of late rows, unless the action is DeadLetter
 
-	shifts map[string]timeShift // by the name of a node
+	shifts       map[string]timeShift // by the name of a node
+	totalColumns map[*rel.Node]totalColumns
 
 	replayed map[string]stream.Stream[DeadLetter] // by the step that they enter
 
@@ -122,7 +123,7 @@ type builder struct {
 func newBuilder(g *stream.Graph, p *rel.Plan, o Options) *builder {
 	b := &builder{
 		Options: o, g: g, rows: map[*rel.Node]Rows{}, outputs: map[*rel.Node]map[string]Rows{},
-		shifts: map[string]timeShift{},
+		shifts: map[string]timeShift{}, totalColumns: totalColumnsOf(p),
 		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},

@@ -17,8 +17,15 @@ func (b *builder) filter(n *rel.Node, op rel.Filter, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
+	totals := b.totalColumns[n.Inputs[0]]
 	changes, err := newChooser(n, 1, false, op.Condition)
-	return b.keep(rows, n.Name, changes, func(run record.Run) ([]int32, error) { return t.program.Rows(run.Pick(t.need)) }), err
+	return b.keep(rows, n.Name, changes, func(run record.Run) ([]int32, error) {
+		kept, err := t.program.Rows(run.Pick(t.need))
+		if totals.excuse(t, run, err) {
+			return nil, nil
+		}
+		return kept, err
+	}), err
 }
 
 func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) {
@@ -33,13 +40,15 @@ func (b *builder) project(n *rel.Node, op rel.Project, rows Rows) (Rows, error) 
 	if op.Hide == nil && !slices.ContainsFunc(terms, func(t *term) bool { return t.col < 0 || len(t.into) > 0 }) {
 		return b.pickColumns(n, terms, rows), nil
 	}
+	totals := b.totalColumns[n.Inputs[0]]
 	need, rest := needs(in, terms...), n.Schema.Index(rel.Rest)
 	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(need)
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
 		for i, t := range terms {
 			var err error
-			if out.Columns[i], err = t.column(in, n.Schema.Fields[i]); err != nil && !deleted {
+			out.Columns[i], err = t.column(in, n.Schema.Fields[i])
+			if err != nil && !deleted && !totals.excuse(t, run, err) {
 				return nil, err
 			} else if err != nil {
 				out.Columns[i] = column.NewVector(n.Schema.Fields[i].Type)
