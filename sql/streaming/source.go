@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/syntax"
 )
 
@@ -76,6 +77,15 @@ func (c *compiler) read(t *table, name *syntax.TableName) *relation {
 	}
 	c.checkStream(name, s.rows)
 	return relationOf(s.rows)
+}
+
+// TableOfScan returns the name of the table that a scan reads. A table has a scan for each way in which it is read.
+func TableOfScan(name string) string {
+	name = optimize.BaseName(name)
+	for strings.HasSuffix(name, " again") {
+		name = strings.TrimSuffix(name, " again")
+	}
+	return name
 }
 
 // appendsOnly reports whether a table with versions is read as appends without STREAM.

@@ -59,6 +59,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	}
 	n := c.viewColumns(s, rows)
 	v.Query = n
+	c.warnOfClockFilters(n, map[*rel.Node]clockColumns{})
 	if v.Update {
 		open, err := optimize.OpenWindows(n)
 		c.check(s, err)
