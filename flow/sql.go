@@ -115,7 +115,8 @@ func (q *query) add(s *step, name string, op rel.Op, inputs ...*rel.Node) *rel.N
 	n := s.add(q.text, name, name, op, inputs...)
 	if n != nil && s.compiled.plan.StateOf(n).Unbounded {
 		s.warnings = append(s.warnings, Fault{File: s.File, Line: q.text.Line, Column: q.text.Column, Text: fmt.Sprintf(
-			"the state of %q grows without bound, because it keeps %s: bound it with a window, or let it expire with the step's setting ttl", name, n.State().Keeps)})
+			"the state of %q grows without bound, because it keeps %s: bound it with a window, or plan for its size",
+			name, n.State().Keeps)})
 	}
 	return n
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -47,20 +49,37 @@ func (j *Job) Cases() ([]flow.Case, error) {
 	if err := r.Result(); err != nil {
 		return nil, err
 	}
+	var scans []string
 	inputs, outputs := flow.Ends{Kind: "input table"}, flow.Ends{Kind: "view or output table"}
 	for _, n := range j.plan.Nodes {
 		if isScan(n) {
-			inputs.Names = append(inputs.Names, n.Name)
+			scans = append(scans, n.Name)
+			inputs.Names = append(inputs.Names, n.Name, streaming.TableOfScan(n.Name))
 		}
 	}
+	slices.Sort(inputs.Names)
+	inputs.Names = slices.Compact(inputs.Names)
 	for _, o := range outputsOf(j.plan) {
 		outputs.Names = append(outputs.Names, o.table)
 	}
 	cases, err := flow.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
-		cases[i].Final = true
+		cases[i].Final, cases[i].Given = true, recordsByScan(scans, cases[i].Given)
 	}
 	return cases, err
+}
+
+// recordsByScan gives the records of a table to each of its scans, except to one for which a test has its own.
+func recordsByScan(scans []string, given map[string][][]byte) map[string][][]byte {
+	all := map[string][][]byte{}
+	for _, scan := range scans {
+		for _, name := range []string{streaming.TableOfScan(scan), scan} {
+			if records, ok := given[name]; ok {
+				all[scan] = records
+			}
+		}
+	}
+	return all
 }
 
 // Marks returns no columns: a test names all that a view has.

@@ -123,16 +123,29 @@ const (
 	Writer             // a job that writes views or tables
 )
 
+// pipelineStatement matches the first words of the statements that only pipelines of Spark, Databricks and Flink have.
+// A file with one is meant as a job, so the compiler of jobs must say whether it can run.
+var pipelineStatement = regexp.MustCompile(`^(APPLY CHANGES|AUTO CDC|CREATE (OR REFRESH|` +
+	`(OR REPLACE |TEMPORARY |TEMP |PRIVATE )*(LIVE|STREAMING|INCREMENTAL|MATERIALIZED|FLOW))) `)
+
+const longestOpening = 64
+
 // KindOf tells jobs from batch scripts by their words, so that it also works for a text with mistakes.
 func KindOf(text []byte) Kind {
 	var streams, inserts, explains bool
+	var opening string // the first words of the statement
 	before, first := syntax.Token{}, syntax.Token{}
 	for t := range syntax.Tokens(strings.TrimPrefix(string(text), "\ufeff"), syntax.Flink) {
 		if before.Is(";") || before == (syntax.Token{}) {
-			first = t
+			first, opening = t, ""
+		}
+		if len(opening) < longestOpening {
+			opening += strings.ToUpper(t.Text) + " "
 		}
 		switch {
 		case first.Is("CREATE") && (before.Is("MATERIALIZED") && t.Is("VIEW") || before.Is("STREAMING") && t.Is("TABLE")):
+			return Writer
+		case len(opening) < longestOpening && pipelineStatement.MatchString(opening):
 			return Writer
 		case t.Is("=") && before.Kind == syntax.StringToken:
 			streams = streams || first.Is("CREATE") && before.Text == "connector" || first.Is("SET") && before.Text == "pipeline.name"

@@ -62,7 +62,7 @@ func (j *Job) Warnings() flow.Faults {
 	for _, n := range j.plan.Nodes {
 		if s := j.plan.StateOf(n); s.Unbounded && slices.ContainsFunc(only(j.plan, n).Nodes, j.isEndless) {
 			e := syntax.Error{Pos: n.Pos, Message: fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
-				"bound it with a window or a time interval, or let it expire with SET 'table.exec.state.ttl' = '7 d'", n.Name, s.Keeps)}
+				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)}
 			all = append(all, e.In(j.SQL))
 		}
 	}

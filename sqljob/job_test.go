@@ -122,6 +122,10 @@ func TestKindOf(t *testing.T) {
 		"":                                     Script,
 		"INSERT INTO t SELECT 'connector' = x": Script,
 		"CREATE TABLE t AS SELECT 1 -- CREATE MATERIALIZED VIEW": Script,
+		"CREATE TEMPORARY STREAMING LIVE VIEW v AS SELECT 1":     Writer,
+		"SELECT 1; apply changes into t FROM STREAM(s)":          Writer,
+		"CREATE FLOW f AS AUTO CDC INTO t":                       Writer,
+		"CREATE TABLE live AS SELECT flow FROM streaming":        Script,
 		"REFRESH MATERIALIZED VIEW v":                            Script,
 		tables + "SELECT * FROM orders":                          Query,
 		"EXPLAIN INSERT INTO t SELECT 1":                         Query,
@@ -138,7 +142,7 @@ func TestKindOf(t *testing.T) {
 func TestWarnsOfUnboundedState(t *testing.T) {
 	const view = "CREATE MATERIALIZED VIEW v AS SELECT uid, count(*) AS n FROM orders\nGROUP BY uid;"
 	got := compile(t, tables+view).Warnings()
-	if len(got) != 1 || got[0].Line < 5 || !strings.Contains(got[0].Text, "'table.exec.state.ttl'") {
+	if len(got) != 1 || got[0].Line < 5 || !strings.Contains(got[0].Text, "without bound") || strings.Contains(got[0].Text, "ttl") {
 		t.Errorf("got %v", got)
 	}
 	for _, text := range []string{
@@ -215,5 +219,25 @@ func TestStateDoesNotDependOnTheErrorPolicy(t *testing.T) {
 	}
 	if len(without) < 10 {
 		t.Errorf("only %d operators have state", len(without))
+	}
+}
+
+func TestWarnsOfClockFilters(t *testing.T) {
+	const view = "CREATE TABLE t (id INT, ts TIMESTAMP, day DATE) WITH ('connector' = 'files', 'path' = 't');\n" +
+		"CREATE MATERIALIZED VIEW v AS\n"
+	for query, want := range map[string]int{
+		"SELECT id FROM t WHERE ts > now() - INTERVAL 3 DAYS":                                1,
+		"SELECT id FROM t WHERE unix_timestamp(ts) > unix_timestamp() - 60":                  1,
+		"SELECT id FROM (SELECT *, datediff(current_date, day) AS age FROM t) WHERE age < 7": 1,
+		"SELECT a.id FROM t a JOIN t b ON a.id = b.id WHERE b.day = current_date":            1,
+		"SELECT count_if(day = current_date()) AS n FROM t":                                  1,
+		"SELECT id, now() AS loaded FROM t WHERE id > 0":                                     0,
+		"SELECT max(now()) AS loaded FROM t":                                                 0,
+		"SELECT id FROM t WHERE rand() < 0.5":                                                0,
+	} {
+		got := compile(t, view+query).Warnings()
+		if len(got) != want || want > 0 && (got[0].Line != 3 || !strings.Contains(got[0].Text, "never leave")) {
+			t.Errorf("%s: got %v, want %d warnings", query, got, want)
+		}
 	}
 }

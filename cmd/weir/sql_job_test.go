@@ -378,7 +378,7 @@ CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS n FROM users GROUP B
 		fails bool
 		want  []string
 	}{
-		{"check .", false, []string{"shop.sql is valid", "skipped: nightly.sql is a SQL script", "warning: shop.sql:3:", "table.exec.state.ttl"}},
+		{"check .", false, []string{"shop.sql is valid", "skipped: nightly.sql is a SQL script", "warning: shop.sql:3:", "grows without bound"}},
 		{"check .hidden/bad.sql", true, []string{"bad.sql:2:17: "}},
 		{"test .", true, []string{"ok    test 1", "FAIL  wrong (shop.test.yaml:4)", "n is 1"}},
 		{"test .hidden/cdc.test.yaml", false, []string{"ok    test 1"}},
