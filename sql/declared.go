@@ -32,12 +32,12 @@ type declaration struct {
 }
 
 // compile compiles a script of streaming SQL.
-func (s *Session) compile(ctx context.Context, name, script, dialect string) (*streaming.Job, error) {
+func (s *Session) compile(lake streaming.Lake, name, script, dialect string) (*streaming.Job, error) {
 	if s.opts.External.Connectors == nil {
 		return nil, errors.New("this session has no connectors")
 	}
 	job, err := streaming.Compile(name, script, streaming.Options{
-		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: jobLake{ctx, s.lake}, Params: s.opts.Params,
+		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: lake, Params: s.opts.Params,
 		Library: s.opts.Functions, Runtime: s.python.forJobs(),
 	})
 	if err == nil && s.opts.Confined && job.Functions != nil {
@@ -87,7 +87,7 @@ func (d *declarations) declare(ctx context.Context, f *fragment, n *syntax.Decla
 	if _, err := d.s.lake.open(ctx, inLake(n.Table.Parts())); err == nil || errors.As(err, new(*viewError)) {
 		return f.errorAt(n.Table[0].Span, "the lake has a table or view %s: give this one another name", n.Table)
 	}
-	job, err := d.s.compile(ctx, "", f.src, dialect)
+	job, err := d.s.compile(jobLake{ctx, d.s.lake}, "", f.src, dialect)
 	if err != nil {
 		return f.located(err)
 	}

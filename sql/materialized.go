@@ -28,13 +28,13 @@ type definition struct {
 	functions expr.Functions
 }
 
-func (s *Session) definition(ctx context.Context, name, script string) (*definition, error) {
+func (s *Session) definition(lake streaming.Lake, name, script string) (*definition, error) {
 	if err := streaming.CheckFunctions(script, s.opts.Functions); err != nil && s.opts.Confined {
 		return nil, errNoPython
 	} else if err != nil {
 		return nil, err
 	}
-	job, err := s.compile(ctx, "the definition of "+name, script, "")
+	job, err := s.compile(lake, "the definition of "+name, script, "")
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +217,7 @@ func (r *refresh) open(ctx context.Context, n *syntax.RefreshView) error {
 		sum := sha256.Sum256([]byte(n.Definition.Value))
 		r.info = view.Info{Owner: n.Job.Value, Definition: n.Definition.Value, Fingerprint: fmt.Sprintf("%x", sum[:12])}
 	}
-	if r.definition, err = r.s.definition(ctx, r.name, r.info.Definition); err != nil {
+	if r.definition, err = r.s.definition(jobLake{ctx, r.s.lake}, r.name, r.info.Definition); err != nil {
 		return err
 	}
 	if r.view.Syntax.Schedule == nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
@@ -112,7 +111,7 @@ func (v *verifier) open(ctx context.Context, name string, version int64) error {
 	if v.info, err = materialized(name, snap); err != nil {
 		return err
 	}
-	if v.definition, err = v.s.definition(ctx, name, v.info.Definition); err != nil {
+	if v.definition, err = v.plannedDefinition(ctx, name); err != nil {
 		return obstacle{err}
 	}
 	record, err := view.RecordOf(snap)
@@ -163,13 +162,7 @@ func (v *verifier) load(ctx context.Context) error {
 }
 
 // tableOfScan returns the name of the table that a scan of a job reads.
-func tableOfScan(name string) string {
-	name = optimize.BaseName(name)
-	for strings.HasSuffix(name, " again") {
-		name = strings.TrimSuffix(name, " again")
-	}
-	return strings.ToLower(name)
-}
+func tableOfScan(name string) string { return strings.ToLower(streaming.TableOfScan(name)) }
 
 func (v *verifier) read(ctx context.Context, t *streaming.Table, scan *rel.Node, splits []view.Split) (*input, error) {
 	name := deltaName(scan)

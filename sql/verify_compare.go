@@ -144,6 +144,15 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 	if n == 0 || err != nil {
 		return 0, err
 	}
+	if c.skipBadRows && c.Rows == 1 { // such as a ratio of two counts over no rows, which is null in a job
+		all, err := c.number(ctx, "SELECT count(*) FROM "+c.results)
+		if err != nil {
+			return 0, err
+		}
+		if all == c.Rows {
+			b.Doubt = cmp.Or(b.Doubt, "its query fails in batch and leaves no row to compare")
+		}
+	}
 	if slices.ContainsFunc(c.schema.Fields, func(f column.Field) bool { return !f.Type.Primitive() && hasFloats(f.Type) }) {
 		b.Doubt = cmp.Or(b.Doubt, "floating-point numbers within arrays, maps and structs are compared exactly")
 	}

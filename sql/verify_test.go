@@ -154,3 +154,17 @@ func TestVerifyReadsUpToThePositions(t *testing.T) {
 		o.verify(s, tt.want, tt.says)
 	}
 }
+
+func TestVerifyAfterAnInputGainsColumns(t *testing.T) {
+	o := newWorld(t)
+	s := begin(t, o.options())
+	ask(t, s, `CREATE TABLE a AS SELECT 1 AS k, 2 AS n; CREATE TABLE b AS SELECT 1 AS k;
+		ALTER TABLE a ADD COLUMN x INT; ALTER TABLE a ADD COLUMN y INT; ALTER TABLE b ADD COLUMN n INT`)
+	for _, query := range []string{"SELECT * FROM a", "SELECT k, n FROM a JOIN b USING (k)"} {
+		for rows, want := range map[string]Verdict{"SELECT 1 AS k, 2 AS n": Equal, "SELECT 1 AS k, 3 AS n": Different} {
+			o.commit(s, "CREATE MATERIALIZED VIEW v AS "+query, rows, false, 0,
+				position("a", "log", `{"version": 3}`), position("b", "log", `{"version": 1}`))
+			o.verify(s, want, "")
+		}
+	}
+}
