@@ -38,8 +38,11 @@ func (s Sink) clock() clock.Clock {
 // Check refuses a declaration that OpenWriter would refuse without asking a
 // broker.
 func (s Sink) Check(c dataflow.Connector, settings map[string]string) error {
-	_, err := readSink(c, settings, "", "")
-	return err
+	cfg, err := readSink(c, settings, "", "")
+	if err != nil {
+		return err
+	}
+	return cfg.checkClient()
 }
 
 // A writer is the spi.Writer of one subtask.

@@ -26,8 +26,11 @@ type Source struct {
 
 // Check refuses a declaration that Open would refuse without asking a broker.
 func (s Source) Check(c dataflow.Connector, settings map[string]string) error {
-	_, err := readSource(c, settings, "", "")
-	return err
+	cfg, err := readSource(c, settings, "", "")
+	if err != nil {
+		return err
+	}
+	return checkClient(sourceSide, cfg.props, cfg.fetchOptions())
 }
 
 // Bound implements spi.Bounder.
