@@ -418,7 +418,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 // check asks the drivers whether they take the connectors of a submission, in a job with a
 // checkpoint every so often.
 func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded bool) error {
-	sources, sinks := c.opts.connectors().SourceDrivers(), c.opts.connectors().SinkDrivers()
+	drivers := jobfile.DriversOf(c.opts.connectors())
 	settings, err := ownSettings{c}.revealed(s.Settings)
 	if err != nil {
 		return err
@@ -428,38 +428,13 @@ func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded b
 		if op.Connector == nil {
 			continue
 		}
-		waiter := op.Connector.AwaitedBy
+		if !op.Connector.Own { // a connector of the job is asked by the worker that loads the job
+			d := jobfile.Deployment{Settings: settings, CheckpointInterval: every, Bounded: bounded}
+			if err := drivers.Admit(op, d); err != nil {
+				errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
+			}
+		}
 		op.Connector.AwaitedBy = "" // the log does not need it, and an older job manager would not know it
-		if op.Connector.Own {
-			continue // a connector of the job is asked by the worker that loads the job
-		}
-		var d interface {
-			Check(dataflow.Connector, map[string]string) error
-		}
-		if op.Kind == dataflow.KindSource {
-			if s, ok := sources[op.Connector.Kind]; ok {
-				d = s
-			}
-		} else if s, ok := sinks[op.Connector.Kind]; ok {
-			d = s
-		}
-		if d == nil {
-			errs = append(errs, fmt.Errorf("operator %q: this weir has no %s connector of kind %q", op.Name, op.Kind, op.Connector.Kind))
-			continue
-		}
-		err := d.Check(*op.Connector, settings)
-		if paced, ok := d.(spi.PacedSink); ok && err == nil {
-			var more map[string]string
-			if more, err = paced.Pace(*op.Connector, settings, every); len(more) > 0 {
-				maps.Copy(op.Connector.Options, more)
-			}
-		}
-		if ends, ok := d.(spi.Bounder); ok && err == nil {
-			err = checkEnd(ends, op.Connector, bounded, waiter)
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
-		}
 	}
 	return c.opts.Secrets.HideError(errors.Join(errs...))
 }

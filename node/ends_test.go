@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
-	"github.com/weirstream/weir/stream/spi"
 )
 
 // Windows without a rule for event time are refused only where they would never fire.
@@ -35,8 +35,8 @@ func TestWindowsThatNeverFire(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		g := job.Graph()
-		in := g.Operator("in").Connector
-		err = checkEnd(builtin.Sources()[kafka.Kind].(spi.Bounder), in, tt.bounded, in.AwaitedBy)
+		settings := map[string]string{kafkaSetting: "127.0.0.1:9092"}
+		err = jobfile.DriversOf(builtin.Connectors()).Admit(*g.Operator("in"), jobfile.Deployment{Settings: settings, Bounded: tt.bounded})
 		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), `"sums" would wait for ever`) {
 			t.Errorf("%s: %v", name, err)
 		}
