@@ -44,6 +44,8 @@ func main() {
 	var err error
 	if len(os.Args) == 2 && os.Args[1] == sqlproc.Flag {
 		err = serveRequest(ctx, os.Stdin, os.Stdout)
+	} else if len(os.Args) == 2 && os.Args[1] == syntaxFlag {
+		err = checkSyntax(ctx, os.Stdin, os.Stdout)
 	} else {
 		err = cmd.ExecuteContext(ctx)
 	}

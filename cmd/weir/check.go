@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/jobfile"
 )
 
 func checkCommand() *cobra.Command {
@@ -17,9 +20,10 @@ func checkCommand() *cobra.Command {
 	var asJSON, schema bool
 	cmd := &cobra.Command{
 		Use: "check [FILE | DIR]...", Short: "Validate jobs, SQL scripts and DAGs",
-		Long: `Validates flows, SQL jobs, DAGs and packs, and reports each error with its line and column. It warns
-of state that grows without bound. It builds a Go job, and checks the syntax of a batch SQL script.
-Nothing runs, and it needs no cluster.
+		Long: `Validates flows, SQL jobs, DAGs and packs, and reports each error with its line. It builds a job as
+weir run does, checks the options of its connectors, and loads its Python functions. It checks the
+syntax of batch SQL scripts and sql tasks, and warns of state that grows without bound. It needs no
+server and no secret: a note names what cannot be checked without one.
 
 A folder with flows or SQL jobs stands for those. A project, which is the default within one, is
 checked as a whole, with the values of the environment that --env names.`,
@@ -55,7 +59,7 @@ checked as a whole, with the values of the environment that --env names.`,
 				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", notAFlow(path))
 			}
 			found.nameScripts(cmd.ErrOrStderr())
-			return x.check(cmd.Context(), found.files)
+			return (&checker{examiner: &x, loaded: map[string]error{}}).check(cmd.Context(), found)
 		},
 	}
 	x.addFlags(cmd)
@@ -64,25 +68,73 @@ checked as a whole, with the values of the environment that --env names.`,
 	return cmd
 }
 
+// A checker is one run of weir check.
+type checker struct {
+	*examiner
+	loaded     map[string]error // the outcome for each Python function, by its ID
+	needs      []string         // what only a cluster has
+	notes      []string
+	incomplete bool // the current file has statements that nothing has parsed
+}
+
 // check validates files and prints the result.
-func (x *examiner) check(ctx context.Context, files []string) error {
-	all, asJSON := flow.Faults{}, x.format == "json"
-	for _, path := range files {
-		err := x.checkFile(ctx, path)
+func (c *checker) check(ctx context.Context, found search) error {
+	for _, path := range found.scripts {
+		c.warnOfSkipped(ctx, path)
+	}
+	all, asJSON := flow.Faults{}, c.format == "json"
+	for _, path := range found.files {
+		c.incomplete = false
+		err := c.checkFile(ctx, path)
 		faults, located := errors.AsType[flow.Faults](err)
 		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil && !asJSON && c.incomplete:
+			fmt.Fprintf(c.cmd.OutOrStdout(), "%s was only partly checked\n", path)
 		case err == nil && !asJSON:
-			fmt.Fprintf(x.cmd.OutOrStdout(), "%s is valid\n", path)
+			fmt.Fprintf(c.cmd.OutOrStdout(), "%s is valid\n", path)
 		case err == nil || located:
-		case ctx.Err() == nil && (asJSON || len(files) > 1): // one mistake among the others
+		case asJSON || len(found.files) > 1: // one mistake among the others
 			faults = flow.Faults{{File: path, Line: 1, Column: 1, Text: err.Error()}}
 		default:
 			return err
 		}
-		all = append(all, faults...)
+		for _, f := range faults {
+			if !slices.Contains(all, f) { // several jobs may call one function
+				all = append(all, f)
+			}
+		}
 	}
-	x.warnUnused()
-	return x.reportFaults(all)
+	if len(all) == 0 {
+		c.printNotes()
+	}
+	c.warnUnused()
+	return c.reportFaults(all)
+}
+
+func (c *checker) warn(of error) { fmt.Fprintf(c.cmd.ErrOrStderr(), "warning: %v\n", of) }
+
+// printNotes says what was not checked. The notes qualify the result, so they follow it unless that is JSON.
+func (c *checker) printNotes() {
+	out := c.cmd.OutOrStdout()
+	if c.format == "json" {
+		out = c.cmd.ErrOrStderr()
+	}
+	for _, note := range c.notes {
+		fmt.Fprintln(out, "note:", note)
+	}
+	if slices.Sort(c.needs); c.needs != nil {
+		fmt.Fprintln(out, "note: not checked without a cluster:", strings.Join(slices.Compact(c.needs), ", "))
+	}
+}
+
+// orNoFaults keeps an empty list out of an error.
+func orNoFaults(all flow.Faults) error {
+	if len(all) == 0 {
+		return nil
+	}
+	return all
 }
 
 func (x *examiner) reportFaults(all flow.Faults) error {
@@ -101,36 +153,28 @@ func (x *examiner) reportFaults(all flow.Faults) error {
 	return exitError{1}
 }
 
-func (x *examiner) checkFile(ctx context.Context, path string) error {
+func (c *checker) checkFile(ctx context.Context, path string) error {
 	switch kindToExamine(path) {
 	case dagFile, pythonFile:
-		_, err := x.readDAGs(ctx, path)
-		return err
+		dags, err := c.readDAGs(ctx, path)
+		if err != nil {
+			return err
+		}
+		var faults flow.Faults
+		for i := range dags {
+			faults = append(faults, c.checkTasks(ctx, path, &dags[i])...)
+		}
+		return orNoFaults(faults)
 	case goFolder, goPackFile:
-		_, err := x.goGraph(ctx, path)
-		return err
+		graph, err := c.goGraph(ctx, path)
+		if err != nil {
+			return err
+		}
+		return orNoFaults(c.take(jobfile.CheckGraph(path, graph, c.deployment(path))))
 	case sqlFile:
-		x.use(x.params)
-		s, err := readScript(path)
-		if err != nil {
-			return err
-		}
-		for _, w := range s.warnings {
-			fmt.Fprintf(x.cmd.ErrOrStderr(), "warning: %v\n", w)
-		}
-		return nil
+		c.use(c.params)
+		return c.checkScript(ctx, path)
 	default: // its reader names any other kind
-		d, err := x.job(ctx, path)
-		if err != nil {
-			return err
-		}
-		x.jobs.warn(d)
-		if given := d.Given(x.jobs.params); len(given) > 0 {
-			if _, err := d.Plan(given); err != nil {
-				return err
-			}
-		}
-		_, err = d.Cases()
-		return err
+		return c.checkJob(ctx, path)
 	}
 }

@@ -21,8 +21,7 @@ type script struct {
 	path, text string
 	statements []syntax.Span
 	queries    map[syntax.Span]bool
-	// warnings name the statements that Weir's parser cannot read. DuckDB, which knows more syntax, judges them.
-	warnings flow.Faults
+	unparsed   []unparsed
 }
 
 // readScript parses a script. Its mistakes are flow.Faults.
@@ -31,30 +30,36 @@ func readScript(path string) (*script, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &script{path: path, text: strings.TrimPrefix(string(text), "\ufeff"), queries: map[syntax.Span]bool{}}
-	s.statements = syntax.Split(s.text, syntax.DuckDB)
+	return parseScript(path, string(text), syntax.DuckDB)
+}
+
+func parseScript(path, text string, d syntax.Dialect) (*script, error) {
+	s := &script{path: path, text: strings.TrimPrefix(text, "\ufeff"), queries: map[syntax.Span]bool{}}
+	s.statements = syntax.Split(s.text, d)
 	var faults flow.Faults
 	for _, span := range s.statements {
-		if len(faults)+len(s.warnings) == syntax.MaxMistakes {
+		if len(faults) == syntax.MaxMistakes {
 			break
 		}
-		statement, err := syntax.Parse(span.Of(s.text), syntax.DuckDB)
-		if e, ok := errors.AsType[*syntax.Error](err); ok {
+		statement, err := syntax.Parse(span.Of(s.text), d)
+		if e, ok := errors.AsType[*syntax.Error](err); !ok {
+			_, s.queries[span] = statement.(*syntax.Query)
+			s.findUnparsed(span, statement)
+		} else if !declaresConnector(span.Of(s.text)) {
 			faults = append(faults, s.fault(span.From+e.Pos, e.Message))
-		}
-		raw, _ := statement.(*syntax.Raw)
-		if q, ok := statement.(*syntax.Query); ok {
-			s.queries[span] = true
-			raw, _ = q.Body.(*syntax.Raw)
-		}
-		if raw != nil && raw.Err != nil {
-			s.warnings = append(s.warnings, s.fault(span.From+raw.Err.Pos, raw.Err.Message+"; unless this is special syntax of DuckDB, the statement will fail"))
 		}
 	}
 	if faults != nil {
 		return nil, faults
 	}
 	return s, nil
+}
+
+// declaresConnector reports whether a statement is one that weir sql reads with Spark's grammar in every dialect.
+func declaresConnector(text string) bool {
+	statement, _ := syntax.Parse(text, syntax.Spark) // the caller has the mistake to report
+	table, ok := statement.(*syntax.DeclareTable)
+	return ok && table.Options != nil
 }
 
 func (s *script) fault(offset int, text string) flow.Fault {

@@ -148,7 +148,7 @@ func (l *Library) Attach(d *schedule.DAG) error {
 		if !ok {
 			continue
 		}
-		used, err := l.usedBy(file, d.Files[file], t.SQLDialect())
+		used, err := l.UsedBy(file, d.Files[file], t.SQLDialect())
 		if err == nil {
 			err = Give(d, t.Process, used)
 		}
@@ -159,8 +159,8 @@ func (l *Library) Attach(d *schedule.DAG) error {
 	return nil
 }
 
-// usedBy returns the functions that a batch script calls or declares.
-func (l *Library) usedBy(file, script string, d syntax.Dialect) (used udf.Bundle, err error) {
+// UsedBy returns the functions that a batch script calls or declares.
+func (l *Library) UsedBy(file, script string, d syntax.Dialect) (used udf.Bundle, err error) {
 	scope := udf.NewScope(l.Functions())
 	for _, span := range syntax.Split(script, d) {
 		text := span.Of(script)

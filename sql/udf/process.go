@@ -75,6 +75,7 @@ func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 	}
 	cmd, err := command(dir, r.User, f)
 	if err == nil {
+		cmd.Args = append(cmd.Args, r.flags...)
 		err = p.launch(l, cmd)
 	}
 	if err != nil {
@@ -229,7 +230,10 @@ func (p *process) load(f *Function) error {
 	if err != nil {
 		return err
 	}
-	_, err = p.ask("load "+f.id+" "+string(declaration), result, loadTimeout)
+	missing, err := p.ask("load "+f.id+" "+string(declaration), result, loadTimeout)
+	if len(missing) > 0 {
+		return Unchecked{errors.New(string(missing))}
+	}
 	p.loaded[f.id] = err == nil
 	return err
 }

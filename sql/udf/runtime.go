@@ -30,6 +30,8 @@ var errStopped = Failure{errors.New("the Python functions are not running")}
 type Runtime struct {
 	User string // of the machine, as whom the processes run; empty for that of this process
 
+	flags []string // of the worker
+
 	mu    sync.Mutex // guards lease and its holders
 	lease *lease     // nil without holders
 }

@@ -32,11 +32,21 @@ def cache() -> Path:
     return folder
 
 
+def folder_of(requirements: str) -> Path:
+    key = hashlib.sha256(f"{os.path.realpath(sys.executable)}\n{sys.version}\n{requirements}".encode()).hexdigest()[:24]
+    return cache() / key
+
+
+def existing(requirements: str) -> list[str]:
+    """Returns the command of the environment with these requirements, or else of a Python without any packages."""
+    python = folder_of(requirements) / "bin" / "python"
+    return [str(python)] if python.exists() else [sys.executable, "-S"]
+
+
 def interpreter(requirements: str) -> str:
     """Returns the interpreter of the environment with these requirements, which it builds if there is none."""
-    key = hashlib.sha256(f"{os.path.realpath(sys.executable)}\n{sys.version}\n{requirements}".encode()).hexdigest()[:24]
     try:
-        folder = cache() / key
+        folder = folder_of(requirements)
         if not folder.exists():
             with open(folder.with_suffix(".lock"), "w") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)

@@ -8,12 +8,13 @@ import signal
 import struct
 import sys
 
-from . import environment
+from . import check, environment
 from .errors import Failed, Raised
 
 REQUESTS, REPLIES = 3, 4
 SIZES = struct.Struct("<II")
 RESTARTED = "--in-environment"
+CHECKS = "--check" in sys.argv
 
 requests = open(REQUESTS, "rb", buffering=1 << 16)
 replies = open(REPLIES, "wb")
@@ -41,20 +42,25 @@ def start() -> None:
     if RESTARTED not in sys.argv:
         _, requirements = receive()
         if not os.environ.get("WEIR_PYTHON_INTERPRETER"):
-            python = environment.interpreter(requirements.decode())
-            os.execv(python, [python, "-u", "-m", "weir_worker.main", RESTARTED])
+            text = requirements.decode()
+            python = environment.existing(text) if CHECKS else [environment.interpreter(text)]
+            os.execv(python[0], [*python, "-u", "-m", "weir_worker.main", RESTARTED, *sys.argv[1:]])
+    os.set_inheritable(REQUESTS, False)
+    os.set_inheritable(REPLIES, False)
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    if CHECKS:
+        sys.addaudithook(check.refuse_connections)
+        return
     try:
         import pyarrow
     except ImportError as error:
         raise Failed(f"Python functions need pyarrow, and {sys.executable} cannot import it: {error}") from None
     pyarrow.array([])  # its first call imports pandas, which is too slow for a batch
-    os.set_inheritable(REQUESTS, False)
-    os.set_inheritable(REPLIES, False)
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
 def serve() -> None:
-    from .function import Function
+    if not CHECKS:
+        from .function import Function
 
     os.chdir("functions")
     sys.path.insert(0, os.getcwd())
@@ -66,6 +72,8 @@ def serve() -> None:
         try:
             if verb == "call":
                 send("ok", functions[identity].call(body))
+            elif verb == "load" and CHECKS:
+                send("ok", check.load(json.loads(declaration[0]), body).encode(errors="backslashreplace"))
             elif verb == "load":
                 functions[identity] = Function(json.loads(declaration[0]), body)
                 send("ok")
