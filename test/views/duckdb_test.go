@@ -68,7 +68,7 @@ func (o *oracle) use(steps ...int) {
 
 // answer returns the sorted rows of a query.
 func (o *oracle) answer(query string) (all []string, err error) {
-	rows, err := o.db.QueryContext(o.t.Context(), query)
+	rows, err := o.db.QueryContext(o.t.Context(), windowsInDuckDB.Replace(query))
 	if err != nil {
 		return nil, err
 	}

@@ -67,12 +67,13 @@ func (l *lake) rows(s *deltalake.Snapshot) (all []string) {
 func packIn(dir string) string { return filepath.Join(dir, "views.wj") }
 
 // build makes the pack of an SQL file.
-func (l *lake) build(text string) {
+func (l *lake) build(text string) *sqljob.Job {
 	l.t.Helper()
 	root := func(context.Context) (string, error) { return filepath.Join(l.dir, "lake"), nil }
 	job, err := sqljob.Compile(l.t.Context(), "views.sql", []byte(text), sqljob.Options{Connectors: builtin.Connectors(), Lake: root, Dialect: "spark"})
 	l.must(err)
 	l.must(jobfile.Pack(job, packIn(l.dir), ""))
+	return job
 }
 
 // A run is the job from its last checkpoint until it has committed all that its inputs have.

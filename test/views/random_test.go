@@ -11,9 +11,10 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -21,10 +22,10 @@ import (
 // queriesOf returns the queries of a seed, and the statements that make them the views v0, v1 and so on.
 func queriesOf(seed uint64, n int) (queries []string, views string) {
 	for i := range n {
-		queries = append(queries, randomQuery(seed<<16+uint64(i)))
+		queries = append(queries, withWindows(randomQuery(seed<<16+uint64(i)), seed+uint64(i)))
 		views += fmt.Sprintf("CREATE MATERIALIZED VIEW v%d AS %s;\n", i, queries[i])
 	}
-	return queries, views
+	return queries, windowViews + views
 }
 
 // topics declares the tables as a topic of events, a topic of upserts, and a change log.
@@ -80,20 +81,34 @@ func remaining(changes []lower.Row) (all []string) {
 	return all
 }
 
+// submit takes a file through the steps of a submission: it is packed, opened, built and admitted. submit returns the job
+// and the plan in its pack.
+func submit(t *testing.T, text string) (*sqljob.Job, *rel.Plan) {
+	l := newLake(t)
+	job := l.build(text)
+	opened, err := jobfile.OpenPack(builtin.Connectors(), packIn(l.dir))
+	l.must(err)
+	report, err := jobfile.Check(job.File, opened, nil, jobfile.Deployment{})
+	if l.must(err); report.Faults != nil {
+		t.Fatal(report.Faults)
+	}
+	plan, err := opened.Plan(nil)
+	l.must(err)
+	return job, plan
+}
+
 // simulate runs queries in one job under restores, rescaling, eviction and inputs that overtake each other. It returns
 // how the views differ from DuckDB at the checkpoints. damage may change the records of a step.
 func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([][]byte) [][]byte) (differences []string) {
 	queries, views := queriesOf(seed, 2)
-	job, err := streaming.Compile("random.sql", topics()+views, streaming.Options{Connectors: builtin.Connectors(), Dialect: "spark"})
-	if err != nil {
-		t.Fatalf("%v\n%s", err, views)
-	}
+	t.Log(views)
+	job, plan := submit(t, topics()+views)
 	h := streamtest.New(t, func(g *stream.Graph) error {
-		_, err := lower.Build(g, job.Plan, lower.Options{Connectors: builtin.Connectors(), Test: true})
+		_, err := lower.Build(g, plan, lower.Options{Connectors: builtin.Connectors(), Test: true})
 		return err
 	}, nil, streamtest.Hard(seed))
 	for s, step := range steps {
-		for _, n := range job.Plan.Nodes {
+		for _, n := range plan.Nodes {
 			switch op := n.Op.(type) {
 			case rel.Values:
 				if s == 0 {
@@ -107,7 +122,7 @@ func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([]
 		h.Checkpoint()
 		o.use(s)
 		for i, q := range queries {
-			got := remaining(streamtest.Rows[lower.Row](h, job.Views[i].Node.Name))
+			got := remaining(streamtest.Rows[lower.Row](h, job.Compiled.Views[i].Node.Name))
 			if difference := o.compare(q, got); difference != "" {
 				differences = append(differences, fmt.Sprintf("step %d: %s", s, difference))
 			}
