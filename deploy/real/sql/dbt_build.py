@@ -33,8 +33,14 @@ def main(port: str, folder: str) -> None:
             got = ", ".join(" ".join(map(str, row)) for row in cursor)
         assert got == want, f"{table} has {got}, want {want}"
 
+    with connection.cursor() as cursor:
+        cursor.execute("create schema bronze")
+        cursor.execute("create table bronze.visits as select 'home' as page, now() as seen")
+    assert dbt("source", "freshness")
+
     for _ in range(2):
         assert dbt("build")
+        expect("*", "pages", "home 1")
         for table in ("orders", "appended", "merged", "reinserted", "overwritten"):
             expect("id, price", table, "1 10.50, 2 4.25, 3 1.00")
         for table in ("by_time", "by_city"):

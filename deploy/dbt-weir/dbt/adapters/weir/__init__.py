@@ -15,15 +15,16 @@ from dbt_common.exceptions import DbtConfigError
 STORED_TYPES = {"TIMESTAMP": "timestamp without time zone", "HUGEINT": "DECIMAL(38,0)", "UUID": "VARCHAR"}
 
 
-@dataclass
+@dataclass(kw_only=True)
 class WeirCredentials(PostgresCredentials):
-    @classmethod
-    def translate_aliases(cls, kwargs: dict[str, Any], recurse: bool = False) -> dict[str, Any]:
-        defaults = {"database": "lake", "user": "dbt", "password": "", "autocommit": True}
-        profile = defaults | super().translate_aliases(kwargs, recurse)
-        if profile["database"] != "lake" or not profile["autocommit"]:
+    database: str = "lake"
+    user: str = "dbt"
+    password: str = ""
+    autocommit: bool = True
+
+    def __post_init__(self) -> None:
+        if self.database != "lake" or not self.autocommit:
             raise DbtConfigError("Weir needs the database lake and autocommit: remove both from the profile")
-        return profile
 
     @property
     def type(self) -> str:
