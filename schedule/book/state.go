@@ -286,11 +286,14 @@ func (s *State) Running(of Of) bool {
 }
 
 // Results returns those of all tasks that ended before one, by name. A mapped task that failed
-// has the results of its items that succeeded, and null for the others.
+// has the results of its items that succeeded, and null for the others. In a DAG from an Airflow file,
+// a task that failed or skipped itself has the XComs that it pushed before.
 func (s *State) Results(r *Run, task string) json.RawMessage {
 	def, out := s.Definitions[r.Definition], map[string]json.RawMessage{}
 	for _, d := range def.Tasks {
-		if t := r.Tasks[d.Name]; d.Name != task && (t.Phase == Succeeded || t.Phase == Failed && len(t.Items) > 0) {
+		t := r.Tasks[d.Name]
+		pushed := def.Airflow && t.Phase.Over() && (t.Result != nil || len(t.Items) > 0)
+		if d.Name != task && (pushed || t.Phase == Succeeded || t.Phase == Failed && len(t.Items) > 0) {
 			out[d.Name] = t.output()
 		}
 	}

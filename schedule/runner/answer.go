@@ -24,7 +24,7 @@ func (r *Runner) outcome(t *try, e Ended) book.End {
 		wrong = r.checkAnswer(t.of, &a, sdk)
 	}
 	out := book.End{Of: t.of, Phase: book.Failed}
-	if sdk && wrong == nil {
+	if wrong == nil && (sdk || a.Result != nil && r.keepsXComs(t.of)) {
 		out.Result, out.Returned, out.Length = a.Result, a.Returned, a.Length
 	}
 	in := func(seconds float64) int64 {
@@ -51,6 +51,15 @@ func (r *Runner) outcome(t *try, e Ended) book.End {
 		}
 	}
 	return out
+}
+
+// keepsXComs reports whether a task is from an Airflow file, where what it has pushed outlives its failure.
+func (r *Runner) keepsXComs(of book.Of) (keeps bool) {
+	r.opts.Book.Look(func(s *book.State) {
+		run := s.Runs[of.Run]
+		keeps = run != nil && s.Definitions[run.Definition].Airflow
+	})
+	return keeps
 }
 
 // describe says why a process failed.

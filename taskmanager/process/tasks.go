@@ -207,12 +207,15 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	case ctx.Err() != nil:
 		return failed(context.Cause(ctx))
 	case !errors.As(err, &exit): // it did not start, or it timed out
-		return failed(err)
+		end = failed(err)
 	case exit.ExitCode() > 0:
 		end.Exit, end.Reason = exit.ExitCode(), out.last()
 		end.Answer, _ = readAnswer(answer) // which may say that it failed for good; half of one says nothing
 	default:
-		return failed(errors.Join(err, errors.New(out.last())))
+		end = failed(errors.Join(err, errors.New(out.last())))
+	}
+	if end.Exit < 0 && t.opts.looksUp(m) {
+		end.Answer, _ = readAnswer(answer) // the stand-in saves each XCom there when it is pushed
 	}
 	return end
 }
