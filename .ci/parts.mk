@@ -159,7 +159,7 @@ test-airflow: build ## real Airflow reads the same DAG files, and starts a job
 	deploy/real/airflow.sh bin/weir
 
 test-airflow-tasks: ## two versions of the Airflow package run tasks, also with a real spark-submit
-	$(SPARK) $(AIRFLOW) $(PART)
+	$(SPARK) $(AIRFLOW) WEIR_AIRFLOW_2=$$(deploy/real/py.sh airflow-2) $(PART)
 
 test-airflow-states: build ## random DAGs end in the same states as in real Airflow
 	WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) $(PART) -v

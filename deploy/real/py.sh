@@ -6,6 +6,7 @@
 #	deploy/real/py.sh path       print the interpreter, fail if it was not made
 #	deploy/real/py.sh airflow    make one with Airflow and mypy
 #	deploy/real/py.sh airflow-3.2   make one with the older supported Airflow and two providers
+#	deploy/real/py.sh airflow-2  make one with Airflow 2, as the reference for --airflow 2
 #	deploy/real/py.sh api        make one with schemathesis
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
 #	deploy/real/py.sh ftp        make one with the FTP server pyftpdlib
@@ -43,6 +44,12 @@ airflow-3.2)
 	venv=$real/airflow-3.2
 	stamp=$venv/.pins
 	;;
+airflow-2)
+	PINS="apache-airflow==2.11.2"
+	READERS="airflow"
+	venv=$real/airflow-2
+	stamp=$venv/.pins
+	;;
 api)
 	PINS="schemathesis==4.32.5"
 	READERS="schemathesis"
@@ -75,7 +82,7 @@ lint)
 	stamp=$venv/.pins
 	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, api, lineage, ftp or lint" >&2
+	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, airflow-2, api, lineage, ftp or lint" >&2
 	exit 2
 	;;
 esac
