@@ -54,7 +54,7 @@ func (l *loader) readDAGFolder(dir string, files []source) {
 	l.warn(candidates[0], result.Warnings)
 	hasDAGs := false
 	for i, f := range result.Files {
-		l.warn(candidates[i], f.Notes)
+		l.warn(candidates[i], slices.Concat(f.Warnings, f.Notes))
 		hasDAGs = hasDAGs || f.Err != nil || len(f.DAGs) > 0
 		for j := 0; f.Err == nil && j < len(f.DAGs); j++ {
 			for name := range f.DAGs[j].Files {

@@ -28,6 +28,7 @@ needs no cluster. It fails if a file has an error, or if the folder has no DAG.`
 			if err != nil {
 				return err
 			}
+			r.report("warning", folder.Warnings)
 			jobs := localCompiler(cmd, nil)
 			for _, f := range folder.With(dagfolder.Runs) {
 				for i := range f.DAGs {
@@ -65,6 +66,9 @@ func printDAGFolder(w io.Writer, folder *dagfolder.Folder) {
 		default:
 			fmt.Fprintf(w, "%-8s %s\n", f.Status, f.Path)
 			printIndented(w, f.Reason)
+		}
+		for _, warning := range f.Warnings {
+			printIndented(w, "warning: "+warning)
 		}
 		for _, note := range f.Notes {
 			printIndented(w, "note: "+note)

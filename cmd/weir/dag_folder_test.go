@@ -215,7 +215,7 @@ func TestDAGTestChoosesReaderAndDAG(t *testing.T) {
 		"site/apache_airflow_core-3.0.1.dist-info/METADATA": "Name: apache-airflow-core\nVersion: 3.0.1\n",
 	})
 	t.Setenv("PYTHONPATH", "site")
-	expectOutput(t, "!dag test dags/two.py", "Airflow 3.0.1 is not supported", "--stand-in")
+	expectOutput(t, "dag test dags/two.py --dag b", "Airflow 3.0.1 is not supported", "--stand-in", "shipped")
 	expectOutput(t, "!dag test dags/two.py --stand-in", "one of a, b")
 	expectOutput(t, "dag test dags/two.py --stand-in --dag b", "shipped")
 }

@@ -117,7 +117,7 @@ func (r *dagReader) readPython(ctx context.Context, reader airflow.Reader, dir, 
 		return nil, nil, err
 	}
 	f := result.Files[0]
-	r.report("warning", result.Warnings)
+	r.report("warning", slices.Concat(result.Warnings, f.Warnings))
 	r.report("note", f.Notes)
 	if f.Err == nil && len(f.DAGs) == 0 {
 		f.Err = airflow.NoDAG(path)

@@ -160,6 +160,7 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 	}
 	report.warnings = append(report.warnings, folder.Warnings...)
 	for _, f := range folder.Files {
+		report.warnings = append(report.warnings, f.Warnings...)
 		for _, note := range f.Notes {
 			report.notes = append(report.notes, f.Path+": "+note)
 		}

@@ -40,6 +40,8 @@ type File struct {
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
 
+	Warnings []string `json:"warnings,omitempty"` // such as calls that will fail in a task
+
 	DAGs []schedule.DAG `json:"-"`
 }
 
@@ -86,8 +88,9 @@ func (folder *Folder) readPython(ctx context.Context, reader airflow.Reader, fil
 		return err
 	}
 	folder.Airflow = result.Version
+	folder.Warnings = append(folder.Warnings, result.Warnings...)
 	for i, read := range result.Files {
-		files[i].Notes = read.Notes
+		files[i].Notes, files[i].Warnings = read.Notes, read.Warnings
 		files[i].define(read.DAGs, read.Err)
 	}
 	return nil

@@ -22,6 +22,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
 )
 
 //go:embed python/airflow/*.py
@@ -36,25 +37,30 @@ const exitFaults = 3
 //
 // The error has a line for each thing that Weir does not know, with its place in the file.
 func Describe(ctx context.Context, python, file string, older bool) ([]schedule.DAG, error) {
-	return describeIn(ctx, python, filepath.Dir(file), file, older)
+	dags, _, err := describeIn(ctx, python, filepath.Dir(file), file, older)
+	return dags, err
 }
 
-// describeIn is Describe for a file that may also import the modules of a DAG folder above it.
-func describeIn(ctx context.Context, python, folder, file string, older bool) ([]schedule.DAG, error) {
+// describeIn is Describe for a file that may also import the modules of a DAG folder above it. It also returns
+// warnings about calls that will fail in a task.
+func describeIn(ctx context.Context, python, folder, file string, older bool) ([]schedule.DAG, []string, error) {
 	python = cmp.Or(python, "python3")
 	folder, folderErr := filepath.Abs(folder)
 	file, err := filepath.Abs(file)
 	if err := cmp.Or(err, folderErr); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	dir, err := os.MkdirTemp("", "weir-airflow-")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer os.RemoveAll(dir)
 	own, err := unpack(dir)
+	if err == nil {
+		err = sdk.Unpack(dir) // for its check of calls, which tasks do not need
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	version := "3"
 	if older {
@@ -68,24 +74,27 @@ func describeIn(ctx context.Context, python, folder, file string, older bool) ([
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%s was not read to its end: %w", file, ctx.Err())
+		return nil, nil, fmt.Errorf("%s was not read to its end: %w", file, ctx.Err())
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, fmt.Errorf("%s is there to be read by Python, and there is no %s: install it, or name another one", filepath.Base(file), python)
+		return nil, nil, fmt.Errorf("%s is there to be read by Python, and there is no %s: install it, or name another one", filepath.Base(file), python)
 	case errors.As(err, &exit) && exit.ExitCode() == exitFaults:
-		return nil, errors.New(strings.TrimSpace(stdout.String()))
+		return nil, nil, errors.New(strings.TrimSpace(stdout.String()))
 	case err != nil:
-		return nil, fmt.Errorf("%s could not read %s: %w: %s", python, file, err, strings.TrimSpace(stderr.String()))
+		return nil, nil, fmt.Errorf("%s could not read %s: %w: %s", python, file, err, strings.TrimSpace(stderr.String()))
 	}
-	var dags []schedule.DAG
+	var report struct {
+		DAGs     []schedule.DAG `json:"dags"`
+		Warnings []string       `json:"warnings"`
+	}
 	decoder := json.NewDecoder(&stdout)
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&dags); err != nil {
-		return nil, fmt.Errorf("%s was read as no DAG: %w", file, err)
+	if err := decoder.Decode(&report); err != nil {
+		return nil, nil, fmt.Errorf("%s was read as no DAG: %w", file, err)
 	}
-	for _, dag := range dags {
+	for _, dag := range report.DAGs {
 		maps.Copy(dag.Files, own)
 	}
-	return dags, nil
+	return report.DAGs, report.Warnings, nil
 }
 
 // unpack writes the Python package below dir and returns its files by their names there.

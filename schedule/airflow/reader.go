@@ -18,7 +18,8 @@ import (
 	"github.com/weirstream/weir/schedule/bundle"
 )
 
-// A Reader reads Airflow files with the Airflow package of an interpreter, or with the stand-in if it has none.
+// A Reader reads Airflow files with the Airflow package of an interpreter, or with the stand-in if it has none that
+// Weir can use.
 type Reader struct {
 	Python   string // python3
 	Airflow2 bool   // dates and defaults have the meaning of Airflow 2
@@ -31,7 +32,7 @@ type Result struct {
 	Version  string         // of Airflow; empty for the stand-in
 	Bundle   *bundle.Bundle // nil if the stand-in read the files and the folder cannot be shipped
 	Files    []sdk.File     // in the order of the request; a helper module has neither DAGs nor an error
-	Warnings []string       // about the folder
+	Warnings []string       // about the folder and the interpreter
 }
 
 // MightDefineDAG is the test by which Airflow's safe mode chooses the Python files to import.
@@ -43,18 +44,11 @@ func MightDefineDAG(text []byte) bool {
 // Read bundles the folder dir and reads some of its files, whose names are relative to it and have slashes. The bundle
 // has these files even if they are ignored, and never has the paths in private.
 func (r Reader) Read(ctx context.Context, dir string, files []string, private ...string) (*Result, error) {
-	version, err := r.version(ctx)
-	if err != nil {
-		return nil, err
-	}
-	result := &Result{Version: version}
+	result := new(Result)
 	listing, err := bundle.List(dir, bundle.Options{Keep: files, Private: append([]string{r.Secrets}, private...)})
 	if err == nil {
 		result.Warnings = listing.Warnings()
 		result.Bundle, err = listing.Pack()
-	}
-	if err != nil && version != "" {
-		return nil, err
 	}
 	if err != nil {
 		result.Warnings = []string{fmt.Sprintf("%s, because %v", WithoutBundle, err)}
@@ -67,27 +61,8 @@ const WithoutBundle = "tasks get only the DAG file with the modules and template
 
 // ReadBundled is Read for a folder whose bundle the caller has made.
 func (r Reader) ReadBundled(ctx context.Context, dir string, b *bundle.Bundle, files []string) (*Result, error) {
-	version, err := r.version(ctx)
-	if err != nil {
-		return nil, err
-	}
-	result := &Result{Version: version, Bundle: b}
+	result := &Result{Bundle: b}
 	return result, r.fill(ctx, result, dir, files)
-}
-
-// version returns that of the Airflow which reads the files, or nothing for the stand-in.
-func (r Reader) version(ctx context.Context) (string, error) {
-	if r.StandIn {
-		return "", nil
-	}
-	version, err := sdk.Installed(ctx, cmp.Or(r.Python, "python3"))
-	if err != nil || version == "" {
-		return "", err
-	}
-	if err := sdk.Supported(version); err != nil {
-		return "", fmt.Errorf("%w; to use Weir's stand-in for Airflow instead, give --stand-in, or stand_in: true under airflow in a project", err)
-	}
-	return version, nil
 }
 
 func (r Reader) fill(ctx context.Context, result *Result, dir string, files []string) (err error) {
@@ -96,17 +71,57 @@ func (r Reader) fill(ctx context.Context, result *Result, dir string, files []st
 			return err
 		}
 	}
+	if !r.StandIn {
+		if err := r.tryPackage(ctx, result, dir, files); err != nil {
+			return err
+		}
+	}
 	if result.Version == "" {
 		result.Files = r.withStandIn(ctx, dir, files)
-	} else {
-		result.Files, err = r.withPackage(ctx, result.Bundle, files)
 	}
 	for _, f := range result.Files {
 		for i := 0; result.Bundle != nil && i < len(f.DAGs); i++ {
 			f.DAGs[i].Bundle = result.Bundle.Hash
 		}
 	}
-	return cmp.Or(err, ctx.Err())
+	return ctx.Err()
+}
+
+// usesStandIn starts the warning about an Airflow that is installed and not used.
+const usesStandIn = "Weir uses its stand-in for Airflow (--stand-in, or stand_in: true in a project), because "
+
+// tryPackage reads the files with the installed Airflow. If there is none that works, it leaves result.Version empty:
+// what an interpreter has installed must not stop a file that the stand-in can run.
+func (r Reader) tryPackage(ctx context.Context, result *Result, dir string, files []string) error {
+	warn := func(reason string) error {
+		result.Warnings = append(result.Warnings, usesStandIn+reason)
+		return nil
+	}
+	version, err := sdk.Installed(ctx, r.Python)
+	if version != "" {
+		if err := sdk.Supported(version); err != nil {
+			return warn(err.Error())
+		}
+		if result.Bundle == nil {
+			return warn("Airflow " + version + " needs the whole folder on the task managers")
+		}
+		result.Files, err = r.withPackage(ctx, result.Bundle, files)
+	}
+	if errors.Is(err, sdk.ErrBroken) {
+		return warn(err.Error())
+	}
+	result.Version = version
+	for i, f := range result.Files {
+		if !f.LacksProvider {
+			continue
+		}
+		other := r.withStandIn(ctx, dir, []string{f.Path})[0]
+		if len(other.DAGs) > 0 {
+			other.Warnings = append(other.Warnings, usesStandIn+"a provider is missing: "+f.Err.Error())
+			result.Files[i] = other
+		}
+	}
+	return err
 }
 
 func (r Reader) withStandIn(ctx context.Context, dir string, files []string) []sdk.File {
@@ -116,7 +131,8 @@ func (r Reader) withStandIn(ctx context.Context, dir string, files []string) []s
 	for i, name := range files {
 		group.Go(func() error {
 			all[i].Path = name
-			all[i].DAGs, all[i].Err = describeIn(ctx, r.Python, dir, filepath.Join(dir, filepath.FromSlash(name)), r.Airflow2)
+			file := filepath.Join(dir, filepath.FromSlash(name))
+			all[i].DAGs, all[i].Warnings, all[i].Err = describeIn(ctx, r.Python, dir, file, r.Airflow2)
 			if all[i].Err != nil && all[i].Err.Error() == NoDAG(name).Error() {
 				all[i].Err = nil
 			}

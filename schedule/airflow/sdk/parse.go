@@ -29,7 +29,13 @@ type File struct {
 	DAGs  []schedule.DAG
 	Notes []string // what the user should know, such as settings that have no effect
 	Err   error
+
+	Warnings      []string // calls that will fail in a task, each with its file and line
+	LacksProvider bool     // Err is about a provider package that is not installed
 }
+
+// ErrBroken reports that the installed Airflow fails before it has read any file.
+var ErrBroken = errors.New("could not load Airflow")
 
 // A request is the standard input of weir_airflow.parse.
 type request struct {
@@ -45,6 +51,9 @@ type report struct {
 	DAGs  json.RawMessage `json:"dags"`
 	Notes []string        `json:"notes"`
 	Error string          `json:"error"`
+
+	Warnings      []string `json:"warnings"`
+	LacksProvider bool     `json:"lacks_provider"`
 }
 
 // Parse returns a File for each of files, which are absolute or relative to the folder. Each is executed in a
@@ -68,7 +77,7 @@ func Parse(ctx context.Context, opts Options, files []string) ([]File, error) {
 		if err := decoder.Decode(&r); err != nil {
 			return nil, fmt.Errorf("the parser gave no report for %s: %w", name, err)
 		}
-		parsed[i] = File{Path: files[i], Notes: r.Notes}
+		parsed[i] = File{Path: files[i], Notes: r.Notes, Warnings: r.Warnings, LacksProvider: r.LacksProvider}
 		parsed[i].DAGs, parsed[i].Err = r.checked(opts, filepath.ToSlash(name))
 	}
 	return parsed, nil
@@ -126,8 +135,12 @@ func runParser(ctx context.Context, python string, req request) ([]byte, error) 
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("parsing was interrupted: %w", ctx.Err())
 	}
+	printed := bytes.TrimSpace(stderr.Bytes())
+	if cmd.ProcessState.ExitCode() > 0 && len(out) == 0 {
+		return nil, fmt.Errorf("%s %w: %s", python, ErrBroken, printed[bytes.LastIndexByte(printed, '\n')+1:])
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s could not load Airflow: %w: %s", python, err, bytes.TrimSpace(stderr.Bytes()))
+		return nil, fmt.Errorf("%s could not parse the files: %w: %s", python, err, printed)
 	}
 	return out, nil
 }

@@ -71,7 +71,7 @@ func Installed(ctx context.Context, python string) (version string, err error) {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s could not look for Airflow: %w: %s", python, err, bytes.TrimSpace(stderr.Bytes()))
+		return "", fmt.Errorf("%s %w: %w: %s", python, ErrBroken, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return string(bytes.TrimSpace(out)), nil
 }

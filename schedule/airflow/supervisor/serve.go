@@ -144,6 +144,10 @@ func (x *session) handle(ctx context.Context, q *request) (any, error) {
 		return x.xcoms.one(ctx, q)
 	case "GetXComCount", "GetNumberXComs", "GetXComSequenceItem", "GetXComSequenceSlice":
 		return x.xcoms.sequence(ctx, q)
+	case "WeirXComs":
+		return x.xcoms.list(ctx, q)
+	case "WeirRuns":
+		return x.runs.list(ctx, q)
 	case "TriggerDagRun":
 		return x.runs.trigger(ctx, q)
 	case "GetDag":

@@ -114,7 +114,9 @@ func (w *warm) failure(log io.Writer) error {
 	}
 	printed := strings.TrimSpace(string(w.printed))
 	fmt.Fprintln(log, printed)
-	return fmt.Errorf("the process that loads Airflow for %s ended (%s): %s", w.key.python, w.cmd.ProcessState, printed[strings.LastIndexByte(printed, '\n')+1:])
+	return fmt.Errorf("the process that loads Airflow for %s ended (%s): %s; "+
+		"repair Airflow on this task manager, or submit the DAG with --stand-in",
+		w.key.python, w.cmd.ProcessState, printed[strings.LastIndexByte(printed, '\n')+1:])
 }
 
 // A forked is the process of one task.

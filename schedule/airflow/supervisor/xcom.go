@@ -137,22 +137,40 @@ func (x *xcoms) value(ctx context.Context, r *result, key string) (json.RawMessa
 	return x.get(ctx, r.Stored+segment(key))
 }
 
+// findRuns returns the runs of a selection, the newest first, with the results of the instances that query names.
+func (x *xcoms) findRuns(ctx context.Context, s selection, query api.InstanceQuery) ([]api.RunInstances, error) {
+	query.RunIDs, query.Results = []string{s.run}, true
+	runs, err := x.runs.find(ctx, s.dag, query)
+	if err != nil || !s.priorDates {
+		return runs, err
+	}
+	date := x.try.Run.LogicalDate
+	if len(runs) > 0 {
+		date = runs[0].Run.LogicalDate
+	}
+	if date.IsZero() {
+		return nil, errors.New("include_prior_dates needs a run with a logical date: name the other run with run_id")
+	}
+	query.RunIDs, query.Before, query.Limit = nil, date.Add(time.Microsecond), maxPriorRuns
+	return x.runs.find(ctx, s.dag, query)
+}
+
+// resultOf returns the XComs of an instance, which may be the one that is running here.
+func (x *xcoms) resultOf(run *schedule.RunInfo, instance api.TaskInstance) (*result, error) {
+	if x.isOwn(run.DAG, run.AirflowID, instance.Task, instance.MapIndex) {
+		return &x.own, nil
+	}
+	r := new(result)
+	if instance.Result == nil {
+		return r, nil
+	}
+	return r, x.decode(instance.Result, r)
+}
+
 // find returns the results that have a key: the newest run first, and then by map index. With an index it returns
 // at most one. final says that all the instances have ended.
 func (x *xcoms) find(ctx context.Context, s selection, index *int) (found []*result, final bool, err error) {
-	query := api.InstanceQuery{RunIDs: []string{s.run}, Tasks: []string{s.task}, MapIndex: index, Results: true}
-	runs, err := x.runs.find(ctx, s.dag, query)
-	if err == nil && s.priorDates {
-		date := x.try.Run.LogicalDate
-		if len(runs) > 0 {
-			date = runs[0].Run.LogicalDate
-		}
-		if date.IsZero() {
-			return nil, false, errors.New("include_prior_dates needs a run with a logical date: name the other run with run_id")
-		}
-		query.RunIDs, query.Before, query.Limit = nil, date.Add(time.Microsecond), maxPriorRuns
-		runs, err = x.runs.find(ctx, s.dag, query)
-	}
+	runs, err := x.findRuns(ctx, s, api.InstanceQuery{Tasks: []string{s.task}, MapIndex: index})
 	if err != nil {
 		return nil, false, err
 	}
@@ -160,12 +178,7 @@ func (x *xcoms) find(ctx context.Context, s selection, index *int) (found []*res
 	for _, run := range runs {
 		for _, instance := range run.Instances {
 			final = final && hasEnded(instance.State)
-			r := new(result)
-			if x.isOwn(s.dag, run.Run.AirflowID, s.task, instance.MapIndex) {
-				r = &x.own
-			} else if instance.Result != nil {
-				err = x.decode(instance.Result, r)
-			}
+			r, err := x.resultOf(&run.Run, instance)
 			has, failure := x.has(ctx, r, s.key)
 			if err = errors.Join(err, failure); err != nil {
 				return nil, false, err

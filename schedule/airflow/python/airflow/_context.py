@@ -7,8 +7,10 @@ import json
 import logging
 import os
 import re
+import socket
+import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from types import SimpleNamespace
 from typing import Any, Optional, Union
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
@@ -49,6 +51,12 @@ for _kind in (AirflowException, AirflowSkipException, AirflowFailException, Airf
     _kind.__module__ = "airflow.exceptions"  # as tracebacks name it
 
 
+class VariableNotFound(AirflowNotFoundException, KeyError):
+    """Files for Airflow 2 catch a KeyError."""
+
+    __str__ = Exception.__str__
+
+
 def setting(kind: str, name: str, cure: str) -> str:
     """A variable's or connection's text: Weir's secret, else what the environment has by Airflow's name."""
     key = "AIRFLOW_%s_%s" % (kind, name.upper())
@@ -67,11 +75,11 @@ class Variable:
     def get(cls, key: str, default: Any = NOT_GIVEN, deserialize_json: bool = False, default_var: Any = NOT_GIVEN) -> Any:
         try:
             text = setting("VAR", key, "")
-        except AirflowNotFoundException:
+        except AirflowNotFoundException as error:
             for given in (default, default_var):
                 if given is not NOT_GIVEN:
                     return given
-            raise
+            raise VariableNotFound(*error.args) from None
         return json.loads(text) if deserialize_json else text
 
     @classmethod
@@ -114,6 +122,8 @@ class Connection:
             fields.setdefault("conn_type", fields.pop("type", ""))
             return cls(conn_id, **fields)
         return cls(conn_id, uri=text)
+
+    get_connection_from_secrets = get
 
 
 class BaseHook:
@@ -173,6 +183,8 @@ class DagRun(SimpleNamespace):
 
 # A result that has keys besides return_value is an object with this one alone.
 KEYS = "airflow.xcom"
+on_push: list[Callable[[], None]] = []
+_pushing = threading.RLock()  # a task may push from several threads
 
 
 class TaskInstance:
@@ -189,7 +201,20 @@ class TaskInstance:
         self.state = "running"
         self.map_index = int(os.environ.get("WEIR_ITEM_INDEX", "-1"))
         self.pushed: dict[str, Any] = {}
+        self.execution_date = self.logical_date = dag_run.logical_date
+        self.hostname = socket.gethostname()
+        self.log = task.log
         self._results: Optional[dict[str, Any]] = None
+
+    @property
+    def duration(self) -> Optional[float]:
+        return (self.end_date - self.start_date).total_seconds() if self.end_date else None
+
+    def get_dagrun(self) -> DagRun:
+        return self.dag_run
+
+    def current_state(self) -> str:
+        return self.state
 
     @property
     def log_url(self) -> str:
@@ -208,7 +233,10 @@ class TaskInstance:
         return self._results
 
     def xcom_push(self, key: str, value: Any, **others: Any) -> None:
-        self.pushed[key] = value
+        with _pushing:
+            self.pushed[key] = value
+            for listener in on_push:
+                listener()
 
     def xcom_pull(self, task_ids: Union[str, Iterable[str], None] = None, dag_id: Optional[str] = None, key: str = "return_value", *,
                   default: Any = None, map_indexes: Any = None, **others: Any) -> Any:
@@ -216,10 +244,53 @@ class TaskInstance:
             raise AirflowException("xcom_pull: results of DAG %s are not here: a task sees those of its own run" % dag_id)
         if others.get("run_id") not in (None, self.run_id) or others.get("include_prior_dates") and self.xcom_pull(task_ids, key=key) is None:
             raise AirflowException("xcom_pull: the stand-in has no results of other runs: install Airflow, and submit the DAG again")
-        if task_ids is None:
+        pull = self._pull_as_airflow2 if _load.older else self._pull
+        return pull(task_ids, key, default, map_indexes)
+
+    def _pull_as_airflow2(self, task_ids: Any, key: Optional[str], default: Any, map_indexes: Any) -> Any:
+        """Returns a list for several tasks or indexes and for a mapped task. Missing values are left out of it."""
+        names = self._latest_first() if task_ids is None else [task_ids] if isinstance(task_ids, str) else task_ids
+        several = isinstance(map_indexes, Iterable)
+        wanted = list(dict.fromkeys(map_indexes)) if several else [map_indexes]
+        rows = []
+        for name in dict.fromkeys(names):
+            found = self._xcoms(name, key, named=task_ids is not None)
+            rows += [(i, found[i]) for i in (found if map_indexes is None else wanted) if i in found]
+        if not several and (task_ids is None or isinstance(task_ids, str)):
+            if not rows:
+                return default
+            if map_indexes is not None or rows[0][0] < 0:
+                return rows[0][1]
+        return [value for _, value in rows]
+
+    def _xcoms(self, name: str, key: Optional[str], named: bool) -> dict[int, Any]:
+        """Returns the values that the instances of a task have for a key, by map index."""
+        assert self.task.dag is not None
+        task, stored = self.task.dag.tasks.get(name), self.results.get(name)
+        results = dict(enumerate(stored or [])) if isinstance(task, Mapped) else {-1: stored}
+        if name == self.task_id:
+            results = {self.map_index: {KEYS: self.pushed}}
+        found = {}
+        for index, result in results.items():
+            keys = {k: v for k, v in unpacked(result).items() if v is not None or k != "return_value"}
+            if key is None and len(keys) > 1:
+                raise AirflowException("%s has several XComs: give xcom_pull a key" % name)
+            if key and isinstance(keys.get("return_value"), dict) and (named or task and task.multiple_outputs):
+                keys = {**keys["return_value"], **keys}
+            found.update({index: value for k, value in keys.items() if key in (None, k)})
+        return found
+
+    def _latest_first(self) -> list[str]:
+        """Orders the tasks by the graph, which stands in for time: this one, its upstream tasks, and the others."""
+        assert self.task.dag is not None
+        after = {name: {name, *task.behind_it()} for name, task in self.task.dag.tasks.items()}
+        return sorted(after, key=lambda name: (self.task_id not in after[name], len(after[name])))
+
+    def _pull(self, task_ids: Any, key: str, default: Any, map_indexes: Any) -> Any:
+        if task_ids is None or task_ids == self.task_id and self.map_index < 0:
             return self.pushed.get(key, default)
         if not isinstance(task_ids, str):
-            return [self.xcom_pull(t, key=key, default=default, map_indexes=map_indexes) for t in task_ids]
+            return [self._pull(t, key, default, map_indexes) for t in task_ids]
         value = self.results.get(task_ids)
         if self.task.dag and isinstance(self.task.dag.tasks.get(task_ids), Mapped):
             if map_indexes is None:  # an instance that failed, was skipped or returned None has left no XCom
@@ -233,7 +304,7 @@ class TaskInstance:
     def resolve(self, value: Union[XComArg, DagParam]) -> Any:
         if isinstance(value, DagParam):
             return parameters(self.task)[0][value.name]
-        return self.xcom_pull(value.operator.task_id, key=value.key)
+        return self._pull(value.operator.task_id, value.key, None, None)
 
 
 def part(result: Any, key: str, default: Any) -> Any:

@@ -230,6 +230,7 @@ class DAG:
         self.max_failed_runs: int = others.get("max_consecutive_failed_dag_runs", 0)
         self.dag_id, self.description = dag_id, description
         self.schedule = next((s for s in (schedule, schedule_interval, timetable) if s is not None), None)
+        self.schedule_interval = self.schedule
         self.default_args = dict(default_args or {})
         self.start_date = start_date or self.default_args.get("start_date")
         self.end_date = end_date or self.default_args.get("end_date")
@@ -256,6 +257,10 @@ class DAG:
     @property
     def task_dict(self) -> dict[str, BaseOperator]:
         return self.tasks
+
+    @property
+    def task_ids(self) -> list[str]:
+        return list(self.tasks)
 
     def get_task(self, task_id: str) -> BaseOperator:
         return self.tasks[task_id]
@@ -461,6 +466,14 @@ class BaseOperator(Node, metaclass=_Operators):
 
     def on_kill(self) -> None:
         """Called when the task exceeds its execution_timeout."""
+
+    @staticmethod
+    def xcom_push(context: Any, key: str, value: Any) -> None:
+        context["ti"].xcom_push(key, value)
+
+    @staticmethod
+    def xcom_pull(context: Any, *args: Any, **options: Any) -> Any:
+        return context["ti"].xcom_pull(*args, **options)
 
     def render_template(self, content: Any, context: Any, jinja_env: Any = None, seen_oids: Any = None) -> Any:
         """Fills in a template, for tasks that do so themselves."""

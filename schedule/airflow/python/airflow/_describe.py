@@ -11,7 +11,7 @@ from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Any, Optional
 
 from . import _load, _xcom
-from ._context import SECRET, as_text
+from ._context import ONLY_OLDER, SECRET, Connection, as_text, context
 from ._dag import DAG, Asset, BaseOperator, Mapped, Param, Timetable, XComArg, made
 from ._load import faults
 from ._modules import local_modules
@@ -32,11 +32,38 @@ def main(path: str, python: str) -> int:
             found = [describe(dag, file, python) for dag in made if dag.tasks]
             if faults:
                 raise _load.Refused
+            warnings = failing_calls(os.path.join(_load.folder, file))
     except _load.Refused:
         print("\n".join(faults))
         return 3
-    print(json.dumps(found, indent=1))
+    print(json.dumps({"dags": found, "warnings": warnings}, indent=1))
     return 0
+
+
+def failing_calls(path: str) -> list[str]:
+    """Warns of what the tasks use and the stand-in lacks."""
+    from weir_airflow.parse import calls  # task managers do not get this package
+
+    dags = [dag for dag in made if dag.tasks]
+    now = datetime.now(timezone.utc).isoformat(timespec="seconds")
+    os.environ.update(WEIR_RUN_START=now, WEIR_RUN_END=now, WEIR_PARAMETERS="")
+    values = context(next(iter(dags[0].tasks.values())))
+    install = "install Airflow 3.2 or 3.3, because the stand-in lacks it"
+    other_runs = "will fail when it needs another run: " + install
+    runtime = calls.Runtime(
+        dags=dags,
+        objects={"connection": Connection(), **{name: values[name] for name in ("ti", "dag_run", "macros")}},
+        context={*values, *(name for dag in dags for name in dag.macros)},
+        cure=lambda kind, name: "use --airflow 2" if kind == "context" and name in ONLY_OLDER else install,
+        limits={
+            "Variable.set": "will fail when the task runs: " + install,
+            "ti.xcom_pull(include_prior_dates=)": other_runs,
+            "ti.xcom_pull(run_id=)": other_runs,
+            "ti.xcom_pull(dag_id=)": other_runs,
+            "dag.tasks": "is a dictionary in the stand-in: use dag.task_dict.values()",
+        },
+    )
+    return calls.check(os.environ.get("WEIR_DAG_FOLDER") or _load.folder, path, runtime)
 
 
 def describe(dag: DAG, file: str, python: str) -> dict[str, Any]:

@@ -42,22 +42,36 @@ def attempt(task: BaseOperator) -> int:
     _context._current.append(values)
     answer: dict[str, Any] = {}
     end = "success"
+    returned, process = None, os.getpid()
+
+    def save_xcoms() -> None:
+        """Runs after each push, so that the XComs outlive an exception and the death of the process."""
+        if os.getpid() != process or feeds_mapping(ti):
+            return
+        try:
+            answer["result"] = result(task, ti, returned)
+        except _context.AirflowException as error:
+            task.log.warning("an XCom was not saved: %s", error)
+        write_answer(answer)
+
+    _context.on_push.append(save_xcoms)
     try:
         if is_cut(task, ti):
             raise AirflowSkipException("a short circuit before it ended the run")
         _templates.render(task, values)
-        answer = {"result": result(task, ti, execute(task, values))}
+        value = execute(task, values)
+        answer["result"], returned = result(task, ti, value), value
         if hasattr(ti, "follow"):
             answer["follow"] = ti.follow
     except AirflowSkipException as e:
         print("skipped: %s" % e)
-        answer, end = {"skip": True}, "skipped"
+        answer["skip"], end = True, "skipped"
     except Again as e:
-        answer, end = {"again_in_s": e.after}, ""
+        answer["again_in_s"], end = e.after, ""
     except (Exception, AirflowTaskTimeout) as e:
         end = "retry" if ti.retries_left else "failure"
         if isinstance(e, (_context.AirflowFailException, _context.AirflowSensorTimeout)):
-            answer, end = {"fail": "%s: %s" % (type(e).__name__, e)}, "failure"
+            answer["fail"], end = "%s: %s" % (type(e).__name__, e), "failure"
         values["exception"] = e
         trace = e.__traceback__
         while trace and os.path.dirname(trace.tb_frame.f_code.co_filename) == _load.HERE:
@@ -67,10 +81,20 @@ def attempt(task: BaseOperator) -> int:
         traceback.print_exception(type(e), e, trace)
     ti.state, ti.end_date = {"failure": "failed", "retry": "up_for_retry", "": "up_for_reschedule"}.get(end, end), _times.now()
     call_back(task, end, values)
-    if "WEIR_ANSWER" in os.environ:
-        with open(os.environ["WEIR_ANSWER"], "w", encoding="utf-8") as f:
-            json.dump({k: v for k, v in answer.items() if v is not None}, f, separators=(",", ":"))
+    write_answer(answer)
     return 1 if end in ("retry", "failure") else 0
+
+
+def write_answer(answer: dict[str, Any]) -> None:
+    if path := os.environ.get("WEIR_ANSWER"):
+        with open(path + ".new", "w", encoding="utf-8") as f:
+            json.dump({k: v for k, v in answer.items() if v is not None}, f, separators=(",", ":"))
+        os.replace(f.name, path)
+
+
+def feeds_mapping(ti: Any) -> bool:
+    """Whether the scheduler would take XComs that are saved now for the input of a mapped task."""
+    return (ti.map_index >= 0 or ti.state == "success") and is_mapped_over(ti.task.dag.tasks[ti.task_id])
 
 
 def execute(task: BaseOperator, values: dict[str, Any]) -> Any:
@@ -117,7 +141,9 @@ def result(task: BaseOperator, ti: Any, returned: Any) -> Any:
     """What the tasks behind this one can pull."""
     if isinstance(returned, (tuple, set, frozenset)) and is_mapped_over(task):
         returned = _xcom.as_list(returned)
-    keys = {**ti.pushed, **({"return_value": returned} if task.do_xcom_push else {})}
+    keys = dict(ti.pushed)
+    if task.do_xcom_push and (returned is not None or "return_value" not in keys):
+        keys["return_value"] = returned
     cure = "write it to a file or a table and return its name, or set do_xcom_push=False"
     value = {KEYS: keys} if ti.pushed else keys.get("return_value")
     try:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from . import arguments, context, modules
+from . import arguments, context, models, modules
 
 
 def install(airflow2: bool) -> None:
@@ -15,3 +15,4 @@ def install(airflow2: bool) -> None:
         for option in ("CATCHUP_BY_DEFAULT", "CREATE_CRON_DATA_INTERVALS", "CREATE_DELTA_DATA_INTERVALS"):
             os.environ.setdefault("AIRFLOW__SCHEDULER__" + option, "True")
         context.install()
+        models.install()

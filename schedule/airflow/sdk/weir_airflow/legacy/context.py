@@ -1,10 +1,10 @@
-"""Gives a running task the context names, the xcom_pull and the Variable.set of Airflow 2."""
+"""Gives a running task the context names and the Variable.set of Airflow 2."""
 
 from __future__ import annotations
 
 import functools
+import socket
 from datetime import timedelta
-from graphlib import TopologicalSorter
 from typing import Any
 
 from .. import imports
@@ -16,14 +16,16 @@ DATES = (
     "prev_execution_date_success",
     *(f"{day}_ds{form}" for day in ("next", "prev", "yesterday", "tomorrow") for form in ("", "_nodash")),
 )
+PARAMETERS = (*DATES, "triggering_dataset_events")
+NAMES = (*PARAMETERS, "conf", "test_mode")
+
+running: dict[str, Any] = {}  # the DAG of this process, by its id
 
 
 def install() -> None:
     # A TaskFlow function may have parameters of these names without defaults.
-    imports.after("airflow.sdk.definitions.context", lambda module: module.KNOWN_CONTEXT_KEYS.update(DATES))
-    imports.after("airflow.sdk.api.datamodels._generated", _adapt_dag_run)
+    imports.after("airflow.sdk.definitions.context", lambda module: module.KNOWN_CONTEXT_KEYS.update(PARAMETERS))
     imports.after("airflow.sdk.execution_time.task_runner", _adapt_context)
-    imports.after("airflow.sdk.execution_time.task_runner", _adapt_xcom_pull)
     imports.after("airflow.sdk.execution_time.context", _adapt_variable_set)
 
 
@@ -36,17 +38,14 @@ def _adapt_variable_set(module: Any) -> None:
     module._set_variable = set_variable
 
 
-def _adapt_dag_run(module: Any) -> None:
-    module.DagRun.execution_date = property(lambda run: run.logical_date or run.run_after)
-    module.DagRun.external_trigger = property(lambda run: run.run_type in ("manual", "operator_triggered"))
-
-
 def _adapt_context(module: Any) -> None:
     instance = module.RuntimeTaskInstance
     original = instance.get_template_context
 
     @functools.wraps(original)
     def get_template_context(self: Any) -> Any:
+        running[self.dag_id] = self.task.dag
+        self.hostname = self.hostname or socket.gethostname()
         server = self._ti_context_from_server
         if server and not server.dag_run.logical_date:  # every run of Airflow 2 had one
             run = server.dag_run
@@ -57,7 +56,6 @@ def _adapt_context(module: Any) -> None:
         return context
 
     instance.get_template_context = get_template_context
-    instance.execution_date = property(lambda ti: ti._ti_context_from_server.dag_run.execution_date)
 
 
 def _old_names(context: Any) -> dict[str, Any]:
@@ -68,7 +66,7 @@ def _old_names(context: Any) -> dict[str, Any]:
         following = max(date, context["data_interval_end"])  # a run for a --day covers that day
         previous = date - timedelta(seconds=(following - date).total_seconds())
     else:
-        previous, following = _neighbours(context["dag"], date)
+        previous, following = neighbours(context["dag"], date)
     names = {
         "execution_date": date,
         "prev_execution_date": previous,
@@ -85,7 +83,7 @@ def _old_names(context: Any) -> dict[str, Any]:
     return names
 
 
-def _neighbours(dag: Any, date: Any) -> tuple[Any, Any]:
+def neighbours(dag: Any, date: Any) -> tuple[Any, Any]:
     """Returns the logical dates before and after one, if the schedule is a cron expression or a time delta."""
     from airflow.serialization.encoders import coerce_to_core_timetable
 
@@ -95,27 +93,3 @@ def _neighbours(dag: Any, date: Any) -> tuple[Any, Any]:
     if not hasattr(timetable, "_get_prev"):
         return None, None
     return timetable._get_prev(date), timetable._get_next(date)
-
-
-def _adapt_xcom_pull(module: Any) -> None:
-    original = module.RuntimeTaskInstance.xcom_pull
-
-    @functools.wraps(original)
-    def xcom_pull(self: Any, task_ids: Any = None, dag_id: str | None = None, *args: Any, **options: Any) -> Any:
-        if task_ids is not None or dag_id not in (None, self.dag_id):
-            return original(self, task_ids, dag_id, *args, **options)
-        default = options.pop("default", None)
-        for source in _latest_first(self.task):
-            value = original(self, source, dag_id, *args, **options)
-            if value is not None:
-                return value
-        return default
-
-    module.RuntimeTaskInstance.xcom_pull = xcom_pull
-
-
-def _latest_first(task: Any) -> list[str]:
-    """Without task_ids, Airflow 2 pulled the latest value of any task. The order of the graph stands in for time."""
-    order = list(TopologicalSorter({t.task_id: sorted(t.upstream_task_ids) for t in task.dag.tasks}).static_order())
-    before = {task.task_id, *task.dag.get_task(task.task_id).get_flat_relative_ids(upstream=True)}
-    return sorted(reversed(order), key=lambda name: name not in before)

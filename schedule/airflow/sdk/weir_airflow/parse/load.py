@@ -10,12 +10,16 @@ from pathlib import Path
 from typing import Any
 
 from airflow.dag_processing.dagbag import DagBag
-from airflow.sdk import DAG, Asset, task
+from airflow.sdk import DAG, Asset, Connection, task
 from airflow.sdk._shared.secrets_masker import redact
+from airflow.sdk.api.datamodels._generated import DagRun
 from airflow.sdk.configuration import conf
+from airflow.sdk.definitions.context import KNOWN_CONTEXT_KEYS
+from airflow.sdk.execution_time.task_runner import RuntimeTaskInstance
 
 from .. import environment
-from ..legacy import context, usage
+from ..legacy import context, models, usage
+from . import calls
 from .dags import translate
 from .findings import Findings, some
 from .lookups import Lookups
@@ -23,6 +27,18 @@ from .lookups import Lookups
 FRAME = re.compile(r'^  File "(.+)", line (\d+).*\n(?:    .*\n)*', re.MULTILINE)
 OLD_DATES = "|".join(context.DATES)
 OLD_CONTEXT = re.compile(rf"""\{{\{{[^{{}}]{{0,200}}?\b({OLD_DATES})\b|(?:\[|\.get\()['"]({OLD_DATES})['"]""")
+
+
+class MissingProviders:
+    """Is the last finder of modules, so it is asked only for those that are not installed."""
+
+    missing = False
+
+    def find_spec(self, name: str, path: Any, target: Any = None) -> None:
+        """Notes a provider that the user's code imports. Airflow itself tries many optional ones."""
+        modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
+        importer = next((m for m in modules if not m.startswith(("importlib", "_frozen", "weir_airflow"))), "")
+        self.missing |= name.startswith("airflow.providers.") and not importer.startswith("airflow.")
 
 
 class Loader:
@@ -42,6 +58,8 @@ class Loader:
         with DAG("preload", schedule=Asset("file:///preload"), auto_register=False):
             task(lambda: None, task_id="preload")()
         self._record_places()
+        self._providers = MissingProviders()
+        sys.meta_path.append(self._providers)
 
     def _record_places(self) -> None:
         init, add_task = DAG.__init__, DAG.add_task
@@ -72,6 +90,7 @@ class Loader:
     def report(self, file: str) -> dict[str, Any]:
         translated: list[dict[str, Any]] = []
         notes: list[str] = []
+        warnings: list[str] = []
         try:
             os.chdir(self._folder)
             source = Path(file).read_text(encoding="utf-8", errors="replace")
@@ -87,13 +106,34 @@ class Loader:
                     errors.append(f"{self._places.get((dag.dag_id, task_id), file)}: DAG {dag.dag_id}: {text}")
             if translated:
                 notes += self._legacy_notes(source)
+                warnings = calls.check(self._folder, self._folder + file, self._runtime(dags))
         except Exception:
             errors = [self._explain(file, traceback.format_exc())]
         if self._lookups.missing:
             names = ", ".join(sorted(self._lookups.missing))
             notes.append(f"top-level code did not find {names}, so the DAG may differ from what its tasks see: "
                          "give this command the same --secrets or environment variables as the cluster")
-        return {"dags": translated or None, "notes": notes or None, "error": redact("\n".join(errors))}
+        return {
+            "dags": translated or None,
+            "notes": notes or None,
+            "warnings": warnings or None,
+            "error": redact("\n".join(errors)),
+            "lacks_provider": bool(errors) and self._providers.missing,
+        }
+
+    def _runtime(self, dags: list[Any]) -> calls.Runtime:
+        def cure(kind: str, name: str) -> str:
+            added = context.NAMES if kind == "context" else dir(models.ADDED.get(kind))
+            return "use --airflow 2" if name in added and not self._airflow2 else ""
+
+        names = {*KNOWN_CONTEXT_KEYS} - {"expanded_ti_count", *context.NAMES}  # Airflow declares more than it sets
+        names.update(context.NAMES if self._airflow2 else (), *(dag.user_defined_macros or () for dag in dags))
+        objects = {
+            "ti": RuntimeTaskInstance.model_construct(**dict.fromkeys(RuntimeTaskInstance.model_fields)),
+            "dag_run": DagRun.model_construct(**dict.fromkeys(DagRun.model_fields)),
+            "connection": Connection(conn_id="", conn_type=""),
+        }
+        return calls.Runtime(dags=dags, objects=objects, context=names, cure=cure, limits={})
 
     def _load(self, file: str) -> tuple[list[Any], list[str]]:
         bag = DagBag(collect_dags=False, load_op_links=False, bundle_path=Path(self._folder))

@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 from airflow.sdk.execution_time import task_runner
 
+from ..legacy import queries
 from . import trigger
 from .report import report, report_error
 
@@ -90,5 +91,6 @@ def skipped_by(ti: Any) -> list[str]:
 def log_url(ti: Any) -> str:
     """The task's page in the web console."""
     base = os.environ.get("AIRFLOW__API__BASE_URL") or "http://127.0.0.1:8081"
-    dag, run, task = (quote(name, safe="") for name in (ti.dag_id, os.environ["WEIR_RUN"], ti.task_id))
+    run = queries.weir_ids.get((ti.dag_id, ti.run_id), os.environ["WEIR_RUN"])
+    dag, run, task = (quote(name, safe="") for name in (ti.dag_id, run, ti.task_id))
     return f"{base.rstrip('/')}/#dags/{dag}/{run}?task={task}"
