@@ -72,8 +72,7 @@ func (m *Metadata) setSchema(s *Schema, maxID int32) error {
 
 // AddConstraint adds a CHECK constraint after proving that every row fulfils it.
 func (t *Table) AddConstraint(ctx context.Context, name, condition string) (*Snapshot, error) {
-	e, err := expr.Parse(condition)
-	if err != nil {
+	if _, err := expr.Parse(condition); err != nil {
 		return nil, err
 	}
 	if name == "" || strings.ContainsAny(name, " .`") {
@@ -84,11 +83,10 @@ func (t *Table) AddConstraint(ctx context.Context, name, condition string) (*Sna
 		if _, ok := s.metadata.Configuration[key]; ok {
 			return nil, fmt.Errorf("deltalake: constraint %q exists already", name)
 		}
-		bound, err := e.Bind(s.spec.schema)
+		bound, err := expr.BindRule(condition, s.spec.schema, nil)
 		if err != nil {
 			return nil, err
 		}
-		bound.Text = condition
 		for b, err := range s.Scan(ctx, ScanOptions{}) {
 			if err == nil {
 				err = checkConstraints([]constraint{{"new constraint " + name, bound}}, b)

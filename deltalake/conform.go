@@ -123,9 +123,7 @@ func defaultValues(f *Field, n int) (*Vector, error) {
 	err := json.Unmarshal(raw, &text)
 	var e *Expr
 	if err == nil {
-		if e, err = expr.Parse(text); err == nil {
-			e, err = e.Bind(&Schema{})
-		}
+		e, err = expr.BindRule(text, &Schema{}, f.Type)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: default of column %q: %w", f.Name, err)
@@ -158,10 +156,7 @@ func (s *FileSpec) generation(column int) (*Expr, error) {
 	if err := json.Unmarshal(f.Metadata["delta.generationExpression"], &text); err != nil {
 		return nil, fmt.Errorf("deltalake: generation expression of column %q: %w", f.Name, err)
 	}
-	e, err := expr.Parse(text)
-	if err == nil {
-		e, err = e.Bind(s.schema)
-	}
+	e, err := expr.BindRule(text, s.schema, f.Type)
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: column %q is generated: %w", f.Name, err)
 	}

@@ -55,6 +55,7 @@ const maxRepeated = 1 << 22
 type binder struct {
 	functions Functions
 	portable  bool // the text is stored in a table, so casts must be written as every reader of it knows them
+	rule      bool // see BindRule
 	size      int  // operations so far, with repetitions
 	repeated  int
 }
@@ -64,6 +65,9 @@ func (b *binder) expr(x syntax.Expr) (*Expr, error) {
 	e, err := b.convert(x)
 	if err != nil {
 		return nil, err
+	}
+	if b.rule {
+		e = withLiteralType(x, e)
 	}
 	e.Pos = x.Pos().From
 	return e, nil

@@ -6,10 +6,10 @@ import (
 	"math"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
 // The compiler knows these functions by their identity.
@@ -28,8 +28,8 @@ func newBuiltin() Functions {
 	add := func(name string, least, most int, returns *column.Type, row func(*Call) error, takes ...*column.Type) {
 		builtin[name] = (&Kernel{Takes: takes, Row: row}).Function(name, least, most, returns)
 	}
-	add("upper", 1, 1, text, changeCase('a', unicode.ToUpper), text)
-	add("lower", 1, 1, text, changeCase('A', unicode.ToLower), text)
+	add("upper", 1, 1, text, changeCase(spark.AppendUpper), text)
+	add("lower", 1, 1, text, changeCase(spark.AppendLower), text)
 	add("trim", 1, 1, text, func(c *Call) error { return c.SetText(bytes.Trim(c.Text(0), " ")) }, text)
 	add("length", 1, 1, long, func(c *Call) error { return c.SetInt(int64(utf8.RuneCountInString(view(c.Text(0))))) }, text)
 	add("startswith", 2, 2, boolean, func(c *Call) error { return c.SetBool(bytes.HasPrefix(c.Text(0), c.Text(1))) }, text)
@@ -145,24 +145,11 @@ func absKernel(_ []*column.Type, t *column.Type) *Kernel {
 	return k
 }
 
-// changeCase maps each character. The ASCII letters that change start at first.
-func changeCase(first byte, change func(rune) rune) func(*Call) error {
-	var ascii [256]byte
-	for b := range ascii {
-		ascii[b] = byte(b) ^ byte(32*bit(byte(b)-first < 26))
-	}
-	return func(c *Call) error {
-		s, start := c.Text(0), len(c.Out)
-		c.Out = append(c.Out, s...)
-		var seen byte
-		for i, out := 0, c.Out[start:]; i < len(out); i++ {
-			seen, out[i] = seen|out[i], ascii[out[i]]
-		}
-		if seen >= utf8.RuneSelf {
-			c.Out = c.Out[:start]
-			for _, r := range view(s) {
-				c.Out = utf8.AppendRune(c.Out, change(r))
-			}
+func changeCase(change func(out, text []byte) ([]byte, error)) func(*Call) error {
+	return func(c *Call) (err error) {
+		c.Out, err = change(c.Out, c.Text(0))
+		if err != nil {
+			return err
 		}
 		return c.SetText(nil)
 	}
@@ -220,20 +207,11 @@ func dateTruncRow(c *Call) error {
 	return c.SetInt(truncate(c.Int(1)))
 }
 
-var layoutOf = strings.NewReplacer("yyyy", "2006", "MM", "01", "dd", "02", "HH", "15", "mm", "04", "ss", "05")
-
-// dateFormatRow writes the patterns that partition columns are generated with.
 func dateFormatRow(c *Call) error {
-	layout, err := Prepare(c, 1, func(pattern string) (string, error) {
-		layout := layoutOf.Replace(pattern)
-		if strings.Trim(layout, "0123456789-/:. _") != "" {
-			return "", fmt.Errorf("the pattern %q is not supported", pattern)
-		}
-		return layout, nil
-	})
+	pattern, err := Prepare(c, 1, spark.ParsePattern)
 	if err != nil {
 		return err
 	}
-	c.Out = time.UnixMicro(c.Int(0)).UTC().AppendFormat(c.Out, layout)
+	c.Out = spark.AppendTime(c.Out, time.UnixMicro(c.Int(0)).UTC(), pattern)
 	return c.SetText(nil)
 }

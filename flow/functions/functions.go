@@ -28,7 +28,7 @@ var All = func() expr.Functions {
 	s.native()
 	s.flows()
 	s.withNulls("assert_true", 2, 2, boolean, assertTrue)
-	s["char_length"] = s["length"]
+	s["char_length"], s["ucase"], s["lcase"] = s["length"], s["upper"], s["lower"]
 	return expr.Functions(s)
 }()
 

@@ -1,6 +1,10 @@
 package functions
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column/spark"
+)
 
 // A JavaRegexp is a regular expression with Java's meaning, for functions outside this package.
 type JavaRegexp struct{ r *javaRegexp }
@@ -42,7 +46,7 @@ func (j JavaRegexp) Replace(text string, n int, replacement func(bounds []int) (
 }
 
 // JavaZone returns the time zone with one of Java's zone IDs.
-func JavaZone(id string) (*time.Location, error) { return zone(id) }
+func JavaZone(id string) (*time.Location, error) { return spark.Zone(id) }
 
 // Cached returns a function that remembers the recent results of compile. It is safe for concurrent use.
 func Cached[T any](compile func(string) (T, error)) func(string) (T, error) {

@@ -11,6 +11,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
 // sparkFormats adds the functions that write and read numbers by a format.
@@ -39,7 +40,7 @@ func (s set) sparkFormats() {
 
 // grouped puts a comma between each size digits before the point of a number without a sign.
 func grouped(number string, size int) string {
-	whole, rest := leadingDigits(number)
+	whole, rest := spark.LeadingDigits(number)
 	for ; size > 0 && len(whole) > size; whole = whole[:len(whole)-size] {
 		rest = "," + whole[len(whole)-size:] + rest
 	}
@@ -50,7 +51,7 @@ func grouped(number string, size int) string {
 func rationalOf(x column.Scalar) *big.Rat {
 	text := x.Text()
 	if x.Kind == column.FloatScalar {
-		text = javaDigits(x.Real, 64)
+		text = spark.FloatDigits(x.Real, 64)
 	}
 	r, _ := new(big.Rat).SetString(text)
 	return r
@@ -69,7 +70,7 @@ func formatString(out *column.Vector, a []cell) (err error) {
 			return "\n"
 		}
 		m := formatVerb.FindStringSubmatch(verb)
-		at, f := numberOf(m[1]), conversion{flags: m[2], width: numberOf(m[3]), precision: m[4], letter: strings.ToLower(m[5])}
+		at, f := spark.DigitsValue(m[1]), conversion{flags: m[2], width: spark.DigitsValue(m[3]), precision: m[4], letter: strings.ToLower(m[5])}
 		if at == 0 {
 			next++
 			at = next
@@ -108,11 +109,11 @@ func (f conversion) write(c cell) (text string, ok bool) {
 			whole = appendBigDecimal(nil, string(whole))
 		}
 		if f.precision != "" {
-			whole, _ = prefix(whole, int64(numberOf(f.precision)))
+			whole, _ = prefix(whole, int64(spark.DigitsValue(f.precision)))
 		}
 		return string(whole), c.null() || strings.Trim(f.flags, "-") == ""
 	}
-	x, digits := c.scalar(), numberOf(cmp.Or(f.precision, "6"))
+	x, digits := c.scalar(), spark.DigitsValue(cmp.Or(f.precision, "6"))
 	switch {
 	case x.Kind == column.IntScalar && f.letter == "d":
 		return f.signed(strings.TrimPrefix(x.Text(), "-"), x.Int < 0), f.precision == ""

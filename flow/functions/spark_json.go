@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -256,12 +257,12 @@ func (r *jsonReader) primitive(value []byte, t *column.Type) (x column.Scalar, o
 	case isContainer(value) || isBoolean != (t.Kind == column.KindBoolean):
 		return x, false
 	case value[0] != '"' && t.Kind == column.KindTimestamp:
-		if x, ok = ReadSparkText(string(value), long); !ok {
+		if x, ok = spark.ReadText(string(value), long); !ok {
 			return x, false
 		}
-		return castScalar(x, t)
+		return spark.Cast(x, t)
 	case value[0] != '"':
-		x, ok = ReadSparkText(string(value), t)
+		x, ok = spark.ReadText(string(value), t)
 		return x, ok && t.Kind <= column.KindDecimal
 	case t.Kind == column.KindBinary:
 		raw, err := base64.StdEncoding.DecodeString(string(unquote(value)))

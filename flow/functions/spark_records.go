@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
 // recordOptions are the options of the functions of JSON and CSV: names in lower case and their values, by turns.
@@ -35,7 +36,7 @@ func (o recordOptions) check(malformed bool, record cell) error {
 }
 
 var (
-	datePatterns patternCache[[]sign]
+	datePatterns patternCache[spark.Pattern]
 	timeOptions  = map[column.Kind]struct{ name, written string }{
 		column.KindDate:         {"dateformat", "yyyy-MM-dd"},
 		column.KindTimestamp:    {"timestampformat", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX"},
@@ -46,13 +47,13 @@ var (
 // parse reads the text of a field.
 func (o recordOptions) parse(text string, t *column.Type) (column.Scalar, bool) {
 	if pattern := o.get(timeOptions[t.Kind].name); pattern != "" {
-		at, err := parseTime(text, pattern)
+		at, err := spark.ParseTime(text, pattern)
 		return ofTime(at.UnixMicro()), err == nil
 	}
 	if t.Kind == column.KindDecimal {
 		text = strings.ReplaceAll(text, ",", "")
 	}
-	x, ok := ReadSparkText(text, t)
+	x, ok := spark.ReadText(text, t)
 	switch x.Kind {
 	case column.BoolScalar:
 		return x, ok && strings.EqualFold(text, x.Text())
@@ -68,9 +69,9 @@ func (o recordOptions) format(c cell) (string, error) {
 	option, isTime := timeOptions[c.v.Type.Kind]
 	switch {
 	case isTime:
-		signs, err := datePatterns.get(cmp.Or(o.get(option.name), option.written), datePattern)
+		signs, err := datePatterns.get(cmp.Or(o.get(option.name), option.written), spark.ParsePattern)
 		x, _ := c.scalar().Cast(moment)
-		return string(appendTime(nil, time.UnixMicro(x.Int).UTC(), signs)), err
+		return string(spark.AppendTime(nil, time.UnixMicro(x.Int).UTC(), signs)), err
 	case c.v.Type.Kind == column.KindDecimal:
 		return string(appendBigDecimal(nil, c.scalar().Text())), nil
 	}

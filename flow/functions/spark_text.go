@@ -20,6 +20,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -46,7 +47,7 @@ func (s set) sparkText() {
 	})
 	s.kernel("soundex", "s", text, func(c *expr.Call) error { return c.SetText(soundex(c.Text(0))) })
 	s.kernel("luhn_check", "s", boolean, func(c *expr.Call) error {
-		digits, rest := leadingDigits(string(c.Text(0)))
+		digits, rest := spark.LeadingDigits(string(c.Text(0)))
 		sum := 0
 		for i := range len(digits) {
 			n := int(digits[len(digits)-1-i]-'0') << (i % 2)

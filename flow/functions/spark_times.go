@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -51,11 +52,11 @@ func (s set) sparkTimes() {
 	// to_local_timestamp ignores the zone of a text.
 	for name, local := range map[string]bool{"to_timestamp": false, "to_local_timestamp": true} {
 		s.kernel(name, "ss", moment, func(c *expr.Call) error {
-			signs, err := expr.Prepare(c, 1, datePattern)
+			signs, err := expr.Prepare(c, 1, spark.ParsePattern)
 			if err != nil {
 				return err
 			}
-			t, err := parseSigns(string(c.Text(0)), string(c.Text(1)), signs)
+			t, err := spark.ParseTimeWith(string(c.Text(0)), string(c.Text(1)), signs)
 			if err != nil {
 				return err
 			}

@@ -3,11 +3,10 @@ package functions
 import (
 	"bytes"
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -15,9 +14,9 @@ import (
 // string to a form which that CAST reads.
 func (s set) sqlCasts() {
 	s.declared("float_text", 1, 1, func(args []*column.Type, _ *column.Type) *expr.Kernel {
-		bits := bitsOf(args[0])
+		bits := spark.FloatBits(args[0])
 		return kernelOf("n", func(c *expr.Call) error {
-			c.Out = appendJavaFloat(c.Out, c.Float(0), bits)
+			c.Out = spark.AppendFloat(c.Out, c.Float(0), bits)
 			return c.SetText(nil)
 		})
 	})
@@ -58,39 +57,6 @@ func (s set) sqlCasts() {
 		}
 		return c.SetBuilt()
 	})))
-}
-
-// appendJavaFloat writes a number as Java does, which uses an exponent below 0.001 and from 10 million on.
-func appendJavaFloat(b []byte, x float64, bits int) []byte {
-	if size := math.Abs(x); math.IsNaN(x) || math.IsInf(x, 0) || x == 0 || size >= 1e-3 && size < 1e7 {
-		return append(b, column.FormatFloat(x, bits)...)
-	}
-	digits, exponent, _ := strings.Cut(javaDigits(x, bits), "e")
-	b = append(b, digits...)
-	if !strings.Contains(digits, ".") {
-		b = append(b, ".0"...)
-	}
-	b = append(b, 'E')
-	if exponent[0] == '-' {
-		b = append(b, '-')
-	}
-	return append(b, strings.TrimLeft(exponent[1:], "0")...)
-}
-
-// javaDigits writes a finite number with an exponent. Java 17 gives a large whole number more digits than it needs.
-func javaDigits(x float64, bits int) string {
-	_, exponent := math.Frexp(x)
-	spare := exponent - 53
-	if bits == 32 {
-		spare = exponent - 24
-	}
-	if spare <= 0 || exponent > 63 {
-		return strconv.FormatFloat(x, 'e', -1, bits)
-	}
-	dropped := len(strconv.Itoa(1<<max(spare-2, 0))) - 1
-	kept := len(strconv.FormatFloat(math.Abs(x), 'f', 0, 64)) - dropped
-	digits, power, _ := strings.Cut(strconv.FormatFloat(x, 'e', kept-1, 64), "e")
-	return strings.TrimSuffix(strings.TrimRight(digits, "0"), ".") + "e" + power
 }
 
 // appendPartsAs casts the parts of an array, a map or a struct into the children of another. Fields match by position.

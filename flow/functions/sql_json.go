@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -224,7 +225,7 @@ func appendJSONString(b []byte, s string) []byte {
 
 func appendDouble(b []byte, number string) []byte {
 	x, _ := strconv.ParseFloat(number, 64) //nolint:errcheck // one that is too large is infinite
-	return appendJavaFloat(b, x, 64)
+	return spark.AppendFloat(b, x, 64)
 }
 
 // appendBigDecimal writes a number as Java's BigDecimal does.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -18,11 +19,11 @@ func (s set) sqlTimes() {
 	s.kernel("flink_months_until", "tt", long, func(c *expr.Call) error { return c.SetInt(flinkMonthsUntil(c.Int(0), c.Int(1))) })
 	s.kernel("flink_to_timestamp", "s?s", moment, func(c *expr.Call) error {
 		if c.Len() == 2 {
-			signs, err := expr.Prepare(c, 1, datePattern)
+			signs, err := expr.Prepare(c, 1, spark.ParsePattern)
 			if err != nil {
 				return err
 			}
-			if t, err := parseSigns(string(c.Text(0)), "", signs); err == nil {
+			if t, err := spark.ParseTimeWith(string(c.Text(0)), "", signs); err == nil {
 				return c.SetInt(t.UnixMicro())
 			}
 		}
@@ -37,7 +38,7 @@ func (s set) sqlTimes() {
 			_, _, last := column.CivilDate(column.DateOf(int64(parts[0]), int64(parts[1])+1, 0))
 			parts[2] = min(parts[2], int(last))
 		}
-		return c.SetInt(parts.time().UnixMicro())
+		return c.SetInt(parts.Time().UnixMicro())
 	})
 	s.add("convert_tz", "sss", text, convertTZ)
 }
@@ -95,24 +96,8 @@ func paddedTime(text string) string {
 	return fmt.Sprintf("%04d-%02d-%02d %02d:%02d:%02d%s", parts[1], parts[2], parts[3], parts[4], parts[5], parts[6], m[7])
 }
 
-// timeParts are a year, month, day, hour, minute, second and nanosecond.
-type timeParts [7]int
-
-func (p timeParts) time() time.Time {
-	return time.Date(p[0], time.Month(p[1]), p[2], p[3], p[4], p[5], p[6], time.UTC)
-}
-
-// maxYear keeps the microseconds of a time within 64 bits.
-const maxYear = 290_000
-
-// valid reports whether the calendar and the clock have the parts, none of which but the year is negative.
-func (p timeParts) valid() bool {
-	_, month, day := p.time().Date()
-	return int(month) == p[1] && day == p[2] && p[3] < 24 && p[4] < 60 && p[5] < 60 && max(p[0], -p[0]) < maxYear
-}
-
 // flinkTime reads a date with an optional time, as in 2026-1-31 7:05:00.5.
-func flinkTime(text string) (parts timeParts, ok bool) {
+func flinkTime(text string) (parts spark.TimeParts, ok bool) {
 	const separators = "-- ::."
 	for i, most := range [...]int{4, 2, 2, 2, 2, 2, 9} {
 		n := 0
@@ -137,11 +122,11 @@ func flinkTime(text string) (parts timeParts, ok bool) {
 
 // convertTZ moves the text of a timestamp from one zone to another. A time that clocks show twice is the second one.
 func convertTZ(a []column.Scalar) (column.Scalar, error) {
-	from, err := zone(a[1].Str)
+	from, err := spark.Zone(a[1].Str)
 	if err != nil {
 		return a[0], err
 	}
-	to, err := zone(a[2].Str)
+	to, err := spark.Zone(a[2].Str)
 	if err != nil {
 		return a[0], err
 	}
@@ -149,9 +134,9 @@ func convertTZ(a []column.Scalar) (column.Scalar, error) {
 	if !ok || !strings.Contains(a[0].Str, " ") {
 		return column.Scalar{}, nil
 	}
-	shown := parts.time().Unix()
-	utc := shown - shift(from, shown)
-	if later := shown - shift(from, shown+86_400); shown-later == offsetAt(from, later) {
+	shown := parts.Time().Unix()
+	utc := shown - spark.LocalOffset(from, shown)
+	if later := shown - spark.LocalOffset(from, shown+86_400); shown-later == spark.OffsetAt(from, later) {
 		utc = later
 	}
 	return column.TextOf(time.Unix(utc, 0).In(to).Format(time.DateTime)), nil

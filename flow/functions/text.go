@@ -6,12 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
-
-	"golang.org/x/text/cases"
-	"golang.org/x/text/language"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -21,8 +17,6 @@ import (
 const maxText = 16 << 20
 
 func (s set) text() {
-	s.kernel("upper ucase", "s", text, inCase('a', cases.Upper))
-	s.kernel("lower lcase", "s", text, inCase('A', cases.Lower))
 	s.kernel("ltrim", "s", text, func(c *expr.Call) error { return c.SetText(bytes.TrimLeft(c.Text(0), " ")) })
 	s.kernel("rtrim", "s", text, func(c *expr.Call) error { return c.SetText(bytes.TrimRight(c.Text(0), " ")) })
 	s.kernel("initcap", "s", text, initcap)
@@ -166,34 +160,6 @@ func prefix(t []byte, n int64) (first []byte, missing int64) {
 		at += size
 	}
 	return t[:at], max(n, 0)
-}
-
-// inCase converts to upper or lower case, in which one letter may become several: ß is SS. The ASCII letters that
-// change start at first.
-func inCase(first byte, to func(language.Tag, ...cases.Option) cases.Caser) func(*expr.Call) error {
-	casers := sync.Pool{New: func() any { c := to(language.Und); return &c }}
-	return func(c *expr.Call) error {
-		t, start := c.Text(0), len(c.Out)
-		c.Out = slices.Grow(c.Out, 3*len(t)+utf8.UTFMax)
-		out, seen := c.Out[start:start+len(t)], byte(0)
-		for i, b := range t {
-			seen |= b
-			out[i] = b ^ byte((uint32(b-first)-26)>>8)&32
-		}
-		var err error
-		size := len(t)
-		if seen >= utf8.RuneSelf {
-			caser, _ := casers.Get().(*cases.Caser)
-			caser.Reset()
-			size, _, err = caser.Transform(out[:cap(out)], t, true)
-			casers.Put(caser)
-		}
-		if err != nil {
-			return err
-		}
-		c.Out = c.Out[:start+size]
-		return c.SetText(nil)
-	}
 }
 
 // initcap writes the first letter of each word large and the others small. Words end at

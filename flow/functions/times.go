@@ -3,10 +3,10 @@ package functions
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -30,7 +30,7 @@ func (s set) times() {
 		if len(a) == 1 {
 			return argument(a[0], 'd')
 		}
-		t, err := parseTime(a[0].Text(), a[1].Str)
+		t, err := spark.ParseTime(a[0].Text(), a[1].Str)
 		return asDate(t), err
 	})
 	s.add("to_timestamp", "x?s", moment, func(a []column.Scalar) (column.Scalar, error) { return readTime(a) })
@@ -79,7 +79,7 @@ func withoutPattern(letter string, unit int64) func([]*column.Type, *column.Type
 
 // A formatter is a date pattern with its last result, which the next row of a stream usually has too.
 type formatter struct {
-	signs    []sign
+	signs    spark.Pattern
 	fraction bool // the pattern shows parts of a second
 	second   int64
 	text     []byte
@@ -95,14 +95,14 @@ func format(c *expr.Call, t time.Time, more string) error {
 		return c.SetText(nil)
 	}
 	f, err := expr.Prepare(c, 1, func(pattern string) (*formatter, error) {
-		signs, err := patternOf(pattern, more)
-		return &formatter{signs: signs, fraction: slices.ContainsFunc(signs, func(s sign) bool { return s.letter == 'S' })}, err
+		signs, err := spark.ParsePatternWith(pattern, more)
+		return &formatter{signs: signs, fraction: signs.HasFraction()}, err
 	})
 	if err != nil {
 		return err
 	}
 	if f.text == nil || f.fraction || f.second != t.Unix() {
-		f.second, f.text = t.Unix(), appendTime(f.text[:0], t.UTC(), f.signs)
+		f.second, f.text = t.Unix(), spark.AppendTime(f.text[:0], t.UTC(), f.signs)
 	}
 	return c.SetText(f.text)
 }
@@ -112,7 +112,7 @@ func readTime(a []column.Scalar) (column.Scalar, error) {
 	if len(a) == 1 || a[0].Kind != column.TextScalar {
 		return argument(a[0], 't')
 	}
-	t, err := parseTime(a[0].Str, a[1].Str)
+	t, err := spark.ParseTime(a[0].Str, a[1].Str)
 	return ofTime(t.UnixMicro()), err
 }
 
@@ -158,3 +158,6 @@ func (s set) dates() {
 		s.kernel(name, "d", long, func(c *expr.Call) error { return c.SetInt(part(c.Int(0))) })
 	}
 }
+
+// CheckParsePattern refuses a date pattern that is invalid, or that only serves for writing.
+func CheckParsePattern(pattern string) error { return spark.CheckParsePattern(pattern) }

@@ -1,20 +1,13 @@
 package functions
 
 import (
-	"cmp"
-	"fmt"
-	"regexp"
-	"strconv"
-	"sync"
-	"time"
-	_ "time/tzdata" // nodes have the same zones, also those that have none of their own
-
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
 func (s set) zones() {
-	s.add("from_utc_timestamp", "ts", moment, func(a []column.Scalar) (column.Scalar, error) { return between(a[0], "UTC", a[1].Str) })
-	s.add("to_utc_timestamp", "ts", moment, func(a []column.Scalar) (column.Scalar, error) { return between(a[0], a[1].Str, "UTC") })
+	s.add("from_utc_timestamp", "ts", moment, func(a []column.Scalar) (column.Scalar, error) { return spark.ConvertZone(a[0], "UTC", a[1].Str) })
+	s.add("to_utc_timestamp", "ts", moment, func(a []column.Scalar) (column.Scalar, error) { return spark.ConvertZone(a[0], a[1].Str, "UTC") })
 	s.add("convert_timezone", "sx?t", moment, func(a []column.Scalar) (column.Scalar, error) {
 		from, to, t := "UTC", a[0].Str, a[1]
 		if len(a) == 3 {
@@ -24,78 +17,6 @@ func (s set) zones() {
 		if err != nil {
 			return t, err
 		}
-		return between(t, from, to)
+		return spark.ConvertZone(t, from, to)
 	})
-}
-
-var (
-	zones  sync.Map // of *time.Location, by their names
-	offset = regexp.MustCompile(`^(?:UTC|GMT|UT)?([+-])(\d{1,2})(?::?(\d\d))?$`)
-)
-
-// shortZones are the abbreviations that Java takes for zones.
-var shortZones = map[string]string{
-	"Z": "UTC", "UT": "UTC", "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
-	"AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Harare", "CNT": "America/St_Johns",
-	"CST": "America/Chicago", "CTT": "Asia/Shanghai", "EAT": "Africa/Addis_Ababa", "ECT": "Europe/Paris", "IET": "America/Indiana/Indianapolis",
-	"IST": "Asia/Kolkata", "JST": "Asia/Tokyo", "MIT": "Pacific/Apia", "NET": "Asia/Yerevan", "NST": "Pacific/Auckland", "PLT": "Asia/Karachi",
-	"PNT": "America/Phoenix", "PRT": "America/Puerto_Rico", "PST": "America/Los_Angeles", "SST": "Pacific/Guadalcanal", "VST": "Asia/Ho_Chi_Minh",
-}
-
-func zone(name string) (*time.Location, error) {
-	if z, ok := zones.Load(name); ok {
-		return z.(*time.Location), nil //nolint:forcetypeassert // it holds nothing else
-	}
-	var z *time.Location
-	if m := offset.FindStringSubmatch(name); m != nil {
-		h, _ := strconv.Atoi(m[2])       //nolint:errcheck // digits
-		minutes, _ := strconv.Atoi(m[3]) //nolint:errcheck // digits or nothing
-		seconds := h*3600 + minutes*60
-		if m[1] == "-" {
-			seconds = -seconds
-		}
-		if seconds > 18*3600 || seconds < -18*3600 || minutes > 59 {
-			return nil, fmt.Errorf("there is no time zone %q", name)
-		}
-		z = time.FixedZone(name, seconds)
-	} else {
-		var err error
-		if z, err = time.LoadLocation(cmp.Or(shortZones[name], name)); err != nil || name == "" || name == "Local" {
-			return nil, fmt.Errorf("there is no time zone %q: want one such as Europe/Berlin or +01:00", name)
-		}
-	}
-	zones.Store(name, z) // there are some hundred
-	return z, nil
-}
-
-// between returns what clocks in one zone show when those in another show t.
-func between(t column.Scalar, from, to string) (column.Scalar, error) {
-	a, err := zone(from)
-	if err != nil {
-		return t, err
-	}
-	b, err := zone(to)
-	if err != nil {
-		return t, err
-	}
-	utc := t.Int - second*shift(a, column.FloorDiv(t.Int, second))
-	_, there := time.UnixMicro(utc).In(b).Zone()
-	return ofTime(utc + second*int64(there)), nil
-}
-
-// shift is how far clocks that show a time are before UTC. Where they are set back and show
-// it twice it is the first time; where they are set forward and never show it, what they
-// would without that.
-func shift(z *time.Location, shown int64) int64 {
-	before, after := offsetAt(z, shown-86_400), offsetAt(z, shown+86_400)
-	if offsetAt(z, shown-before) != before && offsetAt(z, shown-after) == after {
-		return after
-	}
-	return before
-}
-
-// offsetAt returns the seconds by which a zone is ahead of UTC at a time.
-func offsetAt(z *time.Location, unix int64) int64 {
-	_, seconds := time.Unix(unix, 0).In(z).Zone()
-	return int64(seconds)
 }

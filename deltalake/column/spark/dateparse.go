@@ -1,4 +1,4 @@
-package functions
+package spark
 
 import (
 	"errors"
@@ -11,18 +11,18 @@ import (
 
 var errPattern = errors.New("it is of another form")
 
-// parseTime reads a time by a pattern, all of the text.
-func parseTime(text, pattern string) (time.Time, error) {
-	signs, err := datePattern(pattern)
+// ParseTime reads a time by a pattern, all of the text.
+func ParseTime(text, pattern string) (time.Time, error) {
+	signs, err := ParsePattern(pattern)
 	if err != nil {
 		return time.Time{}, err
 	}
-	return parseSigns(text, pattern, signs)
+	return ParseTimeWith(text, pattern, signs)
 }
 
 // CheckParsePattern refuses a date pattern that is invalid, or that only serves for writing.
 func CheckParsePattern(pattern string) error {
-	signs, err := datePattern(pattern)
+	signs, err := ParsePattern(pattern)
 	for _, s := range signs {
 		if strings.IndexByte(onlyWritten, s.letter) >= 0 {
 			return fmt.Errorf("date pattern %q: %c is only for writing", pattern, s.letter)
@@ -33,8 +33,8 @@ func CheckParsePattern(pattern string) error {
 
 const onlyWritten = "EFGQqO"
 
-// parseSigns returns a time with the offset that the text has.
-func parseSigns(text, pattern string, signs []sign) (t time.Time, err error) {
+// ParseTimeWith returns a time with the offset that the text has.
+func ParseTimeWith(text, pattern string, signs Pattern) (t time.Time, err error) {
 	r := timeReader{rest: text, zone: time.UTC, fields: map[byte]int{}}
 	err = r.read(signs)
 	if err == nil {
@@ -53,7 +53,7 @@ type timeReader struct {
 	zone   *time.Location
 }
 
-func (r *timeReader) read(signs []sign) error {
+func (r *timeReader) read(signs Pattern) error {
 	for i := 0; i < len(signs); i++ {
 		switch s := signs[i]; {
 		case strings.IndexByte(onlyWritten, s.letter) >= 0:
@@ -84,7 +84,7 @@ var (
 	offsetForms = [...]*regexp.Regexp{regexp.MustCompile(`^[+-]\d\d(?:\d\d)?`), regexp.MustCompile(`^[+-]\d{4}`), regexp.MustCompile(`^[+-]\d\d:\d\d`)}
 )
 
-func (r *timeReader) field(s sign, following []sign) bool {
+func (r *timeReader) field(s sign, following Pattern) bool {
 	switch {
 	case s.letter == 0:
 		return r.accept(s.text)
@@ -115,13 +115,13 @@ func (r *timeReader) field(s sign, following []sign) bool {
 		form = offsetForms[s.n-1]
 	}
 	name := form.FindString(r.rest)
-	z, err := zone(name)
+	z, err := Zone(name)
 	r.zone, r.rest = z, r.rest[len(name):]
 	return err == nil
 }
 
 // number reads a field. One of variable width leaves the digits that the numbers directly after it need.
-func (r *timeReader) number(s sign, following []sign) bool {
+func (r *timeReader) number(s sign, following Pattern) bool {
 	least, most, factor := s.n, s.n, 1
 	switch {
 	case s.letter == 'S':
@@ -133,7 +133,7 @@ func (r *timeReader) number(s sign, following []sign) bool {
 	case s.n == 1, s.letter == 'y' && s.n == 3, s.letter == 'D' && s.n == 2:
 		most = 6
 	}
-	digits, _ := leadingDigits(r.rest)
+	digits, _ := LeadingDigits(r.rest)
 	n := len(digits)
 	for k := 0; least < most && s.letter != 'S' && k < len(following) && following[k].isNumber(); k++ {
 		n -= following[k].n
@@ -149,7 +149,7 @@ func (r *timeReader) number(s sign, following []sign) bool {
 	case s.letter == 'y' && s.n == 2:
 		digits = "20" + digits
 	}
-	return r.set(s.letter, factor*numberOf(digits))
+	return r.set(s.letter, factor*DigitsValue(digits))
 }
 
 // set reports whether the field had no other value before.
@@ -163,7 +163,7 @@ func (r *timeReader) time() (time.Time, error) {
 	if r.rest != "" {
 		return time.Time{}, errPattern
 	}
-	parts, valid := timeParts{1970, 1, 1, r.fields['a']}, true
+	parts, valid := TimeParts{1970, 1, 1, r.fields['a']}, true
 	for i, letter := range []byte("yMdHmsS") {
 		if n, ok := r.fields[letter]; ok {
 			parts[i] = n
@@ -182,12 +182,12 @@ func (r *timeReader) time() (time.Time, error) {
 		parts[3], valid = h%24, h >= 1 && h <= 24
 	}
 	if n, ok := r.fields['D']; ok {
-		year, month, day := timeParts{parts[0], 1, n}.time().Date()
+		year, month, day := TimeParts{parts[0], 1, n}.Time().Date()
 		parts[1], parts[2], valid = int(month), day, valid && year == parts[0] && r.set('M', int(month)) && r.set('d', day)
 	}
-	if half, ok := r.fields['a']; !valid || !parts.valid() || ok && parts[3]/12 != half/12 {
+	if half, ok := r.fields['a']; !valid || !parts.Valid() || ok && parts[3]/12 != half/12 {
 		return time.Time{}, errors.New("there is no such day or time")
 	}
-	offset := shift(r.zone, parts.time().Unix())
-	return parts.time().Add(-time.Duration(offset) * time.Second).In(time.FixedZone("", int(offset))), nil
+	offset := LocalOffset(r.zone, parts.Time().Unix())
+	return parts.Time().Add(-time.Duration(offset) * time.Second).In(time.FixedZone("", int(offset))), nil
 }

@@ -1,7 +1,8 @@
-package functions
+package spark
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,14 @@ type sign struct {
 	text   string
 }
 
+// A Pattern is a parsed date pattern.
+type Pattern []sign
+
+// HasFraction reports whether the pattern shows parts of a second.
+func (p Pattern) HasFraction() bool {
+	return slices.ContainsFunc(p, func(s sign) bool { return s.letter == 'S' })
+}
+
 // signLengths are the letters that patterns know, with the most of each.
 var signLengths = map[byte]int{
 	'y': 6, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 3, 'D': 3, 'Q': 4,
@@ -24,11 +33,11 @@ func (s sign) isNumber() bool {
 	return strings.IndexByte("ydDHhkKmsS", s.letter) >= 0 || s.letter == 'M' && s.n <= 2
 }
 
-// datePattern reads a pattern such as yyyy-MM-dd'T'HH:mm.
-func datePattern(p string) ([]sign, error) { return patternOf(p, "") }
+// ParsePattern reads a pattern such as yyyy-MM-dd'T'HH:mm.
+func ParsePattern(p string) (Pattern, error) { return ParsePatternWith(p, "") }
 
-// patternOf is datePattern with further letters, of any length.
-func patternOf(p, more string) (signs []sign, err error) {
+// ParsePatternWith is ParsePattern with further letters, of any length.
+func ParsePatternWith(p, more string) (signs Pattern, err error) {
 	literal := func(t string) {
 		if k := len(signs) - 1; k >= 0 && signs[k].letter == 0 {
 			signs[k].text += t
@@ -87,8 +96,8 @@ func patternOf(p, more string) (signs []sign, err error) {
 	return signs, nil
 }
 
-// appendTime writes a time by a pattern.
-func appendTime(b []byte, t time.Time, signs []sign) []byte {
+// AppendTime writes a time by a pattern.
+func AppendTime(b []byte, t time.Time, signs Pattern) []byte {
 	year, month, day := t.Date()
 	for _, s := range signs {
 		switch s.letter {
@@ -148,7 +157,7 @@ func appendTime(b []byte, t time.Time, signs []sign) []byte {
 	return b
 }
 
-// appendRareField writes the fields that appendTime leaves out. Times are in UTC.
+// appendRareField writes the fields that AppendTime leaves out. Times are in UTC.
 func appendRareField(b []byte, t time.Time, s sign) []byte {
 	switch s.letter {
 	case 'Q', 'q':

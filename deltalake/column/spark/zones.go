@@ -1,0 +1,86 @@
+package spark
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"sync"
+	"time"
+	_ "time/tzdata" // nodes have the same zones, also those that have none of their own
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+var (
+	zones  sync.Map // of *time.Location, by their names
+	offset = regexp.MustCompile(`^(?:UTC|GMT|UT)?([+-])(\d{1,2})(?::?(\d\d))?$`)
+)
+
+// shortZones are the abbreviations that Java takes for zones.
+var shortZones = map[string]string{
+	"Z": "UTC", "UT": "UTC", "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
+	"AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Harare", "CNT": "America/St_Johns",
+	"CST": "America/Chicago", "CTT": "Asia/Shanghai", "EAT": "Africa/Addis_Ababa", "ECT": "Europe/Paris", "IET": "America/Indiana/Indianapolis",
+	"IST": "Asia/Kolkata", "JST": "Asia/Tokyo", "MIT": "Pacific/Apia", "NET": "Asia/Yerevan", "NST": "Pacific/Auckland", "PLT": "Asia/Karachi",
+	"PNT": "America/Phoenix", "PRT": "America/Puerto_Rico", "PST": "America/Los_Angeles", "SST": "Pacific/Guadalcanal", "VST": "Asia/Ho_Chi_Minh",
+}
+
+// Zone returns the time zone with one of Java's zone IDs.
+func Zone(name string) (*time.Location, error) {
+	if z, ok := zones.Load(name); ok {
+		return z.(*time.Location), nil //nolint:forcetypeassert // it holds nothing else
+	}
+	var z *time.Location
+	if m := offset.FindStringSubmatch(name); m != nil {
+		h, _ := strconv.Atoi(m[2])       //nolint:errcheck // digits
+		minutes, _ := strconv.Atoi(m[3]) //nolint:errcheck // digits or nothing
+		seconds := h*3600 + minutes*60
+		if m[1] == "-" {
+			seconds = -seconds
+		}
+		if seconds > 18*3600 || seconds < -18*3600 || minutes > 59 {
+			return nil, fmt.Errorf("there is no time zone %q", name)
+		}
+		z = time.FixedZone(name, seconds)
+	} else {
+		var err error
+		if z, err = time.LoadLocation(cmp.Or(shortZones[name], name)); err != nil || name == "" || name == "Local" {
+			return nil, fmt.Errorf("there is no time zone %q: want one such as Europe/Berlin or +01:00", name)
+		}
+	}
+	zones.Store(name, z) // there are some hundred
+	return z, nil
+}
+
+// ConvertZone returns what clocks in one zone show when those in another show t.
+func ConvertZone(t column.Scalar, from, to string) (column.Scalar, error) {
+	a, err := Zone(from)
+	if err != nil {
+		return t, err
+	}
+	b, err := Zone(to)
+	if err != nil {
+		return t, err
+	}
+	utc := t.Int - second*LocalOffset(a, column.FloorDiv(t.Int, second))
+	_, there := time.UnixMicro(utc).In(b).Zone()
+	return ofTime(utc + second*int64(there)), nil
+}
+
+// LocalOffset is how far clocks that show a time are before UTC. Where they are set back and show
+// it twice it is the first time; where they are set forward and never show it, what they
+// would without that.
+func LocalOffset(z *time.Location, shown int64) int64 {
+	before, after := OffsetAt(z, shown-86_400), OffsetAt(z, shown+86_400)
+	if OffsetAt(z, shown-before) != before && OffsetAt(z, shown-after) == after {
+		return after
+	}
+	return before
+}
+
+// OffsetAt returns the seconds by which a zone is ahead of UTC at a time.
+func OffsetAt(z *time.Location, unix int64) int64 {
+	_, seconds := time.Unix(unix, 0).In(z).Zone()
+	return int64(seconds)
+}
