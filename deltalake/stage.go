@@ -118,7 +118,33 @@ func (st *Stage) Truncate(ctx context.Context, n int) error {
 func (st *Stage) Discard(ctx context.Context) error { return st.store.deleteExcept(ctx, nil) }
 
 // Check returns a *ConflictError or a *ReplacedError if other writers have done something that Commit would fail on.
+// It also fails if a staged file is gone.
 func (st *Stage) Check(ctx context.Context) error {
+	if err := st.checkWriters(ctx); err != nil || len(st.steps) == 0 {
+		return err
+	}
+	c := st.squash()
+	for _, step := range st.steps {
+		c.Changes = append(c.Changes, step.Changes...)
+	}
+	return st.store.checkWritten(ctx, st.objects(c))
+}
+
+// objects returns the paths of the data files, deletion vectors and change files of a commit.
+func (st *Stage) objects(c *Commit) map[string]bool {
+	used := map[string]bool{}
+	for _, a := range c.Adds {
+		for _, path := range st.table.Objects(a) {
+			used[path] = true
+		}
+	}
+	for _, f := range c.Changes {
+		used[decodePath(f.Path)] = true
+	}
+	return used
+}
+
+func (st *Stage) checkWriters(ctx context.Context) error {
 	if len(st.steps) == 0 && (!st.readAll || st.base == nil) {
 		return nil
 	}
@@ -157,6 +183,10 @@ func (st *Stage) Commit(ctx context.Context) (*CommitResult, error) {
 	if err == nil {
 		c.Changes, err = st.changeFiles(ctx)
 	}
+	used := st.objects(c)
+	if err == nil {
+		err = st.store.checkWritten(ctx, used)
+	}
 	if err != nil {
 		return nil, errors.Join(err, st.Discard(ctx))
 	}
@@ -167,15 +197,6 @@ func (st *Stage) Commit(ctx context.Context) (*CommitResult, error) {
 	if err != nil {
 		st.store.disown() // the commit may stand
 		return nil, err
-	}
-	used := map[string]bool{}
-	for _, a := range c.Adds {
-		for _, path := range t.Objects(a) {
-			used[path] = true
-		}
-	}
-	for _, f := range c.Changes {
-		used[decodePath(f.Path)] = true
 	}
 	r.Upkeep = errors.Join(r.Upkeep, st.store.deleteExcept(ctx, used))
 	return r, nil

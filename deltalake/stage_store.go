@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -117,6 +118,25 @@ func (s *stagedStore) Delete(ctx context.Context, path string) error {
 		return fmt.Errorf("deltalake: %s cannot be deleted in a transaction", path)
 	}
 	return s.Store.Delete(ctx, path)
+}
+
+// checkWritten fails if one of some objects was written through the store and is gone. No version names a staged file,
+// so Vacuum takes it for an orphan.
+func (s *stagedStore) checkWritten(ctx context.Context, paths map[string]bool) error {
+	for _, path := range slices.Sorted(maps.Keys(paths)) {
+		if _, own := s.written.Load(path); !own {
+			continue
+		}
+		_, err := s.Store.Stat(ctx, path)
+		if errors.Is(err, ErrNotFound) {
+			return fmt.Errorf("deltalake: the staged file %s was deleted before the commit: run the transaction again, "+
+				"and let VACUUM retain files for longer than a transaction lasts", path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // disown leaves the written objects to the table.
