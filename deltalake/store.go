@@ -21,6 +21,7 @@ type ObjectInfo struct {
 	Path     string    // relative to the store's root, slash separated
 	Size     int64     // bytes
 	Modified time.Time // as the store tells it
+	ETag     string    // changes when the content does; empty if the store has none
 }
 
 // Store is what a table needs from a file system or an object store. Paths are

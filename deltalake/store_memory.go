@@ -88,7 +88,7 @@ func (m *MemoryStore) List(ctx context.Context, prefix, after string) iter.Seq2[
 		var infos []ObjectInfo
 		for path, o := range m.mu.objects {
 			if strings.HasPrefix(path, prefix) && path > after {
-				infos = append(infos, ObjectInfo{path, int64(len(o.data)), o.modified})
+				infos = append(infos, ObjectInfo{Path: path, Size: int64(len(o.data)), Modified: o.modified})
 			}
 		}
 		m.mu.RUnlock()

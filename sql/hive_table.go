@@ -247,7 +247,7 @@ func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (
 			if name := strings.TrimPrefix(file.Path, f.prefix); strings.Contains(name, "/") {
 				return nil, fmt.Errorf("%s has files in the subfolder %s: declare the table with PARTITIONED BY, or move them up", f.location, path.Dir(name))
 			}
-			t.Files = append(t.Files, duckscan.File{Store: f.store, Path: file.Path, Size: file.Size, Modified: file.Modified.UnixNano(), Partition: nullable(p)})
+			t.Files = append(t.Files, duckscan.ListedFile(f.store, file, nullable(p)))
 		}
 	}
 	return byFormat, err

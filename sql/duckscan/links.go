@@ -150,7 +150,8 @@ func (s *Scanner) Mirror(ctx context.Context, t *Table, parquet bool) (paths []s
 
 // key identifies the bytes of a file.
 func (t *Table) key(f File) string {
-	return fmt.Sprintf("%x", sha256.Sum224(fmt.Appendf(nil, "%q %q %q %d %d", t.ID, Folder(f.Store), f.Path, f.Size, f.Modified)))
+	id := fmt.Appendf(nil, "%q %q %q %d %d %q", t.ID, Folder(f.Store), f.Path, f.Size, f.Modified, f.ETag)
+	return fmt.Sprintf("%x", sha256.Sum224(id))
 }
 
 // linkAll makes new links. It fetches the footers of objects together, which DuckDB would ask for in turn.

@@ -25,7 +25,7 @@ var ErrUnsupported = errors.New("the files cannot be scanned directly")
 
 // A Table is a set of files with a schema.
 type Table struct {
-	ID        string            // with a file's path, size and time, it identifies the file's bytes
+	ID        string            // with a file's path, size, time and ETag, it identifies the file's bytes
 	Fields    []deltalake.Field // all columns
 	Partition []deltalake.Field // those that are constant in each file
 	Mapping   string            // Delta's column mapping: "", "name" or "id"
@@ -39,10 +39,18 @@ type File struct {
 	Store          deltalake.Store
 	Path           string
 	Size, Modified int64
+	ETag           string    // of a file that can be overwritten, if the store has one
 	Partition      []*string // as in a Delta log, in the order of Table.Partition
 
 	Vector  string // identifies the deletion vector; "" if there is none
 	Deleted func(context.Context) (deltalake.RowBitmap, error)
+}
+
+// ListedFile returns the File for an object that a store has listed.
+func ListedFile(store deltalake.Store, o deltalake.ObjectInfo, partition []*string) File {
+	return File{
+		Store: store, Path: o.Path, Size: o.Size, Modified: o.Modified.UnixNano(), ETag: o.ETag, Partition: partition,
+	}
 }
 
 // Options configures a Scanner.

@@ -51,7 +51,7 @@ func (t *table) GetRange(ctx context.Context, path string, off, n int64) (b []by
 func (t *table) Stat(ctx context.Context, path string) (deltalake.ObjectInfo, error) {
 	var i objstore.Info
 	err := t.wait.Do(ctx, func() (e error) { i, e = t.s.Stat(ctx, path); return e })
-	return deltalake.ObjectInfo{Path: path, Size: i.Size, Modified: i.ModTime}, translate(err)
+	return deltalake.ObjectInfo{Path: path, Size: i.Size, Modified: i.ModTime, ETag: i.ETag}, translate(err)
 }
 
 func (t *table) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
@@ -64,7 +64,7 @@ func (t *table) List(ctx context.Context, prefix, after string) iter.Seq2[deltal
 				return
 			}
 			for _, i := range page {
-				if !yield(deltalake.ObjectInfo{Path: i.Key, Size: i.Size, Modified: i.ModTime}, nil) {
+				if !yield(deltalake.ObjectInfo{Path: i.Key, Size: i.Size, Modified: i.ModTime, ETag: i.ETag}, nil) {
 					return
 				}
 			}
