@@ -23,7 +23,21 @@ type constraint struct {
 }
 
 // ruleText is a rule as the metadata says it.
-type ruleText struct{ name, text string }
+type ruleText struct {
+	name, text string
+	generated  string // the column that the rule compares with its generation expression, if any
+}
+
+func (s *FileSpec) bindRule(r ruleText) (*Expr, error) {
+	if r.generated == "" {
+		return expr.BindRule(r.text, s.schema, nil)
+	}
+	value, err := s.generation(s.schema.Index(r.generated))
+	if err != nil {
+		return nil, err
+	}
+	return expr.Binary("<=>", &Expr{Op: "col", Name: []string{r.generated}}, value).Bind(s.schema)
+}
 
 // constraints parses the rules of a table.
 func (s *FileSpec) constraints() ([]constraint, error) {
@@ -33,10 +47,7 @@ func (s *FileSpec) constraints() ([]constraint, error) {
 	}
 	var out []constraint
 	for _, r := range texts {
-		e, err := expr.Parse(r.text)
-		if err == nil {
-			e, err = e.Bind(s.schema)
-		}
+		e, err := s.bindRule(r)
 		if err != nil {
 			return nil, fmt.Errorf("deltalake: the table cannot be written: %s: %w", r.name, err)
 		}
@@ -52,7 +63,7 @@ func (s *FileSpec) ruleTexts() ([]ruleText, error) {
 	var out []ruleText
 	for _, k := range slices.Sorted(maps.Keys(s.meta.Configuration)) {
 		if name, ok := strings.CutPrefix(k, "delta.constraints."); ok {
-			out = append(out, ruleText{"constraint " + name, s.meta.Configuration[k]})
+			out = append(out, ruleText{name: "constraint " + name, text: s.meta.Configuration[k]})
 		}
 	}
 	for i := range s.schema.Fields {
@@ -62,12 +73,13 @@ func (s *FileSpec) ruleTexts() ([]ruleText, error) {
 			if err := json.Unmarshal(raw, &text); err != nil {
 				return nil, fmt.Errorf("deltalake: generation expression of column %q: %w", f.Name, err)
 			}
-			out = append(out, ruleText{"generated column " + f.Name, "`" + strings.ReplaceAll(f.Name, "`", "``") + "` <=> (" + text + ")"})
+			text = "`" + strings.ReplaceAll(f.Name, "`", "``") + "` <=> (" + text + ")"
+			out = append(out, ruleText{name: "generated column " + f.Name, text: text, generated: f.Name})
 		}
 		if raw, ok := f.Metadata[textLimit]; ok { // of Spark's; arrays and structs have theirs within
 			if n := limitPattern.FindStringSubmatch(strings.Trim(string(raw), `"`)); n != nil && f.Type.Kind == column.KindString {
 				name := strings.ReplaceAll(f.Name, "`", "``")
-				out = append(out, ruleText{"type " + n[0] + " of column " + f.Name, "`" + name + "` is null or length(`" + name + "`) <= " + n[2]})
+				out = append(out, ruleText{name: "type " + n[0] + " of column " + f.Name, text: "`" + name + "` is null or length(`" + name + "`) <= " + n[2]})
 			}
 		}
 		if raw, ok := f.Metadata["delta.invariants"]; ok {
@@ -83,7 +95,7 @@ func (s *FileSpec) ruleTexts() ([]ruleText, error) {
 			if err := json.Unmarshal([]byte(text), &inv); err != nil {
 				return nil, fmt.Errorf("deltalake: invariant of column %q: %w", f.Name, err)
 			}
-			out = append(out, ruleText{"invariant of column " + f.Name, inv.Expression.Expression})
+			out = append(out, ruleText{name: "invariant of column " + f.Name, text: inv.Expression.Expression})
 		}
 	}
 	return out, nil
@@ -100,7 +112,7 @@ func (s *FileSpec) Rules() string {
 	for _, f := range s.schema.Fields {
 		for _, key := range []string{"CURRENT_DEFAULT", identityStart, identityStep, identityExplicit} {
 			if raw, ok := f.Metadata[key]; ok {
-				texts = append(texts, ruleText{key + " of " + f.Name, string(raw)})
+				texts = append(texts, ruleText{name: key + " of " + f.Name, text: string(raw)})
 			}
 		}
 	}
@@ -193,6 +205,20 @@ func checkConstraints(rules []constraint, b *Batch) error {
 		}
 	}
 	return nil
+}
+
+// check tests the rows that an operation inserts or updates. Rows that it only copies are not tested, so that a stored
+// row that breaks a rule blocks neither other changes nor its own repair.
+func (rw *rewriter) check(b *Batch) (err error) {
+	if rw.rules == nil {
+		rw.rules, err = rw.s.spec.constraints()
+	}
+	if err != nil {
+		return err
+	}
+	stored := &Batch{Schema: b.Schema, Len: b.Len, Columns: slices.Clone(b.Columns)}
+	rw.s.spec.emptyPartitions(stored)
+	return checkConstraints(rw.rules, stored)
 }
 
 // withPartition completes a batch of data columns to one of all columns.

@@ -32,7 +32,7 @@ func newFeedWriter(ctx context.Context, t *Table, s *Snapshot, opts WriteOptions
 	}
 	spec.meta = &meta
 	w := newPartitionWriter(ctx, t.store, &spec, opts)
-	w.folder = changeFolder
+	w.folder, w.copies = changeFolder, true
 	return &feedWriter{w: w, schema: spec.schema, spec: &spec}
 }
 

@@ -312,7 +312,11 @@ func (mg *merging) change(c int, updates []func(*Batch, *Batch) (*Batch, error),
 		src = NewBatch(mg.src.Schema)
 		src.Gather(mg.src, srows)
 	}
-	if after, err = updates[c](before, src); err != nil || feed == nil {
+	after, err = updates[c](before, src)
+	if err == nil {
+		err = mg.rw.check(after)
+	}
+	if err != nil || feed == nil {
 		return after, err
 	}
 	if err := feed.write(before, "update_preimage"); err != nil {

@@ -148,6 +148,7 @@ func (t *Table) writeCubes(ctx context.Context, s *Snapshot, files []*AddFile, c
 			return nil
 		}
 		w := newPartitionWriter(ctx, t.store, &spec, WriteOptions{File: o.File, TargetBytes: o.TargetBytes})
+		w.copies = true
 		order := hilbertOrder(all, columns)
 		for lo := 0; lo < len(order); lo += step {
 			part := NewBatch(all.Schema)

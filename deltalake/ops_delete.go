@@ -195,11 +195,13 @@ type rewriter struct {
 	wide    *Schema // of out: the table's columns, and those of row ids where it tracks rows
 	feed    *feedWriter
 	vectors []pendingVector
+	rules   []constraint // see check
 }
 
 func newRewriter(ctx context.Context, t *Table, s *Snapshot, d *changes, opts WriteOptions) *rewriter {
 	spec := s.spec.tracked()
 	rw := &rewriter{t: t, s: s, d: d, now: t.opts.Now().UnixMilli(), out: newPartitionWriter(ctx, t.store, spec, opts), wide: spec.schema}
+	rw.out.copies = true
 	if s.tracksChanges() {
 		rw.feed = newFeedWriter(ctx, t, s, opts)
 	}
@@ -366,6 +368,9 @@ func (rw *rewriter) changed(b *Batch, rows []int32) error {
 		return rw.feed.write(before, "delete")
 	}
 	after, err := rw.update(before)
+	if err == nil {
+		err = rw.check(after)
+	}
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 // Problem is one fault that Fsck found.
 type Problem struct {
-	Kind string `json:"kind"` // "missing file", "wrong size", "orphan", "log"
+	Kind string `json:"kind"` // "missing file", "wrong size", "wrong value", "unchecked", "orphan", "log"
 	Path string `json:"path"`
 	Note string `json:"note,omitempty"`
 }
@@ -21,7 +21,7 @@ type Problem struct {
 // another size, files that nothing names, commits that cannot be read, versions
 // that are missing; and the log with itself: Delta checkpoints, log compaction and
 // checksum files that contradict the commits, sidecars that are missing or that no
-// checkpoint names. It changes nothing.
+// checkpoint names. It also compares generated columns with their expressions. It changes nothing.
 func (t *Table) Fsck(ctx context.Context) ([]Problem, error) {
 	s, err := t.Refresh(ctx)
 	if err != nil {
@@ -37,6 +37,7 @@ func (t *Table) Fsck(ctx context.Context) ([]Problem, error) {
 			seen[info.Path] = info.Size
 		}
 	}
+	var intact []*AddFile
 	for _, a := range s.Files() {
 		p, local := t.local(a.Path)
 		size, ok := seen[p]
@@ -54,8 +55,11 @@ func (t *Table) Fsck(ctx context.Context) ([]Problem, error) {
 			out = append(out, Problem{"missing file", a.Path, "a live version names it"})
 		case size != a.Size:
 			out = append(out, Problem{"wrong size", a.Path, fmt.Sprintf("%d bytes, the log says %d", size, a.Size)})
+		default:
+			intact = append(intact, a)
 		}
 	}
+	out = append(out, s.fsckGenerated(ctx, intact)...)
 	used := s.usedFiles(time.UnixMilli(0))
 	for _, p := range slices.Sorted(maps.Keys(seen)) {
 		if !used[p] && !s.hidden(p) && !strings.HasPrefix(p, changeFolder+"/") {

@@ -145,6 +145,7 @@ func (t *Table) compact(ctx context.Context, s *Snapshot, bin []*AddFile, o Opti
 		o.File.RowGroupBytes = parquet.DefaultGroupBytes
 	}
 	w := newPartitionWriter(ctx, t.store, &spec, WriteOptions{File: o.File, TargetBytes: o.TargetBytes})
+	w.copies = true
 	var all *Batch
 	if len(o.ZOrder) > 0 {
 		all = NewBatch(spec.schema)

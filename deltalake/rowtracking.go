@@ -213,6 +213,9 @@ func (rw *rewriter) putUpdated(b *Batch) error {
 
 // putInserted writes new rows, which have only the table's columns.
 func (rw *rewriter) putInserted(b *Batch) error {
+	if err := rw.check(b); err != nil {
+		return err
+	}
 	if rw.wide != rw.s.spec.schema {
 		c := &Batch{Schema: rw.wide, Len: b.Len, Columns: slices.Clone(b.Columns)}
 		for range 2 {

@@ -45,6 +45,7 @@ type PartitionWriter struct {
 	rows   int64
 	folder string
 	mixed  *mixedRows // nil: partitions are few
+	copies bool       // the rows are stored already, or the caller has checked the rules of the table
 	apart  bool       // the files are committed by others than this package
 }
 
@@ -181,6 +182,9 @@ func (w *PartitionWriter) write(values map[string]*string, key string, b *Batch)
 		fw, err := open(w.ctx, w.store, w.spec, values, file)
 		if err != nil {
 			return err
+		}
+		if w.copies {
+			fw.rules = nil
 		}
 		p = &openPartition{values, fw}
 		w.open[key] = p

@@ -29,7 +29,8 @@ func fsckCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&repair, "repair", false, "remove missing files from the table")
 	cmd.Long = `Compares the transaction log with the files in storage, and lists missing data files, orphaned files
-and damage to the log. It changes nothing without --repair.`
+and damage to the log. It also reads generated columns, and lists the values that differ from their expression.
+It changes nothing without --repair.`
 	cmd.Example = `  weir table fsck lake/orders`
 	return cmd
 }
