@@ -300,7 +300,7 @@ func (s *Session) statement(ctx context.Context, script string, span syntax.Span
 		if s.translator != nil {
 			return s.translator.run(ctx, f, out)
 		}
-		return s.run(ctx, f, out)
+		return s.runWithDigitNames(ctx, f, out)
 	})
 }
 

@@ -134,6 +134,9 @@ func (*resultPage) End() error { return nil }
 
 // Done notes what a statement did.
 func (r *resultPage) Done(text string, rows int64) error {
-	r.done, r.changed = text, rows
+	if r.done != "" {
+		text = r.done + "; " + text
+	}
+	r.done, r.changed = text, r.changed+rows
 	return nil
 }

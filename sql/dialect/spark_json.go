@@ -143,7 +143,8 @@ func schemaOf(samples []any) string {
 		var parts []string
 		for _, name := range slices.Sorted(maps.Keys(fields)) {
 			written := name
-			if word := syntax.Lex(name, syntax.Spark)[0]; word.Kind != syntax.WordToken || word.Text != name {
+			word := syntax.Lex(name, syntax.Spark)[0]
+			if word.Kind != syntax.WordToken || word.Text != name || name[0] >= '0' && name[0] <= '9' {
 				written = syntax.QuoteName(name, syntax.Spark)
 			}
 			parts = append(parts, written+": "+schemaOf(fields[name]))

@@ -52,7 +52,7 @@ func (t Token) IsName() bool { return t.Kind == WordToken || t.Kind == NameToken
 // Tokens yields the tokens of a text, without an EndToken. It accepts any text.
 func Tokens(text string, d Dialect) iter.Seq[Token] {
 	return func(yield func(Token) bool) {
-		l := lexer{src: text, dialect: d}
+		l := lexer{src: text, dialect: d, digitNames: d != DuckDB}
 		for t := l.next(); t.Kind != EndToken && yield(t); t = l.next() {
 		}
 	}
@@ -106,6 +106,9 @@ type lexer struct {
 	// The dollar sign is a letter in Spark and Flink, except after AS in a CREATE FUNCTION, where it quotes the body.
 	last       Token
 	inFunction bool
+
+	digitNames bool // a name without quotes may begin with a digit
+	inQuantity bool // a number may touch its unit, as in INTERVAL 5days
 }
 
 // operators are the symbols of several characters, longest first.
@@ -157,6 +160,7 @@ func (l *lexer) next() Token {
 	if t.Is("FUNCTION") {
 		l.inFunction = l.last.Is("CREATE") || l.last.Is("REPLACE") || l.last.Is("TEMPORARY") || l.last.Is("TEMP") || l.last.Is("SYSTEM")
 	}
+	l.inQuantity = l.digitNames && l.quantityFollows(t)
 	l.last, l.inFunction = t, l.inFunction && !t.Is(";")
 	return t
 }
@@ -220,6 +224,11 @@ func (l *lexer) scan(s string) (kind TokenKind, n int, text string) {
 	case d.isLetter(c):
 		n = d.wordLength(s)
 		return WordToken, n, s[:n]
+	case l.atDigitName(s):
+		n = d.alphanumeric(s, 0)
+		return WordToken, n, s[:n]
+	case c == '.' && l.afterValue() && l.atDigitName(s[1:]):
+		return SymbolToken, 1, "."
 	case isDigit(c) || c == '.' && isDigit(second):
 		n = d.numberLength(s)
 		return NumberToken, n, s[:n]

@@ -1,0 +1,43 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
+	"github.com/weirstream/weir/sql/syntax"
+)
+
+// runWithDigitNames runs a statement in DuckDB's dialect, in which a word such as 30d_sales is a name. If the statement
+// has no meaning that way, as SELECT 1a has not, it gets DuckDB's reading of a number with an alias, and a warning.
+func (s *Session) runWithDigitNames(ctx context.Context, f *fragment, out Output) error {
+	quoted, names := syntax.QuoteDigitNames(f.src)
+	if names == nil {
+		return s.run(ctx, f, out)
+	}
+	script := f.script[:f.offset] + quoted
+	err := s.run(ctx, s.fragment(script, syntax.Span{From: f.offset, To: len(script)}), out)
+	if !isMeaningless(err) {
+		return err
+	}
+	second := s.run(ctx, f, out)
+	switch {
+	case isMeaningless(second):
+		return err
+	case second != nil:
+		return second
+	}
+	return out.Done(fmt.Sprintf("warning: %s was read as a number followed by an alias: "+
+		"write AS before an alias, and put a column's name in double quotes", strings.Join(names, ", ")), 0)
+}
+
+// isMeaningless reports whether a statement has failed before it read or wrote a row, because of its syntax or names.
+func isMeaningless(err error) bool {
+	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		return e.Type == duckdb.ErrorTypeBinder || e.Type == duckdb.ErrorTypeParser
+	}
+	return errors.As(err, new(*syntax.Error))
+}
