@@ -127,7 +127,7 @@ func withMetadata(c deltalake.Field, key, text string) deltalake.Field {
 // declaredFields returns the columns that definitions declare.
 func (f *fragment) declaredFields(defs []*syntax.ColumnDef) (fields []deltalake.Field, err error) {
 	for _, def := range defs {
-		field, err := f.declaredField(*def)
+		field, err := f.declaredField(*def, defs)
 		if err != nil {
 			return nil, f.locatedOnce(err)
 		}
@@ -136,15 +136,26 @@ func (f *fragment) declaredFields(defs []*syntax.ColumnDef) (fields []deltalake.
 	return fields, nil
 }
 
-func (f *fragment) declaredField(def syntax.ColumnDef) (field deltalake.Field, err error) {
+// quotesColumn reports whether an expression names one of some columns in double quotes. Stored as it is written, that
+// would be a string.
+func (f *fragment) quotesColumn(x syntax.Expr, columns []*syntax.ColumnDef) bool {
+	part := f.part(x.Pos())
+	return slices.ContainsFunc(part.toks, func(t syntax.Token) bool {
+		named := func(c *syntax.ColumnDef) bool { return strings.EqualFold(c.Name.Name, t.Text) }
+		return t.Kind == syntax.NameToken && part.src[t.From] == '"' && slices.ContainsFunc(columns, named)
+	})
+}
+
+func (f *fragment) declaredField(def syntax.ColumnDef, all []*syntax.ColumnDef) (field deltalake.Field, err error) {
 	key, formula := defaultKey, syntax.Expr(nil)
 	if f.spark {
 		def.Type = syntax.Rewrite(def.Type, sparkDecimal)
-		if def.Generated != nil {
-			key, formula, def.Generated = generatedKey, def.Generated, nil
-		} else {
-			formula, def.Default = def.Default, nil
-		}
+	}
+	switch {
+	case def.Generated != nil && (f.spark || f.quotesColumn(def.Generated, all)):
+		key, formula, def.Generated = generatedKey, def.Generated, nil
+	case f.spark:
+		formula, def.Default = def.Default, nil
 	}
 	schema, err := deltalake.DeclaredSchema([]*syntax.ColumnDef{&def}, f.src)
 	if err != nil {

@@ -24,6 +24,8 @@ type fileSource struct {
 	options      map[string]string // by their names in lower case, with the defaults
 	columns      []deltalake.Field // nil: those of the files
 	target       []deltalake.Field // of the table that is loaded, whose types replace inferred ones
+	uninferred   int               // so many CSV columns are loaded by position, and stay strings until then
+	warnings     []string          // of the casts to the types of target
 }
 
 // fileOptions has the options of each format with their defaults.
@@ -145,17 +147,26 @@ func (e *external) readList(ctx context.Context, src *fileSource, l *fileList) (
 		return nil, fmt.Errorf("the files in %s have %d columns, and %d are declared: check the option sep", l.root, len(found), len(wanted))
 	}
 	items, next := make([]string, len(wanted)), 0
+	stored := slices.Clone(found)
 	for i, to := range wanted {
 		value, at := castSQL("NULL", to.Type), column.FieldIndex(found, to.Name)
 		if src.format == "csv" && column.FieldIndex(partitions, to.Name) < 0 {
 			at, next = next, next+1
 		}
 		if at >= 0 {
+			stored[at] = to
 			if value, err = e.s.printer.store(castSQL("f."+ident(found[at].Name), found[at].Type), found[at], to, ducksql.Projecting); err != nil {
 				return nil, err
 			}
 		}
 		items[i] = value + " AS " + ident(to.Name)
+	}
+	if src.target != nil && src.format == "csv" && src.has("inferschema") {
+		texts := query{text: "SELECT " + casts(found) + " FROM " + from}
+		src.warnings, err = loadCheck{s: e.s}.run(ctx, texts, found, stored)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", l.root, err)
+		}
 	}
 	return &ducksql.Table{From: "(SELECT " + strings.Join(items, ", ") + " FROM " + from + " AS f)", Columns: wanted}, nil
 }
@@ -221,7 +232,7 @@ func (e *external) inferred(ctx context.Context, src *fileSource, from string, f
 		return nil, withoutLine(err)
 	}
 	for i, choice := range result.row {
-		if k, ok := choice.(int32); ok {
+		if k, ok := choice.(int32); ok && i >= src.uninferred {
 			fields[i].Type = deltalake.Of(textTypes[k].kind)
 		}
 	}

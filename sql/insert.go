@@ -38,6 +38,9 @@ func (s *Session) insert(ctx context.Context, f *fragment, n *syntax.Insert, out
 	if err != nil {
 		return err
 	}
+	if !f.spark {
+		q = into.withTypedValues(f, q)
+	}
 	selected, err := s.language(f).query(ctx, f, n.With, q)
 	if err != nil {
 		return err

@@ -60,6 +60,7 @@ func (l *loader) receive(ctx context.Context, f *fragment, read RowReader) (inse
 			}
 		}
 	}
+	stored := slices.Clone(fields)
 	var cols []Column
 	var names, values []string
 	for i, field := range fields {
@@ -73,6 +74,9 @@ func (l *loader) receive(ctx context.Context, f *fragment, read RowReader) (inse
 		cols, names, values = append(cols, col), append(names, ident(field.Name)), append(values, value)
 	}
 	rows, err := l.fill(ctx, fields, func(add func(...driver.Value) error) error { return read(cols, add) })
+	if err == nil { // like PostgreSQL, this COPY rounds to a column's precision without a warning
+		_, err = loadCheck{s: l.s, postgres: true}.run(ctx, query{text: "FROM " + rows}, fields, stored)
+	}
 	table := f.src[n.Table[0].From:n.Table[len(n.Table)-1].To]
 	return fmt.Sprintf("INSERT INTO %s (%s) SELECT %s FROM %s", table, strings.Join(names, ", "), strings.Join(values, ", "), rows), err
 }
