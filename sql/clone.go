@@ -30,6 +30,9 @@ func (s *Session) clone(ctx context.Context, f *fragment, n *syntax.Clone, out O
 	for _, p := range n.Target.Properties {
 		o.Properties[p.Key] = p.Value
 	}
+	if to.table != nil {
+		to.replaced = to.table.Latest()
+	}
 	t, err := to.cloneOf(ctx, f, n, o)
 	if errors.As(err, new(*deltalake.UnsupportedError)) && n.Shallow && !s.lake.local {
 		err = fmt.Errorf("%w: use DEEP CLONE", err)

@@ -24,9 +24,10 @@ type destination struct {
 	s        *Session
 	path     []string
 	store    deltalake.Store
-	table    *deltalake.Table // that the store has already, or nil
-	location string           // under which the catalog must enter the name; "" if it need not
-	stays    bool             // the statement leaves the table as it is
+	table    *deltalake.Table    // that the store has already, or nil
+	location string              // under which the catalog must enter the name; "" if it need not
+	replaced *deltalake.Snapshot // the version before CREATE OR REPLACE, or nil
+	stays    bool                // the statement leaves the table as it is
 }
 
 func (to *destination) name() string { return strings.Join(to.path, ".") }
@@ -111,12 +112,44 @@ func (to *destination) locate(ctx context.Context, f *fragment, n *syntax.Create
 func (to *destination) done(ctx context.Context, t *deltalake.Table, out Output) error {
 	text := fmt.Sprintf("%s is at version %d", to.name(), t.Latest().Version())
 	if to.location == "" {
-		return out.Done(text, 0)
+		return out.Done(withWarnings(text, to.dropped(t)), 0)
 	}
 	if err := to.s.enter(ctx, to.path, catalog.Entry{Location: to.location}); err != nil && (!to.stays || !errors.Is(err, catalog.ErrExists)) {
 		return err
 	}
-	return out.Done(text+" of "+to.location, 0)
+	return out.Done(withWarnings(text+" of "+to.location, to.dropped(t)), 0)
+}
+
+// dropped returns a warning for each constraint and safeguard that the table has lost by being replaced.
+func (to *destination) dropped(t *deltalake.Table) (warnings []string) {
+	if to.replaced == nil {
+		return nil
+	}
+	now := t.Latest()
+	note := func(what, cure string) {
+		warnings = append(warnings, fmt.Sprintf("replacing %s has dropped %s: %s", to.name(), what, cure))
+	}
+	for _, p := range properties(to.replaced) {
+		key, value := p[0], p[1]
+		constraint, isConstraint := strings.CutPrefix(key, "delta.constraints.")
+		repeat := fmt.Sprintf("repeat TBLPROPERTIES ('%s' = 'true') to keep it", key)
+		switch {
+		case now.Metadata().Configuration[key] != "":
+		case isConstraint:
+			note("the constraint "+constraint,
+				fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s CHECK (%s) adds it again", to.name(), constraint, value))
+		case key == "delta.enableChangeDataFeed" && strings.EqualFold(value, "true"):
+			note("the change feed", repeat)
+		case key == "delta.appendOnly" && strings.EqualFold(value, "true"):
+			note("the append-only rule", repeat)
+		}
+	}
+	for _, c := range to.replaced.Schema().Fields {
+		if i := now.Schema().Index(c.Name); i >= 0 && !c.Nullable && now.Schema().Fields[i].Nullable {
+			note("NOT NULL of column "+c.Name, "INSERT OVERWRITE replaces only the rows")
+		}
+	}
+	return warnings
 }
 
 // create is CREATE [OR REPLACE] TABLE.
@@ -155,6 +188,7 @@ func (s *Session) create(ctx context.Context, f *fragment, n *syntax.CreateTable
 		if f.spark && o.Properties[mapping] == "" && t.Latest().Metadata().Configuration[mapping] != "" { // Spark does not keep it
 			o.Properties[mapping] = "none"
 		}
+		to.replaced = t.Latest()
 		err = s.replace(ctx, t, o, source)
 	case n.Query == nil:
 		t, err = deltalake.Create(ctx, to.store, o)
