@@ -38,3 +38,32 @@ func (tx *Transaction) control(ctx context.Context, c *syntax.Control, out Outpu
 	}
 	return out.Done(text, 0)
 }
+
+// Stageable reports whether a statement can run in a transaction, as far as its text tells. One that depends on what it
+// names, such as DROP VIEW, may still fail with a *TransactionError.
+func Stageable(text string, d syntax.Dialect) bool {
+	if verb := syntax.Verb(text); verb == "INSERT" || verb == "SELECT" { // these can be long
+		return true
+	}
+	statement, _ := syntax.Parse(text, d) // a mistake is reported when the statement runs
+	switch n := statement.(type) {
+	case *syntax.CopyInto, *syntax.Clone, *syntax.Convert, *syntax.Reorg, *syntax.GenerateManifest, *syntax.Optimize,
+		*syntax.Vacuum, *syntax.Restore, *syntax.RefreshView, *syntax.AlterView, *syntax.CreateDatabase,
+		*syntax.AlterDatabase, *syntax.Grant:
+		return false
+	case *syntax.CreateTable:
+		return n.Location == nil
+	case *syntax.CreateView:
+		return n.Temporary
+	case *syntax.CreateSQLFunction:
+		return n.Temporary
+	case *syntax.Drop:
+		return n.Kind != "DATABASE" && n.Kind != "MATERIALIZED VIEW"
+	case *syntax.AlterTable:
+		switch n.Change.(type) {
+		case *syntax.RenameTable, *syntax.ChangePartitions, *syntax.RepairPartitions:
+			return false
+		}
+	}
+	return true
+}

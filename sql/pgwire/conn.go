@@ -31,6 +31,7 @@ type conn struct {
 	settings *settings
 	person   func(context.Context) (catalog.Person, error) // nil: nobody was asked
 	catalog  systemCatalog
+	batch    batch
 	failed   bool  // the transaction takes nothing but its end
 	lost     error // why no more messages can be read
 	skip     bool  // messages up to the next Sync, after an error
@@ -105,7 +106,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	var warnings []error
 	if err == nil {
 		c.settings = newSettings(c.sql, user, o.Dialect)
-		c.catalog.sql = c.sql
+		c.catalog.sql, c.batch.c = c.sql, c
 		if warnings, err = c.settings.start(ctx, c.startup); err != nil {
 			err = errors.Join(err, c.sql.Close())
 		}
@@ -164,6 +165,7 @@ func (c *conn) refuse(severity string, err error) {
 
 // idle tells the client that its messages are answered. Outside of a transaction, that is the end of its portals.
 func (c *conn) idle(ctx context.Context) {
+	c.try(func() error { return c.batch.end(ctx) })
 	if !c.sql.Transaction().Open() {
 		if err := c.closePortals(ctx, func(p *portal) bool { return !p.hold }); err != nil {
 			c.refuse("ERROR", err)
@@ -172,27 +174,33 @@ func (c *conn) idle(ctx context.Context) {
 	c.ready()
 }
 
-// take answers one message.
-func (c *conn) take(ctx context.Context, m pgproto3.FrontendMessage) {
-	if _, ok := m.(*pgproto3.Sync); ok {
-		c.skip = false
-		c.idle(ctx)
-		return
-	}
-	if c.skip {
-		return
-	}
-	if q, ok := m.(*pgproto3.Query); ok {
-		if err := sql.Unbroken(func() error { return c.query(ctx, q.String) }); err != nil {
-			c.tell(err)
-			c.refuse("ERROR", err)
-		}
-		c.idle(ctx)
-		return
-	}
-	if err := sql.Unbroken(func() error { return c.extended(ctx, m) }); err != nil {
-		c.skip = true
+// try runs a step, and reports whether it has succeeded. Otherwise the client gets the error.
+func (c *conn) try(step func() error) bool {
+	err := sql.Unbroken(step)
+	if err != nil {
 		c.tell(err)
 		c.refuse("ERROR", err)
+	}
+	return err == nil
+}
+
+// take answers one message.
+func (c *conn) take(ctx context.Context, m pgproto3.FrontendMessage) {
+	if c.batch.waiting != nil {
+		c.skip = !c.try(func() error { return c.batch.resume(ctx, m) })
+	}
+	_, isSync := m.(*pgproto3.Sync)
+	query, isQuery := m.(*pgproto3.Query)
+	switch {
+	case isSync:
+		c.skip = false
+		c.idle(ctx)
+	case c.skip:
+		c.batch.skipped(m)
+	case isQuery:
+		c.try(func() error { return c.query(ctx, query.String) })
+		c.idle(ctx)
+	default:
+		c.skip = !c.try(func() error { return c.extended(ctx, m) })
 	}
 }

@@ -21,10 +21,16 @@ func (c *conn) query(ctx context.Context, text string) error {
 	if len(all) == 0 {
 		c.Send(&pgproto3.EmptyQueryResponse{})
 	}
+	if len(all) > 1 {
+		c.batch.several = true
+		for _, span := range all {
+			c.batch.look(span.Of(text))
+		}
+	}
 	for len(all) > 0 {
 		st := c.newStatement(all[0].Of(text))
 		st.simple = true
-		if err := c.execute(ctx, &portal{of: st}, 0); err != nil {
+		if err := c.batch.run(ctx, &portal{of: st}, 0); err != nil {
 			return err
 		}
 		if grammar == c.settings.grammar {
@@ -161,7 +167,7 @@ func (c *conn) control(ctx context.Context, n *syntax.Control) (tag string, err 
 		return "COMMIT", c.endTransaction(ctx, true)
 	case n.Action == "COMMIT", n.Action == "ROLLBACK":
 		return "ROLLBACK", c.endTransaction(ctx, false)
-	case n.Action != "BEGIN" && !tx.Open():
+	case n.Action != "BEGIN" && (!tx.Open() || c.batch.implicit):
 		return "", faultf("25P01", "%s needs a transaction: BEGIN starts one", n.Action)
 	case n.Action == "ROLLBACK TO":
 		c.failed = false
@@ -177,10 +183,21 @@ func (c *conn) control(ctx context.Context, n *syntax.Control) (tag string, err 
 		tx.Begin()
 		c.settings.beginTransaction()
 	}
+	c.batch.implicit = false
 	return n.Action, c.settings.setModes(ctx, "", n)
 }
 
-func (c *conn) endTransaction(ctx context.Context, commit bool) (err error) {
+// endTransaction is COMMIT or ROLLBACK.
+func (c *conn) endTransaction(ctx context.Context, commit bool) error {
+	if !c.sql.Transaction().Open() {
+		return nil
+	}
+	err := c.finishTransaction(ctx, commit)
+	return errors.Join(err, c.closePortals(ctx, func(p *portal) bool { return !p.hold }))
+}
+
+// finishTransaction ends the transaction, if there is one, and leaves the portals open.
+func (c *conn) finishTransaction(ctx context.Context, commit bool) (err error) {
 	tx := c.sql.Transaction()
 	switch {
 	case !tx.Open():
@@ -190,6 +207,6 @@ func (c *conn) endTransaction(ctx context.Context, commit bool) (err error) {
 	default:
 		err = tx.Rollback(ctx)
 	}
-	c.failed, ctx = false, context.WithoutCancel(ctx)
-	return errors.Join(err, c.settings.endTransaction(ctx, commit && err == nil), c.closePortals(ctx, func(p *portal) bool { return !p.hold }))
+	c.failed, c.batch.implicit = false, false
+	return errors.Join(err, c.settings.endTransaction(context.WithoutCancel(ctx), commit && err == nil))
 }

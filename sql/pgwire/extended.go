@@ -41,11 +41,7 @@ func (c *conn) extended(ctx context.Context, m pgproto3.FrontendMessage) error {
 		}
 		return c.describeStatement(ctx, m.Name)
 	case *pgproto3.Execute:
-		p, err := c.portal(m.Portal)
-		if err != nil {
-			return err
-		}
-		return c.execute(ctx, p, int64(int32(m.MaxRows)))
+		return c.batch.execute(ctx, m)
 	case *pgproto3.Close:
 		if m.ObjectType == 'S' {
 			delete(c.statements, m.Name)
