@@ -63,25 +63,49 @@ func (l *fileLoad) run(ctx context.Context, out Output) error {
 	if l.n.Items == nil && l.n.Columns == nil {
 		l.source.target = s.lake.seen[t].Schema().Fields
 	}
+	into := newTarget(t, &syntax.Insert{Columns: l.n.Columns, ByName: l.n.Columns == nil && (l.n.Items != nil || !l.source.positional())})
+	into.evolves, into.matching = l.evolves, ducksql.Evolving
+	if l.n.Items == nil && !into.byName {
+		l.source.uninferred = len(into.columns)
+	}
 	rows, err := l.rows(ctx, list)
 	if err != nil {
 		return err
 	}
-	into := newTarget(t, &syntax.Insert{Columns: l.n.Columns, ByName: l.n.Columns == nil && (l.n.Items != nil || !l.source.positional())})
-	into.evolves, into.matching = l.evolves, ducksql.Evolving
 	r, err := s.shaped(ctx, l.f, rows, into)
 	if err != nil {
 		return err
 	}
 	defer r.drop()
+	warnings, err := l.check(ctx, rows, into)
+	if err != nil {
+		return fmt.Errorf("%s: %w", list.root, err)
+	}
 	w := s.writing(t)
 	w.MergeSchema = l.evolves
 	res, err := t.AppendInputs(ctx, slices.Compact(slices.Sorted(slices.Values(inputs))), r.all, w)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
-	result := fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.n, len(list.files))
-	return out.Done(list.withSkipped(result), r.n)
+	text := fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.n, len(list.files))
+	return out.Done(withWarnings(list.withSkipped(text), append(warnings, l.source.warnings...)), r.n)
+}
+
+// check looks for values that the casts to the table's types have changed.
+func (l *fileLoad) check(ctx context.Context, rows *selection, into *target) (warnings []string, err error) {
+	from, err := l.s.typed(ctx, rows)
+	if err != nil {
+		return nil, err
+	}
+	names, err := into.namesFor(fieldNames(rows.columns))
+	if err != nil {
+		return nil, err
+	}
+	to := make([]deltalake.Field, len(names))
+	for i, name := range names {
+		to[i] = into.fields[column.FieldIndex(into.fields, name)]
+	}
+	return loadCheck{s: l.s}.run(ctx, rows.query, from, to)
 }
 
 // list returns the files that the statement names.

@@ -211,7 +211,7 @@ func (e *external) paths(ctx context.Context, l *fileList, parquet bool) (paths 
 			return nil, err
 		}
 		paths, direct = append(paths, at), direct && at[0] == '/' && e.s.reaches(at)
-		t.Files = append(t.Files, duckscan.File{Store: l.store, Path: file.Path, Size: file.Size, Modified: file.Modified.UnixNano()})
+		t.Files = append(t.Files, duckscan.ListedFile(l.store, file, nil))
 	}
 	if !direct && e.mayCopy() {
 		e.s.scratch.scanner.Begin(ctx)

@@ -34,6 +34,7 @@ var engine = within("state", "checkpoint", "cluster", "actors", "jobmanager", "t
 var houses = []house{
 	{row: 0, path: "dataflow", only: []string{}, never: io},
 	{row: 0, path: "deltalake/internal/plainjson", only: []string{}},
+	{row: 0, path: "deltalake/column/spark", also: []string{"deltalake/column"}, only: append(within("deltalake/column"), "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
 	{row: 0, path: "deltalake/column", also: []string{"deltalake/internal/plainjson"}, only: append(within("deltalake/internal/plainjson"), "github.com/parquet-go/parquet-go/variant")},
 	{row: 0, path: "sql/syntax", only: []string{}, never: io},
 	{row: 0, path: "deltalake/expr", also: []string{"deltalake/column", "sql/syntax"}, only: within("deltalake/column", "sql/syntax")},
