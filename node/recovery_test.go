@@ -18,22 +18,16 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// takeoverInterval is the checkpoint interval of a cluster that is taken over while it runs. A takeover must fit between
-// two of its writes to the journal, which a busy machine does not manage within milliseconds.
-const takeoverInterval = time.Second
-
 // A site is what outlives a cluster: the checkpoint store, the lake and a folder of input.
 type site struct {
 	t    *testing.T
 	root string
 	job  Build
 	rows int64
-
-	interval time.Duration // between checkpoints
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, root: t.TempDir(), interval: 20 * time.Millisecond}
+	s := &site{t: t, root: t.TempDir()}
 	s.must(os.Mkdir(filepath.Join(s.root, "in"), 0o700))
 	f, err := flow.Parse("f.yaml", []byte(`
 flow: f
@@ -57,7 +51,7 @@ func (s *site) must(err error) {
 func (s *site) start(dir string) *Cluster {
 	s.t.Helper()
 	c, err := Start(s.t.Context(), Options{Dir: filepath.Join(s.root, dir), Checkpoints: filepath.Join(s.root, "store"), Lake: filepath.Join(s.root, "lake"),
-		CheckpointInterval: s.interval, Lease: 200 * time.Millisecond, Log: testLog(s.t), Jobs: map[string]Build{"f": s.job}})
+		CheckpointInterval: 20 * time.Millisecond, Lease: 200 * time.Millisecond, Log: testLog(s.t), Jobs: map[string]Build{"f": s.job}})
 	s.must(err)
 	return c
 }
@@ -118,7 +112,6 @@ func (s *site) wantWork(c *Cluster, secret string) {
 func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.interval = takeoverInterval
 	old := s.start("old")
 	defer old.Close()
 	secret := s.work(old)
@@ -142,11 +135,16 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	}
 	s.feed() // still by the old cluster
 
-	done, err := c.Recover(t.Context(), api.RecoveryRequest{})
-	s.must(err)
-	if problem := done.Cluster.Pipelines[0].Problem; problem != "" {
-		t.Fatal(problem)
-	}
+	// On a busy machine, the old cluster's frequent checkpoints can win every race for the journal.
+	waitFor(t, "the takeover", func() bool {
+		done, err := c.Recover(t.Context(), api.RecoveryRequest{})
+		s.must(err)
+		problem := done.Cluster.Pipelines[0].Problem
+		if problem != "" && !strings.Contains(problem, "keeps writing to the journal") {
+			t.Fatal(problem)
+		}
+		return problem == ""
+	})
 	s.wantWork(c, secret)
 	waitFor(t, "the old cluster to give up its job and its DAG", func() bool {
 		return old.Jobs.Jobs()[0].Phase == fsm.Failed && old.backups.state().dags()["d"].Paused
@@ -237,7 +235,6 @@ func TestOlderCopyOfFolderCatchesUp(t *testing.T) {
 func TestRunTakesOverOnePipeline(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.interval = takeoverInterval
 	old := s.start("old")
 	defer old.Close()
 	_, err := old.Run(t.Context(), RunRequest{Pack: "f"})

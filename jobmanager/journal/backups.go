@@ -147,7 +147,8 @@ func (b *Backups) acquire(ctx context.Context) error {
 			return err
 		}
 	}
-	for range races {
+	race := &contest{w: &b.w}
+	for race.open() {
 		newest, err := b.c.newest(ctx, b.w.folder)
 		switch {
 		case err != nil:
@@ -155,7 +156,7 @@ func (b *Backups) acquire(ctx context.Context) error {
 		case newest == nil || b.w.current(b.c.identity().Backups, newest):
 			err = b.claim(ctx, newest)
 		case newest.authentic(b.c.key()):
-			err = b.inherit(ctx, newest)
+			err = b.inherit(ctx, race, newest)
 		default:
 			if err := b.c.rename(ctx, b.c.key()); err != nil {
 				return err
@@ -165,6 +166,7 @@ func (b *Backups) acquire(ctx context.Context) error {
 		if !errors.Is(err, objstore.ErrExists) {
 			return err
 		}
+		race.lost(newest)
 	}
 	return fmt.Errorf("another cluster keeps writing backups to %s", b.w.folder)
 }
@@ -189,7 +191,7 @@ func (b *Backups) claim(ctx context.Context, newest *entry) error {
 }
 
 // seize starts the next generation of a journal of backups, with the content of its newest entry.
-func (b *Backups) seize(ctx context.Context, w *writer, newest *entry) (*entry, Backup, error) {
+func (b *Backups) seize(ctx context.Context, race *contest, newest *entry) (*entry, Backup, error) {
 	var backup Backup
 	if err := newest.body(&backup); err != nil {
 		return nil, backup, err
@@ -197,13 +199,16 @@ func (b *Backups) seize(ctx context.Context, w *writer, newest *entry) (*entry, 
 	if err := b.c.confirm(ctx); err != nil {
 		return nil, backup, err
 	}
-	e := w.first(newest, true)
-	return e, backup, w.start(ctx, e, newest.Revision, newest.Body)
+	if err := race.fence(ctx, newest); err != nil {
+		return nil, backup, err
+	}
+	e := race.w.first(newest, true)
+	return e, backup, race.w.start(ctx, e, newest.Revision, newest.Body)
 }
 
 // inherit copies this cluster's own newest backup to the log.
-func (b *Backups) inherit(ctx context.Context, newest *entry) error {
-	e, backup, err := b.seize(ctx, &b.w, newest)
+func (b *Backups) inherit(ctx context.Context, race *contest, newest *entry) error {
+	e, backup, err := b.seize(ctx, race, newest)
 	if err != nil {
 		return err
 	}
@@ -272,15 +277,16 @@ func (b *Backups) TakeOver(ctx context.Context, cluster string, restore bool) (e
 }
 
 func (b *Backups) seizeOther(ctx context.Context, cluster string) (Backup, error) {
-	w := &writer{c: b.c, folder: folderOf(cluster)}
-	for range races {
-		newest, err := b.c.newest(ctx, w.folder)
+	race := &contest{w: &writer{c: b.c, folder: folderOf(cluster)}}
+	for race.open() {
+		newest, err := b.c.newest(ctx, race.w.folder)
 		if newest == nil {
 			return Backup{}, err
 		}
-		if _, backup, err := b.seize(ctx, w, newest); !errors.Is(err, objstore.ErrExists) {
+		if _, backup, err := b.seize(ctx, race, newest); !errors.Is(err, objstore.ErrExists) {
 			return backup, err
 		}
+		race.lost(newest)
 	}
 	return Backup{}, fmt.Errorf("cluster %s keeps writing backups: try again, or stop it first", cluster)
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -36,10 +37,13 @@ type entry struct {
 	// Takeovers and Claims are the first entries of writers. They fence the writers before them.
 	Takeovers []uint64        `json:"takeovers,omitempty"`
 	Claims    []uint64        `json:"claims,omitempty"`
+	Fences    string          `json:"fences,omitempty"` // in a fence, the writer that it stops
 	Body      json.RawMessage `json:"body"`
 
 	seq    uint64
 	sealed envelope // of an entry that was read
+	next   uint64   // of the newest entry: the first free place after it
+	fence  *entry   // of the newest entry: the first fence that names its writer, or nil
 }
 
 // An envelope is an entry as it is stored.
@@ -161,23 +165,37 @@ func (c *Cluster) read(ctx context.Context, folder string, seq uint64) (*entry, 
 	return decode(folder, seq, b)
 }
 
-// newest returns the last entry of a journal, or nil if it has none.
+// newest returns the last entry of a journal that is not a fence, or nil if it has none.
 func (c *Cluster) newest(ctx context.Context, folder string) (e *entry, err error) {
 	for range races {
 		var keys []string
 		if keys, err = c.list(ctx, folder); err != nil {
 			return nil, err
 		}
-		var seq uint64
-		for _, key := range keys {
-			seq = max(seq, seqOf(folder, key))
-		}
-		if seq == 0 {
-			return nil, nil
-		}
-		if e, err = c.read(ctx, folder, seq); !errors.Is(err, objstore.ErrNotFound) { // else it was trimmed meanwhile
+		if e, err = c.newestOf(ctx, folder, keys, 0); !errors.Is(err, objstore.ErrNotFound) { // else it was trimmed meanwhile
 			break
 		}
 	}
 	return e, err
+}
+
+// newestOf is newest for those entries of a listing that come after a sequence number.
+func (c *Cluster) newestOf(ctx context.Context, folder string, keys []string, after uint64) (*entry, error) {
+	var fences []*entry
+	for _, key := range slices.Backward(keys) {
+		seq := seqOf(folder, key)
+		if seq <= after {
+			continue
+		}
+		e, err := c.read(ctx, folder, seq)
+		if err != nil {
+			return nil, err
+		}
+		if e.Fences == "" {
+			e.noteFences(fences)
+			return e, nil
+		}
+		fences = slices.Insert(fences, 0, e)
+	}
+	return nil, nil
 }

@@ -55,11 +55,14 @@ type leader struct {
 }
 
 // elect returns a leader over a log.
-func (w *world) elect(log *fsm.Machine) *leader {
+func (w *world) elect(log *fsm.Machine) *leader { return w.electOn(w.store, log) }
+
+// electOn is elect for a leader that reaches the store through another one.
+func (w *world) electOn(store objstore.Store, log *fsm.Machine) *leader {
 	w.now++
 	l := &leader{world: w, log: log, term: dataflow.Term(w.now)}
 	l.Cluster = journal.New(journal.Options{
-		Store:  w.store,
+		Store:  store,
 		Append: func(_ context.Context, c fsm.Command) error { return l.apply(c).Err },
 		Look:   func(f func(*fsm.Machine)) { f(log) },
 		Ready:  func() bool { return !l.old },

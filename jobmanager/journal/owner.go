@@ -54,7 +54,7 @@ func (o *Owner) look(ctx context.Context) (s standing, err error) {
 		s.ahead, err = c.older(ctx, l, o.logged())
 		return s, err
 	}
-	if p := o.logged().Pipeline; p != nil && o.w.current(p.Journal, s.newest) {
+	if p := o.logged().Pipeline; p != nil && o.w.current(p.Journal, s.newest) && !o.fencedOut(s.newest) {
 		return s, nil
 	}
 	s.ahead, err = o.history(s.newest)
@@ -68,7 +68,16 @@ func (o *Owner) history(e *entry) (*History, error) {
 	}
 	p := o.logged().Pipeline
 	own := e.authentic(o.w.c.key()) || p != nil && o.w.current(p.Journal, e)
-	return &History{Record: r, Cluster: e.Cluster, At: time.UnixMicro(e.At), Own: own, entry: e}, nil
+	h := &History{Record: r, Cluster: e.Cluster, At: time.UnixMicro(e.At), Own: own, entry: e}
+	if own && o.fencedOut(e) { // the takeover is under way, and this cluster must not undo it
+		h.Cluster, h.Own = e.fence.Cluster, false
+	}
+	return h, nil
+}
+
+// fencedOut reports whether another cluster's fence has stopped the writer of the newest entry.
+func (o *Owner) fencedOut(newest *entry) bool {
+	return newest.stopped() && !newest.fence.authentic(o.w.c.key())
 }
 
 // History returns what the pipeline's journal has, or nil if there is no journal. It changes nothing.
@@ -128,14 +137,15 @@ func (o *Owner) settle(ctx context.Context, always bool, accept func(*History) e
 
 // acquire is settle for a leader that is not the journal's writer. o.busy is held.
 func (o *Owner) acquire(ctx context.Context, always bool, accept func(*History) error) (inherited bool, err error) {
-	for range races {
+	race := &contest{w: &o.w}
+	for race.open() {
 		s, err := o.look(ctx)
 		switch {
 		case err != nil:
 			return false, err
 		case s.ahead != nil:
 			if err = accept(s.ahead); err == nil {
-				err = o.inherit(ctx, s.ahead)
+				err = o.inherit(ctx, s.ahead, race)
 			}
 		case !o.w.c.opts.Ready(), !always && (s.newest != nil || o.logged().Pipeline == nil):
 			return false, nil
@@ -146,6 +156,7 @@ func (o *Owner) acquire(ctx context.Context, always bool, accept func(*History) 
 			o.lost = o.lost && err != nil
 			return s.ahead != nil && err == nil, err
 		}
+		race.lost(s.newest)
 	}
 	return false, fmt.Errorf("another cluster keeps writing to the journal of pipeline %q: try again, or stop its job there first", o.name)
 }
@@ -172,9 +183,12 @@ func (o *Owner) claim(ctx context.Context, s standing) error {
 
 // inherit starts the next generation of a journal, and then copies its content to the log. If the leader
 // dies in between, the next one finds an authentic entry that its log lacks, and inherits that.
-func (o *Owner) inherit(ctx context.Context, h *History) error {
+func (o *Owner) inherit(ctx context.Context, h *History, race *contest) error {
 	c := o.w.c
 	if err := c.confirm(ctx); err != nil {
+		return err
+	}
+	if err := race.fence(ctx, h.entry); err != nil {
 		return err
 	}
 	l, err := c.listEpochs(ctx, o.name)

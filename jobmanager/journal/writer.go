@@ -30,12 +30,16 @@ type writer struct {
 	folder  string
 	last    *entry // the newest entry, which it wrote; nil before its claim and after it was superseded
 	trimmed uint64 // the newest entry at the last trim
+	skipped uint64 // the last fence for another writer that was in its way
 }
+
+// next returns the place of the writer's next entry.
+func (w *writer) next() uint64 { return max(w.last.seq, w.skipped) + 1 }
 
 // current reports whether the log has everything that the newest entry has. It does too if the store
 // lacks entries that the log saw: then the store was rolled back, and the log must not follow it.
 func (w *writer) current(l fsm.Lineage, newest *entry) bool {
-	return l.Includes(newest.Writer, newest.Revision) || newest.seq+1 < l.Seq && newest.authentic(w.c.key())
+	return l.Includes(newest.Writer, newest.Revision) || newest.next < l.Seq && newest.authentic(w.c.key())
 }
 
 // first returns the entry with which a new writer follows newest, which may be nil.
@@ -44,7 +48,10 @@ func (w *writer) first(newest *entry, takeover bool) *entry {
 	if newest == nil {
 		return e
 	}
-	e.seq, e.Generation, e.Takeovers, e.Claims = newest.seq+1, newest.Generation, newest.Takeovers, newest.Claims
+	e.seq, e.Generation, e.Takeovers, e.Claims = newest.next, newest.Generation, newest.Takeovers, newest.Claims
+	for fence := newest.seq + 1; fence < e.seq; fence++ { // the writer before would write there if it were trimmed
+		e.Takeovers = slices.Concat(e.Takeovers, []uint64{fence})
+	}
 	if takeover {
 		e.Generation++
 		e.Takeovers = slices.Concat(e.Takeovers, []uint64{e.seq})
@@ -89,8 +96,12 @@ func (w *writer) start(ctx context.Context, e *entry, revision uint64, body any)
 	if err := w.put(ctx, e, revision, body); err != nil {
 		return err
 	}
-	later, err := w.c.list(ctx, w.folder)
-	if err == nil && slices.ContainsFunc(later, func(key string) bool { return seqOf(w.folder, key) > e.seq }) {
+	keys, err := w.c.list(ctx, w.folder)
+	if err != nil {
+		return err
+	}
+	later, err := w.c.newestOf(ctx, w.folder, keys, e.seq)
+	if later != nil || errors.Is(err, objstore.ErrNotFound) {
 		return fmt.Errorf("%s is not the newest entry: %w", e.Key, objstore.ErrExists)
 	}
 	return err
@@ -100,7 +111,7 @@ func (w *writer) start(ctx context.Context, e *entry, revision uint64, body any)
 func (w *writer) append(ctx context.Context, revision uint64, body any) error {
 	for range races {
 		next := *w.last
-		next.seq++
+		next.seq = w.next()
 		err := w.put(ctx, &next, revision, body)
 		if err == nil {
 			w.last = &next
@@ -117,7 +128,7 @@ func (w *writer) append(ctx context.Context, revision uint64, body any) error {
 
 // verify returns errSuperseded if another writer has claimed the journal.
 func (w *writer) verify(ctx context.Context) error {
-	next, err := w.c.read(ctx, w.folder, w.last.seq+1)
+	next, err := w.c.read(ctx, w.folder, w.next())
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
 		return nil
@@ -126,6 +137,9 @@ func (w *writer) verify(ctx context.Context) error {
 	case next.Writer == w.last.Writer: // a put that seemed to have failed
 		w.last = next
 		return nil
+	case next.Fences != "" && next.Fences != w.last.Writer:
+		w.skipped = next.seq
+		return w.verify(ctx)
 	}
 	// A former leader fails here, which leaves the journal to its successor without a word.
 	if err := w.c.confirm(ctx); err != nil {
@@ -137,7 +151,7 @@ func (w *writer) verify(ctx context.Context) error {
 			return err
 		}
 	}
-	w.last = nil
+	w.last, w.skipped = nil, 0
 	return errSuperseded
 }
 

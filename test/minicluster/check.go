@@ -497,7 +497,7 @@ func (c *checker) written(key string, before, after []byte) {
 	if before != nil && !bytes.Equal(before, after) {
 		c.s.violate("object %s was overwritten with other bytes", key)
 	}
-	c.journaled(key)
+	c.journaled(key, after)
 	if !strings.HasSuffix(key, "manifest.json") {
 		return
 	}

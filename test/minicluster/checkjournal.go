@@ -1,6 +1,7 @@
 package minicluster
 
 import (
+	"bytes"
 	"encoding/json"
 	"path"
 	"strings"
@@ -13,7 +14,10 @@ type seenJournal struct {
 }
 
 // journaled sees an object being written.
-func (c *checker) journaled(key string) {
+func (c *checker) journaled(key string, content []byte) {
+	if bytes.HasSuffix(content, []byte(`"body":"fence"}}`)) {
+		return
+	}
 	pipeline, ok := strings.CutPrefix(path.Dir(key), "journal/pipelines/")
 	if j := c.journals[pipeline]; ok && (j == nil || j.key < key) {
 		c.journals[pipeline] = &seenJournal{key: key}
