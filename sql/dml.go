@@ -45,6 +45,7 @@ type dml struct {
 	reads   map[string]bool // the names in expressions, in lower case; nil if any column may be read
 	tables  bool            // the statement reads others than its target and source
 	temps   []string        // files to delete at the end
+	legacy  legacyRun
 }
 
 // A clause is an action on the rows for which a condition is true. UPDATE and DELETE have one.
@@ -57,6 +58,7 @@ type clause struct {
 // changeRows runs an UPDATE, DELETE or MERGE, and runs it again after a conflict.
 func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Statement, out Output) error {
 	var table syntax.Name
+	most := fallbackInClauses
 	var run func(*dml) (*deltalake.Metrics, error)
 	switch st := st.(type) {
 	case *syntax.Update:
@@ -65,22 +67,28 @@ func (s *Session) changeRows(ctx context.Context, f *fragment, st syntax.Stateme
 		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, st) }
 	case *syntax.Merge:
 		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, st) }
+		most = fallbackInJoin
 	default:
 		return fmt.Errorf("a %T changes no rows", st)
 	}
-	return s.retry(changeTries, func() error {
+	if f.spark {
+		most = noFallback
+	}
+	once := func(with fallback) error {
 		name, t, err := s.target(ctx, f, table, catalog.Modify, catalog.Select)
 		if err != nil {
 			return err
 		}
 		d := s.newDML(f, name, t, st)
+		d.legacy.fallback = with
 		defer d.close()
 		m, err := run(d)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
-		return out.Done(told(name, m), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
-	})
+		return out.Done(withWarnings(told(name, m), d.legacy.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
+	}
+	return s.retry(changeTries, func() error { return withFallbacks(most, once) })
 }
 
 func (s *Session) newDML(f *fragment, name string, t *deltalake.Table, st syntax.Node) *dml {
@@ -112,7 +120,7 @@ func (d *dml) begin(with *syntax.With, alias syntax.Ident, others []syntax.Table
 
 func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.From)
-	in := d.binder(d.target)
+	in := d.binderWithFallback(fallbackInClauses, d.target)
 	where, err := in.bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
@@ -130,7 +138,7 @@ func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics
 
 func (d *dml) delete(ctx context.Context, st *syntax.Delete) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.Using)
-	where, err := d.binder(d.target).bind(ctx, st.Where)
+	where, err := d.binderWithFallback(fallbackInClauses, d.target).bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
 	}
@@ -234,6 +242,7 @@ func (d *dml) commit(ctx context.Context, operation string, parameters map[strin
 		return nil, err
 	}
 	defer rows.drop()
+	d.compareReleases(ctx)
 	rows.retype(d.schema.Fields)
 	return d.table.ChangeRows(ctx, deltalake.RowChanges{
 		Operation: operation, Parameters: parameters, Actions: d.actions, Rows: rows.all, Adds: d.adds, Options: d.s.writing(d.table),

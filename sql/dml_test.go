@@ -55,7 +55,7 @@ func TestChangesSkipFiles(t *testing.T) {
 		update + "at < now() and upper('a') <> id::string", update + "day < date_add(current_date, 1)", update + "id < 5 and id in (select 1)",
 		fmt.Sprintf(merge, "t.id = s.id"), fmt.Sprintf(merge, "twice - 1 = t.id"), fmt.Sprintf(merge, "t.id < s.twice and day = '2026-01-01'"),
 	} {
-		if got := ask(t, s, text)[0]; !strings.HasSuffix(got, ", 1 rows updated") {
+		if got := ask(t, s, text)[0]; !strings.Contains(got, ", 1 rows updated") {
 			t.Errorf("%s: %s", text, got)
 		}
 	}

@@ -1,6 +1,7 @@
 package ducksql
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -15,6 +16,13 @@ type Statement struct{ p printer }
 
 // Callbacks returns those of all texts so far, by their position.
 func (st *Statement) Callbacks() []*Callback { return st.p.callbacks }
+
+// Call adds a callback, and returns SQL that calls it with some arguments.
+func (st *Statement) Call(c *Callback, arguments []string) string {
+	position := fmt.Sprint(len(st.p.callbacks))
+	st.p.callbacks = append(st.p.callbacks, c)
+	return quote(c.Function()) + "(" + strings.Join(append([]string{position}, arguments...), ", ") + ")"
+}
 
 // run calls print with a printer that has only the callbacks and aliases of the earlier ones.
 func (st *Statement) run(o Options, print func(p *printer)) (err error) {
