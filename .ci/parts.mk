@@ -7,7 +7,7 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
 
 # make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
-ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades install sim fuzz \
+ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades releases install sim fuzz \
 	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
 	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console \
 	spark-expressions spark-statements sql-clients airflow-tasks airflow-states hdfs
@@ -122,6 +122,9 @@ test-linearizable: $(BIN)/faults.wj ## 50 histories of the REST API under faults
 
 test-upgrades: $(BIN)/faults.wj ## clusters, folders and packs of older commits go on under this one
 	$(PART) -p 1
+
+test-releases: build ## the golden files, examples and statements of released versions give the same results today
+	$(PART) -v
 
 test-install: ## go install as the README has it, the release archive, and static packs
 	$(PART)

@@ -18,6 +18,12 @@ func Weir(t testing.TB) string {
 	return built(t, "weir")
 }
 
+// WeirSQL returns weir-sql, for a test that does not need weir.
+func WeirSQL(t testing.TB) string {
+	t.Helper()
+	return built(t, "weir-sql")
+}
+
 // Pack returns the path of a pack that the Makefile has a rule for, built for Weir.
 func Pack(t testing.TB, name string) string {
 	t.Helper()
@@ -67,21 +73,37 @@ func locked(dir string, f func() error) error {
 // are kept in bin, so each commit is built once.
 func OlderWeir(t testing.TB, commit string) (tree, weir string) {
 	t.Helper()
+	return OlderTree(t, commit), OlderProgram(t, commit, "weir")
+}
+
+// OlderTree returns a folder with the files of a commit.
+func OlderTree(t testing.TB, commit string) string {
+	t.Helper()
 	hash, err := inRoot("git", "rev-parse", "--verify", "--short=12", commit+"^{commit}")
 	if err != nil {
 		Missing(t, "this checkout does not have commit %s: run git fetch --unshallow", commit)
 	}
-	tree = filepath.Join(Root(t), "bin", "older", hash)
-	weir = filepath.Join(tree, "bin", "weir")
-	err = locked(tree, func() error {
-		// With a new Go the old weir has to be built again; otherwise go build does nothing.
-		const script = `{ [ -e "$2/bin/weir" ] || git archive "$1" | tar x -C "$2"; } &&
-			CGO_ENABLED=1 go build -C "$2" -trimpath -buildvcs=false -ldflags=-w -o bin/weir ./cmd/weir`
-		_, err := inRoot("bash", "-o", "pipefail", "-c", script, "bash", hash, tree)
+	tree := filepath.Join(Root(t), "bin", "older", hash)
+	inOlder(t, tree, `[ -d "$1/bin" ] || { git archive "$2" | tar x -C "$1" && mkdir "$1/bin"; }`, hash)
+	return tree
+}
+
+// OlderProgram returns weir or weir-sql as a commit builds it.
+func OlderProgram(t testing.TB, commit, name string) string {
+	t.Helper()
+	tree := OlderTree(t, commit)
+	inOlder(t, tree, `CGO_ENABLED=1 go build -C "$1" -trimpath -buildvcs=false -ldflags=-w -o "bin/$2" "./cmd/$2"`, name)
+	return filepath.Join(tree, "bin", name)
+}
+
+// inOlder runs a script with the folder of a commit as $1, while no other test changes that folder.
+func inOlder(t testing.TB, tree, script, arg string) {
+	t.Helper()
+	err := locked(tree, func() error {
+		_, err := inRoot("bash", "-o", "pipefail", "-c", script, "bash", tree, arg)
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return tree, weir
 }

@@ -1,0 +1,131 @@
+package faults
+
+import (
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+// goldenReaders has, for each release, today's tests that read its golden files, by package. Those of messages, help
+// and plans are left out.
+var goldenReaders = map[string]map[string]string{
+	"ac35262": {
+		"deltalake":         "Golden",
+		"flow/flowtest":     "Flows",
+		"flow/functions":    "FunctionsAgainstSpark",
+		"schedule/calendar": "YearIsThatOfCroniter",
+	},
+	"c49e4537": {
+		"deltalake":         "Golden",
+		"flow/flowtest":     "Flows|Steps|GoldenExamples|GoldenSteps|GoldenTables|ReleasedStateResumes",
+		"flow/functions":    "FunctionsAgainstSpark|Golden",
+		"flow/nifi/el":      "SameResultsAsNiFi",
+		"schedule/calendar": "YearIsThatOfCroniter",
+		"sql":               "RecordedStatements|RecordedCases",
+		"sql/dialect":       "Spark|Flink",
+		"sql/ducksql":       "RecordedAnswersOfSpark",
+		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
+	},
+}
+
+func forReleases(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range []string{"ac35262", "c49e4537"} {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
+}
+
+// Today's code gives the results that each release recorded. The tests run in the release's folders, so a golden file
+// that was rewritten since hides nothing.
+func TestReleasedGoldenFiles(t *testing.T) {
+	testenv.Part(t, "releases")
+	forReleases(t, func(t *testing.T, release string) {
+		tree := testenv.OlderTree(t, release)
+		for pkg, tests := range goldenReaders[release] {
+			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
+			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree, "-run", "^Test("+tests+")$", "./"+pkg)
+			for name := range strings.SplitSeq(tests, "|") {
+				if !strings.Contains(out, "--- PASS: Test"+name+" ") {
+					t.Errorf("Test%s of %s did not pass: %v", name, pkg, err)
+				}
+			}
+		}
+	})
+}
+
+// The Go examples of each release compile against today's packages, and pass their own tests.
+func TestReleasedGoExamples(t *testing.T) {
+	testenv.Part(t, "releases")
+	forReleases(t, func(t *testing.T, release string) {
+		root, tree := testenv.Root(t), testenv.OlderTree(t, release)
+		replace := map[string]string{}
+		overlay := filepath.Join(t.TempDir(), "overlay.json")
+		args := []string{"test", "-vet=off", "-overlay", overlay}
+		for name := range strings.FieldsSeq("abandoned feed fraud medallion minutes priced sequence sessions wordcount") {
+			args = append(args, "./examples/"+name+"/...")
+			patterns := []string{"examples/" + name + "/*.go", "examples/" + name + "/*/*.go"}
+			for _, file := range filesIn(t, root, patterns...) {
+				replace[filepath.Join(root, file)] = ""
+			}
+			for _, file := range filesIn(t, tree, patterns...) {
+				replace[filepath.Join(root, file)] = filepath.Join(tree, file)
+			}
+		}
+		text, err := json.Marshal(map[string]any{"Replace": replace})
+		if err == nil {
+			err = os.WriteFile(overlay, text, 0o600)
+		}
+		if err == nil {
+			_, err = command(root, "go", args...)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Each example flow, SQL job, DAG and project that a release checks or tests without an error still passes.
+func TestReleasedExampleFiles(t *testing.T) {
+	testenv.Part(t, "releases")
+	forReleases(t, func(t *testing.T, release string) {
+		tree, old := testenv.OlderWeir(t, release)
+		passed := 0
+		for _, file := range filesIn(t, tree, "examples/*/*.yaml", "examples/sql/*.sql", "schedule/airflow/testdata/dags/*.py") {
+			dir, name := filepath.Split(filepath.Join(tree, file))
+			commands := [][]string{{"check", name}, {"test", name}, {"dag", "check", name}}
+			if name == "weir.yaml" {
+				commands = [][]string{{"check"}, {"test"}}
+			}
+			for _, args := range commands {
+				if _, err := command(dir, old, args...); err != nil {
+					continue
+				}
+				passed++
+				if _, err := command(dir, testenv.Weir(t), args...); err != nil {
+					t.Errorf("%s: %v", file, err)
+				}
+			}
+		}
+		t.Logf("%d commands were compared", passed)
+		if passed < 10 {
+			t.Errorf("the release itself passes only %d commands", passed)
+		}
+	})
+}
+
+// filesIn returns the files that match some patterns, relative to a folder.
+func filesIn(t *testing.T, dir string, patterns ...string) (files []string) {
+	for _, pattern := range patterns {
+		found, err := fs.Glob(os.DirFS(dir), pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, found...)
+	}
+	return files
+}
