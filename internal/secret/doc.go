@@ -1,7 +1,9 @@
-// Package secret lets parameters and settings name a secret in place of saying it, and hides
-// its value in what people read.
+// Package secret resolves references to secrets, and keeps their values out of what is stored, logged and served.
 //
-// Only the process that needs a value looks it up: jobs, logs and manifests have the name.
+// Jobs, plans and manifests have only references. A node resolves those of a job when it deploys it, because the public
+// interfaces take strings, and records with Store.Bind where each string came from. Code that logs in to a server gets
+// a Value from Lookup and calls Value.Reveal for each connection or request, so that it follows a rotation. Code that
+// stores a message passes it through Redact.
 //
-// Concurrency: a Store may be used from any goroutine. Durability: none.
+// Concurrency: everything may be used from any goroutine. Durability: none.
 package secret

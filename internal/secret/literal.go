@@ -13,6 +13,19 @@ func IsReference(text string) bool {
 // Refers reports whether Reveal would change text.
 func Refers(text string) bool { return reference.MatchString(text) || within.MatchString(text) }
 
+// References returns the references in text, each in the form secret:NAME or env:NAME.
+func References(text string) (refs []string) {
+	if reference.MatchString(text) {
+		return []string{text}
+	}
+	for _, m := range within.FindAllStringSubmatch(text, -1) {
+		if m[0] != separator {
+			refs = append(refs, m[1])
+		}
+	}
+	return refs
+}
+
 // Literal returns a text that Reveal turns into data, even if data looks like a reference. Everything that
 // comes from rows, results or the parameters of a run must pass through it on its way to Reveal.
 func Literal(data string) string {

@@ -34,15 +34,21 @@ var (
 type Store struct {
 	dir string
 
-	mu    sync.Mutex
-	known map[string]string // references by their values, of all that were looked up; guarded by mu
+	mu     sync.Mutex          // guards the maps
+	known  map[string]string   // references by their values, of all that were looked up
+	values map[string][]string // all values that each reference has had
+	parts  map[string]string   // references by the credentials within their values, such as the password of a URL
+	latest map[string]string   // what each text of a job was last resolved to
 
 	hide, hideLine atomic.Pointer[strings.Replacer]
 }
 
 // New returns a Store whose files are in dir; "" is DefaultDir.
 func New(dir string) *Store {
-	return &Store{dir: cmp.Or(dir, DefaultDir), known: map[string]string{}}
+	return &Store{
+		dir: cmp.Or(dir, DefaultDir), known: map[string]string{}, values: map[string][]string{},
+		parts: map[string]string{}, latest: map[string]string{},
+	}
 }
 
 // Dir returns the folder of the files.
@@ -51,6 +57,14 @@ func (s *Store) Dir() string { return s.dir }
 // Reveal returns the value that text stands for, or text where it is no reference. Within other text
 // ${secret:NAME} and ${env:NAME} stand for values.
 func (s *Store) Reveal(text string) (string, error) {
+	value, err := s.resolve(text)
+	if err == nil {
+		s.trackLocation(text, value)
+	}
+	return value, err
+}
+
+func (s *Store) resolve(text string) (string, error) {
 	m := reference.FindStringSubmatch(text)
 	if m == nil {
 		var errs []error
@@ -58,7 +72,7 @@ func (s *Store) Reveal(text string) (string, error) {
 			if ref == separator {
 				return ""
 			}
-			value, err := s.Reveal(ref[2 : len(ref)-1])
+			value, err := s.resolve(ref[2 : len(ref)-1])
 			errs = append(errs, err)
 			return value
 		})
@@ -119,12 +133,25 @@ func (s *Store) RevealAll(all map[string]string) (map[string]string, error) {
 func (s *Store) learn(value, ref string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !slices.Contains(s.values[ref], value) {
+		s.values[ref] = append(s.values[ref], value)
+	}
 	if s.known[value] != "" {
 		return
 	}
 	s.known[value] = ref
-	s.hide.Store(Replacer(s.known))
-	s.hideLine.Store(Replacer(withLines(s.known)))
+	s.updateReplacers()
+}
+
+// updateReplacers is called with s.mu held.
+func (s *Store) updateReplacers() {
+	if unguarded() {
+		return
+	}
+	all := maps.Clone(s.parts)
+	maps.Copy(all, s.known)
+	s.hide.Store(Replacer(all))
+	s.hideLine.Store(Replacer(withLines(all)))
 }
 
 // Replacer puts names in place of values, however they are written. known has the names by value.
