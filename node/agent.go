@@ -38,9 +38,11 @@ type agent struct {
 	ledger attempt.Ledger // guarded by mu
 	closed bool           // likewise
 
-	secrets *secret.Store
-	passes  *taskPasses
-	dir     string // of all that it keeps
+	secrets  *secret.Store
+	resolver *resolver
+	unshare  func() // ends secrets.Share
+	passes   *taskPasses
+	dir      string // of all that it keeps
 }
 
 // startAgent starts one in opts.Dir. node names it in the cluster, in the names of objects
@@ -51,13 +53,12 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	}
 	a := &agent{up: up, hosted: newHosted(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
 	a.passes = newTaskPasses(opts.ClusterSecrets)
-	settings, err := opts.Secrets.RevealAll(opts.Settings)
-	if err != nil {
+	var err error
+	if a.resolver, err = newResolver(opts); err != nil {
 		return nil, err
 	}
-	if opts.Checkpoints, err = opts.Secrets.Reveal(opts.Checkpoints); err != nil {
-		return nil, err
-	}
+	settings := a.resolver.settings
+	opts.Checkpoints = settings[checkpointsSetting]
 	if settings["node.dir"], err = filepath.Abs(opts.Dir); err != nil {
 		return nil, err
 	}
@@ -86,6 +87,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		return nil, err
 	}
 	a.Attach(a.tm)
+	a.unshare = a.secrets.Share()
 	lake := settings["lake.root"]
 	if err := absolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
@@ -113,14 +115,14 @@ func (a *agent) Send(m control.Message) {
 		go a.flushLog(m)
 	case control.Deploy:
 		a.hosted.deploy(m)
-		if m, err = reveal(a.secrets, m); err != nil {
+		if m, err = a.resolver.resolve(m); err != nil {
 			upward{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
 			return
 		}
 		a.Workers.Send(m)
 	case control.Prepare:
 		a.hosted.prepare(m.Deploy)
-		if m.Deploy, err = reveal(a.secrets, m.Deploy); err != nil {
+		if m.Deploy, err = a.resolver.resolve(m.Deploy); err != nil {
 			upward{a}.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
 			return
 		}
@@ -184,5 +186,6 @@ func (a *agent) Close() error {
 	}
 	a.Workers.Close()
 	a.keep()
+	defer a.unshare()
 	return a.tm.Close()
 }

@@ -38,7 +38,7 @@ type LakeAccess struct {
 // LakeAccess returns that of the caller of ctx.
 func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
-	return LakeAccess{Lake: c.opts.Lake, Name: who.Name, Admin: !known || who.Role.Allows(token.Admin)}
+	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Name: who.Name, Admin: !known || who.Role.Allows(token.Admin)}
 }
 
 // MayRead returns why the table that a job names by path may not be read, or nil.

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager"
@@ -79,17 +80,20 @@ func answerWeir(job func(map[string]string) (spi.Job, error), args []string) (as
 // startWorker starts the task manager of a worker process.
 func startWorker(job func(map[string]string) (spi.Job, error), c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
 	tuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
+	secrets := secret.New(c.Settings[secretsSetting])
+	secrets.Share() // for the life of the process
+	secrets.Adopt(c.Settings)
 	store, err := builtin.Openers().Open(context.Background(), c.Checkpoints)
 	if err != nil {
 		return nil, err
 	}
-	a := workerAgent{store: store, memory: c.Memory}
-	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	a := workerAgent{store: store, secrets: secrets, memory: c.Memory}
+	log := slog.New(secrets.Handler(slog.NewTextHandler(os.Stderr, nil)))
 	if rows != nil {
 		a.rows = exchange.Through(rows, c.Direct || c.Sealed, log)
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
-		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: up, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
+		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: redactingLink{up}, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
 		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: log,
 	}); err != nil {
 		return nil, errors.Join(err, a.end())
@@ -100,9 +104,18 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 // A workerAgent is a task manager that has its process and its store for itself.
 type workerAgent struct {
 	*taskmanager.Manager
-	store  io.Closer
-	memory int64         // as process.Config has it
-	rows   *exchange.Hub // nil: the job runs on this node alone
+	store   io.Closer
+	secrets *secret.Store
+	memory  int64         // as process.Config has it
+	rows    *exchange.Hub // nil: the job runs on this node alone
+}
+
+// Send learns the secrets of a job before its subtasks start.
+func (a workerAgent) Send(m control.Message) {
+	if d, ok := m.(control.Deploy); ok {
+		a.secrets.Adopt(d.Settings)
+	}
+	a.Manager.Send(m)
 }
 
 // SetStateBudget tunes the collector as well.

@@ -8,45 +8,137 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/weirstream/weir/connectors/failover"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/secret"
 )
 
-// reveal gives the subtasks of a Deploy the secrets that its parameters, settings and connectors name.
-// The message is others' too: what is changed is copied.
-func reveal(s *secret.Store, d control.Deploy) (_ control.Deploy, err error) {
-	if d.Params, err = s.RevealAll(d.Params); err != nil {
+// The settings by which a node tells its worker processes where secrets come from.
+const (
+	secretsSetting     = "node.secrets"
+	checkpointsSetting = "node.checkpoints"
+)
+
+// A resolver gives the subtasks of a node the secrets that their parameters, settings and connectors name.
+type resolver struct {
+	store      *secret.Store
+	connectors *spec.Registry
+	declared   map[string]string // the settings of the cluster, with references
+	settings   map[string]string // the same as they were resolved at the start, and those for worker processes
+}
+
+func newResolver(opts Options) (*resolver, error) {
+	r := &resolver{store: opts.Secrets, connectors: opts.connectors(), declared: map[string]string{}}
+	maps.Copy(r.declared, opts.Settings)
+	r.declared[checkpointsSetting] = opts.Checkpoints
+	var err error
+	if r.settings, err = r.store.RevealAll(r.declared); err != nil {
+		return nil, err
+	}
+	r.settings[secretsSetting] = r.store.Dir()
+	for _, key := range []string{"lake.root", checkpointsSetting} {
+		r.store.Bind(r.settings, key, r.declared[key], r.settings[key])
+	}
+	return r, nil
+}
+
+// resolve returns a Deploy with the current values of its secrets, and with their bindings in its settings. Others have
+// the message too, so what changes is copied.
+func (r *resolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
+	if d.Settings, err = r.connections(d.Settings); err != nil {
 		return d, err
 	}
-	if d.Settings, err = s.RevealAll(d.Settings); err != nil {
-		return d, err
-	}
-	defaults, err := s.RevealAll(d.Plan.Graph.Params) // which name secrets too
-	if err != nil {
-		return d, err
-	}
-	for name, value := range defaults {
-		if _, given := d.Params[name]; !given && value != d.Plan.Graph.Params[name] {
-			if d.Params == nil {
-				d.Params = map[string]string{}
-			}
-			d.Params[name] = value
+	params := map[string]string{}
+	for name, text := range d.Plan.Graph.Params {
+		if secret.Refers(text) {
+			params[name] = text
 		}
 	}
+	maps.Copy(params, d.Params)
+	if d.Params, err = r.store.RevealAll(params); err != nil {
+		return d, err
+	}
+	for name, text := range params {
+		r.store.Bind(d.Settings, secret.ParameterName(name), text, d.Params[name])
+	}
 	d.Plan.Graph.Operators = slices.Clone(d.Plan.Graph.Operators)
-	for i := range d.Plan.Graph.Operators {
-		op := &d.Plan.Graph.Operators[i]
+	for i, op := range d.Plan.Graph.Operators {
 		if op.Connector == nil {
 			continue
 		}
 		c := *op.Connector
-		if c.Options, err = s.RevealAll(c.Options); err != nil {
+		if c.Options, err = r.options(op, d.Settings); err != nil {
 			return d, err
 		}
-		op.Connector = &c
+		d.Plan.Graph.Operators[i].Connector = &c
 	}
 	return d, nil
 }
+
+// connections resolves the settings of a job, and the connections of the cluster that it does not replace.
+func (r *resolver) connections(own map[string]string) (map[string]string, error) {
+	resolved, err := r.store.RevealAll(own)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]string{}
+	for key, text := range control.MergeSettings(withPrefix(r.declared, "connections."), own) {
+		value, isOwn := resolved[key]
+		if !isOwn { // the job may not use it, so a secret that is gone is no error
+			value = r.store.Value(text, r.settings[key]).Reveal()
+		}
+		all[key] = value
+		r.store.Bind(all, key, text, value)
+	}
+	return all, nil
+}
+
+// options resolves the options of a connector, and binds them in settings.
+func (r *resolver) options(op dataflow.Operator, settings map[string]string) (map[string]string, error) {
+	options := maps.Clone(op.Connector.Options)
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		text := options[name]
+		if secret.Refers(text) && r.isVerbatim(op, name) && !failpoint.Off(failpoint.Secrets) {
+			continue
+		}
+		value, err := r.store.Reveal(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s=%w", name, err)
+		}
+		options[name] = value
+		if isFailover(op) { // its first sink runs as OPERATOR, and its second as OPERATOR.second
+			name = strings.TrimPrefix(name, "first.")
+		}
+		r.store.Bind(settings, secret.OptionName(string(op.Name), name), text, value)
+	}
+	return options, nil
+}
+
+func isFailover(op dataflow.Operator) bool {
+	return strings.HasPrefix(op.Connector.Kind, failover.KindPrefix)
+}
+
+// isVerbatim reports whether an option is text that a sink stores.
+func (r *resolver) isVerbatim(op dataflow.Operator, name string) bool {
+	if !isFailover(op) {
+		sink := r.connectors.SinkOfKind(op.Connector.Kind)
+		return op.Kind == dataflow.KindSink && sink != nil && sink.IsVerbatim(name)
+	}
+	// A graph does not have the kinds of a failover's sinks, so a sink is recognized by its required options.
+	ordinal, name, _ := strings.Cut(name, ".")
+	missing := func(o spec.Option) bool { return o.Required && op.Connector.Options[ordinal+"."+o.Name] == "" }
+	return slices.ContainsFunc(r.connectors.Sinks(), func(s *spec.Sink) bool {
+		return s.IsVerbatim(name) && !slices.ContainsFunc(spec.StoredOptions(s.Options), missing)
+	})
+}
+
+// A redactingLink hides the secrets that a worker process has read since a rotation, which its node may not know.
+type redactingLink struct{ control.Link }
+
+func (l redactingLink) Send(m control.Message) { l.Link.Send(reword(m, secret.Redact)) }
 
 // flowSettings returns a copy of the settings for flows, whose steps open the lake by themselves.
 func flowSettings(s *secret.Store, all map[string]string) map[string]string {
@@ -109,7 +201,7 @@ func reword(m control.Message, say func(string) string) control.Message {
 const mostShown = 2000
 
 func shorten(row string) string {
-	if len(row) <= mostShown {
+	if len(strings.TrimSuffix(row, " …")) <= mostShown { // a worker process may have shortened it
 		return row
 	}
 	return strings.ToValidUTF8(row[:mostShown], "") + " …"
@@ -118,7 +210,7 @@ func shorten(row string) string {
 // say makes a text one that can be read far from this node: without secrets, and with the name
 // of the node where that is what it is about.
 func (a *agent) say(text string) string {
-	text = a.secrets.Hide(text)
+	text = a.secrets.Redact(text)
 	if !strings.Contains(text, syscall.ENOSPC.Error()) || !strings.Contains(text, a.dir) {
 		return text
 	}

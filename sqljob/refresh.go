@@ -27,7 +27,7 @@ func (j *Job) Refreshes(pipeline string) (all []Refresh, err error) {
 			continue
 		}
 		text := func(s string) *syntax.Literal { return &syntax.Literal{Kind: syntax.String, Value: s} }
-		statement := &syntax.RefreshView{View: syntax.NewName(v.Syntax.View.Parts()...), Job: text(pipeline), Definition: text(v.Definition)}
+		statement := &syntax.RefreshView{View: syntax.NewName(v.Syntax.View.Parts()...), Job: text(pipeline), Definition: text(v.Script)}
 		r := Refresh{View: v.Name, Statement: syntax.Print(statement, syntax.DuckDB)}
 		const file = "refresh.sql"
 		r.DAG = schedule.DAG{

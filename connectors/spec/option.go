@@ -68,6 +68,7 @@ type Option struct {
 	Required bool   // within a Block, only if the block is given
 	Unless   string // an option that can take the place of this required one
 	Secret   bool   // the value may refer to a secret, which the worker looks up
+	Verbatim bool   // a sink stores the value for others to read, so references to secrets in it are not resolved
 	Internal bool   // only Weir and the Go declarations set it, so front ends do not offer it
 
 	Dataset DatasetKind // the value names datasets of this kind, which the connector reads or writes

@@ -5,13 +5,14 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 
 // definition returns the script of a view: the statements that it needs, and then its own. It also returns the
-// Python functions that these call.
-func (c *compiler) definition(view *object) (string, udf.Bundle) {
+// Python functions that these call. With redact, credentials in plain text are left out.
+func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 	var script strings.Builder
 	write := func(s syntax.Statement) { script.WriteString(syntax.Print(s, c.settings.lexing) + ";\n") }
 	for _, o := range []*syntax.Option{
@@ -34,7 +35,7 @@ func (c *compiler) definition(view *object) (string, udf.Bundle) {
 	}
 	for _, o := range c.defined {
 		if needed[o] {
-			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table) }))
+			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
 		}
 	}
 	used := c.python.scope.NamedIn(script.String(), c.settings.lexing)
@@ -43,7 +44,7 @@ func (c *compiler) definition(view *object) (string, udf.Bundle) {
 
 // published returns a node of a definition with the values of parameters and without those of secrets. t is the table
 // that the statement declares, or nil.
-func (c *compiler) published(n syntax.Node, t *table) syntax.Node {
+func (c *compiler) published(n syntax.Node, t *table, redact bool) syntax.Node {
 	o, ok := n.(*syntax.Option)
 	if !ok {
 		return n
@@ -51,24 +52,24 @@ func (c *compiler) published(n syntax.Node, t *table) syntax.Node {
 	if t == nil { // those of a table are resolved
 		o = c.resolved(o)
 	}
+	if !redact {
+		return o
+	}
 	if isSecret(o, t) {
 		o.Value = redacted
 	}
-	o.Value = passwordInURL.ReplaceAllString(o.Value, "$1@")
+	o.Value = secret.WithoutPasswords(o.Value)
 	return o
 }
 
 // redacted stands for a secret value that was written into the file.
-const redacted = "${secret:redacted}"
+const redacted = "${" + secret.Redacted + "}"
 
-var (
-	secretName    = regexp.MustCompile(`(?i)passw|secret|token|credential|authoriz|cookie|user\.info|jaas|api.?key`)
-	passwordInURL = regexp.MustCompile(`(://[^/:@\s]*):[^/@\s]*@`)
-)
+var secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|authoriz|cookie|user\.info|jaas|api.?key`)
 
 // isSecret reports whether an option holds a secret itself, and no reference to one.
 func isSecret(o *syntax.Option, t *table) bool {
-	if reference.FindString(o.Value) == o.Value || strings.HasPrefix(o.Value, "secret:") || strings.HasPrefix(o.Value, "env:") {
+	if o.Value == "" || secret.Refers(o.Value) || strings.HasSuffix(o.Key, "credentials.source") {
 		return false
 	}
 	if t == nil {

@@ -78,6 +78,8 @@ type Table struct {
 type View struct {
 	Name   string
 	Syntax *syntax.CreateMaterialized
+	// Script is what the refresh of a view with a SCHEDULE runs: Definition with the file's credentials in plain text.
+	Script string
 	// Definition is a script that ends with the view, after all that it needs of the file. It has no secret values.
 	Definition string
 	Functions  udf.Bundle // that Definition calls

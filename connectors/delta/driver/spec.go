@@ -110,12 +110,12 @@ var sinkOptions = []spec.Option{
 	{Name: "write_buffer", Type: spec.Size, Min: 64 << 10, Default: "64MiB", Doc: "The memory of a subtask for rows that wait for the files of their partitions."},
 	{Name: "auto_compact", Type: spec.Boolean, Doc: "Merges small files. It is on unless the table's `delta.autoOptimize.autoCompact` is false."},
 	{Name: "compact_min_files", Type: spec.Integer, Min: 2, Default: "10", Doc: "How many small files a partition needs before they are merged."},
-	{Name: "table_name", Doc: "The name in the metadata of a new table."},
-	{Name: "table_description", Doc: "The description in the metadata of a new table."},
-	{Name: "properties", Type: spec.Map, Doc: "Properties of a new table, such as `{delta.enableChangeDataFeed: true}`."},
+	{Name: "table_name", Verbatim: true, Doc: "The name in the metadata of a new table."},
+	{Name: "table_description", Verbatim: true, Doc: "The description in the metadata of a new table."},
+	{Name: "properties", Type: spec.Map, Verbatim: true, Doc: "Properties of a new table, such as `{delta.enableChangeDataFeed: true}`."},
 	{Name: "named", Type: spec.Boolean, Internal: true},    // tells older task managers that the path may be a name as in SQL
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
-	{Name: "columns", Internal: true}, // the schema of rows that have no Go type
+	{Name: "columns", Internal: true, Verbatim: true},      // the schema of rows that have no Go type
 	{Name: replaceOption, Type: spec.Integer, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,

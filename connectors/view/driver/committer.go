@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -40,6 +41,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if err != nil {
 		return nil, err
 	}
+	t.reportExposed(ctx)
 	return &committer{target: t, orphansAt: t.now().Add(time.Hour)}, nil
 }
 
@@ -175,7 +177,11 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 
 // redefine lets a commit bring the table's metadata up to the declaration, if they differ.
 func (c *committer) redefine(l *log, tx *deltalake.Commit) error {
-	m, protocol, err := l.snap.Redefinition(c.creation())
+	declared := c.creation()
+	if exposed := c.exposed(l); exposed != "" {
+		declared.Properties[viewscript.ExposedProperty] = exposed
+	}
+	m, protocol, err := l.snap.Redefinition(declared)
 	if err != nil {
 		return stop("%w", err)
 	}

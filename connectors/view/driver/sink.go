@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -42,7 +43,7 @@ func Spec() spec.Spec {
 
 var options = []spec.Option{
 	{Name: "table", Stored: view.TableOption, Required: true, Dataset: spec.LakeTable, Doc: "The view's table."},
-	{Name: view.DeclarationOption, Required: true, Internal: true},
+	{Name: view.DeclarationOption, Required: true, Verbatim: true, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Required: true, Internal: true},
 }
 
@@ -76,6 +77,7 @@ func readDeclaration(c dataflow.Connector, settings map[string]string) (*target,
 	if err := json.Unmarshal([]byte(o.Text(view.DeclarationOption)), &t.Declaration); err != nil || t.Schema == nil {
 		return nil, t.explain(fmt.Errorf("its declaration is damaged: %w", cmp.Or(err, errors.New("it has no columns"))))
 	}
+	t.Definition = viewscript.Redact(t.Definition)
 	if _, err := delta.Locate(t.path, settings["lake.root"]); err != nil {
 		return nil, t.explain(err)
 	}

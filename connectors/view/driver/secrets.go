@@ -1,0 +1,35 @@
+package driver
+
+import (
+	"context"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/view"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/secret/viewscript"
+)
+
+// exposed lists the credentials whose values are in the entries of a log. See viewscript.ExposedProperty.
+func (t *target) exposed(l *log) string {
+	m := l.snap.Metadata()
+	info, _ := stored.Describe(l.snap.Protocol(), m)
+	return viewscript.Exposed(m.Configuration[viewscript.ExposedProperty], info.Definition, t.Definition)
+}
+
+// reportExposed tells the view's owner which credentials to rotate. The first commit cleans the definition.
+func (t *target) reportExposed(ctx context.Context) {
+	if !strings.Contains(t.Definition, "'") { // it has no options
+		return
+	}
+	main, err := t.openLog(ctx, t.store)
+	if err != nil || main == nil { // the first commit reports a log that cannot be opened
+		return
+	}
+	if exposed := t.exposed(main); exposed != "" {
+		advice := viewscript.Advice(view.WithoutQuery(t.path), exposed)
+		t.env.Log.Warn(advice)
+		if t.env.Note != nil {
+			t.env.Note(advice)
+		}
+	}
+}
