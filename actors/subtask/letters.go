@@ -3,8 +3,10 @@ package subtask
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -40,6 +42,15 @@ func (o *op) write(b spi.Batch, from int) (n int, err error) {
 	return n, err
 }
 
+// redacted returns a dead letter without secrets in what its connector says. The record itself is data, and stays.
+func redacted(r spi.Rejected) spi.Rejected {
+	r.Error = secret.Redact(r.Error)
+	if strings.Contains(r.Source, "://") && !secret.Refers(r.Source) { // else the connector has concealed it
+		r.Source = secret.Redact(r.Source)
+	}
+	return r
+}
+
 // post sends dead letters to port 1.
 func (o *op) post(letters []spi.Rejected, at func(i int) int64) {
 	if o.cfg.Bad == nil || len(letters) == 0 {
@@ -52,7 +63,7 @@ func (o *op) post(letters []spi.Rejected, at func(i int) int64) {
 	}
 	p := b.Extend(len(letters))
 	for i := range letters {
-		*(*spi.Rejected)(unsafe.Add(p, uintptr(i)*unsafe.Sizeof(spi.Rejected{}))) = letters[i]
+		*(*spi.Rejected)(unsafe.Add(p, uintptr(i)*unsafe.Sizeof(spi.Rejected{}))) = redacted(letters[i])
 		b.Head().Times[i] = at(i)
 	}
 	o.host.Send(1, b)

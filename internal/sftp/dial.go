@@ -106,25 +106,26 @@ func (o *Options) login(ctx context.Context, address string, c *ssh.ClientConfig
 
 // auth returns how the user proves who he is.
 func (o *Options) auth() ([]ssh.AuthMethod, error) {
-	if o.Key == "" {
-		return []ssh.AuthMethod{ssh.Password(o.Password), ssh.KeyboardInteractive(func(_, _ string, questions []string, _ []bool) ([]string, error) {
-			return slices.Repeat([]string{o.Password}, len(questions)), nil
+	password, key := o.Password.Reveal(), o.Key.Reveal()
+	if key == "" {
+		return []ssh.AuthMethod{ssh.Password(password), ssh.KeyboardInteractive(func(_, _ string, questions []string, _ []bool) ([]string, error) {
+			return slices.Repeat([]string{password}, len(questions)), nil
 		})}, nil
 	}
-	text, from := []byte(o.Key), "the key"
-	if !strings.HasPrefix(o.Key, "-----BEGIN") {
+	text, from := []byte(key), "the key"
+	if !strings.HasPrefix(key, "-----BEGIN") {
 		var err error
-		if text, err = os.ReadFile(o.Key); err != nil {
+		if text, err = os.ReadFile(key); err != nil {
 			return nil, fmt.Errorf("the key: %v", err) // not what it wraps: that would say that a file of the server is not there
 		}
-		from = o.Key
+		from = key
 	}
 	signer, err := ssh.ParsePrivateKey(text)
 	if missing := new(ssh.PassphraseMissingError); errors.As(err, &missing) {
-		if o.Password == "" {
+		if password == "" {
 			return nil, fmt.Errorf("%s is encrypted: give its passphrase as the password", from)
 		}
-		signer, err = ssh.ParsePrivateKeyWithPassphrase(text, []byte(o.Password))
+		signer, err = ssh.ParsePrivateKeyWithPassphrase(text, []byte(password))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be used: %w", from, err)

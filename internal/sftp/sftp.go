@@ -28,6 +28,7 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // ErrLost reports that the server cannot be reached, or was lost in the middle of a call.
@@ -37,10 +38,10 @@ var ErrLost = errors.New("the connection was lost")
 type Options struct {
 	Address    string // host or host:port
 	User       string
-	Password   string // of the user; or of the key, where that has one
-	Key        string // a private key, or the file that holds it
-	HostKey    string // fingerprint of the server's key, such as SHA256:...; "": known_hosts tells
-	KnownHosts string // the file; "": those of the user and the machine
+	Password   secret.Value // of the user; or of the key, where that has one
+	Key        secret.Value // a private key, or the file that holds it
+	HostKey    string       // fingerprint of the server's key, such as SHA256:...; "": known_hosts tells
+	KnownHosts string       // the file; "": those of the user and the machine
 
 	Backoff objstore.Backoff // between tries
 	Silence time.Duration    // after which a server that says nothing is given up; 30s

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/sftp/sftptest"
 )
 
@@ -40,14 +41,14 @@ func TestHostKeys(t *testing.T) {
 		{"another one is known", Options{KnownHosts: changed}, "the server's key is ssh-ed25519 " + s.HostKey + ", and line 1 of " + changed + " has another"},
 		{"another one is pinned", Options{HostKey: other.HostKey}, "the server's key is ssh-ed25519 " + s.HostKey + ", and host_key names another"},
 		{"no fingerprint", Options{HostKey: "ssh-ed25519"}, "want a fingerprint as ssh-keygen -l prints it"},
-		{"wrong password", Options{HostKey: s.HostKey, Password: "lemon"}, "does not let ann in"},
-		{"no key file", Options{HostKey: s.HostKey, Key: filepath.Join(dir, "none")}, "the key: open " + filepath.Join(dir, "none")},
+		{"wrong password", Options{HostKey: s.HostKey, Password: secret.Plain("lemon")}, "does not let ann in"},
+		{"no key file", Options{HostKey: s.HostKey, Key: secret.Plain(filepath.Join(dir, "none"))}, "the key: open " + filepath.Join(dir, "none")},
 		{"no file of hosts", Options{KnownHosts: filepath.Join(dir, "none")}, "known_hosts: open " + filepath.Join(dir, "none")},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.o.Address, tt.o.User = s.Address, sftptest.User
-			if tt.o.Password == "" {
-				tt.o.Password = sftptest.Password
+			if tt.o.Password.Reveal() == "" {
+				tt.o.Password = secret.Plain(sftptest.Password)
 			}
 			c := New(tt.o)
 			defer c.Close()
@@ -78,7 +79,7 @@ func TestTurnedAway(t *testing.T) {
 			c.Close()
 		}
 	}()
-	o := Options{Address: l.Addr().String(), User: "ann", Password: "lemon", HostKey: sftptest.Start(t, 1).HostKey, Silence: time.Minute}
+	o := Options{Address: l.Addr().String(), User: "ann", Password: secret.Plain("lemon"), HostKey: sftptest.Start(t, 1).HostKey, Silence: time.Minute}
 	if _, err := o.dial(t.Context()); !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "see that the key or the password of ann is right") {
 		t.Errorf("got %v", err)
 	}
@@ -91,7 +92,7 @@ func TestReadOverCuts(t *testing.T) {
 	if err := os.WriteFile(name, want, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := New(Options{Address: s.Address, User: sftptest.User, Password: sftptest.Password, HostKey: s.HostKey, Backoff: objstore.Backoff{First: 1}})
+	c := New(Options{Address: s.Address, User: sftptest.User, Password: secret.Plain(sftptest.Password), HostKey: s.HostKey, Backoff: objstore.Backoff{First: 1}})
 	defer c.Close()
 	f, err := c.Open(name)
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // ErrClientRefused reports OAuth 2.0 credentials for which no token is issued. Retrying does not help.
@@ -16,18 +18,20 @@ var ErrClientRefused = errors.New("token_url refuses the client: check client_id
 
 // Tokens caches the OAuth 2.0 token of a client. A nil Tokens sends requests without one.
 type Tokens struct {
-	config clientcredentials.Config
+	config                 clientcredentials.Config // without the credentials
+	clientID, clientSecret secret.Value
 
-	mu    sync.Mutex // guards token, and is held while one is fetched
+	mu    sync.Mutex // guards config and token, and is held while one is fetched
 	token *oauth2.Token
 }
 
 // NewTokens returns the cache for client credentials, or nil if tokenURL is empty.
-func NewTokens(tokenURL, clientID, clientSecret string, scopes []string) *Tokens {
+func NewTokens(tokenURL string, clientID, clientSecret secret.Value, scopes []string) *Tokens {
 	if tokenURL == "" {
 		return nil
 	}
-	return &Tokens{config: clientcredentials.Config{TokenURL: tokenURL, ClientID: clientID, ClientSecret: clientSecret, Scopes: scopes}}
+	config := clientcredentials.Config{TokenURL: tokenURL, Scopes: scopes}
+	return &Tokens{config: config, clientID: clientID, clientSecret: clientSecret}
 }
 
 // Do sends a request, and sends it once more with a new token if it gets status 401. The client's redirect policy
@@ -63,7 +67,9 @@ func (t *Tokens) current(ctx context.Context, client *http.Client, rejected *oau
 	if t.token.Valid() && t.token != rejected {
 		return t.token, nil
 	}
+	t.config.ClientID, t.config.ClientSecret = t.clientID.Reveal(), t.clientSecret.Reveal()
 	token, err := t.config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	t.config.ClientID, t.config.ClientSecret = "", ""
 	if no, ok := errors.AsType[*oauth2.RetrieveError](err); ok && no.Response != nil && no.Response.StatusCode >= 300 && !Transient(no.Response.StatusCode) {
 		return nil, fmt.Errorf("%w: %w", ErrClientRefused, err)
 	}

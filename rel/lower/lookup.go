@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )
@@ -56,7 +57,7 @@ func (b *builder) addFound(n *rel.Node, rows Rows, find func(ctx context.Context
 			made, err = joined(n.Schema, r, found, deleted)
 		}
 		if err != nil {
-			made = textRow(failureSchema, err.Error(), text(r))
+			made = textRow(failureSchema, secret.Redact(err.Error()), text(r))
 		}
 		return derived(r, made, 0), nil
 	}, tries...)

@@ -22,7 +22,6 @@ import (
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -44,12 +43,9 @@ func (b *builder) finder(step string, op rel.Lookup) finder {
 	}
 	read := func(text []byte, to *column.Batch) error { return codec.NewRowReader(wanted, spare).Read(text, to) }
 	if op.URL != "" {
-		token := op.Bearer
-		if token != "" { // a parameter of the job: subtasks get the secret that it names
-			token = stream.Param(b.g, step+" "+token, token)
-		}
+		token := b.credential(step, op.Bearer)
 		return cached(op.Keep, func(ctx context.Context, value string) (*Row, error) {
-			text, err := ask(ctx, op.URL, op.Key, value, token)
+			text, err := ask(ctx, op.URL, op.Key, value, token(ctx).Reveal())
 			if err != nil || text == nil {
 				return nil, err
 			}

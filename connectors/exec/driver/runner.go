@@ -86,7 +86,10 @@ func (x *runner) due() time.Duration {
 func (x *runner) once() error {
 	said := joblog.NewStderr(x.Say, "command")
 	cmd := exec.Command(x.command[0], x.command[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stderr = x.Text("folder"), append(child.Environ(), x.env...), said
+	cmd.Dir, cmd.Env, cmd.Stderr = x.Text("folder"), child.Environ(), said
+	for name, value := range x.Secrets("env.") {
+		cmd.Env = append(cmd.Env, name+"="+value.Reveal())
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if x.as != nil && os.Geteuid() == 0 {
 		cmd.SysProcAttr.Credential = x.as

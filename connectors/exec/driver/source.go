@@ -48,14 +48,11 @@ type plan struct {
 	command []string
 	every   time.Duration  // 0: it runs once
 	match   *regexp.Regexp // nil: none
-	env     []string
 }
 
 func read(c dataflow.Connector) (p plan, err error) {
-	p.Set, err = option.Read(who, options, c.Options, func(name, value string) (bool, error) {
-		name, ok := strings.CutPrefix(name, "env.")
-		p.env = append(p.env, name+"="+value)
-		return ok, nil
+	p.Set, err = option.Read(who, options, c.Options, func(name, _ string) (bool, error) {
+		return strings.HasPrefix(name, "env."), nil
 	})
 	if err != nil {
 		return p, err
@@ -98,6 +95,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 	if env.Index > 0 {
 		return taken.Read(env, form, nil, nil, nil)
 	}
+	p.Set = p.In(env)
 	x := &runner{plan: p}
 	log, release, err := s.Logs.Open(env, 0, func(log *inbox.Log) (func(), error) {
 		x.Filler = taken.Filler{Log: log, Clock: cmp.Or(s.Clock, clock.Wall()), Who: who, Say: env.Log}

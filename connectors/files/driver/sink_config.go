@@ -58,7 +58,11 @@ type sinkConfig struct {
 // A faultFunc reports a mistake in an option.
 type faultFunc func(option, format string, args ...any)
 
-func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) {
+func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) { return s.readIn(spi.Env{Connector: c}) }
+
+// readIn is read for a sink that is opened. Its logins follow a rotation.
+func (s Sink) readIn(env spi.Env) (*sinkConfig, error) {
+	c := env.Connector
 	o, err := option.Read(sinkWho, sinkOptions, c.Options, nil)
 	if _, ok := extensions[c.Format]; !ok {
 		err = errors.Join(err, fmt.Errorf("%s: format %q: want json, csv, raw, parquet, avro or whole", sinkWho, c.Format))
@@ -75,7 +79,7 @@ func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.disk, cfg.folder, err = diskOf(o)
+	cfg.disk, cfg.folder, err = diskOf(o.In(env))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sinkWho, err)
 	}
@@ -83,7 +87,7 @@ func (s Sink) read(c dataflow.Connector) (*sinkConfig, error) {
 		cfg.folder = path.Clean(cfg.folder)
 		store.root, store.openers = withSlash(cfg.folder), s.stores()
 	}
-	cfg.from, _, err = diskAt(o, "from", "from_")
+	cfg.from, _, err = diskAt(o.In(env), "from", "from_")
 	if err != nil {
 		return nil, fmt.Errorf("%s: option \"from\": %w", sinkWho, err)
 	}

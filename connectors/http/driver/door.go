@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/internal/seal"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 const (
@@ -61,16 +62,17 @@ type door struct {
 
 // rules say who may come in with what.
 type rules struct {
-	address, path, cert, key  string
-	token, hmacKey, hmacField string
-	methods                   []string
-	subpaths, empty, echo     bool
-	status                    int
-	most                      int64
-	log                       *slog.Logger
-	seals                     *seal.Key // nil: what waits is not encrypted
-	clock                     clock.Clock
-	put                       func(ctx context.Context, before int64) error // waits until the lake has the records before a number; nil: it need not
+	address, path, cert, key string
+	token, hmacKey           secret.Value
+	hmacField                string
+	methods                  []string
+	subpaths, empty, echo    bool
+	status                   int
+	most                     int64
+	log                      *slog.Logger
+	seals                    *seal.Key // nil: what waits is not encrypted
+	clock                    clock.Clock
+	put                      func(ctx context.Context, before int64) error // waits until the lake has the records before a number; nil: it need not
 }
 
 // open returns the door of a folder, which listens by the rules from now on.
@@ -228,7 +230,8 @@ func (x *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "send records with "+strings.Join(rules.methods, " or "), http.StatusMethodNotAllowed)
 		return
 	}
-	if rules.token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+rules.token)) != 1 {
+	token, hmacKey := rules.token.Reveal(), rules.hmacKey.Reveal()
+	if token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+token)) != 1 {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		http.Error(w, "the header Authorization does not have the token", http.StatusUnauthorized)
 		return
@@ -250,7 +253,7 @@ func (x *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("the body has more than %d bytes", rules.most), http.StatusRequestEntityTooLarge)
 	case err != nil:
 		http.Error(w, "the body did not come whole", http.StatusBadRequest)
-	case rules.hmacKey != "" && !signed(body, rules.hmacKey, r.Header.Get(rules.hmacField)):
+	case hmacKey != "" && !signed(body, hmacKey, r.Header.Get(rules.hmacField)):
 		http.Error(w, "the header "+rules.hmacField+" does not have the body's signature", http.StatusUnauthorized)
 	case len(body) == 0 && !rules.empty:
 		http.Error(w, "the body is empty", http.StatusBadRequest)
@@ -304,7 +307,7 @@ func readRules(o option.Set) *rules {
 	return &rules{
 		methods: methods, subpaths: o.Switch("subpaths"), empty: o.Switch("allow_empty"), echo: o.Switch("echo"), status: int(o.Whole("status")),
 		address: o.Text("address"), path: o.Text("path"), cert: o.Text("certificate"), key: o.Text("key"),
-		token: o.Text("bearer"), hmacKey: o.Text("hmac"), hmacField: o.Text("hmac_header"),
+		token: o.Secret("bearer"), hmacKey: o.Secret("hmac"), hmacField: o.Text("hmac_header"),
 		most: o.Size("max_bytes"),
 	}
 }

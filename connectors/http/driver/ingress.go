@@ -105,6 +105,8 @@ type Ingress struct {
 
 // A gate is an open door with what carries its log into the lake.
 type gate struct {
+	rotated func() bool // reports whether a secret has changed since it was opened
+
 	text   string // of the Door
 	door   *door
 	quota  int64 // bytes of its log in the lake
@@ -162,7 +164,7 @@ func (g *Ingress) follow(ctx context.Context) error {
 		}
 		there[o.Path] = true
 		old := g.open[o.Path]
-		if old != nil && old.text == string(text) {
+		if old != nil && old.text == string(text) && !old.rotated() {
 			continue
 		}
 		x, err := g.begin(ctx, string(text))
@@ -205,6 +207,11 @@ func (g *Ingress) begin(ctx context.Context, text string) (*gate, error) {
 	rules := readRules(o)
 	rules.log, rules.clock = g.Log, g.Clock
 	x := &gate{text: text, quota: o.Size("quota"), changed: make(chan struct{})}
+	x.rotated = func() bool {
+		now, err := g.Reveal(d.Options)
+		changed := func(name string) bool { return now[name] != "" && now[name] != options[name] }
+		return err == nil && (changed("bearer") || changed("hmac"))
+	}
 	if o.Text("durable") == "store" {
 		rules.put = x.await
 	}

@@ -58,7 +58,7 @@ func (s Listener) Open(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	if home == "" {
 		return nil, fmt.Errorf("%s: this process has no folder for what is posted", listenWho)
 	}
-	rules := readRules(o)
+	rules := readRules(o.In(env))
 	rules.log, rules.clock = env.Log, cmp.Or(s.Clock, clock.Wall())
 	if rules.seals, err = seal.Of(env.Settings); err != nil {
 		return nil, fmt.Errorf("%s: %w", listenWho, err)

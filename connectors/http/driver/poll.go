@@ -78,7 +78,7 @@ func (p *poller) address(tick, previous int64) string {
 	} else if previous == 0 {
 		previous = time.UnixMicro(tick).Add(-p.every).UnixMicro()
 	}
-	return strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.url)
+	return strings.NewReplacer("{tick}", url.QueryEscape(stamp(tick)), "{previous}", url.QueryEscape(stamp(previous))).Replace(p.Secret("url").Reveal())
 }
 
 // page reads the page that at names.
@@ -88,13 +88,13 @@ func (p *poller) page(at position) (*answer, error) {
 	if err == nil && got.fault == nil {
 		repeated, err = p.repeatsLastPage(at, got)
 	}
-	a := &answer{tick: at.Tick, url: at.Page, after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests, Cursor: at.Cursor}}
+	a := &answer{tick: at.Tick, url: p.conceal(at.Page), after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests, Cursor: at.Cursor}}
 	if err == nil && got.fault != nil && p.paged() {
 		err = &gaveUp{fmt.Errorf("%s: %w (%.200q); the pages after it are not read", at.Page, got.fault, got.body)}
 	}
 	switch {
 	case errors.As(err, new(*gaveUp)):
-		a.items, a.fault, a.none = [][]byte{[]byte(at.Page)}, err, true
+		a.items, a.fault, a.none = [][]byte{[]byte(a.url)}, err, true
 		return a, nil
 	case err != nil:
 		return nil, err

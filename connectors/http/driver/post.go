@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
-	"strings"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connectors/internal/option"
@@ -29,6 +28,7 @@ type poster struct {
 }
 
 func newPoster(env spi.Env, o option.Set) *poster {
+	o = o.In(env)
 	return &poster{Set: o, env: env, tokens: tokensOf(o), client: &http.Client{
 		Timeout:       o.Span("timeout"),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a POST would become a GET
@@ -50,7 +50,7 @@ func (p *poster) contentType() string {
 
 // post sends a batch.
 func (p *poster) post(ctx context.Context, key string, body []byte) error {
-	_, err := p.exchange(ctx, p.Text("url"), p.contentType(), key, body)
+	_, err := p.exchange(ctx, p.Secret("url").Reveal(), p.contentType(), key, body)
 	return err
 }
 
@@ -65,17 +65,7 @@ func (p *poster) exchange(ctx context.Context, url, kind, key string, body []byt
 	req.Header.Set("User-Agent", "weir")
 	req.Header.Set("Content-Type", kind)
 	req.Header.Set("Idempotency-Key", key)
-	for name, value := range p.env.Connector.Options {
-		if h, ok := strings.CutPrefix(name, "header."); ok {
-			req.Header.Set(h, value)
-		}
-	}
-	if token := p.Text("bearer"); token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	if user := p.Text("user"); user != "" {
-		req.SetBasicAuth(user, p.Text("password"))
-	}
+	authorize(req, p.Set)
 	res, err := p.tokens.Do(ctx, p.client, req)
 	if errors.Is(err, webrequest.ErrClientRefused) {
 		return nil, fmt.Errorf("%w: %w", err, spi.ErrStop)

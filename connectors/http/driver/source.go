@@ -165,6 +165,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 	if err != nil {
 		return nil, err
 	}
+	cfg.Set = cfg.In(env)
 	r := &reader{env: env, config: cfg, clock: cmp.Or(s.Clock, clock.Wall())}
 	r.changed = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -180,6 +181,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 			return nil, fmt.Errorf("%s: restored state of split %q is damaged: %q", who, st.Split, st.Position)
 		}
 	}
+	r.at.Page = r.restore(r.at.Page)
 	if rest := r.at.Rest; rest != nil {
 		r.queue, r.at.Rest = []*answer{{tick: rest.Tick, url: rest.URL, first: rest.First, items: rest.Items, after: r.at}}, nil
 		r.queue[0].after.Rest = nil
@@ -362,6 +364,7 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 		at = a.after
 		at.Rest = &rest{a.tick, a.url, a.first, a.items}
 	}
+	at.Page = r.conceal(at.Page)
 	text, err := json.Marshal(at)
 	if err != nil {
 		panic("http source: " + err.Error()) // texts and numbers alone

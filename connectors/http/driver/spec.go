@@ -174,7 +174,7 @@ func declarePages(in *spec.Input) bool {
 // reread makes a source read one address once, and the pages that follow it.
 func reread(options map[string]string, address string) {
 	pollOnce(options)
-	options["url"] = address
+	options["url"] = withPasswordOf(options["url"], address)
 	startAtURL(options)
 	if !parameter(options["cursor_parameter"]).inBody() { // the address has the cursor
 		for _, name := range []string{"cursor_parameter", "cursor_template", "cursor_ascending"} {

@@ -26,6 +26,9 @@ import (
 type Set struct {
 	values map[string]string
 	known  map[string]spec.Option
+
+	settings map[string]string // see In
+	operator string
 }
 
 // Read checks given against the known options and reports every fault at once.
@@ -64,7 +67,7 @@ func Read(who string, known []spec.Option, given map[string]string, also func(na
 			errs = append(errs, fmt.Errorf("%s: option %q is missing", who, o.Name))
 		}
 	}
-	return Set{given, byName}, errors.Join(errs...)
+	return Set{values: given, known: byName}, errors.Join(errs...)
 }
 
 // Unknown makes the sentence that refuses a name and offers the nearest known.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -72,7 +73,7 @@ func (e *Epoch) Note(ctx context.Context, no *Refused) error {
 	}
 	all := map[int]string{}
 	for i, row := range no.rows {
-		all[row] = no.whys[i].Error()
+		all[row] = secret.Redact(no.whys[i].Error())
 	}
 	text, err := json.Marshal(all)
 	if err != nil {

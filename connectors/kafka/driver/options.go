@@ -101,6 +101,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	if s.props, err = gather(s.connection, settings, c.Options); err != nil {
 		errs = append(errs, err)
 	}
+	bindCredentials(s.props, s.connection, op, settings, c.Options)
 	if s.formats.needsRegistry() && s.props[registryURL] == "" {
 		errs = append(errs, errNoRegistry(who, s.connection))
 	}
@@ -207,6 +208,7 @@ func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflo
 	if s.props, err = gather(s.connection, settings, c.Options); err != nil {
 		errs = append(errs, err)
 	}
+	bindCredentials(s.props, s.connection, op, settings, c.Options)
 	if o.Has(avroColumnsOption) && s.props[registryURL] == "" {
 		errs = append(errs, errNoRegistry(who, s.connection))
 	}

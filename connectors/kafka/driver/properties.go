@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -41,14 +39,12 @@ type property struct {
 
 // clientConfig gathers what the properties ask for.
 type clientConfig struct {
-	opts       []kgo.Opt
-	props      map[string]string // in force
-	protocol   string
-	mechanism  string
-	user, pass string
-	ca, crt    string
-	key        string
-	noVerify   bool
+	opts     []kgo.Opt
+	props    map[string]string // in force
+	protocol string
+	ca, crt  string
+	key      string
+	noVerify bool
 }
 
 func whole(min int64) spec.Option { return spec.Option{Type: spec.Integer, Min: min} }
@@ -77,9 +73,9 @@ func properties() map[string]property {
 		"client.rack":       {side: sourceSide, opt: text, apply: func(c *clientConfig, v string) { c.opts = append(c.opts, kgo.Rack(v)) }},
 
 		"security.protocol":                     {opt: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), apply: func(c *clientConfig, v string) { c.protocol = v }},
-		"sasl.mechanism":                        {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"), apply: func(c *clientConfig, v string) { c.mechanism = v }},
-		"sasl.username":                         {opt: text, apply: func(c *clientConfig, v string) { c.user = v }},
-		"sasl.password":                         {opt: text, apply: func(c *clientConfig, v string) { c.pass = v }},
+		"sasl.mechanism":                        {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")},
+		"sasl.username":                         {opt: text},
+		"sasl.password":                         {opt: text},
 		"sasl.jaas.config":                      {opt: text, refuse: "set sasl.username and sasl.password instead"},
 		"ssl.ca.location":                       {opt: text, apply: func(c *clientConfig, v string) { c.ca = v }},
 		"ssl.certificate.location":              {opt: text, apply: func(c *clientConfig, v string) { c.crt = v }},
@@ -237,17 +233,10 @@ func clientOptions(mine side, props map[string]string, env spi.Env) ([]kgo.Opt, 
 
 func (c *clientConfig) security() error {
 	if strings.HasPrefix(c.protocol, "SASL") {
-		if c.user == "" {
+		if c.props["sasl.username"] == "" {
 			return fmt.Errorf("kafka: security.protocol is %s but sasl.username is not set", c.protocol)
 		}
-		switch c.mechanism {
-		case "SCRAM-SHA-256":
-			c.opts = append(c.opts, kgo.SASL(scram.Auth{User: c.user, Pass: c.pass}.AsSha256Mechanism()))
-		case "SCRAM-SHA-512":
-			c.opts = append(c.opts, kgo.SASL(scram.Auth{User: c.user, Pass: c.pass}.AsSha512Mechanism()))
-		default:
-			c.opts = append(c.opts, kgo.SASL(plain.Auth{User: c.user, Pass: c.pass}.AsMechanism()))
-		}
+		c.opts = append(c.opts, kgo.SASL(saslMechanism(c.props)))
 	}
 	if !strings.HasSuffix(c.protocol, "SSL") {
 		return nil

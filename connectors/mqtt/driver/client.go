@@ -75,8 +75,7 @@ func (l *link) connect(ctx context.Context, o option.Set, client string, config 
 	config.OnServerDisconnect = func(d *paho.Disconnect) { l.end(refusal(d.ReasonCode)) }
 	l.Client = paho.NewClient(config)
 
-	password, _ := u.User.Password()
-	user, password := cmp.Or(o.Text("user"), u.User.Username()), cmp.Or(o.Text("password"), password)
+	user, password := o.Login()
 	hello := &paho.Connect{
 		ClientID: client, CleanStart: client == "", KeepAlive: uint16(keepAlive / time.Second),
 		Username: user, UsernameFlag: user != "", Password: []byte(password), PasswordFlag: password != "",

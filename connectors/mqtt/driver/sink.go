@@ -66,7 +66,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 	if err != nil {
 		return nil, err
 	}
-	p := &publisher{Set: o, env: env}
+	p := &publisher{Set: o.In(env), env: env}
 	return outbox.Send(ctx, sinkWho, env, p.send, p.close)
 }
 

@@ -90,7 +90,7 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{Set: o, topics: newSelection(o.List("topics")), heard: make(chan struct{}, 1), owns: env.Index == 0}
+	r := &reader{Set: o.In(env), topics: newSelection(o.List("topics")), heard: make(chan struct{}, 1), owns: env.Index == 0}
 	r.client = cmp.Or(o.Text("client"), "weir-"+string(env.Pipeline)+"-"+string(env.Operator))
 	address, err := url.Parse(o.Text("url"))
 	if err != nil {

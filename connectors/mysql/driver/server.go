@@ -20,16 +20,18 @@ import (
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // config is a checked declaration.
 type config struct {
 	changes.Options
-	unlogged                 string // the option unlogged_changes
-	host                     string
-	port                     uint16
-	user, password, database string
-	tls                      *tls.Config // nil: none
+	unlogged        string // the option unlogged_changes
+	host            string
+	port            uint16
+	user, database  string
+	login, password secret.Value // login is the user, whom a rotation may replace too
+	tls             *tls.Config  // nil: none
 }
 
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
@@ -53,7 +55,8 @@ func connection(name string, settings map[string]string) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &config{host: o.Text("host"), port: uint16(o.Whole("port")), user: o.Text("user"), password: o.Text("password"), database: o.Text("database")}
+	c := &config{host: o.Text("host"), port: uint16(o.Whole("port")), user: o.Text("user"), database: o.Text("database")}
+	c.login, c.password = secret.Lookup(settings, prefix+"user", c.user), secret.Setting(settings, prefix+"password")
 	mode := o.Text("ssl-mode")
 	if mode == "DISABLED" && !o.Has("ssl-ca") {
 		return c, nil
@@ -96,7 +99,7 @@ type session struct {
 }
 
 func (s *server) connect(ctx context.Context) (*session, error) {
-	c, err := client.ConnectWithContext(ctx, net.JoinHostPort(s.cfg.host, strconv.Itoa(int(s.cfg.port))), s.cfg.user, s.cfg.password, s.cfg.database, 10*time.Second, func(c *client.Conn) error {
+	c, err := client.ConnectWithContext(ctx, net.JoinHostPort(s.cfg.host, strconv.Itoa(int(s.cfg.port))), s.cfg.login.Reveal(), s.cfg.password.Reveal(), s.cfg.database, 10*time.Second, func(c *client.Conn) error {
 		c.SetTLSConfig(s.cfg.tls)
 		return nil
 	})

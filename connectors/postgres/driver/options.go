@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 const who = "postgres source"
@@ -24,6 +25,7 @@ type config struct {
 	changes.Options
 	slot, publication string
 	server            *pgconn.Config
+	settings          map[string]string // from which server was read
 }
 
 func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pipeline, op dataflow.OperatorID) (*config, error) {
@@ -35,6 +37,7 @@ func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pi
 	if !slotName.MatchString(cfg.slot) {
 		return nil, fmt.Errorf("%s: slot is %q: PostgreSQL takes small letters, digits and _, 63 at most", who, cfg.slot)
 	}
+	cfg.settings = settings
 	cfg.server, err = connection(o.Connection, settings)
 	return cfg, err
 }
@@ -56,6 +59,16 @@ func slotOf(pipeline dataflow.Pipeline, op dataflow.OperatorID) string {
 
 // parameters are what a connection can say, by the names that PostgreSQL's own clients have for it.
 var parameters = []string{"url", "host", "port", "user", "password", "dbname", "sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword", "connect_timeout", "target_session_attrs", "application_name"}
+
+// current returns a copy of the server's configuration, with the login that its secrets have now.
+func (c *config) current() *pgconn.Config {
+	to := c.server.Copy()
+	now, err := connection(c.Connection, secret.Current(c.settings, "connections.postgres."+c.Connection+"."))
+	if err == nil && now.Host == to.Host && now.Port == to.Port {
+		to.User, to.Password = now.User, now.Password
+	}
+	return to
+}
 
 // connection reads connections.postgres.NAME.
 func connection(name string, settings map[string]string) (*pgconn.Config, error) {

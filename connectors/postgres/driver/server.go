@@ -119,7 +119,7 @@ func code(err error) string {
 
 // connect opens a connection, for the log if that is asked for.
 func (s *server) connect(ctx context.Context, log bool) (*session, error) {
-	to := s.cfg.server.Copy()
+	to := s.cfg.current()
 	if log {
 		to.RuntimeParams["replication"] = "database"
 	}

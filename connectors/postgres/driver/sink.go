@@ -24,7 +24,7 @@ func (target) Who() string { return "postgres sink" }
 // Dialect returns what PostgreSQL writes its own way.
 func (target) Dialect(name string, settings map[string]string, log *slog.Logger) (upsert.Dialect, error) {
 	to, err := connection(name, settings)
-	cfg := &config{Options: changes.Options{Connection: name, Once: true}, server: to} // whose log is not read
+	cfg := &config{Options: changes.Options{Connection: name, Once: true}, server: to, settings: settings} // whose log is not read
 	return upsert.Dialect{
 		Server: &server{cfg: cfg, clock: clock.Wall(), log: log},
 		Literal: func(text string, t *column.Type) string {

@@ -41,9 +41,8 @@ var silence = sync.OnceFunc(logging.Disable)
 // caller's next attempt sees the current topology.
 type client struct {
 	option.Set
-	url            *url.URL
-	db             int
-	user, password string
+	url *url.URL
+	db  int
 
 	conn  redis.UniversalClient // nil: the next call connects
 	nodes []string              // addresses of the cluster's nodes, as last seen
@@ -55,11 +54,7 @@ func newClient(o option.Set) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	password, _ := u.User.Password()
-	c := &client{Set: o, url: u, user: cmp.Or(o.Text("user"), u.User.Username()), password: cmp.Or(o.Text("password"), password)}
-	if c.user == "default" {
-		c.user = "" // servers before version 6 have no users
-	}
+	c := &client{Set: o, url: u}
 	db := cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")
 	c.db, err = strconv.Atoi(db)
 	if err != nil || c.db < 0 {
@@ -68,13 +63,22 @@ func newClient(o option.Set) (*client, error) {
 	return c, nil
 }
 
+// credentials is called for each connection.
+func (c *client) credentials() (user, password string) {
+	user, password = c.Login()
+	if user == "default" {
+		user = "" // servers before version 6 have no users
+	}
+	return user, password
+}
+
 func (c *client) address() string {
 	return net.JoinHostPort(c.url.Hostname(), cmp.Or(c.url.Port(), "6379"))
 }
 
 func (c *client) options() *redis.UniversalOptions {
 	o := &redis.UniversalOptions{
-		Addrs: append([]string{c.address()}, c.nodes...), DB: c.db, Username: c.user, Password: c.password,
+		Addrs: append([]string{c.address()}, c.nodes...), DB: c.db, CredentialsProvider: c.credentials,
 		Protocol: 2, DisableIdentity: true, MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		MaxRetries: -1, DialerRetries: 1, PoolSize: poolSize,
 		DialTimeout: dialWithin, ReadTimeout: answerWithin, WriteTimeout: answerWithin,

@@ -72,7 +72,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 	if err != nil {
 		return nil, err
 	}
-	c, err := newClient(o)
+	c, err := newClient(o.In(env))
 	if err != nil {
 		return nil, err
 	}

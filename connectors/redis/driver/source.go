@@ -80,7 +80,7 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 		return nil, err
 	}
 	r := new(reader)
-	if r.client, err = newClient(o); err != nil {
+	if r.client, err = newClient(o.In(env)); err != nil {
 		return nil, err
 	}
 	url := *r.client.url
