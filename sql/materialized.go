@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/streaming"
@@ -157,7 +158,7 @@ func (s *Session) refreshView(ctx context.Context, f *fragment, n *syntax.Refres
 	for _, p := range v.Properties {
 		o.Properties[p.Key] = p.Value
 	}
-	maps.Copy(o.Properties, r.info.Properties())
+	maps.Copy(o.Properties, r.properties())
 	if v.Comment != nil {
 		o.Description = v.Comment.Value
 	}
@@ -169,13 +170,38 @@ func (s *Session) refreshView(ctx context.Context, f *fragment, n *syntax.Refres
 		if err := s.replace(ctx, r.table, o, rows.all); err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
-		return out.Done(fmt.Sprintf("%s is at version %d", name, r.table.Latest().Version()), 0)
+		done := fmt.Sprintf("%s is at version %d", name, r.table.Latest().Version())
+		if exposed := o.Properties[viewscript.ExposedProperty]; exposed != "" {
+			done += "; " + viewscript.Advice(name, exposed)
+		}
+		return out.Done(done, 0)
 	}
 	t, err := deltalake.CreateFrom(ctx, r.store, o, rows.all, deltalake.WriteOptions{TimeZone: time.UTC})
 	if err != nil {
 		return fmt.Errorf("view %s: %w", r.name, err)
 	}
 	return out.Done(fmt.Sprintf("%s is at version %d", r.name, t.Latest().Version()), 0)
+}
+
+// properties returns the table properties that describe the view. They have no credentials.
+func (r *refresh) properties() map[string]string {
+	info := r.info
+	if r.view.Script != r.view.Definition {
+		info.Definition = r.view.Definition
+	}
+	info.Definition = viewscript.Redact(info.Definition)
+	sum := sha256.Sum256([]byte(info.Definition))
+	info.Fingerprint = fmt.Sprintf("%x", sum[:12])
+	all := info.Properties()
+	if r.table != nil {
+		s := r.table.Latest()
+		was, _ := view.Describe(s.Protocol(), s.Metadata())
+		recorded := s.Metadata().Configuration[viewscript.ExposedProperty]
+		if exposed := viewscript.Exposed(recorded, was.Definition, info.Definition); exposed != "" {
+			all[viewscript.ExposedProperty] = exposed
+		}
+	}
+	return all
 }
 
 var viewWriter = deltalake.TableOptions{Engine: "weir-sql", MaintainsView: true}
@@ -214,8 +240,7 @@ func (r *refresh) open(ctx context.Context, n *syntax.RefreshView) error {
 		if r.table != nil && r.info.Owner != n.Job.Value {
 			return fmt.Errorf("the view %s belongs to the job %s: drop it first, or give this one another name", r.name, r.info.Owner)
 		}
-		sum := sha256.Sum256([]byte(n.Definition.Value))
-		r.info = view.Info{Owner: n.Job.Value, Definition: n.Definition.Value, Fingerprint: fmt.Sprintf("%x", sum[:12])}
+		r.info = view.Info{Owner: n.Job.Value, Definition: n.Definition.Value}
 	}
 	if r.definition, err = r.s.definition(jobLake{ctx, r.s.lake}, r.name, r.info.Definition); err != nil {
 		return err

@@ -114,11 +114,12 @@ const (
 	Verify    Guard = "verify"    // a job manager asks the others whether it still leads before it answers a user
 	Journal   Guard = "journal"   // the checkpoint store decides a pipeline's history and its owner
 	Publish   Guard = "publish"   // a job that ends or changes publishes or keeps the output of its complete checkpoints
+	Secrets   Guard = "secrets"   // stored text keeps its references, and messages lose the values of secrets
 )
 
 // Guards returns every guard.
 func Guards() []Guard {
-	return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish}
+	return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets}
 }
 
 // A Field is one key=value of the line that is logged before death.

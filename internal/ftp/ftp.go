@@ -26,6 +26,7 @@ import (
 	"github.com/jlaffaye/ftp"
 
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // ErrLost reports that the server cannot be reached, or failed temporarily.
@@ -39,12 +40,13 @@ const silence = 30 * time.Second
 
 // Options name a server and an account.
 type Options struct {
-	Address        string // host or host:port
-	User, Password string
-	TLS            bool
-	Implicit       bool   // TLS starts with the connection, not with AUTH TLS
-	CAFile         string // PEM certificates that replace those of the system
-	Backoff        objstore.Backoff
+	Address  string // host or host:port
+	User     string
+	Password secret.Value
+	TLS      bool
+	Implicit bool   // TLS starts with the connection, not with AUTH TLS
+	CAFile   string // PEM certificates that replace those of the system
+	Backoff  objstore.Backoff
 }
 
 // A Server is the client of one server. Relative names start in the login folder.
@@ -155,7 +157,7 @@ func (s *Server) connect() (err error) {
 	if err != nil {
 		return err
 	}
-	err = s.conn.Login(s.o.User, s.o.Password)
+	err = s.conn.Login(s.o.User, s.o.Password.Reveal())
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		err = fmt.Errorf("%w: set ca_file if a private authority signed it", err)

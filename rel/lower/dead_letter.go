@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
@@ -42,7 +43,7 @@ var DeadLetterSchema = rel.DeadLetterSchema
 func (r *DeadLetter) row() Row {
 	b := column.NewBatch(DeadLetterSchema)
 	b.Len = 1
-	for i, s := range []string{r.Step, r.Reason, r.Record} {
+	for i, s := range []string{r.Step, secret.Redact(r.Reason), r.Record} {
 		b.Columns[i].AppendString(readable(s))
 	}
 	if r.Split == "" {

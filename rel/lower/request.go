@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/rel"
@@ -32,16 +33,18 @@ const (
 
 // A requester sends the request of each row.
 type requester struct {
-	rel.Request // with the values of its secrets
-	address     string
-	template    *webrequest.Template
-	header      http.Header
-	client      *http.Client
-	tokens      *webrequest.Tokens
-	pause       func(retry int) time.Duration
-	givesUp     bool           // a row whose last try fails is a bad record
-	added       *column.Schema // all nullable
-	fields      *column.Schema // those of added that come from a JSON response
+	rel.Request
+	address   string
+	template  *webrequest.Template
+	header    http.Header
+	client    *http.Client
+	authorize func(*http.Request) // adds the user's headers and bearer token
+	password  credential
+	tokens    func(context.Context) *webrequest.Tokens
+	pause     func(retry int) time.Duration
+	givesUp   bool           // a row whose last try fails is a bad record
+	added     *column.Schema // all nullable
+	fields    *column.Schema // those of added that come from a JSON response
 }
 
 // A response has at most one byte more than the limit.
@@ -52,7 +55,7 @@ type response struct {
 }
 
 func (r *response) refusal() error {
-	return fmt.Errorf("the server answers %d %s (%.200q)", r.status, http.StatusText(r.status), r.body)
+	return fmt.Errorf("the server answers %d %s (%.200q)", r.status, http.StatusText(r.status), secret.Redact(string(r.body)))
 }
 
 func (b *builder) request(n *rel.Node, op rel.Lookup, rows Rows) (Rows, error) {
@@ -76,12 +79,6 @@ func (b *builder) newRequester(step string, op rel.Lookup) (*requester, error) {
 	if err != nil {
 		return nil, err
 	}
-	reveal := func(value string) string { // subtasks get the secrets that the job's parameters name
-		if !strings.Contains(value, "secret:") && !strings.Contains(value, "env:") {
-			return value
-		}
-		return stream.Param(b.g, step+" "+value, value)
-	}
 	q := &requester{Request: *op.Request, address: op.URL, template: template, added: &column.Schema{}, fields: &column.Schema{}}
 	for _, f := range op.Add {
 		f.Nullable = true
@@ -97,14 +94,7 @@ func (b *builder) newRequester(step string, op rel.Lookup) (*requester, error) {
 	if q.Body != "" {
 		q.header.Set("Content-Type", q.ContentType)
 	}
-	for name, value := range q.Headers {
-		q.header.Set(name, reveal(value))
-	}
-	if op.Bearer != "" {
-		q.header.Set("Authorization", "Bearer "+reveal(op.Bearer))
-	}
-	q.Password = reveal(q.Password)
-	q.tokens = webrequest.NewTokens(q.TokenURL, q.ClientID, reveal(q.ClientSecret), q.Scopes)
+	b.addCredentials(q, step, op.Bearer)
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	q.client = &http.Client{Timeout: q.Timeout, Transport: transport, CheckRedirect: keepMethod}
@@ -209,6 +199,7 @@ func (q *requester) build(ctx context.Context, r Row) (*http.Request, error) {
 		return nil, err
 	}
 	req.Header = q.header.Clone()
+	q.authorize(req)
 	if !q.Safe() && q.Retries > 0 && req.Header.Get("Idempotency-Key") == "" {
 		req.Header.Set("Idempotency-Key", rand.Text())
 	}
@@ -222,7 +213,7 @@ func (q *requester) build(ctx context.Context, r Row) (*http.Request, error) {
 		}
 	}
 	if q.User != "" {
-		req.SetBasicAuth(q.User, q.Password)
+		req.SetBasicAuth(q.User, q.password(ctx).Reveal())
 	}
 	return req, values.err
 }
@@ -234,7 +225,7 @@ func (q *requester) send(req *http.Request) (_ *response, err error) {
 	if err != nil {
 		return nil, err
 	}
-	res, err := q.tokens.Do(req.Context(), q.client, try)
+	res, err := q.tokens(req.Context()).Do(req.Context(), q.client, try)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/stream"
@@ -154,6 +155,9 @@ func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Rea
 	if !ok || !Readable(connector.Kind) {
 		return nil, fmt.Errorf("the connector %s cannot be read in batch", connector.Kind)
 	}
+	// A view's definition lacks the credentials that were plain text, so those of the connection apply.
+	connector.Options = maps.Clone(connector.Options)
+	maps.DeleteFunc(connector.Options, func(_, value string) bool { return value == secret.Redacted })
 	if connector.Options, err = s.Reveal(connector.Options); err != nil {
 		return nil, err
 	}

@@ -52,8 +52,9 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	if o.reads = reads; s.Schedule == nil && rows == nil {
 		c.stop()
 	}
-	v.Definition, v.Functions = c.definition(o)
+	v.Definition, v.Functions = c.definition(o, true)
 	if op.Definition = v.Definition; s.Schedule != nil {
+		v.Script, _ = c.definition(o, false)
 		c.job.Views = append(c.job.Views, v)
 		return
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // TaskOptions configures Tasks. All are required but Env, Hide, Results, Weir, User and API.
@@ -241,7 +242,7 @@ func (t *Tasks) prepare(ctx context.Context, m control.RunTask, dir string) (*La
 	env := map[string]string{}
 	for _, entry := range t.opts.Env {
 		name, value, _ := strings.Cut(entry, "=")
-		env[name] = value
+		env[name] = secret.CurrentLocation(value) // the keys of the lake may have been rotated
 	}
 	env["WEIR_RESULTS"], env["WEIR_ANSWER"] = results, filepath.Join(dir, answerFile)
 	env["PATH"] = os.Getenv("PATH") + string(os.PathListSeparator) + filepath.Dir(t.opts.Weir)

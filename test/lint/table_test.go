@@ -57,7 +57,7 @@ var houses = []house{
 	{row: 0, path: "internal/objstore", also: []string{"internal/thin"}},
 	{row: 0, path: "internal/queue", only: []string{}, never: io},
 	{row: 0, path: "internal/reload", only: []string{}},
-	{row: 0, path: "internal/secret", only: []string{}},
+	{row: 0, path: "internal/secret", also: []string{"internal/failpoint", "sql/syntax"}, only: within("internal/failpoint", "internal/secret", "sql/syntax")},
 	{row: 0, path: "internal/sheet", only: []string{"github.com/xuri/excelize/v2", "golang.org/x/text/encoding/htmlindex"}},
 	{row: 0, path: "internal/testenv", only: []string{}},
 	{row: 0, path: "internal/thin", also: []string{"internal/clock"}, only: within("internal/clock")},

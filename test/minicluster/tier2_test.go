@@ -232,7 +232,7 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Lease || g == failpoint.Verify || g == failpoint.Journal { // between processes, and so in test/faults
 			continue
 		}
-		if g == failpoint.Publish { // TestEndings in cmd/weir has its control
+		if g == failpoint.Publish || g == failpoint.Secrets { // TestEndings and TestCanaries in cmd/weir have their controls
 			continue
 		}
 		t.Run(string(g), func(t *testing.T) {

@@ -72,7 +72,7 @@ type piece struct {
 // Splits names two: the rows, and what stands in for those of a commit that were not
 // handed out yet.
 func (r *reader) Splits() (ids []string, version int) {
-	me := fmt.Sprintf("%s %d/%d", string(r.cfg.path), r.env.Index, r.env.Parallelism)
+	me := fmt.Sprintf("%s %d/%d", r.cfg.path, r.env.Index, r.env.Parallelism)
 	return []string{me, me + ", rest of a commit"}, 1
 }
 

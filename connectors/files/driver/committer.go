@@ -47,7 +47,7 @@ type committer struct {
 
 // OpenCommitter opens the committer of a sink.
 func (s Sink) OpenCommitter(_ context.Context, env spi.Env) (spi.Committer, error) {
-	cfg, err := s.read(env.Connector)
+	cfg, err := s.readIn(env)
 	if err != nil {
 		return nil, err
 	}

@@ -56,10 +56,10 @@ func diskAt(o option.Set, option, prefix string) (disk, string, error) {
 		store, at := newObjects(name)
 		return store, at, nil
 	case scheme != "sftp":
-		s := ftp.New(ftp.Options{Address: host, User: user, Password: o.Text(prefix + "password"), TLS: scheme == "ftps", Implicit: o.Switch(prefix + "implicit_tls"), CAFile: o.Text(prefix + "ca_file")})
+		s := ftp.New(ftp.Options{Address: host, User: user, Password: o.Secret(prefix + "password"), TLS: scheme == "ftps", Implicit: o.Switch(prefix + "implicit_tls"), CAFile: o.Text(prefix + "ca_file")})
 		return remote{ftpServer{s}, scheme + "://" + host}, at, nil
 	}
-	s := sftp.New(sftp.Options{Address: host, User: user, Password: o.Text(prefix + "password"), Key: o.Text(prefix + "key"), HostKey: o.Text(prefix + "host_key"), KnownHosts: o.Text(prefix + "known_hosts")})
+	s := sftp.New(sftp.Options{Address: host, User: user, Password: o.Secret(prefix + "password"), Key: o.Secret(prefix + "key"), HostKey: o.Text(prefix + "host_key"), KnownHosts: o.Text(prefix + "known_hosts")})
 	return remote{sftpServer{s}, "sftp://" + host}, at, nil
 }
 

@@ -90,7 +90,7 @@ type command struct {
 
 // OpenWriter makes the folder if there is none.
 func (s Sink) OpenWriter(_ context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
-	cfg, err := s.read(env.Connector)
+	cfg, err := s.readIn(env)
 	if err != nil {
 		return nil, err
 	}

@@ -126,6 +126,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if err != nil {
 		return nil, err
 	}
+	o = o.In(env)
 	r := &reader{
 		env: env, watch: o.Span("watch_interval"), bad: spi.BadRecords(o.Text("bad_records")),
 		maxLine: int(o.Size("max_record_bytes")), clock: s.Clock, known: map[string]*split{}, told: map[string]bool{}, arena: new(spi.Arena),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/internal/webrequest"
 )
@@ -28,7 +29,6 @@ const (
 type poller struct {
 	*reader
 	client  *http.Client
-	said    http.Header        // the user's, which go to the user's host alone
 	tokens  *webrequest.Tokens // nil without OAuth 2.0
 	tracker *tracker           // nil without an incremental cursor
 	limit   int64
@@ -56,15 +56,7 @@ type page struct {
 }
 
 func newPoller(r *reader) (*poller, error) {
-	p := &poller{reader: r, said: http.Header{}, limit: r.Size("max_bytes"), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
-	for name, value := range r.env.Connector.Options {
-		if h, ok := strings.CutPrefix(name, "header."); ok {
-			p.said.Set(h, value)
-		}
-	}
-	if token := r.Text("bearer"); token != "" {
-		p.said.Set("Authorization", "Bearer "+token)
-	}
+	p := &poller{reader: r, limit: r.Size("max_bytes"), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
 	p.client = &http.Client{Timeout: r.Span("timeout"), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
 	p.tokens = tokensOf(r.Set)
 	if r.incremental != nil {
@@ -75,7 +67,7 @@ func newPoller(r *reader) (*poller, error) {
 }
 
 func tokensOf(o option.Set) *webrequest.Tokens {
-	return webrequest.NewTokens(o.Text("token_url"), o.Text("client_id"), o.Text("client_secret"), strings.Fields(o.Text("scopes")))
+	return webrequest.NewTokens(o.Text("token_url"), o.Secret("client_id"), o.Secret("client_secret"), strings.Fields(o.Text("scopes")))
 }
 
 // fetch asks until the server answers.
@@ -168,7 +160,8 @@ func refusal(got *page, now time.Time) (wait time.Duration, err error) {
 	case s == http.StatusUnauthorized || s == http.StatusForbidden:
 		text += ": set bearer, user with password, token_url or the header it wants"
 	}
-	if said := strings.TrimSpace(string(got.body[:min(len(got.body), 200)])); said != "" {
+	body := secret.Redact(string(got.body)) // before it is cut, or half a secret would stay
+	if said := strings.TrimSpace(body[:min(len(body), 200)]); said != "" {
 		text += fmt.Sprintf(" (%q)", said)
 	}
 	return 0, &refused{"it answers " + text, got.status, got.body}
@@ -220,16 +213,14 @@ func (p *poller) request(at position) (*http.Request, error) {
 		method = http.MethodPost
 	}
 	address := at.Page
-	for name, value := range p.env.Connector.Options {
-		if of, ok := strings.CutPrefix(name, "parameter."); ok {
-			address = webclient.WithParameter(address, of, value)
-		}
+	for name, value := range p.Secrets("parameter.") {
+		address = webclient.WithParameter(address, name, value.Reveal())
 	}
 	req, err := http.NewRequestWithContext(p.ctx, method, address, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	req.Header = p.said.Clone()
+	authorize(req, p.Set)
 	if req.Header.Get("User-Agent") == "" {
 		req.Header.Set("User-Agent", "weir")
 	}
@@ -241,9 +232,6 @@ func (p *poller) request(at position) (*http.Request, error) {
 	}
 	if t := p.Text("content_type"); t != "" {
 		req.Header.Set("Content-Type", t)
-	}
-	if user := p.Text("user"); user != "" {
-		req.SetBasicAuth(user, p.Text("password"))
 	}
 	if !p.paged() && p.Switch("only_changed") {
 		if at.Tag != "" {

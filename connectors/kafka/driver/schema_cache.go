@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,15 +28,13 @@ func connectRegistry(props map[string]string) (*sr.Client, error) {
 	// It is asked too rarely to keep connections for.
 	over := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true}
 	opts := []sr.ClientOpt{
-		sr.URLs(strings.Split(strings.ReplaceAll(props[registryURL], " ", ""), ",")...),
+		sr.URLs(splitURLs(registryAddresses(props))...),
+		sr.PreReq(authorizeRegistry(props)),
 		sr.HTTPClient(&http.Client{Timeout: registryTry, Transport: over, CheckRedirect: webclient.CheckRedirect}),
-	}
-	if user, pass, ok := strings.Cut(props["basic.auth.user.info"], ":"); ok {
-		opts = append(opts, sr.BasicAuth(user, pass))
 	}
 	client, err := sr.NewClient(opts...)
 	if err != nil {
-		return nil, fmt.Errorf("kafka: %s %s: %w", registryURL, props[registryURL], err)
+		return nil, fmt.Errorf("kafka: %s %s: %w", registryURL, registryAddresses(props), err)
 	}
 	return client, nil
 }
@@ -72,7 +69,7 @@ type reading[D any] struct {
 
 func newSchemaCache[D any](props map[string]string, kind sr.SchemaType, compile compiler[D]) (*schemaCache[D], error) {
 	client, err := connectRegistry(props)
-	return &schemaCache[D]{client: client, url: props[registryURL], kind: kind, compile: compile, known: map[schemaKey]reading[D]{}}, err
+	return &schemaCache[D]{client: client, url: registryAddresses(props), kind: kind, compile: compile, known: map[schemaKey]reading[D]{}}, err
 }
 
 func schemaID(value []byte) (id uint32, ok bool) {

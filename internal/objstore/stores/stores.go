@@ -22,5 +22,5 @@ func Openers() objstore.Openers {
 	for _, scheme := range azure.Schemes() {
 		o[scheme] = probing(azure.Open)
 	}
-	return o
+	return followSecrets(o)
 }
