@@ -306,6 +306,7 @@ type OperatorStats struct {
 	Worked    int64            // ns in its own code
 	Saturated int64            // ns in which it took no rows, because it waited for its calls or its external system
 	Counts    map[string]int64 // what the operator or connector counted by name
+	Failing   string           // the external systems whose requests keep failing, and why; "" if none
 }
 
 // EdgeStats are the counters of one channel group: an edge of the plan.

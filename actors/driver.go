@@ -452,7 +452,9 @@ func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err erro
 func (e effects) Call(op int, call func(ctx context.Context), back func()) {
 	d := e.d
 	name := d.a.opts.Plan.Chain(d.id.Chain).Operators[op]
+	requests := &d.counts[op].requests
 	d.a.background(func(ctx context.Context) {
+		ctx = spi.WithRequests(ctx, requests.report)
 		if err := guard(func() error { call(ctx); return nil }); err != nil {
 			d.a.send(d, died{op: name, err: err})
 			return
@@ -473,8 +475,10 @@ func guard(f func() error) (err error) {
 	return f()
 }
 
-// counts are the named counters of one operator.
+// counts are the named counters of one operator, and the outcomes of its requests.
 type counts struct {
+	requests requests
+
 	mu sync.Mutex
 	by map[string]int64 // guarded by mu
 }

@@ -56,7 +56,10 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	}
 	d.counts = make([]*counts, len(cfg.Ops))
 	for i := range cfg.Ops {
-		d.counts[i] = &counts{}
+		d.counts[i] = &counts{requests: requests{clock: a.rt.clock}}
+		if n := cfg.Ops[i].Unmatched; n > 0 {
+			d.counts[i].add(spi.UnmatchedRetractions, n)
+		}
 		if o.ahead && d.isSink(cfg.Ops[i].Name) {
 			continue
 		}
@@ -179,7 +182,7 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 		Log:   d.log.With("operator", string(op.Name)),
 		Now:   func() int64 { return a.rt.clock.Now().UnixMicro() },
 		Wake:  d.wakeSoon,
-		Count: d.counts[i].add,
+		Count: d.counts[i].add, Requests: d.counts[i].requests.report,
 	}
 	if a.opts.Note != nil {
 		env.Note = func(text string) { a.opts.Note(op.Name, text) }

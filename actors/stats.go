@@ -64,7 +64,7 @@ func (d *driver) count() SubtaskStats {
 	for i, o := range m.Ops {
 		s.Operators = append(s.Operators, OperatorStats{
 			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Idle: m.IdleInput, Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: d.counts[i].snapshot(),
-			Worked: o.Worked, Saturated: o.Saturated,
+			Worked: o.Worked, Saturated: o.Saturated, Failing: d.counts[i].requests.failing(),
 		})
 	}
 	for _, o := range m.Outs {

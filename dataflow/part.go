@@ -54,6 +54,9 @@ type OpState struct {
 	// Rate is how many rows a second a slow sink was measured to take; 0: it is fast, or was not measured.
 	// It only sizes a buffer, and a restore is correct without it.
 	Rate int64 `json:"rate,omitempty"`
+	// Unmatched is how many retractions have found no row since the operator's state was empty. It keeps a wrong
+	// result visible after a restart, and a restore is correct without it.
+	Unmatched int64 `json:"unmatched,omitempty"`
 }
 
 // A Part is what one subtask contributes to one epoch. Files names every object

@@ -81,7 +81,8 @@ const firstPause = 100 * time.Millisecond
 // retried calls f until it succeeds, for the last time when no try is left.
 func retried[In, Out any](f func(context.Context, In) (Out, error), c callConfig) func(context.Context, In) (Out, error) {
 	return func(ctx context.Context, row In) (out Out, err error) {
-		pause := firstPause
+		const system = "the called service"
+		pause, requests := firstPause, spi.Requests(ctx)
 		for try := 1; ; try++ {
 			within, cancel := context.WithTimeout(ctx, c.timeout)
 			out, err = guarded(within, c.guard, f, row)
@@ -91,8 +92,10 @@ func retried[In, Out any](f func(context.Context, In) (Out, error), c callConfig
 				if err != nil && late {
 					err = fmt.Errorf("no answer within %v: %w", c.timeout, err)
 				}
+				requests.Report(system, nil) // the error of a last try fails the job or rejects the row
 				return out, err
 			}
+			requests.Report(system, err)
 			select {
 			case <-time.After(pause):
 			case <-ctx.Done():

@@ -1,6 +1,7 @@
 package taskmanager
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weirstream/weir/actors"
@@ -50,6 +51,7 @@ func (a *attempt) report() {
 			if i == 0 {
 				op.Lag, op.Outside, op.State, op.Dirty = s.Lag, s.Outside, s.Memory, s.Dirty
 			}
+			op.Outside = cmp.Or(op.Outside, o.Failing)
 			r.Operators = append(r.Operators, op)
 		}
 		r.Edges = append(r.Edges, edges(s, held)...)

@@ -222,6 +222,7 @@ func (m *Machine) barrier() {
 		st := c.part.Operators[o.cfg.Name]
 		st.Watermark = o.told
 		st.Loose, st.Rate = o.loose(), o.sinkRate()
+		st.Unmatched = o.cfg.Unmatched + o.unmatched
 		if o.cfg.Runner != nil && o.finite > o.reached {
 			st.Target = o.finite // the end of time comes again with the end of the inputs
 		}

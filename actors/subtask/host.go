@@ -139,4 +139,12 @@ func (h host) Now() int64 {
 
 func (h host) Watermark() int64 { return max(h.o.reached, h.o.passed) }
 
-func (h host) Count(metric string, n int64) { h.o.m.fx.Count(h.o.i, metric, n) }
+func (h host) Count(metric string, n int64) {
+	switch metric {
+	case spi.UnmatchedRetractions:
+		h.o.unmatched += n
+	case spi.EarlyRetractions:
+		h.o.unmatched -= n
+	}
+	h.o.m.fx.Count(h.o.i, metric, n)
+}

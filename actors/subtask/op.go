@@ -48,6 +48,7 @@ type op struct {
 	opTime
 
 	rowsIn, rowsOut int64
+	unmatched       int64 // retractions that found no row, in addition to cfg.Unmatched
 }
 
 // port is one output port.

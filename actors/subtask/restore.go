@@ -104,6 +104,9 @@ func (w formers) restore(plan *dataflow.Plan, chain *dataflow.Chain, i, index in
 			}
 		}
 	default:
+		if index == 0 { // only the sum has a meaning
+			c.Unmatched = w.unmatched()
+		}
 		if op.Keyed {
 			c.Target = w.target()
 		}
@@ -150,6 +153,14 @@ func (w formers) retimer(c *Op, index int) {
 	if len(w) > 0 {
 		c.Watermark = least
 	}
+}
+
+// unmatched returns the retractions that have found no row in any of them.
+func (w formers) unmatched() (n int64) {
+	for _, f := range w {
+		n += f.state.Unmatched
+	}
+	return max(n, 0)
 }
 
 // watermark is what all of them had reached.

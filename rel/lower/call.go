@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // askTimeout is how long one answer of another system may take.
@@ -56,6 +57,7 @@ func retried(ctx context.Context, r rel.Retry, ask func(ctx context.Context) err
 		one, cancel := context.WithTimeout(ctx, askTimeout)
 		err := ask(one)
 		cancel()
+		spi.Requests(ctx).Report("the lookup's source", err)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

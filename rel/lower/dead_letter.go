@@ -119,6 +119,7 @@ func (b *builder) reject(out stream.Emitter[Row], step, text string, from *recor
 	case rel.Drop:
 		b.dropped.add(1, step, why)
 	}
+	out.Count(spi.RejectedRecords, 1)
 	rejectedRows.Emit(out, deadLetter(step, why, text, out.Time(), from))
 	return nil
 }

@@ -123,7 +123,8 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 	if err != nil {
 		return nil, badRowError{err}
 	}
-	wall := clock.Wall()
+	const system = "the HTTP server"
+	wall, requests := clock.Wall(), spi.Requests(ctx)
 	for try := 1; ; try++ {
 		got, err := q.send(req)
 		last := try > q.Retries
@@ -135,10 +136,12 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 			return nil, err
 		case err != nil:
 		case !webrequest.Transient(got.status), last && q.Status != "":
+			requests.Report(system, nil)
 			return q.read(got)
 		default:
 			wait, err = min(webrequest.RetryAfter(got.header, wall.Now()), longestPause), got.refusal()
 		}
+		requests.Report(system, fmt.Errorf("%s: %w", q.address, err))
 		if last {
 			err = fmt.Errorf("%s: %w (tried %d times)", q.address, err, try)
 			if q.givesUp {

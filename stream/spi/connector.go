@@ -65,6 +65,8 @@ type Env struct {
 	// Abandoned is the last complete checkpoint of the pipeline's earlier jobs if this attempt does not continue from
 	// it, and otherwise 0. A sink should publish what it had buffered until then, because the input may be gone.
 	Abandoned dataflow.Epoch
+	// Requests gets the outcomes of the requests that the connector retries. It may be nil.
+	Requests RequestObserver
 }
 
 // OwnConnectors is what a Job with connectors that are not Weir's own implements too.

@@ -80,6 +80,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		if err == nil {
 			if wait, err = p.accept(at, got); err == nil {
 				p.known = true
+				p.env.Requests.Report("the HTTP server", nil)
 				return got, nil
 			}
 			err = fmt.Errorf("%s: %w", at.Page, err)
@@ -92,6 +93,7 @@ func (p *poller) fetch(at position) (*page, error) {
 		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
 			fatal = true
 		}
+		p.env.Requests.Report("the HTTP server", err)
 		last := int(p.Whole("retries"))
 		if last > 0 && (fatal || try > last) {
 			return nil, &gaveUp{fmt.Errorf("%w (tried %d times)", err, try)}

@@ -95,6 +95,7 @@ func openGatherer(ctx context.Context, env spi.Env, restored []dataflow.SplitSta
 func (r *gatherer) run() {
 	for pause := lookAgain; r.Ctx.Err() == nil; {
 		some, err := r.look()
+		r.Env.Requests.Report("the lake", err)
 		switch {
 		case errors.Is(err, spi.ErrStop):
 			r.Fail(err)

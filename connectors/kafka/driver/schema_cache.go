@@ -119,6 +119,9 @@ func (c *schemaCache[D]) find(value []byte) (dec D, rest []byte, err error) {
 func (c *schemaCache[D]) learn(ctx context.Context, env spi.Env, clk clock.Clock, value []byte) {
 	for told := false; ; told = true {
 		err := c.fetch(ctx, value)
+		if err != nil || told { // most calls find the schema in the cache
+			env.Requests.Report("the schema registry", err)
+		}
 		if err == nil || ctx.Err() != nil {
 			return
 		}

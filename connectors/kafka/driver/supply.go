@@ -63,6 +63,7 @@ func (r *reader) look(every time.Duration, ends bool) {
 		if err != nil && !failed && r.ctx.Err() == nil {
 			r.env.Log.Warn("kafka source: looking for new partitions and records failed, and is tried again", "every", every, "error", err)
 		}
+		r.env.Requests.Report("the Kafka brokers", err)
 		failed = err != nil
 	}
 }

@@ -173,7 +173,9 @@ func (r *reader) run() {
 		}
 		if now := r.clock.Monotonic(); now-listed >= listEvery {
 			listed = now
-			if err := r.list(); err != nil {
+			err := r.list()
+			r.env.Requests.Report("the file system", err)
+			if err != nil {
 				r.env.Log.Warn("tail source: looking for new logs failed", "path", r.path, "error", err)
 			}
 		}

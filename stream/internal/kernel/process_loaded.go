@@ -44,7 +44,10 @@ func (p *processLoaded[In, Out, T]) start() {
 	var value T
 	var err error
 	p.next = math.MaxInt64
-	p.H.Go(func(ctx context.Context) { value, err = p.load(ctx) }, func() {
+	p.H.Go(func(ctx context.Context) {
+		value, err = p.load(ctx)
+		spi.Requests(ctx).Report("the lookup table", err)
+	}, func() {
 		switch {
 		case err == nil:
 			p.value, p.loaded = value, true
