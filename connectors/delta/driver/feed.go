@@ -130,8 +130,7 @@ func (r *reader) whole(at place) (place, error) {
 	if err != nil {
 		return at, err
 	}
-	rows, _ := s.NumRows()
-	r.announce(true, rows)
+	r.announce(true, liveRows(s.Files()...)-at.Row)
 	now := r.from(-1, at, s.Timestamp().UnixMicro())
 	schema := (*deltalake.Schema)(nil)
 	inserted := func(b *deltalake.Batch) error {

@@ -102,8 +102,7 @@ func (r *reader) initial(mine map[int]place) error {
 		if i > at.File {
 			at.File, at.Row = i, 0
 		}
-		n, _ := f.NumRecords()
-		parts, rows = append(parts, part{f, k, at}), rows+n-at.Row
+		parts, rows = append(parts, part{f, k, at}), rows+liveRows(f)-at.Row
 	}
 	r.announce(true, rows)
 	for _, p := range parts {
@@ -159,12 +158,11 @@ func (r *reader) commit(at, next place, step *deltalake.Step) error {
 	if at.Version != next.Version-1 {
 		at = at.then(next.Version - 1)
 	}
-	rows := -at.Row
-	for _, f := range step.Files[min(at.File, len(step.Files)):] {
-		n, _ := f.NumRecords()
-		rows += n
-	}
-	r.announce(len(step.Files) > 0, rows)
+	r.mu.Lock()
+	r.backlog.advance(at.Version)
+	r.backlog.set(at.Version, max(0, liveRows(step.Files[min(at.File, len(step.Files)):]...)-at.Row))
+	r.mu.Unlock()
+	r.announce(len(step.Files) > 0, 0)
 	for i := at.File; i < len(step.Files); i++ {
 		if err := r.file(-1, at, step.Files[i], step.Snapshot); err != nil {
 			return err
@@ -238,11 +236,14 @@ func (f *run) put(b *deltalake.Batch) error {
 	return nil
 }
 
-// announce tells before the rows of a commit come that there are some, or none for now.
+// announce tells before the rows of a commit come that there are some, or none for now. rows are those of a snapshot.
 func (r *reader) announce(any bool, rows int64) {
 	r.mu.Lock()
 	if any {
-		r.coming, r.left = r.coming+1, r.left+rows
+		r.coming, r.left = r.coming+1, rows
+	} else {
+		r.backlog.checked = r.clock.Monotonic()
+		r.env.Requests.Report(tableSystem, nil)
 	}
 	r.unsure, r.newest = false, !any
 	r.mu.Unlock()
@@ -259,6 +260,7 @@ func (r *reader) put(p piece) error {
 		r.mu.Unlock()
 		return err
 	}
+	r.countQueued(p)
 	if p.rows != nil {
 		r.held += p.rows.Len()
 	} else if last := len(r.queue) - 1; last >= 0 && r.queue[last].rows == nil && !r.queue[last].end {

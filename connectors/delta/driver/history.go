@@ -3,8 +3,10 @@ package driver
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -15,4 +17,27 @@ func (Source) CheckHistory(_ context.Context, env spi.Env, _ []dataflow.SplitSta
 		return errors.New("its start is now, so a new reader skips the rows that were read: start at the beginning, at a version or at a time")
 	}
 	return nil
+}
+
+// searchedCommits is how many of a table's newest commits LostHistory reads.
+const searchedCommits = 1000
+
+// LostHistory describes rows that an earlier reader has read and a new one would not get, or returns "". A source that
+// ignores deletes has passed on rows that its table no longer has.
+func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.SplitState, _ bool) (string, error) {
+	cfg, err := readReading(env.Connector, env.Settings)
+	if err != nil || cfg.changes != "skip" && cfg.changes != "added" {
+		return "", err
+	}
+	store, err := s.openStore(ctx, cfg, env.Settings)
+	if err != nil {
+		return "", err
+	}
+	history, err := deltalake.ReadHistory(ctx, store, searchedCommits)
+	for _, commit := range history {
+		if op := commit.Info.Operation; op == "DELETE" || op == "TRUNCATE" {
+			return fmt.Sprintf("the rows that version %d deleted from the table %q", commit.Version, cfg.path), nil
+		}
+	}
+	return "", err
 }

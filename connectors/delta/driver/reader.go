@@ -50,9 +50,10 @@ type reader struct {
 	newest  bool          // the last look found no commit
 	coming  int           // commits whose rows were not all handed out
 	between bool          // the last Poll came to the end of a commit
-	left    int64         // rows of the commits that are coming
-	last    place         // of the last row handed out; rows count from 1
-	step    step          // what was handed out since the last checkpoint
+	left    int64         // rows of a snapshot, or of a static table's refresh, that are not queued
+	backlog backlog
+	last    place // of the last row handed out; rows count from 1
+	step    step  // what was handed out since the last checkpoint
 	ended   bool
 	failure error
 }
@@ -108,7 +109,7 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 			}
 			n = min(most, p.rows.Len()-p.from)
 			b.Append(p.rows, p.from, p.from+n)
-			p.from, r.held, r.left = p.from+n, r.held-n, r.left-int64(n)
+			p.from, r.held = p.from+n, r.held-n
 			r.last, p.at.Row = p.at, p.at.Row+int64(n)
 			r.last.Row += int64(n)
 			if p.from < p.rows.Len() {
@@ -190,16 +191,6 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 		add(commits, *r.log)
 	}
 	return out
-}
-
-// Lag returns the rows that are left of the commits seen, -1 before the first look.
-func (r *reader) Lag() int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.unsure {
-		return -1
-	}
-	return max(r.left, 0)
 }
 
 // Close stops reading.

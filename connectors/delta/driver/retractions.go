@@ -64,9 +64,9 @@ func (r *reader) retractions(at place) error {
 
 // snapshotRows reads the files of a version from a place on.
 func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
-	rows, _ := s.NumRows()
-	r.announce(true, rows)
-	for files := s.Files(); at.File < len(files); at.File, at.Row = at.File+1, 0 {
+	files := s.Files()
+	r.announce(true, liveRows(files[min(at.File, len(files)):]...)-at.Row)
+	for ; at.File < len(files); at.File, at.Row = at.File+1, 0 {
 		if err := r.file(-1, at, files[at.File], s); err != nil {
 			return err
 		}

@@ -162,17 +162,10 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	} else {
 		cols, err = codec.Columns(env.Elem)
 	}
-	if err == nil {
-		cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store)
-	}
 	if err != nil {
 		return fail(err)
 	}
-	open := s.Store
-	if open == nil {
-		open = cloud.Open
-	}
-	store, err := open(ctx, cfg.location)
+	store, err := s.openStore(ctx, cfg, env.Settings)
 	if err != nil {
 		return fail(err)
 	}
@@ -193,6 +186,19 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 			option.Advice(env.Elem, "remove changes: feed from the source", "read it without delta.Changes()")))
 	}
 	return r, nil
+}
+
+// openStore finds the table of a declaration, and notes its location there.
+func (s Source) openStore(ctx context.Context, cfg *reading, settings map[string]string) (deltalake.Store, error) {
+	var err error
+	cfg.location, err = Find(ctx, string(cfg.path), settings["lake.root"], s.Store)
+	if err != nil {
+		return nil, err
+	}
+	if s.Store != nil {
+		return s.Store(ctx, cfg.location)
+	}
+	return cloud.Open(ctx, cfg.location)
 }
 
 // fit refuses rows whose columns the table does not have.
@@ -304,7 +310,7 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		}
 	}
 	if p, ok := places[commits]; ok && spi.OwnsSplit(string(r.cfg.path), 0, r.env.Index, r.env.Parallelism) {
-		r.log = &p
+		r.log, r.backlog = &p, backlog{next: p.firstCommit(), checked: r.clock.Monotonic()}
 	}
 	return nil
 }

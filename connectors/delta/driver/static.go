@@ -98,6 +98,9 @@ func (r *reader) differences(at place) (place, error) {
 		gone, come = without(was.Files(), come), without(come, was.Files())
 	}
 	files := append(gone, come...)
+	r.mu.Lock()
+	r.left = liveRows(files[min(at.File, len(files)):]...) - at.Row
+	r.mu.Unlock()
 	for ; at.File < len(files); at.File, at.Row = at.File+1, 0 {
 		f, of, rows := files[at.File], to, r.from(-1, at, 0)
 		if rows.of, rows.gone = (&weight{1, f.Size}), at.File < len(gone); rows.gone {

@@ -1,0 +1,137 @@
+package driver
+
+import (
+	"context"
+	"iter"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A stuckStore reads no data file until open is closed, and counts the listings.
+type stuckStore struct {
+	deltalake.Store
+	open  chan struct{}
+	lists atomic.Int64
+}
+
+func (s *stuckStore) await(ctx context.Context, path string) {
+	if !strings.HasPrefix(path, logFolder) {
+		select {
+		case <-s.open:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *stuckStore) Get(ctx context.Context, path string) ([]byte, error) {
+	s.await(ctx, path)
+	return s.Store.Get(ctx, path)
+}
+
+func (s *stuckStore) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
+	s.await(ctx, path)
+	return s.Store.GetRange(ctx, path, off, n)
+}
+
+func (s *stuckStore) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
+	s.lists.Add(1)
+	return s.Store.List(ctx, prefix, after)
+}
+
+func TestLagWhileAReadIsStuck(t *testing.T) {
+	const first, later = 30, 20 * 6
+	for name, tt := range map[string]struct {
+		options []string
+		want    int64
+	}{
+		"appends":             {nil, first + later},
+		"from a version":      {[]string{"start_version", "1"}, first + later},
+		"once":                {[]string{"once", "true"}, first},
+		"a query":             {[]string{"follow", "changes", "columns", `["id"]`}, first + later},
+		"the feed":            {[]string{"changes", "feed"}, first + later},
+		"feed from a version": {[]string{"changes", "feed", "start_version", "1"}, first + later},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, fake := newStage(t), clock.NewFake(time.Unix(1e9, 0))
+			s.store, s.clock = deltalake.NewMemoryStore(nil), fake
+			table := s.lake(map[string]string{"delta.enableChangeDataFeed": "true"})
+			s.add(table, items(0, first))
+			stuck := &stuckStore{Store: s.store, open: make(chan struct{})}
+			s.store = stuck
+			r := openReader[record.Row](s, env[record.Row](s, 0, 1, append(tt.options, "rows", "json")...), nil)
+			defer r.Close()
+			for range 20 {
+				s.add(table, items(0, 6))
+			}
+			must(table.Optimize(t.Context(), deltalake.OptimizeOptions{}))
+			awaitLag(t, r, fake, tt.want)
+			close(stuck.open)
+			take[record.Row](s, r, int(tt.want)-4)
+			awaitLag(t, r, fake, 4)
+			take[record.Row](s, r, 4)
+			awaitLag(t, r, fake, 0)
+		})
+	}
+}
+
+func awaitLag(t *testing.T, r spi.Reader, fake *clock.Fake, want int64) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for r.Lag() != want {
+		fake.Advance(time.Second)
+		if clock.Sleep(ctx, clock.Wall(), time.Millisecond) != nil {
+			t.Fatalf("the lag is %d, want %d", r.Lag(), want)
+		}
+	}
+}
+
+func TestLagOfAStaticTable(t *testing.T) {
+	s, fake := newStage(t), clock.NewFake(time.Unix(1e9, 0))
+	s.store = deltalake.NewMemoryStore(nil)
+	s.add(s.lake(nil), items(0, 17))
+	s.store = &stuckStore{Store: s.store}
+	r := openReader[staticItem](s, env[staticItem](s, 0, 1, "rows", static), nil)
+	defer r.Close()
+	awaitLag(t, r, fake, 17)
+}
+
+func TestLagOfACurrentReaderCostsNoRequest(t *testing.T) {
+	s, fake := newStage(t), clock.NewFake(time.Unix(1e9, 0))
+	store := &stuckStore{Store: deltalake.NewMemoryStore(nil)}
+	s.store, s.clock = store, fake
+	s.lake(nil)
+	r := openReader[record.Row](s, queryEnv(s, "changes", `["id"]`), nil)
+	must(0, fake.AwaitPending(t.Context(), 1))
+	before := store.lists.Load()
+	for range 10 {
+		fake.Advance(time.Second)
+		must(0, fake.AwaitPending(t.Context(), 1))
+		r.Lag()
+	}
+	must(0, r.Close())
+	if n := store.lists.Load() - before; n != 0 {
+		t.Errorf("the log was listed %d times", n)
+	}
+}
+
+func TestIgnoredDeletesAreLostHistory(t *testing.T) {
+	s := newStage(t)
+	table := s.lake(nil)
+	s.add(table, items(0, 9))
+	lost := func(changes string) string {
+		return must(Source{}.LostHistory(t.Context(), env[item](s, 0, 1, "changes", changes), nil, false))
+	}
+	before := lost("skip")
+	must(table.Delete(t.Context(), must(deltalake.ParseExpr("id < 4"))))
+	if before != "" || lost("fail") != "" || !strings.Contains(lost("skip"), "version 2 deleted") {
+		t.Errorf("got %q, %q and %q", before, lost("fail"), lost("skip"))
+	}
+}
