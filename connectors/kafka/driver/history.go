@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // CheckHistory returns why a new reader would miss records that an earlier one has read, or nil. read are the positions
-// of that reader. A start that names offsets or a time accepts the loss of the records before it.
+// of that reader. The records before a start that names offsets or a time are left to LostHistory.
 func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error {
 	r, err := probe(env)
 	if err != nil {
@@ -58,5 +59,75 @@ func (a *asker) checkKept(s *split) error {
 	if _, named := a.r.cfg.startOffs[s.id]; err != nil || start > oldest || named && start == oldest {
 		return err
 	}
-	return fmt.Errorf("%s no longer reaches back to its start, because the records before offset %d were deleted: to do without them, start at a later timestamp or at specific offsets", s.id, oldest)
+	return fmt.Errorf("%s no longer reaches back to its start, because the records before offset %d were deleted: "+
+		"to do without them, start at a later timestamp or at specific offsets; a table that has their rows loses them, "+
+		"which needs --lose-history", s.id, oldest)
+}
+
+// LostHistory describes records that an earlier reader has read and a new one would not get, or returns "". byKey says
+// that only the newest record of each key matters.
+func (Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error) {
+	r, err := probe(env)
+	if err != nil {
+		return "", err
+	}
+	defer r.client.Close()
+	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	defer cancel()
+	topics, _, err := r.lookup(ctx)
+	if err != nil {
+		return "", fmt.Errorf("kafka source: %w", err)
+	}
+	r.admin = kadm.NewClient(r.client)
+	ask := asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
+	used := map[string]bool{}
+	for _, st := range read {
+		p, err := positionOf(st)
+		if err != nil {
+			return "", err
+		}
+		topic, partition, _ := parseSplit(st.Split)
+		now, stillRead := topics[topic]
+		if !stillRead || p.First != nil && *p.First >= p.Next {
+			continue
+		}
+		used[topic] = true
+		if lost, err := ask.skipped(newSplit(topic, int(partition), now.id), p); lost != "" || err != nil {
+			return lost, err
+		}
+	}
+	if byKey || len(used) == 0 {
+		return "", nil
+	}
+	return ask.compacted(slices.Sorted(maps.Keys(used))), nil
+}
+
+// skipped describes the records of a partition that were read up to a position and lie before the reader's start. If
+// the position does not say where reading began, any deleted record may have been read.
+func (a *asker) skipped(s *split, p position) (string, error) {
+	if p.First == nil {
+		oldest, err := a.earliest(s)
+		if err != nil || oldest == 0 {
+			return "", err
+		}
+		return fmt.Sprintf("the records of %s before offset %d, which were deleted", s.id, oldest), nil
+	}
+	start, err := a.r.startOf(a, s, a.r.cfg.start)
+	if err != nil || start <= *p.First {
+		return "", err
+	}
+	return fmt.Sprintf("the offsets %d to %d of %s, which are before its start", *p.First, min(start, p.Next)-1, s.id), nil
+}
+
+// compacted describes what compaction takes from one of some topics, or returns "".
+func (a *asker) compacted(topics []string) string {
+	described, _ := a.r.admin.DescribeTopicConfigs(a.ctx, topics...) // a reader need not have the right to ask
+	for _, topic := range described {
+		for _, c := range topic.Configs {
+			if c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "compact") {
+				return fmt.Sprintf("the records that compaction has removed from the topic %q", topic.Name)
+			}
+		}
+	}
+	return ""
 }

@@ -23,11 +23,12 @@ type split struct {
 	topic     string
 	made      topicID
 	partition int32
-	next      int64 // offset after the last record handed out
-	leader    int32 // leader epoch of that record; -1: unknown
-	end       int64 // exclusive; -1: unbounded
-	begun     bool  // next is that of a checkpoint
-	high      int64 // guarded by reader.mu: end of the partition as of the last fetch; -1 unknown
+	next      int64  // offset after the last record handed out
+	first     *int64 // offset at which the source began to read; nil if an older version began
+	leader    int32  // leader epoch of that record; -1: unknown
+	end       int64  // exclusive; -1: unbounded
+	begun     bool   // next is that of a checkpoint
+	high      int64  // guarded by reader.mu: end of the partition as of the last fetch; -1 unknown
 
 	// Guarded by reader.mu: see supply.go.
 	top    int64         // end of the partition, whoever may read up to there; -1 unknown
@@ -53,10 +54,11 @@ type position struct {
 	End    *int64   `json:"end,omitempty"`
 	Topic  *topicID `json:"topic,omitempty"`  // nil in positions of before
 	Leader *int32   `json:"leader,omitempty"` // leader epoch of the record before Next
+	First  *int64   `json:"first,omitempty"`  // see split.first
 }
 
 func (s *split) state() dataflow.SplitState {
-	p := position{Next: s.next}
+	p := position{Next: s.next, First: s.first}
 	if s.end >= 0 {
 		p.End = &s.end
 	}
@@ -114,7 +116,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 			return nil, nil, fmt.Errorf("kafka source: partition %d of topic %q is gone: the topic has %d; it was deleted or made anew since the checkpoint", partition, topic, now.partitions)
 		default:
 			s := newSplit(topic, int(partition), now.id)
-			s.next, s.begun = p.Next, true
+			s.next, s.first, s.begun = p.Next, p.First, true
 			if p.End != nil && r.cfg.bounded() {
 				s.end = *p.End
 			}

@@ -212,6 +212,7 @@ func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error
 		next, err := s.next, error(nil)
 		if !s.begun {
 			next, err = r.startOf(&ask, s, start)
+			s.first = new(next)
 		}
 		if err != nil {
 			return err
