@@ -145,7 +145,7 @@ type AlertRule struct {
 	Jobs     []string  `json:"jobs,omitempty"`
 	Datasets []Dataset `json:"datasets,omitempty"`
 
-	RestartLoop  bool          `json:"restart_loop,omitempty" doc:"A job, or one that writes a dataset, keeps restarting or has failed."`
+	RestartLoop  bool          `json:"restart_loop,omitempty" doc:"A job, or one that writes a dataset, keeps restarting, has failed, or runs with a problem."`
 	StaleAfter   time.Duration `json:"stale_after_ns,omitempty" doc:"A dataset, or one that a job writes, has had no new rows for so long."`
 	FailedChecks bool          `json:"failed_checks,omitempty" doc:"A data check of a dataset fails."`
 

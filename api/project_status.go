@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 	"time"
+
+	"github.com/weirstream/weir/jobmanager"
 )
 
 // A ProjectStatus says what is broken in a project, and what is stale because of it.
@@ -47,6 +49,10 @@ const (
 	RunFailed         ProblemKind = "run_failed"
 	CheckFailed       ProblemKind = "check_failed"
 	DatasetOverdue    ProblemKind = "overdue" // it has had no new rows for longer than an alert rule allows
+
+	JobBehind          = ProblemKind(jobmanager.Behind)
+	RecordsRejected    = ProblemKind(jobmanager.RecordsRejected)
+	RetractionsDropped = ProblemKind(jobmanager.RetractionsDropped)
 )
 
 // A DatasetState says whether a dataset is affected by a problem.

@@ -106,6 +106,9 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.view.message(msg.Message, now)
+		if r, ok := msg.Message.(control.Report); ok {
+			d.view.observe(d.Graph(), r.Node, now)
+		}
 	}
 	if u, ok := ev.(job.Upgrade); ok && !u.Trial {
 		d.view.forgetNotes()

@@ -38,6 +38,8 @@ type view struct {
 	shares    []job.Share
 	stays     string // why it does not leave a drained node
 
+	monitor monitor
+
 	starting Start   // of the newest attempt that was deployed
 	starts   []Start // of the last ones that ran
 
@@ -178,11 +180,14 @@ func (v *view) note(text string) {
 	}
 }
 
-// forgetNotes is for an upgrade, which is shown with its own.
+// forgetNotes is for an upgrade, which is shown with its own notes and rejections.
 func (v *view) forgetNotes() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.notes = nil
+	for _, h := range v.monitor.operators {
+		h.rejections, h.rejecting = rejections{}, onset{}
+	}
 }
 
 func (v *view) copying(text string) {
@@ -211,7 +216,7 @@ func (v *view) standby() string {
 	return strings.Join(all, "; ")
 }
 
-// outside tells of sources that nobody answers. Called with mu held.
+// outside describes the operators whose external systems do not answer. Called with mu held.
 func (v *view) outside() string {
 	var all []string
 	for _, r := range v.reports {
@@ -263,6 +268,11 @@ type Info struct {
 	Replay      ReplayInfo                     `json:"replay,omitzero"`
 	Starts      []Start                        `json:"-"`                   // likewise, of attempts that this job manager deployed
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
+
+	Conditions []Condition `json:"conditions,omitempty"`
+	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
+
+	ofConditions bool // Trouble repeats Conditions, none of which is Blocked
 
 	nodes     []string // that told of its rows
 	outdated  bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
@@ -388,6 +398,10 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.Bypassed = maps.Clone(v.bypassed)
 	i.ofCommits, i.ofSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
+	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
+	if i.Trouble == "" && j.Phase == fsm.Running {
+		i.Trouble, i.ofConditions = describeConditions(i.Conditions), true
+	}
 	i.Aborted = v.aborted.n
 	i.nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)

@@ -14,7 +14,9 @@ func whyOfCounts(own []SubtaskInfo) (out []string) {
 		out = append(out, fmt.Sprintf("%s has %d calls in flight", own[0].Operator, calls))
 	}
 	if unmatched > 0 {
-		out = append(out, fmt.Sprintf("%s has received %d retractions that match no row, so its result may keep deleted rows: if a function before it changes its results, declare the rows' key with stream.RetractByKey", own[0].Operator, unmatched))
+		out = append(out, fmt.Sprintf("%s has received %d retractions that match no row, so its result may keep "+
+			"deleted rows: remove the state TTL and rebuild the result; in a Go job whose functions are not "+
+			"deterministic, declare the rows' key with stream.RetractByKey", own[0].Operator, unmatched))
 	}
 	return out
 }

@@ -83,6 +83,9 @@ var (
 	restarts       = declareMetric("weir_job_restarts_total", "Restarts of the job.", []string{"pipeline"})
 	phase          = declareMetric("weir_job_phase", "1 for the current phase of the pipeline's newest job.", []string{"pipeline", "phase"})
 
+	jobProblem = declareMetric("weir_job_problem", "1 while the job has a problem of this kind, and otherwise 0.",
+		[]string{"pipeline", "kind"})
+
 	subtaskLabels = append(operatorLabels, "subtask", "node")
 	subtaskIn     = declareMetric("weir_subtask_rows_in_total", "Rows that entered the operator in this subtask, since the job's last restart.", subtaskLabels)
 	subtaskOut    = declareMetric("weir_subtask_rows_out_total", "Rows that left the operator in this subtask, since the job's last restart.", subtaskLabels)
@@ -133,6 +136,13 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 	p := string(j.Pipeline)
 	counter(ch, restarts, float64(j.Restarts), p)
 	counter(ch, epochsFailed, float64(j.Aborted), p)
+	problems := map[jobmanager.ConditionKind]float64{}
+	for _, c := range j.Conditions {
+		problems[c.Kind] = 1
+	}
+	for _, kind := range jobmanager.ConditionKinds() {
+		gauge(ch, jobProblem, problems[kind], p, string(kind))
+	}
 	ch <- prometheus.MustNewConstHistogram(epochHeld, j.Held.Count, j.Held.Sum, j.Held.Buckets, p)
 	for _, s := range slices.Backward(j.Checkpoints) {
 		if s.Status == "completed" || s.Status == "finished" {

@@ -18,6 +18,7 @@ var (
 	jobFields = fields{
 		"reason":      reason,
 		"trouble":     reason,
+		"conditions":  fields{"text": masked}.showing("kind", "operator", "since").filter,
 		"stays":       reason,
 		"notes":       masked,
 		"sinks":       masked,

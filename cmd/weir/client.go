@@ -246,6 +246,11 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if trouble := cmp.Or(j.Trouble, whyStays(j)); trouble != "" {
 		fmt.Fprintf(w, "trouble: %s\n", trouble)
 	}
+	for _, c := range j.Conditions {
+		if !strings.Contains(j.Trouble, c.Text) {
+			fmt.Fprintf(w, "trouble: %s\n", c.Text)
+		}
+	}
 	if len(j.Slowest) > 0 {
 		fmt.Fprintf(w, "bottleneck: %s, which causes the backpressure\n", joined(j.Slowest))
 	}

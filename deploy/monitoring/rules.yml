@@ -48,6 +48,37 @@ groups:
           summary: "{{ $labels.pipeline }} reads {{ $labels.operator }} more slowly than it grows"
           description: "{{ $value | humanize }} records wait. `weir info {{ $labels.pipeline }}` names the slowest operator, `weir rescale` gives it more subtasks."
 
+      - alert: WeirStaysBehind
+        expr: weir_job_problem{kind="behind"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pipeline }} has been far behind its input for 5 minutes"
+          description: "`weir why {{ $labels.pipeline }}` says what it waits for."
+
+      - alert: WeirJobIsBlocked
+        expr: weir_job_problem{kind="job_blocked"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.pipeline }} cannot use an external system"
+          description: "`weir info {{ $labels.pipeline }}` names the system and its error."
+
+      - alert: WeirRejectsEveryRecord
+        expr: weir_job_problem{kind="records_rejected"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.pipeline }} rejects every record"
+          description: "`weir errors list {{ $labels.pipeline }}` or `weir log {{ $labels.pipeline }}` has the reasons."
+
+      - alert: WeirDroppedRetractions
+        expr: weir_job_problem{kind="retractions_dropped"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.pipeline }} has dropped retractions, so its results are wrong"
+          description: "Remove the state TTL, and recompute the results with `weir rebuild`."
+
       - alert: WeirDropsLateRows
         expr: increase(weir_operator_late_records_dropped_total[15m]) > 0
         labels: {severity: warning}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/dataflow"
 )
 
 // A Share is what a task manager has of a job, for people to see.
@@ -77,3 +79,6 @@ func (d *Driver) whyNone(n Node, most int) string {
 const spreadBy = "weir rescale to the same parallelism spreads it"
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Graph returns the graph of the job's plan, which the caller must not change.
+func (d *Driver) Graph() *dataflow.Graph { return &d.job.Plan.Graph }

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/alert"
@@ -199,4 +200,25 @@ func TestStoredIncidents(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.after(0, "team:recovered:clean")
+}
+
+func TestEachConditionIsAnIncident(t *testing.T) {
+	r := newRig(t, loopRule)
+	running := func(observed time.Time, kinds ...jobmanager.ConditionKind) {
+		j := api.JobInfo{Phase: fsm.Running, Observed: observed}
+		for _, kind := range kinds {
+			j.Conditions = append(j.Conditions, jobmanager.Condition{Kind: kind, Since: r.clock.Now(), Text: string(kind)})
+		}
+		r.facts.Jobs["clean"] = Job{JobInfo: j}
+	}
+	running(noon, jobmanager.RetractionsDropped, jobmanager.Behind)
+	r.after(0, "ops:failed:clean")
+	if got := r.after(time.Minute, "ops:failed:clean"); got[0].Reason != "behind" {
+		t.Errorf("got %+v", got)
+	}
+	r.elect()
+	running(r.clock.Now()) // the new leader knows nothing yet
+	r.after(time.Second, "")
+	running(noon, jobmanager.RetractionsDropped)
+	r.after(time.Hour, "ops:recovered:clean")
 }

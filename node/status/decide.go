@@ -28,13 +28,13 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*li
 	var resources []api.Resource
 	isOwn := map[string]bool{}
 	for _, p := range own {
-		problems, late, resources = append(problems, problemsOf(p, f)...), append(late, overdue(p, f)...), append(resources, p.Resources...)
+		problems, late, resources = append(problems, problemsOf(p, f, connectors)...), append(late, overdue(p, f)...), append(resources, p.Resources...)
 		isOwn[p.Name] = true
 	}
 	graph := lineage.NewGraph(resources)
 	c := consequences{graph: graph, of: map[api.Dataset]effect{}}
 	for _, other := range others {
-		problems, resources = append(problems, problemsOf(other, f)...), append(resources, other.Resources...)
+		problems, resources = append(problems, problemsOf(other, f, connectors)...), append(resources, other.Resources...)
 	}
 	if len(others) > 0 {
 		c.graph = lineage.NewGraph(resources)
@@ -165,18 +165,24 @@ func figuresOf(j Job, connectors *spec.Registry) *jobFigures {
 	return f
 }
 
-// addTo adds the lag and the late rows of the operators that lead to a dataset. If no sink names the dataset, as with a
-// failover, all operators count.
-func (f *jobFigures) addTo(row *api.DatasetStatus) {
-	leads, next := map[dataflow.OperatorID]bool{}, slices.Clone(f.sinks[row.Dataset])
+// leadingTo returns the test for the operators that lead to a dataset. If no sink names the dataset, as with a
+// failover, all operators do.
+func (f *jobFigures) leadingTo(d api.Dataset) func(dataflow.OperatorID) bool {
+	leads, next := map[dataflow.OperatorID]bool{}, slices.Clone(f.sinks[d])
 	for i := 0; i < len(next); i++ {
 		if !leads[next[i]] {
 			leads[next[i]], next = true, append(next, f.feeding[next[i]]...)
 		}
 	}
+	return func(op dataflow.OperatorID) bool { return len(leads) == 0 || leads[op] }
+}
+
+// addTo adds the lag and the late rows of the operators that lead to a dataset.
+func (f *jobFigures) addTo(row *api.DatasetStatus) {
+	leads := f.leadingTo(row.Dataset)
 	var counted jobmanager.Info
 	for _, o := range f.operators {
-		if len(leads) > 0 && !leads[o.Operator] {
+		if !leads(o.Operator) {
 			continue
 		}
 		counted.Operators = append(counted.Operators, o)

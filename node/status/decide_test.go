@@ -114,6 +114,10 @@ func TestDecide(t *testing.T) {
 		"a long loop": {func(_ *api.Project, f Facts) { f.Jobs["clean"] = Job{failing(fsm.Running, 99, noon).JobInfo, 3} },
 			"job_restarting(boom; weir log clean)" + clean},
 		"rare failures": {func(_ *api.Project, f Facts) { f.Jobs["clean"] = Job{failing(fsm.Running, 99, noon).JobInfo, 1} }, ""},
+		"behind": {func(_ *api.Project, f Facts) {
+			behind := []jobmanager.Condition{{Kind: jobmanager.Behind, Text: "slow", Count: 7000}}
+			f.Jobs["clean"] = Job{JobInfo: api.JobInfo{Phase: fsm.Running, Conditions: behind}}
+		}, "behind(slow (its lag is 7000); weir why clean)" + clean},
 		"no slot": {func(_ *api.Project, f Facts) {
 			f.Jobs["clean"] = Job{JobInfo: api.JobInfo{Phase: fsm.Created, Reason: "no slot", Changed: noon.Add(-time.Hour)}}
 		}, "job_blocked(no slot; weir info clean)" + clean},

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/book"
@@ -39,13 +41,14 @@ func (in *inspection) add(p api.Problem) *problem {
 }
 
 // problemsOf returns what is wrong with a project's last apply and with its resources.
-func problemsOf(p *api.Project, f Facts) []*problem {
+func problemsOf(p *api.Project, f Facts, connectors *spec.Registry) []*problem {
 	in := &inspection{Project: p, Facts: f}
 	in.apply()
 	for i := range p.Resources {
 		switch r := &p.Resources[i]; r.Kind {
 		case api.JobResource:
 			in.job(r)
+			in.conditions(r, connectors)
 		case api.DAGResource:
 			in.dag(r)
 		case api.TopicResource:
@@ -118,13 +121,45 @@ func (in *inspection) job(r *api.Resource) {
 		p.Kind, p.Summary, p.Cause, p.Help, p.Since = api.JobRestarting, "is restarting", reason, "log "+r.Name, failed
 	case j.waits(in.Now, startWithin):
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobBlocked, "has not started", cmp.Or(j.Reason, j.Progress), "info "+r.Name
-	case j.Trouble != "":
+	case j.HeldUp() != "":
 		p.Kind, p.Summary, p.Cause, p.Help, p.Since = api.JobBlocked, "is held up", j.Trouble, "why "+r.Name, time.Time{}
 	default:
 		return
 	}
 	p.Summary = "job " + r.Name + " " + p.Summary
 	in.add(p)
+}
+
+// conditions adds a problem for each reason why the results of a job are outdated or wrong although it runs.
+func (in *inspection) conditions(r *api.Resource, connectors *spec.Registry) {
+	j := in.Jobs[r.Name]
+	if len(j.Conditions) == 0 || j.Phase.Terminal() && !j.hasReadAll() {
+		return
+	}
+	figures := figuresOf(j, connectors)
+	for _, c := range j.Conditions {
+		p := api.Problem{Kind: api.ProblemKind(c.Kind), ID: "job/" + r.Name + "/" + string(c.Operator), Job: r.Name,
+			Cause: c.String(), Since: c.Since, Help: "info " + r.Name}
+		p.Datasets = written(r, func(o api.Output) bool { return figures.leadingTo(o.Dataset)(c.Operator) })
+		switch c.Kind {
+		case jobmanager.Blocked: // job reports it
+			continue
+		case jobmanager.Behind:
+			p.Summary, p.Help = "is far behind its input", "why "+r.Name
+		case jobmanager.RecordsRejected:
+			p.Summary, p.Help = "rejects every record", "log "+r.Name
+			if slices.ContainsFunc(r.Outputs, func(o api.Output) bool { return o.Mode == api.WriteDeadLetters }) {
+				p.Help = "errors list " + r.Name
+			}
+		case jobmanager.RetractionsDropped:
+			p.Summary = "has dropped retractions, so its results are wrong until they are rebuilt without a TTL"
+			if in.Name != "" && len(p.Datasets) > 0 && p.Datasets[0].Kind == api.TableDataset {
+				p.Help = "rebuild " + p.Datasets[0].String()
+			}
+		}
+		p.Summary = "job " + r.Name + " " + p.Summary
+		in.add(p)
+	}
 }
 
 func (in *inspection) dag(r *api.Resource) {

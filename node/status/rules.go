@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/alert"
@@ -17,6 +18,7 @@ import (
 // A watched is one thing about which there can be an incident: a job, a check, or a dataset with a limit.
 type watched struct {
 	job       string
+	condition jobmanager.ConditionKind // of the job; "" for its failures
 	dag, task string
 	dataset   api.Dataset
 	limit     time.Duration
@@ -24,12 +26,23 @@ type watched struct {
 
 func (w watched) key() string {
 	switch {
+	case w.condition != "":
+		return "job/" + w.job + "/" + string(w.condition)
 	case w.job != "":
 		return "job/" + w.job
 	case w.task != "":
 		return "check/" + w.dag + "/" + w.task
 	}
 	return fmt.Sprintf("stale/%s/%s", w.dataset, w.limit)
+}
+
+// aboutJob returns what is watched of a job. Each has its own incidents, so that a lasting one hides no other.
+func aboutJob(name string) []watched {
+	all := []watched{{job: name}}
+	for _, kind := range jobmanager.ConditionKinds() {
+		all = append(all, watched{job: name, condition: kind})
+	}
+	return all
 }
 
 // A watch has the channels of all rules that are about the same thing.
@@ -65,11 +78,11 @@ func watchesOf(p *api.Project) (all []watch) {
 		datasets := slices.Clone(rule.Datasets)
 		for _, job := range rule.Jobs {
 			datasets = append(datasets, outputs[job]...)
-			add(rule.RestartLoop, watched{job: job})
+			add(rule.RestartLoop, aboutJob(job)...)
 		}
 		for _, d := range rule.Datasets {
 			for _, w := range graph.Writers(d) {
-				add(rule.RestartLoop && w.Resource.Kind == api.JobResource, watched{job: w.Resource.Name})
+				add(rule.RestartLoop && w.Resource.Kind == api.JobResource, aboutJob(w.Resource.Name)...)
 			}
 		}
 		for _, d := range datasets {
@@ -112,6 +125,9 @@ func (w watched) judge(p *api.Project, f Facts) (verdict, alert.Alert) {
 	a := alert.Alert{Kind: alert.Failed, Project: p.Name, Job: w.job, DAG: w.dag, Task: w.task}
 	var v verdict
 	switch {
+	case w.condition != "":
+		j := f.Jobs[w.job]
+		v, a.Reason = j.judgeCondition(w.condition, f.Now)
 	case w.job != "":
 		j := f.Jobs[w.job]
 		v, a.Reason = j.health(f.Now)
@@ -144,4 +160,30 @@ func (j *Job) health(now time.Time) (verdict, string) {
 		return good, ""
 	}
 	return undecided, ""
+}
+
+// alertAfter is how long a condition that often passes by itself must last to open an incident.
+var alertAfter = map[jobmanager.ConditionKind]time.Duration{
+	jobmanager.Blocked: 30 * time.Second,
+	jobmanager.Behind:  time.Minute,
+}
+
+// judgeCondition says whether a job has a condition of a kind. A new leader or job needs some time to rule it out.
+func (j *Job) judgeCondition(kind jobmanager.ConditionKind, now time.Time) (verdict, string) {
+	v := undecided
+	known := now.Add(-jobmanager.ConditionsKnownAfter)
+	observed := !j.Observed.IsZero() && j.Observed.Before(known) && j.Changed.Before(known)
+	if j.hasReadAll() || j.Phase == fsm.Running && observed {
+		v = good
+	}
+	for _, c := range j.Conditions {
+		switch {
+		case c.Kind != kind:
+		case now.Sub(c.Since) >= alertAfter[kind]:
+			return bad, c.String()
+		default:
+			v = undecided
+		}
+	}
+	return v, ""
 }

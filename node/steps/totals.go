@@ -33,7 +33,7 @@ func TotalsOf(j *jobmanager.Info) (t Totals) {
 func AddLag(records, bytes **int64, source *dataflow.Connector, o jobmanager.OperatorInfo) {
 	switch {
 	case source == nil || !o.LagKnown:
-	case source.Kind == "files" || source.Kind == "tail":
+	case jobmanager.LagsInBytes(source):
 		Add(bytes, o.Lag)
 	default:
 		Add(records, o.Lag)

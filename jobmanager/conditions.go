@@ -1,0 +1,320 @@
+package jobmanager
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A Condition is a reason why the results of a running job are missing, outdated or wrong. The leader derives
+// conditions from the operators' reports. Status, metrics and alerts all show the same ones.
+type Condition struct {
+	Kind     ConditionKind       `json:"kind"`
+	Operator dataflow.OperatorID `json:"operator,omitempty"` // empty if it is about the job's commits
+	Since    time.Time           `json:"since"`
+	Text     string              `json:"text"`
+	Count    int64               `json:"count,omitempty"` // the lag, the rejected records or the dropped retractions
+}
+
+// A ConditionKind says what a Condition is. Later versions may add kinds.
+type ConditionKind string
+
+// The kinds of conditions.
+const (
+	RetractionsDropped ConditionKind = "retractions_dropped"
+	Blocked            ConditionKind = "job_blocked" // an external system does not answer, or refuses requests
+	RecordsRejected    ConditionKind = "records_rejected"
+	Behind             ConditionKind = "behind"
+)
+
+// ConditionKinds returns all kinds, causes before their likely effects.
+func ConditionKinds() []ConditionKind {
+	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind}
+}
+
+// String returns the text with the count.
+func (c Condition) String() string {
+	switch {
+	case c.Count == 0:
+		return c.Text
+	case c.Kind == Behind:
+		return fmt.Sprintf("%s (its lag is %d)", c.Text, c.Count)
+	}
+	return fmt.Sprintf("%s (%d so far)", c.Text, c.Count)
+}
+
+// HeldUp returns Trouble, unless that only repeats conditions under which the job still makes progress.
+func (i *Info) HeldUp() string {
+	if i.ofConditions {
+		return ""
+	}
+	return i.Trouble
+}
+
+func describeConditions(all []Condition) string {
+	var texts []string
+	for _, c := range all {
+		texts = append(texts, c.Text)
+	}
+	return strings.Join(texts, "; ")
+}
+
+const (
+	// confirmAfter gives all task managers time to report before counters are believed.
+	confirmAfter = 3 * time.Second
+
+	// An operator rejects everything after rejectedRun records in a row, or rejectedFirst if it never accepted one. One
+	// accepted record in rejectedSlack does not end a run, because a report may span its beginning.
+	rejectedRun, rejectedFirst, rejectedSlack = 10, 3, 20
+
+	// A source is behind if it had a backlog throughout a window, and has more left than it read in that window. The
+	// short window is for a backlog of largeLag records or more.
+	shortWindow, longWindow = 10 * time.Second, time.Minute
+	largeLag                = 1000
+	bytesPerRecord          = 1000 // assumed for sources whose lag is in bytes
+
+	// ConditionsKnownAfter is how long after Info.Observed every condition of a job has been detected.
+	ConditionsKnownAfter = longWindow + shortWindow
+)
+
+// A monitor derives the conditions of one job. It does no I/O, and the lock of its view guards it.
+type monitor struct {
+	began     time.Time
+	operators map[dataflow.OperatorID]*operatorHistory
+	commits   onset
+}
+
+// An onset is the time from which something has been true, or zero.
+type onset struct{ time.Time }
+
+func (o *onset) set(holds bool, now time.Time) {
+	if !holds {
+		o.Time = time.Time{}
+	} else if o.IsZero() {
+		o.Time = now
+	}
+}
+
+func (o onset) lasted(d time.Duration, now time.Time) bool {
+	return !o.IsZero() && now.Sub(o.Time) >= d
+}
+
+// An operatorHistory is what the reports of an operator's subtasks add up to, over all attempts.
+type operatorHistory struct {
+	gauges
+	rejections rejections
+	backlog    backlog
+
+	wrong, blocked, rejecting, behind onset
+}
+
+// gauges are the sums of the newest reports of an operator's subtasks.
+type gauges struct {
+	lag, unmatched, early int64
+	outside               string
+	aligning              bool
+}
+
+// flow counts the records that an operator has processed, and those that it has rejected.
+type flow struct{ processed, rejected int64 }
+
+func flowOf(r *control.OperatorReport) flow {
+	f := flow{r.In, r.Counts[spi.RejectedRecords] + r.Counts["unparsed_records_total"]}
+	if _, calls := r.Counts["calls_started_total"]; calls {
+		f.processed = r.Counts["calls_finished_total"]
+	}
+	if r.Counts["expectation_violations_total"] > 0 { // a constraint may keep or drop the rows that violate it
+		f.rejected = max(f.rejected, r.In-r.Out)
+	}
+	return f
+}
+
+// flowsBetween returns what each operator has done between the last two reports of a node.
+func flowsBetween(r reports) map[dataflow.OperatorID]flow {
+	type subtask struct {
+		operator dataflow.OperatorID
+		index    int
+	}
+	before, sums := map[subtask]flow{}, map[dataflow.OperatorID]flow{}
+	for _, o := range r.before.Operators {
+		before[subtask{o.Operator, o.Subtask.Index}] = flowOf(&o)
+	}
+	for _, o := range r.now.Operators {
+		now, was, sum := flowOf(&o), before[subtask{o.Operator, o.Subtask.Index}], sums[o.Operator]
+		if now.processed < was.processed || now.rejected < was.rejected { // its region has restarted
+			was = flow{}
+		}
+		sums[o.Operator] = flow{sum.processed + now.processed - was.processed, sum.rejected + now.rejected - was.rejected}
+	}
+	return sums
+}
+
+func gaugesOf(all []control.OperatorReport) map[dataflow.OperatorID]gauges {
+	sums := map[dataflow.OperatorID]gauges{}
+	for _, o := range all {
+		g := sums[o.Operator]
+		g.lag += max(o.Lag, 0)
+		g.unmatched += o.Counts[spi.UnmatchedRetractions]
+		g.early += o.Counts[spi.EarlyRetractions]
+		g.outside, g.aligning = cmp.Or(g.outside, o.Outside), g.aligning || o.Early
+		sums[o.Operator] = g
+	}
+	return sums
+}
+
+// observe updates the conditions of a job after a node has reported.
+func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	m := &v.monitor
+	if m.operators == nil {
+		m.began, m.operators = now, map[dataflow.OperatorID]*operatorHistory{}
+	}
+	m.commits.set(v.ofCommits, now)
+	var committed dataflow.Epoch
+	for _, s := range v.stats {
+		if s.Status == "finished" {
+			committed = max(committed, s.Epoch)
+		}
+	}
+	newest, _ := v.merged(now)
+	flows, sums := flowsBetween(v.reports[node]), gaugesOf(newest.Operators)
+	for i := range g.Operators {
+		op := &g.Operators[i]
+		f, reported := flows[op.Name]
+		if !reported {
+			continue
+		}
+		if m.operators[op.Name] == nil {
+			m.operators[op.Name] = &operatorHistory{}
+		}
+		h := m.operators[op.Name]
+		h.rejecting.set(h.rejections.add(op.Kind, f, committed), now)
+		h.update(op, sums[op.Name], f, now)
+	}
+}
+
+func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now time.Time) {
+	// While rows keep arriving after their retractions, those that are missing may be on their way too.
+	h.wrong.set(g.unmatched > g.early && g.early <= h.early, now)
+	h.blocked.set(g.outside != "", now)
+	h.gauges = g
+	if op.Kind != dataflow.KindSource || op.Connector == nil {
+		return
+	}
+	lag := g.lag
+	switch {
+	case g.aligning, op.Connector.Kind == "gen": // it waits on purpose, or its records do not exist yet
+		lag = 0
+	case LagsInBytes(op.Connector):
+		lag /= bytesPerRecord
+	}
+	h.behind.set(h.backlog.add(lag, f.processed+f.rejected, now), now)
+}
+
+// LagsInBytes reports whether the lag of a source counts bytes instead of records.
+func LagsInBytes(source *dataflow.Connector) bool {
+	return source.Kind == "files" || source.Kind == "tail"
+}
+
+// conditions returns those of a job in the order of ConditionKinds. v.mu is held.
+func (v *view) conditions(g *dataflow.Graph, running bool, now time.Time) (all []Condition) {
+	if running && v.ofCommits && !v.monitor.commits.IsZero() {
+		all = append(all, Condition{Kind: Blocked, Since: v.monitor.commits.UTC(), Text: v.trouble})
+	}
+	for _, op := range g.Operators {
+		h := v.monitor.operators[op.Name]
+		if h == nil {
+			continue
+		}
+		add := func(kind ConditionKind, since onset, after time.Duration, count int64, text string) {
+			if since.lasted(after, now) {
+				all = append(all, Condition{kind, op.Name, since.UTC(), string(op.Name) + text, count})
+			}
+		}
+		add(RetractionsDropped, h.wrong, confirmAfter, h.unmatched-h.early,
+			" has dropped updates or deletes of rows that are not in its state, as happens after a state TTL")
+		add(RecordsRejected, h.rejecting, confirmAfter, h.rejections.run, " rejects every record")
+		if running {
+			add(Blocked, h.blocked, 0, 0, ": "+h.outside)
+			add(Behind, h.behind, 0, h.lag, " is far behind its input")
+		}
+	}
+	kinds := ConditionKinds()
+	slices.SortStableFunc(all, func(a, b Condition) int {
+		return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind)
+	})
+	return all
+}
+
+// rejections counts the records that an operator has rejected since it last accepted one.
+type rejections struct {
+	run      int64
+	accepted bool // ever
+	all      bool // the last result of add
+
+	// A sink may reject a row as late as its commit, so its rows count as accepted only two checkpoints later.
+	open      int64 // rows that are neither rejected nor accepted
+	due       int64 // those of them that are accepted at the next commit
+	committed dataflow.Epoch
+}
+
+// add reports whether the operator rejects everything.
+func (r *rejections) add(kind dataflow.OpKind, f flow, committed dataflow.Epoch) bool {
+	accepted := f.processed - f.rejected
+	switch kind {
+	case dataflow.KindSource: // it does not count a rejected record as processed
+		accepted = f.processed
+	case dataflow.KindSink:
+		r.open, r.due, accepted = max(0, r.open+accepted), max(0, r.due-f.rejected), 0
+		if committed > r.committed {
+			accepted = r.due
+			r.open -= accepted
+			r.due, r.committed = r.open, committed
+		}
+	case dataflow.KindOp:
+	}
+	r.run += f.rejected
+	if accepted*rejectedSlack > f.rejected {
+		r.run, r.accepted = 0, true
+	}
+	long := r.run >= rejectedRun || r.run >= rejectedFirst && !r.accepted
+	r.all = long && (r.all || r.open*rejectedSlack <= r.run)
+	return r.all
+}
+
+// A backlog is the recent history of a source's lag.
+type backlog struct {
+	lag, read   int64
+	some, large onset
+	samples     []progress // one a second, back to longWindow
+}
+
+type progress struct {
+	at   time.Time
+	read int64
+}
+
+// add notes the lag and the records read since the last call, and reports whether the source is behind.
+func (b *backlog) add(lag, read int64, now time.Time) bool {
+	b.read += max(read, b.lag-lag) // a source may read more than it emits
+	b.lag = lag
+	b.some.set(lag > 0, now)
+	b.large.set(lag >= largeLag, now)
+	b.samples = slices.DeleteFunc(b.samples, func(p progress) bool { return now.Sub(p.at) > longWindow })
+	if n := len(b.samples); n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
+		b.samples = append(b.samples, progress{now, b.read})
+	}
+	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.some, longWindow, now)
+}
+
+func (b *backlog) exceeds(since onset, window time.Duration, now time.Time) bool {
+	first := slices.IndexFunc(b.samples, func(p progress) bool { return now.Sub(p.at) <= window })
+	return since.lasted(window, now) && b.lag > b.read-b.samples[first].read
+}

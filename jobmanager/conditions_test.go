@@ -1,0 +1,72 @@
+package jobmanager
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// Each case gives the report of every second. want has the seconds at which the condition changes.
+func TestConditions(t *testing.T) {
+	type report = control.OperatorReport
+	const source, step, sink = dataflow.KindSource, dataflow.KindOp, dataflow.KindSink
+	bad := func(in, n int64) report { return report{In: in, Counts: map[string]int64{spi.RejectedRecords: n}} }
+	unmatched := func(n, early int64) report {
+		return report{Counts: map[string]int64{spi.UnmatchedRetractions: n, spi.EarlyRetractions: early}}
+	}
+	for _, tt := range []struct {
+		name string
+		kind dataflow.OpKind
+		at   func(s int64) report
+		want string
+	}{
+		{"slow", source, func(s int64) report { return report{In: 500 * s, Lag: 20_000 - 500*s} }, "10:behind 30:"},
+		{"stuck before a few rows", source, func(int64) report { return report{Lag: 7} }, "60:behind"},
+		{"fast with a large buffer", source, func(s int64) report { return report{In: 90_000 * s, Lag: 200_000} }, ""},
+		{"aligning watermarks", source, func(int64) report { return report{Lag: 1e6, Early: true} }, ""},
+		{"refused", step, func(int64) report { return report{Outside: "401"} }, "0:job_blocked"},
+
+		{"undecodable for a while", source, func(s int64) report { return bad(s/20, min(s, 5)) }, "6:records_rejected 20:"},
+		{"a new format", step, func(s int64) report { return bad(5*s, 5*max(0, s-30)) }, "35:records_rejected"},
+		{"counters restart", step, func(s int64) report { return bad(40*(1-s/50), 40*(1-s/50)) }, "3:records_rejected"},
+		{"one bad record", step, func(int64) report { return bad(1, 1) }, ""},
+		{"half are bad", step, func(s int64) report { return bad(100*s, 50*s) }, ""},
+		{"a commit rejects all", sink, func(s int64) report { return bad(80, 80*min(1, s/5)) }, "8:records_rejected"},
+		{"a commit rejects some", sink, func(s int64) report { return bad(80, 30*min(1, s/5)) }, ""},
+		{"a constraint drops all", step, func(int64) report {
+			return report{In: 12, Counts: map[string]int64{"expectation_violations_total": 12}}
+		}, "3:records_rejected"},
+		{"a constraint only counts", step, func(int64) report {
+			return report{In: 12, Out: 12, Counts: map[string]int64{"expectation_violations_total": 12}}
+		}, ""},
+
+		{"expired state", step, func(s int64) report { return unmatched(min(1, s/7), 0) }, "10:retractions_dropped"},
+		{"rows follow their retractions", step, func(s int64) report { return unmatched(s+2, s) }, ""},
+	} {
+		g := &dataflow.Graph{Operators: []dataflow.Operator{{Name: "op", Kind: tt.kind, Connector: &dataflow.Connector{}}}}
+		v, last, changes := new(view), "", []string(nil)
+		for s := range int64(90) {
+			now, r := time.Unix(1e9+s, 0), tt.at(s)
+			r.Operator = "op"
+			v.stats = []checkpoint.Stat{{Epoch: dataflow.Epoch(s / 5), Status: "finished"}}
+			v.message(control.Report{Operators: []report{r}}, now)
+			v.observe(g, "", now)
+			kinds := ""
+			for _, c := range v.conditions(g, true, now) {
+				kinds += string(c.Kind)
+			}
+			if kinds != last {
+				last, changes = kinds, append(changes, fmt.Sprint(s, ":", kinds))
+			}
+		}
+		if got := strings.Join(changes, " "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
