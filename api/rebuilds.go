@@ -13,6 +13,8 @@ type RebuildRequest struct {
 	Tables  []string    `json:"tables" required:"true" doc:"Materialized views and Delta tables that the job writes."`
 	Upgrade *JobRequest `json:"upgrade,omitempty" doc:"The version of the job that computes them. The default is its last one."`
 	DryRun  bool        `json:"dry_run,omitempty" doc:"Only check the request. This does not consume an upload."`
+
+	LoseHistory []string `json:"lose_history,omitempty" doc:"The tables that may lose rows whose input is gone."`
 }
 
 // A RebuildStarted names the job that rebuilds the tables.
@@ -31,6 +33,8 @@ func (c *Client) RebuildTables(ctx context.Context, pipeline string, r RebuildRe
 type RebuildDatasetsRequest struct {
 	Datasets []string `json:"datasets" required:"true" doc:"Their names, such as gold.revenue."`
 	DryRun   bool     `json:"dry_run,omitempty" doc:"Only check the plan and return it."`
+
+	LoseHistory []string `json:"lose_history,omitempty" doc:"The tables that may lose rows whose input is gone."`
 }
 
 // A RebuildPlan says what the rebuild of some datasets does.

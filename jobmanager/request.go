@@ -22,6 +22,9 @@ type Request struct {
 	SkipState   bool              `json:"allow_non_restored_state,omitempty"` // what the job no longer has, operators or fields, may be dropped
 	LoseOutput  bool              `json:"allow_lost_output,omitempty"`        // of Restore, where nobody is known to have committed it
 
+	// LoseHistory names the tables that may be rebuilt without rows whose input can no longer be read.
+	LoseHistory []string `json:"lose_history,omitempty"`
+
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`
 

@@ -400,7 +400,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
 	}
 	r.Name = string(old.Pipeline)
-	s, err := c.submission(ctx, r, nil)
+	s, err := c.plannedSubmission(ctx, r)
 	if err != nil && s.Nodes != nil {
 		return &jobmanager.Preview{Job: old.ID, Refused: err.Error(), Nodes: s.Nodes, Readers: s.Readers}, nil
 	}

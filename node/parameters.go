@@ -63,3 +63,11 @@ func (c *Cluster) lastParameters(ctx context.Context, pipeline dataflow.Pipeline
 	}
 	return last.Params
 }
+
+// plannedSubmission returns what an upgrade of a pipeline's live job would submit, or else what a run would.
+func (c *Cluster) plannedSubmission(ctx context.Context, r RunRequest) (jobmanager.Submission, error) {
+	if live := c.Jobs.Live(dataflow.Pipeline(r.Name)); live != nil && r.Restore == "" && !r.Fresh {
+		return c.submission(ctx, r, live)
+	}
+	return c.firstSubmission(ctx, r)
+}

@@ -90,17 +90,31 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	if from != nil {
 		before = &from.Plan.Graph
 	}
+	again := &rereads{c: r.c, from: from}
+	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
+		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), lower.IsQueue)
+	})
 	var errs []error
 	for _, op := range s.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
 		}
-		scan := sqljob.Reread{Scan: string(op.Name), Twin: r.twinOf(op, before)}
-		if err := (&rereads{c: r.c, from: from}).checkScan(ctx, s, scan); err != nil {
-			errs = append(errs, fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w", s.Pipeline, optimize.BaseName(scan.Scan), err))
+		twin := r.twinOf(op, before)
+		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
+		if err := again.checkScan(ctx, s, scan); err != nil {
+			errs = append(errs, fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w", s.Pipeline, scan.Table, err))
+		} else {
+			errs = append(errs, again.checkConsent(ctx, s, scan, results...))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// appendsToTable reports whether an operator is a sink that may keep several records of one key.
+func appendsToTable(op dataflow.Operator) bool {
+	isResult := op.Kind == dataflow.KindSink && op.Connector != nil && !lower.IsQueue(&op)
+	return isResult && op.Connector.Options["upsert_key"] == ""
 }
 
 // lastCheckpoint returns the pipeline's newest checkpoint, or nil if none is kept.

@@ -106,6 +106,7 @@ func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err erro
 		s, err = r.c.submission(ctx, req, r.last)
 	}
 	s.Fresh, s.Replaces = true, ""
+	s.LoseHistory = slices.Concat(s.LoseHistory, r.LoseHistory)
 	return s, err
 }
 

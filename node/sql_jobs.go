@@ -181,6 +181,8 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 	for _, scan := range r.scans {
 		if err := r.checkScan(ctx, s, scan); err != nil {
 			errs = append(errs, fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err))
+		} else {
+			errs = append(errs, r.checkConsent(ctx, s, scan, scan.Output))
 		}
 	}
 	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.c.inputsEnd(&s.Graph) {
@@ -205,21 +207,9 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 	if !ok {
 		return nil
 	}
-	var read []dataflow.SplitState
-	if r.from != nil {
-		for _, part := range r.from.Parts {
-			read = append(read, part.Operators[dataflow.OperatorID(scan.Twin)].Splits...)
-		}
-	}
-	if lister, ok := source.(spi.Skipper); ok && r.from == nil && r.c.Jobs.Live(s.Pipeline) == nil {
-		// The positions are gone with the checkpoints, so any split may have been read.
-		splits, err := lister.ListSplits(ctx, env)
-		if err != nil {
-			return err
-		}
-		for _, id := range splits {
-			read = append(read, dataflow.SplitState{Split: id, Position: []byte("{}")})
-		}
+	read, err := r.positions(ctx, env, scan.Twin)
+	if err != nil {
+		return err
 	}
 	return history.CheckHistory(ctx, env, read)
 }

@@ -33,6 +33,9 @@ type Project struct {
 	DAGs   []*DAG
 	Alerts []api.AlertRule
 
+	// LoseHistory is the consent of api.JobRequest.LoseHistory for all jobs. It comes from the user, not from a file.
+	LoseHistory []string
+
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
 	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
@@ -180,6 +183,7 @@ func (j *Job) codeSum() string {
 // Request returns what starts or upgrades a job, but for its pack.
 func (p *Project) Request(j *Job) api.JobRequest {
 	r := api.JobRequest{Name: j.Name, Params: j.Params, Parallelism: j.options.Parallelism, Settings: p.Settings}
+	r.LoseHistory = p.LoseHistory
 	r.Options.Checkpoint.Interval = j.options.CheckpointInterval
 	return r
 }

@@ -31,6 +31,10 @@ type Reread struct {
 	Scan, Table, Output string
 	// Twin is a scan of the previous plan that reads the same data, or "" if that is new to the job.
 	Twin string
+	// Replaces is the corresponding scan of the view whose rows the output replaces, or "" if there is none.
+	Replaces string
+	// ByKey says that a record of the scan replaces the earlier ones of its key.
+	ByKey bool
 }
 
 // After returns how the job takes over from a previous version. If the text is the same, the previous plan stays.
@@ -342,6 +346,7 @@ func (p *planner) rereads(plan *rel.Plan, o output) (all []Reread) {
 			continue
 		}
 		r := Reread{Scan: n.Name, Table: optimize.BaseName(n.Name), Output: o.table}
+		r.Replaces, r.ByKey = p.replacedScan(o, n), n.Mode != rel.Append
 		for _, was := range slices.Backward(p.previous.plan.Nodes) {
 			if op, ok := was.Op.(rel.Scan); ok && optimize.SameInput(op, n.Op.(rel.Scan)) {
 				r.Twin = was.Name
@@ -350,4 +355,28 @@ func (p *planner) rereads(plan *rel.Plan, o output) (all []Reread) {
 		all = append(all, r)
 	}
 	return all
+}
+
+// replacedScan returns the scan with the same input, or else the same name, below the view that an output replaces.
+func (p *planner) replacedScan(o output, scan *rel.Node) (name string) {
+	now := scan.Op.(rel.Scan)
+	for _, old := range outputsOf(p.previous.plan) {
+		if !o.view || !old.view || old.staged || old.table != o.table {
+			continue
+		}
+		for _, n := range only(p.previous.plan, old.Node).Nodes {
+			switch was, ok := n.Op.(rel.Scan); {
+			case !ok || was.Source.Name != now.Source.Name:
+			case optimize.BaseName(n.Name) != optimize.BaseName(scan.Name):
+				if optimize.SameInput(was, now) {
+					name = n.Name
+				}
+			case optimize.SameInput(was, now):
+				return n.Name
+			case name == "":
+				name = n.Name
+			}
+		}
+	}
+	return name
 }

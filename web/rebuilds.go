@@ -19,7 +19,7 @@ func (s *server) rebuildDatasets(r *http.Request, req api.RebuildDatasetsRequest
 	}
 	note(r, "datasets", strings.Join(req.Datasets, " "))
 	noteDryRun(r, req.DryRun)
-	driver := drive.Driver{API: s.clientOf(r)}
+	driver := drive.Driver{API: s.clientOf(r), LoseHistory: req.LoseHistory}
 	target, err := driver.Find(r.Context(), req.Datasets)
 	if err != nil {
 		return out, refusal(err)

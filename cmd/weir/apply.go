@@ -34,6 +34,7 @@ type change struct {
 	flow   jobfile.Definition
 	params map[string]string // that the command gives it
 	forget []string          // parameters whose earlier values it discards
+	lose   []string          // tables that may lose their history
 	job    string            // the id of the one that was started; "": none
 }
 
@@ -82,7 +83,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 			}
 			for i := range all {
 				x := &all[i]
-				x.forget = slices.Clone(req.Forget)
+				x.forget, x.lose = slices.Clone(req.Forget), o.loseHistory
 				if x.Does == "" {
 					c.compare(cmd, x)
 				}
@@ -132,6 +133,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 	addParams(cmd, "the jobs and DAGs")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
+	addLoseHistory(cmd, &o.loseHistory)
 	return cmd
 }
 
@@ -196,7 +198,8 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
-	p, err := c.preview(cmd.Context(), io.Discard, x.Flow, x.File, api.JobRequest{Params: x.flow.Given(params), Forget: x.forget})
+	req := api.JobRequest{Params: x.flow.Given(params), Forget: x.forget, LoseHistory: x.lose}
+	p, err := c.preview(cmd.Context(), io.Discard, x.Flow, x.File, req)
 	if err != nil {
 		p.Refused = err.Error()
 	}
@@ -248,7 +251,7 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 	ctx := cmd.Context()
 	switch x.Does {
 	case "start":
-		req.Params, req.Forget = x.params, x.forget
+		req.Params, req.Forget, req.LoseHistory = x.params, x.forget, x.lose
 		refreshes, hasJob, err := c.compiler(io.Discard).with(x.params).refreshes(ctx, x.File, x.Flow)
 		if err != nil {
 			return err
@@ -262,7 +265,8 @@ func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) er
 		}
 		return c.reschedule(ctx, x.File, x.job)
 	case upgrades:
-		made, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, api.JobRequest{Params: x.params, Forget: x.forget})
+		req = api.JobRequest{Params: x.params, Forget: x.forget, LoseHistory: x.lose}
+		made, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
 		if err != nil {
 			return err
 		}

@@ -120,7 +120,7 @@ func (c *client) shipBundle(ctx context.Context, d *schedule.DAG, b *bundle.Bund
 // submitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
 func (c *client) submitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, b *bundle.Bundle, dir, keyFile string) error {
 	if own := c.loaded.dag(d.Name); own != nil {
-		return projectOperations{c, keyFile}.SubmitDAG(ctx, own)
+		return projectOperations{c: c, keyFile: keyFile}.SubmitDAG(ctx, own)
 	}
 	if err := c.shipBundle(ctx, d, b); err != nil {
 		return err

@@ -45,6 +45,7 @@ The command fails if the new version would lose state or could not resume.`,
 	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state the new version would restore")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "accept the loss of the state of operators and fields that no longer exist")
+	addLoseHistory(cmd, &req.LoseHistory)
 	return cmd
 }
 

@@ -30,6 +30,8 @@ type applyOptions struct {
 	params   map[string]string
 	dry, yes bool
 	keyFile  string
+
+	loseHistory []string
 }
 
 // chooseProject reports whether weir apply is for a project, and then locates its cluster. dir may be empty.
@@ -65,6 +67,7 @@ func (c *client) applyProject(cmd *cobra.Command, o applyOptions) error {
 	}
 	defer remove()
 	warnOf(stderr, p)
+	p.LoseHistory = o.loseHistory
 	plan, err := c.planProject(ctx, p, o.keyFile)
 	if err != nil {
 		return err
@@ -98,7 +101,7 @@ func (c *client) planProject(ctx context.Context, p *project.Project, keyFile st
 		return nil, err
 	}
 	err = c.api.AcrossLeaders(ctx, func() error {
-		plan, err = project.NewPlan(ctx, p, c.api, projectOperations{c, keyFile})
+		plan, err = project.NewPlan(ctx, p, c.api, projectOperations{c, keyFile, p.LoseHistory})
 		return err
 	})
 	return plan, orTooOld(err)
@@ -175,8 +178,9 @@ func versionOf(ctx context.Context, c *config.Config) (v project.Version) {
 
 // projectOperations implements project.Operations.
 type projectOperations struct {
-	c       *client
-	keyFile string
+	c           *client
+	keyFile     string
+	loseHistory []string
 }
 
 func (o projectOperations) Upload(ctx context.Context, j *project.Job) (string, error) {
@@ -226,5 +230,5 @@ func (o projectOperations) AwaitViews(ctx context.Context, job string) error {
 }
 
 func (o projectOperations) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
-	return orTooOld(o.c.rebuildDriver().Rebuild(ctx, r, req, dry))
+	return orTooOld(o.c.rebuildDriver(o.loseHistory).Rebuild(ctx, r, req, dry))
 }

@@ -13,6 +13,7 @@ import (
 
 func (c *client) rebuildCommand() *cobra.Command {
 	var dry, yes bool
+	var loseHistory []string
 	cmd := &cobra.Command{
 		Use: "rebuild DATASET...", Short: "Recompute tables of a project and all that depend on them", Args: cobra.MinimumNArgs(1),
 		Long: `Computes some tables again from the start of their inputs, with the code that the cluster runs, and then
@@ -23,7 +24,7 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 		Example: `  weir rebuild silver.orders --dry-run
   weir rebuild silver.orders --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, driver := cmd.Context(), c.rebuildDriver()
+			ctx, driver := cmd.Context(), c.rebuildDriver(loseHistory)
 			target, err := driver.Find(ctx, args)
 			if err != nil {
 				return orTooOld(err)
@@ -51,11 +52,17 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show and check the plan, and change nothing")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before replacing the rows of the tables")
+	addLoseHistory(cmd, &loseHistory)
 	return cmd
 }
 
-func (c *client) rebuildDriver() drive.Driver {
-	return drive.Driver{API: c.api, During: c.during, Say: c.said.Linef}
+func addLoseHistory(cmd *cobra.Command, tables *[]string) {
+	cmd.Flags().StringSliceVar(tables, "lose-history", nil,
+		"tables and views that may be rebuilt without the rows whose input can no longer be read")
+}
+
+func (c *client) rebuildDriver(loseHistory []string) drive.Driver {
+	return drive.Driver{API: c.api, During: c.during, Say: c.said.Linef, LoseHistory: loseHistory}
 }
 
 func printRebuilt(w io.Writer, p *drive.Plan) {

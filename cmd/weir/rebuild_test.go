@@ -234,3 +234,72 @@ func TestRebuildRunsTasksAgain(t *testing.T) {
 		t.Errorf("these tasks ran: %q, want %q", got, want)
 	}
 }
+
+// A later start changes no row by itself, but the next rebuild loses those before it.
+func TestLosingHistoryNeedsConsent(t *testing.T) {
+	testenv.Part(t, "readers")
+	r := newRebuildRig(t)
+	source := func(options string) string {
+		return "CREATE TABLE src (n BIGINT) WITH ('connector' = 'kafka', 'topic' = 'in'" + options + ");"
+	}
+	from := func(offset int) string {
+		const start = ", 'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:%d'"
+		return source(fmt.Sprintf(start, offset))
+	}
+	const view = "CREATE MATERIALIZED VIEW v AS SELECT n FROM src;"
+	const insert = "CREATE TABLE dst (n BIGINT) WITH ('connector' = 'delta', 'table' = 't');" +
+		"INSERT INTO dst SELECT n FROM src;"
+	for name, output := range map[string]string{"v": view, "t": insert} {
+		r.run(name+".sql", from(2)+output, name, 18)
+		r.own(name)
+		r.says("rebuilt", "rebuild", name, "--yes")
+		r.says("is upgraded", "upgrade", name, r.write(name+".sql", from(6)+output))
+		r.refuses("the offsets 2 to 5 of in/0", "rebuild", name, "--yes")
+		r.refuses("--lose-history "+name, "rebuild", name, "--yes", "--lose-history", "other")
+		r.is(name, 18, 18)
+		r.says("rebuilt", "rebuild", name, "--yes", "--lose-history", name)
+		r.is(name, 14, 14)
+		r.says("rebuilt", "rebuild", name, "--yes")
+	}
+
+	r.must(os.Mkdir(r.path("p"), 0o700))
+	r.write("p/weir.yaml", fmt.Sprintf("project: p\nexternal: [\"topic:in\"]\nenvironments: {prod: {cluster: %q}}", r.api))
+	r.write("p/w.sql", source("")+"CREATE MATERIALIZED VIEW w AS SELECT n FROM src;")
+	apply := []string{"apply", r.path("p"), "--env", "prod", "--yes"}
+	r.says("create", apply...)
+	r.holds("w", 20)
+	r.write("p/w.sql", from(15)+"CREATE MATERIALIZED VIEW w AS SELECT 2 * n AS n FROM src;")
+	if out, err := r.try(apply...); err == nil || !strings.Contains(out, "--lose-history w") {
+		t.Errorf("--yes alone: %v\n%s", err, out)
+	}
+	r.says("rebuild", append(apply, "--lose-history", "w")...)
+	r.is("w", 5, 10)
+}
+
+func TestACompactedTopicIsNoHistory(t *testing.T) {
+	testenv.Part(t, "readers")
+	r := newRebuildRig(t)
+	cl := must(kgo.NewClient(kgo.SeedBrokers(r.brokers)))
+	defer cl.Close()
+	must(kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "last"))
+	r.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "last", Key: []byte("a"), Value: []byte(`{"n": 1}`)}).FirstErr())
+	r.run("v.sql", `CREATE TABLE src (n BIGINT) WITH ('connector' = 'kafka', 'topic' = 'last');
+		CREATE MATERIALIZED VIEW v AS SELECT n FROM src;`, "v", 1)
+	r.own("v")
+	r.refuses("compaction has removed", "rebuild", "v", "--yes")
+}
+
+func TestPlanKeepsTheLastParameters(t *testing.T) {
+	r := newRebuildRig(t)
+	file := r.write("v.sql", `SET 'parameter.topic' = 'letters';
+		CREATE TABLE src (n BIGINT) WITH ('connector' = 'kafka', 'topic' = '${topic}');
+		CREATE MATERIALIZED VIEW v AS SELECT sum(n) AS n FROM src;`)
+	r.says("", "run", file, "--param", "topic=in")
+	for _, command := range []string{"checkpoint", "stop"} {
+		r.says("", command, "v")
+		if out := must(r.try("plan", file, "--against", "v")); strings.Contains(out, "rebuilt") {
+			t.Errorf("after weir %s, the same file has this plan:\n%s", command, out)
+		}
+		r.says("rebuilt", "plan", file, "--against", "v", "--forget", "topic")
+	}
+}

@@ -139,6 +139,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 	f.BoolVar(&req.Bounded, "bounded", false, "run as a batch job: read what topics, tables and folders hold now, fire all windows, and finish")
 	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
+	addLoseHistory(cmd, &req.LoseHistory)
 	addParams(cmd, "the job, the script or the run of the DAG")
 	dags.flags(cmd)
 	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)

@@ -278,7 +278,9 @@ func TestSQLJobCommands(t *testing.T) {
 		return r.write("shop.sql", queue+strings.Replace(checkoutsTable, "'in'", "'in', "+options, 1)+countsView+changed)
 	}
 	r.refuses("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop")
-	r.says("is upgraded", "upgrade", "shop", starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'"))
+	later := starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'")
+	r.refuses("--lose-history gold.total", "upgrade", "shop", later)
+	r.says("is upgraded", "upgrade", "shop", later, "--lose-history", "gold.total")
 	holds("gold/total", 20)
 	holds("gold/counts", 30)
 }

@@ -63,5 +63,6 @@ in one commit. The command waits for that, but the rebuild also continues withou
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "new default parallelism of operators")
 	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
+	addLoseHistory(cmd, &req.LoseHistory)
 	return cmd
 }

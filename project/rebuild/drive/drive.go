@@ -20,6 +20,8 @@ type Driver struct {
 	API    *api.Client
 	During func(what string, work func() error) error // calls work, and shows what is waited for; may be nil
 	Say    func(format string, args ...any)           // reports a step that has ended; may be nil
+
+	LoseHistory []string // the tables that may lose rows whose input can no longer be read
 }
 
 func (d Driver) during(what string, work func() error) error {

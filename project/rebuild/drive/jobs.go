@@ -24,8 +24,9 @@ const (
 )
 
 func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
+	request := api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry, LoseHistory: d.LoseHistory}
 	send := func() (err error) {
-		started, err = d.API.RebuildTables(ctx, r.Name, api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry})
+		started, err = d.API.RebuildTables(ctx, r.Name, request)
 		return err
 	}
 	if req != nil { // an upload is lost with its leader

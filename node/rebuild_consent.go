@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A lossFinder is a source driver whose input can be read again with fewer records than it had.
+type lossFinder interface {
+	// LostHistory describes records that an earlier reader, with the positions read, has had and a new one would not
+	// get, or returns "". byKey says that only the newest record of each key matters.
+	LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error)
+}
+
+// checkConsent refuses to rebuild tables from a scan that would not get all their records again, unless the submission
+// names each of them. They may be the only copy.
+func (r *rereads) checkConsent(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+) error {
+	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool {
+		return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return r.c.sameTable(named, table) })
+	})
+	if scan.Replaces == "" || len(tables) == 0 {
+		return nil
+	}
+	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	if err != nil {
+		return err
+	}
+	source, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(lossFinder)
+	if !ok {
+		return nil
+	}
+	read, err := r.positions(ctx, env, scan.Replaces)
+	if err != nil {
+		return err
+	}
+	lost, err := source.LostHistory(ctx, env, read, scan.ByKey)
+	if err != nil || lost == "" {
+		return err
+	}
+	return fmt.Errorf("rebuilding %s would lose rows for good, because the source %q would not read %s: "+
+		"keep the table and write the new result under another name, or accept the loss with --lose-history %s",
+		strings.Join(tables, " and "), scan.Table, lost, strings.Join(tables, ","))
+}
+
+// positions returns how far a source of the previous version has read. env is that of its successor.
+func (r *rereads) positions(ctx context.Context, env spi.Env, source string) (read []dataflow.SplitState, err error) {
+	if r.from != nil {
+		for _, part := range r.from.Parts {
+			read = append(read, part.Operators[dataflow.OperatorID(source)].Splits...)
+		}
+		return read, nil
+	}
+	lister, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(spi.Skipper)
+	if !ok || r.c.Jobs.Live(env.Pipeline) != nil {
+		return nil, nil
+	}
+	// The positions are gone with the checkpoints, so any split may have been read.
+	splits, err := lister.ListSplits(ctx, env)
+	for _, id := range splits {
+		read = append(read, dataflow.SplitState{Split: id, Position: []byte("{}")})
+	}
+	return read, err
+}
