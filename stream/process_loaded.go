@@ -15,13 +15,27 @@ import (
 // Unless refresh is 0, the first row after that much processing time starts another load, during which rows get the
 // old value. If it fails, the old value stays in use for another period, which counts in reloads_failed_total.
 func ProcessLoaded[In, Out, T any](s Stream[In], name string, load func(context.Context) (T, error), refresh time.Duration, f func(out Emitter[Out], loaded T, rows []In) error, tags ...Use) Stream[Out] {
+	return processLoaded(s, name, load, refresh, 0, f, tags)
+}
+
+// ProcessFresh is ProcessLoaded for a value that expires. Rows that come more than maxAge after the end of a load wait
+// for the next one. A row starts that load after two thirds of the time, so a steady stream rarely waits. If it fails,
+// the old value stays in use as in ProcessLoaded. With a maxAge of 0, the value is loaded once.
+func ProcessFresh[In, Out, T any](s Stream[In], name string, load func(context.Context) (T, error), maxAge time.Duration,
+	f func(out Emitter[Out], loaded T, rows []In) error, tags ...Use) Stream[Out] {
+	maxAge = maxAge.Truncate(time.Microsecond)
+	return processLoaded(s, name, load, maxAge-(maxAge/3).Truncate(time.Microsecond), maxAge, f, tags)
+}
+
+func processLoaded[In, Out, T any](s Stream[In], name string, load func(context.Context) (T, error), refresh, maxAge time.Duration,
+	f func(out Emitter[Out], loaded T, rows []In) error, tags []Use) Stream[Out] {
 	if load == nil || f == nil || refresh < 0 {
 		s.g.fault("operator %q needs both of its functions, and a refresh period that is not negative", name)
 	}
 	return addOp[Out](s.g, opSpec{
 		name: name, typ: "process", ins: []input{s.in()},
 		runner: func(sides *kernel.Sides) (spi.Runner, error) {
-			return kernel.NewProcessLoaded(load, refresh.Microseconds(), func(e *kernel.Emission[Out], loaded T, rows []In) error {
+			return kernel.NewProcessLoaded(load, refresh.Microseconds(), maxAge.Microseconds(), func(e *kernel.Emission[Out], loaded T, rows []In) error {
 				return f(Emitter[Out]{e}, loaded, rows)
 			}, sides), nil
 		},

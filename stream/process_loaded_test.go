@@ -47,3 +47,29 @@ func TestProcessLoaded(t *testing.T) {
 		t.Errorf("%d failed reloads were counted, want 1", got)
 	}
 }
+
+// After a quiet spell, rows wait for a new value. Before the value expires, they only start the load.
+func TestProcessFresh(t *testing.T) {
+	var price int64
+	load := func(context.Context) (int64, error) { return price, nil }
+	emit := func(out stream.Emitter[int64], loaded int64, _ []int64) error {
+		out.Emit(loaded)
+		return nil
+	}
+	h := streamtest.New(t, func(g *stream.Graph) error {
+		in := stream.Read(g, "in", gen.Sequence(0, func(i int64) int64 { return i }))
+		stream.Discard(stream.ProcessFresh(in, "fresh", load, time.Minute, emit), "end")
+		stream.Discard(stream.ProcessLoaded(in, "control", load, time.Minute, emit), "end of control")
+		return nil
+	}, nil)
+	for _, pause := range []time.Duration{time.Hour, 50 * time.Second, 20 * time.Second, 0} {
+		h.Push("in", price)
+		h.Wait(pause)
+		price++
+	}
+	for name, want := range map[string][]int64{"fresh": {0, 1, 1, 2}, "control": {0, 0, 1, 1}} {
+		if got := streamtest.Rows[int64](h, name); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}

@@ -116,6 +116,14 @@ func fileRows(ctx context.Context, name string) iter.Seq2[*column.Batch, error] 
 }
 
 func tableRows(ctx context.Context, lake, name string) iter.Seq2[*column.Batch, error] {
+	s, err := latestVersion(ctx, lake, name)
+	if err != nil {
+		return func(yield func(*column.Batch, error) bool) { yield(nil, err) }
+	}
+	return s.Scan(ctx, deltalake.ScanOptions{})
+}
+
+func latestVersion(ctx context.Context, lake, name string) (*deltalake.Snapshot, error) {
 	uri, err := driver.Find(ctx, name, lake, nil)
 	var store deltalake.Store
 	if err == nil {
@@ -126,9 +134,9 @@ func tableRows(ctx context.Context, lake, name string) iter.Seq2[*column.Batch, 
 		t, err = deltalake.Open(ctx, store, deltalake.TableOptions{})
 	}
 	if err != nil {
-		return func(yield func(*column.Batch, error) bool) { yield(nil, err) }
+		return nil, err
 	}
-	return t.Latest().Scan(ctx, deltalake.ScanOptions{})
+	return t.Latest(), nil
 }
 
 // whole looks up in what load returns, which is loaded again after a while. Until then, and where it
@@ -146,6 +154,7 @@ func whole(keep time.Duration, load func(ctx context.Context) (map[string]*Row, 
 			if err != nil && all == nil {
 				return nil, err
 			}
+			spi.Requests(ctx).Report("the lookup table", err)
 			if err == nil {
 				all = now
 			}

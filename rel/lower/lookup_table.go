@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/clock"
@@ -67,17 +68,29 @@ type tableLoader struct {
 
 	mu       sync.Mutex // guards the rest, and is held during a load
 	table    *loadedTable
+	version  deltalake.Fingerprint
 	loadedAt time.Duration
 }
+
+// shared is the part of the TTL for which the other subtasks get a table without a look at its log.
+func (l *tableLoader) shared() time.Duration { return l.Keep / 4 }
 
 func (l *tableLoader) load(ctx context.Context) (*loadedTable, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.table != nil && l.clock.Monotonic()-l.loadedAt < l.Keep/2 {
+	if l.table != nil && l.clock.Monotonic()-l.loadedAt < l.shared() {
+		return l.table, nil
+	}
+	latest, err := latestVersion(ctx, l.lake, l.Table)
+	if err != nil {
+		return nil, fmt.Errorf("the lookup table %s: %w", l.Table, err)
+	}
+	if l.table != nil && latest.Fingerprint() == l.version {
+		l.loadedAt = l.clock.Monotonic()
 		return l.table, nil
 	}
 	t := &loadedTable{rows: column.NewBatch(l.side.schema), first: map[string]int32{}}
-	for batch, err := range tableRows(ctx, l.lake, l.Table) {
+	for batch, err := range latest.Scan(ctx, deltalake.ScanOptions{}) {
 		if err == nil {
 			batch, err = declaredColumns(batch, l.Columns)
 		}
@@ -98,7 +111,7 @@ func (l *tableLoader) load(ctx context.Context) (*loadedTable, error) {
 		t.next[r.At], t.first[key] = t.find([]byte(key)), r.At
 	}
 	t.rows.Gather(nullRow(l.side.schema), []int32{0})
-	l.table, l.loadedAt = t, l.clock.Monotonic()
+	l.table, l.version, l.loadedAt = t, latest.Fingerprint(), l.clock.Monotonic()
 	return t, nil
 }
 
@@ -151,7 +164,7 @@ func (b *builder) tableLookup(n *rel.Node, op rel.Join, table rel.LookupTable, r
 		j.residual, err = compile(op.Residual, n.Schema)
 	}
 	loader := &tableLoader{LookupTable: table, lake: b.Lake, side: m.right, above: above, clock: clock.Wall()}
-	return stream.ProcessLoaded(rows, n.Name, loader.load, table.Keep, func(out stream.Emitter[Row], t *loadedTable, rows []Row) error {
+	return stream.ProcessFresh(rows, n.Name, loader.load, table.Keep-loader.shared(), func(out stream.Emitter[Row], t *loadedTable, rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			made, lefts, err := j.join(t, run)
 			if err != nil {

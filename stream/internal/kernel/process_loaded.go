@@ -18,16 +18,21 @@ type processLoaded[In, Out, T any] struct {
 	processMany[In, Out]
 	load    func(context.Context) (T, error)
 	refresh int64 // microseconds; 0: never
+	maxAge  int64 // microseconds after a load from which rows wait for the next; 0: they never do
 
 	value  T
 	loaded bool
 	next   int64 // the processing time from which a row starts the next load
 	err    error // of the first load
+
+	expires int64 // the processing time at which the value reaches maxAge
+	expired bool  // rows wait for the load that is running
+	awaited bool  // rows have waited for this value, so they get it however small maxAge is
 }
 
 // NewProcessLoaded returns that operator.
-func NewProcessLoaded[In, Out, T any](load func(context.Context) (T, error), refresh int64, f func(e *Emission[Out], value T, rows []In) error, sides *Sides) spi.Runner {
-	p := &processLoaded[In, Out, T]{load: load, refresh: refresh}
+func NewProcessLoaded[In, Out, T any](load func(context.Context) (T, error), refresh, maxAge int64, f func(e *Emission[Out], value T, rows []In) error, sides *Sides) spi.Runner {
+	p := &processLoaded[In, Out, T]{load: load, refresh: refresh, maxAge: maxAge}
 	p.out = Emission[Out]{Sides: sides, Main: NewPort[Out](0)}
 	p.f = func(e *Emission[Out], rows []In) error { return f(e, p.value, rows) }
 	return p
@@ -56,6 +61,7 @@ func (p *processLoaded[In, Out, T]) start() {
 		default:
 			p.err = err
 		}
+		p.expires, p.expired, p.awaited = p.H.Now()+p.maxAge, false, p.expired
 		if p.refresh > 0 {
 			p.next = p.H.Now() + p.refresh
 		}
@@ -67,15 +73,20 @@ func (p *processLoaded[In, Out, T]) Step(port int, batch spi.Batch, from int) (i
 	if !p.loaded {
 		return 0, nil
 	}
-	if p.H.Now() >= p.next {
+	now := p.H.Now()
+	if now >= p.next {
 		p.start()
+	}
+	p.expired, p.awaited = p.maxAge > 0 && now >= p.expires && !p.awaited, false
+	if p.expired {
+		return 0, nil
 	}
 	return p.processMany.Step(port, batch, from)
 }
 
 // Room implements spi.Waiter.
 func (p *processLoaded[In, Out, T]) Room() int {
-	if !p.loaded {
+	if !p.loaded || p.expired {
 		return 0
 	}
 	return math.MaxInt
