@@ -235,7 +235,7 @@ func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		info.Modified = time.Unix(1, 0)
-		paths, err := s.external.paths(ctx, &fileList{store, "s3://b", []deltalake.ObjectInfo{info}}, false)
+		paths, err := s.external.paths(ctx, &fileList{store, "s3://b", []deltalake.ObjectInfo{info}, nil}, false)
 		got := &record{}
 		if err == nil {
 			err = s.answer(ctx, query{text: "FROM read_csv(" + literals(paths) + ", header = false)"}, got)

@@ -247,9 +247,7 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 		fmt.Fprintf(w, "trouble: %s\n", trouble)
 	}
 	for _, c := range j.Conditions {
-		if !strings.Contains(j.Trouble, c.Text) {
-			fmt.Fprintf(w, "trouble: %s\n", c.Text)
-		}
+		fmt.Fprintf(w, "problem: %s\n", c.Text)
 	}
 	if len(j.Slowest) > 0 {
 		fmt.Fprintf(w, "bottleneck: %s, which causes the backpressure\n", joined(j.Slowest))

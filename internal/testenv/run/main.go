@@ -86,7 +86,7 @@ func runPart(part string, flags []string, out io.Writer) error {
 }
 
 func goTest(args []string, out io.Writer) (*report, error) {
-	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1"}, args...)...)
+	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off"}, args...)...) // make lint runs vet
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err != nil {
