@@ -154,9 +154,16 @@ func (j *journal) sweep(ctx context.Context) {
 	}
 }
 
-// secretless writes a statement without the options of URLs, which may be keys.
+// secretless writes a statement without the options of URLs, which may be keys, and without the script of a
+// view's REFRESH, which may have passwords.
 func secretless(src string) string {
+	var refreshes, isScript bool
 	text := rewritten(src, func(t syntax.Token, whole string) string {
+		if isScript && t.Kind == syntax.StringToken {
+			return "'…'"
+		}
+		refreshes = refreshes || strings.EqualFold(whole, "REFRESH")
+		isScript = refreshes && strings.EqualFold(whole, "AS")
 		if at := strings.IndexByte(whole, '?'); at > 0 && t.Kind != syntax.SymbolToken && strings.Contains(whole[:at], "://") {
 			return whole[:at] + "?…" + whole[len(whole)-1:]
 		}

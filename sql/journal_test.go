@@ -9,6 +9,13 @@ import (
 
 const endless = "select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5"
 
+func TestHistoryLacksTheScriptOfAView(t *testing.T) {
+	const refresh = "REFRESH MATERIALIZED VIEW a.v FOR JOB 'j' AS "
+	if got := secretless(refresh + "'CREATE TABLE t (n INT) WITH (''password'' = ''walnut'')'"); got != refresh+"'…'" {
+		t.Error(got)
+	}
+}
+
 // The lake keeps what every session ran: who, when, rows, bytes and how it ended. What runs is seen
 // and stopped from another session.
 func TestHistory(t *testing.T) {

@@ -309,17 +309,20 @@ func (r *canaryRig) finish() []string {
 	return slices.Compact(r.leaks)
 }
 
-// No credential is stored, logged or served. Here each secret option has one spelling.
+// A quick sample of TestCanariesInEverySpelling.
 func TestCanaries(t *testing.T) {
 	r := newCanaryRig(t)
 	for i, site := range canarySites() {
-		r.start(site, canarySpellings[i%len(canarySpellings)], false)
+		if i%8 == 3 {
+			r.start(site, canarySpellings[i%len(canarySpellings)], false)
+		}
 	}
 	for _, leak := range r.finish() {
 		t.Error(leak)
 	}
 }
 
+// No credential is stored, logged or served, whatever its option and its spelling.
 func TestCanariesInEverySpelling(t *testing.T) {
 	testenv.Part(t, "scenarios")
 	for i, spelling := range canarySpellings {
