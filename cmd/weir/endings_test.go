@@ -71,10 +71,10 @@ var endings = map[string]ending{
 	"cancel":  {sinkUp, func(r *endingRig) { r.says("canceled", "cancel", "shop") }},
 	"stop":    {sinkUp, func(r *endingRig) { r.says("", "stop", "shop") }}, // as weir apply removes a job
 	"drain":   {sinkUp, func(r *endingRig) { r.says("", "stop", "shop", "--drain") }},
-	"suspend": {sinkUp, func(r *endingRig) { r.stop() }},
+	"suspend": {sinkUp, func(r *endingRig) { r.must(r.Suspend(r.Context())) }},
 	"rescale": {sinkUp, func(r *endingRig) { r.says("", "rescale", "shop", "-p", "3") }},
 
-	"upgrade":               {sinkUp, func(r *endingRig) { r.upgrade("n as int)", "n as int) + 1") }},
+	"upgrade":               {sinkUp, func(r *endingRig) { r.upgrade("cast(n as", "cast(trim(n) as") }},
 	"upgrade roll_interval": {sinkUp, func(r *endingRig) { r.upgrade(", roll_interval: 2h", "", "3h", "4h") }},
 	"upgrade path":          {sinkUp, func(r *endingRig) { r.upgrade("/rolled", "/a", "/plain", "/b", "/errors", "/c") }},
 	"upgrade names":         {sinkUp, func(r *endingRig) { r.upgrade(renameSinks...) }},
@@ -255,7 +255,11 @@ func (r *endingRig) flow(edits ...string) string {
 }
 
 func (r *endingRig) run(flags ...string) {
-	r.says("", append([]string{"run", r.flow(), "-d", "-p", "2", "--checkpoint-interval", "5m"}, flags...)...)
+	subtasks := "2"
+	if r.status.Load() != sinkUp && !r.readsFiles() {
+		subtasks = "1" // a subtask without a listener ends, which causes more checkpoints than may wait for a commit
+	}
+	r.says("", append([]string{"run", r.flow(), "-d", "-p", subtasks, "--checkpoint-interval", "5m"}, flags...)...)
 }
 
 func (r *endingRig) upgrade(edits ...string) { r.says("", "upgrade", "shop", r.flow(edits...), "-n") }
@@ -297,8 +301,10 @@ func (r *endingRig) eventually(what string, holds func() bool) {
 	}
 }
 
+func (r *endingRig) readsFiles() bool { return r.source == "delete" || r.source == "move" }
+
 func (r *endingRig) feed(name string, records ...string) {
-	if r.source == "delete" || r.source == "move" {
+	if r.readsFiles() {
 		r.must(os.WriteFile(r.path(name), []byte(strings.Join(records, "\n")+"\n"), 0o666))
 		r.must(os.Chtimes(r.path(name), time.Unix(1e9, 0), time.Unix(1e9, 0)))
 		r.must(os.Rename(r.path(name), r.path("in/"+name+".jsonl")))
