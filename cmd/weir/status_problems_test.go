@@ -52,8 +52,8 @@ func TestStatusShowsRefusedRequests(t *testing.T) {
 		"errors: {retry: {times: 12, within: 10m}, then: drop}\n"
 	flows := map[string]string{
 		"poll":    "source: {http: {url: URL, every: 1s, fields: {n: long}}}\nsteps: [{select: [n]}]",
-		"request": fromTopic + "steps: [{request: {url: URL, add: {m: long}}}, {select: [m]}]",
-		"lookup":  fromTopic + "steps: [{lookup: {url: URL, by: id, add: {m: long}}}, {select: [m]}]",
+		"request": fromTopic + "steps: [{name: ask, request: {url: URL, add: {m: long}}}, {select: [m]}]",
+		"lookup":  fromTopic + "steps: [{name: ask, enrich: {url: URL, by: id, add: {m: long}}}, {select: [m]}]",
 	}
 	for name, text := range flows {
 		text = strings.Replace(text, "URL", fmt.Sprintf("%q", server.URL), 1)
