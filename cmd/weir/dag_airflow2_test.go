@@ -43,7 +43,7 @@ func TestAirflow2CallsAreRecordedFromAirflow(t *testing.T) {
 func TestAirflow2CallsWorkOrAreNamed(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
 	onBothAirflows(t, func(t *testing.T, python string) { compareAirflow2Calls(t, python, 15) })
-	t.Run("stand-in", func(t *testing.T) { compareAirflow2Calls(t, installed(t, "WEIR_AIRFLOW_2"), 44) })
+	t.Run("stand-in", func(t *testing.T) { compareAirflow2Calls(t, installed(t, "WEIR_AIRFLOW_2"), 43) })
 }
 
 func compareAirflow2Calls(t *testing.T, python string, wantWarned int) {
