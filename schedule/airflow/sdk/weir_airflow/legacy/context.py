@@ -19,7 +19,7 @@ DATES = (
 PARAMETERS = (*DATES, "triggering_dataset_events")
 NAMES = (*PARAMETERS, "conf", "test_mode")
 
-running: dict[str, Any] = {}  # the DAG of this process, by its id
+running: dict[str, Any] = {}  # the task instance of this process, by its dag_id
 
 
 def install() -> None:
@@ -44,7 +44,7 @@ def _adapt_context(module: Any) -> None:
 
     @functools.wraps(original)
     def get_template_context(self: Any) -> Any:
-        running[self.dag_id] = self.task.dag
+        running.setdefault(self.dag_id, self)
         self.hostname = self.hostname or socket.gethostname()
         server = self._ti_context_from_server
         if server and not server.dag_run.logical_date:  # every run of Airflow 2 had one

@@ -72,8 +72,7 @@ class TaskInstance:
         return self.dag_run
 
     def current_state(self: Any, session: Any = None) -> Any:
-        """A callback runs before the scheduler hears that its task has ended, so an ended instance knows better."""
-        return (self if self.end_date else self.dag_run.get_task_instance(self.task_id, map_index=self.map_index)).state
+        return self.dag_run.get_task_instance(self.task_id, map_index=self.map_index).state
 
     def is_eligible_to_retry(self: Any) -> bool:
         return bool(self.task.retries and self.try_number <= self.max_tries)
@@ -144,7 +143,7 @@ class DagRun(RunFinder):
     execution_date = property(lambda run: run.logical_date or run.run_after)
     external_trigger = property(lambda run: run.run_type in ("manual", "operator_triggered"))
     is_backfill = property(lambda run: run.run_type == "backfill")
-    dag = property(lambda run: context.running.get(run.dag_id))
+    dag = property(lambda run: context.running[run.dag_id].task.dag if run.dag_id in context.running else None)
     task_instances = property(lambda run: run.get_task_instances())
 
     def get_dag(self: Any) -> Any:

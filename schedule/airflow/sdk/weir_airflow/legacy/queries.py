@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from types import SimpleNamespace
 from typing import Any
 
+from . import context
+
 MAX_RUNS = 1000  # that one query returns
 
 weir_ids: dict[tuple[str, str], str] = {}  # Weir's names for the runs that were read, by dag_id and run_id
@@ -41,10 +43,14 @@ def instances(run: Any, **query: Any) -> list[Any]:
     from airflow.sdk.api.datamodels._generated import PreviousTIResponse
     from airflow.sdk.execution_time.task_runner import RuntimeTaskInstance
 
-    found = []
+    found, own = [], context.running.get(run.dag_id)
     for row in _ask("WeirRuns", dag_id=run.dag_id, run_ids=[run.run_id], **query):
         weir_ids[run.dag_id, run.run_id] = row["id"]
         for instance in row["instances"]:
+            key = (run.run_id, instance["task_id"], instance["map_index"])
+            if own and own.end_date and key == (own.run_id, own.task_id, own.map_index):
+                found.append(own)  # a callback runs before the scheduler hears that its task has ended
+                continue
             fields = dict(PreviousTIResponse(dag_id=run.dag_id, run_id=run.run_id, **instance))
             task = run.dag and run.dag.task_dict.get(instance["task_id"])
             ti = RuntimeTaskInstance.model_construct(task=task, max_tries=task and task.retries, **fields)
