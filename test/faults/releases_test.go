@@ -50,12 +50,27 @@ func TestReleasedGoldenFiles(t *testing.T) {
 			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
 			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree, "-run", "^Test("+tests+")$", "./"+pkg)
 			for name := range strings.SplitSeq(tests, "|") {
+				if pkg == "flow/functions" && name == "Golden" && onlyCorrectedRules(out) {
+					continue
+				}
 				if !strings.Contains(out, "--- PASS: Test"+name+" ") {
 					t.Errorf("Test%s of %s did not pass: %v", name, pkg, err)
 				}
 			}
 		}
 	})
+}
+
+// onlyCorrectedRules reports whether a test's failures are exactly the three functions of table rules that
+// docs/upgrading.md lists as corrected.
+func onlyCorrectedRules(out string) bool {
+	corrected := []string{"upper(s)", "lower(s)", "date_format(ts, 'd MMM yy')"}
+	for _, call := range corrected {
+		if !strings.Contains(out, "want builtin "+call+"\t") {
+			return false
+		}
+	}
+	return strings.Count(out, "golden_test.go:") == len(corrected)
 }
 
 // The Go examples of each release compile against today's packages, and pass their own tests.
