@@ -117,9 +117,11 @@ func (r *dryRun) checkOperator(op dataflow.Operator) {
 			r.Needs = append(r.Needs, "the setting "+key)
 		}
 	}
-	for name, value := range c.Options {
-		if secret.Refers(value) {
-			r.Needs = append(r.Needs, "the secret in "+name)
+	for _, value := range c.Options {
+		for _, ref := range secret.References(value) {
+			if ref != secret.Redacted {
+				r.Needs = append(r.Needs, "the value of "+ref)
+			}
 		}
 	}
 	for _, data := range r.connectors.Datasets(op) {

@@ -110,6 +110,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 			j.Resumed.Changes = append(j.Resumed.Changes, c.String())
 		}
 		j.Resumed.Changes = append(j.Resumed.Changes, changedParameters(from.Plan.Graph.Params, plan.Graph.Params, s.Params)...)
+		j.Resumed.Changes = append(j.Resumed.Changes, abandonedQueues(&from.Plan.Graph, &plan.Graph)...)
 	}
 	if err := m.checkUnpublished(ctx, &s, p, ref); err != nil {
 		return nil, err

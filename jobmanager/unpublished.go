@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
@@ -54,6 +55,20 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 		}
 	}
 	return nil
+}
+
+// failoverKindPrefix begins the kind of a sink that queues rows in the lake. It is failover.KindPrefix.
+const failoverKindPrefix = "standby."
+
+// abandonedQueues warns of the removed sinks that may have queued rows. A checkpoint does not say whether they have.
+func abandonedQueues(was, now *dataflow.Graph) (warnings []string) {
+	for _, op := range was.Operators {
+		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, failoverKindPrefix) && now.Operator(op.Name) == nil {
+			warnings = append(warnings, fmt.Sprintf("if sink %q was down when its job ended, its queued rows stay in "+
+				"the lake's outbox until the pipeline runs with that sink again", op.Name))
+		}
+	}
+	return warnings
 }
 
 func unpublishedError(sink dataflow.OperatorID, epoch dataflow.Epoch, why string) error {

@@ -305,6 +305,9 @@ func (d *dml) compareReleases(ctx context.Context) {
 				cure = "The dialect spark gives the old value (--dialect spark)"
 			}
 		}
+		if d.legacy.fallback != noFallback {
+			cure += ". Rows on which DuckDB failed got the old value, so both forms may now be stored"
+		}
 		d.legacy.warnings = append(d.legacy.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir ac35262 gave %.100s. %s.",
 			duckSQL(e.written), shownValue(row[0]), shownValue(row[1]), cure))
 	}

@@ -243,11 +243,14 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if j.Progress != "" {
 		fmt.Fprintf(w, "%s\n", j.Progress)
 	}
-	if trouble := cmp.Or(j.Trouble, whyStays(j)); trouble != "" {
-		fmt.Fprintf(w, "trouble: %s\n", trouble)
-	}
+	lines := []string{cmp.Or(j.Trouble, whyStays(j))}
 	for _, c := range j.Conditions {
-		fmt.Fprintf(w, "problem: %s\n", c.Text)
+		lines = append(lines, c.Text)
+	}
+	for i, line := range lines {
+		if line != "" && (i == 0 || !strings.Contains(lines[0], line)) { // the first may sum up the others
+			fmt.Fprintf(w, "trouble: %s\n", line)
+		}
 	}
 	if len(j.Slowest) > 0 {
 		fmt.Fprintf(w, "bottleneck: %s, which causes the backpressure\n", joined(j.Slowest))

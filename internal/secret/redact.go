@@ -26,9 +26,6 @@ var (
 		`connection_string|credentials_json)$`)
 )
 
-// IsCredentialParameter reports whether the name of a query parameter is that of a credential.
-func IsCredentialParameter(name string) bool { return credentialParameter.MatchString(name) }
-
 func unguarded() bool { return failpoint.Off(failpoint.Secrets) }
 
 // Redact returns a message without the secrets of this process's jobs, the passwords of URLs, and HTTP basic logins.

@@ -27,7 +27,8 @@ func authorize(req *http.Request, o option.Set) {
 // repeat the parameters of a request in its link to the next page. Each request sets them again.
 func (f *config) conceal(address string) string {
 	for name, value := range f.Secrets("parameter.") {
-		if (value.Refers() || secret.IsCredentialParameter(name)) && webclient.Parameter(address, name) != "" {
+		isCredential := value.Refers() || webclient.Parameter(secret.WithoutCredentials(address), name) == ""
+		if isCredential && webclient.Parameter(address, name) != "" {
 			address = webclient.WithParameter(address, name, "redacted")
 		}
 	}

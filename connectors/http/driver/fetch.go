@@ -160,7 +160,7 @@ func refusal(got *page, now time.Time) (wait time.Duration, err error) {
 	case webrequest.Transient(s):
 		return webrequest.RetryAfter(got.header, now), fmt.Errorf("it answers %s", text)
 	case s == http.StatusUnauthorized || s == http.StatusForbidden:
-		text += ": set bearer, user with password, token_url or the header it wants"
+		text += ": set bearer, user with password, token_url or the header it wants, or correct the credentials"
 	}
 	body := secret.Redact(string(got.body)) // before it is cut, or half a secret would stay
 	if said := strings.TrimSpace(body[:min(len(body), 200)]); said != "" {
