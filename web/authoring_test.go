@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -167,8 +168,13 @@ func TestPreviewFlow(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		return // the race detector allocates so slowly that the time limit can come before the memory limit
 	}
-	_, err = preview("source: {datagen: {fields: {n: long}}}\nsteps:\n- set: {s: \"repeat(cast(n as string), 500000)\"}\n" +
-		strings.Repeat("- set: {s: \"concat(s, 'x')\"}\n", 20))
+	for range 8 { // on a busy machine, the time limit can come first
+		_, err = preview("source: {datagen: {fields: {n: long}}}\nsteps:\n- set: {s: \"repeat(cast(n as string), 500000)\"}\n" +
+			strings.Repeat("- set: {s: \"concat(s, 'x')\"}\n", 20))
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.Timeout {
+			break
+		}
+	}
 	if e := wantCode(t, "too much memory", err, api.Refused); !strings.Contains(e.Message, "512 MiB") {
 		t.Error(e)
 	}
