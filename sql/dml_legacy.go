@@ -145,7 +145,7 @@ func (b *legacyBinder) reconcile(ctx context.Context, written syntax.Expr, to *c
 	if refusal != nil {
 		return &syntax.Raw{Text: e.old}, nil
 	}
-	e.current = "TRY([" + castSQL(duckSQL(bound), to) + "])"
+	e.current = attemptSQL(castSQL(duckSQL(bound), to))
 	if differs && !e.volatile {
 		b.d.legacy.comparisons = append(b.d.legacy.comparisons, e)
 	}
@@ -157,6 +157,12 @@ func (b *legacyBinder) reconcile(ctx context.Context, written syntax.Expr, to *c
 		return either, nil
 	}
 	return &syntax.Raw{Text: e.old}, nil // TRY takes no volatile function
+}
+
+// attemptSQL returns SQL for a list with a value, which is null if the value fails. The lambda hides the value from
+// DuckDB's optimizer, which would compute a repeated subexpression outside the TRY.
+func attemptSQL(value string) string {
+	return `list_transform([0], lambda "weir: unused": TRY([` + value + `]))[1]`
 }
 
 // mayDiffer is false for copies, comparisons and exact arithmetic, so that the commonest statements compare nothing.
@@ -237,14 +243,6 @@ func (b *legacyBinder) legacyExpr(ctx context.Context, written syntax.Expr, to *
 	}
 	e.volatile = bound.Volatile()
 	e.old, err = e.callback(bound)
-	if err != nil { // ac35262 also converted timestamps without a zone to numbers
-		for i, f := range e.schema.Fields {
-			if f.Type.Kind == column.KindTimestampNTZ {
-				e.schema.Fields[i].Type = column.Of(column.KindTimestamp)
-			}
-		}
-		e.old, err = e.callback(bound)
-	}
 	if err != nil {
 		return nil
 	}
@@ -294,7 +292,7 @@ func (e *legacyExpr) callback(meaning *expr.Expr) (string, error) {
 // compareReleases adds a warning for each expression whose value differs from ac35262's in one of the first rows.
 func (d *dml) compareReleases(ctx context.Context) {
 	for _, e := range d.legacy.comparisons {
-		differs := fmt.Sprintf("%s <> TRY([%s])", e.current, e.old)
+		differs := fmt.Sprintf("%s <> %s", e.current, attemptSQL(e.old))
 		row := e.first(ctx, fmt.Sprintf("CAST(%s[1] AS VARCHAR), CAST(%s AS VARCHAR)", e.current, e.old), differs)
 		if row == nil {
 			continue

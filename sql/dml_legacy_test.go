@@ -15,6 +15,7 @@ func TestLegacyValuesWhereDuckDBFails(t *testing.T) {
 	ask(t, s, stockTable)
 	for _, tt := range [][3]string{
 		{"UPDATE t SET n = a * a, s = coalesce(bay, 'yard')", "9|4", "4900000000|yard"},
+		{"UPDATE t SET n = a * a + nullif(a * a, 0) WHERE a * a BETWEEN 1 AND 5000000000", "18|4", "9800000000|yard"},
 		{"UPDATE t SET n = 0, s = concat(ceil(x), NULL, '/', a * a)", "0|2.0/9", "0|3/4900000000"},
 		{"UPDATE t SET s = CASE WHEN id = 1 THEN x ELSE 'many' END", "0|1.5", "0|many"},
 		{"UPDATE t SET n = 1 WHERE id > 0 AND a * a > 10", "0|1.5", "1|many"},
