@@ -39,7 +39,8 @@ func TestCheckAdmitsConnectors(t *testing.T) {
 		{"!check typo.sql", `typo.sql:2:1: rides: kafka source: unknown client property "fetch.min.byte"`},
 		{"!check port.sql", "client properties are not valid"},
 		{"check login.sql", "the setting connections.kafka.default.sasl.username"},
-		{"check login.sql -o json", "note: not checked without a cluster: kafka endpoints, the value of secret:brokers"},
+		{"check login.sql -o json", "note: not checked without a cluster: kafka endpoints, " +
+			"the setting connections.kafka.default.sasl.username, the value of secret:brokers"},
 		{"!check once.yaml", "once.yaml:4:1:"},
 		{"!check linger.yaml", "linger"},
 		{"check timeout.yaml", "warning: timeout.yaml:4:1:"},
