@@ -168,7 +168,7 @@ func (q *query) planOver(s *step, tables map[string]*rel.Node) (*rel.Plan, error
 		if err != nil {
 			return nil, err
 		}
-		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.String()), input
+		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.Signature()), input
 	}
 	f, name := s.flow, "plan-"+optimize.Hash(identity...)+".json"
 	if stored, ok := f.files[name]; ok {

@@ -16,39 +16,27 @@ import (
 // With a window, a group's row is emitted once, when the watermark has passed the window. Without one, the row is
 // updated as rows come and go, and a group without rows has none.
 type Aggregate struct {
-	Keys   []string
-	Window *Window
-	Calls  []Call
+	Keys   []string `plan:"Keys"`
+	Window *Window  `plan:"Window"`
+	Calls  []Call   `plan:"Calls"`
 
 	// TextKeys makes the operators and the state those of a flow's window step, whose keys are texts.
-	TextKeys bool
+	TextKeys bool `plan:"TextKeys"`
 }
 
 // A Call is an aggregate function with its argument. Its state is kept under its name.
 type Call struct {
-	Name     string
-	Function string     // one of expr.AggregateNames
-	Argument *expr.Expr // nil for count(*)
-	Distinct bool
-	Filter   *expr.Expr // nil: all rows count
+	Name     string     `plan:"Name"`
+	Function string     `plan:"Function"` // one of expr.AggregateNames
+	Argument *expr.Expr `plan:"Argument"` // nil for count(*)
+	Distinct bool       `plan:"Distinct"`
+	Filter   *expr.Expr `plan:"Filter"` // nil: all rows count
 
 	// Wide gives a sum of decimals 38 digits, as flows have it, in place of ten more than its argument.
-	Wide bool
+	Wide bool `plan:"Wide"`
 }
 
-func (c Call) String() string {
-	argument, filter := "*", ""
-	if c.Argument != nil {
-		argument = c.Argument.String()
-	}
-	if c.Distinct {
-		argument = "DISTINCT " + argument
-	}
-	if c.Filter != nil {
-		filter = fmt.Sprintf(" FILTER (WHERE %s)", c.Filter)
-	}
-	return fmt.Sprintf("%s(%s)%s AS %s", c.Function, argument, filter, c.Name)
-}
+func (c Call) String() string { return c.Signature() + " AS " + c.Name }
 
 // A CallError says which call of an Aggregate is wrong.
 type CallError struct {
@@ -188,11 +176,11 @@ func (o Aggregate) deriveWindow(n *Node) error {
 // Deduplicate emits the first row of each key, and drops those that follow it within a span of event time.
 // Deletes pass, and the row after a delete is new.
 type Deduplicate struct {
-	Keys   []string
-	Within time.Duration
+	Keys   []string      `plan:"Keys"`
+	Within time.Duration `plan:"Within"`
 
 	// TextKeys makes the keys texts, as those of a flow's dedupe step are. A key column may then be a variant.
-	TextKeys bool
+	TextKeys bool `plan:"TextKeys"`
 }
 
 func (o Deduplicate) String() string {

@@ -12,18 +12,20 @@ import (
 // Lookup adds columns from the row of a table, a file or an HTTP service whose key equals a column. A row without a
 // match gets nulls, and is rejected unless all added columns are nullable.
 type Lookup struct {
-	By  string // the column whose value is looked up
-	Key string // the column of the table or file, or the query parameter, that has the value
-	Add []column.Field
+	By  string         `plan:"By"`  // the column whose value is looked up
+	Key string         `plan:"Key"` // the column of the table or file, or the query parameter, that has the value
+	Add []column.Field `plan:"Add"`
 
-	Table, File, URL string        // exactly one is set
-	Bearer           string        // the token for URL, or a reference to a secret
-	Keep             time.Duration // for which results are cached
+	Table  string        `plan:"Table"` // exactly one of Table, File and URL is set
+	File   string        `plan:"File"`
+	URL    string        `plan:"URL"`
+	Bearer string        `plan:"Bearer"` // the token for URL, or a reference to a secret
+	Keep   time.Duration `plan:"Keep"`   // for which results are cached
 
 	// Request, if set, is sent for each row in place of a lookup by key. URL is then a template, and nothing is cached.
-	Request *Request
+	Request *Request `plan:"Request"`
 	// Query, if set, runs for each row in place of a lookup by key. Nothing is cached.
-	Query *RowQuery
+	Query *RowQuery `plan:"Query"`
 }
 
 func (o Lookup) String() string {
@@ -50,15 +52,15 @@ func (o Lookup) derive(n *Node) error {
 
 // Script sends each row to a program as a line of JSON, and emits the rows with which that answers.
 type Script struct {
-	Command []string // the program and its arguments; nil for a WebAssembly module
+	Command []string `plan:"Command"` // the program and its arguments; nil for a WebAssembly module
 
-	Module string // its name
-	Code   []byte
-	Env    map[string]string // values may be references to secrets
+	Module string            `plan:"Module"` // its name
+	Code   []byte            `plan:"Code"`
+	Env    map[string]string `plan:"Env"` // values may be references to secrets
 
-	Folder  string // where a command runs, or what a module can read
-	Timeout time.Duration
-	Fields  []column.Field // of the answers
+	Folder  string         `plan:"Folder"` // where a command runs, or what a module can read
+	Timeout time.Duration  `plan:"Timeout"`
+	Fields  []column.Field `plan:"Fields"` // of the answers
 }
 
 func (o Script) String() string { return "Script " + cmp.Or(o.Module, strings.Join(o.Command, " ")) }
@@ -71,8 +73,8 @@ func (o Script) derive(n *Node) error {
 
 // Throttle lets at most so many rows pass in each period.
 type Throttle struct {
-	Rows int
-	Per  time.Duration
+	Rows int           `plan:"Rows"`
+	Per  time.Duration `plan:"Per"`
 }
 
 func (o Throttle) String() string { return fmt.Sprintf("Throttle to %d rows per %v", o.Rows, o.Per) }

@@ -10,7 +10,9 @@ import (
 
 // Normalize turns changes by key into retractions: it keeps the row of each key, and takes that back when another row
 // replaces or deletes it. The changes of one key must arrive in their order.
-type Normalize struct{ Key []string }
+type Normalize struct {
+	Key []string `plan:"Key"`
+}
 
 func (o Normalize) String() string { return "Normalize by " + list(o.Key) }
 func (Normalize) arity() int       { return 1 }
@@ -27,9 +29,9 @@ func (o Normalize) derive(n *Node) error {
 // Upserts turns a result into changes by key, for a sink that has that key. The key need not be unique in the result,
 // and retractions may come in any order: of the rows that a key has, the one that was added last counts.
 type Upserts struct {
-	Key []string
+	Key []string `plan:"Key"`
 	// Volatile are columns, such as the current time, in which a retraction may differ from the row that it takes back.
-	Volatile []string
+	Volatile []string `plan:"Volatile"`
 }
 
 func (o Upserts) String() string { return "Upserts by " + list(o.Key) }
@@ -43,23 +45,24 @@ func (o Upserts) derive(n *Node) error {
 
 // Expect counts the rows for which a condition is not true, and treats them as OnViolation says.
 type Expect struct {
-	Name        string
-	Condition   *expr.Expr
-	OnViolation Violation
+	Name        string     `plan:"Name"`
+	Condition   *expr.Expr `plan:"Condition"`
+	OnViolation Violation  `plan:"OnViolation"`
 }
 
 // A Violation is what happens to a row that does not meet an expectation.
 type Violation uint8
 
 // What can happen to such a row.
+// These numbers are stored, so they never change.
 const (
-	KeepRow   Violation = iota
-	DropRow             // it is no dead letter
-	FailJob             // whatever the error policy is
-	RejectRow           // the error policy decides
+	KeepRow   Violation = 0
+	DropRow   Violation = 1 // it is no dead letter
+	FailJob   Violation = 2 // whatever the error policy is
+	RejectRow Violation = 3 // the error policy decides
 )
 
-func (v Violation) String() string { return [...]string{"keep", "drop", "fail", "reject"}[v] }
+func (v Violation) String() string { return v.Signature() }
 
 func (o Expect) String() string {
 	return fmt.Sprintf("Expect %s: %s, or else %s", o.Name, o.Condition, o.OnViolation)

@@ -16,53 +16,57 @@ const Rest = record.Rest
 
 // A Connector names a source or a sink, with options as its Spec defines them (package connectors/spec).
 type Connector struct {
-	Name    string
-	Options map[string][]string
+	Name    string              `plan:"Name"`
+	Options map[string][]string `plan:"Options"`
 }
 
 // Scan emits the records of a source as rows.
 type Scan struct {
-	Source   Connector
-	Declared []column.Field // the fields whose types the user gave
+	Source   Connector      `plan:"Source"`
+	Declared []column.Field `plan:"Declared"` // the fields whose types the user gave
 	// Datasets are the topics, files or tables that the Source of an SQL job names. They identify its rows, and its other
 	// options do not.
-	Datasets []string
+	Datasets []string `plan:"Datasets"`
 
-	Columns  *column.Schema // that are read, which may include Rest
-	Optional []bool         // by column: a record may lack the field
-	Order    []string       // of the columns that are emitted; nil: as they are read
+	Columns  *column.Schema `plan:"Columns"`  // that are read, which may include Rest
+	Optional []bool         `plan:"Optional"` // by column: a record may lack the field
+	Order    []string       `plan:"Order"`    // of the columns that are emitted; nil: as they are read
 
 	// Format is that of the values of records, if the source's options do not decide it. KeyFormat is that of their
 	// keys, if these hold columns.
-	Format, KeyFormat *Format
+	Format    *Format `plan:"Format"`
+	KeyFormat *Format `plan:"KeyFormat"`
 
-	Time *EventTime // nil: the rows have no event time
+	Time *EventTime `plan:"Time"` // nil: the rows have no event time
 
-	Changes   bool     // rows have the change kinds of their records; otherwise all are inserts
-	Retracts  bool     // as Changes, but a row that is gone has all its values
-	Identity  []string // with Changes, as Node.Identity
-	Envelopes bool     // rows carry the key and the headers of their records
+	Changes   bool     `plan:"Changes"`   // rows have the change kinds of their records; otherwise all are inserts
+	Retracts  bool     `plan:"Retracts"`  // as Changes, but a row that is gone has all its values
+	Identity  []string `plan:"Identity"`  // with Changes, as Node.Identity
+	Envelopes bool     `plan:"Envelopes"` // rows carry the key and the headers of their records
 
-	Follow Follow // for a source with spec.Source.Versioned; it excludes Changes
+	Follow Follow `plan:"Follow"` // for a source with spec.Source.Versioned; it excludes Changes
 }
 
 // Follow says how a Scan reads a table that has versions. It reads only its Columns, and no checkpoint has a part of a
 // commit.
 type Follow uint8
 
+// These numbers are stored, so they never change.
 const (
-	FollowAppends Follow = iota + 1 // the table's rows, then those that are appended; an update or a delete stops the job
-	FollowChanges                   // the table's rows, then all changes, in the mode Retract
+	FollowAppends Follow = 1 // the table's rows, then those that are appended; an update or a delete stops the job
+	FollowChanges Follow = 2 // the table's rows, then all changes, in the mode Retract
 )
 
 // An EventTime is the rule for the event time and the watermark of a Scan.
 type EventTime struct {
-	Field       string        // a timestamp column; "" for the time that the source gives its records
-	Value       *expr.Expr    // if not nil, computes Field, which follows the other columns
-	Lag         time.Duration // by which the watermark trails
-	Idle        time.Duration // after which a silent split no longer holds the watermark back
-	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
-	MaxAhead    time.Duration // of the clock; 0 for the default
+	// A timestamp column; "" for the time that the source gives its records.
+	Field string        `plan:"Field"`
+	Value *expr.Expr    `plan:"Value"` // if not nil, computes Field, which follows the other columns
+	Lag   time.Duration `plan:"Lag"`   // by which the watermark trails
+	Idle  time.Duration `plan:"Idle"`  // after which a silent split no longer holds the watermark back
+	// If not 0, replaces Idle: after this silence the watermark follows the clock.
+	FollowClock time.Duration `plan:"FollowClock"`
+	MaxAhead    time.Duration `plan:"MaxAhead"` // of the clock; 0 for the default
 }
 
 func (o Scan) String() string { return "Scan " + o.Source.Name }
@@ -104,13 +108,14 @@ func (o Scan) MayLackTime() bool {
 
 // Write sends rows to a sink. Each of Failover takes them while the sinks before it do not.
 type Write struct {
-	Sink     Connector
-	Failover []Connector
+	Sink     Connector   `plan:"Sink"`
+	Failover []Connector `plan:"Failover"`
 	// Changes says that the sink applies an input of the mode Upsert by its key. Otherwise it gets the records of the
 	// source as events.
-	Changes bool
+	Changes bool `plan:"Changes"`
 	// With a Format, the sink gets the columns of Encoded. KeyFormat may be nil.
-	Format, KeyFormat *Format
+	Format    *Format `plan:"Format"`
+	KeyFormat *Format `plan:"KeyFormat"`
 }
 
 // The columns with the bytes of a record, which the options of a Write with a Format name.
@@ -153,8 +158,9 @@ func (Write) derive(n *Node) error {
 // Mirror reproduces the tables of a database in a sink, with the columns and keys that they have there. The node has
 // the name of the source, and emits no rows.
 type Mirror struct {
-	Source, Sink Connector
-	SinkName     string
+	Source   Connector `plan:"Source"`
+	Sink     Connector `plan:"Sink"`
+	SinkName string    `plan:"SinkName"`
 }
 
 func (o Mirror) String() string { return fmt.Sprintf("Mirror %s to %s", o.Source.Name, o.Sink.Name) }
@@ -184,7 +190,7 @@ func (Provenance) derive(n *Node) error {
 // OnlyDeclared removes the column Rest, and rejects the rows that have fields in it. It stands before a sink that has
 // no place for such fields.
 type OnlyDeclared struct {
-	Ignore []string // fields that are dropped without a rejection
+	Ignore []string `plan:"Ignore"` // fields that are dropped without a rejection
 }
 
 func (OnlyDeclared) String() string { return "OnlyDeclared" }

@@ -9,14 +9,14 @@ import (
 // Contenders drops rows that cannot have the greatest, or the least, value of their group, because it has seen a
 // better one. It keeps no state, so others may pass too: it stands before an operator that has no use for them.
 type Contenders struct {
-	Keys   []string
-	Column string
-	Least  bool
+	Keys   []string `plan:"Keys"`
+	Column string   `plan:"Column"`
+	Least  bool     `plan:"Least"`
 
 	// Window, unless it is nil, has tumbling windows that divide the groups further. Rows that are within Margin of the
 	// start or the end of one all pass.
-	Window *Window
-	Margin time.Duration
+	Window *Window       `plan:"Window"`
+	Margin time.Duration `plan:"Margin"`
 }
 
 func (o Contenders) String() string {

@@ -8,12 +8,13 @@ import (
 
 // Errors is a job's policy for rows that an operator cannot process.
 type Errors struct {
-	Action Action
-	Queue  Connector // the sink of dead letters, if the action is DeadLetter
-	Retry  Retry
-	SQL    bool // the policy comes from an SQL file, for messages that say how to change it
+	Action Action    `plan:"Action"`
+	Queue  Connector `plan:"Queue"` // the sink of dead letters, if the action is DeadLetter
+	Retry  Retry     `plan:"Retry"`
+	SQL    bool      `plan:"SQL"` // the policy comes from an SQL file, for messages that say how to change it
 
-	Failover []Connector `json:",omitempty"` // each takes the dead letters while the sinks before it do not
+	// Each takes the dead letters while the sinks before it do not.
+	Failover []Connector `json:",omitempty" plan:"Failover"`
 }
 
 // DeadLetterSchema has the columns of the dead-letter queue.
@@ -26,14 +27,15 @@ var DeadLetterSchema = &column.Schema{Fields: []column.Field{
 // An Action is what happens to a row that an operator cannot process.
 type Action uint8
 
+// These numbers are stored, so they never change.
 const (
-	Fail       Action = iota // the job fails
-	Drop                     // the row is counted and dropped
-	DeadLetter               // the row goes to the dead-letter queue
+	Fail       Action = 0 // the job fails
+	Drop       Action = 1 // the row is counted and dropped
+	DeadLetter Action = 2 // the row goes to the dead-letter queue
 )
 
 // A Retry says how often a call to another system is repeated before its row is rejected, and within which time.
 type Retry struct {
-	Times  int // 0: as the operator does by default
-	Within time.Duration
+	Times  int           `plan:"Times"` // 0: as the operator does by default
+	Within time.Duration `plan:"Within"`
 }

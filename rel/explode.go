@@ -9,13 +9,15 @@ import (
 // Explode is SQL's UNNEST: it emits a row for each element of an array column, or each entry of a map column, beside
 // the columns of its input. Unlike Unnest it takes no variants.
 type Explode struct {
-	Column string
-	Outer  bool // a row without elements is emitted too, with nulls
+	Column string `plan:"Column"`
+	Outer  bool   `plan:"Outer"` // a row without elements is emitted too, with nulls
 	// Discard makes Column null in the result. Copying an array once for each of its elements takes quadratic time.
-	Discard bool
+	Discard bool `plan:"Discard"`
 
 	// The names of the added columns: the element's position from 0, the key of a map, and the element or value.
-	Position, Key, Element string
+	Position string `plan:"Position"`
+	Key      string `plan:"Key"`
+	Element  string `plan:"Element"`
 }
 
 func (o Explode) String() string {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -11,16 +12,32 @@ import (
 
 // Fingerprint returns a text that is the same for two operators exactly if their fields are, wherever their
 // expressions were written. Fields with a zero value are left out, so that a new field does not change it.
+//
+// The text is a stored format (docs/format/sql-job.md): its hash is in the names of state and in the tables of views.
 func Fingerprint(op Op) string {
 	var b strings.Builder
-	b.WriteString(reflect.TypeOf(op).Name())
+	b.WriteString(StoredName(op))
 	visitFields(reflect.ValueOf(op), func(path string, value any) {
-		if e, ok := value.(*expr.Expr); ok {
-			value = e.Format()
-		}
-		fmt.Fprintf(&b, " %s=%q", path, fmt.Sprint(value))
+		fmt.Fprintf(&b, " %s=%q", path, leafText(value))
 	}, "")
 	return b.String()
+}
+
+// leafText returns a value as a fingerprint has it. An enumeration without a signature is a number, even if it has a
+// String method.
+func leafText(value any) string {
+	switch x := value.(type) {
+	case *expr.Expr:
+		return x.Format()
+	case Signed:
+		return x.Signature()
+	case time.Duration:
+		return x.String()
+	}
+	if v := reflect.ValueOf(value); v.CanInt() || v.CanUint() {
+		return fmt.Sprintf("%d", value)
+	}
+	return fmt.Sprint(value)
 }
 
 // Exprs returns all expressions of an operator, or of a part of one such as a Call.
@@ -46,7 +63,7 @@ func visitFields(v reflect.Value, leaf func(path string, value any), path string
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		leaf(path, v.Elem().Type().Name())
+		leaf(path, storedNames[v.Elem().Type()])
 		visitFields(v.Elem(), leaf, path)
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
@@ -58,7 +75,7 @@ func visitFields(v reflect.Value, leaf func(path string, value any), path string
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if f := v.Type().Field(i); f.IsExported() {
-				visitFields(v.Field(i), leaf, path+"."+f.Name)
+				visitFields(v.Field(i), leaf, path+"."+fieldName(f))
 			}
 		}
 	default:

@@ -2,20 +2,17 @@ package rel
 
 import (
 	"errors"
-	"fmt"
 )
 
 // FirstRow keeps one row of each partition, by an order that begins with a time attribute. By event time it emits the
 // first row when the watermark has passed it. By processing time the order is that of arrival: the first row is emitted
 // at once, and in descending order each row replaces the one before.
 type FirstRow struct {
-	Partition []string
-	Order     []SortKey
+	Partition []string  `plan:"Partition"`
+	Order     []SortKey `plan:"Order"`
 }
 
-func (o FirstRow) String() string {
-	return fmt.Sprintf("FirstRow, order by %s, for each (%s)", list(o.Order), list(o.Partition))
-}
+func (o FirstRow) String() string { return o.Signature() }
 
 func (FirstRow) arity() int { return 1 }
 

@@ -11,37 +11,22 @@ import (
 
 // A Frame is the rows around the current one that a window function sees.
 type Frame struct {
-	Rows       bool // the bounds count rows; otherwise they are distances in the first sort key, and include ties
-	Start, End Bound
+	// The bounds count rows; otherwise they are distances in the first sort key, and include ties.
+	Rows  bool  `plan:"Rows"`
+	Start Bound `plan:"Start"`
+	End   Bound `plan:"End"`
 }
 
 // A Bound is one end of a frame. The zero Bound is the current row.
 type Bound struct {
-	Unbounded bool
-	Following bool
-	Offset    *expr.Expr // a constant
+	Unbounded bool       `plan:"Unbounded"`
+	Following bool       `plan:"Following"`
+	Offset    *expr.Expr `plan:"Offset"` // a constant
 }
 
-func (f Frame) String() string {
-	if f.Rows {
-		return fmt.Sprint("ROWS ", f.Start, " to ", f.End)
-	}
-	return fmt.Sprint("RANGE ", f.Start, " to ", f.End)
-}
+func (f Frame) String() string { return f.Signature() }
 
-func (b Bound) String() string {
-	direction := " PRECEDING"
-	if b.Following {
-		direction = " FOLLOWING"
-	}
-	switch {
-	case b.Unbounded:
-		return "UNBOUNDED" + direction
-	case b.Offset == nil:
-		return "CURRENT ROW"
-	}
-	return b.Offset.String() + direction
-}
+func (b Bound) String() string { return b.Signature() }
 
 // side returns -1 for a bound before the current row, 1 for one after it, and otherwise 0.
 func (b Bound) side() int {

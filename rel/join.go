@@ -13,43 +13,29 @@ import (
 // columns are those of the left input and then those of the right, whose names must differ. A semi or anti join has
 // only the left ones.
 type Join struct {
-	Kind                JoinKind
-	LeftKeys, RightKeys []string
-	NullsMatch          []bool     // by key: a null equals a null, as with <=>; nil: for none
-	Residual            *expr.Expr // over the columns of both inputs; nil: the keys decide alone
+	Kind       JoinKind   `plan:"Kind"`
+	LeftKeys   []string   `plan:"LeftKeys"`
+	RightKeys  []string   `plan:"RightKeys"`
+	NullsMatch []bool     `plan:"NullsMatch"` // by key: a null equals a null, as with <=>; nil: for none
+	Residual   *expr.Expr `plan:"Residual"`   // over the columns of both inputs; nil: the keys decide alone
 }
 
 // A JoinKind says which rows a join emits.
 type JoinKind uint8
 
+// These numbers are stored, so they never change.
 const (
-	InnerJoin JoinKind = iota // the pairs
-	LeftJoin                  // and left rows without a match
-	RightJoin                 // and right rows without a match
-	FullJoin                  // and both
-	SemiJoin                  // left rows that have a match
-	AntiJoin                  // left rows that have none
+	InnerJoin JoinKind = 0 // the pairs
+	LeftJoin  JoinKind = 1 // and left rows without a match
+	RightJoin JoinKind = 2 // and right rows without a match
+	FullJoin  JoinKind = 3 // and both
+	SemiJoin  JoinKind = 4 // left rows that have a match
+	AntiJoin  JoinKind = 5 // left rows that have none
 )
 
-func (k JoinKind) String() string {
-	if k > AntiJoin {
-		return fmt.Sprint("kind ", uint8(k))
-	}
-	return [...]string{"inner", "left", "right", "full", "semi", "anti"}[k]
-}
+func (k JoinKind) String() string { return k.Signature() }
 
-func (o Join) String() string {
-	text := fmt.Sprintf("Join %s on (%s) = (%s)", o.Kind, list(o.LeftKeys), list(o.RightKeys))
-	for i, match := range o.NullsMatch {
-		if match {
-			text += ", nulls match in " + o.LeftKeys[i]
-		}
-	}
-	if o.Residual != nil {
-		text += fmt.Sprint(" and ", o.Residual)
-	}
-	return text
-}
+func (o Join) String() string { return o.Signature() }
 
 func (Join) arity() int { return 2 }
 

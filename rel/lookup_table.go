@@ -12,15 +12,16 @@ import (
 // LookupTable is a table that a LookupJoin asks for its rows, so that it is no stream and not in state. Only filters
 // and projections stand between the two.
 type LookupTable struct {
-	Columns *column.Schema
+	Columns *column.Schema `plan:"Columns"`
 
-	Table string // a Delta table, which is loaded whole
+	Table string `plan:"Table"` // a Delta table, which is loaded whole
 
 	// URL is an HTTP service in place of a table. It answers with the row whose key is the query parameter Parameter.
-	URL, Parameter string
-	Bearer         string // a token, or a reference to a secret
+	URL       string `plan:"URL"`
+	Parameter string `plan:"Parameter"`
+	Bearer    string `plan:"Bearer"` // a token, or a reference to a secret
 
-	Keep time.Duration // after which the table is loaded again, or an answer is asked for again
+	Keep time.Duration `plan:"Keep"` // after which the table is loaded again, or an answer is asked for again
 }
 
 func (o LookupTable) String() string {

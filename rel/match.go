@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -16,38 +15,37 @@ import (
 //
 // A row is the start of at most one match. docs/reference/streaming-sql/patterns.md says which one that is.
 type Match struct {
-	Partition []string
-	Order     []SortKey
-	Pattern   Pattern
-	Within    time.Duration // the last row of a match is less than this after its first; 0: no limit
-	Define    []Definition  // a variable without one takes any row
-	Measures  []MatchValue
-	AllRows   bool // one result for each row of a match, in place of one for the match
+	Partition []string      `plan:"Partition"`
+	Order     []SortKey     `plan:"Order"`
+	Pattern   Pattern       `plan:"Pattern"`
+	Within    time.Duration `plan:"Within"` // the last row of a match is less than this after its first; 0: no limit
+	Define    []Definition  `plan:"Define"` // a variable without one takes any row
+	Measures  []MatchValue  `plan:"Measures"`
+	AllRows   bool          `plan:"AllRows"` // one result for each row of a match, in place of one for the match
 
-	Skip   Skip
-	SkipTo []string // the variables of SkipToFirst and SkipToLast
+	Skip   Skip     `plan:"Skip"`
+	SkipTo []string `plan:"SkipTo"` // the variables of SkipToFirst and SkipToLast
 }
 
 // A Skip says where the next match may start.
 type Skip uint8
 
+// These numbers are stored, so they never change.
 const (
-	SkipToNextRow   Skip = iota // after the first row of the match
-	SkipPastLastRow             // after its last row
-	SkipToFirst                 // at its first row of SkipTo
-	SkipToLast                  // at its last row of SkipTo
+	SkipToNextRow   Skip = 0 // after the first row of the match
+	SkipPastLastRow Skip = 1 // after its last row
+	SkipToFirst     Skip = 2 // at its first row of SkipTo
+	SkipToLast      Skip = 3 // at its last row of SkipTo
 )
 
-func (s Skip) String() string {
-	return [...]string{"TO NEXT ROW", "PAST LAST ROW", "TO FIRST", "TO LAST"}[s]
-}
+func (s Skip) String() string { return s.Signature() }
 
 // A Definition says which rows a variable takes: those for which both conditions hold. Either may be nil.
 type Definition struct {
-	Variable  string
-	Current   *expr.Expr // over the columns of the row
-	Condition *expr.Expr // over Values
-	Values    []MatchValue
+	Variable  string       `plan:"Variable"`
+	Current   *expr.Expr   `plan:"Current"`   // over the columns of the row
+	Condition *expr.Expr   `plan:"Condition"` // over Values
+	Values    []MatchValue `plan:"Values"`
 }
 
 // The functions of a MatchValue that are not aggregates.
@@ -60,50 +58,19 @@ const (
 
 // A MatchValue is computed from the rows that a match has so far. The Argument and Filter of its call read the input.
 type MatchValue struct {
-	Call
-	Variables []string // whose rows count; nil: all
-	Offset    int      // of MatchFirst and MatchLast: how many of those rows they pass over
-	Back      int      // and how many rows of the partition they then go back
-	Final     bool     // with AllRows: it sees the whole match
+	Call      `plan:"Call"`
+	Variables []string `plan:"Variables"` // whose rows count; nil: all
+	Offset    int      `plan:"Offset"`    // of MatchFirst and MatchLast: how many of those rows they pass over
+	Back      int      `plan:"Back"`      // and how many rows of the partition they then go back
+	Final     bool     `plan:"Final"`     // with AllRows: it sees the whole match
 }
 
 // String describes the value without its name.
-func (v MatchValue) String() string {
-	text := strings.TrimPrefix(v.describe(), "*")
-	if v.Variables != nil {
-		text += " of " + strings.Join(v.Variables, "|")
-	}
-	if v.Offset+v.Back > 0 {
-		text += fmt.Sprintf(" offset %d back %d", v.Offset, v.Back)
-	}
-	if v.Final {
-		text += " final"
-	}
-	return text
-}
+func (v MatchValue) String() string { return v.Signature() }
 
-func (d Definition) String() string {
-	var conditions []*expr.Expr
-	for _, e := range []*expr.Expr{d.Current, d.Condition} {
-		if e != nil {
-			conditions = append(conditions, e)
-		}
-	}
-	return fmt.Sprint(d.Variable, " AS ", Chain("and", conditions...))
-}
+func (d Definition) String() string { return d.Signature() }
 
-func (o Match) String() string {
-	text := fmt.Sprintf("Match (%s)", o.Pattern)
-	if o.Within > 0 {
-		text += fmt.Sprint(" within ", o.Within)
-	}
-	text += fmt.Sprintf(", partition by (%s), order by (%s), define (%s), measures (%s), skip %s", list(o.Partition), list(o.Order),
-		list(o.Define), list(o.Measures), strings.TrimSpace(o.Skip.String()+" "+strings.Join(o.SkipTo, "|")))
-	if o.AllRows {
-		text += ", all rows"
-	}
-	return text
-}
+func (o Match) String() string { return o.Signature() }
 
 // Navigates reports whether the value is that of one row.
 func (v MatchValue) Navigates() bool { return v.Function == MatchFirst || v.Function == MatchLast }

@@ -13,17 +13,17 @@ import (
 // Materialize keeps a Delta table equal to its input, which has the mode Append or Retract. Retractions find their row
 // by the input's key, or by all values if it has none. docs/format/view.md describes the table.
 type Materialize struct {
-	Table       string // a name as in SQL, a path or a URL
-	PartitionBy []string
-	Comment     string
-	Properties  map[string]string
+	Table       string            `plan:"Table"` // a name as in SQL, a path or a URL
+	PartitionBy []string          `plan:"PartitionBy"`
+	Comment     string            `plan:"Comment"`
+	Properties  map[string]string `plan:"Properties"`
 
 	// Definition is the script from which the query can be compiled again. Everybody who can read the table can read it.
-	Definition string
+	Definition string `plan:"Definition"`
 	// Fingerprint identifies the meaning of the query. State that was kept for another fingerprint is refused.
-	Fingerprint string
+	Fingerprint string `plan:"Fingerprint"`
 	// Staged keeps the result invisible. When the node is restored without it, the result replaces the table's rows.
-	Staged bool
+	Staged bool `plan:"Staged"`
 }
 
 func (o Materialize) String() string {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -17,19 +16,20 @@ import (
 // If Time returns a kind of time, each row is emitted once, when its frames are complete. Otherwise the result changes
 // as rows come and go.
 type Over struct {
-	Partition []string
-	Order     []SortKey
-	Calls     []OverCall
+	Partition []string   `plan:"Partition"`
+	Order     []SortKey  `plan:"Order"`
+	Calls     []OverCall `plan:"Calls"`
 }
 
 // An OverCall is an aggregate function with its frame, or one that Numbers rows or Picks a value.
 type OverCall struct {
-	Call
-	Frame Frame
+	Call  `plan:"Call"`
+	Frame Frame `plan:"Frame"`
 
-	N           int        // the offset of lag and lead, the position of nth_value, or the buckets of ntile
-	Default     *expr.Expr // of lag and lead, with the type of the argument; nil: null
-	IgnoreNulls bool       // of a function that picks
+	// The offset of lag and lead, the position of nth_value, or the buckets of ntile.
+	N           int        `plan:"N"`
+	Default     *expr.Expr `plan:"Default"`     // of lag and lead, with the type of the argument; nil: null
+	IgnoreNulls bool       `plan:"IgnoreNulls"` // of a function that picks
 }
 
 // Numbers reports whether the function has no argument, and depends only on the position of the row.
@@ -79,32 +79,9 @@ func (c OverCall) Nth() (n int, fromEnd bool) {
 func (c OverCall) shifts() bool { return c.Function == "lag" || c.Function == "lead" }
 
 // String describes the call without its name.
-func (c OverCall) String() string {
-	text := c.describe()
-	if c.Numbers() {
-		text = c.Function + "()"
-	}
-	if c.N != 0 {
-		text += fmt.Sprint(" n=", c.N)
-	}
-	if c.Default != nil {
-		text += fmt.Sprint(" else ", c.Default)
-	}
-	if c.IgnoreNulls {
-		text += " IGNORE NULLS"
-	}
-	if c.Numbers() || c.shifts() {
-		return text
-	}
-	return fmt.Sprint(text, " ", c.Frame)
-}
+func (c OverCall) String() string { return c.Signature() }
 
-// describe returns the call without its name.
-func (c Call) describe() string { return strings.TrimSuffix(c.String(), " AS "+c.Name) }
-
-func (o Over) String() string {
-	return fmt.Sprintf("Over %s, partition by (%s), order by (%s)", list(o.Calls), list(o.Partition), list(o.Order))
-}
+func (o Over) String() string { return o.Signature() }
 
 // timeOfOrder returns the kind of time by which an order rises first.
 func timeOfOrder(in *Node, order []SortKey) TimeKind {

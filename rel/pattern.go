@@ -4,70 +4,36 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // A Pattern is a regular expression over the variables of a Match.
 type Pattern struct {
-	Kind     PatternKind
-	Variable string    // of PatternRow and PatternAbsent
-	Parts    []Pattern // one for PatternRepeat
+	Kind     PatternKind `plan:"Kind"`
+	Variable string      `plan:"Variable"` // of PatternRow and PatternAbsent
+	Parts    []Pattern   `plan:"Parts"`    // one for PatternRepeat
 
 	// Of PatternRepeat. Max is negative if there is no upper bound.
-	Min, Max  int
-	Reluctant bool
+	Min       int  `plan:"Min"`
+	Max       int  `plan:"Max"`
+	Reluctant bool `plan:"Reluctant"`
 }
 
 // A PatternKind is what a Pattern is.
 type PatternKind uint8
 
+// These numbers are stored, so they never change.
 const (
-	PatternRow      PatternKind = iota // one row of the variable
-	PatternSequence                    // the parts, one after the other
-	PatternChoice                      // one of the parts, the first preferred
-	PatternRepeat                      // the part, from Min to Max times
-	PatternAbsent                      // any number of rows that are not of the variable, and do not become part of the match
+	PatternRow      PatternKind = 0 // one row of the variable
+	PatternSequence PatternKind = 1 // the parts, one after the other
+	PatternChoice   PatternKind = 2 // one of the parts, the first preferred
+	PatternRepeat   PatternKind = 3 // the part, from Min to Max times
+	PatternAbsent   PatternKind = 4 // any number of rows that are not of the variable, and are not part of the match
 )
 
 // MaxPatternSize is how many elements a pattern may have when its quantifiers are written out.
 const MaxPatternSize = 10_000
 
-func (p Pattern) String() string {
-	var parts []string
-	for _, part := range p.Parts {
-		text := part.String()
-		if len(part.Parts) > 1 || part.Kind == PatternRepeat && p.Kind == PatternRepeat {
-			text = "(" + text + ")"
-		}
-		parts = append(parts, text)
-	}
-	switch p.Kind {
-	case PatternRow:
-		return p.Variable
-	case PatternAbsent:
-		return "[^" + p.Variable + "]"
-	case PatternChoice:
-		return strings.Join(parts, " | ")
-	case PatternRepeat:
-		return parts[0] + p.quantifier()
-	}
-	return strings.Join(parts, " ")
-}
-
-func (p Pattern) quantifier() string {
-	text, short := map[[2]int]string{{0, 1}: "?", {0, -1}: "*", {1, -1}: "+"}[[2]int{p.Min, p.Max}]
-	switch {
-	case short:
-	case p.Max < 0:
-		text = fmt.Sprintf("{%d,}", p.Min)
-	default:
-		text = fmt.Sprintf("{%d,%d}", p.Min, p.Max)
-	}
-	if p.Reluctant {
-		text += "?"
-	}
-	return text
-}
+func (p Pattern) String() string { return p.Signature() }
 
 // Elements returns the parts of a sequence, or else the pattern itself.
 func (p Pattern) Elements() []Pattern {

@@ -12,11 +12,11 @@ import (
 // A Plan is a directed acyclic graph of nodes.
 type Plan struct {
 	Nodes  []*Node // each after its inputs
-	Errors Errors
+	Errors Errors  `plan:"Errors"`
 
 	// TTL frees the state of a key when so much processing time has passed since its last change, as Flink's
 	// table.exec.state.ttl does. It applies to operators that otherwise keep their state forever. 0: nothing expires.
-	TTL time.Duration
+	TTL time.Duration `plan:"TTL"`
 }
 
 // A Node is an operator with its inputs, and what is known about the rows that it emits.
@@ -57,13 +57,14 @@ type Op interface {
 // A Mode says how the result of a node changes over time.
 type Mode uint8
 
+// These numbers are stored, so they never change.
 const (
-	Append  Mode = iota // rows are only added
-	Upsert              // a row replaces or deletes the earlier row with its key
-	Retract             // a row is added, or an earlier row is taken back with all its values
+	Append  Mode = 0 // rows are only added
+	Upsert  Mode = 1 // a row replaces or deletes the earlier row with its key
+	Retract Mode = 2 // a row is added, or an earlier row is taken back with all its values
 )
 
-func (m Mode) String() string { return [...]string{"append", "upsert", "retract"}[m] }
+func (m Mode) String() string { return m.Signature() }
 
 // Add appends a node. It returns an error, and adds nothing, if the operator does not fit its inputs.
 func (p *Plan) Add(name string, op Op, inputs ...*Node) (*Node, error) {

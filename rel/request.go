@@ -12,25 +12,29 @@ const WholeRow = "*"
 
 // A Request is what a Lookup sends for each row. Credentials and headers may be references to secrets.
 type Request struct {
-	Method        string
-	URLColumns    []string // that Lookup.URL names
-	Body          string   // a column, WholeRow, or "" for none
-	ContentType   string
-	Headers       map[string]string
-	HeaderColumns map[string]string // the column for each header
+	Method        string            `plan:"Method"`
+	URLColumns    []string          `plan:"URLColumns"` // that Lookup.URL names
+	Body          string            `plan:"Body"`       // a column, WholeRow, or "" for none
+	ContentType   string            `plan:"ContentType"`
+	Headers       map[string]string `plan:"Headers"`
+	HeaderColumns map[string]string `plan:"HeaderColumns"` // the column for each header
 
-	User, Password                   string
-	TokenURL, ClientID, ClientSecret string
-	Scopes                           []string
+	User         string   `plan:"User"`
+	Password     string   `plan:"Password"`
+	TokenURL     string   `plan:"TokenURL"`
+	ClientID     string   `plan:"ClientID"`
+	ClientSecret string   `plan:"ClientSecret"`
+	Scopes       []string `plan:"Scopes"`
 
 	// Text and Status name the columns for the response's body and status, if any. They are the last of Lookup.Add, in
 	// this order.
-	Text, Status string
+	Text   string `plan:"Text"`
+	Status string `plan:"Status"`
 
-	Retries     int // negative: as the error policy says
-	Concurrency int
-	Timeout     time.Duration
-	MaxBytes    int64
+	Retries     int           `plan:"Retries"` // negative: as the error policy says
+	Concurrency int           `plan:"Concurrency"`
+	Timeout     time.Duration `plan:"Timeout"`
+	MaxBytes    int64         `plan:"MaxBytes"`
 }
 
 // Safe reports whether the method only reads.

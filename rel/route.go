@@ -10,15 +10,15 @@ import (
 // Route sends each row to the first output whose condition is true, or with All to each of them. Other rows go to the
 // output Otherwise, or are dropped if there is none. A Branch reads an output.
 type Route struct {
-	Cases     []Case
-	Otherwise string
-	All       bool
+	Cases     []Case `plan:"Cases"`
+	Otherwise string `plan:"Otherwise"`
+	All       bool   `plan:"All"`
 }
 
 // A Case is an output of a Route with its condition.
 type Case struct {
-	Output    string
-	Condition *expr.Expr
+	Output    string     `plan:"Output"`
+	Condition *expr.Expr `plan:"Condition"`
 }
 
 func (c Case) String() string { return fmt.Sprintf("to %s if %s", c.Output, c.Condition) }
@@ -56,8 +56,8 @@ func (o Route) Outputs() (names []string) {
 
 // Spread sends each row to one output: by a hash of some columns, or without them in turn. A Branch reads an output.
 type Spread struct {
-	To []string
-	By []string
+	To []string `plan:"To"`
+	By []string `plan:"By"`
 }
 
 func (o Spread) String() string {
@@ -79,7 +79,9 @@ func (o Spread) derive(n *Node) error {
 func (o Spread) Outputs() []string { return o.To }
 
 // Branch emits the rows of one output of a Route or a Spread.
-type Branch struct{ Output string }
+type Branch struct {
+	Output string `plan:"Output"`
+}
 
 func (o Branch) String() string { return "Branch " + o.Output }
 func (Branch) arity() int       { return 1 }

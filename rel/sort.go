@@ -4,7 +4,9 @@ import "errors"
 
 // Sort emits rows in an order that begins with their event time, each when the watermark has passed it. The binder
 // adds one for any ORDER BY of an output, and package optimize removes those that do not fit.
-type Sort struct{ Order []SortKey }
+type Sort struct {
+	Order []SortKey `plan:"Order"`
+}
 
 func (o Sort) String() string { return "Sort by " + list(o.Order) }
 func (Sort) arity() int       { return 1 }

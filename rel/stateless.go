@@ -12,13 +12,13 @@ import (
 
 // Input stands for a stream of rows that the caller of package lower supplies under the node's name.
 type Input struct {
-	Schema *column.Schema
-	Key    []string
-	Mode   Mode
-	Time   string // the column that holds the event time of the rows, if one does
+	Schema *column.Schema `plan:"Schema"`
+	Key    []string       `plan:"Key"`
+	Mode   Mode           `plan:"Mode"`
+	Time   string         `plan:"Time"` // the column that holds the event time of the rows, if one does
 
 	// Narrow says that the caller supplies only the columns that the node has in the optimized plan.
-	Narrow bool
+	Narrow bool `plan:"Narrow"`
 }
 
 func (Input) String() string { return "Input" }
@@ -49,7 +49,9 @@ func (Union) derive(n *Node) error {
 
 // Filter emits the rows for which a condition is true. In the mode Upsert, an update for which it is not becomes a
 // delete, and deletes always pass. The same holds for Sample, and for each output of a Route or a Spread.
-type Filter struct{ Condition *expr.Expr }
+type Filter struct {
+	Condition *expr.Expr `plan:"Condition"`
+}
 
 func (o Filter) String() string { return fmt.Sprint("Filter ", o.Condition) }
 func (Filter) arity() int       { return 1 }
@@ -60,7 +62,9 @@ func (o Filter) derive(n *Node) error {
 }
 
 // Sample keeps a share of the rows. Equal rows are kept or dropped together, in every run.
-type Sample struct{ Share float64 }
+type Sample struct {
+	Share float64 `plan:"Share"`
+}
 
 func (o Sample) String() string { return fmt.Sprintf("Sample %v%%", 100*o.Share) }
 func (Sample) arity() int       { return 1 }
@@ -72,14 +76,14 @@ func (Sample) derive(n *Node) error {
 
 // Project computes new columns for each row.
 type Project struct {
-	Columns []Column
-	Hide    []string // fields that are removed from the column Rest, whatever their letter case
+	Columns []Column `plan:"Columns"`
+	Hide    []string `plan:"Hide"` // fields that are removed from the column Rest, whatever their letter case
 }
 
 // A Column is a named expression.
 type Column struct {
-	Name  string
-	Value *expr.Expr
+	Name  string     `plan:"Name"`
+	Value *expr.Expr `plan:"Value"`
 }
 
 func (c Column) String() string {

@@ -11,28 +11,29 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-// storedVersion is the version of the stored form (docs/format/sql-job.md). A new operator, field or function needs no
-// new version, because a reader refuses each one that it does not know. A new meaning of an old one does.
+// storedVersion is the version of the stored form, with its fingerprints and signatures (docs/format/sql-job.md). A new
+// operator, field or function needs no new version, because a reader refuses each one that it does not know. A new
+// meaning or another text for an old one does.
 const storedVersion = 1
 
-// A storedPlan is a Plan in which nodes refer to their inputs by name. The names of its fields, and those of all
-// operators, are part of the format.
+// A storedPlan is a Plan in which nodes refer to their inputs by name.
 type storedPlan struct {
-	Version  int
-	Settings Plan // without its nodes
-	Nodes    []storedNode
+	Version  int          `plan:"Version"`
+	Settings Plan         `plan:"Settings"` // without its nodes
+	Nodes    []storedNode `plan:"Nodes"`
 }
 
 type storedNode struct {
-	Name, Step string
-	Pos        int
-	Op         Op
-	Inputs     []string
+	Name   string   `plan:"Name"`
+	Step   string   `plan:"Step"`
+	Pos    int      `plan:"Pos"`
+	Op     Op       `plan:"Op"`
+	Inputs []string `plan:"Inputs"`
 
 	// What the node derived when it was planned. Its state and its output have these columns.
-	Columns []column.Field
-	Key     []string
-	Mode    string
+	Columns []column.Field `plan:"Columns"`
+	Key     []string       `plan:"Key"`
+	Mode    string         `plan:"Mode"`
 }
 
 // Encode returns the plan as JSON, from which Decode makes the same plan in this version of Weir and in later ones.
@@ -46,7 +47,8 @@ func (p *Plan) Encode() ([]byte, error) {
 			return nil, fmt.Errorf("the plan cannot be stored: two nodes are named %q", n.Name)
 		}
 		names[n.Name] = true
-		stored := storedNode{Name: n.Name, Step: n.Step, Pos: n.Pos, Op: n.Op, Columns: n.Schema.Fields, Key: n.Key, Mode: n.Mode.String()}
+		stored := storedNode{Name: n.Name, Step: n.Step, Pos: n.Pos, Op: n.Op, Columns: n.Schema.Fields, Key: n.Key}
+		stored.Mode = n.Mode.Signature()
 		for _, in := range n.Inputs {
 			stored.Inputs = append(stored.Inputs, in.Name)
 		}
@@ -87,7 +89,6 @@ func Decode(data []byte, functions expr.Functions) (*Plan, error) {
 // link adds the nodes to the plan s.Settings.
 func (s *storedPlan) link() error {
 	p, byName := &s.Settings, map[string]*Node{}
-	p.Nodes = nil
 	for _, stored := range s.Nodes {
 		if byName[stored.Name] != nil || stored.Op == nil {
 			return fmt.Errorf("the node %q is there twice, or has no operator", stored.Name)
@@ -117,7 +118,7 @@ func (s storedNode) addTo(p *Plan, inputs []*Node) (n *Node, err error) {
 		return nil, err
 	}
 	planned := column.StructOf(s.Columns...)
-	if !n.Schema.Struct().Equal(planned) || n.Mode.String() != s.Mode {
+	if !n.Schema.Struct().Equal(planned) || n.Mode.Signature() != s.Mode {
 		return nil, fmt.Errorf("it was planned with %s rows of %s, and has %s rows of %s here", s.Mode, planned, n.Mode, n.Schema.Struct())
 	}
 	if _, err := n.Indexes(s.Key); err != nil {

@@ -99,11 +99,11 @@ func setNumber(text string, to reflect.Value) bool {
 
 func (d decoder) fields(members map[string]any, to reflect.Value) error {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		f, ok := to.Type().FieldByName(name)
-		if !ok || !f.IsExported() || len(f.Index) > 1 {
+		i := fieldIndex(to.Type(), name)
+		if i < 0 {
 			return fmt.Errorf("the field %q of %s is unknown", name, to.Type().Name())
 		}
-		if err := d.decode(members[name], to.Field(f.Index[0])); err != nil {
+		if err := d.decode(members[name], to.Field(i)); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func encode(v reflect.Value) (any, error) {
 }
 
 func encodeOp(op reflect.Value) (any, error) {
-	name := op.Type().Name()
+	name := storedNames[op.Type()]
 	if storedOps[name] != op.Type() {
 		return nil, fmt.Errorf("the operator %s has no stored form", op.Type())
 	}
@@ -87,14 +87,14 @@ func encodeStruct(v reflect.Value) (any, error) {
 		if v.Field(i).IsZero() {
 			continue
 		}
-		if !f.IsExported() {
+		if fieldName(f) == "" {
 			return nil, fmt.Errorf("the field %s of %s has no stored form", f.Name, v.Type())
 		}
 		value, err := encode(v.Field(i))
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, member{f.Name, value})
+		out = append(out, member{fieldName(f), value})
 	}
 	return out, nil
 }
@@ -141,9 +141,10 @@ func encodeType(t *column.Type) (any, error) {
 
 // A nestedType is a map if it has a Key, a list if it has only an Elem, and otherwise a struct.
 type nestedType struct {
-	Fields       []column.Field
-	Key, Elem    *column.Type
-	ContainsNull bool
+	Fields       []column.Field `plan:"Fields"`
+	Key          *column.Type   `plan:"Key"`
+	Elem         *column.Type   `plan:"Elem"`
+	ContainsNull bool           `plan:"ContainsNull"`
 }
 
 // scalarKinds names the kinds of constants. An interval is named after its type.

@@ -21,14 +21,17 @@ func TestEveryOperatorIsRegistered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := 0
+	found, registered := 0, map[string]bool{}
+	for _, typ := range storedOps {
+		registered[typ.Name()] = true
+	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)\) arity\(`).FindAllStringSubmatch(string(text), -1) {
-			if found++; storedOps[m[1]] == nil {
+			if found++; !registered[m[1]] {
 				t.Errorf("%s: add %s to storedOps", file, m[1])
 			}
 		}
@@ -59,12 +62,15 @@ func checkStorable(t *testing.T, path string, typ reflect.Type, seen map[reflect
 		if typ == reflect.TypeFor[*Node]() || typ.Kind() == reflect.Map && typ.Key().Kind() != reflect.String {
 			t.Errorf("%s: a %s cannot be stored", path, typ)
 		}
+		if typ.Kind() == reflect.Pointer && storedNames[typ.Elem()] == "" {
+			t.Errorf("%s: add %s to storedNames", path, typ.Elem())
+		}
 		checkStorable(t, path, typ.Elem(), seen)
 	case reflect.Struct:
 		for i := range typ.NumField() {
 			f := typ.Field(i)
-			if !f.IsExported() {
-				t.Errorf("%s.%s is not exported, so it cannot be stored", path, f.Name)
+			if !f.IsExported() || fieldIndex(typ, fieldName(f)) != i {
+				t.Errorf("%s.%s must be exported, and have a plan tag with a unique name", path, f.Name)
 			}
 			checkStorable(t, path+"."+f.Name, f.Type, seen)
 		}

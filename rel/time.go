@@ -13,14 +13,15 @@ import (
 // A TimeKind says whether a column is a time attribute: one that advances as the job runs.
 type TimeKind uint8
 
+// These numbers are stored, so they never change.
 const (
-	NotTime        TimeKind = iota // any other column
-	EventTimeKind                  // the watermark bounds the column
-	ProcessingTime                 // the column holds the time at which the row arrived
+	NotTime        TimeKind = 0 // any other column
+	EventTimeKind  TimeKind = 1 // the watermark bounds the column
+	ProcessingTime TimeKind = 2 // the column holds the time at which the row arrived
 
 	// versionTime is the event time of a source whose rows change. A retraction has the old time of its row, so the
 	// watermark bounds the column only in the versions of that source.
-	versionTime
+	versionTime TimeKind = 3
 )
 
 // A TimeAttribute says how a column advances.

@@ -33,14 +33,12 @@ func (k JoinKind) hasAll() (left, right bool) {
 // WindowJoin is a join among whose keys are the ends of windows. The results of a window are emitted when it closes,
 // or with Open as they change. Its rows are freed when it closes.
 type WindowJoin struct {
-	Join Join
-	End  int // the position of the ends among the keys
-	Open bool
+	Join Join `plan:"Join"`
+	End  int  `plan:"End"` // the position of the ends among the keys
+	Open bool `plan:"Open"`
 }
 
-func (o WindowJoin) String() string {
-	return fmt.Sprintf("Window%s, %s", o.Join, &Window{Time: o.Join.LeftKeys[o.End], Assigned: true, Open: o.Open})
-}
+func (o WindowJoin) String() string { return o.Signature() }
 
 func (WindowJoin) arity() int { return 2 }
 
@@ -82,36 +80,22 @@ func (o WindowJoin) times(n *Node) timeAttributes {
 // IntervalJoin is a join of rows that are only added, whose condition bounds how long the rows of an input can find a
 // match. They are freed then, and those without a match are emitted then if the kind asks for them.
 type IntervalJoin struct {
-	Join        Join
-	Left, Right *Expiry // nil: the rows of that input are kept for ever
+	Join  Join    `plan:"Join"`
+	Left  *Expiry `plan:"Left"` // if Left or Right is nil, the rows of that input are kept for ever
+	Right *Expiry `plan:"Right"`
 }
 
 // An Expiry is a part of the condition of a join: a row matches only rows of the other input whose time attribute Time
 // is at most its own Column plus Offset.
 type Expiry struct {
-	Time, Column string
-	Offset       time.Duration
+	Time   string        `plan:"Time"`
+	Column string        `plan:"Column"`
+	Offset time.Duration `plan:"Offset"`
 }
 
-func (e *Expiry) String() string {
-	switch {
-	case e.Offset < 0:
-		return fmt.Sprintf("%s <= %s - %v", e.Time, e.Column, -e.Offset)
-	case e.Offset > 0:
-		return fmt.Sprintf("%s <= %s + %v", e.Time, e.Column, e.Offset)
-	}
-	return fmt.Sprintf("%s <= %s", e.Time, e.Column)
-}
+func (e *Expiry) String() string { return e.Signature() }
 
-func (o IntervalJoin) String() string {
-	text := fmt.Sprint("Interval", o.Join)
-	for _, e := range []*Expiry{o.Left, o.Right} {
-		if e != nil {
-			text += fmt.Sprint(" and ", e)
-		}
-	}
-	return text
-}
+func (o IntervalJoin) String() string { return o.Signature() }
 
 func (IntervalJoin) arity() int { return 2 }
 
@@ -162,13 +146,12 @@ func (o IntervalJoin) times(n *Node) timeAttributes {
 // The binder leaves RightTime empty and the condition in Join.Residual. Package optimize makes the right input a
 // sequence of versions, and finds its keys.
 type TemporalJoin struct {
-	Join                Join
-	LeftTime, RightTime string
+	Join      Join   `plan:"Join"`
+	LeftTime  string `plan:"LeftTime"`
+	RightTime string `plan:"RightTime"`
 }
 
-func (o TemporalJoin) String() string {
-	return fmt.Sprintf("Temporal%s, versions by %s as of %s", o.Join, o.RightTime, o.LeftTime)
-}
+func (o TemporalJoin) String() string { return o.Signature() }
 
 func (TemporalJoin) arity() int { return 2 }
 
@@ -193,7 +176,9 @@ func (o TemporalJoin) derive(n *Node) error {
 }
 
 // Versions reads its input as the history of a table: each row is the next version of its key, or deletes it.
-type Versions struct{ Key []string }
+type Versions struct {
+	Key []string `plan:"Key"`
+}
 
 func (o Versions) String() string { return "Versions by " + list(o.Key) }
 func (Versions) arity() int       { return 1 }
@@ -206,9 +191,11 @@ func (o Versions) derive(n *Node) error {
 
 // LookupJoin joins each left row, when it arrives, with the rows of a table. Later changes of the table do not change
 // the result. The right input is a LookupTable, or else a stream that must end, and left rows wait until it has.
-type LookupJoin struct{ Join Join }
+type LookupJoin struct {
+	Join Join `plan:"Join"`
+}
 
-func (o LookupJoin) String() string { return fmt.Sprint("Lookup", o.Join) }
+func (o LookupJoin) String() string { return o.Signature() }
 func (LookupJoin) arity() int       { return 2 }
 
 func (o LookupJoin) derive(n *Node) error {

@@ -2,7 +2,6 @@ package rel
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -14,45 +13,23 @@ import (
 // With a window, the rows are emitted once, when the watermark has passed it. Without one, the result changes as rows
 // come and go. row_number orders tied rows by their bytes, so the result does not depend on which came first.
 type TopN struct {
-	Partition []string
-	Order     []SortKey
-	N         int
-	Rank      bool   // tied rows share a number, as by rank(), so that there may be more than N
-	Number    string // the name of the column with the number; "": there is none
-	Window    *Window
+	Partition []string  `plan:"Partition"`
+	Order     []SortKey `plan:"Order"`
+	N         int       `plan:"N"`
+	Rank      bool      `plan:"Rank"`   // tied rows share a number, as by rank(), so that there may be more than N
+	Number    string    `plan:"Number"` // the name of the column with the number; "": there is none
+	Window    *Window   `plan:"Window"`
 }
 
 // A SortKey is a column with its order.
 type SortKey struct {
-	Column string
-	column.Order
+	Column       string `plan:"Column"`
+	column.Order `plan:"Order"`
 }
 
-func (k SortKey) String() string {
-	text := k.Column
-	if k.Descending {
-		text += " DESC"
-	}
-	if k.NullsLast {
-		return text + " NULLS LAST"
-	}
-	return text + " NULLS FIRST"
-}
+func (k SortKey) String() string { return k.Signature() }
 
-func (o TopN) String() string {
-	function := "row_number"
-	if o.Rank {
-		function = "rank"
-	}
-	text := fmt.Sprintf("TopN %s <= %d, order by %s", function, o.N, list(o.Order))
-	if len(o.Partition) > 0 {
-		text += ", for each " + list(o.Partition)
-	}
-	if o.Window != nil {
-		text += " " + o.Window.String()
-	}
-	return text
-}
+func (o TopN) String() string { return o.Signature() }
 
 func (TopN) arity() int { return 1 }
 

@@ -14,11 +14,11 @@ const Element = "*element"
 // not an array is an error.
 type Unnest struct {
 	// Arrays has one expression for each level of nesting. The first reads the input, and the others read Element.
-	Arrays []*expr.Expr
+	Arrays []*expr.Expr `plan:"Arrays"`
 
 	// As is the column that holds the element, beside those of the input. Without it, the element replaces the row:
 	// the fields of a struct become the columns, and a variant becomes the column Rest.
-	As string
+	As string `plan:"As"`
 }
 
 func (o Unnest) String() string {

@@ -9,8 +9,8 @@ import (
 
 // Values emits constant rows, once.
 type Values struct {
-	Columns []column.Field
-	Rows    [][]*expr.Expr // which read no column
+	Columns []column.Field `plan:"Columns"`
+	Rows    [][]*expr.Expr `plan:"Rows"` // which read no column
 }
 
 func (o Values) String() string {
@@ -55,7 +55,9 @@ func (o Values) Batch() (*column.Batch, error) {
 }
 
 // Repeat emits each row as often as a column of type long says, and not at all if that is less than 1.
-type Repeat struct{ Times string }
+type Repeat struct {
+	Times string `plan:"Times"`
+}
 
 func (o Repeat) String() string { return "Repeat " + o.Times + " times" }
 func (Repeat) arity() int       { return 1 }

@@ -8,7 +8,10 @@ import (
 
 // CurrentWatermark adds a column with the watermark of a time attribute as it is when the row passes. It is null
 // before the first watermark.
-type CurrentWatermark struct{ Of, Name string }
+type CurrentWatermark struct {
+	Of   string `plan:"Of"`
+	Name string `plan:"Name"`
+}
 
 func (o CurrentWatermark) String() string {
 	return fmt.Sprintf("CurrentWatermark of %s AS %s", o.Of, o.Name)

@@ -12,22 +12,25 @@ import (
 
 // A Window says how time is cut into windows. Fixed windows are aligned to 1970-01-01 00:00 UTC plus Offset.
 type Window struct {
-	Time string // the column that is cut; "": the event time of the rows, as in a flow
+	Time string `plan:"Time"` // the column that is cut; "": the event time of the rows, as in a flow
 
-	Size   time.Duration
-	Slide  time.Duration // between the starts of two windows; 0: Size, for tumbling windows
-	Step   time.Duration // if not 0, windows are cumulative: they share a start and grow by Step up to Size
-	Gap    time.Duration // if not 0, windows are sessions, which end that long after their last row
-	Offset time.Duration
+	Size  time.Duration `plan:"Size"`
+	Slide time.Duration `plan:"Slide"` // between the starts of two windows; 0: Size, for tumbling windows
+	// If not 0, windows are cumulative: they share a start and grow by Step up to Size.
+	Step   time.Duration `plan:"Step"`
+	Gap    time.Duration `plan:"Gap"` // if not 0, windows are sessions, which end that long after their last row
+	Offset time.Duration `plan:"Offset"`
 
 	// Assigned says that each row has its window already. Time is the window's end and is one of the operator's keys.
 	// There are no lengths, and the operator adds no columns.
-	Assigned bool
+	Assigned bool `plan:"Assigned"`
 
 	// Open makes the result of a window visible, and changing, before the window closes.
-	Open bool
+	Open bool `plan:"Open"`
 
-	Start, End string // the names of the added columns; in an Aggregate by default "start" and "end"
+	// The names of the added columns. In an Aggregate they are "start" and "end" by default.
+	Start string `plan:"Start"`
+	End   string `plan:"End"`
 }
 
 // MaxOverlap is the number of windows that a row may be in.
@@ -36,29 +39,7 @@ const MaxOverlap = 1_000_000
 // Tumbles reports whether each row is in exactly one window, which depends only on its time.
 func (w *Window) Tumbles() bool { return w.Gap+w.Step == 0 && (w.Slide == 0 || w.Slide == w.Size) }
 
-func (w *Window) String() string {
-	text := fmt.Sprintf("in windows of %v", w.Size)
-	switch {
-	case w.Assigned:
-		text = "in windows that end"
-	case w.Gap != 0:
-		text = fmt.Sprintf("in sessions with a gap of %v", w.Gap)
-	case w.Step != 0:
-		text = fmt.Sprintf("in windows that grow by %v up to %v", w.Step, w.Size)
-	case !w.Tumbles():
-		text += fmt.Sprintf(" every %v", w.Slide)
-	}
-	if w.Offset != 0 {
-		text += fmt.Sprintf(", offset by %v,", w.Offset)
-	}
-	if w.Time != "" {
-		text += " by " + w.Time
-	}
-	if w.Open {
-		text += ", also open ones"
-	}
-	return text
-}
+func (w *Window) String() string { return w.Signature() }
 
 // Covering yields the start and the end of the fixed windows that contain a time, in microseconds.
 func (w *Window) Covering(at int64) iter.Seq2[int64, int64] {
@@ -142,17 +123,11 @@ func (w *Window) mode(in *Node) (Mode, error) {
 // Only sessions need state. Where they close, their rows are emitted then. Otherwise the rows of a session are
 // retracted and emitted again whenever its bounds change.
 type Windows struct {
-	Window    Window
-	Partition []string // the columns within whose values sessions form
+	Window    Window   `plan:"Window"`
+	Partition []string `plan:"Partition"` // the columns within whose values sessions form
 }
 
-func (o Windows) String() string {
-	text := fmt.Sprintf("Windows %s, %s %s", o.Window.Start, o.Window.End, &o.Window)
-	if len(o.Partition) > 0 {
-		text += ", for each " + list(o.Partition)
-	}
-	return text
-}
+func (o Windows) String() string { return o.Signature() }
 
 func (Windows) arity() int { return 1 }
 

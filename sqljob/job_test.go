@@ -95,6 +95,14 @@ func TestStoredJobsKeepTheirGraphs(t *testing.T) {
 	}
 }
 
+// A savepoint may have no plan, so a text that is planned again must give its state the same names and guards.
+func TestPlannedJobKeepsItsStateNames(t *testing.T) {
+	got := graphOf(t, compile(t, string(read(t, "testdata/guards.sql"))))
+	if want := string(read(t, "testdata/guards.graph")); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
 func read(t *testing.T, path string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(path)

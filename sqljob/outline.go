@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -115,7 +114,7 @@ func describe(n *rel.Node) (kind, label string) {
 	case rel.Normalize:
 		return "changes", naming("changes", "changes by", op.Key)
 	}
-	kind = strings.ToLower(reflect.TypeOf(n.Op).Name())
+	kind = strings.ToLower(rel.StoredName(n.Op))
 	return kind, kind
 }
 

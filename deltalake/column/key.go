@@ -17,8 +17,8 @@ import (
 
 // An Order says how the values of a column are sorted. The zero Order is ASC NULLS FIRST.
 type Order struct {
-	Descending bool
-	NullsLast  bool
+	Descending bool `plan:"Descending"`
+	NullsLast  bool `plan:"NullsLast"`
 }
 
 // The first byte of a key.

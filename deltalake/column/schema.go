@@ -66,17 +66,17 @@ type Type struct {
 
 // Field is one column of a table or one member of a struct.
 type Field struct {
-	Name     string
-	Type     *Type
-	Nullable bool
+	Name     string `plan:"Name"`
+	Type     *Type  `plan:"Type"`
+	Nullable bool   `plan:"Nullable"`
 	// Metadata holds Delta's annotations (column mapping, generation expressions,
 	// comments) as raw JSON by key. It may be nil.
-	Metadata map[string]json.RawMessage
+	Metadata map[string]json.RawMessage `plan:"Metadata"`
 }
 
 // Schema is the ordered columns of a table.
 type Schema struct {
-	Fields []Field
+	Fields []Field `plan:"Fields"`
 }
 
 // Of returns the type of a primitive kind; it panics for decimal, struct, list
@@ -111,7 +111,8 @@ func NewSchema(fields ...Field) *Schema { return &Schema{Fields: fields} }
 func Col(name string, t *Type) Field { return Field{Name: name, Type: t, Nullable: true} }
 
 // String returns the type as Delta and SQL write it, for example
-// "array<decimal(10,2)>".
+// "array<decimal(10,2)>". The text is a stored format: tables, plans and the
+// guards of state contain it.
 func (t *Type) String() string {
 	if t.void {
 		return "void"

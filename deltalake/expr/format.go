@@ -26,7 +26,11 @@ func (e *Expr) Volatile() bool {
 	return e.fn != nil && e.fn.Volatile || slices.ContainsFunc(e.Args, (*Expr).Volatile)
 }
 
-// Format writes the tree for people, whatever its Text is. Expressions that differ in meaning have different results.
+// Format returns the canonical text of the tree, whatever its Text is. Expressions that differ in meaning have
+// different results.
+//
+// The text is a stored format (docs/format/sql-job.md): the names and guards of state depend on it. To show an
+// expression differently, change String.
 func (e *Expr) Format() string {
 	var b strings.Builder
 	e.format(&b)

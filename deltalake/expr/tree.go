@@ -9,14 +9,14 @@ import (
 
 // A Tree is an expression as plain data, for storage. It has what decides the result, and no text or position.
 type Tree struct {
-	Op string
+	Op string `plan:"Op"`
 	// Args are the operands. A binary operator with more than two is a chain that is computed from the left.
-	Args   []Tree
-	Name   []string
-	Value  column.Scalar
-	Type   *column.Type
-	Maybe  bool
-	Strict bool
+	Args   []Tree        `plan:"Args"`
+	Name   []string      `plan:"Name"`
+	Value  column.Scalar `plan:"Value"`
+	Type   *column.Type  `plan:"Type"`
+	Maybe  bool          `plan:"Maybe"`
+	Strict bool          `plan:"Strict"`
 }
 
 // binaryOperators and unaryOperators are the values of Expr.Op beside "col", "lit", "case", "lambda", "var" and calls.

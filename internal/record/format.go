@@ -13,17 +13,20 @@ const (
 // A Format says how some columns of a row are written in the key or the value of a record, with Flink's meaning. It is
 // part of stored plans.
 type Format struct {
-	Name   string
-	Fields []column.Field // in their order in the record
-	Prefix string         // which the names of the columns have and those in the record lack
+	Name   string         `plan:"Name"`
+	Fields []column.Field `plan:"Fields"` // in their order in the record
+	Prefix string         `plan:"Prefix"` // which the names of the columns have and those in the record lack
 
-	IgnoreErrors bool // a field that cannot be read is null, and a record that cannot be read is skipped
-	ISOTimes     bool // JSON: timestamps are written with a T, not a blank, before the time of day
-	OmitNulls    bool // JSON: null columns are not written
-	Wrapped      bool // Debezium: the change is in the member "payload"
+	// A field that cannot be read is null, and a record that cannot be read is skipped.
+	IgnoreErrors bool `plan:"IgnoreErrors"`
+	// JSON: timestamps are written with a T, not a blank, before the time of day.
+	ISOTimes  bool `plan:"ISOTimes"`
+	OmitNulls bool `plan:"OmitNulls"` // JSON: null columns are not written
+	Wrapped   bool `plan:"Wrapped"`   // Debezium: the change is in the member "payload"
 
-	Delimiter string  // CSV: between fields
-	Quote     string  // CSV: one byte, or empty if fields are never quoted
-	Null      *string // CSV: the text of a null; without it, an empty field is null unless it is a string
-	Comments  bool    // CSV: a line that starts with # is skipped
+	Delimiter string `plan:"Delimiter"` // CSV: between fields
+	Quote     string `plan:"Quote"`     // CSV: one byte, or empty if fields are never quoted
+	// CSV: the text of a null; without it, an empty field is null unless it is a string.
+	Null     *string `plan:"Null"`
+	Comments bool    `plan:"Comments"` // CSV: a line that starts with # is skipped
 }

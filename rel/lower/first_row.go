@@ -31,7 +31,7 @@ func (b *builder) firstRow(n *rel.Node, op rel.FirstRow, rows Rows) (Rows, error
 		rows, _ = b.byTime(rows, n.Name, in, first)
 	}
 	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *firstRow { return &firstRow{of: d} }, d.late.tags()...)
-	collectLate(d.late, results.Keeps(fmt.Sprint(op, ", ", layoutOf(in.Schema))))
+	collectLate(d.late, results.Keeps(fmt.Sprint(op.Signature(), ", ", layoutOf(in.Schema))))
 	return unpackChanges(results, n, k.layout), nil
 }
 

@@ -72,8 +72,8 @@ func newMatcher(n *rel.Node, op rel.Join) (*matcher, error) {
 }
 
 // keeps says what the state of a join depends on.
-func (m *matcher) keeps(op rel.Op) string {
-	return fmt.Sprint(op, ", ", m.left.keeps(), ", ", m.right.keeps())
+func (m *matcher) keeps(op rel.Signed) string {
+	return fmt.Sprint(op.Signature(), ", ", m.left.keeps(), ", ", m.right.keeps())
 }
 
 func (m *matcher) holds(l, r column.Packed) bool {

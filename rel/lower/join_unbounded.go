@@ -69,7 +69,7 @@ func (s *storedSide) row(entry []byte) column.Packed { return column.Packed(view
 func (b *builder) unboundedJoin(n *rel.Node, op rel.Join, sides [2]*joinSide, in []Rows, residual *term, both *column.Schema) Rows {
 	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < rel.SemiJoin, residual: residual, both: both, ttl: b.ttl}
 	j.perRow = op.Kind != rel.InnerJoin && (residual != nil || j.ttl > 0)
-	keeps := fmt.Sprint(op.Kind, ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
+	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
 	if residual != nil {
 		keeps += fmt.Sprint(", ", op.Residual.Format())
 	}

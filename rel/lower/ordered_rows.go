@@ -147,8 +147,8 @@ func (o *ordering) argument(value, filter *expr.Expr) (int, error) {
 }
 
 // keeps describes what the operator's state depends on.
-func (o *ordering) keeps(op rel.Op) string {
-	return fmt.Sprint(op, ", time: ", int(o.time), ", ", layoutOf(o.in.Schema))
+func (o *ordering) keeps(op rel.Signed) string {
+	return fmt.Sprint(op.Signature(), ", time: ", int(o.time), ", ", layoutOf(o.in.Schema))
 }
 
 // arrivals adds the operators before the exchange. whole says whether each row needs all its columns. Rows for whose

@@ -45,7 +45,7 @@ func (b *builder) sessionRows(n *rel.Node, op rel.Windows, rows Rows) (Rows, err
 		rows, _ = b.byTime(rows, n.Name, in, w.Time)
 	}
 	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *sessions { return &sessions{of: s} }, s.late.tags()...)
-	collectLate(s.late, results.Keeps(fmt.Sprint(op, ", ", layoutOf(in.Schema))))
+	collectLate(s.late, results.Keeps(fmt.Sprint(op.Signature(), ", ", layoutOf(in.Schema))))
 	split := len(in.Schema.Fields)
 	return unpack(results, n.Name, n.Schema, func(r sessionRow) stream.ChangeKind { return r.Kind }, func(to []*column.Vector, rows []sessionRow) error {
 		for _, r := range rows {

@@ -25,7 +25,7 @@ func newRanking(op rel.TopN, in *rel.Node) (*ranking, error) {
 		names = append(names, k.Column)
 	}
 	order, err := in.Indexes(names)
-	return &ranking{op, column.NewLayout(in.Schema), order, fmt.Sprint(op, ", ", layoutOf(in.Schema))}, err
+	return &ranking{op, column.NewLayout(in.Schema), order, fmt.Sprint(op.Signature(), ", ", layoutOf(in.Schema))}, err
 }
 
 // A rankedRow is a packed row with its sort key.

@@ -25,7 +25,7 @@ type openAggregation struct {
 func (a *aggregation) openWindows(n *rel.Node, values Rows, w windows, late lateRows) Rows {
 	o := &openAggregation{a, w, column.NewLayout(a.out), newScratches(a.out), late}
 	changes := stream.Actors(stream.KeyBy(values, binaryKeyOf(firstColumns(len(a.keys)))), a.name, func() *openGroup { return &openGroup{of: o} }, late.tags()...)
-	collectLate(late, changes.Keeps(a.keepsCalls()+" "+w.of.String()))
+	collectLate(late, changes.Keeps(a.keepsCalls()+" "+w.of.Signature()))
 	return unpackChanges(changes, n, o.layout)
 }
 
@@ -267,7 +267,7 @@ type pairChange = stream.Change[pair]
 
 func (m *matcher) openWindowJoin(n *rel.Node, rows stream.Keyed[string, sidedRow], late lateRows) Rows {
 	changes := stream.Actors(rows, n.Name, func() *openJoiner { return &openJoiner{of: m, late: late} }, late.tags()...)
-	collectLate(late, changes.Keeps(m.keeps(n.Op)))
+	collectLate(late, changes.Keeps(m.keeps(n.Op.(rel.WindowJoin))))
 	return unpackPairs(changes, n, m.left, m.right, kindOf, func(c *pairChange) *pair { return &c.Row })
 }
 

@@ -45,7 +45,7 @@ func (known meanings) of(n *rel.Node) (m Meaning) {
 	case rel.Scan:
 		m = scanMeaning(n, op)
 	case rel.Input:
-		m.unfiltered = Hash(n.Name, op.Mode.String(), op.Time)
+		m.unfiltered = Hash(n.Name, op.Mode.Signature(), op.Time)
 		for _, f := range n.Schema.Fields {
 			m.columns = append(m.columns, Hash(f.Name, f.Type.String()))
 		}

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"reflect"
 	"strconv"
 	"strings"
 
@@ -60,7 +59,7 @@ func (g *graph) named() *graph {
 	}
 	return g.replace(func(was *rel.Node, inputs []*rel.Node) *rel.Node {
 		m, op := meanings[was], was.Op
-		label, hash := strings.ToLower(reflect.TypeOf(op).Name()), m.layout
+		label, hash := strings.ToLower(rel.StoredName(op)), m.layout
 		if m.table != "" {
 			label += "_" + m.table
 		}

@@ -203,7 +203,7 @@ func (s *block) group() {
 		for _, c := range a.Calls {
 			text := rel.Fingerprint(rel.Aggregate{Calls: []rel.Call{c}})
 			if names[text] == "" {
-				c.Name = rel.NewName(strings.TrimSuffix(c.String(), " AS "), taken)
+				c.Name = rel.NewName(c.Signature(), taken)
 				c.Filter = rel.Chain("and", slices.Concat(real, rel.Operands("and", c.Filter))...)
 				_, err := c.Bind(s.node)
 				s.check(found[i], err)

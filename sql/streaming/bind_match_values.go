@@ -183,8 +183,8 @@ func (m *matchValues) last(at syntax.Node, e *expr.Expr) string {
 
 // include adds a value unless it is there, and returns its column.
 func (m *matchValues) include(at syntax.Node, v rel.MatchValue) string {
-	text := v.String()
-	if i := slices.IndexFunc(m.values, func(other rel.MatchValue) bool { return other.String() == text }); i >= 0 {
+	text := v.Signature()
+	if i := slices.IndexFunc(m.values, func(other rel.MatchValue) bool { return other.Signature() == text }); i >= 0 {
 		return m.values[i].Name
 	}
 	t, err := m.op.Type(v, m.node)

@@ -81,8 +81,8 @@ func (s *block) sharedFields(known map[string]string, xs ...syntax.Expr) (fields
 
 // include adds a call unless the group has it, and returns the name of its column.
 func (g *overGroup) include(c rel.OverCall, at *syntax.Call, taken *[]string) string {
-	text := c.String()
-	if i := slices.IndexFunc(g.op.Calls, func(other rel.OverCall) bool { return other.String() == text }); i >= 0 {
+	text := c.Signature()
+	if i := slices.IndexFunc(g.op.Calls, func(other rel.OverCall) bool { return other.Signature() == text }); i >= 0 {
 		return g.op.Calls[i].Name
 	}
 	c.Name = rel.NewName(text, *taken)

@@ -160,7 +160,7 @@ var flowBounds = regexp.MustCompile(`(?:^| )by \[(.*)\]$`)
 // olderFlowColumns returns the key columns of a flow's step as far as older versions recorded them: without types.
 func olderFlowColumns(op *dataflow.Operator) (columns []dataflow.KeyType, isFlow bool) {
 	by := flowBounds.FindStringSubmatch(op.Bounds)
-	if by == nil || op.Elem != fmt.Sprintf("%T", record.Row{}) {
+	if by == nil || op.Elem != "record.Row" { // as stored graphs name it
 		return nil, false
 	}
 	for _, name := range strings.Fields(by[1]) {
