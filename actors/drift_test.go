@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	gendriver "github.com/weirstream/weir/connectors/gen/driver"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // ClusterPauses are how long rows of one key waited at most while the job ran at half its full

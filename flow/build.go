@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/stream"

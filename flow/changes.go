@@ -5,7 +5,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // chooseChanges decides which sinks apply deletes, and whether rows carry the key and the headers of their records.

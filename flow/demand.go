@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // A demand is what the steps and sinks of a flow need from its records, beyond the fields that the sources declare.

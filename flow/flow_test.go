@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // The manual names every step with all its settings. Its parts about sources and sinks are generated.

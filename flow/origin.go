@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel/lower"
 )

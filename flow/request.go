@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream/spi"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/infer"
+	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"

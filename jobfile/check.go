@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A Report says what a cluster would make of a job, as far as that is known without servers and secrets.

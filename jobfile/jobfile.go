@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
@@ -25,6 +24,7 @@ import (
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A Definition is a *flow.Flow or a *sqljob.Job. params are the parameters of a command line. An SQL job has

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/jobmanager"
 )
 

@@ -26,7 +26,6 @@ import (
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
@@ -38,6 +37,7 @@ import (
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 

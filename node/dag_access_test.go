@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func shellProcess(script string, env map[string]string) *schedule.Process {

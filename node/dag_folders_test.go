@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // bundledDAG uploads a folder with one file, and returns a DAG whose task needs that file.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // hosted knows which attempts a node runs, and with which packs. It tells the recorder of job logs, and it is the

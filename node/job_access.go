@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // MayInspect returns why the caller of ctx may not see the rows and keys inside a job, or nil. That needs the select

@@ -12,12 +12,12 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager"
 	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // MaxPackBytes is the largest pack that can be uploaded.

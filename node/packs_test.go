@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // packOf makes a static pack of a text.

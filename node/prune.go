@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // UploadPattern is how packs in Options.Dir/packs are called that were uploaded and

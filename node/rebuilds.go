@@ -9,10 +9,10 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // rebuildsEvery is the time between two looks at the jobs that rebuild views.

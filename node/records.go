@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // jobRuntime implements jobmanager.Runtime.

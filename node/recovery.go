@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // recoveriesAtOnce is how many pipelines are taken over at a time.

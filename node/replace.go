@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // Upgrade lets a live job, named by its id or pipeline, go on with the pack of a request. What

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A job reads and writes tables by the rights of who submits it, however it names them.

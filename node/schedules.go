@@ -25,13 +25,13 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 

@@ -3,8 +3,8 @@ package node
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // dagSignatures is the setting by which a cluster with signers also refuses unsigned DAGs. It is no flag, so that it can

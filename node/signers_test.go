@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A cluster that names signers takes no other pack, before anything of it runs.

@@ -15,12 +15,12 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // sqlJobs decides which plan a submitted SQL job runs. That depends on the plan whose state it takes over, so the pack

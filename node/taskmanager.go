@@ -26,10 +26,10 @@ import (
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/taskmanager/exchange"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 	"github.com/weirstream/weir/web/peer"
 )

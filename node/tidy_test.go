@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // Packs and executables that nobody names go, but not while they are young, or while one is

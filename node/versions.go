@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // Processes of one cluster may be neighbouring builds of weir: docs/rfc/20261223-rolling-upgrade.md.

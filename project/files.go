@@ -13,11 +13,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // maxFileBytes is the size of the largest definition that is read.

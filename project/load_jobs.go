@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/lineage"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // readJobs compiles all jobs. An SQL job needs the columns of the tables that it reads, so one that names a table

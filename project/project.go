@@ -11,13 +11,13 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A Project is a folder that was read for one environment.

@@ -10,10 +10,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A folder gives access to the flows and SQL jobs of a project, and to no other file.

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/functions"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A Job is an SQL file with its plan.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 var rewrite = flag.Bool("rewrite", false, "store testdata/*.sql where that was not done yet, and rewrite the graphs")

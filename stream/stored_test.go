@@ -13,10 +13,10 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // stored is the state of one operator as a checkpoint has it.

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"

@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/web/isolate"
 )
 

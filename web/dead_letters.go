@@ -24,9 +24,9 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func (s *server) deadLetterOperations() []operation {

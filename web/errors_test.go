@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func shopRecord(settings map[string]string) api.Project {

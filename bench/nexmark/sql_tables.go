@@ -2,7 +2,7 @@ package nexmark
 
 import (
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/stream"
 )

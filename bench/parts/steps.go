@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // Costs are the CPU time of the parts, in nanoseconds for each event of the workload.

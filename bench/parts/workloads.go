@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/bench/mainjob"
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/sql"
 )
 

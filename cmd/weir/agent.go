@@ -19,10 +19,10 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/from"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func buildCommand() *cobra.Command {

@@ -14,12 +14,12 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // pythonDAG has a start date that differs each time it is read, and is not due during a test.

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A dagSync does the work of weir dag sync and weir dag submit. It implements dagfolder.Submitter.

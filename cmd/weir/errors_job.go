@@ -19,9 +19,9 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // namesJobFile reports whether an argument of weir errors is a file, and not a job. A job may have the name of

@@ -9,9 +9,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A fileKind is a kind of file that users pass to weir. A command that is given the wrong kind says what the file

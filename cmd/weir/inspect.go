@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/internal/inbox"
-	"github.com/weirstream/weir/internal/pack"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func inspectCommand() *cobra.Command {

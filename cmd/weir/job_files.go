@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // nameAJob is the cure for an argument that is no job.

@@ -19,10 +19,10 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // applyOptions is what the command line of weir apply says of a project.

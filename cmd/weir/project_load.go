@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A projectReader loads projects for a command.

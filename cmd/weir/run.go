@@ -21,10 +21,10 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/state/statetable"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func (c *client) runCommand() *cobra.Command {

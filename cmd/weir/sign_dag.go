@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // signDAG signs a DAG with the private key in a file. Without a file, the DAG stays unsigned.

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // bytesForm is the form of records whose bytes come from the driver.

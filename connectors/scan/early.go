@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // An earlyDecoder spares JSON records from being parsed twice. The source needs their event times before the next

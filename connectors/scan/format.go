@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // ErrSkipped is wrapped by the reason of a rejected record that its Format says to skip, whatever the error policy is.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // A Record is what any source read, with what the source knows about it. A driver fills the fields that it has.

@@ -20,9 +20,9 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/joblog"
-	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"

@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A task manager runs a flow from the graph that an older job manager stored, so a released flow must keep its

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/infer"
+	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func TestAGoJobHasTheInputsThatReachEachSink(t *testing.T) {

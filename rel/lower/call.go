@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/failover"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"

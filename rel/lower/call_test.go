@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // A call that fails names its row as people read it.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/internal/jobsettings"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/stream"
 )
 

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/udf"

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	weirpack "github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
+	weirpack "github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A fact is a row of the tests' inputs. K and V are null if they are negative. At is the event time in seconds.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // The bytes of a key decide its key group, so they must stay those of each value's kind and text.

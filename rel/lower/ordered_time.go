@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )

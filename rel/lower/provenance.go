@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/jobsettings"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/transcode"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )

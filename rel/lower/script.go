@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/stream"
 )

@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/objstore"
-	weirpack "github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/state/statetable"
+	weirpack "github.com/weirstream/weir/taskmanager/pack"
 )
 
 // The state of a flow's window is written from a table and shown by its field names, as weir state does it.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/syntax"
 )

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/flow/functions"
-	"github.com/weirstream/weir/internal/pack"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/rel/optimize"
@@ -20,6 +19,7 @@ import (
 	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A testTable is an input of a test.

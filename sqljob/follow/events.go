@@ -14,8 +14,8 @@ import (
 	delta "github.com/weirstream/weir/connectors/delta/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )

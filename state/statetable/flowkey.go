@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // A flowKey is the keyCodec of a flow's step. Its values are records of the step's key columns, which may be null.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // A keyCodec converts the keys of one operator between values and the bytes in its row keys.

@@ -9,11 +9,11 @@
 // Who implements what:
 //
 //	interface      implemented by                 used by
-//	Job            stream (in the plugin)         taskmanager, internal/pack
+//	Job            stream (in the plugin)         taskmanager, taskmanager/pack
 //	Batch          stream/internal/kernel         everyone
 //	Runner, ...    stream/internal/kernel         actors
 //	Host           actors                         kernel
-//	Codec          internal/codec                 kernel, connector drivers
+//	Codec          formats/codec                 kernel, connector drivers
 //	SourceDriver,
 //	SinkDriver     connectors/X/driver            actors, through taskmanager
 //

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/infer"
+	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/testenv"
 )
 

@@ -12,17 +12,17 @@ import (
 
 // textReaders are the functions (file:function) and folders that may branch on the text of a message, and why.
 var textReaders = map[string]string{
-	"internal/control/released.go:fromReleased":          "released workers and task managers send only text",
-	"internal/pack/refusal.go:releasedUnknownParameters": "jobs built with a released version send only text",
-	"node/leave.go:releasedUnknownNode":                  "released job managers send only text",
+	"internal/control/released.go:fromReleased":             "released workers and task managers send only text",
+	"taskmanager/pack/refusal.go:releasedUnknownParameters": "jobs built with a released version send only text",
+	"node/leave.go:releasedUnknownNode":                     "released job managers send only text",
 
 	"cluster/keys.go:aboutCertificate":            "crypto/tls has no error values for its alerts",
 	"cluster/voters.go:noOtherVoter":              "hashicorp/raft has no error value for it",
 	"cmd/weir/cli/config.go:syntaxError":          "the YAML library's errors are text",
 	"connectors/redis/driver/client.go:wrongType": "go-redis only tests prefixes, and a script puts words before the code",
 	"internal/objstore/gcs/gcs.go:judge":          "Google's field reason is a code",
-	"internal/pack/build.go:outsideModule":        "the go command answers in text",
-	"internal/pack/pack.go:notMapped":             "the dynamic loader answers in text",
+	"taskmanager/pack/build.go:outsideModule":     "the go command answers in text",
+	"taskmanager/pack/pack.go:notMapped":          "the dynamic loader answers in text",
 	"internal/sftp/dial.go:loginRefused":          "x/crypto/ssh has no error value for it",
 	"internal/yamlfile/file.go:syntaxError":       "the YAML library's errors are text, with the line in it",
 	"node/secrets.go:say":                         "it only adds advice to the operating system's sentence about a full disk",

@@ -38,7 +38,7 @@ func TestWalkthroughs(t *testing.T) {
 
 func walk(t *testing.T, p *page) {
 	if p.path == "README.md" {
-		// TestFirstScreen in internal/pack runs the first block, which installs weir.
+		// TestFirstScreen in taskmanager/pack runs the first block, which installs weir.
 		if !strings.Contains(p.blocks[0].text, "go install") {
 			t.Fatal("the first block of README.md does not install weir")
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/cell"
-	"github.com/weirstream/weir/internal/intake"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/intake"
+	"github.com/weirstream/weir/formats/textfile"
 )
 
 // fromFlags are the files whose rows a command reads, and how these are written.

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
-	"github.com/weirstream/weir/internal/infer"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/textfile"
 )
 
 // maxSampleBytes is how much of a file weir infer reads.

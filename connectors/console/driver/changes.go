@@ -5,7 +5,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 var marks = map[dataflow.ChangeKind]string{dataflow.Insert: "+I", dataflow.UpdateBefore: "-U", dataflow.UpdateAfter: "+U", dataflow.Delete: "-D"}

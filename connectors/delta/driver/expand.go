@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/infer"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // rescuedColumn holds the fields of a row that have no column or do not fit theirs, as a JSON object.

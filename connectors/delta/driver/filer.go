@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

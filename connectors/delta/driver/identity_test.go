@@ -17,7 +17,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // tableOf makes the table of a stage before any job does: the columns of T and more.

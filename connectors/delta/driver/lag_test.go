@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 

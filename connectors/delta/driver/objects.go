@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // A part is one set of partition values with the rows that wait for its file.

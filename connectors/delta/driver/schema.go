@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // columnsOf returns the columns of a row type, or those that the declaration tells of rows

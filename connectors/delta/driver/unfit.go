@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
-	celltext "github.com/weirstream/weir/internal/cell"
-	"github.com/weirstream/weir/internal/codec"
+	celltext "github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

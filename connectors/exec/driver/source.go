@@ -20,9 +20,9 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/stream/spi"
 )

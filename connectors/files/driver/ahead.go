@@ -13,10 +13,10 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/sftp"
-	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/textfile"
-	"github.com/weirstream/weir/internal/transcode"
-	"github.com/weirstream/weir/internal/xmlrows"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/formats/transcode"
+	"github.com/weirstream/weir/formats/xmlrows"
 	"github.com/weirstream/weir/stream/spi"
 )
 

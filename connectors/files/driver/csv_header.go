@@ -12,9 +12,9 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/cell"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/glob"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/textfile"
 )
 
 // A disk is where files lie: this machine, a server or an object store. Names are paths.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/parquetfile"
-	"github.com/weirstream/weir/internal/transcode"
+	"github.com/weirstream/weir/formats/transcode"
 )
 
 const parquetFormat, avroFormat = "parquet", "avro"

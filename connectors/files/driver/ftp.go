@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/ftp"
-	"github.com/weirstream/weir/internal/textfile"
 )
 
 // ftpServer transfers whole files through temporary ones, because FTP has one transfer at a time and no random access.

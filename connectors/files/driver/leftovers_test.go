@@ -13,7 +13,7 @@ import (
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 

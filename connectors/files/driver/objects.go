@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/glob"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
-	"github.com/weirstream/weir/internal/textfile"
 )
 
 // objects is the disk of an object store. Its names are paths within the bucket, or URLs without options.

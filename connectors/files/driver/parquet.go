@@ -8,8 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

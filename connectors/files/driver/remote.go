@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/ftp"
 	"github.com/weirstream/weir/internal/sftp"
-	"github.com/weirstream/weir/internal/textfile"
 )
 
 // A fileServer is the client of an SFTP or FTP server.

@@ -11,7 +11,7 @@ import (
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // A subtask's memory does not depend on how many partitions are open. Only a few have an encoder. The rows of the others

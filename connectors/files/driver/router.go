@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/transcode"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -20,10 +20,10 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

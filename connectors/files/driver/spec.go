@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/record"
 )
 
 // Units of time escapes. month and year only rank them: their lengths come from the calendar.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/landing"
-	"github.com/weirstream/weir/internal/textfile"
 )
 
 // uploaded is how long a file rests before it goes where nobody can tell whether it is still being written:

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/flumerpc"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/record"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/stream/spi"
 )
 

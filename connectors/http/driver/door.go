@@ -22,9 +22,9 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/internal/secret"
 )
 

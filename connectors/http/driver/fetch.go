@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
-	"github.com/weirstream/weir/internal/webrequest"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/internal/textfile"
-	"github.com/weirstream/weir/internal/webrequest"
-	"github.com/weirstream/weir/internal/xmlrows"
+	"github.com/weirstream/weir/connectors/webrequest"
+	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/formats/xmlrows"
 )
 
 // listFormats has the Accept header of each format whose responses are lists of records.

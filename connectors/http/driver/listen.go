@@ -9,9 +9,9 @@ import (
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -14,7 +14,7 @@ import (
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
-	"github.com/weirstream/weir/internal/webrequest"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webrequest"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/webclient"
-	"github.com/weirstream/weir/internal/webrequest"
 )
 
 // Spec describes the connector that polls a URL or posts rows to one.

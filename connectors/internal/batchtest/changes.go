@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/codec"
-	"github.com/weirstream/weir/internal/record"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
 )
 
 // Changes returns a row for each JSON object, which may lack fields. A "-" before it makes it a delete, and a "~" an update.

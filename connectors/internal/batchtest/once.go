@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

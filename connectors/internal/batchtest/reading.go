@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

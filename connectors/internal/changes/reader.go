@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/codec"
 	"github.com/weirstream/weir/stream/spi"
 )
 

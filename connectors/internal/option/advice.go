@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/internal/codec"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 // Advice returns a cure in the words of the front end that declared the connector, which the type of the rows gives away.

@@ -9,10 +9,10 @@ import (
 	"path"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/internal/reload"
-	"github.com/weirstream/weir/internal/seal"
 	"github.com/weirstream/weir/stream/spi"
 )
 

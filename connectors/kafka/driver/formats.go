@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 

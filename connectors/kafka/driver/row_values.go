@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/deltalake/column"
-	untyped "github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/transcode"
+	untyped "github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 

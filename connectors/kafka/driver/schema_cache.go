@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/stream/spi"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	untyped "github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/internal/clock"
-	untyped "github.com/weirstream/weir/internal/record"
-	"github.com/weirstream/weir/internal/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -24,7 +24,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	mqttdecl "github.com/weirstream/weir/connectors/mqtt"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/stream/spi"

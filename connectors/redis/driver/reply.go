@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weirstream/weir/connectors/internal/taken"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 )
 
 // errReply marks a reply that does not have the documented form. Asking again would not change it.

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	redisdecl "github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/stream/spi"
 )
 

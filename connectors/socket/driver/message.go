@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connectors/socket"
-	"github.com/weirstream/weir/internal/cell"
+	"github.com/weirstream/weir/formats/cell"
 )
 
 var (

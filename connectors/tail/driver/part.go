@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
-	"github.com/weirstream/weir/internal/textfile"
+	"github.com/weirstream/weir/formats/textfile"
 )
 
 // knownBy is how much text before a place tells that a file is the same.

@@ -1,0 +1,132 @@
+package transcode
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"regexp"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/cell"
+)
+
+var avroName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+type object = map[string]any
+
+var avroPrimitives = map[column.Kind]any{
+	column.KindBoolean: "boolean", column.KindByte: "int", column.KindShort: "int", column.KindInteger: "int", column.KindLong: "long",
+	column.KindFloat: "float", column.KindDouble: "double", column.KindString: "string", column.KindBinary: "bytes",
+	column.KindDate:         object{"type": "int", "logicalType": "date"},
+	column.KindTimestamp:    object{"type": "long", "logicalType": "timestamp-micros"},
+	column.KindTimestampNTZ: object{"type": "long", "logicalType": "local-timestamp-micros"},
+}
+
+// AvroSchema returns the schema of a record with some fields. All of them are nullable and default to null, so that adding
+// or removing one is a compatible change.
+func AvroSchema(name string, fields []column.Field) (string, error) {
+	schema, err := avroSchemaOf(name, column.StructOf(fields...))
+	if err != nil {
+		return "", err
+	}
+	text, err := json.Marshal(schema)
+	return string(text), err
+}
+
+func avroSchemaOf(name string, t *column.Type) (any, error) {
+	switch {
+	case t.IsVariant(), t.Key != nil && t.Key.Kind != column.KindString:
+		return nil, fmt.Errorf("a %s cannot be written as Avro: cast it, or use to_json", t)
+	case t.Kind == column.KindDecimal:
+		return object{"type": "bytes", "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}, nil
+	case t.Primitive():
+		return avroPrimitives[t.Kind], nil
+	case t.Kind != column.KindStruct:
+		elem, err := avroSchemaOf(name, t.Elem)
+		if t.Kind == column.KindList {
+			return object{"type": "array", "items": []any{"null", elem}}, err
+		}
+		return object{"type": "map", "values": []any{"null", elem}}, err
+	}
+	fields := []object{}
+	for _, f := range t.Fields {
+		if !avroName.MatchString(f.Name) {
+			return nil, fmt.Errorf("%q is not an Avro name: rename it, with only letters, digits and underscores", f.Name)
+		}
+		typ, err := avroSchemaOf(name+"."+f.Name+"_record", f.Type)
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", f.Name, err)
+		}
+		fields = append(fields, object{"name": f.Name, "type": []any{"null", typ}, "default": nil})
+	}
+	return object{"type": "record", "name": name, "fields": fields}, nil
+}
+
+// AppendAvro appends row i of a column as a field of AvroSchema.
+func AppendAvro(dst []byte, v *column.Vector, i int) (_ []byte, err error) {
+	if v.Null(i) {
+		return append(dst, 0), nil
+	}
+	dst = binary.AppendVarint(dst, 1)
+	switch v.Type.Kind {
+	case column.KindBoolean:
+		if v.Bools[i] {
+			return append(dst, 1), nil
+		}
+		return append(dst, 0), nil
+	case column.KindLong, column.KindTimestamp, column.KindTimestampNTZ:
+		return binary.AppendVarint(dst, v.Longs[i]), nil
+	case column.KindFloat:
+		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(v.Floats[i])), nil
+	case column.KindDouble:
+		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.Doubles[i])), nil
+	case column.KindString:
+		return appendAvroString(dst, v.Bytes(i))
+	case column.KindBinary:
+		return appendAvroBytes(dst, v.Bytes(i)), nil
+	case column.KindDecimal:
+		n := v.Decimals[i].Big()
+		size := n.BitLen()/8 + 1
+		n.Mod(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size))) // two's complement
+		return appendAvroBytes(dst, n.FillBytes(make([]byte, size))), nil
+	case column.KindStruct:
+		for k := 0; k < len(v.Children) && err == nil; k++ {
+			dst, err = AppendAvro(dst, v.Children[k], i)
+		}
+		return dst, err
+	case column.KindList, column.KindMap:
+		return appendAvroBlock(dst, v, int(v.Offsets[i]), int(v.Offsets[i+1]))
+	default:
+		return binary.AppendVarint(dst, int64(v.Ints[i])), nil
+	}
+}
+
+func appendAvroBlock(dst []byte, v *column.Vector, from, to int) (_ []byte, err error) {
+	if to > from {
+		dst = binary.AppendVarint(dst, int64(to-from))
+	}
+	for k := from; k < to && err == nil; k++ {
+		if v.Type.Kind == column.KindMap {
+			dst, err = appendAvroString(dst, v.Children[0].Bytes(k))
+		}
+		if err == nil {
+			dst, err = AppendAvro(dst, v.Children[len(v.Children)-1], k)
+		}
+	}
+	return append(dst, 0), err
+}
+
+func appendAvroBytes(dst, b []byte) []byte {
+	return append(binary.AppendVarint(dst, int64(len(b))), b...)
+}
+
+func appendAvroString(dst, b []byte) ([]byte, error) {
+	if !utf8.Valid(b) {
+		return dst, errors.New(cell.NotUTF8(b))
+	}
+	return appendAvroBytes(dst, b), nil
+}
