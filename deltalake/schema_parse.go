@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // ParseColumns reads columns as SQL's CREATE TABLE declares them, each text one or more

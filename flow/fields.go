@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 var typeNames = []string{"string", "long", "int", "double", "decimal(10,2)", "boolean", "timestamp", "date", "binary", "variant", "array<string>", "struct<a: long>", "map<string, long>"}

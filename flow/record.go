@@ -6,10 +6,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // flowFunctions has the functions of all flows.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // tableNames returns the names after FROM and JOIN in a query, in lower case. Planning reports a syntax error.

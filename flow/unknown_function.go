@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 // absentFunctions are functions that other SQL dialects have and flows lack, with what to use instead.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/schedule/book"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 

@@ -10,11 +10,11 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/lineage"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A declaration is what the project file says of a dataset.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // readDAGs reads the files of DAGs. It comes before the jobs, some of which only tasks run.

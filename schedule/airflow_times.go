@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/weirstream/weir/schedule/calendar"
+	"github.com/weirstream/weir/internal/calendar"
 )
 
 // AirflowTimes makes a Schedule follow a timetable of Airflow, also in its first run and when the clocks change.

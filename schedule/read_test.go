@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 const nightly = `dag: nightly_pipeline

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/schedule/calendar"
+	"github.com/weirstream/weir/internal/calendar"
 )
 
 // Times says when runs of a DAG are due.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/linkedin/goavro/v2"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // DuckDB does not read Avro here: files of it are first written as JSON, which it reads with the types

@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // topicFunction reads a topic without a declaration.

@@ -13,14 +13,14 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
-// edges are columns with the names that the test data of flow/functions and sql/dialect use. ~ is null.
+// edges are columns with the names that the test data of deltalake/functions and sql/dialect use. ~ is null.
 var edges = [][3]string{
 	{"b", "boolean", "false|true|true|~|false|true"},
 	{"y", "tinyint", "-1|3|-128|0|127|~"},
@@ -201,7 +201,7 @@ func recorded(t *testing.T, name string) (lines [][]string) {
 
 func TestPrintedExpressionsEqualTheEvaluators(t *testing.T) {
 	testenv.Part(t, "full-size")
-	d, lines, typed, all := newDifferential(t), recorded(t, "../flow/functions/testdata/golden.tsv"), 0, 0
+	d, lines, typed, all := newDifferential(t), recorded(t, "../deltalake/functions/testdata/golden.tsv"), 0, 0
 	lines = append(lines, recorded(t, "dialect/testdata/expressions.txt")...)
 	for i := range testenv.Seeds(len(lines)) {
 		if all++; d.check(strings.TrimPrefix(strings.TrimPrefix(lines[i][0], "spark: "), "flink: "), []dialect.Dialect{dialect.Spark, dialect.Flink}[i%2]) {
@@ -244,7 +244,7 @@ func TestPrintedRandomExpressions(t *testing.T) {
 
 // The strings and numbers of Spark's recorded expressions become columns, so that they are not folded.
 func TestPrintedExpressionsEqualSparks(t *testing.T) {
-	d, lines, differ := newDifferential(t), recorded(t, "../flow/functions/testdata/spark.tsv"), []string{}
+	d, lines, differ := newDifferential(t), recorded(t, "../deltalake/functions/testdata/spark.tsv"), []string{}
 	for i := range testenv.Seeds(len(lines)) {
 		x, err := syntax.ParseExpr(lines[i][0], syntax.Spark)
 		d.must(err)

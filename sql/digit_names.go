@@ -8,7 +8,7 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // runWithDigitNames runs a statement in DuckDB's dialect, in which a word such as 30d_sales is a name. If the statement

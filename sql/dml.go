@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // The columns that a statement's query has beside those of its tables.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Release ac35262 computed the expressions of UPDATE, DELETE and MERGE with the evaluator of flows, except for the

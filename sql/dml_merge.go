@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // merge runs a MERGE as a union of up to three joins: one for matched rows, and an anti join for each side. So the

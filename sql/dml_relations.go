@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A relation is the target of a statement, or the source of a MERGE, as DuckDB sees it.

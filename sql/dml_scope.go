@@ -9,7 +9,7 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A scope is the binder of DuckDB's dialect: the tables that an expression of a statement sees.

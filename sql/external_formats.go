@@ -12,9 +12,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A fileSource is files as Spark's data sources read them: in parquet.`path`, in a view with USING, and in COPY INTO.

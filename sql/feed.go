@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // This file has table_changes(). A call becomes a ref whose version is feedPrefix, the first version or time, a blank

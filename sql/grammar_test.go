@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // duckTree returns DuckDB's own tree of a query without positions, or nil if DuckDB does not parse it.

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/catalog/hms"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // runOnHive runs a statement that defines or describes a table in one of Hive's formats, and reports whether it is one.

@@ -15,12 +15,12 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // External is how a session reaches other systems than its lake. With the zero value it reaches none.

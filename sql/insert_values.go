@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // withTypedValues casts each value of INSERT .. VALUES to the type of its column. Otherwise DuckDB would first bring

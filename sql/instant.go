@@ -3,7 +3,7 @@ package sql
 import (
 	"regexp"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // offset finds what stands behind the time of a text: a zone, or its distance from UTC.

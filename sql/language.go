@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A language gives the queries and values of a statement that writes the meaning of a dialect. Everything after that,

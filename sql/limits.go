@@ -16,8 +16,8 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/duckscan"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Limit keeps the session's DuckDB to the tables and files that a text names, all of whose statements are to

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A List is a parameter of several values, each a text or nil.

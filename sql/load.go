@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A RowReader passes rows for some columns to add. A value is nil, the bytes of a BLOB, the JSON of a nested value, or

@@ -16,10 +16,10 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/secret/viewscript"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A definition is the compiled script of a materialized view.

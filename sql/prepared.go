@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // queryVerbs begin the statements that DuckDB also takes as a subquery.

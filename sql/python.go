@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A macro is an SQL function as DuckDB knows it. One macro has the body. Another, which statements call, converts the

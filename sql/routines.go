@@ -12,9 +12,9 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // The ref of an SQL function has the version routineVersion, and a path of a database and a name in lower case.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // createDatabase is CREATE DATABASE [IF NOT EXISTS] name. Who makes it on a server owns it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // fresh is REFRESH TABLE and ANALYZE TABLE: each statement reads the newest version, with the statistics

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/flow/functions"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // The conditions and values of statements that change rows also accept Spark's operators and the functions of flows.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 // sparkPrefix starts the names under which DuckDB calls the functions of flows.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // This file makes a translator the language of the statements that write in Spark's dialect.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // withConstants replaces the parameters of a statement by their values. It also computes the expressions that choose

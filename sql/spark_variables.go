@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql/callback"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // variables are those of DECLARE VARIABLE. Each is a constant, cast to the variable's type.

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A ref is a table as a statement names it, perhaps at a version or a time.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 func lex(text string) []syntax.Token { return syntax.Lex(text, syntax.DuckDB) }

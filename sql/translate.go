@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A translation passes a query to DuckDB as it was written, but for the tokens that DuckDB lacks: parameters, versions

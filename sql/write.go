@@ -14,7 +14,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // existing opens a table that must be there.

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 

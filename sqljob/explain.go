@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Explain returns the job's sources and outputs with their delivery guarantees, and its error policy.

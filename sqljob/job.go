@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/flow/functions"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/rel/optimize"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Outline returns the table, clause or view that each operator of the job's graph serves. A node that the planner has

@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Refresh is how a view with a SCHEDULE is kept up to date.

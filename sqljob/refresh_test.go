@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 func TestRefreshes(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 

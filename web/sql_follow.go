@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/web/isolate"
 	"github.com/weirstream/weir/web/sqlproc"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 func TestStatementsInTheAuditLog(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/stream"
 )
 

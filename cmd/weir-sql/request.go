@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 

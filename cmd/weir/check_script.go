@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // An unparsed is a part of a script that Weir's parser leaves to DuckDB, which knows more syntax. It is valid if DuckDB

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // The codes of the *syntax.Error that Parse, Bind, TypeOf and Compile return, beside those of the parser. Its Name is

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // bindInterval binds INTERVAL '1' DAY, INTERVAL -2 HOURS, INTERVAL '1 02:03' DAY TO MINUTE and INTERVAL '1 day 2 hours'.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Parsing, binding and compiling say with a code, a name and a position what is wrong.

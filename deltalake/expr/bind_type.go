@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // sparkTypes and foreignTypes map the names of SQL's types to Delta's. Spark does not know the foreign ones in a CAST.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Expr is an expression over the columns of a table, in the part of Spark's SQL

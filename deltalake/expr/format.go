@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // CastTo returns CAST(e AS t).

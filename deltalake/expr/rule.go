@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // BindRule parses and binds an expression that a table stores: a constraint, a default or a generation expression. to

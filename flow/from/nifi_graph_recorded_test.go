@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/flow/from"
-	"github.com/weirstream/weir/schedule/calendar"
+	"github.com/weirstream/weir/internal/calendar"
 )
 
 func TestSameCopiesAsNiFi(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/schedule/calendar"
+	"github.com/weirstream/weir/internal/calendar"
 )
 
 var period = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*([a-z]+)$`)

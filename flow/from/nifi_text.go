@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 	nififunctions "github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/flow/nifi/el"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/el"
 	"github.com/weirstream/weir/flow/nifi/jolt"
 	"github.com/weirstream/weir/flow/nifi/jsondoc"

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Catalog returns the names of a dataset's columns in their order, or nil if it does not know them all.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // typeName returns a declared type as package column writes it, or "" if it has none for it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A session follows the statements of one SQL task.

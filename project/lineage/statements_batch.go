@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // fileFormats may stand before a path, as in parquet.`path`.

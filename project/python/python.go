@@ -18,10 +18,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/calendar"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/calendar"
 )
 
 // python returns the interpreter of an environment with Airflow and mypy, as deploy/real/py.sh makes it.

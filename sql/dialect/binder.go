@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A binder turns syntax into values. It stops at a mistake by a panic with a *syntax.Error.

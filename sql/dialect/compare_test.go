@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // sparkAnswers returns the answers to testdata/expressions.txt, without the expressions that Spark refuses.
@@ -78,7 +78,7 @@ func TestFlink(t *testing.T) {
 
 // The answers that were recorded for flows hold too, where SQL has the expression.
 func TestSparkAnswersOfFlows(t *testing.T) {
-	data, err := os.ReadFile("../../flow/functions/testdata/spark.tsv")
+	data, err := os.ReadFile("../../deltalake/functions/testdata/spark.tsv")
 	must(t, err)
 	all, refused := 0, 0
 	for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n")[1:] {

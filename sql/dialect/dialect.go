@@ -8,8 +8,8 @@ package dialect
 import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Dialect decides what literals, operators and functions mean.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/flink"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A table is the input of expressions, for Weir and for Flink.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 var tinyint = column.Of(column.KindByte)

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Spark pads the values of a CHAR(n) column with blanks when it writes and reads them, and also the

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 func (p *printer) tables(tables []syntax.Table, outer *scope) (r relation) {

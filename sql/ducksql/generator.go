@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 func generatorName(x *syntax.Call) string { return strings.TrimSuffix(nameOf(x), "_outer") }

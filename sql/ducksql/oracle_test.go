@@ -16,12 +16,12 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // An answer is what Spark makes of a query.

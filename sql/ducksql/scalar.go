@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // inputs are the values that one expression reads: columns, aggregates and subqueries. The dialect sees them as the

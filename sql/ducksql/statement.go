@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A Statement prints texts that may meet in one query of DuckDB's, such as the expressions of a MERGE, or a query and

@@ -3,8 +3,8 @@ package ducksql
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // subquery returns the value of an expression that is a subquery or compares with one.

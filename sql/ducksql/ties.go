@@ -3,7 +3,7 @@ package ducksql
 import (
 	"slices"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Ties says how rows are numbered that ORDER BY does not tell apart. If a query has the same result with TiesFirst and

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // assignWindows repeats each row that meets some conditions for each window that it is in. It returns the columns of r as

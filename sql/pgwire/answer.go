@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // An answer sends the result of one statement, or a part of it. It implements sql.Output.

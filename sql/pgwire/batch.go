@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A batch is the statements of one Query message, or those that are executed up to a Sync. As in PostgreSQL, they are

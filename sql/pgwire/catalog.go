@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // catalogSQL defines the tables and functions of PostgreSQL's catalog that its clients ask for.

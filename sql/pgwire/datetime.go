@@ -3,8 +3,8 @@ package pgwire
 import (
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // datePatterns are strftime's fields for PostgreSQL's, longest first.

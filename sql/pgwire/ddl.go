@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // deltaTypes are Delta's types for PostgreSQL's names without arguments. A numeric without a precision keeps its

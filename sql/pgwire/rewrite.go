@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A request is a statement on its way to the session.

@@ -26,8 +26,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/conns"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Server answers connections.

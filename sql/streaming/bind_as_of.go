@@ -1,8 +1,8 @@
 package streaming
 
 import (
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // asOfJoin binds a join with a table FOR SYSTEM_TIME AS OF a column of the left side. It returns nil for any other.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // MaxGroupingSets bounds the sets of ROLLUP, CUBE and GROUPING SETS, each of which gets a copy of every row.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // lateralJoin binds a join whose right side reads columns of the left. It returns nil for any other.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // An overGroup is the window functions of a block that have the same partition and order.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // The codes of the binder's errors, beside those of packages syntax and expr.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A flavor is a connector as Flink knows it. Its tables also take the options of Weir's connector.

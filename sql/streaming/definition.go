@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
 

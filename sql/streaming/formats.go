@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // formats are those of the records of a table.

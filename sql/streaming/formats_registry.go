@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // schemaFormats has the Kafka connector's name for each format that has a schema. Its source turns such values into JSON.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Aggregate functions follow deletes, also those that overtake their rows.

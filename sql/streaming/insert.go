@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A sink is a table with the rows that all statements insert into it, or the console with the rows of a query.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // An optionSet is the options of a WITH while they are read. It collects all mistakes.

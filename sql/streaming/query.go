@@ -4,10 +4,10 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // Query returns the optimized plan of one query over nodes of the caller, which it knows by their names in lower

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A reading is one way in which a query reads a table. Queries that read it in the same way share one scan.

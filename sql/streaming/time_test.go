@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )

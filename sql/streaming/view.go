@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/optimize"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // named returns the objects of the file that a query names, as they are defined now.

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/dialect"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // A Function is a declaration with all that it needs to run. Its JSON is part of packs (docs/format/python.md).

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A Scope is the functions that a job or a session can call: those of a library, and those that it declares itself.

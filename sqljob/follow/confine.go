@@ -12,11 +12,11 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 	"github.com/weirstream/weir/sqljob"
 )
 

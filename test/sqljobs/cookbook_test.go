@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 // The recipes of the Flink SQL Cookbook run with only their connectors changed. Each query and each INSERT is a job.

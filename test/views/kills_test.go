@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/sql/syntax"
 )
 
 func (l *lake) create(name, columns string, properties map[string]string) *deltalake.Table {

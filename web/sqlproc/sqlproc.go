@@ -20,7 +20,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // Flag makes weir-sql serve one Request.

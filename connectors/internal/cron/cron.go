@@ -10,7 +10,7 @@ import (
 	_ "time/tzdata" // for time_zone on machines without zone files
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/schedule/calendar"
+	"github.com/weirstream/weir/internal/calendar"
 )
 
 // The options of a schedule.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 // A dateField is a repeated letter of a pattern of Java's SimpleDateFormat, or else a fixed text.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/jsondoc"
 )
 

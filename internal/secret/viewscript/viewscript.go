@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/sql/syntax"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // ExposedProperty is the table property that lists the credentials whose values older log entries have.

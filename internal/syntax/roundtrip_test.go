@@ -71,7 +71,7 @@ func roundTrip[N Node](t *testing.T, n N, d Dialect, parse func(string, Dialect)
 // goldenStatements returns the statements of package sql's golden corpus.
 func goldenStatements(t testing.TB) (all []string) {
 	t.Helper()
-	files, err := filepath.Glob("../testdata/golden/*.txt")
+	files, err := filepath.Glob("../../sql/testdata/golden/*.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/functions.md")
 
 const (
 	referencePath    = "../../docs/reference/functions.md"
-	rewriteReference = "go test ./flow/functions -run Reference -rewrite"
+	rewriteReference = "go test ./deltalake/functions -run Reference -rewrite"
 )
 
 // A function is a row of the reference page.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 func compile(t testing.TB, known expr.Functions, text string, s *column.Schema) *expr.Program {

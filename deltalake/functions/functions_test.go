@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/functions"
+	"github.com/weirstream/weir/deltalake/functions"
 )
 
 // value is the text of what an expression without columns comes to, in its type.

@@ -1,6 +1,6 @@
 """Writes what Spark answers to the expressions of spark.tsv and of docs/reference/functions.md.
 
-    deploy/real/spark.sh run flow/functions/testdata/record.py
+    deploy/real/spark.sh run deltalake/functions/testdata/record.py
 
 An answer is the text of the value, or its JSON where it is nested; after ! stands the
 condition of an error. Only expressions without an answer are asked: write new ones into
