@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/schedule/airflow/supervisor"
+	"github.com/weirstream/weir/node/supervisor"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager"
 	"github.com/weirstream/weir/taskmanager/attempt"

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/web/peer"
+	"github.com/weirstream/weir/node/peer"
 )
 
 // JobManagerOptions configures a job manager in a process of its own. Options.Dir and

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/web/peer"
+	"github.com/weirstream/weir/node/peer"
 )
 
 // leaveEvery is how often a task manager that leaves looks whether it is empty.

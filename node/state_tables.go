@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/state/statetable"
+	"github.com/weirstream/weir/node/statetable"
 )
 
 // StateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.

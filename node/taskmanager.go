@@ -28,10 +28,10 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/node/peer"
 	"github.com/weirstream/weir/taskmanager/exchange"
 	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
-	"github.com/weirstream/weir/web/peer"
 )
 
 // TaskManagerOptions configures a task manager in a process of its own. JobManager and

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/web/peer"
+	"github.com/weirstream/weir/node/peer"
 )
 
 // apiKind is what a node asks of a job manager's port to speak HTTP with it.

@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/state/statetable"
+	"github.com/weirstream/weir/node/statetable"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

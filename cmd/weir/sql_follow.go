@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/follow"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/sqljob"
-	"github.com/weirstream/weir/sqljob/follow"
 )
 
 // asksToFollow reports whether the arguments of weir sql have the flag --follow.

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/state/statetable"
+	"github.com/weirstream/weir/node/statetable"
 )
 
 func (c *client) stateCommand() *cobra.Command {

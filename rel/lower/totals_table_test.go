@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/statetable"
 	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/state/statetable"
 	weirpack "github.com/weirstream/weir/taskmanager/pack"
 )
 

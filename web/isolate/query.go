@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/node"
-	"github.com/weirstream/weir/sqljob/follow"
+	"github.com/weirstream/weir/node/follow"
 )
 
 // A Query is a streaming query, with what the job manager knows about its caller and the cluster.

@@ -1,1 +1,1 @@
-"""Runs tasks with the Airflow package. The Go package schedule/airflow/supervisor is the other side."""
+"""Runs tasks with the Airflow package. The Go package node/supervisor is the other side."""
