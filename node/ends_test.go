@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/pattern"
 )

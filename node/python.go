@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // checkPython refuses a pack with Python functions in a cluster with a node that could not run it.

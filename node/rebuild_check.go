@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel/lower"
 	"github.com/weirstream/weir/rel/optimize"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/rel/lower"
 )
 

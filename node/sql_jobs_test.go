@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func sqlPack(t *testing.T, text string) string {

@@ -14,9 +14,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

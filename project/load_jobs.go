@@ -10,12 +10,12 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

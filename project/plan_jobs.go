@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

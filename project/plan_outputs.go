@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // isKept reports whether an output is a table or a topic that keeps the results of its job.

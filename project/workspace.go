@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/streaming"
 )
 

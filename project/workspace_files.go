@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/taskmanager/pack"
 )

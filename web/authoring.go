@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/flow/preview"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/preview"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/web/isolate"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func (s *server) compileJob(r *http.Request, in api.CompileRequest) (out api.CompiledJob, err error) {

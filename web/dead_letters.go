@@ -15,17 +15,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/project/deadletter"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 func TestDeadLetters(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // Whatever shows the rows or keys of a job needs the grants of its sources and of its lookup tables.

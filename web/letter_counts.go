@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/project/deadletter"
 )
 
 const (

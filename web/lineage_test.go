@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/schedule"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/project/browse"
 )
 
 const statusTimeout = time.Minute

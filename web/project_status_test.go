@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/project/browse"
 )
 
 func (s *server) tableOperations() []operation {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/project/browse"
 )
 
 func (s *server) topicOperations() []operation {

@@ -12,11 +12,11 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/web/sqlproc"
 )

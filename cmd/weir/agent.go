@@ -24,10 +24,10 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/from"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // agentOptions is what only the command line of weir agent says.

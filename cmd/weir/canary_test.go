@@ -28,9 +28,9 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/sftp/sftptest"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // canaryOptions are the options that a connector needs besides its secret, by connector, side and option. The most

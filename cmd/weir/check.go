@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 func checkCommand() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/udf"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // checkJob checks a flow or an SQL job.

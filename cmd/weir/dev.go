@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

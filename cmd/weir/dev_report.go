@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/examples/retail"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // devReport is DEMO_DIR/report.json.

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/rel/lower"
 )
 

@@ -22,12 +22,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/browse"
 )
 
 // endingFlow has every kind of sink that buffers. The sink "seen" shows without a checkpoint that a row was read.

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/deadletter"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/deadletter"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func (c *client) errorsCommand() *cobra.Command {

@@ -12,15 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

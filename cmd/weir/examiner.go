@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

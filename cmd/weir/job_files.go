@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

@@ -19,9 +19,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

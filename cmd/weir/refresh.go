@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // refreshes returns those of the scheduled views in a file, and whether there is a job to run beside them. pipeline

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
-	"github.com/weirstream/weir/jobfile"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func testCommand() *cobra.Command {

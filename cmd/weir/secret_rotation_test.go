@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // Running jobs send the new value of a secret. Another secret with the same old value is not affected.

@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/follow"
 	"github.com/weirstream/weir/project/python"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // asksToFollow reports whether the arguments of weir sql have the flag --follow.

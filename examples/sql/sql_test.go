@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow/flowtest"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // Every example passes its own tests.

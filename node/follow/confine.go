@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // Compile returns the job of a query that a server runs for somebody who may not run code. It reads only the tables of

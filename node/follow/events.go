@@ -9,14 +9,14 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	console "github.com/weirstream/weir/connectors/console/driver"
 	delta "github.com/weirstream/weir/connectors/delta/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
 

@@ -14,12 +14,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/streaming"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 

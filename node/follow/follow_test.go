@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/node"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func TestStateIsBounded(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 )
 

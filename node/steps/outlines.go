@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // Outlines makes the outline of each version of a job once. Its exported fields are required.

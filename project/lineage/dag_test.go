@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/sqljob"
 )
 
 func sqlTask(name string, after ...string) schedule.Task {

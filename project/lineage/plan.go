@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // OfJob returns the outputs of a flow or an SQL job. An output that reads a view of the same file has that view as its

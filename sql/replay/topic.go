@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/rel"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/topic"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 )
 

@@ -30,9 +30,9 @@ import (
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // A World is what a job needs around it, in this process.

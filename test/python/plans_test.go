@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/python"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // The tests of this file need no Python.

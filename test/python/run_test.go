@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql"
-	"github.com/weirstream/weir/sqljob"
 )
 
 // randomColumns have a type, a value of DuckDB for a random number h, and a Python expression that changes a value x.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/sqljob"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )

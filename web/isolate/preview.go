@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/flow/preview"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/preview"
 	"github.com/weirstream/weir/project/python"
 )
 

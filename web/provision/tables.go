@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/browse"
 )
 
 // tablesAtOnce is how many tables are read or changed at a time.

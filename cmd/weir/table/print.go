@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/browse"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/project/browse"
 )
 
 func joinMap(m map[string]string) string {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/sqljob"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 const (

@@ -26,7 +26,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 )
 

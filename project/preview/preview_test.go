@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobfile"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 func noError(t *testing.T, err error) {
