@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
 // A Refusal is a record that a flow rejected, as its dead-letter queue holds it.
-type Refusal = lower.DeadLetter
+type Refusal = exec.DeadLetter
 
 // PutBack is the reason of the second row that the error output has of a record that was put
 // back into the flow.
@@ -79,9 +79,9 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 	known, lines := p.entries(), map[string]string{} // lines: what a source reads
 	for _, r := range p.sources {
 		if r.input.Source.Polls() {
-			known[r.name+lower.PollSuffix] = 0
+			known[r.name+exec.PollSuffix] = 0
 		}
-		lines[r.name+lower.LinesSuffix] = r.input.Tabular
+		lines[r.name+exec.LinesSuffix] = r.input.Tabular
 	}
 	by := map[string][]Refusal{}
 	for _, r := range all {
@@ -91,14 +91,14 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 		at, ok := known[step]
 		n := len(by[step])
 		if lines[step] != "" {
-			stay = append(stay, fmt.Sprintf("%s that %q rejected stay pending (%d), because they cannot be read without their file: put the corrected rows into a new file for that source, then use weir errors done", lines[step], strings.TrimSuffix(step, lower.LinesSuffix), n))
+			stay = append(stay, fmt.Sprintf("%s that %q rejected stay pending (%d), because they cannot be read without their file: put the corrected rows into a new file for that source, then use weir errors done", lines[step], strings.TrimSuffix(step, exec.LinesSuffix), n))
 			continue
 		}
 		if !ok {
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the flow no longer has that step: choose another with --at", step, n))
 			continue
 		}
-		if i, sink := slices.IndexFunc(steps[at:], is[rel.Aggregate]), p.upsertSink(); i >= 0 && sink != "" {
+		if i, sink := slices.IndexFunc(steps[at:], is[plan.Aggregate]), p.upsertSink(); i >= 0 && sink != "" {
 			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because the window %q would aggregate only them, and the sink %q keeps one row per key, so it would discard that partial result or overwrite the full one: correct the stored results yourself or recompute them from the source, then use weir errors done", step, n, steps[at+i].Step, sink))
 			continue
 		}
@@ -116,10 +116,10 @@ func (f *Flow) Back(params map[string]string, all []Refusal, apart bool) (can []
 }
 
 // plannedSteps returns the last node of each step, in their order.
-func (p *compiled) plannedSteps() (steps []*rel.Node) {
+func (p *compiled) plannedSteps() (steps []*plan.Node) {
 	for _, n := range p.plan.Nodes {
 		switch n.Op.(type) {
-		case rel.Scan, rel.Mirror, rel.Union, rel.Provenance, rel.Branch, rel.OnlyDeclared, rel.Write:
+		case plan.Scan, plan.Mirror, plan.Union, plan.Provenance, plan.Branch, plan.OnlyDeclared, plan.Write:
 		default:
 			steps = append(steps, n)
 		}
@@ -128,7 +128,7 @@ func (p *compiled) plannedSteps() (steps []*rel.Node) {
 }
 
 // isStateful reports whether what a node makes of a row depends on other rows.
-func isStateful(n *rel.Node) bool { return n.State().Keeps != "" }
+func isStateful(n *plan.Node) bool { return n.State().Keeps != "" }
 
 // entries returns the number of steps before each source, step and sink.
 func (p *compiled) entries() map[string]int {

@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // stepsKey stands beside a sink, before the steps that only its rows pass.
@@ -49,7 +49,7 @@ func (s *sink) demandBranch(d *demand) {
 }
 
 // plans reports whether a node belongs to one of the steps.
-func (b *branch) plans(n *rel.Node) bool {
+func (b *branch) plans(n *plan.Node) bool {
 	return slices.ContainsFunc(b.steps, func(s *step) bool { return slices.Contains(s.planned, n) })
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -27,7 +27,7 @@ func (f *Flow) Buffer(bytes int64) { f.buffer = bytes }
 
 // Refused is the name of the operator that gets all refused rows of a flow that was built
 // for tests.
-const Refused = lower.Rejected
+const Refused = exec.Rejected
 
 // Configure gives the flow the settings of the process that runs it. They say where the lake is, whether rows wait on
 // the disk, and as which user of the machine scripts run.
@@ -73,12 +73,12 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 	}
 	o := f.lowering(params)
 	o.Test = test
-	_, err = lower.Build(g, plan, o)
+	_, err = exec.Build(g, plan, o)
 	return err
 }
 
-func (f *Flow) lowering(params map[string]string) lower.Options {
-	return lower.Options{
+func (f *Flow) lowering(params map[string]string) exec.Options {
+	return exec.Options{
 		Pipeline: f.Name, Connectors: f.connectors, Lake: f.lake, User: f.user, Buffer: f.buffer,
 		SampleTable: f.SampleTable(), Secrets: f.secrets(params), Replay: f.again,
 		Functions: f.used, Python: f.python,

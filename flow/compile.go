@@ -8,12 +8,12 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // compiled is a flow's plan together with its parts as the file has them.
 type compiled struct {
-	plan    rel.Plan
+	plan    plan.Plan
 	sources []*source
 	steps   []*step
 	sinks   []*sink
@@ -69,7 +69,7 @@ func (f *Flow) compile(params map[string]string) (*compiled, error) {
 }
 
 // Plan returns the logical plan of the flow with these parameters.
-func (f *Flow) Plan(params map[string]string) (*rel.Plan, error) {
+func (f *Flow) Plan(params map[string]string) (*plan.Plan, error) {
 	c, err := f.compile(params)
 	if err != nil {
 		return nil, err
@@ -79,13 +79,13 @@ func (f *Flow) Plan(params map[string]string) (*rel.Plan, error) {
 
 // A shape is what is known of the rows between two steps. After a fault nothing is, and the shape is nil.
 type shape struct {
-	node    *rel.Node
+	node    *plan.Node
 	open    bool            // the rows may have undeclared fields
 	untyped map[string]bool // columns that hold whatever the JSON had, by their names in lower case
 }
 
 // with returns the shape of a node that keeps the columns of s. It is nil if the node is.
-func (s *shape) with(n *rel.Node) *shape {
+func (s *shape) with(n *plan.Node) *shape {
 	if n == nil {
 		return nil
 	}
@@ -97,12 +97,12 @@ func (s *shape) isUntyped(name string) bool { return s.untyped[strings.ToLower(n
 
 // isValue reports whether the undeclared fields are those of one JSON value, such as an element of an array.
 func (s *shape) isValue() bool {
-	i := s.node.Schema.Index(rel.Rest)
+	i := s.node.Schema.Index(plan.Rest)
 	return i >= 0 && s.node.Schema.Fields[i].Type.IsVariant()
 }
 
 // add adds a node to the plan. It reports an error at a place of the file, and returns nil then.
-func (c *compiler) add(at *yaml.Node, step, name string, op rel.Op, inputs ...*rel.Node) *rel.Node {
+func (c *compiler) add(at *yaml.Node, step, name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
 	n, err := c.plan.AddToStep(step, name, op, inputs...)
 	if err != nil {
 		c.at(at, "%v", err)

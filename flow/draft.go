@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -22,8 +22,8 @@ type Draft struct {
 	Stages []Stage
 
 	flow *Flow
-	plan *rel.Plan
-	taps map[*rel.Node]string
+	plan *plan.Plan
+	taps map[*plan.Node]string
 }
 
 // A Role is the kind of a Stage.
@@ -57,7 +57,7 @@ type DraftOptions struct {
 	// Reveal returns parameters with the values of the secrets that they name.
 	Reveal func(map[string]string) (map[string]string, error)
 	// Admit returns why an operator, which may call Python functions, must not run. The draft then ends at its step.
-	Admit func(op rel.Op, python bool) error
+	Admit func(op plan.Op, python bool) error
 }
 
 // ParseDraft reads a flow that may be unfinished or have mistakes.
@@ -124,7 +124,7 @@ func (d *Draft) Job(lake string, live map[string]bool, params map[string]string)
 	}
 	return stream.Build(params, func(g *stream.Graph) error {
 		f := d.flow
-		_, err := lower.Build(g, d.plan, lower.Options{
+		_, err := exec.Build(g, d.plan, exec.Options{
 			Pipeline: f.Name, Connectors: f.connectors, Lake: lake, Functions: f.used, Python: f.python, Test: true, Live: live, Taps: d.taps,
 		})
 		return err
@@ -135,7 +135,7 @@ func (d *Draft) Job(lake string, live map[string]bool, params map[string]string)
 // that a part needs decide which records the sources reject.
 type drafter struct {
 	*Draft
-	admit  func(op rel.Op, python bool) error
+	admit  func(op plan.Op, python bool) error
 	params map[string]string
 
 	steps    int // how many are compiled
@@ -146,7 +146,7 @@ type drafter struct {
 // try fills the draft, or leaves out a part and returns false.
 func (p *drafter) try() bool {
 	c := p.read()
-	p.Stages, p.plan, p.taps = nil, &c.plan, map[*rel.Node]string{}
+	p.Stages, p.plan, p.taps = nil, &c.plan, map[*plan.Node]string{}
 	if len(c.sources) == 0 {
 		return true
 	}
@@ -191,7 +191,7 @@ func (p *drafter) try() bool {
 func (p *drafter) admitBranch(to *sink) error {
 	for _, s := range to.steps {
 		for _, n := range s.planned {
-			if err := p.admit(n.Op, s.flow.used.CalledBy(rel.Exprs(n.Op)) != nil); err != nil {
+			if err := p.admit(n.Op, s.flow.used.CalledBy(plan.Exprs(n.Op)) != nil); err != nil {
 				return err
 			}
 		}
@@ -236,23 +236,23 @@ func (p *drafter) leaveOutLast(c *compiler) bool {
 
 // planStep returns nil for a step that has a mistake or is refused.
 func (p *drafter) planStep(i int, s *step, in *shape) (out *shape) {
-	plan := &s.compiled.plan
-	before := len(plan.Nodes)
+	logical := &s.compiled.plan
+	before := len(logical.Nodes)
 	if !s.clean(func() { out = s.action.plan(s, in) }) || out == nil {
 		return nil
 	}
-	stage := Stage{Role: StepRole, Index: i, Name: s.name, Steps: stepsOf(plan.Nodes[before:])}
-	for _, n := range plan.Nodes[before:] {
-		if stage.Refused = p.admit(n.Op, s.flow.used.CalledBy(rel.Exprs(n.Op)) != nil); stage.Refused != nil {
+	stage := Stage{Role: StepRole, Index: i, Name: s.name, Steps: stepsOf(logical.Nodes[before:])}
+	for _, n := range logical.Nodes[before:] {
+		if stage.Refused = p.admit(n.Op, s.flow.used.CalledBy(plan.Exprs(n.Op)) != nil); stage.Refused != nil {
 			p.refused = &stage
 			return nil
 		}
 	}
-	last := []*rel.Node{out.node}
+	last := []*plan.Node{out.node}
 	if r, ok := out.node.Op.(router); ok {
 		last = nil
 		for _, to := range r.Outputs() {
-			last = append(last, s.add(s.value, "", s.name+" output "+to, rel.Branch{Output: to}, out.node))
+			last = append(last, s.add(s.value, "", s.name+" output "+to, plan.Branch{Output: to}, out.node))
 		}
 	}
 	p.add(stage, last...)
@@ -260,7 +260,7 @@ func (p *drafter) planStep(i int, s *step, in *shape) (out *shape) {
 }
 
 // add adds a stage whose rows are those of some nodes.
-func (p *drafter) add(s Stage, nodes ...*rel.Node) {
+func (p *drafter) add(s Stage, nodes ...*plan.Node) {
 	for _, n := range nodes {
 		if p.taps[n] == "" {
 			p.taps[n] = fmt.Sprint("preview of ", len(p.taps))
@@ -270,7 +270,7 @@ func (p *drafter) add(s Stage, nodes ...*rel.Node) {
 	p.Stages = append(p.Stages, s)
 }
 
-func stepsOf(nodes []*rel.Node) (steps []string) {
+func stepsOf(nodes []*plan.Node) (steps []string) {
 	for _, n := range nodes {
 		steps = append(steps, n.Step, n.Name)
 	}

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // An each makes a row of each element of an array.
@@ -37,7 +37,7 @@ func readEach(s *step) action {
 		e.array = e.level(s, first)
 	}
 	for _, inner := range levels[1:] {
-		level := e.level(s, syntax.Print(&syntax.Column{Name: syntax.NewName(rel.Element)}, syntax.Spark)+inner)
+		level := e.level(s, syntax.Print(&syntax.Column{Name: syntax.NewName(plan.Element)}, syntax.Spark)+inner)
 		if level != nil {
 			level.tree.Text = "[*]" + inner
 		}
@@ -64,7 +64,7 @@ func (e *each) demand(d *demand) {
 }
 
 func (e *each) plan(s *step, in *shape) *shape {
-	op := rel.Unnest{As: e.item}
+	op := plan.Unnest{As: e.item}
 	switch {
 	case e.array != nil:
 		array := s.resolve(e.array, in)
@@ -73,7 +73,7 @@ func (e *each) plan(s *step, in *shape) *shape {
 		}
 		op.Arrays = append(op.Arrays, array)
 	case in.isValue():
-		op.Arrays = append(op.Arrays, rel.Col(rel.Rest))
+		op.Arrays = append(op.Arrays, plan.Col(plan.Rest))
 		op.Arrays[0].Text = "the record"
 	default:
 		s.at(e.at, "only the first step can take a record apart that is an array itself")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 var enrichSettings = []Setting{
@@ -23,7 +23,7 @@ var enrichSettings = []Setting{
 // An enrich adds columns that it finds by the value of another.
 type enrich struct {
 	*Settings
-	op rel.Lookup
+	op plan.Lookup
 }
 
 func readEnrich(x *step) action {
@@ -43,7 +43,7 @@ func readEnrich(x *step) action {
 	if s.Has("bearer") && !s.Has("url") {
 		s.Fault("bearer", "bearer is a token for url")
 	}
-	return enrich{s, rel.Lookup{
+	return enrich{s, plan.Lookup{
 		By: s.Text("by"), Key: cmp.Or(s.Text("key"), s.Text("by")), Add: x.fields(s.nodes["add"]),
 		Table: s.Text("table"), File: s.Text("file"), URL: s.Text("url"), Bearer: s.Text("bearer"), Keep: s.Span("keep", 10*time.Minute),
 	}}

@@ -7,8 +7,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -24,9 +24,9 @@ func (c *compiler) readErrors() {
 	policy := &c.plan.Errors
 	switch n := c.readRetry(c.flow.errors); {
 	case n == nil || n.Kind == yaml.ScalarNode && n.Value == "fail":
-		policy.Action = rel.Fail
+		policy.Action = plan.Fail
 	case n.Kind == yaml.ScalarNode && n.Value == "drop":
-		policy.Action = rel.Drop
+		policy.Action = plan.Drop
 	case n.Kind != yaml.MappingNode:
 		c.at(n, "errors are fail (the flow stops), drop (they are counted), or a sink that is the dead-letter queue, such as {files: {path: refused}}")
 	default:
@@ -35,7 +35,7 @@ func (c *compiler) readErrors() {
 		}
 		c.openQueue(c.queue)
 		c.readQueueFailover()
-		policy.Action, policy.Queue = rel.DeadLetter, c.queue.connector()
+		policy.Action, policy.Queue = plan.DeadLetter, c.queue.connector()
 		for _, s := range c.sources {
 			if s.input.WholeFiles && s.settings.Text("after") == "delete" {
 				c.warn(n, "%s also deletes a file that a step rejects, and its dead letter lacks the content: use after: move, or leave errors out", s.name)
@@ -48,7 +48,7 @@ func (c *compiler) openQueue(s *sink) {
 	if add := s.spec.AddColumnsOption; add != "" { // a later version may tell more of a record
 		s.settings.values[add] = []string{"true"}
 	}
-	c.openSink(s, s.spec, shapeOf(lower.DeadLetterSchema))
+	c.openSink(s, s.spec, shapeOf(exec.DeadLetterSchema))
 }
 
 // readQueueFailover adds the failover sinks of the dead-letter queue. One that cannot work is left out with a warning,
@@ -96,7 +96,7 @@ func (c *compiler) readRetry(n *yaml.Node) (then *yaml.Node) {
 			then = value
 		case key.Value == "retry":
 			s := c.settings(value, "retry", retrySettings)
-			r := rel.Retry{Times: s.Whole("times", 1), Within: s.Span("within", time.Minute)}
+			r := plan.Retry{Times: s.Whole("times", 1), Within: s.Span("within", time.Minute)}
 			if r.Times < 1 || r.Times > 30 {
 				s.Fault("times", "retry tries again 1 to 30 times, not %d", r.Times)
 			}
@@ -116,11 +116,11 @@ func (c *compiler) readRetry(n *yaml.Node) (then *yaml.Node) {
 // callsOtherSystems reports whether anything in the flow can fail in a way that passes.
 func (c *compiler) callsOtherSystems() bool {
 	return slices.ContainsFunc(c.sources, func(s *source) bool { return s.input.Source.Polls() }) ||
-		slices.ContainsFunc(c.plan.Nodes, is[rel.Lookup]) || slices.ContainsFunc(c.sinks, (*sink).canFailOver)
+		slices.ContainsFunc(c.plan.Nodes, is[plan.Lookup]) || slices.ContainsFunc(c.sinks, (*sink).canFailOver)
 }
 
 // is reports whether the operator of a node is an Op.
-func is[Op rel.Op](n *rel.Node) bool {
+func is[Op plan.Op](n *plan.Node) bool {
 	_, ok := n.Op.(Op)
 	return ok
 }

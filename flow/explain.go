@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Part is a source, a step or a sink of a flow, for people.
@@ -80,11 +80,11 @@ func (f *Flow) Explain(params map[string]string) ([]Part, error) {
 }
 
 // PolicyPart describes an error policy. queue is its dead-letter queue, if it has one.
-func PolicyPart(action rel.Action, queue *spec.Output) Part {
+func PolicyPart(action plan.Action, queue *spec.Output) Part {
 	switch action {
-	case rel.Fail:
+	case plan.Fail:
 		return Part{Name: "errors", Kind: "fail", Does: "a record that cannot be used stops the job", Once: true}
-	case rel.Drop:
+	case plan.Drop:
 		return Part{Name: "errors", Kind: "drop", Does: "records that cannot be used are counted and dropped"}
 	default:
 		return Part{Name: "errors", Kind: queue.Sink.Name, Does: "is the dead-letter queue, which weir errors lists and replays", Once: queue.ExactlyOnce, Why: queue.Guarantee}

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // These calls are no functions of values. The compiler replaces them by columns.
@@ -20,7 +20,7 @@ const (
 	tickCall     = "fn:tick"
 )
 
-var provenanceColumns = map[string]string{originCall: rel.OriginColumn, tickCall: rel.TickColumn}
+var provenanceColumns = map[string]string{originCall: plan.OriginColumn, tickCall: plan.TickColumn}
 
 // An expression is one of the file, with the values of its parameters. Its names are not resolved yet.
 type expression struct {
@@ -73,11 +73,11 @@ func (c *compiler) resolve(e *expression, in *shape) (out *expr.Expr) {
 		return nil
 	}
 	out.Text = e.tree.Text
-	if out.Volatile() && in.node.Mode == rel.Retract {
+	if out.Volatile() && in.node.Mode == plan.Retract {
 		c.at(e.at, "the query before this step takes rows back, and a Python function may give them other values then: declare it DETERMINISTIC if it never does, or call it before the query")
 		return nil
 	}
-	if _, err := rel.Compile(out, in.node.Schema); err != nil {
+	if _, err := plan.Compile(out, in.node.Schema); err != nil {
 		c.expressionFault(e.at, err)
 		return nil
 	}
@@ -98,7 +98,7 @@ func (c *compiler) resolveTree(n *yaml.Node, e *expr.Expr, in *shape, optional b
 		if !in.has(name) {
 			c.within(n, e.Pos, "%s() is allowed only in select and set, which make a column of it, such as {source: origin()}", strings.TrimPrefix(e.Op, "fn:"))
 		}
-		return rel.Col(name)
+		return plan.Col(name)
 	}
 	out := *e
 	out.Args = make([]*expr.Expr, len(e.Args))
@@ -112,7 +112,7 @@ func (c *compiler) resolveTree(n *yaml.Node, e *expr.Expr, in *shape, optional b
 	switch {
 	case in.has(e.Name[0]):
 	case in.isValue():
-		out.Name = append([]string{rel.Rest}, e.Name...)
+		out.Name = append([]string{plan.Rest}, e.Name...)
 	default:
 		c.noColumn(n, e.Pos, e.Name[0], in)
 	}
@@ -124,7 +124,7 @@ func (c *compiler) typed(e *expression, in *shape) (out *expr.Expr, untyped bool
 	if out = c.resolve(e, in); out == nil {
 		return nil, false
 	}
-	t, err := rel.TypeOf(out, in.node.Schema)
+	t, err := plan.TypeOf(out, in.node.Schema)
 	switch {
 	case err != nil:
 		c.at(e.at, "the type of %q depends on the record: declare the fields that it reads, or write cast(... as double)", e.at.Value)
@@ -141,7 +141,7 @@ func (c *compiler) typed(e *expression, in *shape) (out *expr.Expr, untyped bool
 func (c *compiler) noColumn(n *yaml.Node, offset int, name string, in *shape) {
 	var known []string
 	for _, f := range in.node.Schema.Fields {
-		if !strings.HasPrefix(f.Name, rel.Rest) {
+		if !strings.HasPrefix(f.Name, plan.Rest) {
 			known = append(known, f.Name)
 		}
 	}

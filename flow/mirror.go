@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // mirrors reports whether a sink reproduces the tables of a database. Their rows are no records then: no step changes
@@ -43,5 +43,5 @@ func (c *compiler) planMirror() {
 		c.at(c.flow.sinks, "the tables are kept as they are in the database: give %s a flow of its own, or add steps", to.name)
 	}
 	c.mirror = true
-	c.add(to.key, from.name, from.name, rel.Mirror{Source: from.connector(), Sink: to.connector(), SinkName: to.name})
+	c.add(to.key, from.name, from.name, plan.Mirror{Source: from.connector(), Sink: to.connector(), SinkName: to.name})
 }

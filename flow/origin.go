@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 )
 
 // A Sample is what a source or a step has made of a record.
@@ -70,13 +70,13 @@ func (p Place) String() string {
 	if !p.Tick.IsZero() {
 		o.Split = scan.WithTick(o.Split, p.Tick)
 	}
-	return lower.OriginText(&o)
+	return exec.OriginText(&o)
 }
 
 // PlaceOf reads what origin() said of a row; ok is false for any other text.
 func PlaceOf(text string) (p Place, ok bool) {
 	source, rest, ok := strings.Cut(text, " ")
-	if ok && flowNames.MatchString(source) && strings.Contains(rest, lower.RowsMark) {
+	if ok && flowNames.MatchString(source) && strings.Contains(rest, exec.RowsMark) {
 		return Place{Source: source, Split: rest, Offset: -1}, true
 	}
 	i := strings.LastIndex(rest, ":")

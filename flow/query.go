@@ -5,7 +5,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -20,12 +20,12 @@ var rowQuerySettings = []Setting{
 
 func readRowQuery(x *step) action {
 	s := x.block()
-	q := &rel.RowQuery{
+	q := &plan.RowQuery{
 		Database: s.Text("database"), Connection: cmp.Or(s.Text("connection"), "default"),
 		SQL: s.Text("sql"), Parameters: s.List("parameters"), MaxBytes: 16 << 20,
 	}
 	if size, err := spi.ParseSize(s.Text("max_bytes")); err == nil {
 		q.MaxBytes = size
 	}
-	return request{s, rel.Lookup{Query: q, Add: []column.Field{column.Col(s.Text("into"), column.VariantType())}}}
+	return request{s, plan.Lookup{Query: q, Add: []column.Field{column.Col(s.Text("into"), column.VariantType())}}}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // flowFunctions has the functions of all flows.
@@ -23,9 +23,9 @@ func (c *compiler) resolveRecord(n *yaml.Node, call *expr.Expr, in *shape) *expr
 	out := *call
 	for _, f := range in.node.Schema.Fields {
 		label := f.Name
-		if label == rel.Rest && in.isValue() {
+		if label == plan.Rest && in.isValue() {
 			label = nifi.WholeValue
-		} else if label != rel.Rest && strings.HasPrefix(label, rel.Rest) {
+		} else if label != plan.Rest && strings.HasPrefix(label, plan.Rest) {
 			continue // provenance
 		}
 		name, err := flowFunctions.Parse(syntax.QuoteString(label, syntax.Spark))
@@ -33,7 +33,7 @@ func (c *compiler) resolveRecord(n *yaml.Node, call *expr.Expr, in *shape) *expr
 			c.expressionFault(n, err)
 			break
 		}
-		out.Args = append(out.Args, name, rel.Col(f.Name))
+		out.Args = append(out.Args, name, plan.Col(f.Name))
 	}
 	return &out
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Redirect returns the dead letters that can enter the flow at the source, step or sink named at, with that name as
@@ -44,7 +44,7 @@ func (p *compiled) obstacle(from, to string) string {
 	if from == to {
 		return ""
 	}
-	if strings.HasSuffix(from, lower.PollSuffix) || strings.HasSuffix(from, lower.LinesSuffix) {
+	if strings.HasSuffix(from, exec.PollSuffix) || strings.HasSuffix(from, exec.LinesSuffix) {
 		return "they would be taken for rows, but they are addresses or lines of a file"
 	}
 	entries, steps := p.entries(), p.plannedSteps()
@@ -88,9 +88,9 @@ func (p *compiled) readsText(name string) bool {
 }
 
 // keepsRows reports whether the rows that a node emits are unchanged.
-func keepsRows(n *rel.Node) bool {
+func keepsRows(n *plan.Node) bool {
 	switch n.Op.(type) {
-	case rel.Filter, rel.Sample, rel.Throttle, rel.Deduplicate, rel.Route, rel.Spread:
+	case plan.Filter, plan.Sample, plan.Throttle, plan.Deduplicate, plan.Route, plan.Spread:
 		return true
 	}
 	return false

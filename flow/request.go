@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -47,12 +47,12 @@ var requestSettings = []Setting{
 // A request sends an HTTP request or a query for each row, and adds columns from the response.
 type request struct {
 	*Settings
-	op rel.Lookup
+	op plan.Lookup
 }
 
 func readRequest(x *step) action {
 	s := x.block()
-	r := &rel.Request{
+	r := &plan.Request{
 		Method: cmp.Or(s.Text("method"), "GET"), Body: s.Text("body"), Text: s.Text("text"), Status: s.Text("status"),
 		URLColumns: webrequest.Columns(s.Text("url")), Headers: requestHeaders(s, "headers"), HeaderColumns: requestHeaders(s, "header_columns"),
 		User: s.Text("user"), Password: s.Text("password"), Scopes: s.List("oauth2.scopes"),
@@ -66,7 +66,7 @@ func readRequest(x *step) action {
 		r.Method, r.ContentType = cmp.Or(s.Text("method"), "POST"), cmp.Or(s.Text("content_type"), "application/json")
 	}
 	checkRequest(s, r)
-	op := rel.Lookup{URL: s.Text("url"), Bearer: s.Text("bearer"), Add: x.fields(s.nodes["add"]), Request: r}
+	op := plan.Lookup{URL: s.Text("url"), Bearer: s.Text("bearer"), Add: x.fields(s.nodes["add"]), Request: r}
 	if r.Text != "" {
 		op.Add = append(op.Add, column.Col(r.Text, column.Of(column.KindString)))
 	}
@@ -93,7 +93,7 @@ func requestHeaders(s *Settings, setting string) map[string]string {
 	return maps.Collect(s.values.Entries(setting))
 }
 
-func checkRequest(s *Settings, r *rel.Request) {
+func checkRequest(s *Settings, r *plan.Request) {
 	if _, err := webrequest.ParseTemplate(s.Text("url")); err != nil {
 		s.Fault("url", "%v", err)
 	}
@@ -113,7 +113,7 @@ func checkRequest(s *Settings, r *rel.Request) {
 }
 
 func (r request) demand(d *demand) {
-	if r.op.Request != nil && r.op.Request.Body == rel.WholeRow {
+	if r.op.Request != nil && r.op.Request.Body == plan.WholeRow {
 		d.all()
 	}
 	d.columns(r.op.Reads())

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 const (
@@ -70,16 +70,16 @@ func (r *route) demand(d *demand) {
 }
 
 func (r *route) plan(s *step, in *shape) *shape {
-	op := rel.Route{Otherwise: r.rest, All: r.all}
+	op := plan.Route{Otherwise: r.rest, All: r.all}
 	if !s.clean(func() {
 		for _, c := range r.cases {
-			op.Cases = append(op.Cases, rel.Case{Output: c.name, Condition: s.resolve(c.value, in)})
+			op.Cases = append(op.Cases, plan.Case{Output: c.name, Condition: s.resolve(c.value, in)})
 		}
 	}) {
 		return nil
 	}
 	n, err := s.plan.Add(s.name, op, in.node)
-	if wrong, ok := errors.AsType[*rel.PartError](err); ok {
+	if wrong, ok := errors.AsType[*plan.PartError](err); ok {
 		s.at(r.cases[wrong.Index].value.at, "%v", err)
 	} else if err != nil {
 		s.at(s.value, "%v", err)
@@ -90,7 +90,7 @@ func (r *route) plan(s *step, in *shape) *shape {
 // A spread sends each row to one of the sinks.
 type spread struct {
 	*Settings
-	op rel.Spread
+	op plan.Spread
 }
 
 func readSpread(s *step) action {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 var scriptSettings = []Setting{
@@ -19,11 +19,11 @@ var scriptSettings = []Setting{
 }
 
 // A script makes rows of what a program answers.
-type script struct{ op rel.Script }
+type script struct{ op plan.Script }
 
 func readScript(x *step) action {
 	s := x.block()
-	op := rel.Script{Folder: s.Text("folder"), Timeout: s.Span("timeout", 30*time.Second)}
+	op := plan.Script{Folder: s.Text("folder"), Timeout: s.Span("timeout", 30*time.Second)}
 	switch {
 	case s.Has("command") == s.Has("wasm"):
 		s.Fault("wasm", "a script is a program or a module: give command or wasm")
@@ -42,7 +42,7 @@ func readScript(x *step) action {
 	return script{op}
 }
 
-func readModule(x *step, s *Settings, op *rel.Script) {
+func readModule(x *step, s *Settings, op *plan.Script) {
 	op.Module = s.nodes["wasm"].Value
 	if reference.MatchString(op.Module) {
 		s.Fault("wasm", "the module goes with the flow, and a parameter cannot change it: name a file")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A projection is what select, set, drop and rename do: it computes some columns, and may keep the other fields.
@@ -102,7 +102,7 @@ func readRename(s *step) action {
 	for old, name := range yamlfile.Pairs(s.value) {
 		s.checkFieldName(old, want)
 		s.checkFieldName(name, want)
-		p.add(s, name, &expression{old, rel.Col(old.Value)}, old.Value)
+		p.add(s, name, &expression{old, plan.Col(old.Value)}, old.Value)
 		p.removed = append(p.removed, old)
 	}
 	return p
@@ -146,14 +146,14 @@ func (p *projection) touched() (names []string) {
 
 func (p *projection) plan(s *step, in *shape) *shape {
 	out := &shape{open: in.open && p.others >= 0, untyped: map[string]bool{}}
-	var op rel.Project
+	var op plan.Project
 	reads := in
 	if !s.clean(func() {
 		reads = p.withProvenance(s, in)
 		p.check(s, in)
 		for _, x := range p.arranged(in) {
 			value, untyped := s.typed(x.value, reads)
-			op.Columns, out.untyped[strings.ToLower(x.name)] = append(op.Columns, rel.Column{Name: x.name, Value: value}), untyped
+			op.Columns, out.untyped[strings.ToLower(x.name)] = append(op.Columns, plan.Column{Name: x.name, Value: value}), untyped
 		}
 	}) {
 		return nil
@@ -162,7 +162,7 @@ func (p *projection) plan(s *step, in *shape) *shape {
 		s.at(s.value, "no column is left")
 		return nil
 	}
-	if p.others >= 0 && in.has(rel.Rest) {
+	if p.others >= 0 && in.has(plan.Rest) {
 		for _, name := range p.touched() {
 			if !in.has(name) {
 				op.Hide = append(op.Hide, name)
@@ -199,7 +199,7 @@ func (p *projection) arranged(in *shape) []item {
 			all = append(all, after[i])
 			after = slices.Delete(after, i, i+1)
 		} else if !column.ContainsFold(touched, f.Name) {
-			all = append(all, item{name: f.Name, value: &expression{tree: rel.Col(f.Name)}})
+			all = append(all, item{name: f.Name, value: &expression{tree: plan.Col(f.Name)}})
 		}
 	}
 	return append(all, after...)
@@ -218,5 +218,5 @@ func (p *projection) withProvenance(s *step, in *shape) *shape {
 	if !wanted {
 		return in
 	}
-	return in.with(s.add(s.value, s.name, s.name+" origins", rel.Provenance{}, in.node))
+	return in.with(s.add(s.value, s.name, s.name+" origins", plan.Provenance{}, in.node))
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // failoverKey stands beside a sink, before the one that takes the rows while that does not.
@@ -28,7 +28,7 @@ type sink struct {
 	faulty   bool         // the settings have faults, which hide those that the Spec would find
 	out      *spec.Output // nil until it is opened
 	changes  bool         // it applies deletes
-	planned  []*rel.Node
+	planned  []*plan.Node
 
 	ignoresDeletes bool // it has a key and could apply them, but the flow handles changes itself
 
@@ -44,14 +44,14 @@ func (s *sink) chain() (all []*sink) {
 	return all
 }
 
-func (s *sink) connector() rel.Connector {
-	return rel.Connector{Name: s.spec.Name, Options: s.settings.values}
+func (s *sink) connector() plan.Connector {
+	return plan.Connector{Name: s.spec.Name, Options: s.settings.values}
 }
 
 func (s *sink) needsTypes() bool { return s.spec.NeedsTypes(s.settings.values) }
 
 // canFailOver is false for a sink that could not be opened.
-func (s *sink) canFailOver() bool { return s.out != nil && lower.CanFailOver(s.out) }
+func (s *sink) canFailOver() bool { return s.out != nil && exec.CanFailOver(s.out) }
 
 func (c *compiler) readSinks() {
 	add := func(name string, n *yaml.Node) {
@@ -129,8 +129,8 @@ func (c *compiler) planSinks(rows *shape) {
 	for _, s := range c.sinks {
 		before := len(c.plan.Nodes)
 		c.planSink(s, rows)
-		s.planned = slices.DeleteFunc(slices.Clone(c.plan.Nodes[before:]), func(n *rel.Node) bool {
-			return is[rel.Branch](n) || s.plans(n) // those belong to steps
+		s.planned = slices.DeleteFunc(slices.Clone(c.plan.Nodes[before:]), func(n *plan.Node) bool {
+			return is[plan.Branch](n) || s.plans(n) // those belong to steps
 		})
 	}
 }
@@ -140,7 +140,7 @@ type router interface{ Outputs() []string }
 
 func (c *compiler) planSink(first *sink, in *shape) {
 	if _, routed := in.node.Op.(router); routed {
-		in = in.with(c.add(first.key, "", in.node.Name+" to "+first.name, rel.Branch{Output: first.name}, in.node))
+		in = in.with(c.add(first.key, "", in.node.Name+" to "+first.name, plan.Branch{Output: first.name}, in.node))
 		if in == nil {
 			return
 		}
@@ -155,12 +155,12 @@ func (c *compiler) planSink(first *sink, in *shape) {
 			return
 		}
 	}
-	if in.node.Mode == rel.Retract {
+	if in.node.Mode == plan.Retract {
 		if in = c.applyResult(first, in); in == nil {
 			return
 		}
 	}
-	op := rel.Write{Sink: first.connector(), Changes: first.changes}
+	op := plan.Write{Sink: first.connector(), Changes: first.changes}
 	for i, s := range chain {
 		s.changes = first.changes
 		c.openSink(s, s.spec, in)
@@ -239,7 +239,7 @@ func (c *compiler) typedRows(s *sink, in *shape, reshaped bool) *shape {
 	if !in.open {
 		return in
 	}
-	return in.with(c.add(s.key, s.name, s.name+" columns", rel.OnlyDeclared{Ignore: c.changeFields()}, in.node))
+	return in.with(c.add(s.key, s.name, s.name+" columns", plan.OnlyDeclared{Ignore: c.changeFields()}, in.node))
 }
 
 // openSink checks the settings of a sink by a Spec.
@@ -249,7 +249,7 @@ func (c *compiler) openSink(s *sink, by *spec.Sink, in *shape) {
 			s.settings.hasColumn(ref.Option, ref.Column, in)
 		}
 	})
-	rows := spec.Rows{Schema: in.node.Schema, Changes: s.changes, Ordered: is[rel.Upserts](in.node), Envelopes: c.envelopes}
+	rows := spec.Rows{Schema: in.node.Schema, Changes: s.changes, Ordered: is[plan.Upserts](in.node), Envelopes: c.envelopes}
 	for _, from := range c.sources {
 		rows.Sources = append(rows.Sources, spec.NamedInput{Name: from.name, Input: from.input})
 	}
@@ -261,4 +261,4 @@ func (c *compiler) openSink(s *sink, by *spec.Sink, in *shape) {
 }
 
 // shapeOf returns the shape of rows that are not part of the plan.
-func shapeOf(schema *column.Schema) *shape { return &shape{node: &rel.Node{Schema: schema}} }
+func shapeOf(schema *column.Schema) *shape { return &shape{node: &plan.Node{Schema: schema}} }

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // common are the settings that every source has in a flow: the types of its fields, and how event time advances.
@@ -33,17 +33,17 @@ type source struct {
 	line     int
 	settings *Settings
 	input    *spec.Input
-	columns  []column.Field // declared fields, the text of a line, and metadata; a nullable one may be missing
-	time     *rel.EventTime // nil if the records have none
+	columns  []column.Field  // declared fields, the text of a line, and metadata; a nullable one may be missing
+	time     *plan.EventTime // nil if the records have none
 	faulty   bool
-	rows     *rel.Node // if a query reads it by name
+	rows     *plan.Node // if a query reads it by name
 }
 
 // isOpen reports whether the records may have undeclared fields.
 func (s *source) isOpen() bool { return s.input.Tabular == "" || len(s.input.Fields) == 0 }
 
-func (s *source) connector() rel.Connector {
-	return rel.Connector{Name: s.input.Source.Name, Options: s.input.Values}
+func (s *source) connector() plan.Connector {
+	return plan.Connector{Name: s.input.Source.Name, Options: s.input.Values}
 }
 
 // readSources reports whether all sources could be read.
@@ -107,7 +107,7 @@ func (s *source) readTime() {
 		set.Fault("idle_timeout", "with follow_clock a silent partition does not hold the watermark back: leave idle_timeout out")
 	}
 	if field != "" || s.input.Source.RecordTime {
-		s.time = &rel.EventTime{
+		s.time = &plan.EventTime{
 			Field: field, Lag: set.Span("out_of_order", 10*time.Second), Idle: set.Span("idle_timeout", time.Minute),
 			FollowClock: set.Span("follow_clock", 0), MaxAhead: set.Span("max_ahead", 0),
 		}
@@ -143,9 +143,9 @@ func (c *compiler) planSources(d *demand) *shape {
 	}
 	lead := c.sources[max(0, slices.IndexFunc(c.sources, (*source).isOpen))]
 	all := c.scanColumns(lead, d)
-	var scans []*rel.Node
+	var scans []*plan.Node
 	for _, s := range c.sources {
-		var scan rel.Scan
+		var scan plan.Scan
 		if !c.clean(func() { scan = c.scan(s, all, d.whole) }) {
 			return nil
 		}
@@ -158,13 +158,13 @@ func (c *compiler) planSources(d *demand) *shape {
 	if len(scans) == 1 {
 		return out
 	}
-	return out.with(c.add(c.flow.sources, "", "sources", rel.Union{}, scans...))
+	return out.with(c.add(c.flow.sources, "", "sources", plan.Union{}, scans...))
 }
 
 // scanColumns returns the columns of the rows that the first step gets. Those of the source lead come first.
 func (c *compiler) scanColumns(lead *source, d *demand) (all []scanColumn) {
 	if d.whole {
-		return []scanColumn{{Field: column.Col(rel.Rest, column.VariantType())}}
+		return []scanColumn{{Field: column.Col(plan.Rest, column.VariantType())}}
 	}
 	for _, s := range append([]*source{lead}, c.sources...) {
 		for _, f := range s.columns {
@@ -177,14 +177,14 @@ func (c *compiler) scanColumns(lead *source, d *demand) (all []scanColumn) {
 		all = append(all, scanColumn{Field: column.Col(w.name, column.VariantType()), optional: w.optional})
 	}
 	if d.rest {
-		all = append(all, scanColumn{Field: column.Field{Name: rel.Rest, Type: column.Of(column.KindString)}})
+		all = append(all, scanColumn{Field: column.Field{Name: plan.Rest, Type: column.Of(column.KindString)}})
 	}
 	return all
 }
 
 // scan returns the operator that reads these columns from a source, which reads its own columns first.
-func (c *compiler) scan(s *source, all []scanColumn, whole bool) rel.Scan {
-	scan := rel.Scan{Source: s.connector(), Declared: s.input.Fields, Columns: new(column.Schema), Time: s.time}
+func (c *compiler) scan(s *source, all []scanColumn, whole bool) plan.Scan {
+	scan := plan.Scan{Source: s.connector(), Declared: s.input.Fields, Columns: new(column.Schema), Time: s.time}
 	scan.Changes, scan.Identity = s.input.Deletes && (c.appliesChanges() || c.queryKeyed), s.input.Identity
 	scan.Envelopes = s.input.Source.Keyed && c.envelopes
 	if whole {
@@ -229,7 +229,7 @@ func (c *compiler) checkShared(s *source, col scanColumn) {
 	switch {
 	case i >= 0 && !s.columns[i].Type.Equal(col.Type):
 		c.at(c.flow.sources, "field %s is %s in source %s and %s in %s: declare it alike", col.Name, col.Type, col.by.name, s.columns[i].Type, s.name)
-	case i >= 0 || col.optional || col.Name == rel.Rest:
+	case i >= 0 || col.optional || col.Name == plan.Rest:
 	case col.by != nil:
 		c.at(c.flow.sources, "source %s does not declare the field %s, which %s does", s.name, col.Name, col.by.name)
 	case !s.isOpen():

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -66,7 +66,7 @@ func (q *query) plan(s *step, in *shape) *shape {
 	if tables == nil {
 		return nil
 	}
-	plan, err := q.planOver(s, tables)
+	p, err := q.planOver(s, tables)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
 		hint := ""
 		if e.Code == expr.UnknownColumn && (in.open || s.first) {
@@ -82,13 +82,13 @@ func (q *query) plan(s *step, in *shape) *shape {
 		s.at(q.text, "%v", err)
 		return nil
 	}
-	added := map[*rel.Node]*rel.Node{}
-	for _, n := range plan.Nodes {
-		inputs := make([]*rel.Node, len(n.Inputs))
+	added := map[*plan.Node]*plan.Node{}
+	for _, n := range p.Nodes {
+		inputs := make([]*plan.Node, len(n.Inputs))
 		for i, from := range n.Inputs {
 			inputs[i] = added[from]
 		}
-		if added[n] = tables[n.Name]; !is[rel.Input](n) {
+		if added[n] = tables[n.Name]; !is[plan.Input](n) {
 			added[n] = q.add(s, n.Name, n.Op, inputs...)
 		}
 		if added[n] == nil {
@@ -97,7 +97,7 @@ func (q *query) plan(s *step, in *shape) *shape {
 	}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		switch {
-		case slices.ContainsFunc(plan.Nodes, func(n *rel.Node) bool { return is[rel.Input](n) && n.Name == name }):
+		case slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool { return is[plan.Input](n) && n.Name == name }):
 			continue
 		case q.byName:
 			s.at(q.text, "the query does not read the source %s: join it, or remove the source", name)
@@ -106,11 +106,11 @@ func (q *query) plan(s *step, in *shape) *shape {
 		}
 		return nil
 	}
-	return &shape{node: added[plan.Nodes[len(plan.Nodes)-1]]}
+	return &shape{node: added[p.Nodes[len(p.Nodes)-1]]}
 }
 
 // add adds a node of the step. Dead letters name the node, because its rows are not those of the step's input.
-func (q *query) add(s *step, name string, op rel.Op, inputs ...*rel.Node) *rel.Node {
+func (q *query) add(s *step, name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
 	name = s.name + " " + name
 	n := s.add(q.text, name, name, op, inputs...)
 	if n != nil && s.compiled.plan.StateOf(n).Unbounded {
@@ -122,36 +122,36 @@ func (q *query) add(s *step, name string, op rel.Op, inputs ...*rel.Node) *rel.N
 }
 
 // tables returns the rows that the query can read, by their names in lower case. It returns nil after a fault.
-func (q *query) tables(s *step, in *shape) map[string]*rel.Node {
+func (q *query) tables(s *step, in *shape) map[string]*plan.Node {
 	if q.byName {
 		return q.sourceTables(s)
 	}
 	if rows := q.input(s, in); rows != nil {
-		return map[string]*rel.Node{inputTable: rows}
+		return map[string]*plan.Node{inputTable: rows}
 	}
 	return nil
 }
 
 // input returns the rows that the query reads: the typed columns, with retractions if they have a key.
-func (q *query) input(s *step, in *shape) *rel.Node {
-	names := slices.DeleteFunc(in.node.Names(), func(name string) bool { return name == rel.Rest })
+func (q *query) input(s *step, in *shape) *plan.Node {
+	names := slices.DeleteFunc(in.node.Names(), func(name string) bool { return name == plan.Rest })
 	if len(names) == 0 {
 		s.at(q.text, "a query needs columns with types: declare them at the source, such as fields: {sku: string}, or add a select step")
 		return nil
 	}
 	rows := in.node
 	if len(names) < len(rows.Schema.Fields) {
-		rows = q.add(s, "columns", rel.Pick(names), rows)
+		rows = q.add(s, "columns", plan.Pick(names), rows)
 	}
 	switch key := q.List("key"); {
 	case rows == nil || !q.hasColumns("key", in):
 		return nil
-	case key != nil && rows.Mode != rel.Retract:
-		return q.add(s, "key", rel.Normalize{Key: key}, rows)
+	case key != nil && rows.Mode != plan.Retract:
+		return q.add(s, "key", plan.Normalize{Key: key}, rows)
 	case key != nil:
 		q.Fault("key", "the rows come from another query, which takes back those that change: leave key out")
 		return nil
-	case s.changeFields() != nil && !slices.ContainsFunc(s.compiled.plan.Nodes, func(n *rel.Node) bool { return is[rel.Aggregate](n) || is[rel.Normalize](n) }):
+	case s.changeFields() != nil && !slices.ContainsFunc(s.compiled.plan.Nodes, func(n *plan.Node) bool { return is[plan.Aggregate](n) || is[plan.Normalize](n) }):
 		s.at(q.text, "the source yields updates and deletes, which a query can follow only by their key: write sql: {key: [COLUMN], query: ...}")
 		return nil
 	}
@@ -160,11 +160,11 @@ func (q *query) input(s *step, in *shape) *rel.Node {
 
 // planOver returns the plan of the query over the columns of some rows. The first plan goes with the flow's text from
 // then on, so that a later version of Weir runs the same nodes, and finds their state.
-func (q *query) planOver(s *step, tables map[string]*rel.Node) (*rel.Plan, error) {
-	identity, inputs := []string{q.text.Value}, map[string]*rel.Node{}
+func (q *query) planOver(s *step, tables map[string]*plan.Node) (*plan.Plan, error) {
+	identity, inputs := []string{q.text.Value}, map[string]*plan.Node{}
 	for _, table := range slices.Sorted(maps.Keys(tables)) {
 		op := inputOf(tables[table])
-		input, err := new(rel.Plan).Add(table, op)
+		input, err := new(plan.Plan).Add(table, op)
 		if err != nil {
 			return nil, err
 		}
@@ -172,7 +172,7 @@ func (q *query) planOver(s *step, tables map[string]*rel.Node) (*rel.Plan, error
 	}
 	f, name := s.flow, "plan-"+optimize.Hash(identity...)+".json"
 	if stored, ok := f.files[name]; ok {
-		return rel.Decode(stored, f.used.Bind(functions.SQL, f.python))
+		return plan.Decode(stored, f.used.Bind(functions.SQL, f.python))
 	}
 	plan, err := streaming.QueryIn(dialect.Scope{Functions: f.used.Bind(nil, f.python)}, q.text.Value, inputs, optimize.Options{})
 	if err != nil || f.parsed {
@@ -185,10 +185,10 @@ func (q *query) planOver(s *step, tables map[string]*rel.Node) (*rel.Plan, error
 	return plan, err
 }
 
-func inputOf(rows *rel.Node) rel.Input {
-	op := rel.Input{Schema: column.NewSchema(rows.Schema.Fields...), Key: rows.Key, Mode: rows.Mode}
+func inputOf(rows *plan.Node) plan.Input {
+	op := plan.Input{Schema: column.NewSchema(rows.Schema.Fields...), Key: rows.Key, Mode: rows.Mode}
 	for _, name := range rows.Names() {
-		if rows.TimeOf(name) == rel.EventTimeKind {
+		if rows.TimeOf(name) == plan.EventTimeKind {
 			op.Time = name
 		}
 	}
@@ -226,5 +226,5 @@ func (c *compiler) applyResult(first *sink, in *shape) *shape {
 		}
 	}
 	first.changes = true
-	return in.with(c.add(first.key, first.name+" upserts", first.name+" upserts", rel.Upserts{Key: key}, in.node))
+	return in.with(c.add(first.key, first.name+" upserts", first.name+" upserts", plan.Upserts{Key: key}, in.node))
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // tableNames returns the names after FROM and JOIN in a query, in lower case. Planning reports a syntax error.
@@ -56,8 +56,8 @@ func (q *query) keyOf(from *source) (key []string) {
 }
 
 // sourceTables returns the rows of the sources by their names in lower case, or nil after a fault.
-func (q *query) sourceTables(s *step) map[string]*rel.Node {
-	tables, used := map[string]*rel.Node{}, 0
+func (q *query) sourceTables(s *step) map[string]*plan.Node {
+	tables, used := map[string]*plan.Node{}, 0
 	for _, from := range s.sources {
 		name, rows, key := strings.ToLower(from.name), from.rows, q.keyOf(from)
 		switch {
@@ -65,7 +65,7 @@ func (q *query) sourceTables(s *step) map[string]*rel.Node {
 			s.at(q.text, "two sources are named %s, because a query ignores letter case: rename one", name)
 			return nil
 		case key != nil:
-			rows = q.add(s, from.name+" key", rel.Normalize{Key: key}, rows)
+			rows = q.add(s, from.name+" key", plan.Normalize{Key: key}, rows)
 		case from.input.ChangeFields != nil:
 			s.at(q.text, "%s yields updates and deletes, which a query can follow only by their key: write sql: {key: [%[1]s.COLUMN], query: ...}", from.name)
 			return nil

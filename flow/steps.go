@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Step is something that flows do with rows.
@@ -56,7 +56,7 @@ type step struct {
 	first, last bool
 	action      action // nil after a fault
 	line        int
-	planned     []*rel.Node
+	planned     []*plan.Node
 }
 
 // An action is what a step does.
@@ -134,7 +134,7 @@ func (c *compiler) planSteps(steps []*step, rows *shape) *shape {
 }
 
 // node adds the node that has the name of the step. It returns nil after a fault.
-func (s *step) node(op rel.Op, in *shape) *rel.Node {
+func (s *step) node(op plan.Op, in *shape) *plan.Node {
 	return s.add(s.value, s.name, s.name, op, in.node)
 }
 
@@ -152,11 +152,11 @@ func (w where) plan(s *step, in *shape) *shape {
 	if condition == nil {
 		return nil
 	}
-	return in.with(s.node(rel.Filter{Condition: condition}, in))
+	return in.with(s.node(plan.Filter{Condition: condition}, in))
 }
 
 // A passing is a step that names no columns and keeps the rows that it emits as they are.
-type passing struct{ op rel.Op }
+type passing struct{ op plan.Op }
 
 func (passing) demand(*demand) {}
 
@@ -169,7 +169,7 @@ var limitSettings = []Setting{
 
 func readLimit(s *step) action {
 	set := s.block()
-	op := rel.Throttle{Rows: set.Whole("rows", 1), Per: set.Span("per", time.Second)}
+	op := plan.Throttle{Rows: set.Whole("rows", 1), Per: set.Span("per", time.Second)}
 	if op.Rows < 1 {
 		set.Fault("rows", "limit lets at least 1 row go on")
 	}
@@ -182,5 +182,5 @@ func readSample(s *step) action {
 	if err != nil || !percent || !(share > 0 && share <= 100) {
 		s.at(s.value, "sample is %q: want a share of the rows, such as 10%%", s.value.Value)
 	}
-	return passing{rel.Sample{Share: share / 100}}
+	return passing{plan.Sample{Share: share / 100}}
 }

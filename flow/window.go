@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 var dedupeSettings = []Setting{
@@ -33,7 +33,7 @@ func (x dedupe) plan(s *step, in *shape) *shape {
 	if !x.hasColumns("by", in) {
 		return nil
 	}
-	op := rel.Deduplicate{Keys: x.List("by"), Within: x.Span("within", time.Hour), TextKeys: true}
+	op := plan.Deduplicate{Keys: x.List("by"), Within: x.Span("within", time.Hour), TextKeys: true}
 	return in.with(s.add(x.nodes["by"], s.name, s.name, op, in.node))
 }
 
@@ -55,7 +55,7 @@ type window struct {
 // An aggregateCall is an aggregate function within a result.
 type aggregateCall struct {
 	at               *yaml.Node
-	call             rel.Call
+	call             plan.Call
 	argument, filter *expression // either may be nil
 }
 
@@ -124,7 +124,7 @@ func (w *window) extractCalls(s *step, result string, at *yaml.Node, tree syntax
 }
 
 func readCall(s *step, name string, at *yaml.Node, call *syntax.Call) aggregateCall {
-	c := aggregateCall{at: at, call: rel.Call{Name: name, Function: strings.ToLower(call.Name.String()), Distinct: call.Distinct, Wide: true}}
+	c := aggregateCall{at: at, call: plan.Call{Name: name, Function: strings.ToLower(call.Name.String()), Distinct: call.Distinct, Wide: true}}
 	c.filter = s.bind(at, call.Filter)
 	switch {
 	case call.Over != nil || call.OrderBy != nil || call.WithinGroup != nil || call.IgnoreNulls:
@@ -151,7 +151,7 @@ func (w *window) demand(d *demand) {
 
 func (w *window) plan(s *step, in *shape) *shape {
 	every := w.Span("every", time.Minute)
-	op := rel.Aggregate{Keys: w.List("by"), Window: &rel.Window{Size: w.Span("over", every), Slide: every}, TextKeys: true}
+	op := plan.Aggregate{Keys: w.List("by"), Window: &plan.Window{Size: w.Span("over", every), Slide: every}, TextKeys: true}
 	if !s.clean(func() {
 		w.hasColumns("by", in)
 		for _, name := range op.Keys {
@@ -168,7 +168,7 @@ func (w *window) plan(s *step, in *shape) *shape {
 		return nil
 	}
 	n, err := s.plan.Add(s.name, op, in.node)
-	if wrong, ok := errors.AsType[*rel.CallError](err); ok {
+	if wrong, ok := errors.AsType[*plan.CallError](err); ok {
 		s.expressionFault(w.calls[wrong.Index].at, wrong.Err)
 	} else if err != nil {
 		w.Fault("by", "%v", err)
@@ -182,7 +182,7 @@ func (w *window) plan(s *step, in *shape) *shape {
 	return &shape{node: n}
 }
 
-func (c aggregateCall) resolve(s *step, in *shape) rel.Call {
+func (c aggregateCall) resolve(s *step, in *shape) plan.Call {
 	call := c.call
 	if c.filter != nil {
 		call.Filter = s.resolve(c.filter, in)
@@ -193,7 +193,7 @@ func (c aggregateCall) resolve(s *step, in *shape) rel.Call {
 	if call.Argument = s.resolve(c.argument, in); call.Argument == nil {
 		return call
 	}
-	if t, err := rel.TypeOf(call.Argument, in.node.Schema); err != nil || t.IsVariant() && call.Function != "count" {
+	if t, err := plan.TypeOf(call.Argument, in.node.Schema); err != nil || t.IsVariant() && call.Function != "count" {
 		s.at(c.at, "the type of %q is not known: declare it at the source, or cast it, %s(cast(%s as double))", call.Argument.String(), call.Function, call.Argument)
 	}
 	return call
@@ -206,7 +206,7 @@ const resultsSuffix = " results"
 func (w *window) planResults(s *step, in *shape, first int) *shape {
 	p := &projection{others: -1}
 	for _, f := range in.node.Schema.Fields[:first] {
-		p.items = append(p.items, item{name: f.Name, value: &expression{tree: rel.Col(f.Name)}})
+		p.items = append(p.items, item{name: f.Name, value: &expression{tree: plan.Col(f.Name)}})
 	}
 	p.items = append(p.items, w.results...)
 	for _, r := range w.results {

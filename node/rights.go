@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 )
 
 // flowTables returns the tables that a flow or an SQL job looks into and those that it writes. Its graph does not name
@@ -34,7 +34,7 @@ func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, wri
 	if err != nil {
 		return nil, nil, err
 	}
-	ends, err := lower.EndpointsOf(plan, connectors)
+	ends, err := exec.EndpointsOf(plan, connectors)
 	for _, set := range ends.Writes() {
 		if set.Kind == spec.LakeTable {
 			writes = append(writes, set.Name)

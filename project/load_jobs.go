@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -142,8 +142,8 @@ func (l *loader) addJob(j *Job) (written []api.Dataset) {
 // addViews notes the materialized views of an SQL job, and returns those that have a schedule.
 func (l *loader) addViews(j *Job, job *sqljob.Job) (scheduled []api.Dataset) {
 	for _, n := range job.Compiled.Plan.Nodes {
-		if op, ok := n.Op.(rel.Materialize); ok {
-			t := &streaming.LakeTable{Schema: new(column.Schema), View: true, AppendOnly: n.Mode != rel.Retract}
+		if op, ok := n.Op.(plan.Materialize); ok {
+			t := &streaming.LakeTable{Schema: new(column.Schema), View: true, AppendOnly: n.Mode != plan.Retract}
 			for _, f := range n.Schema.Fields {
 				t.Schema.Fields = append(t.Schema.Fields, column.Col(f.Name, f.Type))
 			}

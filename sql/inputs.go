@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
 )
@@ -90,7 +90,7 @@ func forbidden(format string, args ...any) error {
 }
 
 // settings returns the connections for reading a source, if the session may.
-func (l *loader) settings(ctx context.Context, c rel.Connector) (settings map[string]string, err error) {
+func (l *loader) settings(ctx context.Context, c plan.Connector) (settings map[string]string, err error) {
 	o := l.s.opts
 	if o.Confined {
 		who, err := l.s.lake.guard.who(ctx)
@@ -118,7 +118,7 @@ func (l *loader) settings(ctx context.Context, c rel.Connector) (settings map[st
 
 // topic loads the records of a topic as they are.
 func (l *loader) topic(ctx context.Context, connection, topic string) (*ducksql.Table, error) {
-	settings, err := l.settings(ctx, rel.Connector{Name: "kafka"})
+	settings, err := l.settings(ctx, plan.Connector{Name: "kafka"})
 	if err != nil {
 		return nil, err
 	}
@@ -151,8 +151,8 @@ type input struct {
 }
 
 // scan loads the rows of a table, by a scan that may read only some of its columns. Bad records are skipped or fail.
-func (l *loader) scan(ctx context.Context, t *streaming.Table, scan *rel.Node, until []dataflow.SplitState, skip bool) (*input, error) {
-	connector := scan.Op.(rel.Scan).Source
+func (l *loader) scan(ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState, skip bool) (*input, error) {
+	connector := scan.Op.(plan.Scan).Source
 	if !replay.Readable(connector.Name) {
 		return nil, fmt.Errorf("the connector %s cannot be read again from its start: batch queries read kafka, files and Delta tables", connector.Name)
 	}
@@ -191,9 +191,9 @@ func (l *loader) scan(ctx context.Context, t *streaming.Table, scan *rel.Node, u
 }
 
 // scanOf returns the scan below the rows of a table, and the projections between the two, from the scan up.
-func scanOf(t *streaming.Table) (scan *rel.Node, projections []rel.Project) {
+func scanOf(t *streaming.Table) (scan *plan.Node, projections []plan.Project) {
 	for scan = t.Rows; len(scan.Inputs) > 0; scan = scan.Inputs[0] {
-		if p, ok := scan.Op.(rel.Project); ok {
+		if p, ok := scan.Op.(plan.Project); ok {
 			projections = slices.Insert(projections, 0, p)
 		}
 	}
@@ -201,8 +201,8 @@ func scanOf(t *streaming.Table) (scan *rel.Node, projections []rel.Project) {
 }
 
 // deltaName returns the name of the Delta table whose versions a scan follows, or nil for another scan.
-func deltaName(scan *rel.Node) syntax.Name {
-	op := scan.Op.(rel.Scan)
+func deltaName(scan *plan.Node) syntax.Name {
+	op := scan.Op.(plan.Scan)
 	if op.Follow == 0 {
 		return nil
 	}
@@ -250,11 +250,11 @@ func (l *loader) current(ctx context.Context, t *streaming.Table, skip bool) (*d
 // rows describes the table to the printer. Of a loaded one, only the records count that meet a condition.
 func (in *input) rows(condition string) *ducksql.Table {
 	scan, projections := scanOf(in.table)
-	op := scan.Op.(rel.Scan)
+	op := scan.Op.(plan.Scan)
 	out := &ducksql.Table{Columns: scan.Schema.Fields, Projections: projections, Key: in.table.Key}
 	if !in.loaded && op.Time != nil && op.Time.Value != nil {
 		out.Columns = op.Columns.Fields
-		timed := rel.Pick(scan.Names()[:len(out.Columns)], rel.Column{Name: op.Time.Field, Value: op.Time.Value})
+		timed := plan.Pick(scan.Names()[:len(out.Columns)], plan.Column{Name: op.Time.Field, Value: op.Time.Value})
 		out.Projections = slices.Insert(out.Projections, 0, timed)
 	}
 	items := make([]string, len(out.Columns))

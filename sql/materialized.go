@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -45,7 +45,7 @@ func (s *Session) definition(lake streaming.Lake, name, script string) (*definit
 	return &definition{job, job.Views[len(job.Views)-1], job.Functions.Bind(nil, s.python.forJobs())}, nil
 }
 
-func (d *definition) dropsBadRows() bool { return d.Plan.Errors.Action != rel.Fail }
+func (d *definition) dropsBadRows() bool { return d.Plan.Errors.Action != plan.Fail }
 
 // print prints a query over the names of the script. table returns what the script does not define as a temporary view.
 func (d *definition) print(q *syntax.Query, replay ducksql.Replay, table func(syntax.Table) (*ducksql.Table, error)) (*ducksql.Query, error) {

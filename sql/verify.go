@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
 )
@@ -164,7 +164,7 @@ func (v *verifier) load(ctx context.Context) error {
 // tableOfScan returns the name of the table that a scan of a job reads.
 func tableOfScan(name string) string { return strings.ToLower(streaming.TableOfScan(name)) }
 
-func (v *verifier) read(ctx context.Context, t *streaming.Table, scan *rel.Node, splits []view.Split) (*input, error) {
+func (v *verifier) read(ctx context.Context, t *streaming.Table, scan *plan.Node, splits []view.Split) (*input, error) {
 	name := deltaName(scan)
 	if name == nil {
 		until := []dataflow.SplitState{}

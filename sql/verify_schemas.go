@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -31,7 +31,7 @@ func (v *verifier) plannedDefinition(ctx context.Context, name string) (*definit
 		d, err := v.s.definition(lake, name, v.info.Definition)
 		switch {
 		case err != nil:
-		case d.view.Node == nil || d.view.Node.Op.(rel.Materialize).Fingerprint == v.info.Fingerprint:
+		case d.view.Node == nil || d.view.Node.Op.(plan.Materialize).Fingerprint == v.info.Fingerprint:
 			return d, nil
 		case slices.EqualFunc(d.view.Node.Schema.Fields, v.schema.Fields, sameFieldName):
 			fitting = cmp.Or(fitting, d)

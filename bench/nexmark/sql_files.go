@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 )
@@ -126,7 +126,7 @@ func (q Query) BuildOver(folder string) func(*stream.Graph) error {
 		if err != nil {
 			return err
 		}
-		_, err = lower.Build(g, job.Plan, lower.Options{Pipeline: q.Name, Connectors: builtin.Connectors()})
+		_, err = exec.Build(g, job.Plan, exec.Options{Pipeline: q.Name, Connectors: builtin.Connectors()})
 		return err
 	}
 }

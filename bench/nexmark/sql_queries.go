@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 )
@@ -30,18 +30,18 @@ const sideTable = "side_input"
 var sideSchema = column.NewSchema(column.Col("key", column.Of(column.KindLong)), column.Col("value", column.Of(column.KindString)))
 
 // plan returns the plan of the query's text over inputs that the generator fills.
-func (q Query) plan() (*rel.Plan, error) {
-	inputs := map[string]rel.Input{sideTable: {Schema: sideSchema, Key: []string{"key"}}}
+func (q Query) plan() (*plan.Plan, error) {
+	inputs := map[string]plan.Input{sideTable: {Schema: sideSchema, Key: []string{"key"}}}
 	for _, t := range eventTables {
-		inputs[t.name] = rel.Input{Schema: t.schema(), Key: t.key, Time: timeColumn, Narrow: true}
+		inputs[t.name] = plan.Input{Schema: t.schema(), Key: t.key, Time: timeColumn, Narrow: true}
 	}
 	text, err := q.Text()
 	if err != nil {
 		return nil, err
 	}
-	tables := map[string]*rel.Node{}
+	tables := map[string]*plan.Node{}
 	for name, op := range inputs {
-		if tables[name], err = new(rel.Plan).Add(name, op); err != nil {
+		if tables[name], err = new(plan.Plan).Add(name, op); err != nil {
 			return nil, err
 		}
 	}
@@ -54,7 +54,7 @@ func (q Query) BuildSQL(g *stream.Graph) error {
 	if err != nil {
 		return err
 	}
-	events, inputs := Events(g), map[string]lower.Rows{}
+	events, inputs := Events(g), map[string]exec.Rows{}
 	for _, n := range plan.Nodes {
 		if i := slices.IndexFunc(eventTables, func(t eventTable) bool { return t.name == n.Name }); i >= 0 {
 			inputs[n.Name] = eventTables[i].rows(events, n.Schema)
@@ -62,19 +62,19 @@ func (q Query) BuildSQL(g *stream.Graph) error {
 			inputs[n.Name] = sideRows(g)
 		}
 	}
-	rows, err := lower.Build(g, plan, lower.Options{Inputs: inputs})
+	rows, err := exec.Build(g, plan, exec.Options{Inputs: inputs})
 	if err == nil {
 		stream.Discard(rows[plan.Nodes[len(plan.Nodes)-1]], "answer")
 	}
 	return err
 }
 
-func sideRows(g *stream.Graph) lower.Rows {
+func sideRows(g *stream.Graph) exec.Rows {
 	batch := column.NewBatch(sideSchema)
 	for key, value := range SideInput() {
 		batch.Columns[0].AppendLong(int64(key))
 		batch.Columns[1].AppendString(value)
 		batch.Len++
 	}
-	return stream.Read(g, sideTable, gen.Sequence(int64(batch.Len), func(i int64) lower.Row { return record.Row{Batch: batch, At: int32(i)} }, gen.Splits(1)))
+	return stream.Read(g, sideTable, gen.Sequence(int64(batch.Len), func(i int64) exec.Row { return record.Row{Batch: batch, At: int32(i)} }, gen.Splits(1)))
 }

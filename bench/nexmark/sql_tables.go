@@ -3,7 +3,7 @@ package nexmark
 import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -80,9 +80,9 @@ func (t eventTable) schema() *column.Schema {
 }
 
 // rows turns the table's events into batches of those of its columns that a schema has.
-func (t eventTable) rows(events stream.Stream[Event], s *column.Schema) lower.Rows {
+func (t eventTable) rows(events stream.Stream[Event], s *column.Schema) exec.Rows {
 	all := t.schema()
-	return stream.ProcessMany(events, t.name+" columns", func(out stream.Emitter[lower.Row], events []Event) error {
+	return stream.ProcessMany(events, t.name+" columns", func(out stream.Emitter[exec.Row], events []Event) error {
 		picked := make([]int32, 0, len(events))
 		for i := range events {
 			if t.has(&events[i]) {

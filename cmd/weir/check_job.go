@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -23,7 +23,7 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 	}
 	c.jobs.warn(d)
 	params := d.Given(c.jobs.params)
-	plan, err := d.Plan(params)
+	p, err := d.Plan(params)
 	if err != nil {
 		return err
 	}
@@ -31,8 +31,8 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 		return err
 	}
 	var called udf.Bundle
-	for _, n := range plan.Nodes {
-		called = called.With(d.Functions().CalledBy(rel.Exprs(n.Op))...)
+	for _, n := range p.Nodes {
+		called = called.With(d.Functions().CalledBy(plan.Exprs(n.Op))...)
 	}
 	if job, ok := d.(*sqljob.Job); ok && job.Compiled != nil {
 		for _, v := range job.Compiled.Views {
@@ -41,12 +41,12 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 				c.notes = append(c.notes, v.Name+" has a schedule, so only the syntax of its query is checked")
 			}
 		}
-		if len(plan.Nodes) == 0 && len(job.Compiled.Views) == 0 {
+		if len(p.Nodes) == 0 && len(job.Compiled.Views) == 0 {
 			c.notes = append(c.notes, path+" has no materialized view and no INSERT, so it has nothing to run")
 		}
 	}
 	faults := c.checkFunctions(ctx, path, called)
-	if len(plan.Nodes) > 0 {
+	if len(p.Nodes) > 0 {
 		report, err := jobfile.Check(path, d, params, c.deployment(path))
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 )
 
 func servers(connection string) string {
@@ -33,7 +33,7 @@ func topicsOf(job jobfile.Definition, params map[string]string) ([]spec.Dataset,
 	if err != nil {
 		return nil, err
 	}
-	ends, err := lower.EndpointsOf(plan, builtin.Connectors())
+	ends, err := exec.EndpointsOf(plan, builtin.Connectors())
 	all := append(ends.Reads(), ends.Writes()...)
 	return slices.DeleteFunc(all, func(d spec.Dataset) bool { return d.Kind != spec.Topic && d.Kind != spec.TopicPattern }), err
 }

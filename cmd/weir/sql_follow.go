@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/node/follow"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 )
 
 // asksToFollow reports whether the arguments of weir sql have the flag --follow.
@@ -142,7 +142,7 @@ func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string
 	if err := parsePairs("--set", f.settings, settings); err != nil {
 		return nil, err
 	}
-	ends, err := lower.EndpointsOf(job.Compiled.Plan, builtin.Connectors())
+	ends, err := exec.EndpointsOf(job.Compiled.Plan, builtin.Connectors())
 	needsKafka := slices.ContainsFunc(ends.Inputs, func(in spec.NamedInput) bool {
 		return in.Options["bootstrap.servers"] == "" && slices.ContainsFunc(in.Datasets(), func(d spec.Dataset) bool {
 			return (d.Kind == spec.Topic || d.Kind == spec.TopicPattern) && d.Connection == "default"

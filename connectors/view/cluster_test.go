@@ -24,8 +24,8 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/local"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -40,21 +40,21 @@ type cluster struct {
 }
 
 // copyJob reads a table and writes it to a view. With a key, the changes are scattered on their way.
-func (c *cluster) copyJob(from, to string, follow rel.Follow, key []string) local.Build {
+func (c *cluster) copyJob(from, to string, follow plan.Follow, key []string) local.Build {
 	return func(g *stream.Graph) error {
-		var p rel.Plan
-		source := rel.Connector{Name: "delta", Options: map[string][]string{"table": {from}, "look_interval": {"5ms"}}}
+		var p plan.Plan
+		source := plan.Connector{Name: "delta", Options: map[string][]string{"table": {from}, "look_interval": {"5ms"}}}
 		if to == "slow" {
 			source.Options["max_files"] = []string{"1"}
 		}
-		scan, err := p.Add("in", rel.Scan{Source: source, Columns: factSchema, Follow: follow})
+		scan, err := p.Add("in", plan.Scan{Source: source, Columns: factSchema, Follow: follow})
 		if err == nil && key == nil {
-			_, err = p.Add("out", rel.Materialize{Table: to, PartitionBy: []string{"p"}}, scan)
+			_, err = p.Add("out", plan.Materialize{Table: to, PartitionBy: []string{"p"}}, scan)
 		}
 		if err != nil {
 			return err
 		}
-		rows, err := lower.Build(g, &p, lower.Options{Connectors: builtin.Connectors()})
+		rows, err := exec.Build(g, &p, exec.Options{Connectors: builtin.Connectors()})
 		if err == nil && key != nil {
 			view.Write(stream.Map(stream.Rebalance(rows[scan]), "crash", func(r record.Row) record.Row {
 				if c.crash.Add(-1) == 0 {
@@ -74,10 +74,10 @@ func newCluster(t *testing.T, properties map[string]string) *cluster {
 	c.bronze, err = deltalake.Create(t.Context(), c.store("bronze"), deltalake.CreateOptions{Schema: factSchema, Properties: properties})
 	check(t, err)
 	c.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Log: slog.New(slog.DiscardHandler), Jobs: map[string]local.Build{
-		"silver":  c.copyJob("bronze", "silver", rel.FollowChanges, []string{"k"}),
-		"gold":    c.copyJob("silver", "gold", rel.FollowChanges, nil),
-		"slow":    c.copyJob("bronze", "slow", rel.FollowAppends, nil),
-		"appends": c.copyJob("bronze", "appends", rel.FollowAppends, nil),
+		"silver":  c.copyJob("bronze", "silver", plan.FollowChanges, []string{"k"}),
+		"gold":    c.copyJob("silver", "gold", plan.FollowChanges, nil),
+		"slow":    c.copyJob("bronze", "slow", plan.FollowAppends, nil),
+		"appends": c.copyJob("bronze", "appends", plan.FollowAppends, nil),
 	}})
 	check(t, err)
 	t.Cleanup(func() { check(t, c.Close()) })

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/local"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 )
@@ -25,7 +25,7 @@ func runSQL(t testing.TB, dir, text string, parallelism int) {
 	job, err := streaming.Compile("job.sql", text, streaming.Options{Connectors: builtin.Connectors()})
 	check(t, err)
 	build := func(g *stream.Graph) error {
-		_, err := lower.Build(g, job.Plan, lower.Options{Connectors: builtin.Connectors()})
+		_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors()})
 		return err
 	}
 	c, err := local.Start(t.Context(), local.Options{Dir: dir, Jobs: map[string]local.Build{"job": build}, Log: slog.New(slog.DiscardHandler)})

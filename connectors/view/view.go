@@ -25,7 +25,7 @@ const (
 	DeclarationOption = "view" // a Declaration as JSON
 )
 
-// A Declaration describes a view. rel.Materialize explains the fields that it has too.
+// A Declaration describes a view. plan.Materialize explains the fields that it has too.
 type Declaration struct {
 	Schema   *column.Schema `json:"schema"`
 	Key      []string       `json:"key"` // nil: the rows are a multiset; empty: there is at most one

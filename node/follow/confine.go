@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
 )
@@ -76,13 +76,13 @@ func confine(job *sqljob.Job, mayRead func(table string) error) error {
 	for _, n := range c.Plan.Nodes {
 		var err error
 		switch op := n.Op.(type) {
-		case rel.Scan:
+		case plan.Scan:
 			err = checkSource(op.Source, mayRead)
-		case rel.LookupTable:
+		case plan.LookupTable:
 			if op.URL != "" {
 				err = otherConnector("http")
 			} else {
-				err = checkSource(rel.Connector{Name: "delta", Options: spec.Values{"table": {op.Table}}}, mayRead)
+				err = checkSource(plan.Connector{Name: "delta", Options: spec.Values{"table": {op.Table}}}, mayRead)
 			}
 		}
 		if err != nil {
@@ -93,7 +93,7 @@ func confine(job *sqljob.Job, mayRead func(table string) error) error {
 	return nil
 }
 
-func checkSource(c rel.Connector, mayRead func(table string) error) error {
+func checkSource(c plan.Connector, mayRead func(table string) error) error {
 	if err := checkNoSecret(slices.Concat(slices.Collect(maps.Values(c.Options))...)); err != nil {
 		return err
 	}

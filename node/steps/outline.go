@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -72,7 +72,7 @@ func OfFile(d jobfile.Definition, params map[string]string, g *dataflow.Graph, c
 // OfGraph returns the outline of a Go job.
 func OfGraph(g *dataflow.Graph, connectors *spec.Registry) *Outline {
 	o := &Outline{language: api.GoLanguage, Outputs: lineage.OfGraph(g, connectors), Datasets: map[dataflow.OperatorID][]api.Dataset{}}
-	written := map[dataflow.OperatorID]*lower.Step{}
+	written := map[dataflow.OperatorID]*exec.Step{}
 	for _, op := range g.Operators {
 		s := ofOperator(op)
 		written[op.Name] = s
@@ -92,8 +92,8 @@ func OfGraph(g *dataflow.Graph, connectors *spec.Registry) *Outline {
 	return o
 }
 
-func ofOperator(op dataflow.Operator) *lower.Step {
-	s := &lower.Step{Name: string(op.Name), Kind: op.Type, Label: string(op.Name), Detail: op.Description, Windowed: op.Window != "", DeadLetters: lower.IsQueue(&op)}
+func ofOperator(op dataflow.Operator) *exec.Step {
+	s := &exec.Step{Name: string(op.Name), Kind: op.Type, Label: string(op.Name), Detail: op.Description, Windowed: op.Window != "", DeadLetters: exec.IsQueue(&op)}
 	if op.Connector != nil {
 		s.Kind = op.Connector.Kind
 	}
@@ -102,12 +102,12 @@ func ofOperator(op dataflow.Operator) *lower.Step {
 
 // group makes the steps of a graph. An operator that written lacks, because an older version of Weir planned the graph,
 // is a step of its own.
-func (o *Outline) group(g *dataflow.Graph, written map[dataflow.OperatorID]*lower.Step) {
+func (o *Outline) group(g *dataflow.Graph, written map[dataflow.OperatorID]*exec.Step) {
 	for i := range o.Outputs {
 		o.Outputs[i].Columns = nil
 	}
-	var order []*lower.Step // by their last operators, from which the rows of a step leave
-	members := map[*lower.Step][]dataflow.Operator{}
+	var order []*exec.Step // by their last operators, from which the rows of a step leave
+	members := map[*exec.Step][]dataflow.Operator{}
 	for _, op := range slices.Backward(g.Operators) {
 		w := cmp.Or(written[op.Name], ofOperator(op))
 		if members[w] == nil {
@@ -126,7 +126,7 @@ func (o *Outline) group(g *dataflow.Graph, written map[dataflow.OperatorID]*lowe
 	o.distinguish()
 }
 
-func (o *Outline) newStep(w *lower.Step, members []dataflow.Operator) step {
+func (o *Outline) newStep(w *exec.Step, members []dataflow.Operator) step {
 	s := step{Step: api.Step{Name: w.Name, Role: api.StepRole, Kind: w.Kind, Label: w.Label, Detail: w.Detail, Line: w.Line}, windowed: w.Windowed}
 	for _, op := range members {
 		s.Operators = append(s.Operators, op.Name)

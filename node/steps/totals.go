@@ -3,7 +3,7 @@ package steps
 import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 )
 
 // Totals are the figures of a whole job.
@@ -22,7 +22,7 @@ func TotalsOf(j *jobmanager.Info) (t Totals) {
 			if !j.Phase.Terminal() {
 				AddLag(&t.Lag, &t.LagBytes, op.Connector, o)
 			}
-		case op.Kind == dataflow.KindSink && !lower.IsQueue(op):
+		case op.Kind == dataflow.KindSink && !exec.IsQueue(op):
 			t.Out, t.OutRate = t.Out+o.In, t.OutRate+o.InRate
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -61,7 +61,7 @@ type dryRun struct {
 	file       string
 	connectors *spec.Registry
 	drivers    Drivers
-	steps      map[dataflow.OperatorID]*lower.Step
+	steps      map[dataflow.OperatorID]*exec.Step
 }
 
 func newDryRun(file string, d Deployment) *dryRun {
@@ -181,7 +181,7 @@ func (r *dryRun) complete(c dataflow.Connector, known map[string]string) (d Depl
 
 // faults returns each line of a driver's error at the place of its operator.
 func (r *dryRun) faults(op dataflow.Operator, err error) (all flow.Faults) {
-	line := max(cmp.Or(r.steps[op.Name], new(lower.Step)).Line, 1)
+	line := max(cmp.Or(r.steps[op.Name], new(exec.Step)).Line, 1)
 	for text := range strings.SplitSeq(err.Error(), "\n") {
 		all = append(all, flow.Fault{File: r.file, Line: line, Column: 1, Text: fmt.Sprintf("%s: %s", op.Name, text)})
 	}

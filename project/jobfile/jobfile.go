@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
@@ -44,10 +44,10 @@ type Definition interface {
 	Given(params map[string]string) map[string]string
 	Parameters(params map[string]string) map[string]string
 
-	Plan(params map[string]string) (*rel.Plan, error)
+	Plan(params map[string]string) (*plan.Plan, error)
 	Explain(params map[string]string) ([]flow.Part, error)
 	// Outline returns the step that each operator of the graph serves.
-	Outline(params map[string]string) (map[dataflow.OperatorID]*lower.Step, error)
+	Outline(params map[string]string) (map[dataflow.OperatorID]*exec.Step, error)
 	// Warnings returns what is valid but may not be meant.
 	Warnings() flow.Faults
 

@@ -11,20 +11,20 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A tracer follows datasets and columns through the nodes of one plan. It visits each node once.
 type tracer struct {
 	connectors *spec.Registry
-	queries    map[string]*rel.Node // the nodes of an SQL job before optimization, by the name of the node that writes them
-	views      map[*rel.Node]string // those of them that have the rows of a view
-	traced     map[*rel.Node]*rows
+	queries    map[string]*plan.Node // the nodes of an SQL job before optimization, by the name of the node that writes them
+	views      map[*plan.Node]string // those of them that have the rows of a view
+	traced     map[*plan.Node]*rows
 	err        error
 }
 
 func newTracer(connectors *spec.Registry) *tracer {
-	return &tracer{connectors: connectors, queries: map[string]*rel.Node{}, traced: map[*rel.Node]*rows{}}
+	return &tracer{connectors: connectors, queries: map[string]*plan.Node{}, traced: map[*plan.Node]*rows{}}
 }
 
 // rows says where the rows of a node come from.
@@ -44,7 +44,7 @@ func rowsOf(fields []column.Field, appendsOnly bool, datasets ...api.Dataset) *r
 }
 
 func publicName(name string) string {
-	if name == rel.Rest {
+	if name == plan.Rest {
 		return AnyColumn
 	}
 	return name
@@ -69,8 +69,8 @@ func (r *rows) read(values ...*expr.Expr) origins {
 		case e == nil:
 		case e.Op != "col":
 			todo = append(todo, e.Args...)
-		case e.Name[0] == rel.Rest && len(e.Name) > 1:
-			all = append(all, r.named(rel.Rest).member(e.Name[1]))
+		case e.Name[0] == plan.Rest && len(e.Name) > 1:
+			all = append(all, r.named(plan.Rest).member(e.Name[1]))
 		default:
 			all = append(all, r.named(e.Name[0]))
 		}
@@ -79,7 +79,7 @@ func (r *rows) read(values ...*expr.Expr) origins {
 }
 
 // ordered returns the origins of the columns by which rows are numbered.
-func (r *rows) ordered(partition []string, order []rel.SortKey) origins {
+func (r *rows) ordered(partition []string, order []plan.SortKey) origins {
 	names := slices.Clone(partition)
 	for _, k := range order {
 		names = append(names, k.Column)
@@ -88,7 +88,7 @@ func (r *rows) ordered(partition []string, order []rel.SortKey) origins {
 }
 
 // addBounds adds the start and the end of a window, which may be nil, over the rows in.
-func (r *rows) addBounds(w *rel.Window, in *rows) {
+func (r *rows) addBounds(w *plan.Window, in *rows) {
 	if w == nil || w.Assigned {
 		return
 	}
@@ -103,7 +103,7 @@ func (r *rows) addBounds(w *rel.Window, in *rows) {
 func (r *rows) describe(s *column.Schema) (all []api.ColumnLineage) {
 	for _, f := range s.Fields {
 		c := api.ColumnLineage{Name: publicName(f.Name), From: r.named(f.Name)}
-		if f.Name != rel.Rest {
+		if f.Name != plan.Rest {
 			c.Type = f.Type.String()
 		}
 		all = append(all, c)
@@ -112,7 +112,7 @@ func (r *rows) describe(s *column.Schema) (all []api.ColumnLineage) {
 }
 
 // input returns the rows of a node as those that read it see them.
-func (t *tracer) input(n *rel.Node) *rows {
+func (t *tracer) input(n *plan.Node) *rows {
 	r := t.traced[n]
 	if r != nil {
 		return r
@@ -127,7 +127,7 @@ func (t *tracer) input(n *rel.Node) *rows {
 }
 
 // merged returns the rows of all inputs of a node together. Columns of one name are one column.
-func (t *tracer) merged(n *rel.Node) *rows {
+func (t *tracer) merged(n *plan.Node) *rows {
 	r := &rows{columns: map[string]origins{}}
 	for _, node := range n.Inputs {
 		in := t.input(node)
@@ -140,65 +140,65 @@ func (t *tracer) merged(n *rel.Node) *rows {
 }
 
 // compute applies the operator of a node. The result may have more columns than the node.
-func (t *tracer) compute(n *rel.Node) *rows {
+func (t *tracer) compute(n *plan.Node) *rows {
 	in := t.merged(n)
 	out := &rows{inputs: in.inputs, columns: maps.Clone(in.columns), time: in.time}
 	switch op := n.Op.(type) {
-	case rel.Branch, rel.Contenders, rel.Deduplicate, rel.Expect, rel.Filter, rel.FirstRow, rel.Materialize, rel.Normalize,
-		rel.OnlyDeclared, rel.Repeat, rel.Route, rel.Sample, rel.Sort, rel.Spread, rel.Throttle, rel.Upserts, rel.Versions, rel.Write:
+	case plan.Branch, plan.Contenders, plan.Deduplicate, plan.Expect, plan.Filter, plan.FirstRow, plan.Materialize, plan.Normalize,
+		plan.OnlyDeclared, plan.Repeat, plan.Route, plan.Sample, plan.Sort, plan.Spread, plan.Throttle, plan.Upserts, plan.Versions, plan.Write:
 		// These choose or repeat rows.
-	case rel.IntervalJoin, rel.Join, rel.LookupJoin, rel.TemporalJoin, rel.Union, rel.WindowJoin:
+	case plan.IntervalJoin, plan.Join, plan.LookupJoin, plan.TemporalJoin, plan.Union, plan.WindowJoin:
 		// The two sides of a join have no name in common.
-	case rel.Input, rel.Mirror, rel.Provenance, rel.Values:
+	case plan.Input, plan.Mirror, plan.Provenance, plan.Values:
 		// Their own columns come from no dataset.
-	case rel.Scan:
+	case plan.Scan:
 		return t.scan(n, op)
-	case rel.LookupTable:
+	case plan.LookupTable:
 		return rowsOf(op.Columns.Fields, false, lookedUp(op.Table, "", op.URL))
-	case rel.Lookup:
+	case plan.Lookup:
 		found := rowsOf(op.Add, false, lookedUp(op.Table, op.File, op.URL))
 		if op.Query != nil { // only the database knows which tables that reads
 			found = rowsOf(op.Add, false)
 		}
 		out.inputs = joinInputs(in.inputs, found.inputs)
 		maps.Copy(out.columns, found.columns)
-	case rel.Project:
+	case plan.Project:
 		for _, c := range op.Columns {
 			out.set(c.Name, in.read(c.Value))
 		}
-	case rel.Aggregate:
+	case plan.Aggregate:
 		out.addBounds(op.Window, in)
 		for _, c := range op.Calls {
 			out.set(c.Name, in.read(c.Argument, c.Filter))
 		}
-	case rel.Over:
+	case plan.Over:
 		for _, c := range op.Calls {
 			out.set(c.Name, in.read(c.Argument, c.Filter, c.Default), in.ordered(op.Partition, op.Order))
 		}
-	case rel.TopN:
+	case plan.TopN:
 		if op.Window != nil && op.Window.Start != "" {
 			out.addBounds(op.Window, in)
 		}
 		out.set(op.Number, in.ordered(op.Partition, op.Order))
-	case rel.Windows:
+	case plan.Windows:
 		out.addBounds(&op.Window, in)
-	case rel.Match:
+	case plan.Match:
 		for _, m := range op.Measures {
 			out.set(m.Name, in.read(m.Argument, m.Filter))
 		}
-	case rel.CurrentWatermark:
+	case plan.CurrentWatermark:
 		out.set(op.Name, in.named(op.Of))
-	case rel.Explode:
+	case plan.Explode:
 		for _, name := range []string{op.Position, op.Key, op.Element} {
 			out.set(name, in.named(op.Column))
 		}
-	case rel.Unnest:
+	case plan.Unnest:
 		for _, name := range n.Names() {
 			if op.As == "" || name == op.As {
 				out.set(name, in.read(op.Arrays[0]))
 			}
 		}
-	case rel.Script: // a program may compute each field from any other
+	case plan.Script: // a program may compute each field from any other
 		all := in.named(n.Inputs[0].Names()...)
 		for _, f := range op.Fields {
 			out.set(f.Name, all)
@@ -209,12 +209,12 @@ func (t *tracer) compute(n *rel.Node) *rows {
 	return out
 }
 
-func (t *tracer) scan(n *rel.Node, op rel.Scan) *rows {
+func (t *tracer) scan(n *plan.Node, op plan.Scan) *rows {
 	in := t.open(n, op.Source, op.Declared)
 	if in == nil {
 		return rowsOf(nil, false)
 	}
-	appendsOnly := in.Source.Versioned && op.Follow != rel.FollowChanges && !TakesChanges(in.Options)
+	appendsOnly := in.Source.Versioned && op.Follow != plan.FollowChanges && !TakesChanges(in.Options)
 	r := rowsOf(op.Columns.Fields, appendsOnly, ofConnector(in.Source.Name, n.Name, in.Datasets())...)
 	if op.Time != nil {
 		if op.Time.Value != nil {

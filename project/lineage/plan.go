@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // OfJob returns the outputs of a flow or an SQL job. An output that reads a view of the same file has that view as its
@@ -39,14 +39,14 @@ func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error)
 
 // OfPlan returns an output for each view, sink, mirrored table and dead-letter queue of a plan. The optimizer has merged
 // the views of an SQL job, so the inputs of each are sources here; see OfJob.
-func OfPlan(p *rel.Plan, connectors *spec.Registry) ([]api.Output, error) {
+func OfPlan(p *plan.Plan, connectors *spec.Registry) ([]api.Output, error) {
 	return newTracer(connectors).outputs(p)
 }
 
 // OfEndpoints returns the datasets of each source and sink of a plan, by the name of its operator. Those of a failover
 // follow the sink's own.
-func OfEndpoints(p *rel.Plan, connectors *spec.Registry) (map[dataflow.OperatorID][]api.Dataset, error) {
-	ends, err := lower.EndpointsOf(p, connectors)
+func OfEndpoints(p *plan.Plan, connectors *spec.Registry) (map[dataflow.OperatorID][]api.Dataset, error) {
+	ends, err := exec.EndpointsOf(p, connectors)
 	if err != nil {
 		return nil, err
 	}
@@ -58,21 +58,21 @@ func OfEndpoints(p *rel.Plan, connectors *spec.Registry) (map[dataflow.OperatorI
 		add(in.Name, ofConnector(in.Source.Name, in.Name, in.Datasets())...)
 	}
 	for _, queue := range ends.Queues() {
-		ends.Outputs = append(ends.Outputs, lower.NamedOutput{Name: lower.QueueSink, Output: queue})
+		ends.Outputs = append(ends.Outputs, exec.NamedOutput{Name: exec.QueueSink, Output: queue})
 	}
 	for _, out := range ends.Outputs {
 		add(out.Name, ofConnector(out.Sink.Name, out.Name, out.Datasets())...)
 	}
 	for _, n := range p.Nodes {
-		if view, ok := n.Op.(rel.Materialize); ok {
+		if view, ok := n.Op.(plan.Materialize); ok {
 			add(n.Name, Table(view.Table))
 		}
 	}
 	return all, nil
 }
 
-func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
-	ends, err := lower.EndpointsOf(p, t.connectors)
+func (t *tracer) outputs(p *plan.Plan) ([]api.Output, error) {
+	ends, err := exec.EndpointsOf(p, t.connectors)
 	if err != nil {
 		return nil, err
 	}
@@ -83,10 +83,10 @@ func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
 	var set outputSet
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
-		case rel.Materialize:
+		case plan.Materialize:
 			r := t.written(n)
 			set.add(api.Output{Dataset: Table(op.Table), Mode: api.WriteView, Inputs: r.inputs, Columns: r.describe(n.Schema)})
-		case rel.Write:
+		case plan.Write:
 			r := t.written(n)
 			for _, out := range sinks[n.Name] {
 				o := api.Output{Mode: api.WriteAppend, Inputs: r.inputs, Columns: r.describe(n.Schema)}
@@ -97,17 +97,17 @@ func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
 					set.add(o)
 				}
 			}
-		case rel.Mirror:
+		case plan.Mirror:
 			t.mirror(n, op, sinks[op.SinkName][0], &set)
 		}
 	}
 	for _, queue := range ends.Queues() {
-		o := api.Output{Mode: api.WriteDeadLetters, Columns: new(rows).describe(rel.DeadLetterSchema)}
+		o := api.Output{Mode: api.WriteDeadLetters, Columns: new(rows).describe(plan.DeadLetterSchema)}
 		for _, in := range ends.Inputs {
 			o.Inputs = append(o.Inputs, inputsOf(false, ofConnector(in.Source.Name, in.Name, in.Datasets())...)...)
 		}
 		o.Inputs = joinInputs(o.Inputs)
-		for _, o.Dataset = range ofConnector(queue.Sink.Name, lower.QueueSink, queue.Datasets()) {
+		for _, o.Dataset = range ofConnector(queue.Sink.Name, exec.QueueSink, queue.Datasets()) {
 			set.add(o)
 		}
 	}
@@ -118,7 +118,7 @@ func (t *tracer) outputs(p *rel.Plan) ([]api.Output, error) {
 }
 
 // written returns the rows that a view or a sink gets.
-func (t *tracer) written(n *rel.Node) *rows {
+func (t *tracer) written(n *plan.Node) *rows {
 	if query := t.queries[n.Name]; query != nil {
 		return t.compute(query)
 	}
@@ -126,7 +126,7 @@ func (t *tracer) written(n *rel.Node) *rows {
 }
 
 // mirror adds an output for each table that a source captures.
-func (t *tracer) mirror(n *rel.Node, op rel.Mirror, out *spec.Output, to *outputSet) {
+func (t *tracer) mirror(n *plan.Node, op plan.Mirror, out *spec.Output, to *outputSet) {
 	in := t.open(n, op.Source, nil)
 	if in == nil {
 		return
@@ -140,7 +140,7 @@ func (t *tracer) mirror(n *rel.Node, op rel.Mirror, out *spec.Output, to *output
 }
 
 // open returns the source of a node, or nil after it has noted an error.
-func (t *tracer) open(n *rel.Node, c rel.Connector, declared []column.Field) *spec.Input {
+func (t *tracer) open(n *plan.Node, c plan.Connector, declared []column.Field) *spec.Input {
 	source := t.connectors.Source(c.Name)
 	if source == nil {
 		t.err = fmt.Errorf("%s: this weir has no source %q", n.Name, c.Name)

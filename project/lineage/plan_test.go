@@ -209,7 +209,7 @@ func TestEveryOperatorHasACase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob("../../rel/*.go")
+	files, err := filepath.Glob("../../sql/plan/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

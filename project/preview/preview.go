@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -51,7 +51,7 @@ type run struct {
 // Run returns the preview of a flow. When ctx ends, steps that wait for other systems fail, and the rows so far count.
 func Run(ctx context.Context, req api.FlowPreviewRequest, o Options) api.FlowPreview {
 	r := &run{Options: o, limit: cmp.Or(req.Limit, DefaultLimit), stages: []api.PreviewStage{}}
-	admit := func(op rel.Op, python bool) error { return r.admit(ctx, op, python) }
+	admit := func(op plan.Op, python bool) error { return r.admit(ctx, op, python) }
 	r.draft = flow.ParseDraft(flow.DraftOptions{Options: o.Options, Params: req.Params, Reveal: r.reveal, Admit: admit}, req.File, []byte(req.Text))
 	for _, s := range r.draft.Stages {
 		r.stages = append(r.stages, emptyStage(s))
@@ -77,9 +77,9 @@ func (r *run) reveal(values map[string]string) (map[string]string, error) {
 var errSealed = errors.New("this cluster runs only signed packs, and a preview is not signed")
 
 // admit returns why an operator must not run in this preview.
-func (r *run) admit(ctx context.Context, op rel.Op, python bool) error {
-	_, script := op.(rel.Script)
-	lookup, looks := op.(rel.Lookup)
+func (r *run) admit(ctx context.Context, op plan.Op, python bool) error {
+	_, script := op.(plan.Script)
+	lookup, looks := op.(plan.Lookup)
 	switch {
 	case r.Sealed && (script || python || looks):
 		return errSealed

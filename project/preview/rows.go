@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
@@ -38,7 +38,7 @@ func (r *run) collect(h *streamtest.Harness) {
 	for i, of := range r.draft.Stages {
 		stage := &r.stages[i]
 		for _, l := range letters {
-			value := func(name string) string { return l.Value(lower.DeadLetterSchema.Index(name)).Text() }
+			value := func(name string) string { return l.Value(exec.DeadLetterSchema.Index(name)).Text() }
 			if slices.Contains(of.Steps, value("step")) {
 				stage.Rejected = append(stage.Rejected, api.RejectedRecord{Record: value("record"), Reason: value("reason")})
 			}
@@ -72,12 +72,12 @@ func show(stage *api.PreviewStage, rows []flow.Row, room int) {
 	}
 }
 
-// byteEscape matches an escaped backslash, or the \x by which lower.RowText writes a byte that is not UTF-8.
+// byteEscape matches an escaped backslash, or the \x by which exec.RowText writes a byte that is not UTF-8.
 var byteEscape = regexp.MustCompile(`\\\\|\\(x)`)
 
 // objectOf returns a row as a JSON object. One that is a single value, such as an array, becomes the field value.
 func objectOf(row flow.Row) json.RawMessage {
-	text := []byte(lower.RowText(row))
+	text := []byte(exec.RowText(row))
 	if !json.Valid(text) {
 		text = byteEscape.ReplaceAll(text, []byte(`\\$1`))
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -87,10 +87,10 @@ func (j *Job) Marks() []string { return nil }
 
 // TestJob makes the job for tests. In place of each sink, an operator with the name of its table gets the changes.
 func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
-	outputs, results := outputsOf(j.plan), []*rel.Node{}
+	outputs, results := outputsOf(j.plan), []*plan.Node{}
 	for _, o := range outputs {
 		result := o.Inputs[0]
-		if result.Mode == rel.Upsert && len(result.Inputs) == 1 { // it has dropped the retractions for the sink
+		if result.Mode == plan.Upsert && len(result.Inputs) == 1 { // it has dropped the retractions for the sink
 			result = result.Inputs[0]
 		}
 		results = append(results, result)
@@ -98,12 +98,12 @@ func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
 	return stream.Build(params, func(g *stream.Graph) error {
 		options := j.lowering()
 		options.Test = true
-		rows, err := lower.Build(g, only(j.plan, results...), options)
+		rows, err := exec.Build(g, only(j.plan, results...), options)
 		if err != nil {
 			return err
 		}
 		for i, o := range outputs {
-			stream.Discard(stream.Map(rows[results[i]], o.table, func(r lower.Row) lower.Row { return r }), o.table+" end")
+			stream.Discard(stream.Map(rows[results[i]], o.table, func(r exec.Row) exec.Row { return r }), o.table+" end")
 		}
 		return nil
 	})

@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Explain returns the job's sources and outputs with their delivery guarantees, and its error policy.
 func (j *Job) Explain(map[string]string) (parts []flow.Part, err error) {
-	ends, err := lower.EndpointsOf(j.plan, j.connectors)
+	ends, err := exec.EndpointsOf(j.plan, j.connectors)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +71,8 @@ func (j *Job) Warnings() flow.Faults {
 }
 
 // isEndless reports whether a node is a scan whose source does not end.
-func (j *Job) isEndless(n *rel.Node) bool {
-	op, ok := n.Op.(rel.Scan)
+func (j *Job) isEndless(n *plan.Node) bool {
+	op, ok := n.Op.(plan.Scan)
 	if !ok {
 		return false
 	}

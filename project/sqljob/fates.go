@@ -3,8 +3,8 @@ package sqljob
 import (
 	"slices"
 
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // What an upgrade does with the state of a node.
@@ -19,7 +19,7 @@ const (
 // A Fate says what an upgrade does with the state of a node, and why.
 type Fate struct{ Node, Fate, Why string }
 
-func reusedFates(p *rel.Plan) (all []Fate) {
+func reusedFates(p *plan.Plan) (all []Fate) {
 	for _, n := range p.Nodes {
 		if n.State().Keeps != "" {
 			all = append(all, Fate{n.Name, Reused, "the file has not changed"})
@@ -29,31 +29,31 @@ func reusedFates(p *rel.Plan) (all []Fate) {
 }
 
 // fates returns those of the stateful nodes of the plan that was laid out, and of those that it lacks.
-func (p *planner) fates(plan *rel.Plan) (all []Fate) {
-	users := map[*rel.Node]output{} // an output that needs the node, if possible one that stays
-	for _, o := range outputsOf(plan) {
-		for _, n := range only(plan, o.Node).Nodes {
+func (p *planner) fates(logical *plan.Plan) (all []Fate) {
+	users := map[*plan.Node]output{} // an output that needs the node, if possible one that stays
+	for _, o := range outputsOf(logical) {
+		for _, n := range only(logical, o.Node).Nodes {
 			if _, taken := users[n]; !taken || !p.retired[p.stored[o.Name]] {
 				users[n] = o
 			}
 		}
 	}
 	has := map[string]bool{}
-	for _, n := range plan.Nodes {
+	for _, n := range logical.Nodes {
 		if has[n.Name] = true; n.State().Keeps != "" {
 			fate, why := p.fate(n, users[n])
 			all = append(all, Fate{n.Name, fate, why})
 		}
 	}
 	for _, n := range p.previous.plan.Nodes {
-		if _, writes := n.Op.(rel.Write); !has[n.Name] && (writes || n.State().Keeps != "") {
+		if _, writes := n.Op.(plan.Write); !has[n.Name] && (writes || n.State().Keeps != "") {
 			all = append(all, Fate{n.Name, Dropped, "no output needs it any more"})
 		}
 	}
 	return all
 }
 
-func (p *planner) fate(n *rel.Node, user output) (fate, why string) {
+func (p *planner) fate(n *plan.Node, user output) (fate, why string) {
 	started := p.started[user.Name]
 	switch {
 	case p.retired[p.stored[user.Name]]:
@@ -68,7 +68,7 @@ func (p *planner) fate(n *rel.Node, user output) (fate, why string) {
 		return Empty, "the query of INSERT INTO " + user.table + " has changed"
 	case isScan(n):
 		return Rebuilt, "it reads from the start, because " + started
-	case slices.ContainsFunc(p.previous.plan.Nodes, func(was *rel.Node) bool { return optimize.BaseName(was.Name) == optimize.BaseName(n.Name) }):
+	case slices.ContainsFunc(p.previous.plan.Nodes, func(was *plan.Node) bool { return optimize.BaseName(was.Name) == optimize.BaseName(n.Name) }):
 		return Rebuilt, "it has not changed, but must emit all its rows again, because " + started
 	default:
 		return Rebuilt, started

@@ -3,7 +3,7 @@ package sqljob
 import (
 	"slices"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -17,10 +17,10 @@ func (j *Job) Python() *udf.Runtime { return j.python }
 func (h *header) allFunctions() udf.Bundle { return h.Used.With(h.Retired...) }
 
 // forgetFunctions leaves only those retired functions that a plan still calls.
-func (h *header) forgetFunctions(p *rel.Plan) {
+func (h *header) forgetFunctions(p *plan.Plan) {
 	var called udf.Bundle
 	for _, n := range p.Nodes {
-		called = called.With(h.Retired.CalledBy(rel.Exprs(n.Op))...)
+		called = called.With(h.Retired.CalledBy(plan.Exprs(n.Op))...)
 	}
 	h.Retired = slices.DeleteFunc(called, func(f *udf.Function) bool { return len(h.Used.With(f)) == len(h.Used) })
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
@@ -22,9 +22,9 @@ import (
 // A Job is an SQL file with its plan.
 type Job struct {
 	header
-	plan *rel.Plan
+	plan *plan.Plan
 	// target is the plan of the text while views are rebuilt, and otherwise nil. plan then also runs the old views.
-	target *rel.Plan
+	target *plan.Plan
 	stored []byte
 
 	connectors *spec.Registry
@@ -81,8 +81,8 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	}
 	j := &Job{header: s.header, stored: text, connectors: connectors, python: new(udf.Runtime)}
 	callable := j.allFunctions().Bind(functions.SQL, j.python)
-	if j.plan, err = rel.Decode(s.Plan, callable); err == nil && s.Target != nil {
-		j.target, err = rel.Decode(s.Target, callable)
+	if j.plan, err = plan.Decode(s.Plan, callable); err == nil && s.Target != nil {
+		j.target, err = plan.Decode(s.Target, callable)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
@@ -92,15 +92,15 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 
 // store returns the job of a header and its plans. It opens their stored form, so that a job never runs a plan other
 // than the one that it would have after a restart.
-func store(connectors *spec.Registry, h header, plan, target *rel.Plan) (*Job, error) {
+func store(connectors *spec.Registry, h header, logical, target *plan.Plan) (*Job, error) {
 	h.Version = storedVersion
-	h.forgetFunctions(plan)
+	h.forgetFunctions(logical)
 	text, err := json.MarshalIndent(h, "", "")
 	if err != nil {
 		return nil, err
 	}
 	text = bytes.TrimSuffix(text, []byte("\n}"))
-	for i, p := range []*rel.Plan{plan, target} {
+	for i, p := range []*plan.Plan{logical, target} {
 		if p == nil {
 			continue
 		}
@@ -150,7 +150,7 @@ func (j *Job) Parameters(given map[string]string) map[string]string {
 }
 
 // Plan returns the stored plan.
-func (j *Job) Plan(map[string]string) (*rel.Plan, error) { return j.plan, nil }
+func (j *Job) Plan(map[string]string) (*plan.Plan, error) { return j.plan, nil }
 
 // Configure gives the job the settings of the process that runs it.
 func (j *Job) Configure(settings map[string]string) error {
@@ -167,28 +167,28 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 		for _, name := range slices.Sorted(maps.Keys(j.Params)) {
 			stream.Param(g, name, j.Params[name])
 		}
-		_, err := lower.Build(g, j.plan, j.lowering())
+		_, err := exec.Build(g, j.plan, j.lowering())
 		return err
 	})
 }
 
-func (j *Job) lowering() lower.Options {
-	return lower.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay, Functions: j.allFunctions(), Python: j.python}
+func (j *Job) lowering() exec.Options {
+	return exec.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay, Functions: j.allFunctions(), Python: j.python}
 }
 
 // An output is a node that writes a table.
 type output struct {
-	*rel.Node
+	*plan.Node
 	table        string // as the SQL names it
 	view, staged bool
 }
 
-func outputsOf(p *rel.Plan) (all []output) {
+func outputsOf(p *plan.Plan) (all []output) {
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
-		case rel.Materialize:
+		case plan.Materialize:
 			all = append(all, output{n, op.Table, true, op.Staged})
-		case rel.Write:
+		case plan.Write:
 			all = append(all, output{Node: n, table: n.Name})
 		}
 	}
@@ -196,8 +196,8 @@ func outputsOf(p *rel.Plan) (all []output) {
 }
 
 // only returns a plan with the nodes that some of its nodes need, and no others.
-func only(p *rel.Plan, wanted ...*rel.Node) *rel.Plan {
-	needed := map[*rel.Node]bool{}
+func only(p *plan.Plan, wanted ...*plan.Node) *plan.Plan {
+	needed := map[*plan.Node]bool{}
 	for _, n := range wanted {
 		needed[n] = true
 	}
@@ -207,22 +207,22 @@ func only(p *rel.Plan, wanted ...*rel.Node) *rel.Plan {
 		}
 	}
 	part := *p
-	part.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n *rel.Node) bool { return !needed[n] })
+	part.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n *plan.Node) bool { return !needed[n] })
 	return &part
 }
 
 // fedBy returns the nodes of a plan that get rows from one, which is the first of them.
-func fedBy(p *rel.Plan, from *rel.Node) (all []*rel.Node) {
-	reached := map[*rel.Node]bool{}
+func fedBy(p *plan.Plan, from *plan.Node) (all []*plan.Node) {
+	reached := map[*plan.Node]bool{}
 	for _, n := range p.Nodes {
-		if n == from || slices.ContainsFunc(n.Inputs, func(in *rel.Node) bool { return reached[in] }) {
+		if n == from || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return reached[in] }) {
 			all, reached[n] = append(all, n), true
 		}
 	}
 	return all
 }
 
-func isScan(n *rel.Node) bool {
-	_, ok := n.Op.(rel.Scan)
+func isScan(n *plan.Node) bool {
+	_, ok := n.Op.(plan.Scan)
 	return ok
 }

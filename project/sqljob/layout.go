@@ -5,16 +5,16 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A placement says how one output becomes part of the plan that an upgraded job runs.
 type placement struct {
 	name  string
-	op    rel.Op
+	op    plan.Op
 	pos   int
-	input *rel.Node
+	input *plan.Node
 	// stored says that input is a node of the previous plan, which keeps its name. Otherwise it is a node of the new
 	// plan, and it and all nodes below it are copied into a generation.
 	stored     bool
@@ -22,7 +22,7 @@ type placement struct {
 }
 
 // nameOf returns the name that a node below the output gets.
-func (p placement) nameOf(n *rel.Node) string {
+func (p placement) nameOf(n *plan.Node) string {
 	if p.stored {
 		return n.Name
 	}
@@ -40,24 +40,24 @@ func inGeneration(name string, generation int) string {
 // A layout joins the nodes of two plans into one. Nodes with the same name have the same rows and columns, so they
 // become one node. Scans are the exception: the two plans may read other columns of a table.
 type layout struct {
-	plan  *rel.Plan
-	nodes map[string]*rel.Node
-	scans map[string]rel.Scan
+	plan  *plan.Plan
+	nodes map[string]*plan.Node
+	scans map[string]plan.Scan
 }
 
 // layOut returns the plan of some outputs, with the settings of next. options has the scan of next, if there is one,
 // whose options a scan of the previous plan gets.
-func layOut(next, previous *rel.Plan, outputs []placement, options map[*rel.Node]rel.Scan) (*rel.Plan, error) {
-	plan := *next
-	plan.Nodes = nil
-	l := layout{&plan, map[string]*rel.Node{}, map[string]rel.Scan{}}
-	below := make([][]*rel.Node, len(outputs))
+func layOut(next, previous *plan.Plan, outputs []placement, options map[*plan.Node]plan.Scan) (*plan.Plan, error) {
+	p := *next
+	p.Nodes = nil
+	l := layout{&p, map[string]*plan.Node{}, map[string]plan.Scan{}}
+	below := make([][]*plan.Node, len(outputs))
 	for _, stored := range []bool{true, false} { // the old views keep the types of their columns while they run
 		for i, o := range outputs {
 			if o.stored != stored {
 				continue
 			}
-			below[i] = only(map[bool]*rel.Plan{true: previous, false: next}[stored], o.input).Nodes
+			below[i] = only(map[bool]*plan.Plan{true: previous, false: next}[stored], o.input).Nodes
 			l.noteScans(o, below[i], options)
 		}
 	}
@@ -66,7 +66,7 @@ func layOut(next, previous *rel.Plan, outputs []placement, options map[*rel.Node
 			return nil, fmt.Errorf("%s cannot run beside the previous version of the job: %w", o.name, err)
 		}
 	}
-	var sinks []*rel.Node
+	var sinks []*plan.Node
 	for _, o := range outputsOf(l.plan) {
 		sinks = append(sinks, o.Node)
 	}
@@ -74,9 +74,9 @@ func layOut(next, previous *rel.Plan, outputs []placement, options map[*rel.Node
 }
 
 // noteScans lets each scan read the columns that an output expects of it.
-func (l *layout) noteScans(o placement, nodes []*rel.Node, options map[*rel.Node]rel.Scan) {
+func (l *layout) noteScans(o placement, nodes []*plan.Node, options map[*plan.Node]plan.Scan) {
 	for _, n := range nodes {
-		op, ok := n.Op.(rel.Scan)
+		op, ok := n.Op.(plan.Scan)
 		if !ok {
 			continue
 		}
@@ -97,7 +97,7 @@ func withFields(fields, more []column.Field) []column.Field {
 }
 
 // widened returns a scan that also reads the columns of another scan of its table.
-func widened(s, other rel.Scan) rel.Scan {
+func widened(s, other plan.Scan) plan.Scan {
 	columns := withFields(s.Columns.Fields, other.Columns.Fields)
 	if len(columns) == len(s.Columns.Fields) {
 		return s
@@ -112,10 +112,10 @@ func widened(s, other rel.Scan) rel.Scan {
 }
 
 // add adds an output and the nodes below it.
-func (l *layout) add(o placement, below []*rel.Node) error {
-	made := map[*rel.Node]*rel.Node{}
+func (l *layout) add(o placement, below []*plan.Node) error {
+	made := map[*plan.Node]*plan.Node{}
 	for _, n := range below {
-		var inputs []*rel.Node
+		var inputs []*plan.Node
 		for _, in := range n.Inputs {
 			inputs = append(inputs, made[in])
 		}
@@ -143,7 +143,7 @@ func (l *layout) add(o placement, below []*rel.Node) error {
 }
 
 // node returns the node with a name, and adds it if it is not there yet. It is a copy of original.
-func (l *layout) node(name string, op rel.Op, original *rel.Node, inputs ...*rel.Node) (*rel.Node, error) {
+func (l *layout) node(name string, op plan.Op, original *plan.Node, inputs ...*plan.Node) (*plan.Node, error) {
 	if n := l.nodes[name]; n != nil {
 		return n, nil
 	}
@@ -157,16 +157,16 @@ func (l *layout) node(name string, op rel.Op, original *rel.Node, inputs ...*rel
 
 // narrowed returns the rows of a shared scan with the columns of the scan that an output was planned with. A column that
 // the scan reads with another type is null: only the outputs that are rebuilt depend on it, and they have their own scan.
-func (l *layout) narrowed(scan, planned *rel.Node) (*rel.Node, error) {
+func (l *layout) narrowed(scan, planned *plan.Node) (*plan.Node, error) {
 	if scan.Schema.Struct().Equal(planned.Schema.Struct()) {
 		return scan, nil
 	}
-	pick := rel.Pick(planned.Names())
+	pick := plan.Pick(planned.Names())
 	for i, f := range planned.Schema.Fields {
 		if !scan.Schema.Fields[scan.Schema.Index(f.Name)].Type.Equal(f.Type) {
-			pick.Columns[i].Value = rel.Null(f.Type)
+			pick.Columns[i].Value = plan.Null(f.Type)
 		}
 	}
-	name := fmt.Sprint("columns_", optimize.BaseName(scan.Name), "_", optimize.Hash(rel.Fingerprint(pick))[:optimize.ShortHash])
+	name := fmt.Sprint("columns_", optimize.BaseName(scan.Name), "_", optimize.Hash(plan.Fingerprint(pick))[:optimize.ShortHash])
 	return l.node(optimize.InGeneration(name, optimize.GenerationOf(scan.Name)), pick, planned, scan)
 }

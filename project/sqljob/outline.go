@@ -7,21 +7,21 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Outline returns the table, clause or view that each operator of the job's graph serves. A node that the planner has
 // added is part of the step before or after it, if no other step shares the rows between them.
-func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*lower.Step, error) {
-	readers, ofNode := map[*rel.Node][]*rel.Node{}, map[*rel.Node]*lower.Step{}
+func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*exec.Step, error) {
+	readers, ofNode := map[*plan.Node][]*plan.Node{}, map[*plan.Node]*exec.Step{}
 	for _, n := range j.plan.Nodes {
 		for _, in := range n.Inputs {
 			readers[in] = append(readers[in], n)
 		}
 	}
-	forward := map[*rel.Node]bool{} // it joins the step after it, if it can
+	forward := map[*plan.Node]bool{} // it joins the step after it, if it can
 	for _, n := range j.plan.Nodes {
 		forward[n] = servesReader(n) || servesInput(n)
 		if servesInput(n) && len(readers[n.Inputs[0]]) == 1 && !forward[n.Inputs[0]] {
@@ -29,13 +29,13 @@ func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*lower.Step, e
 			ofNode[n] = ofNode[n.Inputs[0]]
 			continue
 		}
-		s := &lower.Step{Name: n.Name, Windowed: lower.Windowed(n)}
+		s := &exec.Step{Name: n.Name, Windowed: exec.Windowed(n)}
 		s.Kind, s.Label = describe(n)
 		if _, s.Detail, _ = strings.Cut(n.Op.String(), " "); len(n.Inputs) == 0 || len(readers[n]) == 0 {
 			s.Detail = "" // it only repeats the connector or the table
 		}
 		// A node that the optimizer has moved has the position of a table. During a rebuild, some are of the old text.
-		moved := len(n.Inputs) > 0 && slices.ContainsFunc(j.plan.Nodes, func(o *rel.Node) bool { return isScan(o) && o.Pos == n.Pos })
+		moved := len(n.Inputs) > 0 && slices.ContainsFunc(j.plan.Nodes, func(o *plan.Node) bool { return isScan(o) && o.Pos == n.Pos })
 		if !moved && j.target == nil {
 			s.Line = (&syntax.Error{Pos: n.Pos}).In(j.SQL).Line
 		}
@@ -46,80 +46,80 @@ func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*lower.Step, e
 			ofNode[n] = ofNode[readers[n][0]]
 		}
 	}
-	return lower.StepsOf(j.plan, j.lowering(), ofNode)
+	return exec.StepsOf(j.plan, j.lowering(), ofNode)
 }
 
 // servesInput reports whether a node only changes the form of its input's rows.
-func servesInput(n *rel.Node) bool {
+func servesInput(n *plan.Node) bool {
 	switch op := n.Op.(type) {
-	case rel.Project:
-		return !slices.ContainsFunc(op.Columns, func(c rel.Column) bool { return c.Value.Op != "col" })
-	case rel.Normalize, rel.Versions, rel.Provenance:
+	case plan.Project:
+		return !slices.ContainsFunc(op.Columns, func(c plan.Column) bool { return c.Value.Op != "col" })
+	case plan.Normalize, plan.Versions, plan.Provenance:
 		return true
 	}
 	return false
 }
 
 // servesReader reports whether a node prepares rows for the next one.
-func servesReader(n *rel.Node) bool {
+func servesReader(n *plan.Node) bool {
 	switch n.Op.(type) {
-	case rel.Upserts, rel.Contenders, rel.CurrentWatermark:
+	case plan.Upserts, plan.Contenders, plan.CurrentWatermark:
 		return true
 	}
 	return false
 }
 
 // describe returns the kind and the label of a node, in the words of SQL.
-func describe(n *rel.Node) (kind, label string) {
+func describe(n *plan.Node) (kind, label string) {
 	switch op := n.Op.(type) {
-	case rel.Scan:
+	case plan.Scan:
 		return op.Source.Name, optimize.BaseName(n.Name)
-	case rel.Write:
+	case plan.Write:
 		return op.Sink.Name, optimize.BaseName(n.Name)
-	case rel.Materialize:
+	case plan.Materialize:
 		return "view", "materialized view"
-	case rel.Filter:
+	case plan.Filter:
 		return "where", "where"
-	case rel.Project:
+	case plan.Project:
 		return "select", "select"
-	case rel.Aggregate:
+	case plan.Aggregate:
 		if op.Window != nil {
 			return "window", naming("window", "window by", op.Keys)
 		}
 		return "aggregate", naming("aggregate", "group by", op.Keys)
-	case rel.Windows:
+	case plan.Windows:
 		return "window", naming("assign windows", "sessions by", op.Partition)
-	case rel.Join:
+	case plan.Join:
 		return describeJoin("", op)
-	case rel.WindowJoin:
+	case plan.WindowJoin:
 		return describeJoin("window ", op.Join)
-	case rel.IntervalJoin:
+	case plan.IntervalJoin:
 		return describeJoin("interval ", op.Join)
-	case rel.TemporalJoin:
+	case plan.TemporalJoin:
 		return describeJoin("temporal ", op.Join)
-	case rel.LookupJoin:
+	case plan.LookupJoin:
 		return describeJoin("lookup ", op.Join)
-	case rel.TopN:
+	case plan.TopN:
 		return "top", naming("top rows", "top rows by", op.Partition)
-	case rel.FirstRow:
+	case plan.FirstRow:
 		return "dedupe", naming("first row", "first row by", op.Partition)
-	case rel.Over:
+	case plan.Over:
 		return "over", naming("over", "over, partition by", op.Partition)
-	case rel.Match:
+	case plan.Match:
 		return "match", naming("match_recognize", "match_recognize by", op.Partition)
-	case rel.Sort:
+	case plan.Sort:
 		return "sort", "order by"
-	case rel.Explode:
+	case plan.Explode:
 		return "unnest", "unnest"
-	case rel.Normalize:
+	case plan.Normalize:
 		return "changes", naming("changes", "changes by", op.Key)
 	}
-	kind = strings.ToLower(rel.StoredName(n.Op))
+	kind = strings.ToLower(plan.StoredName(n.Op))
 	return kind, kind
 }
 
-func describeJoin(prefix string, j rel.Join) (kind, label string) {
-	if j.Kind != rel.InnerJoin {
+func describeJoin(prefix string, j plan.Join) (kind, label string) {
+	if j.Kind != plan.InnerJoin {
 		prefix = j.Kind.String() + " " + prefix
 	}
 	return "join", naming(prefix+"join", prefix+"join on", j.LeftKeys)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Rebuild is like After, but computes some views again from the start of their inputs, with the plan of j, even if their
@@ -45,7 +45,7 @@ func (p *planner) rebuild(o output, generation int, old *output) {
 	}
 }
 
-func readsAppends(n *rel.Node) bool {
-	scan, ok := n.Op.(rel.Scan)
-	return ok && scan.Follow == rel.FollowAppends
+func readsAppends(n *plan.Node) bool {
+	scan, ok := n.Op.(plan.Scan)
+	return ok && scan.Follow == plan.FollowAppends
 }

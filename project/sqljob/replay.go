@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -19,10 +19,10 @@ import (
 
 // Errors returns the sink that gets the dead letters.
 func (j *Job) Errors(map[string]string) (stream.Sink, error) {
-	if j.plan.Errors.Action != rel.DeadLetter {
+	if j.plan.Errors.Action != plan.DeadLetter {
 		return stream.Sink{}, fmt.Errorf("%s has no dead-letter queue: add SET 'errors' = 'files' and SET 'errors.path' = 'refused'", j.File)
 	}
-	ends, err := lower.EndpointsOf(j.plan, j.connectors)
+	ends, err := exec.EndpointsOf(j.plan, j.connectors)
 	if err != nil {
 		return stream.Sink{}, err
 	}
@@ -55,9 +55,9 @@ func (j *Job) Back(_ map[string]string, all []flow.Refusal, apart bool) (can []f
 
 // entry returns the node at which the dead letters of a step are replayed, or nil. The node may be of another
 // generation, because the job that is replayed into may have been compiled from its file.
-func (j *Job) entry(step string) *rel.Node {
+func (j *Job) entry(step string) *plan.Node {
 	for _, name := range []string{step, optimize.BaseName(step)} {
-		if i := slices.IndexFunc(j.plan.Nodes, func(n *rel.Node) bool { return n.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(j.plan.Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
 			return j.plan.Nodes[i]
 		}
 	}
@@ -69,7 +69,7 @@ func (j *Job) obstacle(step string) string {
 	const resend = "send the corrected records to the source"
 	at := j.entry(step)
 	switch {
-	case strings.HasSuffix(step, lower.LinesSuffix) || strings.HasSuffix(step, lower.PollSuffix):
+	case strings.HasSuffix(step, exec.LinesSuffix) || strings.HasSuffix(step, exec.PollSuffix):
 		return "they are lines of a file or addresses, and not rows: " + resend
 	case at == nil:
 		return "the job no longer has that node: " + resend
@@ -86,7 +86,7 @@ func (j *Job) obstacle(step string) string {
 		switch {
 		case !isScan(n) && n.State().Keeps != "":
 			return fmt.Sprintf("they would pass %q without the state of the running job: %s", n.Name, resend)
-		case n.Mode != rel.Append:
+		case n.Mode != plan.Append:
 			return "an old change would undo later updates and deletes of its row: update the rows at the source"
 		}
 	}
@@ -101,7 +101,7 @@ func (j *Job) obstacle(step string) string {
 // Again returns the text of a job that reads nothing but dead letters. Those whose reason is flow.Done only leave the
 // list of pending ones.
 func (j *Job) Again(all []flow.Refusal) ([]byte, error) {
-	h, reached := j.header, map[*rel.Node]bool{}
+	h, reached := j.header, map[*plan.Node]bool{}
 	h.Replay = slices.Clone(all)
 	for i, r := range h.Replay {
 		if r.Reason == flow.Done {

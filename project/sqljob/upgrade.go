@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // An Upgrade is how a new version of a job takes over from the previous one.
@@ -52,7 +52,7 @@ func (j *Job) sameText(other *Job) bool {
 }
 
 // ownPlan returns the plan of the job's text.
-func (j *Job) ownPlan() *rel.Plan {
+func (j *Job) ownPlan() *plan.Plan {
 	if j.target != nil {
 		return j.target
 	}
@@ -77,7 +77,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	var outputs []placement
 	for _, o := range outputsOf(j.plan) {
 		at := placed(o, h.Generation, false)
-		lacks := func(n *rel.Node) bool {
+		lacks := func(n *plan.Node) bool {
 			return n.State().Keeps != "" && g.Operator(dataflow.OperatorID(at.nameOf(n))) == nil
 		}
 		for at.generation > 0 && slices.ContainsFunc(only(j.plan, o.Node).Nodes, lacks) {
@@ -99,7 +99,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 // which it knows what it has committed.
 func placed(o output, generation int, staged bool) placement {
 	p := placement{name: o.Name, op: o.Op, pos: o.Pos, input: o.Inputs[0], generation: generation}
-	if view, ok := o.Op.(rel.Materialize); ok {
+	if view, ok := o.Op.(plan.Materialize); ok {
 		view.Staged = staged
 		p.name, p.op = inGeneration(o.Name, generation), view
 	}
@@ -109,27 +109,27 @@ func placed(o output, generation int, staged bool) placement {
 // A planner decides an Upgrade. It does no I/O.
 type planner struct {
 	header
-	next     *rel.Plan
+	next     *plan.Plan
 	previous *Job
 	force    bool
 	publish  bool // the staged views have caught up
 	// again has the views that are computed again although their queries have not changed, each with its new generation.
 	again map[string]int
 
-	meanings map[*rel.Node]optimize.Meaning // of the nodes of both plans
-	stored   map[string]*rel.Node           // of the previous plan, by name
+	meanings map[*plan.Node]optimize.Meaning // of the nodes of both plans
+	stored   map[string]*plan.Node           // of the previous plan, by name
 
 	outputs  []placement
 	started  map[string]string // the outputs that start from the beginning, with the reason
-	retired  map[*rel.Node]bool
+	retired  map[*plan.Node]bool
 	refusals []error
 }
 
-func newPlanner(h header, next *rel.Plan, previous *Job, force bool) *planner {
+func newPlanner(h header, next *plan.Plan, previous *Job, force bool) *planner {
 	p := &planner{
 		header: h, next: next, previous: previous, force: force,
 		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
-		stored:   map[string]*rel.Node{}, started: map[string]string{}, retired: map[*rel.Node]bool{},
+		stored:   map[string]*plan.Node{}, started: map[string]string{}, retired: map[*plan.Node]bool{},
 	}
 	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
 	for _, n := range previous.plan.Nodes {
@@ -150,16 +150,16 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 			p.refuseUnlessForced("the job no longer writes %s, so its state would be dropped", removed.table)
 		}
 	}
-	plan, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
+	logical, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
 	if err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
 	}
-	u.Fates = p.fates(plan)
+	u.Fates = p.fates(logical)
 	u.Drops = slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
-	var target *rel.Plan
-	for _, o := range outputsOf(plan) {
+	var target *plan.Plan
+	for _, o := range outputsOf(logical) {
 		if p.started[o.Name] != "" {
-			u.Rereads = append(u.Rereads, p.rereads(plan, o)...)
+			u.Rereads = append(u.Rereads, p.rereads(logical, o)...)
 		}
 		if o.staged {
 			target, u.Replaced = p.next, append(u.Replaced, o.table)
@@ -168,7 +168,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	if err := errors.Join(p.refusals...); err != nil {
 		return u, err
 	}
-	u.Job, err = store(p.previous.connectors, p.header, plan, target)
+	u.Job, err = store(p.previous.connectors, p.header, logical, target)
 	return u, err
 }
 
@@ -223,8 +223,8 @@ func (p *planner) retire(old output) {
 // cannotRestore reports whether an output of the previous plan has a join, and the upgrade adds or removes the TTL. The
 // rows of a join have a time only if there is a TTL, which holds for the whole plan.
 func (p *planner) cannotRestore(was output) bool {
-	return (p.next.TTL > 0) != (p.previous.plan.TTL > 0) && slices.ContainsFunc(only(p.previous.plan, was.Node).Nodes, func(n *rel.Node) bool {
-		_, joins := n.Op.(rel.Join)
+	return (p.next.TTL > 0) != (p.previous.plan.TTL > 0) && slices.ContainsFunc(only(p.previous.plan, was.Node).Nodes, func(n *plan.Node) bool {
+		_, joins := n.Op.(plan.Join)
 		return joins
 	})
 }
@@ -241,7 +241,7 @@ func (p *planner) restart(o output) {
 func generationOf(o output) int { return optimize.GenerationOf(o.Inputs[0].Name) }
 
 // missing returns a node below an output of the new plan for which a generation has no state, or nil.
-func (p *planner) missing(o output, generation int) *rel.Node {
+func (p *planner) missing(o output, generation int) *plan.Node {
 	for _, n := range only(p.next, o.Inputs[0]).Nodes {
 		was := p.stored[inGeneration(n.Name, generation)]
 		if n.State().Keeps != "" && (was == nil || p.meanings[was].Rows != p.meanings[n].Rows) {
@@ -258,8 +258,8 @@ func (p *planner) keep(o, was output, staged bool) {
 	if at.name = was.Name; p.missing(o, at.generation) != nil {
 		at.input, at.stored = was.Inputs[0], true
 	}
-	if view, ok := at.op.(rel.Materialize); ok {
-		view.Fingerprint = was.Op.(rel.Materialize).Fingerprint // a later version may compute another one
+	if view, ok := at.op.(plan.Materialize); ok {
+		view.Fingerprint = was.Op.(plan.Materialize).Fingerprint // a later version may compute another one
 		at.op = view
 	}
 	p.outputs = append(p.outputs, at)
@@ -276,7 +276,7 @@ func (p *planner) start(o output, why string) {
 // where the old query is, and may have no state that this lacks.
 func (p *planner) changeInsert(o, was output) {
 	now, before := only(p.next, o.Node).Nodes, only(p.previous.plan, was.Node).Nodes
-	readsOnAnyInput := slices.ContainsFunc(now, func(n *rel.Node) bool { return isScan(n) && p.twinAmong(before, n) != nil })
+	readsOnAnyInput := slices.ContainsFunc(now, func(n *plan.Node) bool { return isScan(n) && p.twinAmong(before, n) != nil })
 	if !readsOnAnyInput {
 		p.refuseUnlessForced("INSERT INTO %s reads other inputs now, so its positions in the old ones would be dropped", o.table)
 		p.start(o, "INSERT INTO "+o.table+" reads other inputs")
@@ -294,11 +294,11 @@ func (p *planner) changeInsert(o, was output) {
 		}
 	}
 	for _, n := range before {
-		if n.State().Keeps != "" && !slices.ContainsFunc(now, func(kept *rel.Node) bool { return at.nameOf(kept) == n.Name }) {
+		if n.State().Keeps != "" && !slices.ContainsFunc(now, func(kept *plan.Node) bool { return at.nameOf(kept) == n.Name }) {
 			p.refuseUnlessForced("the changed INSERT INTO %s no longer has the state %q", o.table, n.Name)
 		}
 	}
-	if o.Mode != rel.Append || was.Mode != rel.Append {
+	if o.Mode != plan.Append || was.Mode != plan.Append {
 		p.refuseUnlessForced("the changed INSERT INTO %s updates rows, and those of the old query would stay in the table", o.table)
 	}
 }
@@ -309,7 +309,7 @@ func (p *planner) hasViews() bool {
 }
 
 // sameTypes reports whether the columns that two nodes have in common have the same types.
-func sameTypes(a, b *rel.Node) bool {
+func sameTypes(a, b *plan.Node) bool {
 	for _, f := range a.Schema.Fields {
 		if i := b.Schema.Index(f.Name); i >= 0 && !b.Schema.Fields[i].Type.Equal(f.Type) {
 			return false
@@ -319,7 +319,7 @@ func sameTypes(a, b *rel.Node) bool {
 }
 
 // twinAmong returns the scan among some nodes that has the rows of another scan, or nil.
-func (p *planner) twinAmong(nodes []*rel.Node, scan *rel.Node) *rel.Node {
+func (p *planner) twinAmong(nodes []*plan.Node, scan *plan.Node) *plan.Node {
 	for _, n := range nodes {
 		if isScan(n) && p.meanings[n].Rows == p.meanings[scan].Rows {
 			return n
@@ -329,26 +329,26 @@ func (p *planner) twinAmong(nodes []*rel.Node, scan *rel.Node) *rel.Node {
 }
 
 // newOptions returns for each scan of the previous plan that of the new one which has its rows.
-func (p *planner) newOptions() map[*rel.Node]rel.Scan {
-	options := map[*rel.Node]rel.Scan{}
+func (p *planner) newOptions() map[*plan.Node]plan.Scan {
+	options := map[*plan.Node]plan.Scan{}
 	for _, n := range p.previous.plan.Nodes {
 		if now := p.twinAmong(p.next.Nodes, n); isScan(n) && now != nil {
-			options[n] = now.Op.(rel.Scan)
+			options[n] = now.Op.(plan.Scan)
 		}
 	}
 	return options
 }
 
 // rereads returns the scans of an output of a plan.
-func (p *planner) rereads(plan *rel.Plan, o output) (all []Reread) {
-	for _, n := range only(plan, o.Node).Nodes {
+func (p *planner) rereads(logical *plan.Plan, o output) (all []Reread) {
+	for _, n := range only(logical, o.Node).Nodes {
 		if !isScan(n) {
 			continue
 		}
 		r := Reread{Scan: n.Name, Table: optimize.BaseName(n.Name), Output: o.table}
-		r.Replaces, r.ByKey = p.replacedScan(o, n), n.Mode != rel.Append
+		r.Replaces, r.ByKey = p.replacedScan(o, n), n.Mode != plan.Append
 		for _, was := range slices.Backward(p.previous.plan.Nodes) {
-			if op, ok := was.Op.(rel.Scan); ok && optimize.SameInput(op, n.Op.(rel.Scan)) {
+			if op, ok := was.Op.(plan.Scan); ok && optimize.SameInput(op, n.Op.(plan.Scan)) {
 				r.Twin = was.Name
 			}
 		}
@@ -358,14 +358,14 @@ func (p *planner) rereads(plan *rel.Plan, o output) (all []Reread) {
 }
 
 // replacedScan returns the scan with the same input, or else the same name, below the view that an output replaces.
-func (p *planner) replacedScan(o output, scan *rel.Node) (name string) {
-	now := scan.Op.(rel.Scan)
+func (p *planner) replacedScan(o output, scan *plan.Node) (name string) {
+	now := scan.Op.(plan.Scan)
 	for _, old := range outputsOf(p.previous.plan) {
 		if !o.view || !old.view || old.staged || old.table != o.table {
 			continue
 		}
 		for _, n := range only(p.previous.plan, old.Node).Nodes {
-			switch was, ok := n.Op.(rel.Scan); {
+			switch was, ok := n.Op.(plan.Scan); {
 			case !ok || was.Source.Name != now.Source.Name:
 			case optimize.BaseName(n.Name) != optimize.BaseName(scan.Name):
 				if optimize.SameInput(was, now) {

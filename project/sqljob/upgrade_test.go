@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 const (
@@ -169,7 +169,7 @@ func TestNewOptionsReachKeptNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if options := u.Job.entry("users").Op.(rel.Scan).Source.Options; len(options) != 2 {
+	if options := u.Job.entry("users").Op.(plan.Scan).Source.Options; len(options) != 2 {
 		t.Errorf("the old view reads with %v", options)
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // An Aggregation is a call of an aggregate function, as calls that rel has.
 type Aggregation struct {
-	Calls []rel.Call // without names
+	Calls []plan.Call // without names
 	// Result computes the value from the results of the calls. If it is nil, that of the only call is the value.
 	Result func(calls []*expr.Expr) *expr.Expr
 }
@@ -133,10 +133,10 @@ func (c *aggregateCall) sortKey(o *syntax.Order) value {
 }
 
 // add appends a call of a function of package expr, and returns it until the next add.
-func (c *aggregateCall) add(function string, argument value) *rel.Call {
-	added := rel.Call{Function: function, Argument: rel.Formatted(argument.e), Distinct: c.x.Distinct}
+func (c *aggregateCall) add(function string, argument value) *plan.Call {
+	added := plan.Call{Function: function, Argument: plan.Formatted(argument.e), Distinct: c.x.Distinct}
 	if c.x.Filter != nil {
-		added.Filter = rel.Formatted(c.argument("FILTER", c.bind(c.x.Filter), 'B').e)
+		added.Filter = plan.Formatted(c.argument("FILTER", c.bind(c.x.Filter), 'B').e)
 	}
 	c.result.Calls, c.types = append(c.result.Calls, added), append(c.types, c.resultType(added, argument.t))
 	return &c.result.Calls[len(c.result.Calls)-1]
@@ -149,7 +149,7 @@ func (c *aggregateCall) finish(compute func(results []value) value) {
 		for i, e := range calls {
 			results[i] = value{e: e, t: c.types[i], size: 1, varies: true}
 		}
-		return rel.Formatted(compute(results).e)
+		return plan.Formatted(compute(results).e)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // sparkAnswers returns the answers to testdata/expressions.txt, without the expressions that Spark refuses.
@@ -94,7 +94,7 @@ func TestSparkAnswersOfFlows(t *testing.T) {
 			}
 			continue
 		}
-		p, err := rel.Compile(e, new(column.Schema))
+		p, err := plan.Compile(e, new(column.Schema))
 		must(t, err)
 		value, err := p.Value()
 		if got := strings.NewReplacer("\r", "", "\n", `\n`).Replace(value.Text()); err == nil && got != want {

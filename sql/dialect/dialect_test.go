@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A mistake is found before any row is read. § marks its position.
@@ -137,7 +137,7 @@ func BenchmarkNexmark(b *testing.B) {
 			must(b, err)
 			e, err := Flink.Expr(x, batch.Schema)
 			must(b, err)
-			p, err := rel.Compile(e, batch.Schema)
+			p, err := plan.Compile(e, batch.Schema)
 			must(b, err)
 			for b.Loop() {
 				_, err = p.Column(batch, p.Type(), "")

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A table is the input of expressions, for Weir and for Flink.
@@ -136,7 +136,7 @@ func (in *table) compute(t testing.TB, d Dialect, text string) (*column.Type, []
 	}
 	e, err = functions.SQL.FromTree(e.Tree()) // as a stored plan does
 	must(t, err)
-	p, err := rel.Compile(e, batch.Schema)
+	p, err := plan.Compile(e, batch.Schema)
 	if err != nil {
 		t.Fatalf("%s is bound to %s: %v", text, e.Format(), err)
 	}
@@ -168,7 +168,7 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 	out := &column.Batch{Schema: new(column.Schema), Len: 1}
 	var results []*expr.Expr
 	for k, c := range a.Calls {
-		f, err := c.Bind(&rel.Node{Schema: in.batch.Schema})
+		f, err := c.Bind(&plan.Node{Schema: in.batch.Schema})
 		must(t, err)
 		values, kept := in.column(t, c.Argument), in.column(t, c.Filter)
 		var slot expr.Slot
@@ -182,7 +182,7 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 		must(t, f.Result(result, &slot, &tail))
 		name := fmt.Sprint("call", k)
 		out.Schema.Fields, out.Columns = append(out.Schema.Fields, column.Col(name, f.Type)), append(out.Columns, result)
-		results = append(results, rel.Col(name))
+		results = append(results, plan.Col(name))
 	}
 	if a.Result == nil {
 		return results[0], out, nil
@@ -193,9 +193,9 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 // column computes an expression; nil is TRUE.
 func (in *table) column(t testing.TB, e *expr.Expr) *column.Vector {
 	if e == nil {
-		e = rel.Bool(true)
+		e = plan.Bool(true)
 	}
-	p, err := rel.Compile(e, in.batch.Schema)
+	p, err := plan.Compile(e, in.batch.Schema)
 	must(t, err)
 	v, err := p.Column(in.batch, p.Type(), "")
 	must(t, err)

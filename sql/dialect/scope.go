@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Scope is a dialect with the functions that users have declared.
@@ -25,7 +25,7 @@ type Scope struct {
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
 func (s Scope) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
 	defer catch(&err)
-	return rel.Formatted(s.binder(in).bind(x).e), nil
+	return plan.Formatted(s.binder(in).bind(x).e), nil
 }
 
 func (s Scope) binder(in *column.Schema) *binder {
@@ -45,7 +45,7 @@ func (b *binder) declaredFunction(name string) *function {
 		}
 		probe, err := b.declared.Call(name, stubs...)
 		if err == nil {
-			_, err = rel.Compile(probe, b.in)
+			_, err = plan.Compile(probe, b.in)
 		}
 		b.check(c.x, TypeMismatch, err)
 		e, err := b.declared.Call(f.External().ID, exprsOf(c.args)...)

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // windowLengths has the parameters of Flink's window functions that follow the time column. OFFSET is optional.
@@ -46,7 +46,7 @@ func GroupWindow(x *syntax.Call) (function, property string) {
 type WindowCall struct {
 	Table  *syntax.TableArg // nil for a group window
 	Time   syntax.Expr
-	Window rel.Window // only its lengths
+	Window plan.Window // only its lengths
 }
 
 func wrongWindow(at syntax.Node, format string, args ...any) error {
@@ -118,7 +118,7 @@ func windowArguments(x *syntax.Call, parameters []string) ([]syntax.Expr, error)
 }
 
 // windowOf returns the windows with the given lengths. Arguments may be nil.
-func (d Dialect) windowOf(parameters []string, args []syntax.Expr) (w rel.Window, err error) {
+func (d Dialect) windowOf(parameters []string, args []syntax.Expr) (w plan.Window, err error) {
 	fields := map[string]*time.Duration{"SIZE": &w.Size, "SLIDE": &w.Slide, "STEP": &w.Step, "GAP": &w.Gap, "OFFSET": &w.Offset}
 	for i, x := range args {
 		if x == nil {
@@ -136,7 +136,7 @@ func (d Dialect) windowOf(parameters []string, args []syntax.Expr) (w rel.Window
 		}
 		length, ok := time.Duration(0), err == nil
 		if ok {
-			length, ok = rel.Duration(e)
+			length, ok = plan.Duration(e)
 		}
 		switch {
 		case !ok:

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 func (p *printer) tables(tables []syntax.Table, outer *scope) (r relation) {
@@ -156,7 +156,7 @@ func (p *printer) lookup(x syntax.Table) relation {
 }
 
 // project computes the columns of a table, and passes on the last few as they are.
-func (p *printer) project(at syntax.Node, r relation, op rel.Project, passed int) relation {
+func (p *printer) project(at syntax.Node, r relation, op plan.Project, passed int) relation {
 	defer func(before string) { p.volatile = before }(p.volatile) // the query may not use the column
 	var guards []string
 	s := &scope{printer: p, guards: &guards}

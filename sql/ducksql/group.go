@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // groups is the inner query of a block with GROUP BY or aggregates.
@@ -279,14 +279,14 @@ func (s *scope) combine(x *syntax.Call, a dialect.Aggregation, results []value) 
 }
 
 // aggregateCall prints a basic aggregate function. over follows each call.
-func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c rel.Call, over string) value {
+func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c plan.Call, over string) value {
 	var conditions []string
 	argument := value{text: "*"}
 	if c.Argument != nil {
 		argument = s.finish(at, in, c.Argument)
 	}
 	if c.Filter != nil {
-		condition := s.finish(at, in, rel.Apply("and", c.Filter, rel.Bool(true))).text
+		condition := s.finish(at, in, plan.Apply("and", c.Filter, plan.Bool(true))).text
 		if argument.has(fails | overflows) { // DuckDB computes it for all rows
 			argument.text = "CASE WHEN " + condition + " THEN " + argument.text + " END"
 		}
@@ -296,7 +296,7 @@ func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c rel.Call, over stri
 		return value{text: castText(s.batchAggregate(at, c, argument, conditions, over), t), typ: t}
 	}
 	over = filterText(conditions) + over
-	f, err := c.Bind(&rel.Node{Schema: &in.schema})
+	f, err := c.Bind(&plan.Node{Schema: &in.schema})
 	s.must(at, err)
 	call := func(name string, t *column.Type) value {
 		distinct := ""
@@ -333,7 +333,7 @@ func filterText(conditions []string) string {
 }
 
 // batchAggregate prints one of the functions of dialect.BatchAggregateType.
-func (s *scope) batchAggregate(at *syntax.Call, c rel.Call, v value, conditions []string, over string) string {
+func (s *scope) batchAggregate(at *syntax.Call, c plan.Call, v value, conditions []string, over string) string {
 	tail, argument := filterText(append(conditions, v.text+" IS NOT NULL"))+over, v.text
 	if c.Distinct {
 		argument = "DISTINCT " + s.comparable(at, v).text

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A native prints one operation as DuckDB's own. Its methods return false where DuckDB might answer differently.
@@ -23,7 +23,7 @@ const maxRepeated = 2000
 func (n native) print() (value, bool) {
 	operands := n.e.Args
 	if n.e.Op == "and" || n.e.Op == "or" {
-		operands = rel.Operands(n.e.Op, n.e)
+		operands = plan.Operands(n.e.Op, n.e)
 	}
 	dynamic := func(e *expr.Expr) bool { return e.Type() == nil || e.Type().IsVariant() || e.Op == "lambda" }
 	if len(operands) == 0 || dynamic(n.e) || slices.ContainsFunc(operands, dynamic) {

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // MaxText bounds the bytes of a printed query. Views and aliases are repeated wherever they are used.
@@ -50,7 +50,7 @@ type Table struct {
 	From    string         // an item of FROM, without an alias
 	Columns []column.Field // that it has
 	// Projections compute the table's columns from those of From, one after the other.
-	Projections []rel.Project
+	Projections []plan.Project
 
 	// A table with a Key and a Time can be the right side of a temporal join.
 	Key  []string

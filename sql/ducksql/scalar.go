@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // inputs are the values that one expression reads: columns, aggregates and subqueries. The dialect sees them as the
@@ -26,7 +26,7 @@ func (p *printer) inputs() *inputs { return &inputs{printer: p, byText: map[stri
 func (in *inputs) name(hint string, v value) string {
 	key := v.text + v.typ.String()
 	if in.byText[key] == "" || v.has(isRandom) {
-		in.byText[key] = rel.NewName(hint, in.names)
+		in.byText[key] = plan.NewName(hint, in.names)
 		in.add(in.byText[key], v)
 	}
 	return in.byText[key]
@@ -45,7 +45,7 @@ func (in *inputs) ref(at syntax.Node, hint string, v value, within ...syntax.Ide
 }
 
 // col is ref for an expression that is not parsed.
-func (in *inputs) col(v value) *expr.Expr { return rel.Col(in.name("value", v)) }
+func (in *inputs) col(v value) *expr.Expr { return plan.Col(in.name("value", v)) }
 
 // parse gives syntax over the inputs the dialect's meaning.
 func (in *inputs) parse(x syntax.Expr) *expr.Expr {
@@ -81,7 +81,7 @@ func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
 	if e.Externals() != nil {
 		return in.perRow(at, e)
 	}
-	t, err := rel.TypeOf(e, &in.schema)
+	t, err := plan.TypeOf(e, &in.schema)
 	in.must(at, err)
 	v := value{typ: t, traits: isRandom}
 	switch {
@@ -103,7 +103,7 @@ func (in *inputs) perRow(at syntax.Node, e *expr.Expr) *expr.Expr {
 		return e
 	}
 	always := in.col(value{text: "(random() < 2)", typ: boolean, traits: isRandom})
-	bound, err := rel.Apply("case", always, e, rel.Literal(column.Scalar{})).Strict().Bind(&in.schema)
+	bound, err := plan.Apply("case", always, e, plan.Literal(column.Scalar{})).Strict().Bind(&in.schema)
 	in.must(at, err)
 	return in.col(in.evaluated(bound))
 }

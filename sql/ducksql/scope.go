@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A named is a column as a query sees it.
@@ -258,7 +258,7 @@ func (s *scope) conjuncts(x syntax.Expr) (all []conjunct) {
 		}
 		v := s.value(next)
 		if v.typ.IsVariant() {
-			v = s.apply(next, func(x []*expr.Expr) *expr.Expr { return rel.Apply("and", x[0], rel.Bool(true)) }, v)
+			v = s.apply(next, func(x []*expr.Expr) *expr.Expr { return plan.Apply("and", x[0], plan.Bool(true)) }, v)
 		}
 		if v.typ.Kind != column.KindBoolean {
 			s.invalid(next, "a condition is needed here, and this is a %s: compare it with a value", v.typ)

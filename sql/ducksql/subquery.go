@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // subquery returns the value of an expression that is a subquery or compares with one.
@@ -58,7 +58,7 @@ func (s *scope) some(left syntax.Expr, op string, query *syntax.Query, not bool)
 	}
 	v := derived("", boolean, values...)
 	v.traits |= hasSubquery
-	if t := rel.ComparedAs(values[0].typ, r.columns[0].typ); len(items) == 1 && t != nil && t.Primitive() {
+	if t := plan.ComparedAs(values[0].typ, r.columns[0].typ); len(items) == 1 && t != nil && t.Primitive() {
 		v.text = fmt.Sprintf("(%s %s ANY (SELECT %s FROM %s))", s.cast(left, values[0], t).text, op, s.cast(query, r.columns[0].value, t).text, r.from)
 	} else {
 		v.text = fmt.Sprintf("CASE WHEN EXISTS (SELECT 1 FROM %[1]s WHERE %[2]s) THEN true WHEN NOT EXISTS (SELECT 1 FROM %[1]s WHERE (%[2]s) IS NULL) THEN false END",

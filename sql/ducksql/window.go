@@ -8,13 +8,13 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // assignWindows repeats each row that meets some conditions for each window that it is in. It returns the columns of r as
 // they are afterwards, and the bounds of the window in microseconds.
-func (p *printer) assignWindows(at syntax.Node, r relation, where []string, time value, w rel.Window, partition []value) (out relation, start, end string) {
+func (p *printer) assignWindows(at syntax.Node, r relation, where []string, time value, w plan.Window, partition []value) (out relation, start, end string) {
 	if !isTimestamp(time.typ) {
 		p.invalid(at, "windows need a timestamp, and this is a %s: cast it", time.typ)
 	}

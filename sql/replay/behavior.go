@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Behavior says how the rows of a job depend on more than its inputs.
 type Behavior struct {
-	Scans []*rel.Node
+	Scans []*plan.Node
 
 	// Obstacle says why no batch query gives the job's rows. Doubt says why a difference may be no fault, and LateDoubt
 	// why it may be none if rows came late. Each is empty if there is no such reason.
@@ -34,11 +34,11 @@ type Behavior struct {
 }
 
 // Examine returns the behavior of the plan that ends with a node.
-func Examine(result *rel.Node) Behavior {
+func Examine(result *plan.Node) Behavior {
 	var b Behavior
-	seen := map[*rel.Node]bool{}
-	var visit func(n *rel.Node)
-	visit = func(n *rel.Node) {
+	seen := map[*plan.Node]bool{}
+	var visit func(n *plan.Node)
+	visit = func(n *plan.Node) {
 		if seen[n] {
 			return
 		}
@@ -56,7 +56,7 @@ func Examine(result *rel.Node) Behavior {
 		b.Doubt = "it shows some of its windows while they are open, and others only when they close"
 	}
 	for _, n := range b.Scans {
-		op := n.Op.(rel.Scan)
+		op := n.Op.(plan.Scan)
 		switch t := op.Time; {
 		case t == nil || !b.Timed:
 		case t.Idle > 0 || t.FollowClock > 0:
@@ -68,39 +68,39 @@ func Examine(result *rel.Node) Behavior {
 	return b
 }
 
-func (b *Behavior) node(n *rel.Node) {
-	for _, e := range rel.Exprs(n.Op) {
+func (b *Behavior) node(n *plan.Node) {
+	for _, e := range plan.Exprs(n.Op) {
 		if e.Volatile() {
 			b.Obstacle = fmt.Sprintf("%s is not deterministic", e.Format())
 		}
 	}
 	switch op := n.Op.(type) {
-	case rel.Scan:
+	case plan.Scan:
 		b.Scans = append(b.Scans, n)
-	case rel.Match:
+	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
-	case rel.Lookup, rel.LookupJoin:
+	case plan.Lookup, plan.LookupJoin:
 		b.Obstacle = "a lookup join reads a table as it is when each row arrives"
-	case rel.Windows:
+	case plan.Windows:
 		b.lengths(n, &op.Window)
 		if op.Window.Gap != 0 && op.Closes(n.Inputs[0]) {
 			b.closing(op.Window.Open, n.Inputs[0].TimeAttribute(op.Window.Time).Lag)
 		}
-	case rel.Aggregate:
+	case plan.Aggregate:
 		b.window(n, op.Window)
-	case rel.TopN:
+	case plan.TopN:
 		b.window(n, op.Window)
-	case rel.WindowJoin:
+	case plan.WindowJoin:
 		b.closing(op.Open, op.Lag(n.Inputs[0], n.Inputs[1]))
-	case rel.IntervalJoin:
+	case plan.IntervalJoin:
 		b.intervalJoin(n, op)
-	case rel.TemporalJoin:
+	case plan.TemporalJoin:
 		b.waiting(op.Lag(n.Inputs[0], n.Inputs[1]))
 		b.LateDoubt = "a late row of a temporal join may have missed its version"
-	case rel.FirstRow:
+	case plan.FirstRow:
 		b.waiting(n.Inputs[0].TimeAttribute(op.Order[0].Column).Lag)
-	case rel.Over:
-		if op.Time(n.Inputs[0]) == rel.NotTime {
+	case plan.Over:
+		if op.Time(n.Inputs[0]) == plan.NotTime {
 			break
 		}
 		b.waiting(n.Inputs[0].TimeAttribute(op.Order[0].Column).Lag)
@@ -111,7 +111,7 @@ func (b *Behavior) node(n *rel.Node) {
 	}
 }
 
-func (b *Behavior) window(n *rel.Node, w *rel.Window) {
+func (b *Behavior) window(n *plan.Node, w *plan.Window) {
 	if w == nil {
 		return
 	}
@@ -129,13 +129,13 @@ func (b *Behavior) waiting(delay time.Duration) {
 	b.Timed, b.irregular, b.Waits, b.Delay = true, true, true, b.Delay+delay
 }
 
-func (b *Behavior) lengths(n *rel.Node, w *rel.Window) {
+func (b *Behavior) lengths(n *plan.Node, w *plan.Window) {
 	if w.Gap != 0 {
 		b.irregular, b.LateDoubt = true, "a late row may have begun a session of its own"
 		return
 	}
-	ofSource := func(scan *rel.Node) bool {
-		t := scan.Op.(rel.Scan).Time
+	ofSource := func(scan *plan.Node) bool {
+		t := scan.Op.(plan.Scan).Time
 		return t != nil && (strings.EqualFold(t.Field, w.Time) || t.Value != nil && slices.Contains(n.Inputs[0].Inputs, scan))
 	}
 	b.irregular = b.irregular || !slices.ContainsFunc(b.Scans, ofSource) // the time may be shifted
@@ -147,18 +147,18 @@ func (b *Behavior) lengths(n *rel.Node, w *rel.Window) {
 	b.Span = max(b.Span, w.Size)
 }
 
-func (b *Behavior) intervalJoin(n *rel.Node, op rel.IntervalJoin) {
+func (b *Behavior) intervalJoin(n *plan.Node, op plan.IntervalJoin) {
 	b.Timed, b.irregular, b.LateDoubt = true, true, "a late row of an interval join may have missed some of its matches"
-	if op.Join.Kind == rel.InnerJoin {
+	if op.Join.Kind == plan.InnerJoin {
 		return
 	}
 	var delay time.Duration
-	for i, e := range []*rel.Expiry{op.Left, op.Right} {
+	for i, e := range []*plan.Expiry{op.Left, op.Right} {
 		if e == nil {
 			continue
 		}
 		delay = max(delay, e.Offset.Abs()+n.Inputs[1-i].TimeAttribute(e.Time).Lag)
-		if n.Inputs[i].TimeOf(e.Column) == rel.NotTime {
+		if n.Inputs[i].TimeOf(e.Column) == plan.NotTime {
 			b.Doubt = cmp.Or(b.Doubt, "rows without a match wait until their "+e.Column)
 		}
 	}

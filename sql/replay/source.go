@@ -14,15 +14,15 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // A Source is a scan of a topic or of files.
 type Source struct {
-	Scan       *rel.Node
+	Scan       *plan.Node
 	Connectors *spec.Registry
 	Settings   map[string]string
 	// Reveal resolves the references to secrets in options.
@@ -49,11 +49,11 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
 		named := *s.Scan
 		named.Name, named.Step = "source", "source"
-		rows, rejected, err := lower.Read(g, &named, lower.Options{Connectors: s.Connectors})
+		rows, rejected, err := exec.Read(g, &named, exec.Options{Connectors: s.Connectors})
 		if err != nil {
 			return err
 		}
-		for i, out := range append([]lower.Rows{rows}, rejected...) {
+		for i, out := range append([]exec.Rows{rows}, rejected...) {
 			stream.Write(out, fmt.Sprint("output ", i), stream.Sink{Kind: "replay"})
 		}
 		return nil
@@ -66,7 +66,7 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 		return err
 	}
 	read := func(split string, offset int64) bool { return s.Until == nil || offset < ends[split] }
-	op := s.Scan.Op.(rel.Scan)
+	op := s.Scan.Op.(plan.Scan)
 	clocks := watermarks{shared: len(op.Source.Options["watch"]) > 0, latest: map[string]int64{}}
 	if op.Time != nil {
 		clocks.lag = op.Time.Lag.Microseconds()
@@ -74,7 +74,7 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 	c, err := newChain(job, func(sink dataflow.OperatorID, r record.Row, time int64) error {
 		switch {
 		case sink != "output 0":
-			value := func(name string) int { return rel.DeadLetterSchema.Index(name) }
+			value := func(name string) int { return plan.DeadLetterSchema.Index(name) }
 			split, offset := r.Value(value("split")).Str, r.Value(value("offset")).Int
 			if read(split, offset) {
 				return bad(fmt.Sprintf("%s at %d: %s", split, offset, r.Value(value("reason")).Str))

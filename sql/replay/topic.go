@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/project/browse"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 )
 
 // CheckNamedConnection refuses a Kafka source that has its own brokers or client properties, as a server does.
-func CheckNamedConnection(c rel.Connector) error {
+func CheckNamedConnection(c plan.Connector) error {
 	for _, option := range slices.Sorted(maps.Keys(c.Options)) {
 		if strings.HasPrefix(option, "properties") && option != "properties.group.id" {
 			return fmt.Errorf("this server reaches Kafka only as its own connections say: remove '%s', and name a 'connection' if there are several", option)

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // lookupOptions are those of a table that only a lookup join reads.
@@ -24,7 +24,7 @@ func (e *endpoint) readLookup(t *table) {
 }
 
 // scannedBy returns the table whose scan a node is, and how it is read.
-func (c *compiler) scannedBy(n *rel.Node) (*table, *scanned) {
+func (c *compiler) scannedBy(n *plan.Node) (*table, *scanned) {
 	for _, o := range c.objects {
 		if o.table == nil {
 			continue
@@ -39,18 +39,18 @@ func (c *compiler) scannedBy(n *rel.Node) (*table, *scanned) {
 }
 
 // tableAsOf is binder.asOf. It replaces the scan below the filters and projections of a table where a join needs that.
-func (c *compiler) tableAsOf(at syntax.Node, n *rel.Node, lookup bool) *rel.Node {
+func (c *compiler) tableAsOf(at syntax.Node, n *plan.Node, lookup bool) *plan.Node {
 	switch op := n.Op.(type) {
-	case rel.Project, rel.Filter:
+	case plan.Project, plan.Filter:
 		copied := c.add(at, op, c.tableAsOf(at, n.Inputs[0], lookup))
 		if view, ok := c.job.ViewRows[n]; ok {
 			c.job.ViewRows[copied] = view
 		}
 		return copied
-	case rel.Scan:
+	case plan.Scan:
 		t, s := c.scannedBy(n)
-		if !lookup && t != nil && t.Key != nil && n.Mode == rel.Append { // each row is a version of its key
-			return c.add(at, rel.Normalize{Key: t.Key}, n)
+		if !lookup && t != nil && t.Key != nil && n.Mode == plan.Append { // each row is a version of its key
+			return c.add(at, plan.Normalize{Key: t.Key}, n)
 		}
 		if !lookup {
 			return n
@@ -60,18 +60,18 @@ func (c *compiler) tableAsOf(at syntax.Node, n *rel.Node, lookup bool) *rel.Node
 		}
 	}
 	if lookup {
-		c.checkEnds(at, n, map[*rel.Node]bool{})
+		c.checkEnds(at, n, map[*plan.Node]bool{})
 	}
 	return n
 }
 
 // lookupTable returns the table that takes the place of a scan in a lookup join, or false if that reads it as a stream.
-func (c *compiler) lookupTable(at syntax.Node, op rel.Scan, s *scanned) (rel.LookupTable, bool) {
+func (c *compiler) lookupTable(at syntax.Node, op plan.Scan, s *scanned) (plan.LookupTable, bool) {
 	if s == nil || op.Time != nil && op.Time.Value != nil {
-		return rel.LookupTable{}, false
+		return plan.LookupTable{}, false
 	}
 	values := spec.Values(op.Source.Options)
-	asked := rel.LookupTable{Columns: s.scan.Schema, Keep: s.lookup.keep}
+	asked := plan.LookupTable{Columns: s.scan.Schema, Keep: s.lookup.keep}
 	if op.Follow != 0 {
 		asked.Table = values.Text("table")
 		return asked, true
@@ -86,7 +86,7 @@ func (c *compiler) lookupTable(at syntax.Node, op rel.Scan, s *scanned) (rel.Loo
 }
 
 // checkEnds refuses a lookup in rows whose source does not end, because no join could tell when it has them all.
-func (c *compiler) checkEnds(at syntax.Node, n *rel.Node, seen map[*rel.Node]bool) {
+func (c *compiler) checkEnds(at syntax.Node, n *plan.Node, seen map[*plan.Node]bool) {
 	if seen[n] {
 		return
 	}

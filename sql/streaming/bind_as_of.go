@@ -2,17 +2,17 @@ package streaming
 
 import (
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // asOfJoin binds a join with a table FOR SYSTEM_TIME AS OF a column of the left side. It returns nil for any other.
 // An event time makes it a temporal join, and a processing time a lookup join.
-func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind rel.JoinKind, outer *block) *relation {
+func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind plan.JoinKind, outer *block) *relation {
 	t, ok := x.Right.(*syntax.TableName)
 	if !ok || t.AsOf == nil || t.AsOf.Kind != "SYSTEM_TIME" {
 		return nil
 	}
-	if kind > rel.LeftJoin {
+	if kind > plan.LeftJoin {
 		b.refuse(t.AsOf, "FOR SYSTEM_TIME AS OF needs an INNER or a LEFT JOIN")
 	}
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *left}
@@ -22,19 +22,19 @@ func (b *binder) asOfJoin(left *relation, x *syntax.Join, kind rel.JoinKind, out
 	if !namesOwnProctime(t.AsOf.Value, left, right) {
 		at = s.fieldsOf(t.AsOf.Value)[0]
 	}
-	lookup := at == "" || s.node.TimeOf(at) == rel.ProcessingTime
+	lookup := at == "" || s.node.TimeOf(at) == plan.ProcessingTime
 	if b.asOf != nil {
 		right.node = b.asOf(t, right.node, lookup)
 	}
 	p := b.pair(x, &s.relation, right, outer)
-	join := rel.Join{Kind: kind, Residual: p.condition()}
+	join := plan.Join{Kind: kind, Residual: p.condition()}
 	if join.Residual != nil && join.Residual.Volatile() {
 		b.refuse(x.On, "the condition of a join must give the same result each time: compute the value in a view of one side")
 	}
 	if !lookup {
-		return p.join(rel.TemporalJoin{Join: join, LeftTime: at})
+		return p.join(plan.TemporalJoin{Join: join, LeftTime: at})
 	}
-	return p.join(rel.LookupJoin{Join: join})
+	return p.join(plan.LookupJoin{Join: join})
 }
 
 // namesOwnProctime reports whether the time of a join is a processing time of the right side, which is that of the left
@@ -45,5 +45,5 @@ func namesOwnProctime(at syntax.Expr, left, right *relation) bool {
 		return false
 	}
 	found := right.find(nil, name.Name[0].Name)
-	return len(found) == 1 && right.node.TimeOf(right.columns[found[0]].field) == rel.ProcessingTime
+	return len(found) == 1 && right.node.TimeOf(right.columns[found[0]].field) == plan.ProcessingTime
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A subquery that reads columns of the query around it is computed for all outer rows at once, and joined with them.
@@ -152,7 +152,7 @@ func (s *block) equality(x syntax.Expr) (inner, outer *expr.Expr, t *column.Type
 		_, foreign := s.references(sides[0])
 		if own, _ := s.references(sides[1]); foreign == nil && !own {
 			inner, outer = s.expr(sides[0]), s.outer.expr(sides[1])
-			return inner, outer, rel.ComparedAs(s.typeOf(x, inner, s.node.Schema), s.typeOf(x, outer, s.outer.node.Schema))
+			return inner, outer, plan.ComparedAs(s.typeOf(x, inner, s.node.Schema), s.typeOf(x, outer, s.outer.node.Schema))
 		}
 	}
 	return nil, nil, nil
@@ -183,12 +183,12 @@ func (s *block) joinDomain(sub *subquery, names []*syntax.Column) {
 	fields := s.importOuter(append(inWhere, names...))
 	domain, renamed := s.apart(s.query, s.distinct(s.query, s.outer.node, fields), s.node.Names())
 	for _, field := range fields {
-		s.carried, sub.outer = append(s.carried, renamed(field)), append(sub.outer, rel.Col(field))
+		s.carried, sub.outer = append(s.carried, renamed(field)), append(sub.outer, plan.Col(field))
 	}
 	for from, field := range s.imported {
 		s.imported[from] = renamed(field)
 	}
-	s.node, s.domain = s.add(s.query, rel.Join{}, s.node, domain), domain
+	s.node, s.domain = s.add(s.query, plan.Join{}, s.node, domain), domain
 	sub.inner, sub.nullsMatch = s.carried, true
 }
 
@@ -209,7 +209,7 @@ func (s *block) importOuter(names []*syntax.Column) (fields []string) {
 
 // attach joins a subquery to the rows of the block, and returns its columns as the join has them. further are
 // conditions over the subquery's columns.
-func (s *block) attach(sub *subquery, kind rel.JoinKind, further ...func(columns *relation, pairs *column.Schema) *expr.Expr) *relation {
+func (s *block) attach(sub *subquery, kind plan.JoinKind, further ...func(columns *relation, pairs *column.Schema) *expr.Expr) *relation {
 	node, renamed := s.apart(sub.at, sub.node, s.node.Names())
 	out := &relation{node, slices.Clone(sub.columns)}
 	for i, c := range out.columns {
@@ -221,13 +221,13 @@ func (s *block) attach(sub *subquery, kind rel.JoinKind, further ...func(columns
 	}
 	var on []*expr.Expr
 	for i, field := range sub.inner {
-		on = append(on, rel.Apply(equal, sub.outer[i], rel.Col(renamed(field))))
+		on = append(on, plan.Apply(equal, sub.outer[i], plan.Col(renamed(field))))
 	}
-	pairs, err := rel.Pairs(s.node, node)
+	pairs, err := plan.Pairs(s.node, node)
 	s.check(sub.at, err)
 	for _, condition := range further {
 		on = append(on, condition(out, pairs))
 	}
-	s.node = s.add(sub.at, rel.Join{Kind: kind, Residual: rel.Chain("and", on...)}, s.node, node)
+	s.node = s.add(sub.at, plan.Join{Kind: kind, Residual: plan.Chain("and", on...)}, s.node, node)
 	return out
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // from binds the FROM clause of a SELECT.
@@ -94,9 +94,9 @@ func (b *binder) aliased(at syntax.Node, r *relation, alias syntax.Alias) *relat
 	return out
 }
 
-var joinKinds = map[string]rel.JoinKind{
-	"INNER": rel.InnerJoin, "CROSS": rel.InnerJoin, "LEFT": rel.LeftJoin, "RIGHT": rel.RightJoin, "FULL": rel.FullJoin,
-	"SEMI": rel.SemiJoin, "ANTI": rel.AntiJoin,
+var joinKinds = map[string]plan.JoinKind{
+	"INNER": plan.InnerJoin, "CROSS": plan.InnerJoin, "LEFT": plan.LeftJoin, "RIGHT": plan.RightJoin, "FULL": plan.FullJoin,
+	"SEMI": plan.SemiJoin, "ANTI": plan.AntiJoin,
 }
 
 // joinTo binds a join whose left side is bound already.
@@ -112,11 +112,11 @@ func (b *binder) joinTo(left *relation, x *syntax.Join, outer *block) *relation 
 		return r
 	}
 	p := b.pair(x, left, b.tableRef(x.Right, outer), outer)
-	if kind == rel.InnerJoin && hasSubquery(x.On) {
+	if kind == plan.InnerJoin && hasSubquery(x.On) {
 		p.filter(x.On)
 		return &p.relation
 	}
-	return p.join(rel.Join{Kind: kind, Residual: p.condition()})
+	return p.join(plan.Join{Kind: kind, Residual: p.condition()})
 }
 
 // A pair is the scope of the condition of a join. Its node is the cross join of both sides.
@@ -135,7 +135,7 @@ func (b *binder) pair(x *syntax.Join, left, right *relation, outer *block) *pair
 	}
 	p := &pair{syntax: x, left: left, right: right}
 	p.block = block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer}
-	p.relation = relation{b.add(x.Right, rel.Join{}, left.node, node), slices.Concat(left.columns, right.columns)}
+	p.relation = relation{b.add(x.Right, plan.Join{}, left.node, node), slices.Concat(left.columns, right.columns)}
 	names := x.Using
 	for _, c := range left.columns {
 		if x.Method == "NATURAL" && !c.qualified && right.find(nil, c.name) != nil {
@@ -166,14 +166,14 @@ func (p *pair) condition() *expr.Expr {
 		equal := &syntax.Binary{Span: x.Span, Op: "=", Left: p.columns[u[0]].ref(x), Right: p.columns[u[1]].ref(x)}
 		all = append(all, p.scalar(equal, p.node.Schema))
 	}
-	return rel.Chain("and", all...)
+	return plan.Chain("and", all...)
 }
 
 // join adds the node of a join of both sides, and returns it with the columns that the query sees.
-func (p *pair) join(op rel.Op) *relation {
+func (p *pair) join(op plan.Op) *relation {
 	out := &relation{node: p.add(p.syntax.Right, op, p.left.node, p.right.node)}
 	kind := joinKinds[p.syntax.Kind]
-	if kind >= rel.SemiJoin {
+	if kind >= plan.SemiJoin {
 		out.columns = p.left.columns
 		return out
 	}
@@ -181,9 +181,9 @@ func (p *pair) join(op rel.Op) *relation {
 		l, r := &p.columns[u[0]], &p.columns[u[1]]
 		merged := namedColumn{name: l.name, field: l.field, untyped: l.untyped && r.untyped}
 		switch kind {
-		case rel.RightJoin:
+		case plan.RightJoin:
 			merged.field = r.field
-		case rel.FullJoin:
+		case plan.FullJoin:
 			either := &syntax.Call{Span: p.Span, Name: syntax.NewName("coalesce"), Args: []syntax.Expr{l.ref(p.syntax), r.ref(p.syntax)}}
 			merged.field = p.extend(p.syntax, out, p.scalar(either, out.node.Schema))[0]
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // MaxGroupingSets bounds the sets of ROLLUP, CUBE and GROUPING SETS, each of which gets a copy of every row.
@@ -194,22 +194,22 @@ func (s *block) group() {
 	for i := range s.items { // those that GROUP BY has read are computed again above it
 		s.items[i].bound = nil
 	}
-	op := rel.Aggregate{Keys: s.expand(g)}
+	op := plan.Aggregate{Keys: s.expand(g)}
 	real := s.seed(g)
 	names, results := map[string]string{}, make([]*expr.Expr, len(found))
 	taken := slices.Concat(s.node.Names(), op.Keys)
 	for i, a := range bound {
 		var values []*expr.Expr
 		for _, c := range a.Calls {
-			text := rel.Fingerprint(rel.Aggregate{Calls: []rel.Call{c}})
+			text := plan.Fingerprint(plan.Aggregate{Calls: []plan.Call{c}})
 			if names[text] == "" {
-				c.Name = rel.NewName(c.Signature(), taken)
-				c.Filter = rel.Chain("and", slices.Concat(real, rel.Operands("and", c.Filter))...)
+				c.Name = plan.NewName(c.Signature(), taken)
+				c.Filter = plan.Chain("and", slices.Concat(real, plan.Operands("and", c.Filter))...)
 				_, err := c.Bind(s.node)
 				s.check(found[i], err)
 				names[text], taken, op.Calls = c.Name, append(taken, c.Name), append(op.Calls, c)
 			}
-			values = append(values, rel.Col(names[text]))
+			values = append(values, plan.Col(names[text]))
 		}
 		switch {
 		case isGrouping(found[i]):
@@ -221,7 +221,7 @@ func (s *block) group() {
 		}
 	}
 	if op.Keys == nil && op.Calls == nil {
-		op.Calls = []rel.Call{{Name: rel.NewName("count(*)", taken), Function: "count"}}
+		op.Calls = []plan.Call{{Name: plan.NewName("count(*)", taken), Function: "count"}}
 	}
 	var at syntax.Node = s.Select
 	if s.GroupBy != nil {
@@ -261,7 +261,7 @@ func (s *block) expand(g *groups) []string {
 	for i := range g.keys {
 		k := &g.keys[i]
 		if k.output = k.input; slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, i) }) {
-			k.output = rel.NewName(k.input, taken)
+			k.output = plan.NewName(k.input, taken)
 		}
 		keys, taken = append(keys, k.output), append(taken, k.output)
 	}
@@ -271,27 +271,27 @@ func (s *block) expand(g *groups) []string {
 	if len(g.sets) == 1 {
 		return unique(keys)
 	}
-	g.set = rel.NewName("grouping_set", taken)
-	copies := make([]*rel.Node, len(g.sets))
+	g.set = plan.NewName("grouping_set", taken)
+	copies := make([]*plan.Node, len(g.sets))
 	for n, set := range g.sets {
-		p := rel.Pick(s.node.Names(), rel.Column{Name: g.set, Value: setNumber(n)})
+		p := plan.Pick(s.node.Names(), plan.Column{Name: g.set, Value: setNumber(n)})
 		for i, k := range g.keys {
 			switch {
 			case k.output == k.input:
 			case slices.Contains(set, i):
-				p.Columns = append(p.Columns, rel.Column{Name: k.output, Value: rel.Col(k.input)})
+				p.Columns = append(p.Columns, plan.Column{Name: k.output, Value: plan.Col(k.input)})
 			default:
-				p.Columns = append(p.Columns, rel.Column{Name: k.output, Value: rel.Null(s.typeOfField(k.input))})
+				p.Columns = append(p.Columns, plan.Column{Name: k.output, Value: plan.Null(s.typeOfField(k.input))})
 			}
 		}
 		copies[n] = s.add(s.Select, p, s.node)
 	}
-	s.node = s.add(s.Select, rel.Union{}, copies...)
+	s.node = s.add(s.Select, plan.Union{}, copies...)
 	return unique(append(keys, g.set))
 }
 
 func setNumber(n int) *expr.Expr {
-	return rel.Formatted(expr.CastTo(rel.Long(int64(n)), column.Of(column.KindInteger)))
+	return plan.Formatted(expr.CastTo(plan.Long(int64(n)), column.Of(column.KindInteger)))
 }
 
 // seed adds a row that no function counts to each group that must exist without rows, as that of SELECT count(*)
@@ -304,26 +304,26 @@ func (s *block) seed(g *groups) []*expr.Expr {
 	if from == nil {
 		from = s.oneRow(s.Select)
 	}
-	real := rel.NewName("counted", s.node.Names())
-	all := []*rel.Node{s.add(s.Select, rel.Pick(s.node.Names(), rel.Column{Name: real, Value: rel.Bool(true)}), s.node)}
+	real := plan.NewName("counted", s.node.Names())
+	all := []*plan.Node{s.add(s.Select, plan.Pick(s.node.Names(), plan.Column{Name: real, Value: plan.Bool(true)}), s.node)}
 	for n, set := range g.sets {
 		if len(set) > 0 {
 			continue
 		}
-		var p rel.Project
+		var p plan.Project
 		for _, f := range all[0].Schema.Fields {
-			c := rel.Column{Name: f.Name, Value: rel.Null(f.Type)}
+			c := plan.Column{Name: f.Name, Value: plan.Null(f.Type)}
 			if f.Name == g.set {
 				c.Value = setNumber(n)
 			} else if slices.Contains(s.carried, f.Name) {
-				c.Value = rel.Col(f.Name)
+				c.Value = plan.Col(f.Name)
 			}
 			p.Columns = append(p.Columns, c)
 		}
 		all = append(all, s.add(s.Select, p, from))
 	}
-	s.node = s.add(s.Select, rel.Union{}, all...)
-	return []*expr.Expr{rel.Col(real)}
+	s.node = s.add(s.Select, plan.Union{}, all...)
+	return []*expr.Expr{plan.Col(real)}
 }
 
 // groupingBits returns the value of grouping or grouping_id: a bit for each argument that the set does not have.
@@ -349,12 +349,12 @@ func (s *block) groupingBits(g *groups, x *syntax.Call) *expr.Expr {
 			}
 		}
 		if n < len(g.sets)-1 {
-			cases = append(cases, rel.Apply("=", rel.Col(g.set), rel.Long(int64(n))))
+			cases = append(cases, plan.Apply("=", plan.Col(g.set), plan.Long(int64(n))))
 		}
-		cases = append(cases, rel.Long(bits))
+		cases = append(cases, plan.Long(bits))
 	}
 	if len(cases) > 1 {
-		cases[0] = rel.Apply("case", slices.Clone(cases)...)
+		cases[0] = plan.Apply("case", slices.Clone(cases)...)
 	}
 	return expr.CastTo(cases[0], column.Of(column.KindLong))
 }

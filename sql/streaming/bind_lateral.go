@@ -7,32 +7,32 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // lateralJoin binds a join whose right side reads columns of the left. It returns nil for any other.
-func (b *binder) lateralJoin(left *relation, x *syntax.Join, kind rel.JoinKind, outer *block) *relation {
+func (b *binder) lateralJoin(left *relation, x *syntax.Join, kind plan.JoinKind, outer *block) *relation {
 	function, _ := x.Right.(*syntax.TableFunc)
 	derived, _ := x.Right.(*syntax.DerivedTable)
 	if (function == nil || !isGenerator(function.Call)) && (derived == nil || !derived.Lateral) {
 		return nil
 	}
-	if kind > rel.LeftJoin || x.Using != nil || x.Method != "" {
+	if kind > plan.LeftJoin || x.Using != nil || x.Method != "" {
 		b.refuse(x.Right, "a lateral join must be a CROSS, INNER or LEFT JOIN, without USING")
 	}
-	if on, ok := x.On.(*syntax.Literal); kind == rel.LeftJoin && x.On != nil && (!ok || on.Value != "TRUE") {
+	if on, ok := x.On.(*syntax.Literal); kind == plan.LeftJoin && x.On != nil && (!ok || on.Value != "TRUE") {
 		b.refuse(x.On, "a lateral LEFT JOIN takes only ON TRUE: move the condition into its right side")
 	}
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *left}
 	if function != nil {
 		g := generatorOf(function)
-		g.outer = kind == rel.LeftJoin
+		g.outer = kind == plan.LeftJoin
 		s.relation = *b.generate(left, g, outer)
 	} else {
 		sub := s.subquery(derived.Query, false)
 		s.columns = slices.Concat(s.columns, b.aliased(derived, s.attach(sub, kind), derived.Alias).columns)
 	}
-	if kind == rel.InnerJoin {
+	if kind == plan.InnerJoin {
 		s.filter(x.On)
 	}
 	return &s.relation
@@ -63,17 +63,17 @@ func (b *binder) generate(left *relation, g generator, outer *block) *relation {
 	}
 	function, keepsEmpty := strings.CutSuffix(strings.ToLower(x.Name.String()), "_outer")
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *left}
-	op := rel.Explode{Column: s.fieldsOf(x.Args[0])[0], Outer: g.outer || keepsEmpty}
-	op.Position = rel.NewName("position in "+op.Column, s.node.Names())
-	op.Key = rel.NewName("key in "+op.Column, s.node.Names())
-	op.Element = rel.NewName("element of "+op.Column, s.node.Names())
+	op := plan.Explode{Column: s.fieldsOf(x.Args[0])[0], Outer: g.outer || keepsEmpty}
+	op.Position = plan.NewName("position in "+op.Column, s.node.Names())
+	op.Key = plan.NewName("key in "+op.Column, s.node.Names())
+	op.Element = plan.NewName("element of "+op.Column, s.node.Names())
 	t := s.typeOfField(op.Column)
 	made := &relation{node: b.add(x, op, s.node)}
 	add := func(name string, value *expr.Expr) {
 		made.columns = append(made.columns, namedColumn{name: name, field: b.extend(x, made, value)[0]})
 	}
 	if function == "posexplode" {
-		add("pos", rel.Col(op.Position))
+		add("pos", plan.Col(op.Position))
 	}
 	named := len(g.alias.Columns)
 	if g.ordinality {
@@ -81,19 +81,19 @@ func (b *binder) generate(left *relation, g generator, outer *block) *relation {
 	}
 	switch isRow := t.Elem.Kind == column.KindStruct && !t.Elem.IsVariant(); {
 	case t.Kind == column.KindMap:
-		add("key", rel.Col(op.Key))
-		add("value", rel.Col(op.Element))
+		add("key", plan.Col(op.Key))
+		add("value", plan.Col(op.Element))
 	case isRow && (function == "inline" || function == "unnest" && (named != 1 || len(t.Elem.Fields) == 1)):
 		for _, f := range t.Elem.Fields {
-			add(f.Name, rel.Col(op.Element, f.Name))
+			add(f.Name, plan.Col(op.Element, f.Name))
 		}
 	case function == "inline":
 		b.fail(x, expr.WrongArguments, "inline takes an array of structs, and this is a %s: use explode", t)
 	default:
-		add("col", rel.Col(op.Element))
+		add("col", plan.Col(op.Element))
 	}
 	if g.ordinality {
-		add("ordinality", expr.CastTo(rel.Apply("+", rel.Col(op.Position), rel.Long(1)), column.Of(column.KindInteger)))
+		add("ordinality", expr.CastTo(plan.Apply("+", plan.Col(op.Position), plan.Long(1)), column.Of(column.KindInteger)))
 	}
 	return &relation{made.node, slices.Concat(left.columns, b.aliased(x, made, g.alias).columns)}
 }

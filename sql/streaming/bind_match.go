@@ -8,20 +8,20 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A recognizer is a MATCH_RECOGNIZE clause while it is bound.
 type recognizer struct {
 	block // of the input
 	x     *syntax.MatchRecognize
-	op    rel.Match
+	op    plan.Match
 	sets  map[string][]string // by the name of a variable or a SUBSET in lower case, its variables
 }
 
-var skips = map[string]rel.Skip{
-	"": rel.SkipToNextRow, "TO NEXT ROW": rel.SkipToNextRow, "PAST LAST ROW": rel.SkipPastLastRow,
-	"TO FIRST": rel.SkipToFirst, "TO LAST": rel.SkipToLast,
+var skips = map[string]plan.Skip{
+	"": plan.SkipToNextRow, "TO NEXT ROW": plan.SkipToNextRow, "PAST LAST ROW": plan.SkipPastLastRow,
+	"TO FIRST": plan.SkipToFirst, "TO LAST": plan.SkipToLast,
 }
 
 func (b *binder) matchRecognize(x *syntax.MatchRecognize, outer *block) *relation {
@@ -30,7 +30,7 @@ func (b *binder) matchRecognize(x *syntax.MatchRecognize, outer *block) *relatio
 	if x.Show != "" && x.Show != "SHOW EMPTY MATCHES" && x.Show != "OMIT EMPTY MATCHES" { // no match is empty
 		b.refuse(x, "%s is not supported: to find what does not happen in time, end the pattern with [^variable] and give it WITHIN", x.Show)
 	}
-	r.op = rel.Match{Pattern: r.pattern(x.Pattern), Skip: skips[x.Skip], AllRows: x.RowsPerMatch == "ALL ROWS", Within: r.within()}
+	r.op = plan.Match{Pattern: r.pattern(x.Pattern), Skip: skips[x.Skip], AllRows: x.RowsPerMatch == "ALL ROWS", Within: r.within()}
 	b.check(x.Pattern, r.op.Pattern.Check(r.op.Within > 0))
 	r.subsets()
 	if x.SkipTo.Name != "" {
@@ -41,14 +41,14 @@ func (b *binder) matchRecognize(x *syntax.MatchRecognize, outer *block) *relatio
 	r.define()
 
 	measures := r.newValues("")
-	var out []rel.Column
+	var out []plan.Column
 	keep := func(c namedColumn) {
 		if !slices.Contains(r.op.Partition, c.field) {
-			out = append(out, rel.Column{Name: c.name, Value: rel.Col(measures.last(x, rel.Col(c.field)))})
+			out = append(out, plan.Column{Name: c.name, Value: plan.Col(measures.last(x, plan.Col(c.field)))})
 		}
 	}
 	for _, c := range partition {
-		out = append(out, rel.Column{Name: c.name, Value: rel.Col(c.field)})
+		out = append(out, plan.Column{Name: c.name, Value: plan.Col(c.field)})
 	}
 	for i := 0; r.op.AllRows && i < len(order); i++ {
 		keep(order[i])
@@ -57,7 +57,7 @@ func (b *binder) matchRecognize(x *syntax.MatchRecognize, outer *block) *relatio
 		if m.Alias.Name == "" {
 			b.fail(m, Invalid, "a measure needs a name: add AS and one")
 		}
-		out = append(out, rel.Column{Name: m.Alias.Name, Value: measures.bind(m.X)})
+		out = append(out, plan.Column{Name: m.Alias.Name, Value: measures.bind(m.X)})
 	}
 	for _, c := range r.columns {
 		if r.op.AllRows && !slices.ContainsFunc(order, func(key namedColumn) bool { return key.field == c.field }) {
@@ -68,14 +68,14 @@ func (b *binder) matchRecognize(x *syntax.MatchRecognize, outer *block) *relatio
 		b.fail(x, Invalid, "MATCH_RECOGNIZE has no columns here: add MEASURES or PARTITION BY")
 	}
 	if len(measures.values) == 0 && len(partition) == 0 { // a row needs a column
-		measures.last(x, rel.Col(r.op.Order[0].Column))
+		measures.last(x, plan.Col(r.op.Order[0].Column))
 	}
 	r.op.Measures = measures.values
 	return b.aliased(x, r.result(out), x.Alias)
 }
 
 // result adds the node, and computes the columns that the query sees from its values.
-func (r *recognizer) result(columns []rel.Column) *relation {
+func (r *recognizer) result(columns []plan.Column) *relation {
 	out := &relation{node: r.add(r.x, r.op, r.node)}
 	for _, c := range columns {
 		if out.find(nil, c.Name) != nil {
@@ -120,7 +120,7 @@ func (r *recognizer) within() time.Duration {
 	if r.x.Within == nil {
 		return 0
 	}
-	d, ok := rel.Duration(r.scalar(r.x.Within, new(column.Schema)))
+	d, ok := plan.Duration(r.scalar(r.x.Within, new(column.Schema)))
 	if !ok || d <= 0 {
 		r.fail(r.x.Within, Invalid, "WITHIN takes a positive interval of days or smaller units, below 100 years, such as INTERVAL '30' MINUTE")
 	}
@@ -128,7 +128,7 @@ func (r *recognizer) within() time.Duration {
 }
 
 // pattern binds a pattern, and notes its variables.
-func (r *recognizer) pattern(x *syntax.Pattern) (p rel.Pattern) {
+func (r *recognizer) pattern(x *syntax.Pattern) (p plan.Pattern) {
 	switch x.Kind {
 	case syntax.PatternVariable, syntax.PatternNot:
 		name := strings.ToLower(x.Name.Name)
@@ -136,10 +136,10 @@ func (r *recognizer) pattern(x *syntax.Pattern) (p rel.Pattern) {
 			r.sets[name] = []string{x.Name.Name}
 		}
 		if p.Variable = r.sets[name][0]; x.Kind == syntax.PatternNot {
-			p.Kind = rel.PatternAbsent
+			p.Kind = plan.PatternAbsent
 		}
 	case syntax.PatternSequence:
-		p.Kind = rel.PatternSequence
+		p.Kind = plan.PatternSequence
 		for _, item := range x.Items {
 			p.Parts = append(p.Parts, r.pattern(item).Elements()...)
 		}
@@ -147,12 +147,12 @@ func (r *recognizer) pattern(x *syntax.Pattern) (p rel.Pattern) {
 			return p.Parts[0]
 		}
 	case syntax.PatternAlternation:
-		p.Kind = rel.PatternChoice
+		p.Kind = plan.PatternChoice
 		for _, item := range x.Items {
 			p.Parts = append(p.Parts, r.pattern(item))
 		}
 	case syntax.PatternRepeat:
-		p = rel.Pattern{Kind: rel.PatternRepeat, Parts: []rel.Pattern{r.pattern(x.Items[0])}, Min: x.Min, Max: x.Max, Reluctant: x.Reluctant}
+		p = plan.Pattern{Kind: plan.PatternRepeat, Parts: []plan.Pattern{r.pattern(x.Items[0])}, Min: x.Min, Max: x.Max, Reluctant: x.Reluctant}
 	case syntax.PatternPermute:
 		r.refuse(x, "PERMUTE is not supported: write the orders as alternatives, as in (A B | B A)")
 	case syntax.PatternExclude:
@@ -191,11 +191,11 @@ func (r *recognizer) variables(name syntax.Ident) []string {
 // define binds DEFINE. The parts of a condition that read only the current row are kept apart.
 func (r *recognizer) define() {
 	for _, x := range r.x.Define {
-		d := rel.Definition{Variable: r.variables(x.Name)[0]}
+		d := plan.Definition{Variable: r.variables(x.Name)[0]}
 		if !strings.EqualFold(d.Variable, x.Name.Name) {
 			r.fail(x, Invalid, "%s is a SUBSET: define its variables instead", x.Name.Name)
 		}
-		if slices.ContainsFunc(r.op.Define, func(other rel.Definition) bool { return other.Variable == d.Variable }) {
+		if slices.ContainsFunc(r.op.Define, func(other plan.Definition) bool { return other.Variable == d.Variable }) {
 			r.fail(x, syntax.Duplicate, "%s is defined twice: join the conditions with AND", x.Name.Name)
 		}
 		values := r.newValues(d.Variable)
@@ -205,15 +205,15 @@ func (r *recognizer) define() {
 			if t := r.typeOf(part, e, values.schema); t.Kind != column.KindBoolean && !t.IsVoid() {
 				r.fail(part, Invalid, "a condition is needed here, and this is a %s: compare it with a value", t)
 			}
-			if own := rel.Substitute(e, values.ofCurrentRow); own != nil {
+			if own := plan.Substitute(e, values.ofCurrentRow); own != nil {
 				current = append(current, own)
 			} else {
 				rest = append(rest, e)
 			}
 		}
-		d.Current, d.Condition = rel.Chain("and", current...), rel.Chain("and", rest...)
-		read := rel.Reads(d.Condition)
-		d.Values = slices.DeleteFunc(values.values, func(v rel.MatchValue) bool { return !read[strings.ToLower(v.Name)] })
+		d.Current, d.Condition = plan.Chain("and", current...), plan.Chain("and", rest...)
+		read := plan.Reads(d.Condition)
+		d.Values = slices.DeleteFunc(values.values, func(v plan.MatchValue) bool { return !read[strings.ToLower(v.Name)] })
 		r.op.Define = append(r.op.Define, d)
 	}
 }

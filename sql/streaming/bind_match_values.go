@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // matchValues binds the expressions of MEASURES, or of one variable in DEFINE. It collects the values that they read
@@ -15,7 +15,7 @@ import (
 type matchValues struct {
 	*recognizer
 	defining string // the variable; "" in MEASURES
-	values   []rel.MatchValue
+	values   []plan.MatchValue
 	schema   *column.Schema
 	composed map[string]*expr.Expr // by their columns, the aggregate functions that are made of several values
 }
@@ -30,11 +30,11 @@ func (m *matchValues) bind(x syntax.Expr) *expr.Expr {
 		m.refuse(x, "MATCH_RECOGNIZE cannot have a subquery in MEASURES or DEFINE: join its result to the input")
 	}
 	resolved := syntax.Replace(x, func(n syntax.Node) syntax.Node { return m.replace(n, false) })
-	return rel.Substitute(m.scalar(resolved, m.schema), func(name string) *expr.Expr {
+	return plan.Substitute(m.scalar(resolved, m.schema), func(name string) *expr.Expr {
 		if e := m.composed[name]; e != nil {
 			return e
 		}
-		return rel.Col(name)
+		return plan.Col(name)
 	})
 }
 
@@ -66,7 +66,7 @@ func navigates(x *syntax.Call) bool {
 }
 
 func (m *matchValues) call(x *syntax.Call, final bool) syntax.Node {
-	var v rel.MatchValue
+	var v plan.MatchValue
 	switch name := strings.ToLower(x.Name.String()); {
 	case x.Over != nil:
 		m.fail(x, Invalid, "a window function is not allowed in MATCH_RECOGNIZE: compute it in the input")
@@ -77,12 +77,12 @@ func (m *matchValues) call(x *syntax.Call, final bool) syntax.Node {
 	case navigates(x):
 		v = m.navigation(x)
 	case name == "classifier" && len(x.Args) == 0:
-		v.Function = rel.MatchClassifier
+		v.Function = plan.MatchClassifier
 	case name == "match_rowtime":
-		if len(x.Args) > 1 || len(x.Args) == 1 && m.expr(x.Args[0]).Format() != rel.Col(m.op.Order[0].Column).Format() {
+		if len(x.Args) > 1 || len(x.Args) == 1 && m.expr(x.Args[0]).Format() != plan.Col(m.op.Order[0].Column).Format() {
 			m.fail(x, expr.WrongArguments, "MATCH_ROWTIME takes the first column of ORDER BY, or no argument")
 		}
-		v.Function = rel.MatchTime
+		v.Function = plan.MatchTime
 	case name == "match_proctime":
 		return &syntax.Call{Span: x.Span, Name: syntax.NewName("proctime"), Args: x.Args}
 	case m.isAggregate(x):
@@ -96,8 +96,8 @@ func (m *matchValues) call(x *syntax.Call, final bool) syntax.Node {
 
 // navigation binds the value of one row: an expression of columns, within FIRST or LAST, within PREV. Each of the
 // functions may be left out.
-func (m *matchValues) navigation(x syntax.Expr) rel.MatchValue {
-	v := rel.MatchValue{Call: rel.Call{Function: rel.MatchLast}}
+func (m *matchValues) navigation(x syntax.Expr) plan.MatchValue {
+	v := plan.MatchValue{Call: plan.Call{Function: plan.MatchLast}}
 	unwrap := func(name string, offset *int, otherwise int) bool {
 		call, ok := x.(*syntax.Call)
 		if !ok || !strings.EqualFold(call.Name.String(), name) {
@@ -113,13 +113,13 @@ func (m *matchValues) navigation(x syntax.Expr) rel.MatchValue {
 	}
 	unwrap("prev", &v.Back, 1)
 	if unwrap("first", &v.Offset, 0) {
-		v.Function = rel.MatchFirst
+		v.Function = plan.MatchFirst
 	} else {
 		unwrap("last", &v.Offset, 0)
 	}
 	x, v.Variables = m.ofOneRow(x)
 	v.Argument = m.expr(x)
-	if m.defining != "" && v.Function == rel.MatchLast && v.Offset == 0 && (v.Variables == nil || slices.Contains(v.Variables, m.defining)) {
+	if m.defining != "" && v.Function == plan.MatchLast && v.Offset == 0 && (v.Variables == nil || slices.Contains(v.Variables, m.defining)) {
 		v.Variables = []string{m.defining} // the last row is the current one
 	}
 	return v
@@ -165,7 +165,7 @@ func (m *matchValues) aggregate(x *syntax.Call, final bool) string {
 	a := m.aggregation(plain.(*syntax.Call))
 	var parts []*expr.Expr
 	for _, c := range a.Calls {
-		parts = append(parts, rel.Col(m.include(x, rel.MatchValue{Call: c, Variables: variables, Final: final})))
+		parts = append(parts, plan.Col(m.include(x, plan.MatchValue{Call: c, Variables: variables, Final: final})))
 	}
 	if a.Result == nil {
 		return parts[0].Name[0]
@@ -178,13 +178,13 @@ func (m *matchValues) aggregate(x *syntax.Call, final bool) string {
 
 // last returns the column with the value of an expression over the input in the last row.
 func (m *matchValues) last(at syntax.Node, e *expr.Expr) string {
-	return m.include(at, rel.MatchValue{Call: rel.Call{Function: rel.MatchLast, Argument: e}})
+	return m.include(at, plan.MatchValue{Call: plan.Call{Function: plan.MatchLast, Argument: e}})
 }
 
 // include adds a value unless it is there, and returns its column.
-func (m *matchValues) include(at syntax.Node, v rel.MatchValue) string {
+func (m *matchValues) include(at syntax.Node, v plan.MatchValue) string {
 	text := v.Signature()
-	if i := slices.IndexFunc(m.values, func(other rel.MatchValue) bool { return other.Signature() == text }); i >= 0 {
+	if i := slices.IndexFunc(m.values, func(other plan.MatchValue) bool { return other.Signature() == text }); i >= 0 {
 		return m.values[i].Name
 	}
 	t, err := m.op.Type(v, m.node)
@@ -199,7 +199,7 @@ func (m *matchValues) addColumn(text string, t *column.Type) string {
 	for _, f := range m.schema.Fields {
 		taken = append(taken, f.Name)
 	}
-	name := rel.NewName(text, taken)
+	name := plan.NewName(text, taken)
 	m.schema = column.NewSchema(append(m.schema.Fields, column.Col(name, t))...)
 	return name
 }
@@ -208,7 +208,7 @@ func (m *matchValues) addColumn(text string, t *column.Type) string {
 // the current row.
 func (m *matchValues) ofCurrentRow(name string) *expr.Expr {
 	for _, v := range m.values {
-		if v.Name == name && v.Function == rel.MatchLast && v.Offset+v.Back == 0 && slices.Equal(v.Variables, []string{m.defining}) {
+		if v.Name == name && v.Function == plan.MatchLast && v.Offset+v.Back == 0 && slices.Equal(v.Variables, []string{m.defining}) {
 			return v.Argument
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // An overGroup is the window functions of a block that have the same partition and order.
 type overGroup struct {
-	op rel.Over
+	op plan.Over
 	at []*syntax.Call // for each call
 }
 
@@ -26,7 +26,7 @@ func (s *block) overWindows() {
 	if found == nil {
 		return
 	}
-	windows, keys := make([]rel.Over, len(found)), map[string]string{}
+	windows, keys := make([]plan.Over, len(found)), map[string]string{}
 	results := make([]func([]*expr.Expr) *expr.Expr, len(found))
 	for i, x := range found {
 		w := s.namedWindow(x.Over, 0)
@@ -43,11 +43,11 @@ func (s *block) overWindows() {
 			return slices.Equal(g.op.Partition, w.Partition) && slices.Equal(g.op.Order, w.Order)
 		})
 		if k < 0 {
-			k, groups = len(groups), append(groups, &overGroup{op: rel.Over{Partition: w.Partition, Order: w.Order}})
+			k, groups = len(groups), append(groups, &overGroup{op: plan.Over{Partition: w.Partition, Order: w.Order}})
 		}
 		var parts []*expr.Expr
 		for _, c := range w.Calls {
-			parts = append(parts, rel.Col(groups[k].include(c, found[i], &taken)))
+			parts = append(parts, plan.Col(groups[k].include(c, found[i], &taken)))
 		}
 		if values[i] = parts[0]; results[i] != nil {
 			values[i] = results[i](parts)
@@ -56,8 +56,8 @@ func (s *block) overWindows() {
 	in := s.node
 	slices.SortStableFunc(groups, func(a, b *overGroup) int { return cmp.Compare(a.turn(in), b.turn(in)) })
 	for _, g := range groups {
-		_, err := rel.New(0, g.op, s.node)
-		if wrong, ok := errors.AsType[*rel.CallError](err); ok {
+		_, err := plan.New(0, g.op, s.node)
+		if wrong, ok := errors.AsType[*plan.CallError](err); ok {
 			s.check(g.at[wrong.Index], err)
 		}
 		s.node = s.add(g.at[0], g.op, s.node)
@@ -80,20 +80,20 @@ func (s *block) sharedFields(known map[string]string, xs ...syntax.Expr) (fields
 }
 
 // include adds a call unless the group has it, and returns the name of its column.
-func (g *overGroup) include(c rel.OverCall, at *syntax.Call, taken *[]string) string {
+func (g *overGroup) include(c plan.OverCall, at *syntax.Call, taken *[]string) string {
 	text := c.Signature()
-	if i := slices.IndexFunc(g.op.Calls, func(other rel.OverCall) bool { return other.Signature() == text }); i >= 0 {
+	if i := slices.IndexFunc(g.op.Calls, func(other plan.OverCall) bool { return other.Signature() == text }); i >= 0 {
 		return g.op.Calls[i].Name
 	}
-	c.Name = rel.NewName(text, *taken)
+	c.Name = plan.NewName(text, *taken)
 	g.op.Calls, g.at, *taken = append(g.op.Calls, c), append(g.at, at), append(*taken, c.Name)
 	return c.Name
 }
 
 // turn orders the nodes of a block. Those that keep a time attribute come first, so that the next can use it too. One
 // that may become a top-n comes last, directly below the filter.
-func (g *overGroup) turn(in *rel.Node) int {
-	switch timed := g.op.Time(in) != rel.NotTime; {
+func (g *overGroup) turn(in *plan.Node) int {
+	switch timed := g.op.Time(in) != plan.NotTime; {
 	case len(g.op.Calls) == 1 && g.op.Calls[0].Numbers():
 		return 3
 	case timed && !g.op.Waits():
@@ -111,21 +111,21 @@ var windowArguments = map[string][2]int{
 }
 
 // windowFunction returns the calls that a window function needs, and what computes its value from theirs, or nil.
-func (s *block) windowFunction(x *syntax.Call, w syntax.Window) ([]rel.OverCall, func([]*expr.Expr) *expr.Expr) {
+func (s *block) windowFunction(x *syntax.Call, w syntax.Window) ([]plan.OverCall, func([]*expr.Expr) *expr.Expr) {
 	name, frame := strings.ToLower(x.Name.String()), s.frame(w)
 	if name == "first" || name == "last" {
 		name += "_value"
 	}
 	if _, own := windowArguments[name]; own {
-		return []rel.OverCall{s.positional(x, name, frame)}, nil
+		return []plan.OverCall{s.positional(x, name, frame)}, nil
 	}
 	if !s.bound().IsAggregate(x.Name) {
 		s.refuse(x, "there is no window function %s", x.Name)
 	}
 	a := s.aggregation(listedIn(w.OrderBy, x))
-	all := make([]rel.OverCall, len(a.Calls))
+	all := make([]plan.OverCall, len(a.Calls))
 	for i, c := range a.Calls {
-		all[i] = rel.OverCall{Call: c, Frame: frame}
+		all[i] = plan.OverCall{Call: c, Frame: frame}
 	}
 	return all, a.Result
 }
@@ -142,8 +142,8 @@ func listedIn(order []*syntax.Order, x *syntax.Call) *syntax.Call {
 }
 
 // positional binds a window function that is not an aggregate.
-func (s *block) positional(x *syntax.Call, name string, frame rel.Frame) rel.OverCall {
-	c := rel.OverCall{Call: rel.Call{Function: name}, IgnoreNulls: x.IgnoreNulls}
+func (s *block) positional(x *syntax.Call, name string, frame plan.Frame) plan.OverCall {
+	c := plan.OverCall{Call: plan.Call{Function: name}, IgnoreNulls: x.IgnoreNulls}
 	switch want := windowArguments[name]; {
 	case len(x.Args) < want[0] || len(x.Args) > want[1]:
 		s.fail(x, expr.WrongArguments, "%s takes at least %d and at most %d arguments, and has %d", x.Name, want[0], want[1], len(x.Args))
@@ -161,7 +161,7 @@ func (s *block) positional(x *syntax.Call, name string, frame rel.Frame) rel.Ove
 	t := s.typeOf(x.Args[0], c.Argument, s.node.Schema)
 	if t.IsVoid() {
 		t = column.Of(column.KindString)
-		c.Argument = rel.Null(t)
+		c.Argument = plan.Null(t)
 	}
 	switch name {
 	case "lag", "lead":
@@ -187,7 +187,7 @@ func (s *block) positional(x *syntax.Call, name string, frame rel.Frame) rel.Ove
 func (s *block) ignoresNulls(x *syntax.Call) bool {
 	switch {
 	case len(x.Args) == 2:
-		flag, err := rel.Constant(s.scalar(x.Args[1], new(column.Schema)))
+		flag, err := plan.Constant(s.scalar(x.Args[1], new(column.Schema)))
 		if err != nil || flag.Kind != column.BoolScalar {
 			s.fail(x.Args[1], expr.WrongArguments, "the second argument of %s says whether it ignores nulls, and must be TRUE or FALSE", x.Name)
 		}
@@ -203,7 +203,7 @@ func (b *binder) wholeNumber(x syntax.Expr, least int64) int {
 	var n column.Scalar
 	e, err := b.dialect.Expr(x, new(column.Schema))
 	if err == nil {
-		n, err = rel.Constant(e)
+		n, err = plan.Constant(e)
 	}
 	if err != nil || n.Kind != column.IntScalar || n.Int < least || n.Int > math.MaxInt32 {
 		b.fail(x, Invalid, "a constant integer from %d to %d is needed here", least, math.MaxInt32)
@@ -233,22 +233,22 @@ func (s *block) namedWindow(w *syntax.Window, depth int) syntax.Window {
 	return base
 }
 
-func (s *block) frame(w syntax.Window) rel.Frame {
+func (s *block) frame(w syntax.Window) plan.Frame {
 	if w.Unit == "GROUPS" || w.Exclude != "" && w.Exclude != "NO OTHERS" {
 		s.refuse(&w, "frames with GROUPS or EXCLUDE are not supported")
 	}
-	bound := func(x *syntax.Bound) rel.Bound {
+	bound := func(x *syntax.Bound) plan.Bound {
 		if x == nil {
-			return rel.Bound{}
+			return plan.Bound{}
 		}
-		b := rel.Bound{Unbounded: strings.HasPrefix(x.Kind, "UNBOUNDED"), Following: strings.HasSuffix(x.Kind, "FOLLOWING")}
+		b := plan.Bound{Unbounded: strings.HasPrefix(x.Kind, "UNBOUNDED"), Following: strings.HasSuffix(x.Kind, "FOLLOWING")}
 		if x.Offset != nil {
 			b.Offset = s.scalar(x.Offset, new(column.Schema))
 		}
 		return b
 	}
 	if w.Unit == "" {
-		return rel.Frame{Start: rel.Bound{Unbounded: true}}
+		return plan.Frame{Start: plan.Bound{Unbounded: true}}
 	}
-	return rel.Frame{Rows: w.Unit == "ROWS", Start: bound(w.Start), End: bound(w.End)}
+	return plan.Frame{Rows: w.Unit == "ROWS", Start: bound(w.Start), End: bound(w.End)}
 }

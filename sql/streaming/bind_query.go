@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // query binds a query that reads no column of another.
@@ -71,8 +71,8 @@ func (b *binder) body(x syntax.QueryBody, outer *block) *relation {
 }
 
 // oneRow returns the input of a SELECT without FROM.
-func (b *binder) oneRow(at syntax.Node) *rel.Node {
-	return b.add(at, rel.Values{Columns: []column.Field{column.Col("row", boolean)}, Rows: [][]*expr.Expr{{rel.Bool(true)}}})
+func (b *binder) oneRow(at syntax.Node) *plan.Node {
+	return b.add(at, plan.Values{Columns: []column.Field{column.Col("row", boolean)}, Rows: [][]*expr.Expr{{plan.Bool(true)}}})
 }
 
 var boolean, text = column.Of(column.KindBoolean), column.Of(column.KindString)
@@ -80,7 +80,7 @@ var boolean, text = column.Of(column.KindBoolean), column.Of(column.KindString)
 func (b *binder) values(x *syntax.Values, outer *block) *relation {
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: relation{node: b.oneRow(x)}}
 	none := s.node
-	var op rel.Values
+	var op plan.Values
 	types := slices.Repeat([]*column.Type{column.VoidType()}, len(x.Rows[0].Items))
 	for _, row := range x.Rows {
 		if len(row.Items) != len(types) {
@@ -118,7 +118,7 @@ func (b *binder) commonType(at syntax.Node, x, y *column.Type) *column.Type {
 
 // count returns the number of LIMIT or OFFSET.
 func (b *binder) count(x syntax.Expr) int {
-	program, err := rel.Compile(b.scalar(x, new(column.Schema)), new(column.Schema))
+	program, err := plan.Compile(b.scalar(x, new(column.Schema)), new(column.Schema))
 	b.check(x, err)
 	n, err := program.Value()
 	b.check(x, err)

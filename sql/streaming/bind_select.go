@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A block is one SELECT while it is bound. Each clause replaces its node by one above it. Until GROUP BY, these only
@@ -32,7 +32,7 @@ type block struct {
 	imported map[string]string // by a column of outer, the column that has its value here
 	// carried are the columns that tie a row to one of outer. Groups, partitions and limits are per value of them.
 	carried []string
-	domain  *rel.Node // has each value of carried once, if an aggregate must have a row for each
+	domain  *plan.Node // has each value of carried once, if an aggregate must have a row for each
 }
 
 // finish binds all clauses after FROM. where replaces WHERE unless it is nil. The node of the result has the carried
@@ -130,7 +130,7 @@ func (s *block) filter(conditions ...syntax.Expr) {
 		}
 	}
 	if plain != nil {
-		s.node = s.add(at, rel.Filter{Condition: rel.Chain("and", plain...)}, s.node)
+		s.node = s.add(at, plan.Filter{Condition: plan.Chain("and", plain...)}, s.node)
 	}
 	for _, x := range nested {
 		if !s.semiJoin(x) {
@@ -138,7 +138,7 @@ func (s *block) filter(conditions ...syntax.Expr) {
 		}
 	}
 	for _, x := range marked {
-		op := rel.Filter{Condition: s.condition(x)}
+		op := plan.Filter{Condition: s.condition(x)}
 		s.node = s.add(x, op, s.node)
 	}
 }
@@ -259,7 +259,7 @@ func (s *block) bindEach(items ...*item) {
 	s.aliases = visible
 	for i, it := range items {
 		if it.bound != nil { // a later item has read it
-			values[i] = rel.Col(it.bound.field)
+			values[i] = plan.Col(it.bound.field)
 		} else {
 			it.bound = &namedColumn{untyped: s.typeOf(it.x, values[i], s.node.Schema).IsVoid()}
 		}
@@ -283,13 +283,13 @@ func (s *block) itemAt(x syntax.Expr) *item {
 }
 
 // sortKey returns the order of a column. Nulls are less than all values, in Spark as in Flink.
-func sortKey(field string, o *syntax.Order) rel.SortKey {
+func sortKey(field string, o *syntax.Order) plan.SortKey {
 	descending := o.Direction == "DESC"
-	return rel.SortKey{Column: field, Order: column.Order{Descending: descending, NullsLast: o.Nulls == "LAST" || o.Nulls == "" && descending}}
+	return plan.SortKey{Column: field, Order: column.Order{Descending: descending, NullsLast: o.Nulls == "LAST" || o.Nulls == "" && descending}}
 }
 
 // orderBy binds ORDER BY, in which the names of the SELECT list come first.
-func (s *block) orderBy(selected []string) (keys []rel.SortKey) {
+func (s *block) orderBy(selected []string) (keys []plan.SortKey) {
 	for _, o := range s.query.OrderBy {
 		if all, ok := o.X.(*syntax.Keyword); ok && all.Word == "ALL" {
 			for _, it := range s.items {
@@ -327,25 +327,25 @@ func (s *block) orderField(x syntax.Expr) (field string) {
 }
 
 // limit binds LIMIT and OFFSET. Without them an order has an effect only on an output, because a table has none.
-func (s *block) limit(order []rel.SortKey, selected []string) {
+func (s *block) limit(order []plan.SortKey, selected []string) {
 	q := s.query
 	if all, ok := q.Limit.(*syntax.Keyword); q.Limit == nil || ok && all.Word == "ALL" {
 		if q.Offset != nil {
 			s.refuse(q.Offset, "OFFSET needs a LIMIT in a streaming job")
 		}
 		if order != nil && q.Span == s.output {
-			s.node = s.add(q.OrderBy[0], rel.Sort{Order: order}, s.node)
+			s.node = s.add(q.OrderBy[0], plan.Sort{Order: order}, s.node)
 		}
 		return
 	}
-	op := rel.TopN{Partition: s.carried, Order: order, N: s.count(q.Limit)}
+	op := plan.TopN{Partition: s.carried, Order: order, N: s.count(q.Limit)}
 	if op.N == 0 {
-		s.node = s.add(q.Limit, rel.Filter{Condition: rel.Bool(false)}, s.node)
+		s.node = s.add(q.Limit, plan.Filter{Condition: plan.Bool(false)}, s.node)
 		return
 	}
 	for _, field := range unique(selected) {
 		if order == nil && s.typeOfField(field).Ordered() { // any rows will do, but the same in every run
-			op.Order = append(op.Order, rel.SortKey{Column: field})
+			op.Order = append(op.Order, plan.SortKey{Column: field})
 		}
 	}
 	if q.Offset == nil {
@@ -353,7 +353,7 @@ func (s *block) limit(order []rel.SortKey, selected []string) {
 		return
 	}
 	skipped := s.count(q.Offset)
-	op.N, op.Number = op.N+skipped, rel.NewName("row_number", s.node.Names())
-	after := rel.Filter{Condition: rel.Apply(">", rel.Col(op.Number), rel.Long(int64(skipped)))}
+	op.N, op.Number = op.N+skipped, plan.NewName("row_number", s.node.Names())
+	after := plan.Filter{Condition: plan.Apply(">", plan.Col(op.Number), plan.Long(int64(skipped)))}
 	s.node = s.add(q.Offset, after, s.add(q.Limit, op, s.node))
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A test is EXISTS, or a comparison of a value with any row of a query. IN is = ANY, and ALL is a negated ANY.
@@ -69,14 +69,14 @@ func (s *block) testValues(t *test) (values []syntax.Expr) {
 func (s *block) comparison(t *test, values []syntax.Expr) func(*relation, *column.Schema) *expr.Expr {
 	return func(r *relation, pairs *column.Schema) *expr.Expr {
 		if values == nil {
-			return rel.Bool(true)
+			return plan.Bool(true)
 		}
 		s.checkWidth(t.query, r, len(values))
 		var all []*expr.Expr
 		for i, x := range values {
 			all = append(all, s.scalar(&syntax.Binary{Span: t.Span, Op: t.op, Left: x, Right: r.columns[i].ref(t.query)}, pairs))
 		}
-		return rel.Chain("and", all...)
+		return plan.Chain("and", all...)
 	}
 }
 
@@ -93,9 +93,9 @@ func (s *block) semiJoin(x syntax.Expr) bool {
 	if t == nil || t.negated && t.value != nil {
 		return false
 	}
-	kind, compare := rel.SemiJoin, s.comparison(t, s.testValues(t))
+	kind, compare := plan.SemiJoin, s.comparison(t, s.testValues(t))
 	if t.negated {
-		kind = rel.AntiJoin
+		kind = plan.AntiJoin
 	}
 	defer s.with(t.query, s)()
 	inner := s.open(t.query, s)
@@ -118,12 +118,12 @@ func (s *block) semiJoin(x syntax.Expr) bool {
 		sub.columns = append(sub.columns, *it.bound)
 	}
 	s.attach(sub, kind, func(r *relation, pairs *column.Schema) *expr.Expr {
-		inner.relation = relation{s.add(t.query, rel.Join{}, s.node, r.node), r.columns[:from]}
+		inner.relation = relation{s.add(t.query, plan.Join{}, s.node, r.node), r.columns[:from]}
 		on := []*expr.Expr{compare(&relation{r.node, r.columns[from:]}, pairs)}
 		for _, x := range correlated {
 			on = append(on, inner.condition(x))
 		}
-		return rel.Chain("and", on...)
+		return plan.Chain("and", on...)
 	})
 	return true
 }
@@ -140,7 +140,7 @@ func (s *block) subqueryValue(n syntax.Node) syntax.Expr {
 	}
 	value := s.mark(t)
 	if t.negated {
-		value = rel.Apply("not", value)
+		value = plan.Apply("not", value)
 	}
 	return fieldRef(n, s.extend(n, &s.relation, value)[0])
 }
@@ -154,25 +154,25 @@ func (s *block) scalarSubquery(x *syntax.Subquery) syntax.Expr {
 	if key := sub.node.Key; key == nil || slices.ContainsFunc(key, func(k string) bool { return !slices.Contains(sub.inner, k) }) {
 		s.refuse(x, "this subquery may have more than one row: use an aggregate function such as max, add ORDER BY with LIMIT 1, or compare its table's PRIMARY KEY")
 	}
-	kind := rel.LeftJoin
+	kind := plan.LeftJoin
 	if sub.total {
-		kind = rel.InnerJoin
+		kind = plan.InnerJoin
 	}
 	return s.attach(sub, kind).columns[0].ref(x)
 }
 
 // summary attaches aggregate functions over the rows of a subquery, by its keys and some of its columns. It returns
 // the columns of the keys, and then those of the calls, which are null for an outer row without a group.
-func (s *block) summary(sub *subquery, keys []namedColumn, calls []rel.Call, further ...func(*relation, *column.Schema) *expr.Expr) []namedColumn {
+func (s *block) summary(sub *subquery, keys []namedColumn, calls []plan.Call, further ...func(*relation, *column.Schema) *expr.Expr) []namedColumn {
 	grouped := *sub
 	grouped.columns = slices.Clone(keys)
-	op := rel.Aggregate{Keys: unique(slices.Concat(sub.inner, grouped.fields()))}
+	op := plan.Aggregate{Keys: unique(slices.Concat(sub.inner, grouped.fields()))}
 	for _, c := range calls {
-		c.Name = rel.NewName(c.Function+"("+c.Argument.Format()+")", slices.Concat(op.Keys, grouped.fields()))
+		c.Name = plan.NewName(c.Function+"("+c.Argument.Format()+")", slices.Concat(op.Keys, grouped.fields()))
 		op.Calls, grouped.columns = append(op.Calls, c), append(grouped.columns, namedColumn{field: c.Name})
 	}
 	grouped.node = s.add(sub.at, op, sub.node)
-	return s.attach(&grouped, rel.LeftJoin, further...).columns
+	return s.attach(&grouped, plan.LeftJoin, further...).columns
 }
 
 // mark returns the three-valued result of a test, before its negation.
@@ -182,33 +182,33 @@ func (s *block) mark(t *test) *expr.Expr {
 		s.refuse(t.value, "several values can be compared with a subquery only by IN, as a conjunct of WHERE: use EXISTS")
 	}
 	sub := s.subquery(t.query, false)
-	exists := []rel.Call{{Function: "max", Argument: rel.Bool(true)}}
-	isNull := func(c namedColumn) *expr.Expr { return rel.Apply("isnull", rel.Col(c.field)) }
+	exists := []plan.Call{{Function: "max", Argument: plan.Bool(true)}}
+	isNull := func(c namedColumn) *expr.Expr { return plan.Apply("isnull", plan.Col(c.field)) }
 	if values == nil {
-		return rel.Apply("not", isNull(s.summary(sub, nil, exists)[0]))
+		return plan.Apply("not", isNull(s.summary(sub, nil, exists)[0]))
 	}
 	s.checkWidth(t.query, &sub.relation, 1)
 	own := sub.columns[0]
-	calls := []rel.Call{{Function: "max", Argument: isNull(own)}}
+	calls := []plan.Call{{Function: "max", Argument: isNull(own)}}
 	for _, function := range map[string][]string{"<": {"max"}, "<=": {"max"}, ">": {"min"}, ">=": {"min"}, "<>": {"min", "max"}}[t.op] {
-		calls = append(calls, rel.Call{Function: function, Argument: rel.Col(own.field)})
+		calls = append(calls, plan.Call{Function: function, Argument: plan.Col(own.field)})
 	}
 	var found []*expr.Expr
 	if t.op == "=" {
 		x := s.scalar(values[0], s.node.Schema)
-		if as := rel.ComparedAs(s.typeOf(t.value, x, s.node.Schema), sub.typeOfField(own.field)); as != nil && !own.untyped {
+		if as := plan.ComparedAs(s.typeOf(t.value, x, s.node.Schema), sub.typeOfField(own.field)); as != nil && !own.untyped {
 			own.field = s.extend(t.query, &sub.relation, s.cast(t.query, &sub.relation, own, as))[0] // so that a value has at most one match
 		}
 		equal := func(r *relation, pairs *column.Schema) *expr.Expr {
 			return s.comparison(t, values)(&relation{columns: r.columns[:1]}, pairs)
 		}
-		found = append(found, rel.Apply("not", isNull(s.summary(sub, []namedColumn{own}, exists, equal)[1])))
+		found = append(found, plan.Apply("not", isNull(s.summary(sub, []namedColumn{own}, exists, equal)[1])))
 	}
 	results := s.summary(sub, nil, calls)
 	for _, extreme := range results[1:] {
 		extreme.untyped = own.untyped
 		found = append(found, s.comparison(t, values)(&relation{columns: []namedColumn{extreme}}, s.node.Schema))
 	}
-	unknown := rel.Chain("or", rel.Col(results[0].field), rel.Apply("isnull", s.scalar(values[0], s.node.Schema)))
-	return rel.Apply("case", isNull(results[0]), rel.Bool(false), rel.Chain("or", found...), rel.Bool(true), unknown, rel.Null(boolean), rel.Bool(false))
+	unknown := plan.Chain("or", plan.Col(results[0].field), plan.Apply("isnull", s.scalar(values[0], s.node.Schema)))
+	return plan.Apply("case", isNull(results[0]), plan.Bool(false), plan.Chain("or", found...), plan.Bool(true), unknown, plan.Null(boolean), plan.Bool(false))
 }

@@ -7,11 +7,11 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 var shop = map[string]testTable{
-	"users":  {columns: "id BIGINT, name STRING", key: []string{"id"}, mode: rel.Retract, rows: []string{"1,ann", "2,bob", "3,cy", "4,dee", "-|4,dee"}},
+	"users":  {columns: "id BIGINT, name STRING", key: []string{"id"}, mode: plan.Retract, rows: []string{"1,ann", "2,bob", "3,cy", "4,dee", "-|4,dee"}},
 	"orders": {columns: "id BIGINT, uid INT, amount BIGINT, tags ARRAY<STRING>", rows: []string{"1,1,10,a b", "2,1,30,", "3,2,5,c", "4,null,7,null"}},
 	"none":   {columns: "x BIGINT"},
 }

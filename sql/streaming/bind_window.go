@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String()) }
@@ -34,9 +34,9 @@ func before(x syntax.Expr, seconds string) syntax.Expr {
 }
 
 // addWindows adds the start and the end of windows to the block's node, and returns the windows with their names.
-func (s *block) addWindows(at syntax.Node, w rel.Window, partition []string) rel.Window {
-	w.Start, w.End = rel.NewName("window_start", s.node.Names()), rel.NewName("window_end", s.node.Names())
-	op := rel.Windows{Window: w}
+func (s *block) addWindows(at syntax.Node, w plan.Window, partition []string) plan.Window {
+	w.Start, w.End = plan.NewName("window_start", s.node.Names()), plan.NewName("window_end", s.node.Names())
+	op := plan.Windows{Window: w}
 	if w.Gap != 0 {
 		op.Partition = unique(partition)
 	}
@@ -48,7 +48,7 @@ func (s *block) addWindows(at syntax.Node, w rel.Window, partition []string) rel
 // SESSION(..), or Spark's window(..) and session_window(..).
 type groupWindow struct {
 	call   *syntax.Call
-	window rel.Window
+	window plan.Window
 	time   string // the text of the bound time expression
 
 	// values are the calls that stand for the window or for a property of it, such as TUMBLE_START(..).
@@ -61,7 +61,7 @@ func isWindowCall(x *syntax.Call) bool {
 }
 
 // parseWindow returns the time and the lengths of a window call.
-func (s *block) parseWindow(x *syntax.Call) (*expr.Expr, rel.Window) {
+func (s *block) parseWindow(x *syntax.Call) (*expr.Expr, plan.Window) {
 	c, err := s.dialect.GroupWindowCall(x)
 	s.check(x, err)
 	at := s.expr(c.Time)
@@ -183,8 +183,8 @@ func (s *block) windowValue(n syntax.Node) syntax.Expr {
 			}
 			return s.resolve(windowTime(x.Args[0]))
 		case functionName(x) == "CURRENT_WATERMARK" && len(x.Args) == 1:
-			op := rel.CurrentWatermark{Of: s.fieldsOf(x.Args[0])[0]}
-			op.Name = rel.NewName("watermark of "+op.Of, nil)
+			op := plan.CurrentWatermark{Of: s.fieldsOf(x.Args[0])[0]}
+			op.Name = plan.NewName("watermark of "+op.Of, nil)
 			if s.node.Schema.Index(op.Name) < 0 { // all calls for a row agree
 				s.node = s.add(x, op, s.node)
 			}

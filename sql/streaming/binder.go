@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // The codes of the binder's errors, beside those of packages syntax and expr.
@@ -31,7 +31,7 @@ type binder struct {
 	// table returns the table or view of a name that is no common table expression, or nil.
 	table func(t *syntax.TableName) *relation
 	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.
-	asOf func(at syntax.Node, rows *rel.Node, lookup bool) *rel.Node
+	asOf func(at syntax.Node, rows *plan.Node, lookup bool) *plan.Node
 	// output is the query whose rows leave the job one by one, so that their order can be seen.
 	output syntax.Span
 
@@ -47,7 +47,7 @@ type cte struct {
 
 // A relation is a node with the names by which a query knows its columns.
 type relation struct {
-	node    *rel.Node
+	node    *plan.Node
 	columns []namedColumn
 }
 
@@ -62,7 +62,7 @@ type namedColumn struct {
 }
 
 // relationOf returns a relation with the columns of a node under their own names.
-func relationOf(n *rel.Node) *relation {
+func relationOf(n *plan.Node) *relation {
 	r := &relation{node: n}
 	for _, name := range n.Names() {
 		r.columns = append(r.columns, namedColumn{name: name, field: name})
@@ -126,11 +126,11 @@ func (b *binder) check(at syntax.Node, err error) {
 }
 
 // add returns a new node.
-func (b *binder) add(at syntax.Node, op rel.Op, inputs ...*rel.Node) *rel.Node {
+func (b *binder) add(at syntax.Node, op plan.Op, inputs ...*plan.Node) *plan.Node {
 	if b.nodes++; b.nodes > MaxNodes {
 		b.fail(at, syntax.TooDeep, "the plan has more than %d nodes: split the file into several jobs", MaxNodes)
 	}
-	n, err := rel.New(at.Pos().From, op, inputs...)
+	n, err := plan.New(at.Pos().From, op, inputs...)
 	b.check(at, err)
 	return n
 }
@@ -148,7 +148,7 @@ func (b *binder) scalar(x syntax.Expr, in *column.Schema) *expr.Expr {
 
 // typeOf returns the type of an expression. That of the literal NULL is void.
 func (b *binder) typeOf(at syntax.Node, e *expr.Expr, in *column.Schema) *column.Type {
-	program, err := rel.Compile(e, in)
+	program, err := plan.Compile(e, in)
 	b.check(at, err)
 	if program.Type() == nil {
 		b.fail(at, Invalid, "the values of %s have no common type: cast them", e.Format())
@@ -160,10 +160,10 @@ func (b *binder) typeOf(at syntax.Node, e *expr.Expr, in *column.Schema) *column
 // names of their columns.
 func (b *binder) extend(at syntax.Node, r *relation, values ...*expr.Expr) []string {
 	names, taken, known := make([]string, len(values)), r.node.Names(), map[string]string{}
-	var added []rel.Column
+	var added []plan.Column
 	for i, e := range values {
 		if b.typeOf(at, e, r.node.Schema).IsVoid() {
-			e = rel.Null(column.Of(column.KindString))
+			e = plan.Null(column.Of(column.KindString))
 		}
 		text := e.Format()
 		switch {
@@ -172,44 +172,44 @@ func (b *binder) extend(at syntax.Node, r *relation, values ...*expr.Expr) []str
 		case known[text] != "" && !e.Volatile():
 			names[i] = known[text]
 		default:
-			names[i] = rel.NewName(text, taken)
+			names[i] = plan.NewName(text, taken)
 			known[text], taken = names[i], append(taken, names[i])
-			added = append(added, rel.Column{Name: names[i], Value: rel.Formatted(e)})
+			added = append(added, plan.Column{Name: names[i], Value: plan.Formatted(e)})
 		}
 	}
 	if added != nil {
-		r.node = b.add(at, rel.Pick(r.node.Names(), added...), r.node)
+		r.node = b.add(at, plan.Pick(r.node.Names(), added...), r.node)
 	}
 	return names
 }
 
 // pick returns a node with only the named columns, each once.
-func (b *binder) pick(at syntax.Node, n *rel.Node, fields []string) *rel.Node {
+func (b *binder) pick(at syntax.Node, n *plan.Node, fields []string) *plan.Node {
 	if fields = unique(fields); slices.Equal(fields, n.Names()) {
 		return n
 	}
-	return b.add(at, rel.Pick(fields), n)
+	return b.add(at, plan.Pick(fields), n)
 }
 
 // distinct returns a node with one row for each combination of values in the named columns.
-func (b *binder) distinct(at syntax.Node, n *rel.Node, fields []string) *rel.Node {
-	return b.add(at, rel.Aggregate{Keys: unique(fields)}, n)
+func (b *binder) distinct(at syntax.Node, n *plan.Node, fields []string) *plan.Node {
+	return b.add(at, plan.Aggregate{Keys: unique(fields)}, n)
 }
 
 // apart returns a node with the rows of n, none of whose columns has a name that is taken, and a function that gives
 // the new name of each.
-func (b *binder) apart(at syntax.Node, n *rel.Node, taken []string) (*rel.Node, func(string) string) {
+func (b *binder) apart(at syntax.Node, n *plan.Node, taken []string) (*plan.Node, func(string) string) {
 	renamed, all := map[string]string{}, slices.Concat(taken, n.Names())
-	var p rel.Project
+	var p plan.Project
 	for _, name := range n.Names() {
 		now := name
 		if column.ContainsFold(taken, name) {
 			base, _, _ := strings.Cut(name, "#")
-			now = rel.NewName(base, all)
+			now = plan.NewName(base, all)
 			all = append(all, now)
 		}
 		renamed[name] = now
-		p.Columns = append(p.Columns, rel.Column{Name: now, Value: rel.Col(name)})
+		p.Columns = append(p.Columns, plan.Column{Name: now, Value: plan.Col(name)})
 	}
 	if len(all) > len(taken)+len(p.Columns) {
 		n = b.add(at, p, n)
@@ -218,13 +218,13 @@ func (b *binder) apart(at syntax.Node, n *rel.Node, taken []string) (*rel.Node, 
 }
 
 // result returns a node whose columns are exactly those of a relation, under their names.
-func (b *binder) result(at syntax.Node, r *relation) *rel.Node {
-	var p rel.Project
+func (b *binder) result(at syntax.Node, r *relation) *plan.Node {
+	var p plan.Project
 	for _, c := range r.columns {
 		if p.Value(c.name) != nil {
 			b.fail(at, syntax.Duplicate, "the result has two columns named %s: give one another name with AS", c.name)
 		}
-		p.Columns = append(p.Columns, rel.Column{Name: c.name, Value: rel.Col(c.field)})
+		p.Columns = append(p.Columns, plan.Column{Name: c.name, Value: plan.Col(c.field)})
 	}
 	return b.add(at, p, r.node)
 }
@@ -232,9 +232,9 @@ func (b *binder) result(at syntax.Node, r *relation) *rel.Node {
 // cast returns the column of a relation as a value of type t.
 func (b *binder) cast(at syntax.Node, r *relation, c namedColumn, t *column.Type) *expr.Expr {
 	if c.untyped {
-		return rel.Null(t)
+		return plan.Null(t)
 	}
-	e, err := b.dialect.Convert(at, rel.Col(c.field), r.typeOfField(c.field), t)
+	e, err := b.dialect.Convert(at, plan.Col(c.field), r.typeOfField(c.field), t)
 	b.check(at, err)
 	return e
 }

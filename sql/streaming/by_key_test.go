@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
 // startByKey starts an operator over the table t, whose key is k.
-func startByKey(t *testing.T, mode rel.Mode, op rel.Op, ttl time.Duration) *testQuery {
+func startByKey(t *testing.T, mode plan.Mode, op plan.Op, ttl time.Duration) *testQuery {
 	table := testTable{columns: "k int, v int, at int", mode: mode}
 	in := table.node(t, "t")
-	plan := &rel.Plan{Nodes: []*rel.Node{in}, TTL: ttl}
+	plan := &plan.Plan{Nodes: []*plan.Node{in}, TTL: ttl}
 	if _, err := plan.Add("by key", op, in); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func sinkRows(q *testQuery) map[string]string {
 func TestUpsertsInAnyOrder(t *testing.T) {
 	for seed := range testenv.Seeds(20) {
 		random, want := rand.New(rand.NewPCG(seed, 1)), map[string]string{}
-		q := startByKey(t, rel.Retract, rel.Upserts{Key: []string{"k"}, Volatile: []string{"at"}}, 0)
+		q := startByKey(t, plan.Retract, plan.Upserts{Key: []string{"k"}, Volatile: []string{"at"}}, 0)
 		for range 4 {
 			var changes []string
 			for range 12 {
@@ -66,7 +66,7 @@ func TestUpsertsInAnyOrder(t *testing.T) {
 }
 
 func TestUpsertsDeleteAfterExpiry(t *testing.T) {
-	q := startByKey(t, rel.Retract, rel.Upserts{Key: []string{"k"}}, time.Minute)
+	q := startByKey(t, plan.Retract, plan.Upserts{Key: []string{"k"}}, time.Minute)
 	q.push("t", "1,1,0", "2,1,0")
 	q.Wait(time.Hour)
 	q.push("t", "-|1,1,0", "2,2,0", "-|2,1,0")
@@ -77,7 +77,7 @@ func TestUpsertsDeleteAfterExpiry(t *testing.T) {
 }
 
 func TestNormalizeRetractsTheStoredRow(t *testing.T) {
-	q := startByKey(t, rel.Upsert, rel.Normalize{Key: []string{"k"}}, 0)
+	q := startByKey(t, plan.Upsert, plan.Normalize{Key: []string{"k"}}, 0)
 	q.push("t", "1,1,0", "2,1,0", "1,2,0", "3,1,0")
 	q.Checkpoint()
 	q.Restart()

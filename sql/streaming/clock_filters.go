@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A clockUse says how a value depends on the current time.
@@ -38,7 +38,7 @@ func (columns clockColumns) useOf(all ...*expr.Expr) (most clockUse) {
 
 // warnOfClockFilters warns of each condition below a node of a view that depends on the current time. A job evaluates
 // it once for each row, so the view drifts away from the result of its query. seen has the nodes that are done.
-func (c *compiler) warnOfClockFilters(n *rel.Node, seen map[*rel.Node]clockColumns) clockColumns {
+func (c *compiler) warnOfClockFilters(n *plan.Node, seen map[*plan.Node]clockColumns) clockColumns {
 	if columns, ok := seen[n]; ok {
 		return columns
 	}
@@ -51,15 +51,15 @@ func (c *compiler) warnOfClockFilters(n *rel.Node, seen map[*rel.Node]clockColum
 	seen[n] = columns
 	filters := false
 	switch op := n.Op.(type) {
-	case rel.Project:
+	case plan.Project:
 		seen[n] = clockColumns{}
 		for _, col := range op.Columns {
 			seen[n][strings.ToLower(col.Name)] = columns.useOf(col.Value)
 		}
-	case rel.Filter, rel.Join:
-		filters = columns.useOf(rel.Exprs(op)...) != noClock
+	case plan.Filter, plan.Join:
+		filters = columns.useOf(plan.Exprs(op)...) != noClock
 	default: // such as count_if(day = current_date)
-		filters = columns.useOf(rel.Exprs(op)...) == comparesClock
+		filters = columns.useOf(plan.Exprs(op)...) == comparesClock
 	}
 	if filters {
 		c.job.Warnings = append(c.job.Warnings, errorAt(n.Pos, Ignored,

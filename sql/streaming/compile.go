@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -65,7 +65,7 @@ func (o *object) broken() bool { return o.table == nil && o.rows == nil && !o.sc
 // Compile makes a job of the text of a file. Its error is a *Mistakes, with at least the first mistake of each statement.
 func Compile(file, text string, o Options) (*Job, error) {
 	c := &compiler{
-		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}, ViewRows: map[*rel.Node]string{}},
+		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}, ViewRows: map[*plan.Node]string{}},
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
@@ -235,13 +235,13 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 }
 
 // checkStream refuses STREAM t if the rows of t can change.
-func (c *compiler) checkStream(name *syntax.TableName, rows *rel.Node) {
-	if !name.Stream || rows.Mode == rel.Append {
+func (c *compiler) checkStream(name *syntax.TableName, rows *plan.Node) {
+	if !name.Stream || rows.Mode == plan.Append {
 		return
 	}
-	plan, err := optimize.Plan([]*rel.Node{rows}, optimize.Options{})
+	p, err := optimize.Plan([]*plan.Node{rows}, optimize.Options{})
 	c.check(name, err)
-	if plan.Nodes[len(plan.Nodes)-1].Mode != rel.Append {
+	if p.Nodes[len(p.Nodes)-1].Mode != plan.Append {
 		c.refuse(name, "STREAM reads rows that are only added, and those of %s are also updated or deleted: remove STREAM to follow all changes", name.Name)
 	}
 }
@@ -329,11 +329,11 @@ type outputs struct {
 }
 
 // plan optimizes the outputs together, so that they share what they have in common.
-func (c *compiler) plan(o *outputs) *rel.Plan {
+func (c *compiler) plan(o *outputs) *plan.Plan {
 	if o.explained {
 		defer func(names map[string]bool) { c.nodeNames = names }(maps.Clone(c.nodeNames))
 	}
-	var roots []*rel.Node
+	var roots []*plan.Node
 	for _, v := range o.views {
 		v.Node.Name = v.Name
 		roots = append(roots, v.Node)
@@ -344,11 +344,11 @@ func (c *compiler) plan(o *outputs) *rel.Plan {
 	for _, n := range roots {
 		n.Step = n.Name
 	}
-	plan := c.optimized(roots)
-	plan.Errors, plan.TTL = c.settings.errors, c.settings.ttl
-	for _, n := range plan.Nodes {
+	p := c.optimized(roots)
+	p.Errors, p.TTL = c.settings.errors, c.settings.ttl
+	for _, n := range p.Nodes {
 		for _, v := range o.views {
-			if op, ok := n.Op.(rel.Materialize); ok && op.Table == v.Name {
+			if op, ok := n.Op.(plan.Materialize); ok && op.Table == v.Name {
 				v.Node = n
 			}
 		}
@@ -358,23 +358,23 @@ func (c *compiler) plan(o *outputs) *rel.Plan {
 			}
 		}
 	}
-	return plan
+	return p
 }
 
 // optimized returns the plan of those roots that can run, and reports the others.
-func (c *compiler) optimized(roots []*rel.Node) *rel.Plan {
-	plan, err := optimize.Plan(roots, optimize.Options{})
+func (c *compiler) optimized(roots []*plan.Node) *plan.Plan {
+	p, err := optimize.Plan(roots, optimize.Options{})
 	if err == nil {
-		return plan
+		return p
 	}
 	located, ok := errors.AsType[*syntax.Error](err)
 	if !ok {
 		located = errorAt(roots[0].Pos, Invalid, "%v", err)
 	}
 	c.report(located)
-	plan = new(rel.Plan)
+	p = new(plan.Plan)
 	for i := 0; i < len(roots) && len(roots) > 1; i++ {
-		plan.Nodes = append(plan.Nodes, c.optimized(roots[i:i+1]).Nodes...)
+		p.Nodes = append(p.Nodes, c.optimized(roots[i:i+1]).Nodes...)
 	}
-	return plan
+	return p
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // formats are those of the records of a table.
 type formats struct {
-	value, key  *rel.Format // nil where the connector decides, or the key has no columns
-	needsFields bool        // a record that lacks a field is a bad one
+	value, key  *plan.Format // nil where the connector decides, or the key has no columns
+	needsFields bool         // a record that lacks a field is a bad one
 
 	kafka, writes bool // what the endpoint is
 }
@@ -105,8 +105,8 @@ func (e *endpoint) readKeyFormat(t *table) []column.Field {
 }
 
 // format takes the options of the format that an option names. Their keys start with prefix and the format's name.
-func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.Field) *rel.Format {
-	f := &rel.Format{Name: named.Value, Fields: fields}
+func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.Field) *plan.Format {
+	f := &plan.Format{Name: named.Value, Fields: fields}
 	switch prefix += f.Name + "."; f.Name {
 	case record.JSON, record.Debezium:
 		f.IgnoreErrors = e.flag(prefix + "ignore-parse-errors")
@@ -139,7 +139,7 @@ func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.F
 	return f
 }
 
-func (e *endpoint) readCSV(prefix string, f *rel.Format, named *syntax.Option) {
+func (e *endpoint) readCSV(prefix string, f *plan.Format, named *syntax.Option) {
 	f.IgnoreErrors, f.Comments = e.flag(prefix+"ignore-parse-errors"), e.flag(prefix+"allow-comments")
 	f.Delimiter = strings.ReplaceAll(e.text(prefix+"field-delimiter", ","), `\t`, "\t")
 	if f.Quote = e.text(prefix+"quote-character", `"`); e.flag(prefix + "disable-quote-character") {

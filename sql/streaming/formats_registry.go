@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // schemaFormats has the Kafka connector's name for each format that has a schema. Its source turns such values into JSON.
@@ -23,7 +23,7 @@ var registryProperties = [][2]string{
 }
 
 // readSchemaFormat takes the options of one of schemaFormats, and makes f the format of what the connector yields.
-func (e *endpoint) readSchemaFormat(prefix string, f *rel.Format, named *syntax.Option) {
+func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax.Option) {
 	option := "format"
 	if strings.HasPrefix(prefix, "key.") {
 		option = "key_format"

@@ -7,12 +7,12 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Aggregate functions follow deletes, also those that overtake their rows.
 func TestAggregateFunctionsRetract(t *testing.T) {
-	tables := map[string]testTable{"t": {columns: "k INT, n INT, s STRING, x DOUBLE", mode: rel.Retract, rows: []string{
+	tables := map[string]testTable{"t": {columns: "k INT, n INT, s STRING, x DOUBLE", mode: plan.Retract, rows: []string{
 		"1,2,b,1", "1,0,z,1e30", "-|1,9,y,7", "1,1,a,3", "1,1,a,5", "1,9,y,7", "-|1,0,z,1e30", "1,null,null,null",
 	}}}
 	for call, want := range map[string]string{

@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -26,13 +26,13 @@ import (
 type testTable struct {
 	columns string // as in CREATE TABLE
 	key     []string
-	mode    rel.Mode
+	mode    plan.Mode
 	time    string // the column with the event time
 	lag     time.Duration
 	rows    []string // values between commas; "null" is null, and a leading "-|" deletes the row
 }
 
-func (tt testTable) node(t testing.TB, name string) *rel.Node {
+func (tt testTable) node(t testing.TB, name string) *plan.Node {
 	defs, err := syntax.ParseColumns(tt.columns, syntax.Spark)
 	if err != nil {
 		t.Fatal(err)
@@ -45,15 +45,15 @@ func (tt testTable) node(t testing.TB, name string) *rel.Node {
 		}
 		schema.Fields = append(schema.Fields, column.Col(d.Name.Name, typ))
 	}
-	n, err := new(rel.Plan).Add(name, rel.Input{Schema: schema, Key: tt.key, Mode: tt.mode, Time: tt.time})
+	n, err := new(plan.Plan).Add(name, plan.Input{Schema: schema, Key: tt.key, Mode: tt.mode, Time: tt.time})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return n
 }
 
-func parseRow(schema *column.Schema, line string) lower.Row {
-	r := lower.Row{Batch: column.NewBatch(schema)}
+func parseRow(schema *column.Schema, line string) exec.Row {
+	r := exec.Row{Batch: column.NewBatch(schema)}
 	r.Batch.Len = 1
 	line, gone := strings.CutPrefix(line, "-|")
 	if gone {
@@ -84,7 +84,7 @@ func appendValue(v *column.Vector, value string) {
 	}
 }
 
-func formatRow(r lower.Row) string {
+func formatRow(r exec.Row) string {
 	values := make([]string, len(r.Batch.Columns))
 	for i := range values {
 		if values[i] = "null"; r.Value(i).Kind != column.NullScalar {
@@ -98,12 +98,12 @@ func formatRow(r lower.Row) string {
 type testQuery struct {
 	*streamtest.Harness
 	t      testing.TB
-	plan   *rel.Plan
+	plan   *plan.Plan
 	tables map[string]testTable
 }
 
-func planQuery(t testing.TB, text string, tables map[string]testTable) (*rel.Plan, error) {
-	nodes := map[string]*rel.Node{}
+func planQuery(t testing.TB, text string, tables map[string]testTable) (*plan.Plan, error) {
+	nodes := map[string]*plan.Node{}
 	for name, tt := range tables {
 		nodes[name] = tt.node(t, name)
 	}
@@ -120,20 +120,20 @@ func startQuery(t testing.TB, text string, tables map[string]testTable, options 
 	return startPlan(t, plan, tables, options...)
 }
 
-func startPlan(t testing.TB, plan *rel.Plan, tables map[string]testTable, options ...streamtest.Option) *testQuery {
+func startPlan(t testing.TB, p *plan.Plan, tables map[string]testTable, options ...streamtest.Option) *testQuery {
 	t.Helper()
-	stored, err := plan.Encode() // a job runs its stored plan
+	stored, err := p.Encode() // a job runs its stored plan
 	if err == nil {
-		plan, err = rel.Decode(stored, functions.SQL)
+		p, err = plan.Decode(stored, functions.SQL)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := &testQuery{t: t, plan: plan, tables: map[string]testTable{}}
+	q := &testQuery{t: t, plan: p, tables: map[string]testTable{}}
 	q.Harness = streamtest.New(t, func(g *stream.Graph) error {
-		inputs := map[string]lower.Rows{}
-		for _, n := range plan.Nodes {
-			op, ok := n.Op.(rel.Input)
+		inputs := map[string]exec.Rows{}
+		for _, n := range p.Nodes {
+			op, ok := n.Op.(plan.Input)
 			if !ok {
 				continue
 			}
@@ -145,11 +145,11 @@ func startPlan(t testing.TB, plan *rel.Plan, tables map[string]testTable, option
 				}, tables[n.Name].lag))
 			}
 			lines := stream.Read(g, n.Name, gen.Sequence(0, func(int64) string { return "" }), rules...)
-			inputs[n.Name] = stream.Map(lines, n.Name+" columns", func(line string) lower.Row { return parseRow(n.Schema, line) })
+			inputs[n.Name] = stream.Map(lines, n.Name+" columns", func(line string) exec.Row { return parseRow(n.Schema, line) })
 		}
-		rows, err := lower.Build(g, plan, lower.Options{Inputs: inputs})
+		rows, err := exec.Build(g, p, exec.Options{Inputs: inputs})
 		if err == nil {
-			stream.Discard(stream.Map(rows[plan.Nodes[len(plan.Nodes)-1]], "result", func(r lower.Row) stream.Change[string] {
+			stream.Discard(stream.Map(rows[p.Nodes[len(p.Nodes)-1]], "result", func(r exec.Row) stream.Change[string] {
 				return stream.Change[string]{Kind: r.Change, Row: formatRow(r)}
 			}), "end")
 		}
@@ -173,7 +173,7 @@ func (q *testQuery) rows() []string {
 	q.t.Helper()
 	counts := map[string]int{}
 	for _, c := range streamtest.Rows[stream.Change[string]](q.Harness, "result") {
-		if counts[c.Row] += int(c.Sign()); c.Gone() && q.plan.Nodes[len(q.plan.Nodes)-1].Mode == rel.Append {
+		if counts[c.Row] += int(c.Sign()); c.Gone() && q.plan.Nodes[len(q.plan.Nodes)-1].Mode == plan.Append {
 			q.t.Fatalf("%s is retracted from a result that only grows\n%s", c.Row, q.plan.Explain())
 		}
 	}

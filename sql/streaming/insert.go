@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A sink is a table with the rows that all statements insert into it, or the console with the rows of a query.
@@ -18,15 +18,15 @@ type sink struct {
 	at     syntax.Node
 	table  *table // nil for a query
 	hints  string
-	op     rel.Write
+	op     plan.Write
 	schema *column.Schema // of the columns that are written
 	key    []string       // by which it applies changes, if it does
 	// retractions says that it takes a changing result as it is.
 	retractions bool
 
-	rows []*rel.Node
-	name string    // of its node
-	node *rel.Node // that writes the rows, before optimization
+	rows []*plan.Node
+	name string     // of its node
+	node *plan.Node // that writes the rows, before optimization
 }
 
 // openSink checks that a table can be written, and returns it without rows.
@@ -36,7 +36,7 @@ func (c *compiler) openSink(t *table, hints []*syntax.Option) *sink {
 	}
 	e := c.endpoint(t, hints, true)
 	s := &sink{table: t, hints: reading{hints: hints}.String(), schema: new(column.Schema), retractions: t.sink.Retractions}
-	s.op = rel.Write{Sink: rel.Connector{Name: t.sink.Name, Options: e.Values}, Format: e.value, KeyFormat: e.key}
+	s.op = plan.Write{Sink: plan.Connector{Name: t.sink.Name, Options: e.Values}, Format: e.value, KeyFormat: e.key}
 	for _, def := range t.Syntax.Columns {
 		if def.Computed != nil || def.Metadata != nil && def.Metadata.Virtual {
 			continue
@@ -102,10 +102,10 @@ func (s *sink) setColumnOptions(e *endpoint) {
 	case t.connector == "filesystem":
 		e.set(e.values, "format", nil, "text")
 	default:
-		e.set(e.values, "value", nil, rel.ValueColumn)
+		e.set(e.values, "value", nil, plan.ValueColumn)
 	}
 	if e.key != nil {
-		e.set(e.values, "key", nil, rel.KeyColumn)
+		e.set(e.values, "key", nil, plan.KeyColumn)
 	}
 	if s.key != nil && t.sink.Log && (e.Has("partition") || e.Has("partitioner")) {
 		e.fail(nil, "upsert-kafka writes each key to the partition of its hash: remove the partitioner")
@@ -148,15 +148,15 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 		return
 	}
 	targets := c.targets(s, to, rows)
-	var p rel.Project
+	var p plan.Project
 	for _, f := range to.schema.Fields {
-		value := rel.Null(f.Type)
+		value := plan.Null(f.Type)
 		if i := slices.Index(targets, f.Name); i >= 0 {
 			value = c.assigned(s, rows, rows.columns[i], f)
 		} else if !f.Nullable {
 			c.fail(s, Invalid, "the column %s of %s is NOT NULL, and gets no value: add it to the list of columns", f.Name, t.Name)
 		}
-		p.Columns = append(p.Columns, rel.Column{Name: f.Name, Value: value})
+		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
 	}
 	node := c.add(s, p, rows.node)
 	i := slices.IndexFunc(c.outputs.sinks, func(other *sink) bool { return other.table == t && other.hints == to.hints })
@@ -228,37 +228,37 @@ func assignable(from, to *column.Type) bool {
 func (c *compiler) print(q *syntax.Query) {
 	c.output = q.Span
 	rows := c.bind(q)
-	var p rel.Project
+	var p plan.Project
 	var names []string
 	for _, col := range rows.columns {
-		names = append(names, rel.NewName(col.name, names))
-		value := rel.Col(col.field)
+		names = append(names, plan.NewName(col.name, names))
+		value := plan.Col(col.field)
 		if rows.typeOfField(col.field).IsInterval() {
 			value = c.cast(q, rows, col, column.Of(column.KindString))
 		}
-		p.Columns = append(p.Columns, rel.Column{Name: names[len(names)-1], Value: value})
+		p.Columns = append(p.Columns, plan.Column{Name: names[len(names)-1], Value: value})
 	}
 	node := c.add(q, p, rows.node)
-	op := rel.Write{Sink: rel.Connector{Name: "console", Options: spec.Values{"format": {"changes"}}}}
-	c.outputs.sinks = append(c.outputs.sinks, &sink{at: q, op: op, schema: node.Schema, retractions: true, rows: []*rel.Node{node}})
+	op := plan.Write{Sink: plan.Connector{Name: "console", Options: spec.Values{"format": {"changes"}}}}
+	c.outputs.sinks = append(c.outputs.sinks, &sink{at: q, op: op, schema: node.Schema, retractions: true, rows: []*plan.Node{node}})
 }
 
 // notNull returns a node that rejects the rows with a null in a column that cannot have one.
-func (c *compiler) notNull(at syntax.Node, n *rel.Node, table string, fields []column.Field) *rel.Node {
+func (c *compiler) notNull(at syntax.Node, n *plan.Node, table string, fields []column.Field) *plan.Node {
 	for _, f := range fields {
 		if !f.Nullable {
 			why := fmt.Sprintf("the column %s of %s cannot be null", f.Name, table)
-			n = c.add(at, rel.Expect{Name: why, Condition: rel.Apply("not", rel.Apply("isnull", rel.Col(f.Name))), OnViolation: rel.RejectRow}, n)
+			n = c.add(at, plan.Expect{Name: why, Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(f.Name))), OnViolation: plan.RejectRow}, n)
 		}
 	}
 	return n
 }
 
 // write returns the logical node that writes the rows of a sink.
-func (c *compiler) write(s *sink) *rel.Node {
+func (c *compiler) write(s *sink) *plan.Node {
 	n := s.rows[0]
 	if len(s.rows) > 1 {
-		n = c.add(s.at, rel.Union{}, s.rows...)
+		n = c.add(s.at, plan.Union{}, s.rows...)
 	}
 	if s.table == nil {
 		s.name = c.nodeName("select", "again")
@@ -267,7 +267,7 @@ func (c *compiler) write(s *sink) *rel.Node {
 		n = c.notNull(s.at, n, s.table.Name, s.schema.Fields)
 	}
 	if s.key != nil {
-		op := rel.Upserts{Key: s.key}
+		op := plan.Upserts{Key: s.key}
 		for _, name := range n.Names() {
 			if isVolatile(n, name) {
 				op.Volatile = append(op.Volatile, name)
@@ -282,15 +282,15 @@ func (c *compiler) write(s *sink) *rel.Node {
 
 // isVolatile reports whether a column may differ between a row and its retraction. Only the last projections of a
 // result can have such a column.
-func isVolatile(n *rel.Node, name string) bool {
+func isVolatile(n *plan.Node, name string) bool {
 	switch op := n.Op.(type) {
-	case rel.Expect:
+	case plan.Expect:
 		return isVolatile(n.Inputs[0], name)
-	case rel.Project:
-		if n.Mode == rel.Append {
+	case plan.Project:
+		if n.Mode == plan.Append {
 			return false
 		}
-		for read := range rel.Reads(op.Value(name)) {
+		for read := range plan.Reads(op.Value(name)) {
 			if isVolatile(n.Inputs[0], read) {
 				return true
 			}
@@ -302,7 +302,7 @@ func isVolatile(n *rel.Node, name string) bool {
 }
 
 // finishSink checks the node of a sink in the plan, where it is known whether its rows change.
-func (c *compiler) finishSink(s *sink, n *rel.Node, explained bool) {
+func (c *compiler) finishSink(s *sink, n *plan.Node, explained bool) {
 	insert := &Insert{Node: n, Query: s.node}
 	if s.table != nil {
 		insert.Table = s.table.Name
@@ -310,7 +310,7 @@ func (c *compiler) finishSink(s *sink, n *rel.Node, explained bool) {
 	if !explained {
 		c.job.Inserts = append(c.job.Inserts, insert)
 	}
-	if n.Mode != rel.Retract || s.retractions {
+	if n.Mode != plan.Retract || s.retractions {
 		return
 	}
 	cure := "use a materialized view, or a table with a PRIMARY KEY whose connector applies changes, such as upsert-kafka, delta or postgres"

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -44,7 +44,7 @@ type Job struct {
 	Dialect dialect.Dialect
 	// Plan computes all outputs, except the views with a Schedule. It has no nodes if there are no others. The nodes that
 	// read and write a table have its name, with a suffix if two would have the same.
-	Plan *rel.Plan
+	Plan *plan.Plan
 
 	Settings   map[string]string // of all SET statements
 	Parameters map[string]string // with the values that the plan has
@@ -55,10 +55,10 @@ type Job struct {
 	TemporaryViews []*syntax.CreateView
 	Views          []*View
 	Inserts        []*Insert
-	Explained      []*rel.Plan // one for each EXPLAIN, whose statement is not part of Plan
+	Explained      []*plan.Plan // one for each EXPLAIN, whose statement is not part of Plan
 
 	// ViewRows has the name of a view for each node that stands for its rows in the Query of another view or an insert.
-	ViewRows map[*rel.Node]string
+	ViewRows map[*plan.Node]string
 }
 
 // A Table is an input or output of a job.
@@ -69,9 +69,9 @@ type Table struct {
 	Schema *column.Schema // as queries see it
 	Key    []string       // its primary key
 
-	// Input is its source and Rows the logical node with all its columns, above a rel.Scan. Both are nil if it cannot be read.
+	// Input is its source and Rows the logical node with all its columns, above a plan.Scan. Both are nil if it cannot be read.
 	Input *spec.Input
-	Rows  *rel.Node
+	Rows  *plan.Node
 }
 
 // A View is a materialized view or a streaming table.
@@ -85,18 +85,18 @@ type View struct {
 	Functions  udf.Bundle // that Definition calls
 	Update     bool       // it shows open windows too
 
-	// Node is its rel.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
+	// Node is its plan.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
 	// view is refreshed in full, and its query is not bound.
-	Node *rel.Node
+	Node *plan.Node
 	// Query has its columns as they were bound, before the optimizer merged it with the views that it reads.
-	Query *rel.Node
+	Query *plan.Node
 }
 
 // An Insert is all that a file writes into one table, or a query whose changes it prints.
 type Insert struct {
-	Table string    // empty for a query
-	Node  *rel.Node // its rel.Write in the plan
-	Query *rel.Node // the same node before optimization
+	Table string     // empty for a query
+	Node  *plan.Node // its plan.Write in the plan
+	Query *plan.Node // the same node before optimization
 }
 
 // Mistakes is the error of Compile.

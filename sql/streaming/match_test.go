@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A modelMatch is a random MATCH_RECOGNIZE, which finds its matches by trying all ways from each row.
 type modelMatch struct {
-	pattern rel.Pattern
+	pattern plan.Pattern
 	define  map[string]modelCondition
 	within  int // seconds
 	skip    string
@@ -97,33 +97,33 @@ var modelConditions = []modelCondition{
 	}},
 }
 
-func randomQuantifier(rng *rand.Rand, p rel.Pattern) rel.Pattern {
+func randomQuantifier(rng *rand.Rand, p plan.Pattern) plan.Pattern {
 	bounds := [][2]int{{1, 1}, {1, 1}, {1, 1}, {1, -1}, {1, -1}, {0, -1}, {0, 1}, {2, 2}, {2, -1}, {1, 3}, {0, 2}}[rng.IntN(11)]
 	if bounds == [2]int{1, 1} || p.Least() == 0 {
 		return p
 	}
-	return rel.Pattern{Kind: rel.PatternRepeat, Parts: []rel.Pattern{p}, Min: bounds[0], Max: bounds[1], Reluctant: rng.IntN(3) == 0}
+	return plan.Pattern{Kind: plan.PatternRepeat, Parts: []plan.Pattern{p}, Min: bounds[0], Max: bounds[1], Reluctant: rng.IntN(3) == 0}
 }
 
 func randomMatch(rng *rand.Rand) *modelMatch {
 	m := &modelMatch{define: map[string]modelCondition{}, within: rng.IntN(2) * (2 + rng.IntN(8)), allRows: rng.IntN(5) == 0, plain: true}
 	m.skip = []string{"PAST LAST ROW", "TO NEXT ROW"}[rng.IntN(2)]
-	variable := func(name string) rel.Pattern {
+	variable := func(name string) plan.Pattern {
 		m.define[name] = modelConditions[rng.IntN(len(modelConditions))]
-		return rel.Pattern{Variable: name}
+		return plan.Pattern{Variable: name}
 	}
-	m.pattern = rel.Pattern{Kind: rel.PatternSequence, Parts: []rel.Pattern{randomQuantifier(rng, variable("A"))}}
+	m.pattern = plan.Pattern{Kind: plan.PatternSequence, Parts: []plan.Pattern{randomQuantifier(rng, variable("A"))}}
 	for range rng.IntN(3) {
 		p := variable(string(rune('A' + rng.IntN(4))))
 		if kind := rng.IntN(6); kind < 2 {
-			p = rel.Pattern{Kind: []rel.PatternKind{rel.PatternSequence, rel.PatternChoice}[kind], Parts: []rel.Pattern{randomQuantifier(rng, p), variable("C")}}
+			p = plan.Pattern{Kind: []plan.PatternKind{plan.PatternSequence, plan.PatternChoice}[kind], Parts: []plan.Pattern{randomQuantifier(rng, p), variable("C")}}
 		}
-		if p = randomQuantifier(rng, p); p.Kind != rel.PatternSequence && p.Contains(func(p rel.Pattern) bool { return len(p.Parts) > 1 }) {
+		if p = randomQuantifier(rng, p); p.Kind != plan.PatternSequence && p.Contains(func(p plan.Pattern) bool { return len(p.Parts) > 1 }) {
 			m.plain = false
 		}
 		m.pattern.Parts = append(m.pattern.Parts, p.Elements()...)
 	}
-	absent := rel.Pattern{Kind: rel.PatternAbsent, Variable: "N"}
+	absent := plan.Pattern{Kind: plan.PatternAbsent, Variable: "N"}
 	switch ending := rng.IntN(6); {
 	case m.pattern.Least() == 0:
 		m.pattern.Parts = append(m.pattern.Parts, variable("E"))
@@ -132,7 +132,7 @@ func randomMatch(rng *rand.Rand) *modelMatch {
 	case ending == 1:
 		m.pattern.Parts, m.define["N"] = append(m.pattern.Parts, absent, variable("E")), modelConditions[rng.IntN(len(modelConditions))]
 	case ending == 2:
-		m.pattern.Parts = append(m.pattern.Parts, rel.Pattern{Kind: rel.PatternRepeat, Parts: []rel.Pattern{variable("E")}, Min: 2, Max: 3})
+		m.pattern.Parts = append(m.pattern.Parts, plan.Pattern{Kind: plan.PatternRepeat, Parts: []plan.Pattern{variable("E")}, Min: 2, Max: 3})
 		m.skip = []string{"TO LAST E", "TO FIRST E"}[rng.IntN(2)]
 		m.pattern.Parts = slices.Insert(m.pattern.Parts, 0, variable("S"))
 	}
@@ -172,7 +172,7 @@ func (m *modelMatch) inTime(path []mapping, i int) bool {
 }
 
 // walk calls done for each way to match the elements, in the order of preference. last says that nothing follows them.
-func (m *modelMatch) walk(elements []rel.Pattern, last bool, path []mapping, i, seen int, done way) {
+func (m *modelMatch) walk(elements []plan.Pattern, last bool, path []mapping, i, seen int, done way) {
 	if len(elements) == 0 {
 		done(path, i, seen)
 		return
@@ -180,17 +180,17 @@ func (m *modelMatch) walk(elements []rel.Pattern, last bool, path []mapping, i, 
 	p := elements[0]
 	rest := func(path []mapping, i, seen int) { m.walk(elements[1:], last, path, i, seen, done) }
 	switch p.Kind {
-	case rel.PatternRow:
+	case plan.PatternRow:
 		if longer, ok := m.fits(path, i, p.Variable); ok {
 			rest(longer, i+1, i)
 		}
-	case rel.PatternSequence:
+	case plan.PatternSequence:
 		m.walk(p.Parts, false, path, i, seen, rest)
-	case rel.PatternChoice:
+	case plan.PatternChoice:
 		for k := range p.Parts {
 			m.walk(p.Parts[k:k+1], false, path, i, seen, rest)
 		}
-	case rel.PatternAbsent:
+	case plan.PatternAbsent:
 		for ; m.inTime(path, i); i++ {
 			if len(elements) > 1 {
 				rest(path, i, seen)
@@ -202,13 +202,13 @@ func (m *modelMatch) walk(elements []rel.Pattern, last bool, path []mapping, i, 
 		if len(elements) == 1 {
 			rest(path, i, i)
 		}
-	case rel.PatternRepeat:
-		trails := last && m.plain && !slices.ContainsFunc(elements[1:], func(p rel.Pattern) bool { return p.Kind != rel.PatternRepeat || p.Min > 0 })
-		m.repeat(p, 0, p.Parts[0].Kind == rel.PatternRow && !p.Reluctant && (p.Max != 1 || trails), path, i, seen, rest)
+	case plan.PatternRepeat:
+		trails := last && m.plain && !slices.ContainsFunc(elements[1:], func(p plan.Pattern) bool { return p.Kind != plan.PatternRepeat || p.Min > 0 })
+		m.repeat(p, 0, p.Parts[0].Kind == plan.PatternRow && !p.Reluctant && (p.Max != 1 || trails), path, i, seen, rest)
 	}
 }
 
-func (m *modelMatch) repeat(p rel.Pattern, n int, keeps bool, path []mapping, i, seen int, rest way) {
+func (m *modelMatch) repeat(p plan.Pattern, n int, keeps bool, path []mapping, i, seen int, rest way) {
 	again := func() {
 		m.walk(p.Parts, false, path, i, seen, func(path []mapping, i, seen int) { m.repeat(p, n+1, keeps, path, i, seen, rest) })
 	}

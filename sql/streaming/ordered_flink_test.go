@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
@@ -48,7 +48,7 @@ func (c tickCase) script() flink.Script {
 func (c tickCase) run(t *testing.T) []string {
 	t.Helper()
 	table := testTable{columns: tickColumns, time: "ts", lag: tickLag}
-	plan, err := Query(c.query, map[string]*rel.Node{"ticks": table.node(t, "ticks")}, dialect.Flink, optimize.Options{})
+	plan, err := Query(c.query, map[string]*plan.Node{"ticks": table.node(t, "ticks")}, dialect.Flink, optimize.Options{})
 	if err != nil {
 		t.Fatalf("%s\n%v", c.query, err)
 	}
@@ -143,19 +143,19 @@ func TestOverAgainstFlink(t *testing.T) {
 
 // flinkPattern returns a pattern that Flink accepts.
 func flinkPattern(rng *rand.Rand) *modelMatch {
-	m := &modelMatch{define: map[string]modelCondition{}, within: rng.IntN(2) * (2 + rng.IntN(8)), pattern: rel.Pattern{Kind: rel.PatternSequence}}
+	m := &modelMatch{define: map[string]modelCondition{}, within: rng.IntN(2) * (2 + rng.IntN(8)), pattern: plan.Pattern{Kind: plan.PatternSequence}}
 	m.skip = []string{"PAST LAST ROW", "TO NEXT ROW", "PAST LAST ROW", "TO NEXT ROW", "TO LAST B", "TO FIRST B"}[rng.IntN(6)]
 	greedy := false
 	for i, n := 0, 2+rng.IntN(3); i < n; i++ {
 		name := string(rune('A' + i))
-		p := randomQuantifier(rng, rel.Pattern{Variable: name})
-		switch optional := p.Kind == rel.PatternRepeat && p.Min == 0; {
+		p := randomQuantifier(rng, plan.Pattern{Variable: name})
+		switch optional := p.Kind == plan.PatternRepeat && p.Min == 0; {
 		case optional && (greedy || i == n-1 || i == 0 || name == "B" && strings.HasSuffix(m.skip, "B") || p.Reluctant && p.Max == 1):
 			p = p.Parts[0]
 		case p.Max > 1 && p.Max > p.Min || i == n-1 && p.Max < 0:
 			p.Reluctant = true
 		}
-		greedy = p.Kind == rel.PatternRepeat && p.Max < 0 && !p.Reluctant
+		greedy = p.Kind == plan.PatternRepeat && p.Max < 0 && !p.Reluctant
 		m.pattern.Parts = append(m.pattern.Parts, p)
 		// The last rows of the input fit no variable, because Flink never emits a match that waits for a partial one.
 		c := modelConditions[rng.IntN(len(modelConditions)-1)]

@@ -10,16 +10,16 @@ import (
 
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
-func (q *testQuery) orderedNode() *rel.Node {
-	return q.plan.Nodes[slices.IndexFunc(q.plan.Nodes, func(n *rel.Node) bool {
-		_, over := n.Op.(rel.Over)
-		_, match := n.Op.(rel.Match)
+func (q *testQuery) orderedNode() *plan.Node {
+	return q.plan.Nodes[slices.IndexFunc(q.plan.Nodes, func(n *plan.Node) bool {
+		_, over := n.Op.(plan.Over)
+		_, match := n.Op.(plan.Match)
 		return over || match
 	})]
 }
@@ -67,14 +67,14 @@ func TestLateRowsOfOrderedOperatorsBecomeDeadLetters(t *testing.T) {
 		}
 		h := streamtest.New(t, func(g *stream.Graph) error {
 			ticks := stream.Read(g, "ticks", gen.Sequence(0, func(int64) int { return 0 }), stream.EventTime(func(at int) time.Time { return time.Unix(1_800_000_000+int64(at), 0) }, 0))
-			in := stream.Map(ticks, "columns", func(at int) lower.Row { return parseRow(plan.Nodes[0].Schema, tick{at, 0, 7, 0, at}.String()) })
-			rows, err := lower.Build(g, plan, lower.Options{Inputs: map[string]lower.Rows{"ticks": in}, Test: true})
+			in := stream.Map(ticks, "columns", func(at int) exec.Row { return parseRow(plan.Nodes[0].Schema, tick{at, 0, 7, 0, at}.String()) })
+			rows, err := exec.Build(g, plan, exec.Options{Inputs: map[string]exec.Rows{"ticks": in}, Test: true})
 			stream.Discard(rows[plan.Nodes[len(plan.Nodes)-1]], "end")
 			return err
 		}, nil)
 		h.Push("ticks", 9)
 		h.Push("ticks", 4)
-		if letters := streamtest.Rows[lower.Row](h, lower.Rejected); len(letters) != 1 || !strings.Contains(formatRow(letters[0]), `"id":4,"v":7`) {
+		if letters := streamtest.Rows[exec.Row](h, exec.Rejected); len(letters) != 1 || !strings.Contains(formatRow(letters[0]), `"id":4,"v":7`) {
 			t.Errorf("%s: the dead letters are %v", text, letters)
 		}
 	}

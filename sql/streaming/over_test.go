@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
@@ -22,7 +22,7 @@ const tickColumns = "id BIGINT, k BIGINT, v BIGINT, w BIGINT, ts TIMESTAMP"
 
 var (
 	timedTicks    = map[string]testTable{"ticks": {columns: tickColumns, time: "ts", lag: 3 * time.Second}}
-	changingTicks = map[string]testTable{"ticks": {columns: tickColumns, mode: rel.Retract}}
+	changingTicks = map[string]testTable{"ticks": {columns: tickColumns, mode: plan.Retract}}
 )
 
 func tickValue(x int) string {
@@ -311,7 +311,7 @@ func TestTimedOverAgainstItsDefinition(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w, rows := randomWindow(rng, true), randomTicks(rng, 60, 3)
 		q := feedTicks(t, seed, w.query(), rows)
-		if got, want := q.rows(), w.result(rows); !slices.Equal(got, want) || q.plan.Nodes[len(q.plan.Nodes)-1].Mode != rel.Append {
+		if got, want := q.rows(), w.result(rows); !slices.Equal(got, want) || q.plan.Nodes[len(q.plan.Nodes)-1].Mode != plan.Append {
 			t.Fatalf("seed %d: %s\nrows %v\n got %q\nwant %q\n%s", seed, w.query(), rows, got, want, q.plan.Explain())
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/rel"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // joinOrder returns the tables of a plan with parentheses around each join.
-func joinOrder(n *rel.Node) string {
+func joinOrder(n *plan.Node) string {
 	switch len(n.Inputs) {
 	case 0:
 		return n.Name
@@ -57,12 +57,12 @@ func TestContendersNearTheBoundsOfWindows(t *testing.T) {
 		text := `SELECT price, ts FROM bids JOIN (SELECT max(price) AS most, window_time AS e
 			FROM TABLE(TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '10' SECOND)) GROUP BY window_start, window_end, window_time)
 			ON price = most WHERE ` + bounds
-		plan, err := planQuery(t, text, tables)
+		p, err := planQuery(t, text, tables)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(plan.Nodes, func(n *rel.Node) bool { return strings.HasPrefix(n.Op.String(), "Contenders") }) {
-			t.Errorf("%s keeps all rows:\n%s", bounds, plan.Explain())
+		if !slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool { return strings.HasPrefix(n.Op.String(), "Contenders") }) {
+			t.Errorf("%s keeps all rows:\n%s", bounds, p.Explain())
 		}
 		if got := inSeconds(runQuery(t, text, tables)); got != want {
 			t.Errorf("%s: got %s, want %s", bounds, got, want)

@@ -5,19 +5,19 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // Query returns the optimized plan of one query over nodes of the caller, which it knows by their names in lower
 // case. The last node of the plan is the result.
-func Query(text string, tables map[string]*rel.Node, d dialect.Dialect, o optimize.Options) (*rel.Plan, error) {
+func Query(text string, tables map[string]*plan.Node, d dialect.Dialect, o optimize.Options) (*plan.Plan, error) {
 	return QueryIn(dialect.Scope{Dialect: d}, text, tables, o)
 }
 
 // QueryIn is Query for one that may call declared functions.
-func QueryIn(scope dialect.Scope, text string, tables map[string]*rel.Node, o optimize.Options) (*rel.Plan, error) {
+func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o optimize.Options) (*plan.Plan, error) {
 	q, err := syntax.ParseQuery(text, syntax.Spark)
 	if err != nil {
 		return nil, err
@@ -28,11 +28,11 @@ func QueryIn(scope dialect.Scope, text string, tables map[string]*rel.Node, o op
 		}
 		return nil
 	}}
-	var root *rel.Node
+	var root *plan.Node
 	if err := b.try(func() { root = b.result(q, b.query(q)) }); err != nil {
 		return nil, err.In(text)
 	}
-	plan, err := optimize.Plan([]*rel.Node{root}, o)
+	plan, err := optimize.Plan([]*plan.Node{root}, o)
 	if located, ok := errors.AsType[*syntax.Error](err); ok {
 		return nil, located.In(text)
 	}

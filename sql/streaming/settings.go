@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // The keys of SET. Each holds for the whole file, wherever it stands.
@@ -32,7 +32,7 @@ const (
 type settings struct {
 	lexing    syntax.Dialect
 	dialect   string // as it was named, or empty
-	errors    rel.Errors
+	errors    plan.Errors
 	ttl, idle time.Duration
 	defaults  map[string]string // of parameters
 }
@@ -204,7 +204,7 @@ func (c *compiler) readErrorPolicy(all []*syntax.Option) {
 		if err != nil || n < 1 || n > 30 {
 			o.reject(times, errors.New("want a number from 1 to 30"))
 		}
-		policy.Retry = rel.Retry{Times: n, Within: o.duration("errors.retry.within", time.Minute)}
+		policy.Retry = plan.Retry{Times: n, Within: o.duration("errors.retry.within", time.Minute)}
 	}
 	names := []string{"fail", "drop"}
 	for _, s := range c.Connectors.Sinks() {
@@ -213,16 +213,16 @@ func (c *compiler) readErrorPolicy(all []*syntax.Option) {
 	switch name := o.choice(errorsSetting, names...); name {
 	case "fail":
 	case "drop":
-		policy.Action = rel.Drop
+		policy.Action = plan.Drop
 	default:
 		sink, values := c.Connectors.Sink(name), newValues()
 		o.native(errorsSetting+".", sink.Offered(), nil, values)
 		if add := sink.AddColumnsOption; add != "" { // a later version may tell more of a record
 			values.Values[add] = []string{"true"}
 		}
-		_, err := sink.Open(values.Values, spec.Rows{Schema: rel.DeadLetterSchema})
+		_, err := sink.Open(values.Values, spec.Rows{Schema: plan.DeadLetterSchema})
 		o.faults(err, values)
-		policy.Action, policy.Queue = rel.DeadLetter, rel.Connector{Name: name, Options: values.Values}
+		policy.Action, policy.Queue = plan.DeadLetter, plan.Connector{Name: name, Options: values.Values}
 	}
 	o.refuseRest()
 }

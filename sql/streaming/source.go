@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A reading is one way in which a query reads a table. Queries that read it in the same way share one scan.
@@ -48,7 +48,7 @@ type watermark struct {
 // A scanned is a table as it is read in one way.
 type scanned struct {
 	input      *spec.Input
-	scan, rows *rel.Node
+	scan, rows *plan.Node
 	lookup     lookupOptions
 }
 
@@ -109,9 +109,9 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		how.time = c.declaredWatermark(w)
 	}
 	e := c.endpoint(t, how.hints, false)
-	op := rel.Scan{Declared: t.physical, Format: e.value, KeyFormat: e.key, Columns: column.NewSchema(slices.Clone(t.stored.Fields)...)}
+	op := plan.Scan{Declared: t.physical, Format: e.value, KeyFormat: e.key, Columns: column.NewSchema(slices.Clone(t.stored.Fields)...)}
 	stored := c.metadataColumns(t, e, op.Columns)
-	op.Source = rel.Connector{Name: t.source.Name, Options: e.Values}
+	op.Source = plan.Connector{Name: t.source.Name, Options: e.Values}
 	input, err := t.source.Open(e.Values, t.physical)
 	if e.faults(err, e.values); e.mistakes != nil {
 		c.stop(e.mistakes...)
@@ -132,7 +132,7 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	}
 	s := &scanned{input: input, scan: c.add(t.at, op), lookup: e.lookup}
 	if s.rows = s.scan; op.Changes {
-		s.rows = c.add(t.at, rel.Normalize{Key: t.Key}, s.rows)
+		s.rows = c.add(t.at, plan.Normalize{Key: t.Key}, s.rows)
 	}
 	s.rows = c.add(t.at, t.projection(how.time, stored, op), c.add(t.at, withTime(stored, op), s.rows))
 	t.scans[key] = s
@@ -140,9 +140,9 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 }
 
 // withTime returns a projection that also keeps the event time that a scan computes.
-func withTime(p rel.Project, scan rel.Scan) rel.Project {
+func withTime(p plan.Project, scan plan.Scan) plan.Project {
 	if scan.Time != nil && scan.Time.Value != nil {
-		p.Columns = append(slices.Clone(p.Columns), rel.Column{Name: computedTime, Value: rel.Col(computedTime)})
+		p.Columns = append(slices.Clone(p.Columns), plan.Column{Name: computedTime, Value: plan.Col(computedTime)})
 	}
 	return p
 }
@@ -151,19 +151,19 @@ func withTime(p rel.Project, scan rel.Scan) rel.Project {
 const computedTime = "*time"
 
 // projection returns the columns of a table, over those of stored and the computed event time.
-func (t *table) projection(w *watermark, stored rel.Project, scan rel.Scan) (p rel.Project) {
+func (t *table) projection(w *watermark, stored plan.Project, scan plan.Scan) (p plan.Project) {
 	for _, f := range t.Schema.Fields {
 		value := t.computed[f.Name]
 		switch {
 		case w != nil && scan.Time.Value != nil && strings.EqualFold(w.column, f.Name):
-			value = rel.Col(computedTime)
+			value = plan.Col(computedTime)
 		case stored.Value(f.Name) != nil:
-			value = rel.Col(f.Name)
+			value = plan.Col(f.Name)
 		}
-		p.Columns = append(p.Columns, rel.Column{Name: f.Name, Value: value})
+		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
 	}
 	if w != nil && w.added != nil {
-		p.Columns = append(p.Columns, rel.Column{Name: w.column, Value: rel.Col(computedTime)})
+		p.Columns = append(p.Columns, plan.Column{Name: w.column, Value: plan.Col(computedTime)})
 	}
 	return p
 }
@@ -184,17 +184,17 @@ func isTimestamp(t *column.Type) bool {
 
 // metadataColumns asks the source for the metadata that a table declares, and gives these columns of read the source's
 // types. It returns the projection of read to the declared types.
-func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) rel.Project {
+func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) plan.Project {
 	var names []string
 	for _, m := range t.source.Metadata {
 		names = append(names, m.Name)
 	}
-	var p rel.Project
+	var p plan.Project
 	for _, def := range t.Syntax.Columns {
 		if def.Computed != nil {
 			continue
 		}
-		f, value := &read.Fields[len(p.Columns)], rel.Col(def.Name.Name)
+		f, value := &read.Fields[len(p.Columns)], plan.Col(def.Name.Name)
 		if def.Metadata != nil {
 			key := metadataKey(def)
 			i := slices.IndexFunc(names, func(name string) bool { return name == key || name == metadataNames[key] })
@@ -212,7 +212,7 @@ func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) r
 			}
 			f.Nullable = true
 		}
-		p.Columns = append(p.Columns, rel.Column{Name: f.Name, Value: value})
+		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
 	}
 	return p
 }
@@ -221,16 +221,16 @@ func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) r
 var followOptions = []string{"table", "until_end", "look_interval"}
 
 // chooseChanges decides whether the rows of a scan are only added, are changes by key, or are retracted.
-func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *rel.Scan) {
+func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *plan.Scan) {
 	follows := t.connector == "delta"
 	for name := range input.Values {
 		follows = follows && slices.Contains(followOptions, name)
 	}
 	switch debezium := op.Format != nil && op.Format.Name == record.Debezium; {
 	case follows && (how.appends || how.time != nil || t.appendsOnly()):
-		op.Follow = rel.FollowAppends
+		op.Follow = plan.FollowAppends
 	case follows:
-		op.Follow = rel.FollowChanges
+		op.Follow = plan.FollowChanges
 	case t.flavor.upserts, debezium && t.Key != nil:
 		op.Changes = true
 	case debezium, input.Deletes && input.Encoding == spec.ColumnBatches: // a change feed has whole rows
@@ -280,7 +280,7 @@ func (c *compiler) delay(t *table, w *syntax.Watermarked) *watermark {
 
 // lag returns the value of an interval by which a watermark trails.
 func (c *compiler) lag(x syntax.Expr) time.Duration {
-	d, ok := rel.Duration(c.scalar(x, new(column.Schema)))
+	d, ok := plan.Duration(c.scalar(x, new(column.Schema)))
 	if !ok || d < 0 {
 		c.fail(x, Invalid, "a watermark trails by an interval of days, hours, minutes or seconds, from 0 to 100 years, such as INTERVAL '5' SECOND")
 	}
@@ -288,7 +288,7 @@ func (c *compiler) lag(x syntax.Expr) time.Duration {
 }
 
 // eventTime gives a scan the rule of a watermark. stored projects its columns to those that the table declares.
-func (c *compiler) eventTime(t *table, w *watermark, stored rel.Project, op *rel.Scan) {
+func (c *compiler) eventTime(t *table, w *watermark, stored plan.Project, op *plan.Scan) {
 	value := w.added
 	if value == nil {
 		i := t.Schema.Index(w.column)
@@ -296,7 +296,7 @@ func (c *compiler) eventTime(t *table, w *watermark, stored rel.Project, op *rel
 			c.fail(w.at, expr.UnknownColumn, "%s has no column %s", t.Name, w.column)
 		}
 		if value = t.computed[t.Schema.Fields[i].Name]; value == nil {
-			value = rel.Col(t.Schema.Fields[i].Name)
+			value = plan.Col(t.Schema.Fields[i].Name)
 		}
 	}
 	if typ := c.typeOf(w.at, value, t.stored); !isTimestamp(typ) {
@@ -305,10 +305,10 @@ func (c *compiler) eventTime(t *table, w *watermark, stored rel.Project, op *rel
 	if value.Op == "fn:proctime" {
 		c.fail(w.at, Invalid, "%s is the processing time, which needs no watermark: remove it", w.column)
 	}
-	if value = rel.Substitute(value, stored.Value); value == nil {
+	if value = plan.Substitute(value, stored.Value); value == nil {
 		c.refuse(w.at, "the event time cannot be a field of a metadata column")
 	}
-	op.Time = &rel.EventTime{Field: computedTime, Value: value, Lag: w.lag}
+	op.Time = &plan.EventTime{Field: computedTime, Value: value, Lag: w.lag}
 	if i := op.Columns.Index(w.column); i >= 0 && value.Op == "col" { // a record without its time is a bad one
 		op.Time.Field, op.Time.Value = op.Columns.Fields[i].Name, nil
 		if column.FieldIndex(t.physical, w.column) >= 0 {

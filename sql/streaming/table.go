@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A table is a Table with what its statements need.
@@ -225,7 +225,7 @@ func (c *compiler) rowValue(x syntax.Expr, in *column.Schema) *expr.Expr {
 	if hasSubquery(x) {
 		c.refuse(x, "this expression reads one row, and cannot have a subquery: move it into a view")
 	}
-	row := block{binder: &c.binder, Select: &syntax.Select{Span: x.Pos()}, relation: *relationOf(c.add(x, rel.Input{Schema: in}))}
+	row := block{binder: &c.binder, Select: &syntax.Select{Span: x.Pos()}, relation: *relationOf(c.add(x, plan.Input{Schema: in}))}
 	return row.expr(x)
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
@@ -159,8 +159,8 @@ func (c timeCase) start(t *testing.T, timeColumn string, o optimize.Options) *te
 	t.Helper()
 	events := testTable{columns: "id BIGINT, k BIGINT, v BIGINT, ts TIMESTAMP, expires TIMESTAMP", time: timeColumn, lag: timeTestLag}
 	prices := events
-	prices.key, prices.mode = []string{"k"}, rel.Retract
-	tables, nodes := map[string]testTable{"a": events, "b": events, "p": prices}, map[string]*rel.Node{}
+	prices.key, prices.mode = []string{"k"}, plan.Retract
+	tables, nodes := map[string]testTable{"a": events, "b": events, "p": prices}, map[string]*plan.Node{}
 	for name, table := range tables {
 		nodes[name] = table.node(t, name)
 	}
@@ -224,7 +224,7 @@ func (c timeCase) check(t *testing.T, answer flink.Result) {
 	}
 	for _, update := range []bool{false, true} {
 		q := c.start(t, "ts", optimize.Options{Update: update})
-		if last := q.plan.Nodes[len(q.plan.Nodes)-1]; !update && (last.Mode != rel.Append || !strings.Contains(q.plan.Explain(), c.uses)) {
+		if last := q.plan.Nodes[len(q.plan.Nodes)-1]; !update && (last.Mode != plan.Append || !strings.Contains(q.plan.Explain(), c.uses)) {
 			t.Fatalf("%s: the result must only grow, and come from %q\n%s", c.text, c.uses, q.plan.Explain())
 		}
 		for name := range q.tables {

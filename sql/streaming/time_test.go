@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -76,10 +76,10 @@ func TestRevenuePerMinute(t *testing.T) {
 var clicks = map[string]testTable{
 	"clicks": {columns: "k STRING, n BIGINT, ts TIMESTAMP", time: "ts", lag: 5 * time.Second,
 		rows: timed("a,1,1", "b,2,4", "a,4,3", "a,8,10", "null,16,12", "a,32,21")},
-	"edits": {columns: "k STRING, ts TIMESTAMP", time: "ts", mode: rel.Retract,
+	"edits": {columns: "k STRING, ts TIMESTAMP", time: "ts", mode: plan.Retract,
 		rows: timed("a,1", "a,3", "a,5", "a,null", "a,50", "-|a,3", "b,2", "-|a,50")},
 	"names":  {columns: "k STRING, name STRING", rows: []string{"a,ann", "a,abe", "c,cy", "null,nobody"}},
-	"prices": {columns: "k STRING, price BIGINT, ts TIMESTAMP", key: []string{"k"}, time: "ts", lag: time.Minute, mode: rel.Retract, rows: timed("a,5,0", "a,7,15", "-|a,5,10", "a,6,3")},
+	"prices": {columns: "k STRING, price BIGINT, ts TIMESTAMP", key: []string{"k"}, time: "ts", lag: time.Minute, mode: plan.Retract, rows: timed("a,5,0", "a,7,15", "-|a,5,10", "a,6,3")},
 }
 
 func TestTimeQueries(t *testing.T) {
@@ -107,7 +107,7 @@ func TestTimeQueries(t *testing.T) {
 		{now + "SELECT n FROM c QUALIFY row_number() OVER (PARTITION BY k ORDER BY p DESC) = 1", "FirstRow", "16 2 32"},
 	} {
 		for _, d := range []dialect.Dialect{dialect.Spark, dialect.Flink} {
-			text, nodes := withIntervals(c[0]), map[string]*rel.Node{}
+			text, nodes := withIntervals(c[0]), map[string]*plan.Node{}
 			for name, table := range clicks {
 				nodes[name] = table.node(t, name)
 			}
@@ -177,7 +177,7 @@ func TestWindowsOfProcessingTime(t *testing.T) {
 
 func TestUpdateModeShowsOpenWindows(t *testing.T) {
 	plan, err := Query(withIntervals("SELECT window_end, sum(n) FROM TABLE(TUMBLE(TABLE clicks, DESCRIPTOR(ts), 10s)) GROUP BY window_start, window_end"),
-		map[string]*rel.Node{"clicks": clicks["clicks"].node(t, "clicks")}, dialect.Spark, optimize.Options{Update: true})
+		map[string]*plan.Node{"clicks": clicks["clicks"].node(t, "clicks")}, dialect.Spark, optimize.Options{Update: true})
 	if err != nil {
 		t.Fatal(err)
 	}

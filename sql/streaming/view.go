@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/optimize"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // named returns the objects of the file that a query names, as they are defined now.
@@ -36,7 +36,7 @@ func (c *compiler) temporaryView(s *syntax.CreateView) {
 	}
 }
 
-var violations = map[string]rel.Violation{"": rel.KeepRow, "DROP ROW": rel.DropRow, "FAIL UPDATE": rel.FailJob}
+var violations = map[string]plan.Violation{"": plan.KeepRow, "DROP ROW": plan.DropRow, "FAIL UPDATE": plan.FailJob}
 
 func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	v, reads := &View{Name: s.View.String(), Syntax: s}, c.named(s.Query)
@@ -60,7 +60,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	}
 	n := c.viewColumns(s, rows)
 	v.Query = n
-	c.warnOfClockFilters(n, map[*rel.Node]clockColumns{})
+	c.warnOfClockFilters(n, map[*plan.Node]clockColumns{})
 	if v.Update {
 		open, err := optimize.OpenWindows(n)
 		c.check(s, err)
@@ -72,7 +72,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 			c.fail(e, syntax.Duplicate, "two constraints are named %s", e.Name.Name)
 		}
 		seen[strings.ToLower(e.Name.Name)] = true
-		n = c.add(e, rel.Expect{Name: e.Name.Name, Condition: c.rowValue(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
+		n = c.add(e, plan.Expect{Name: e.Name.Name, Condition: c.rowValue(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
 		n.Name = c.nodeName(v.Name+" expects "+e.Name.Name, "again") // its metric has this name
 		n.Step = n.Name
 	}
@@ -82,9 +82,9 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 }
 
 // viewOptions reads the clauses of a view other than its columns and its query.
-func (c *compiler) viewOptions(v *View) rel.Materialize {
+func (c *compiler) viewOptions(v *View) plan.Materialize {
 	s := v.Syntax
-	op := rel.Materialize{Table: v.Name, PartitionBy: syntax.Names(s.PartitionBy)}
+	op := plan.Materialize{Table: v.Name, PartitionBy: syntax.Names(s.PartitionBy)}
 	if s.Comment != nil {
 		op.Comment = s.Comment.Value
 	}
@@ -116,14 +116,14 @@ func (c *compiler) viewOptions(v *View) rel.Materialize {
 }
 
 // viewColumns returns a node with the rows of a query under the names and types that its view declares.
-func (c *compiler) viewColumns(s *syntax.CreateMaterialized, rows *relation) *rel.Node {
+func (c *compiler) viewColumns(s *syntax.CreateMaterialized, rows *relation) *plan.Node {
 	if s.Columns == nil {
 		return c.result(s.Query, rows)
 	}
 	if len(s.Columns) != len(rows.columns) {
 		c.fail(s.Columns[0], Invalid, "the view names %d columns, and its query has %d", len(s.Columns), len(rows.columns))
 	}
-	var p rel.Project
+	var p plan.Project
 	var fields []column.Field
 	for i, def := range s.Columns {
 		f := column.Field{Name: def.Name.Name, Type: rows.typeOfField(rows.columns[i].field), Nullable: !def.NotNull}
@@ -133,7 +133,7 @@ func (c *compiler) viewColumns(s *syntax.CreateMaterialized, rows *relation) *re
 		if def.Comment != nil {
 			c.warn(def.Comment, "the comment of a column is kept only in the view's definition")
 		}
-		fields, p.Columns = append(fields, f), append(p.Columns, rel.Column{Name: f.Name, Value: c.assigned(def, rows, rows.columns[i], f)})
+		fields, p.Columns = append(fields, f), append(p.Columns, plan.Column{Name: f.Name, Value: c.assigned(def, rows, rows.columns[i], f)})
 	}
 	return c.notNull(s, c.add(s, p, rows.node), s.View.String(), fields)
 }

@@ -24,8 +24,8 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/local"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 )
@@ -44,8 +44,8 @@ type bench struct {
 	cluster *local.Cluster
 	kafka   *kgo.Client // nil without topics
 
-	plans  []*rel.Plan // of the jobs so far
-	replay []lower.DeadLetter
+	plans  []*plan.Plan // of the jobs so far
+	replay []exec.DeadLetter
 }
 
 const maxJobs = 12
@@ -55,7 +55,7 @@ func newBench(t *testing.T, topics ...string) *bench {
 }
 
 func newBenchWith(t *testing.T, settings map[string]string, topics ...string) *bench {
-	b := &bench{t: t, dir: t.TempDir(), plans: make([]*rel.Plan, 0, maxJobs)}
+	b := &bench{t: t, dir: t.TempDir(), plans: make([]*plan.Plan, 0, maxJobs)}
 	o := local.Options{Dir: b.dir, Jobs: map[string]local.Build{}, Log: slog.New(slog.DiscardHandler), Settings: settings, CheckpointInterval: 200 * time.Millisecond}
 	if topics != nil {
 		partitions := map[string]int32{}
@@ -75,7 +75,7 @@ func newBenchWith(t *testing.T, settings map[string]string, topics ...string) *b
 			if i >= len(b.plans) {
 				return errors.New("the job is not compiled yet")
 			}
-			_, err := lower.Build(g, b.plans[i], lower.Options{Connectors: builtin.Connectors(), Lake: b.dir + "/lake", Replay: b.replay})
+			_, err := exec.Build(g, b.plans[i], exec.Options{Connectors: builtin.Connectors(), Lake: b.dir + "/lake", Replay: b.replay})
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func (b *bench) start(text string, bounded bool) error {
 	}
 	stored, err := job.Plan.Encode()
 	check(b.t, err)
-	plan, err := rel.Decode(stored, functions.SQL)
+	plan, err := plan.Decode(stored, functions.SQL)
 	check(b.t, err)
 	name := fmt.Sprint("job", len(b.plans))
 	b.plans = append(b.plans, plan)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -81,7 +81,7 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-func opsOf[Op rel.Op](p *rel.Plan) (all []Op) {
+func opsOf[Op plan.Op](p *plan.Plan) (all []Op) {
 	for _, n := range p.Nodes {
 		if op, ok := n.Op.(Op); ok {
 			all = append(all, op)
@@ -98,7 +98,7 @@ CREATE TABLE t (a INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '1' MINUT
   'properties.sasl.password' = '${secret:kafka}', 'properties.acks' = 'all', 'scan.topic-partition-discovery.interval' = '10 s', 'sink.parallelism' = '2');
 SELECT /*+ BROADCAST(t) */ a FROM t`, streaming.Options{Connectors: builtin.Connectors(), Params: map[string]string{"topic": "orders"}})
 	check(t, err)
-	scan := opsOf[rel.Scan](job.Plan)[0]
+	scan := opsOf[plan.Scan](job.Plan)[0]
 	want := map[string][]string{
 		"topic": {"orders"}, "start": {"specific"}, "start_offsets": {"orders/0=42", "orders/1=3"}, "max_record_bytes": {"1MiB"},
 		"properties.sasl.password": {"secret:kafka"}, "discovery_interval": {"10s"},
@@ -163,7 +163,7 @@ CREATE TEMPORARY VIEW chain AS WITH RECURSIVE r AS (SELECT 1 AS i UNION ALL SELE
 CREATE TEMPORARY VIEW longer AS SELECT * FROM chain;
 CREATE MATERIALIZED VIEW c SCHEDULE EVERY 1 HOUR AS SELECT * FROM longer`)
 	check(t, err)
-	if len(opsOf[rel.Scan](job.Plan)) != 1 || len(opsOf[rel.Aggregate](job.Plan)) != 1 || len(job.Inserts) != 1 || len(job.Explained) != 1 {
+	if len(opsOf[plan.Scan](job.Plan)) != 1 || len(opsOf[plan.Aggregate](job.Plan)) != 1 || len(job.Inserts) != 1 || len(job.Explained) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
 	if len(job.Views) != 3 || !slices.Contains(job.Plan.Nodes, job.Views[1].Node) || !slices.Equal(job.Views[0].Node.Key, []string{"k"}) || job.Views[2].Node != nil {
@@ -175,7 +175,7 @@ func TestOutputModeIsThatOfEachView(t *testing.T) {
 	const query = " AS SELECT window_end, count(*) AS n FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY window_start, window_end;"
 	job, err := compile(declared + "CREATE MATERIALIZED VIEW closed" + query + "CREATE MATERIALIZED VIEW open WITH ('output.mode' = 'update')" + query)
 	check(t, err)
-	if job.Views[0].Node.Mode != rel.Append || job.Views[1].Node.Mode != rel.Retract || len(opsOf[rel.Scan](job.Plan)) != 1 {
+	if job.Views[0].Node.Mode != plan.Append || job.Views[1].Node.Mode != plan.Retract || len(opsOf[plan.Scan](job.Plan)) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
 }
@@ -184,7 +184,7 @@ func TestWatermarkAfterTable(t *testing.T) {
 	job, err := compile(`CREATE TABLE t (ts TIMESTAMP) WITH ('connector' = 'kafka', 'topic' = 't');
 CREATE STREAMING TABLE s AS SELECT window.start, count(*) AS n FROM STREAM t WATERMARK ts DELAY OF INTERVAL 10 SECONDS GROUP BY window(ts, '1 minute')`)
 	check(t, err)
-	if job.Views[0].Node.Mode != rel.Append || opsOf[rel.Scan](job.Plan)[0].Time.Lag != 10*time.Second {
+	if job.Views[0].Node.Mode != plan.Append || opsOf[plan.Scan](job.Plan)[0].Time.Lag != 10*time.Second {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
 }
@@ -193,7 +193,7 @@ func TestLookupByProctimeOfTheTable(t *testing.T) {
 	job, err := compile(declared + `CREATE TABLE d (k STRING, p AS PROCTIME()) WITH ('connector' = 'filesystem', 'path' = 'd');
 SELECT t.n FROM t JOIN d FOR SYSTEM_TIME AS OF p ON t.k = d.k`)
 	check(t, err)
-	if len(opsOf[rel.LookupJoin](job.Plan)) != 1 {
+	if len(opsOf[plan.LookupJoin](job.Plan)) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
 }
@@ -219,15 +219,15 @@ func TestExpectationsAreCounted(t *testing.T) {
 AS SELECT k, n FROM STREAM t`)
 	check(t, err)
 	h := streamtest.New(t, func(g *stream.Graph) error {
-		_, err := lower.Build(g, job.Plan, lower.Options{Connectors: builtin.Connectors(), Test: true})
+		_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors(), Test: true})
 		return err
 	}, nil)
 	for _, fields := range []string{`"k":"a","n":1`, `"k":"a","n":10`, `"k":"a"`, `"n":2`} {
 		h.Push("t", []byte(`{"ts":"2026-01-01",`+fields+"}"))
 	}
 	h.Drain()
-	small, named := h.Counter("s expects small", lower.ViolationsMetric), h.Counter("s expects named", lower.ViolationsMetric)
-	if rows := streamtest.Rows[lower.Row](h, "s expects named"); small != 2 || named != 1 || len(rows) != 3 {
+	small, named := h.Counter("s expects small", exec.ViolationsMetric), h.Counter("s expects named", exec.ViolationsMetric)
+	if rows := streamtest.Rows[exec.Row](h, "s expects named"); small != 2 || named != 1 || len(rows) != 3 {
 		t.Errorf("%d and %d violations, and the rows %v", small, named, rows)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 const flink = "SET 'sql.dialect' = 'flink';\n"
@@ -160,12 +160,12 @@ func TestReplayOfNarrowedRecords(t *testing.T) {
 	}
 	b.run(job("n INT, s STRING, u STRING", "n"))
 	for _, n := range b.plans[0].Nodes {
-		if _, reads := n.Op.(rel.Scan); reads && !slices.Equal(n.Names(), []string{"n"}) {
+		if _, reads := n.Op.(plan.Scan); reads && !slices.Equal(n.Names(), []string{"n"}) {
 			t.Errorf("the scan reads %v", n.Names())
 		}
 	}
 	for _, line := range b.lines("errors") {
-		var letter lower.DeadLetter
+		var letter exec.DeadLetter
 		check(t, json.Unmarshal([]byte(line), &letter))
 		b.replay = append(b.replay, letter)
 	}

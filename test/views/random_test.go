@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/rel"
-	"github.com/weirstream/weir/rel/lower"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -65,7 +65,7 @@ func (t table) records(changes []change) (all [][]byte) {
 }
 
 // remaining returns the sorted rows that remain of changes. One that was retracted too often has a minus sign.
-func remaining(changes []lower.Row) (all []string) {
+func remaining(changes []exec.Row) (all []string) {
 	counts := map[string]int{}
 	for _, r := range changes {
 		if line := lineAt(r.Batch, int(r.At)); r.Gone() {
@@ -83,7 +83,7 @@ func remaining(changes []lower.Row) (all []string) {
 
 // submit takes a file through the steps of a submission: it is packed, opened, built and admitted. submit returns the job
 // and the plan in its pack.
-func submit(t *testing.T, text string) (*sqljob.Job, *rel.Plan) {
+func submit(t *testing.T, text string) (*sqljob.Job, *plan.Plan) {
 	l := newLake(t)
 	job := l.build(text)
 	opened, err := jobfile.OpenPack(builtin.Connectors(), packIn(l.dir))
@@ -102,19 +102,19 @@ func submit(t *testing.T, text string) (*sqljob.Job, *rel.Plan) {
 func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([][]byte) [][]byte) (differences []string) {
 	queries, views := queriesOf(seed, 2)
 	t.Log(views)
-	job, plan := submit(t, topics()+views)
+	job, p := submit(t, topics()+views)
 	h := streamtest.New(t, func(g *stream.Graph) error {
-		_, err := lower.Build(g, plan, lower.Options{Connectors: builtin.Connectors(), Test: true})
+		_, err := exec.Build(g, p, exec.Options{Connectors: builtin.Connectors(), Test: true})
 		return err
 	}, nil, streamtest.Hard(seed))
 	for s, step := range steps {
-		for _, n := range plan.Nodes {
+		for _, n := range p.Nodes {
 			switch op := n.Op.(type) {
-			case rel.Values:
+			case plan.Values:
 				if s == 0 {
 					h.Generate(n.Name, len(op.Rows))
 				}
-			case rel.Scan:
+			case plan.Scan:
 				i := slices.IndexFunc(tables, func(t table) bool { return strings.HasPrefix(n.Name, t.name) })
 				streamtest.PushAll(h, n.Name, damage(tables[i].records(step.changes[i])))
 			}
@@ -122,12 +122,12 @@ func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([]
 		h.Checkpoint()
 		o.use(s)
 		for i, q := range queries {
-			got := remaining(streamtest.Rows[lower.Row](h, job.Compiled.Views[i].Node.Name))
+			got := remaining(streamtest.Rows[exec.Row](h, job.Compiled.Views[i].Node.Name))
 			if difference := o.compare(q, got); difference != "" {
 				differences = append(differences, fmt.Sprintf("step %d: %s", s, difference))
 			}
 		}
-		if rejected := streamtest.Rows[lower.Row](h, lower.Rejected); len(rejected) > 0 || differences != nil {
+		if rejected := streamtest.Rows[exec.Row](h, exec.Rejected); len(rejected) > 0 || differences != nil {
 			for _, r := range rejected {
 				differences = append(differences, "rejected: "+r.String())
 			}

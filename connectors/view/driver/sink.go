@@ -30,7 +30,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Spec describes the sink. Front ends do not offer it as a connector: a plan reaches it through rel.Materialize.
+// Spec describes the sink. Front ends do not offer it as a connector: a plan reaches it through plan.Materialize.
 func Spec() spec.Spec {
 	return spec.Spec{Name: view.Kind, Sink: &spec.Sink{
 		Endpoint: spec.Endpoint{

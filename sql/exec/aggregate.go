@@ -1,0 +1,229 @@
+package exec
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// An aggregation is a plan.Aggregate that is compiled. Its keyed operator gets rows of values: the keys, and then the
+// argument of each call. Task managers of different versions exchange these rows, so a flow's must stay as they are.
+type aggregation struct {
+	name    string
+	in, out *column.Schema
+	keys    []int // in the input
+	calls   []call
+	values  *column.Schema
+	keeps   string
+}
+
+// A call is an aggregate function with what computes its argument.
+type call struct {
+	*expr.Aggregate
+	label
+	source           plan.Call
+	argument, filter *term // nil: count(*); all rows
+}
+
+func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
+	in := n.Inputs[0]
+	keys, err := in.Indexes(op.Keys)
+	if err != nil {
+		return nil, err
+	}
+	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema), keeps: fmt.Sprint("by ", op.Keys)}
+	if !op.TextKeys {
+		a.keeps += " " + typesOf(a.in, keys)
+	}
+	for _, i := range keys {
+		a.values.Fields = append(a.values.Fields, a.in.Fields[i])
+	}
+	a.calls, err = compileCalls(op.Calls, in)
+	for _, c := range a.calls {
+		a.values.Fields = append(a.values.Fields, column.Col(c.Name, c.Argument))
+	}
+	if !op.TextKeys {
+		shareFilters(a.calls)
+	}
+	return a, err
+}
+
+// shareFilters gives calls with equal filters the same term, which is then computed once.
+func shareFilters(calls []call) {
+	terms := map[string]*term{}
+	for i, c := range calls {
+		if filter := c.source.Filter; filter != nil && !filter.Volatile() {
+			text := filter.Format()
+			terms[text] = cmp.Or(terms[text], c.filter)
+			calls[i].filter = terms[text]
+		}
+	}
+}
+
+func compileCalls(calls []plan.Call, in *plan.Node) ([]call, error) {
+	all := make([]call, len(calls))
+	for i, c := range calls {
+		var err error
+		if all[i], err = compileCall(c, in); err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Name, err)
+		}
+	}
+	return all, nil
+}
+
+func compileCall(c plan.Call, in *plan.Node) (compiled call, err error) {
+	if compiled.Aggregate, err = c.Bind(in); err != nil {
+		return compiled, err
+	}
+	compiled.label, compiled.source = labelOf(c.Name, compiled.Aggregate), c
+	if c.Argument != nil {
+		compiled.argument, err = compile(c.Argument, in.Schema)
+	}
+	if c.Filter != nil && err == nil {
+		compiled.filter, err = compile(c.Filter, in.Schema)
+	}
+	return compiled, err
+}
+
+// column computes the argument. It is null, and is not evaluated, where the filter does not hold. filtered has
+// the rows of the filters that were computed for this batch.
+func (c *call) column(in *column.Batch, filtered map[*term][]int32) (*column.Vector, error) {
+	if c.filter == nil {
+		return c.unfiltered(in)
+	}
+	kept, known := filtered[c.filter]
+	if !known {
+		var err error
+		if kept, err = c.filter.program.Rows(in); err != nil {
+			return nil, err
+		}
+		filtered[c.filter] = kept
+	}
+	if len(kept) == in.Len {
+		return c.unfiltered(in)
+	}
+	if c.argument == nil || c.argument.col >= 0 && len(c.argument.into) == 0 && c.Argument.Primitive() {
+		v, err := c.unfiltered(in)
+		return onlyAt(v, kept), err
+	}
+	out := column.NewVector(c.Argument)
+	if len(kept) > 0 {
+		v, err := c.unfiltered(record.Run{Batch: in, At: kept}.Pick(needs(in.Schema, c.argument)))
+		if err != nil {
+			return nil, err
+		}
+		for i, at := range kept {
+			out.AppendNulls(int(at) - out.Len)
+			out.AppendFrom(v, i)
+		}
+	}
+	out.AppendNulls(in.Len - out.Len)
+	return out, nil
+}
+
+// onlyAt returns a column that shares the values of v, and is null but for some rows.
+func onlyAt(v *column.Vector, rows []int32) *column.Vector {
+	masked := *v
+	masked.Valid = make([]bool, v.Len)
+	for _, i := range rows {
+		masked.Valid[i] = !v.Null(int(i))
+	}
+	return &masked
+}
+
+func (c *call) unfiltered(in *column.Batch) (*column.Vector, error) {
+	if c.argument == nil {
+		return &column.Vector{Type: c.Argument, Len: in.Len, Bools: make([]bool, in.Len)}, nil
+	}
+	return c.argument.column(in, column.Col(c.Name, c.Argument))
+}
+
+// failed names the call in an error of its function.
+func (c *call) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", c.Name, err)
+}
+
+// values adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
+func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
+	return b.compute(rows, a.name+" values", a.valuesOf(schema))
+}
+
+// valuesOf returns the function of that operator.
+func (a *aggregation) valuesOf(schema *column.Schema) func(record.Run) (*column.Batch, error) {
+	var terms []*term
+	for _, c := range a.calls {
+		terms = append(terms, c.argument, c.filter)
+	}
+	need, whole := needs(a.in, terms...), len(schema.Fields) > len(a.values.Fields)
+	for i := range need {
+		need[i] = need[i] || whole || slices.Contains(a.keys, i)
+	}
+	return func(run record.Run) (*column.Batch, error) {
+		in := run.Pick(need)
+		made := &column.Batch{Schema: schema, Len: in.Len, Columns: make([]*column.Vector, 0, len(schema.Fields))}
+		for _, i := range a.keys {
+			made.Columns = append(made.Columns, in.Columns[i])
+		}
+		filtered := map[*term][]int32{}
+		for i := range a.calls {
+			v, err := a.calls[i].column(in, filtered)
+			if err != nil {
+				return nil, err
+			}
+			made.Columns = append(made.Columns, v)
+		}
+		if whole {
+			made.Columns = append(made.Columns, in.Columns...)
+		}
+		return made, nil
+	}
+}
+
+func (b *builder) aggregate(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) {
+	a, err := newAggregation(n, op)
+	if err != nil {
+		return rows, err
+	}
+	if op.Window == nil {
+		return b.updating(a, b.values(a, rows, a.values), n.Inputs[0].Mode == plan.Retract)
+	}
+	return b.windowedAggregate(n, op, a, rows), nil
+}
+
+// A scratch holds one row while a keyed operator needs it as columns.
+type scratch struct {
+	*column.Batch
+	buf []byte
+}
+
+// scratches lends them to the subtasks of an operator.
+type scratches struct{ sync.Pool }
+
+func newScratches(s *column.Schema) *scratches {
+	return &scratches{sync.Pool{New: func() any { return &scratch{Batch: column.NewBatch(s)} }}}
+}
+
+// get returns an empty scratch, which must be put back.
+func (p *scratches) get() *scratch {
+	s := p.Get().(*scratch)
+	s.Reset()
+	return s
+}
+
+// keepsCalls says what state depends on if it cannot follow a change of the calls.
+func (a *aggregation) keepsCalls() string {
+	text := a.keeps
+	for _, c := range a.calls {
+		text += fmt.Sprintf(", %s %s(%s) as %s", c.Name, c.Method, c.Of, c.Type)
+	}
+	return text
+}

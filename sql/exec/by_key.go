@@ -1,0 +1,180 @@
+package exec
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// A keyChange is a row that is added to its key or leaves it.
+type keyChange struct {
+	Key    string
+	Gone   bool
+	Row    column.Packed
+	Steady column.Packed // the columns by which a retraction finds its row, unless they are all
+}
+
+func keyOfKeyChange(c keyChange) string { return c.Key }
+
+// A packedChange is a result of the operators of this file.
+type packedChange struct {
+	Kind stream.ChangeKind
+	Row  column.Packed
+}
+
+func unpackChanges(changes stream.Stream[packedChange], n *plan.Node, layout *column.Layout) Rows {
+	kind := func(c packedChange) stream.ChangeKind { return c.Kind }
+	return unpack(changes, n.Name, n.Schema, kind, func(to []*column.Vector, results []packedChange) error {
+		return unpackEach(to, layout, results, func(c *packedChange) column.Packed { return c.Row })
+	})
+}
+
+// withKey rejects the rows that have a null in their key.
+func (b *builder) withKey(n *plan.Node, key []int, rows Rows) Rows {
+	return b.keep(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
+		for _, c := range key {
+			if v := run.Batch.Columns[c]; v.Valid != nil && slices.ContainsFunc(run.At, func(at int32) bool { return !v.Valid[at] }) {
+				return nil, fmt.Errorf("the column %s of the primary key is null; a delete has only the key of its topic or database table, which the primary key must be", n.Schema.Fields[c].Name)
+			}
+		}
+		return column.AllRows(len(run.At)), nil
+	})
+}
+
+func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, error) {
+	key, err := n.Indexes(op.Key)
+	if err != nil {
+		return rows, err
+	}
+	layout := column.NewLayout(n.Schema)
+	packed := pack(b.withKey(n, key, rows), n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
+		c := keyChange{Key: p.key(r, key), Gone: r.Gone()}
+		if !c.Gone {
+			c.Row = p.row(r, layout)
+		}
+		return c, r.Change != stream.UpdateBefore // the row that follows it replaces the one in the state
+	})
+	row := stream.NewValue[column.Packed]("row", stream.TTL(b.ttl))
+	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer { return &normalizer{row: row} }, row)
+	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
+}
+
+// A normalizer is the actor of a key of plan.Normalize.
+type normalizer struct {
+	row *stream.ValueState[column.Packed] `state:"-"`
+}
+
+// Receive implements stream.Actor.
+func (a *normalizer) Receive(ctx stream.Context[packedChange], c keyChange) {
+	old, had := a.row.Get(ctx)
+	switch {
+	case c.Gone && had:
+		ctx.Emit(packedChange{stream.Delete, old})
+	case c.Gone, had && old == c.Row:
+	case had:
+		ctx.Emit(packedChange{stream.UpdateBefore, old})
+		ctx.Emit(packedChange{stream.UpdateAfter, c.Row})
+	default:
+		ctx.Emit(packedChange{stream.Insert, c.Row})
+	}
+	if c.Gone {
+		ctx.Clear()
+		a.row.Clear(ctx)
+	} else {
+		a.row.Set(ctx, c.Row.Clone())
+	}
+}
+
+func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
+	key, err := n.Indexes(op.Key)
+	if err != nil {
+		return rows, err
+	}
+	if n.Inputs[0].Mode == plan.Append { // each row replaces that of its key, which needs no state
+		keyOf := binaryKeyOf(key)
+		return stream.Partition(rows, func(r Row, subtasks int) int { return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks)) }), nil
+	}
+	layout, steady := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
+	var compared []int
+	for _, f := range steady.Fields {
+		compared = append(compared, n.Schema.Index(f.Name))
+	}
+	steadyLayout := column.NewLayout(steady)
+	packed := pack(rows, n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
+		c := keyChange{Key: p.key(r, key), Gone: r.Gone(), Row: p.row(r, layout)}
+		if len(op.Volatile) > 0 {
+			c.Steady = p.row(Row{Batch: r.Batch.Project(steady), At: r.At}, steadyLayout)
+		}
+		return c, true
+	})
+	versions := stream.NewValue[[]version]("rows", stream.TTL(b.ttl))
+	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *upserter { return &upserter{versions: versions, expires: b.ttl > 0} }, versions)
+	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared)), n, layout), nil
+}
+
+// A version is one of the rows that a key has. Count is negative while retractions are ahead of their rows.
+type version struct {
+	Row, Steady column.Packed
+	Count       int64
+}
+
+// An upserter is the actor of a key of plan.Upserts. It keeps the versions in the order in which they were last added.
+type upserter struct {
+	versions *stream.ValueState[[]version] `state:"-"`
+	expires  bool                          `state:"-"`
+}
+
+// newest returns the row that the sink has for a key with these versions.
+func newest(all []version) (row column.Packed, ok bool) {
+	for _, v := range slices.Backward(all) {
+		if v.Count > 0 {
+			return v.Row, true
+		}
+	}
+	return "", false
+}
+
+// Receive implements stream.Actor.
+func (a *upserter) Receive(ctx stream.Context[packedChange], c keyChange) {
+	all, _ := a.versions.Get(ctx)
+	before, had := newest(all)
+	at := slices.IndexFunc(all, func(v version) bool { return v.Steady == c.Steady && (c.Steady != "" || v.Row == c.Row) })
+	if at < 0 && c.Gone && a.expires { // its row has expired here, but not in the sink
+		if !had {
+			ctx.Emit(packedChange{stream.Delete, c.Row})
+		}
+		return
+	}
+	all = slices.Clone(all)
+	v := version{Row: c.Row.Clone(), Steady: c.Steady.Clone(), Count: 1}
+	switch {
+	case at >= 0 && c.Gone:
+		all[at].Count--
+	case at >= 0:
+		v.Count += all[at].Count
+		all = append(slices.Delete(all, at, at+1), v)
+	case c.Gone:
+		v.Count = -1
+		fallthrough
+	default:
+		all = append(all, v)
+	}
+	all = slices.DeleteFunc(all, func(v version) bool { return v.Count == 0 })
+	switch after, has := newest(all); {
+	case had && !has:
+		ctx.Emit(packedChange{stream.Delete, before})
+	case has && (!had || after != before):
+		ctx.Emit(packedChange{stream.UpdateAfter, after})
+	}
+	if len(all) == 0 {
+		ctx.Clear()
+		a.versions.Clear(ctx)
+	} else {
+		a.versions.Set(ctx, all)
+	}
+}

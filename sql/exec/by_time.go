@@ -1,0 +1,74 @@
+package exec
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// byTime gives each row the value of a time attribute, plus the returned lag, as its event time. Moving the rows
+// forward has the effect of holding the watermark back, so no row becomes late, and it needs no operator of its own
+// chain. For processing time, the rows and the watermark follow the clock from here on.
+func (b *builder) byTime(rows Rows, name string, in *plan.Node, column string) (Rows, time.Duration) {
+	t := in.TimeAttribute(column)
+	if t.Kind == plan.ProcessingTime {
+		return byClock(rows, name), 0
+	}
+	return b.stamp(rows, name, in, column, t.Lag), t.Lag
+}
+
+func byClock(rows Rows, name string) Rows {
+	return stream.AssignTime(rows, name+" clock", stream.ProcessingTime[Row]())
+}
+
+// A timeShift says which column the event times of an operator's rows come from, and what was added to it.
+type timeShift struct {
+	column string
+	shift  time.Duration
+}
+
+// stamp sets the event time of each row to a column plus shift. It rejects the rows in which the column is null.
+func (b *builder) stamp(rows Rows, name string, in *plan.Node, column string, shift time.Duration) Rows {
+	b.shifts[name] = timeShift{column, shift}
+	step, at, by := b.step, in.Schema.Index(column), shift.Microseconds()
+	return b.rejecting(stream.ProcessMany(rows, name+" time", func(out stream.Emitter[Row], rows []Row) error {
+		for i, r := range rows {
+			out.For(i)
+			if times := r.Batch.Columns[at]; !times.Null(int(r.At)) {
+				out.SetTime(time.UnixMicro(times.Longs[r.At] + by))
+				out.Emit(r)
+			} else if err := b.reject(out, step, text(r), r.From, nullTimeError(column)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, b.uses()...))
+}
+
+func nullTimeError(column string) error {
+	return fmt.Errorf("the time column %s is null: filter such rows out with IS NOT NULL, or give them a time", column)
+}
+
+// currentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still
+// come, which is a microsecond after the engine's.
+func currentWatermark(n *plan.Node, op plan.CurrentWatermark, rows Rows) Rows {
+	lag := n.TimeAttribute(op.Of).Lag - time.Microsecond
+	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
+		marks, now := column.NewVector(n.Schema.Fields[len(n.Schema.Fields)-1].Type), out.Watermark()
+		for range rows {
+			if now.UnixMicro() == dataflow.MinTime {
+				marks.AppendNull()
+			} else {
+				marks.AppendLong(now.Add(-lag).UnixMicro())
+			}
+		}
+		emitAll(out, rows, 0, &column.Batch{Schema: n.Schema, Len: len(rows), Columns: append(slices.Clip(record.Gather(rows).Columns), marks)})
+		return nil
+	})
+}

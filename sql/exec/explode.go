@@ -1,0 +1,60 @@
+package exec
+
+import (
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+func (b *builder) explode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error) {
+	at, err := n.Indexes([]string{op.Column, op.Position})
+	if err != nil {
+		return rows, err
+	}
+	expand := func(run record.Run) (made *column.Batch, parents []int32) {
+		made = column.NewBatch(n.Schema)
+		all, added := run.Batch.Columns[at[0]], made.Columns[at[1]:]
+		var sources []int32
+		for i, row := range run.At {
+			from, to := all.Offsets[row], all.Offsets[row+1]
+			if all.Null(int(row)) {
+				to = from
+			}
+			if from == to && op.Outer {
+				parents, sources = append(parents, int32(i)), append(sources, row)
+				for _, v := range added {
+					v.AppendNull()
+				}
+			}
+			for k := from; k < to; k++ {
+				parents, sources = append(parents, int32(i)), append(sources, row)
+				added[0].AppendInt(int32(k - from))
+				for c, child := range all.Children {
+					added[1+c].AppendFrom(child, int(k))
+				}
+			}
+		}
+		for c, v := range made.Columns[:at[1]] {
+			if c == at[0] && op.Discard {
+				v.AppendNulls(len(parents))
+			} else if len(sources) > 0 {
+				v.Gather(run.Batch.Columns[c], sources)
+			}
+		}
+		made.Len = len(parents)
+		return made, parents
+	}
+	b.trial.add(func(r Row) ([]Row, error) {
+		made, _ := expand(alone(r))
+		return rowsOf(r, made, nil)
+	})
+	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		made, parents := expand(run)
+		for i, parent := range parents {
+			out.For(from + int(parent))
+			out.Emit(derived(rows[from+int(parent)], made, i))
+		}
+		return nil
+	}), nil
+}

@@ -1,0 +1,87 @@
+package exec
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// deduplication is a plan.FirstRow that is compiled.
+type deduplication struct {
+	*ranking
+	byArrival bool
+	late      lateRows
+	ttl       time.Duration
+}
+
+func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, error) {
+	in, first := n.Inputs[0], op.Order[0].Column
+	k, err := newRanking(plan.TopN{Order: op.Order, N: 1}, in)
+	if err != nil {
+		return rows, err
+	}
+	partition, err := in.Indexes(op.Partition)
+	if err != nil {
+		return rows, err
+	}
+	d := &deduplication{k, in.TimeOf(first) == plan.ProcessingTime, lateRows{b, n.Name, in.Schema}, b.ttl}
+	if !d.byArrival {
+		rows, _ = b.byTime(rows, n.Name, in, first)
+	}
+	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *firstRow { return &firstRow{of: d} }, d.late.tags()...)
+	collectLate(d.late, results.Keeps(fmt.Sprint(op.Signature(), ", ", layoutOf(in.Schema))))
+	return unpackChanges(results, n, k.layout), nil
+}
+
+// firstRow is the actor of a partition.
+type firstRow struct {
+	Emitted bool
+	Best    rankedRow // the row that waits for the watermark, or that the next one replaces
+
+	of *deduplication `state:"-"`
+}
+
+// Receive implements stream.Actor.
+func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
+	switch d := f.of; {
+	case d.Order[0].Descending:
+		kind := stream.Insert
+		if f.Emitted {
+			ctx.Emit(packedChange{Kind: stream.UpdateBefore, Row: f.Best.Row})
+			kind = stream.UpdateAfter
+		}
+		f.Emitted, f.Best = true, d.ranked(nil, r)
+		renew(ctx, d.ttl)
+		ctx.Emit(packedChange{Kind: kind, Row: f.Best.Row})
+	case d.byArrival:
+		if !f.Emitted {
+			f.Emitted = true
+			renew(ctx, d.ttl)
+			ctx.Emit(packedChange{Row: d.ranked(nil, r).Row})
+		}
+	case !ctx.Time().After(ctx.Watermark()):
+		if d.late.drop(ctx, r); !f.Emitted && f.Best.Row == "" {
+			ctx.Clear()
+		}
+	case !f.Emitted:
+		if row := d.ranked(d.appendSortKey(make([]byte, 0, 64), r), r); f.Best.Row == "" || row.compare(f.Best) < 0 {
+			f.Best = row
+			ctx.SetTimer("first", ctx.Time())
+		}
+	}
+}
+
+// OnTimer implements stream.Timed.
+func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
+	ctx.Emit(packedChange{Row: f.Best.Row})
+	if f.Emitted, f.Best = true, (rankedRow{}); !ctx.Ended() {
+		renew(ctx, f.of.ttl)
+	}
+}
+
+// OnProcessingTimer implements stream.ProcessingTimed.
+func (f *firstRow) OnProcessingTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
+	ctx.Clear()
+}

@@ -1,0 +1,132 @@
+package exec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// A badRowError is about one row, so that asking again would not help.
+type badRowError struct{ error }
+
+func isBadRow(err error) bool { return errors.As(err, new(badRowError)) }
+
+func (b *builder) lookup(n *plan.Node, op plan.Lookup, rows Rows) Rows {
+	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, rows)
+}
+
+// lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
+func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, rows Rows) Rows {
+	b.trial.stop(b.rejected)
+	if b.retry.Times > 0 {
+		find = b.withRetries(find)
+	}
+	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+		value := r.Value(by)
+		if (deleted || skipNulls) && value.Kind == column.NullScalar {
+			return nil, nil
+		}
+		return find(ctx, value.Text())
+	}, b.lookupTries()...)
+}
+
+// lookupTries returns how a call is repeated. With a retry policy, withRetries does that.
+func (b *builder) lookupTries() []stream.CallOption {
+	if b.retry.Times > 0 {
+		return []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
+	}
+	return []stream.CallOption{stream.Tries(5)}
+}
+
+// addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
+func (b *builder) addFound(n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error), tries ...stream.CallOption) Rows {
+	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
+		deleted := n.Mode == plan.Upsert && r.Gone()
+		found, err := find(ctx, r, deleted)
+		if err != nil && !isBadRow(err) {
+			return Row{}, err
+		}
+		var made *column.Batch
+		if err == nil || deleted {
+			made, err = joined(n.Schema, r, found, deleted)
+		}
+		if err != nil {
+			made = textRow(failureSchema, secret.Redact(err.Error()), text(r))
+		}
+		return derived(r, made, 0), nil
+	}, tries...)
+	return b.rejecting(stream.ProcessMany(answers, n.Name+" found", func(out stream.Emitter[Row], rows []Row) error {
+		for i, r := range rows {
+			out.For(i)
+			if r.Batch.Schema.Fields[0].Name != failureSchema.Fields[0].Name {
+				out.Emit(r)
+			} else if err := b.reject(out, n.Step, r.Value(1).Text(), r.From, errors.New(r.Value(0).Text())); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, b.uses()...))
+}
+
+// withRetries repeats a lookup as the error policy says. When no try is left the row is bad, unless that fails the job.
+func (b *builder) withRetries(find finder) finder {
+	return func(ctx context.Context, value string) (found *Row, err error) {
+		var bad error
+		err = retried(ctx, b.retry, func(ctx context.Context) (err error) {
+			found, err = find(ctx, value)
+			if isBadRow(err) {
+				bad, err = err, nil
+			}
+			return err
+		})
+		switch {
+		case bad != nil:
+			return nil, bad
+		case err != nil && ctx.Err() == nil && b.action != plan.Fail:
+			return nil, badRowError{err}
+		}
+		return found, err
+	}
+}
+
+// failureSchema is that of an answer which stands for a rejected row: the reason, and the row as text.
+var failureSchema = column.NewSchema(column.Col("*reason", column.Of(column.KindString)), column.Col("*record", column.Of(column.KindString)))
+
+// textRow returns a batch of one row whose columns are strings.
+func textRow(schema *column.Schema, values ...string) *column.Batch {
+	made := column.NewBatch(schema)
+	made.Len = 1
+	for i, value := range values {
+		made.Columns[i].AppendString(value)
+	}
+	return made
+}
+
+// joined puts the columns that were found, or nulls, behind those of a row. In a delete, any of them may be null.
+func joined(to *column.Schema, r Row, found *Row, deleted bool) (*column.Batch, error) {
+	made := &column.Batch{Schema: to, Len: 1}
+	for _, c := range r.Batch.Columns {
+		v := column.NewVector(c.Type)
+		v.AppendFrom(c, int(r.At))
+		made.Columns = append(made.Columns, v)
+	}
+	for i, f := range to.Fields[len(made.Columns):] {
+		v := column.NewVector(f.Type)
+		if found != nil {
+			v.AppendFrom(found.Batch.Columns[i], int(found.At))
+		} else {
+			v.AppendNull()
+		}
+		if v.Null(0) && !f.Nullable && !deleted {
+			return nil, fmt.Errorf("nothing is found for %s, which the type \"%s?\" would allow", f.Name, f.Type)
+		}
+		made.Columns = append(made.Columns, v)
+	}
+	return made, nil
+}

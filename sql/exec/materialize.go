@@ -1,0 +1,55 @@
+package exec
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	views "github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) error {
+	if b.Replay != nil {
+		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
+	}
+	if b.Test {
+		stream.Write(rows, n.Name, stream.Sink{Kind: views.Kind})
+		return nil
+	}
+	d := views.Declaration{
+		Schema: new(column.Schema), Key: n.Key, Retracts: n.Mode == plan.Retract,
+		PartitionBy: n.Schema.Spelled(op.PartitionBy), Comment: op.Comment, Properties: op.Properties,
+		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]views.Source{},
+	}
+	for _, f := range n.Schema.Fields {
+		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
+	}
+	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
+	views.Write(rows, n.Name, op.Table, d)
+	return nil
+}
+
+// describeSources adds the scans upstream of a node.
+func (b *builder) describeSources(n *plan.Node, seen map[*plan.Node]bool, to map[string]views.Source) {
+	if seen[n] {
+		return
+	}
+	seen[n] = true
+	for _, in := range n.Inputs {
+		b.describeSources(in, seen, to)
+	}
+	i := slices.IndexFunc(b.sources, func(in spec.NamedInput) bool { return in.Name == n.Name })
+	if i < 0 {
+		return
+	}
+	s := views.Source{Connector: b.sources[i].Source.Name}
+	for _, d := range b.sources[i].Datasets() {
+		if d.Kind != spec.Address { // it may hold credentials, and so may the query of a URL
+			s.Datasets = append(s.Datasets, views.WithoutQuery(d.Name))
+		}
+	}
+	to[n.Name] = s
+}

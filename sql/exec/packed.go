@@ -1,0 +1,85 @@
+package exec
+
+import (
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/stream"
+)
+
+// A keyedRow is a packed row on its way to a keyed operator. Its strings share memory with those of its neighbors.
+type keyedRow struct {
+	Key string
+	Row column.Packed
+}
+
+// A rowPacker makes the strings of the rows of a batch.
+type rowPacker struct {
+	column.Packer
+	buf []byte
+}
+
+func (p *rowPacker) key(r Row, columns []int) string {
+	p.buf = appendKey(p.buf[:0], r.Batch.Columns, columns, int(r.At))
+	return p.Keep(p.buf)
+}
+
+func (p *rowPacker) row(r Row, layout *column.Layout) column.Packed {
+	p.buf = layout.Append(p.buf[:0], r.Batch.Columns, int(r.At))
+	return column.Packed(p.Keep(p.buf))
+}
+
+// pack adds an operator that emits what f makes of each row, unless f returns false.
+func pack[T any](rows Rows, name string, f func(p *rowPacker, r Row) (T, bool)) stream.Stream[T] {
+	return stream.ProcessMany(rows, name, func(out stream.Emitter[T], rows []Row) error {
+		var p rowPacker
+		for i, r := range rows {
+			if packed, ok := f(&p, r); ok {
+				out.For(i)
+				out.Emit(packed)
+			}
+		}
+		return nil
+	})
+}
+
+// unpack adds the operator that turns the results of a keyed operator into columns. fill adds a row for each result.
+// kind may be nil for results that are only added.
+func unpack[T any](results stream.Stream[T], name string, schema *column.Schema, kind func(T) stream.ChangeKind, fill func(to []*column.Vector, results []T) error) Rows {
+	return stream.ProcessMany(results, name+" rows", func(out stream.Emitter[Row], results []T) error {
+		batch := column.NewBatch(schema)
+		batch.Len = len(results)
+		if err := fill(batch.Columns, results); err != nil {
+			return err
+		}
+		for i := range results {
+			r := record.Row{Batch: batch, At: int32(i)}
+			if kind != nil {
+				r.Change = kind(results[i])
+			}
+			out.For(i)
+			out.Emit(r)
+		}
+		return nil
+	})
+}
+
+func kindOf[T any](c stream.Change[T]) stream.ChangeKind { return c.Kind }
+
+// unpackEach adds to the columns the packed row that each result has.
+func unpackEach[T any](to []*column.Vector, layout *column.Layout, results []T, row func(*T) column.Packed) error {
+	rows := make([]column.Packed, len(results))
+	for i := range results {
+		rows[i] = row(&results[i])
+	}
+	return layout.Unpack(to, rows...)
+}
+
+// fewRows are emitted at once, because InPortions is not worth its cost for them.
+const fewRows = 256
+
+// must fails the job from a function that cannot return an error.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

@@ -1,0 +1,126 @@
+package exec
+
+import (
+	"hash/fnv"
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+func (b *builder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
+	t, err := compile(op.Condition, n.Schema)
+	if err != nil {
+		return rows, err
+	}
+	totals := b.totalColumns[n.Inputs[0]]
+	changes, err := newChooser(n, 1, false, op.Condition)
+	return b.keep(rows, n.Name, changes, func(run record.Run) ([]int32, error) {
+		kept, err := t.program.Rows(run.Pick(t.need))
+		if totals.excuse(t, run, err) {
+			return nil, nil
+		}
+		return kept, err
+	}), err
+}
+
+func (b *builder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
+	in := n.Inputs[0].Schema
+	terms := make([]*term, len(op.Columns))
+	for i, c := range op.Columns {
+		var err error
+		if terms[i], err = compile(c.Value, in); err != nil {
+			return rows, err
+		}
+	}
+	if op.Hide == nil && !slices.ContainsFunc(terms, func(t *term) bool { return t.col < 0 || len(t.into) > 0 }) {
+		return b.pickColumns(n, terms, rows), nil
+	}
+	totals := b.totalColumns[n.Inputs[0]]
+	need, rest := needs(in, terms...), n.Schema.Index(plan.Rest)
+	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
+		in := run.Pick(need)
+		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
+		for i, t := range terms {
+			var err error
+			out.Columns[i], err = t.column(in, n.Schema.Fields[i])
+			if err != nil && !deleted && !totals.excuse(t, run, err) {
+				return nil, err
+			} else if err != nil {
+				out.Columns[i] = column.NewVector(n.Schema.Fields[i].Type)
+				out.Columns[i].AppendNull()
+			}
+		}
+		if rest < 0 || op.Hide == nil {
+			return out, nil
+		}
+		var err error
+		out.Columns[rest], err = hideFields(out.Columns[rest], op.Hide)
+		return out, err
+	}), nil
+}
+
+// pickColumns is project for terms that are whole columns. Its rows share them with the input, so nothing is copied.
+func (b *builder) pickColumns(n *plan.Node, terms []*term, rows Rows) Rows {
+	pick := func(in *column.Batch) *column.Batch {
+		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
+		for i, t := range terms {
+			out.Columns[i] = in.Columns[t.col]
+		}
+		return out
+	}
+	b.trial.add(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
+	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		picked, made := pick(run.Batch), out.Extend(from, len(run.At))
+		for i, at := range run.At {
+			made[i] = derived(rows[from+i], picked, int(at))
+		}
+		return nil
+	})
+}
+
+// hideFields returns the column plan.Rest without some fields.
+func hideFields(rest *column.Vector, names []string) (*column.Vector, error) {
+	out := column.NewVector(rest.Type)
+	keep := func(name string) bool { return !column.ContainsFold(names, name) }
+	var kept []byte
+	for i := range rest.Len {
+		members, err := codec.Members(rest, i)
+		if err != nil {
+			return nil, err
+		}
+		if kept, err = codec.KeepMembers(kept[:0], members, keep); err != nil {
+			return nil, err
+		}
+		if err := codec.AppendMembers(out, kept); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (b *builder) sample(n *plan.Node, op plan.Sample, rows Rows) (Rows, error) {
+	changes, err := newChooser(n, 1, false)
+	return b.keep(rows, n.Name, changes, func(run record.Run) (kept []int32, err error) {
+		for i, at := range run.At {
+			if chosen(text(Row{Batch: run.Batch, At: at}), op.Share) {
+				kept = append(kept, int32(i))
+			}
+		}
+		return kept, nil
+	}), err
+}
+
+// chosen tells whether a row is among a share of all. Rows that are alike stay or go together.
+func chosen(text string, share float64) bool {
+	h := fnv.New64a()
+	h.Write([]byte(text)) //nolint:errcheck // a hash takes all
+	x := h.Sum64()
+	x ^= x >> 32 // the high bits of a short text hardly move
+	x *= 0x9e3779b97f4a7c15
+	return float64(x>>11)/math.Exp2(53) < share
+}

@@ -1,0 +1,15 @@
+package exec
+
+import (
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// Read adds only the operators of a scan to a graph. It returns the rows, which know their origin, and the bad records
+// as rows of plan.DeadLetterSchema.
+func Read(g *stream.Graph, scan *plan.Node, o Options) (rows Rows, bad []Rows, err error) {
+	p := &plan.Plan{Nodes: []*plan.Node{scan}, Errors: plan.Errors{Action: plan.DeadLetter}}
+	b := newBuilder(g, p, o)
+	err = b.add(p, scan)
+	return b.rows[scan], b.rejected, err
+}

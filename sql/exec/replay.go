@@ -1,0 +1,87 @@
+package exec
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// replayLag keeps all windows of a replay open until its end, because dead letters come in any order.
+const replayLag = 200 * 365 * 24 * time.Hour
+
+// startReplay adds the source of a replay. It marks each dead letter in the queue, and passes it to its step.
+func (b *builder) startReplay() {
+	all, tags := b.Replay, map[string]*stream.Tag[DeadLetter]{}
+	for _, r := range all {
+		if tags[r.Step] == nil && r.Reason != dataflow.LetterDone && !strings.HasSuffix(r.Step, PollSuffix) {
+			tags[r.Step] = stream.NewTag[DeadLetter](r.Step)
+		}
+	}
+	var uses []stream.Use
+	steps := slices.Sorted(maps.Keys(tags))
+	for _, step := range steps {
+		uses = append(uses, tags[step])
+	}
+	read := stream.Read(b.g, "refused records", gen.Sequence(int64(len(all)), func(i int64) DeadLetter { return all[i] }),
+		stream.EventTime(func(r DeadLetter) time.Time { return time.UnixMicro(max(noTime.UnixMicro(), r.Time.UnixMicro())) }, replayLag))
+	marks := stream.Process(read, dataflow.LetterReplayed, func(out stream.Emitter[Row], r DeadLetter) {
+		if r.Reason != dataflow.LetterDone {
+			if tag := tags[r.Step]; tag != nil {
+				tag.Emit(out, r)
+			}
+			r.Reason = dataflow.LetterReplayed
+		}
+		out.Emit(r.row())
+	}, uses...)
+	b.rejected, b.replayed = append(b.rejected, marks), map[string]stream.Stream[DeadLetter]{}
+	for _, step := range steps {
+		b.replayed[step] = stream.Side(marks, tags[step])
+	}
+}
+
+// letterRecord is the scan.Letter of dead letters.
+func letterRecord(r *DeadLetter) (string, record.Origin) {
+	return r.Record, record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset}
+}
+
+// replaySource returns the records that a source had rejected, and the answers to the polls that had failed.
+func (b *builder) replaySource(s source) (rows []Rows) {
+	name := s.node.Name
+	if letters, ok := b.replayed[name]; ok {
+		reader := b.sourceReader(s, s.input)
+		if reader.Time = s.rule; s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
+			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
+		}
+		rows = append(rows, b.ordered(s, b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), nil))
+	}
+	polled := map[string]bool{}
+	for _, r := range b.Replay {
+		if r.Step == name+PollSuffix && r.Reason != dataflow.LetterDone && !polled[r.Record] {
+			polled[r.Record] = true
+			rows = append(rows, b.read(s, s.input.Reread(r.Record), fmt.Sprint(" ", len(polled))))
+		}
+	}
+	return rows
+}
+
+// replayRows returns the rows that the current step had rejected.
+func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *plan.Node) Rows {
+	schema := &column.Schema{Fields: slices.Clone(in.Schema.Fields)}
+	for i := range schema.Fields {
+		schema.Fields[i].Nullable = true // the source has checked that
+	}
+	reader := b.reader(new(spec.Input), schema, nil)
+	reader.Changes = in.Mode != plan.Append
+	return b.rejecting(scan.Replay(reader, letters, b.step+" again", letterRecord))
+}

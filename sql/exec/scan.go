@@ -1,0 +1,129 @@
+package exec
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// SkippedMetric counts the records that a source skips because its format says so.
+const SkippedMetric = "unparsed_records_total"
+
+// A source is a plan.Scan whose connector is opened.
+type source struct {
+	plan.Scan
+	node  *plan.Node
+	input *spec.Input
+	rule  *scan.EventTime // nil if the rows have no event time
+}
+
+func (b *builder) openSource(name string, c plan.Connector, declared []column.Field) (*spec.Input, error) {
+	s := b.Connectors.Source(c.Name)
+	if s == nil {
+		return nil, fmt.Errorf("this weir has no source %q", c.Name)
+	}
+	in, err := s.Open(c.Options, declared)
+	b.sources = append(b.sources, spec.NamedInput{Name: name, Input: in})
+	return in, err
+}
+
+func (b *builder) scan(n *plan.Node, op plan.Scan) error {
+	in, err := b.openSource(n.Name, op.Source, op.Declared)
+	if err != nil {
+		return err
+	}
+	if op.Follow != 0 {
+		if in, err = in.Follow(op.Columns, op.Follow == plan.FollowChanges); err != nil {
+			return err
+		}
+	}
+	s := source{Scan: op, node: n, input: in}
+	if s.rule, err = s.timeRule(); err != nil {
+		return err
+	}
+	if b.Replay == nil {
+		b.rows[n] = b.sampled(b.read(s, in.WithRetries(b.retry.Times, b.retry.Within), ""))
+	} else if all := b.replaySource(s); all != nil {
+		b.rows[n] = union(all)
+	}
+	return nil
+}
+
+// read adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
+func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
+	name := s.node.Name
+	reader, own := b.sourceReader(s, in), newSourceTrial()
+	reader.Envelopes = s.Envelopes
+	if s.rule != nil {
+		rule := *s.rule
+		rule.Accept, reader.Time = b.trial.accepts(own), &rule
+	}
+	if b.action != plan.Fail {
+		step := name
+		if in.Tabular != "" {
+			step += LinesSuffix
+		}
+		reader.Undecodable = func(all stream.Stream[stream.Rejected]) { b.collectRejects(all, step, name, suffix) }
+	}
+	return b.ordered(s, b.finishRows(s, b.rejecting(reader.Read(b.g, name+suffix)), name+suffix), own)
+}
+
+// reader says what the current step wants of records.
+func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
+	step := b.step
+	return &scan.Scan{
+		Source: step, Input: in, Schema: schema, Optional: optional,
+		Provenance: b.provenance || b.action == plan.DeadLetter && !b.Test, // dead letters say where they come from
+		Sample:     b.sampler.take, Test: b.Test && !b.Live[step], Uses: b.uses(),
+		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
+			if errors.Is(why, scan.ErrSkipped) {
+				out.Count(SkippedMetric, 1)
+				return nil
+			}
+			return b.reject(out, step, text, from, why)
+		},
+	}
+}
+
+// ordered puts the columns of a source into the order of its node, which no row can fail.
+func (b *builder) ordered(s source, rows Rows, own *trial) Rows {
+	if s.Order == nil {
+		return rows
+	}
+	to := s.node.Schema
+	infallible := &builder{g: b.g, action: plan.Fail, trial: own}
+	return infallible.compute(rows, "columns", func(run record.Run) (*column.Batch, error) { return run.Pick(nil).Project(to), nil })
+}
+
+// mirror adds a source and a sink that exchange the changes of tables in a form of their own.
+func (b *builder) mirror(n *plan.Node, op plan.Mirror) error {
+	if b.Buffer > 0 { // it could not hold them back
+		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
+	}
+	in, out, err := b.openMirror(n, op)
+	if err != nil {
+		return err
+	}
+	rows := stream.Read(b.g, n.Name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
+	stream.Write(rows.Parallelism(1), op.SinkName, out.Stream()).Parallelism(1)
+	return nil
+}
+
+func (b *builder) openMirror(n *plan.Node, op plan.Mirror) (*spec.Input, *spec.Output, error) {
+	in, err := b.openSource(n.Name, op.Source, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	sink := b.Connectors.Sink(op.Sink.Name)
+	if sink == nil || sink.Mirror == nil {
+		return nil, nil, fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
+	}
+	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: b.sources})
+	return in, out, err
+}

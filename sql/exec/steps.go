@@ -1,0 +1,78 @@
+package exec
+
+import (
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// A Step is a source, a transformation or a sink as the author of a job knows it. It may have become several nodes, and
+// each of those several operators.
+type Step struct {
+	Name   string
+	Kind   string // the connector or the transformation
+	Label  string // it has names, but no expressions, which may hold secrets
+	Detail string // what it computes
+	Line   int
+
+	Windowed    bool // it emits when windows close
+	DeadLetters bool // it is all that handles rejected records
+}
+
+// StepsOf lowers a plan, and returns the step of each operator given that of each node. The operators that serve
+// no node, which read a replay or write the sample, are left out.
+func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow.OperatorID]*Step, error) {
+	var b *builder
+	job, err := stream.Build(nil, func(g *stream.Graph) error {
+		b = newBuilder(g, p, o)
+		return b.build(p)
+	})
+	if err != nil {
+		return nil, err
+	}
+	letters := &Step{Name: dataflow.DeadLetters, Kind: "drop", Label: "dropped records", DeadLetters: true}
+	if b.queue != nil {
+		letters.Kind, letters.Label = b.queue.Sink.Name, dataflow.DeadLetters
+	}
+	all := map[dataflow.OperatorID]*Step{}
+	for i, op := range job.Graph().Operators {
+		switch m := b.made[i]; {
+		case m.deadLetters:
+			all[op.Name] = letters
+		case m.node != nil:
+			all[op.Name] = ofNode[m.node]
+			if mirror, ok := m.node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
+				all[op.Name] = &Step{Name: mirror.SinkName, Kind: mirror.Sink.Name, Label: mirror.SinkName}
+			}
+		}
+	}
+	return all, nil
+}
+
+// A purpose says why an operator is in the graph. It may be zero.
+type purpose struct {
+	node        *plan.Node
+	deadLetters bool
+}
+
+// claim gives a purpose to the operators that have none yet.
+func (b *builder) claim(p purpose) {
+	for len(b.made) < b.g.Len() {
+		b.made = append(b.made, p)
+	}
+}
+
+// Windowed reports whether a node emits its results when windows close.
+func Windowed(n *plan.Node) bool {
+	switch op := n.Op.(type) {
+	case plan.Aggregate:
+		return op.Window != nil
+	case plan.TopN:
+		return op.Window != nil
+	case plan.Windows:
+		return op.Window.Gap != 0
+	case plan.WindowJoin:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,273 @@
+package exec
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/stream"
+)
+
+// An updating is an aggregation without windows.
+type updating struct {
+	*aggregation
+	folds    []fold     // of each call
+	sets     []valueSet // for the calls that need their single values
+	tails    bool       // some fold needs a tail
+	retracts bool
+	ttl      time.Duration
+}
+
+// A groupState is the state of a group.
+type groupState struct {
+	Rows   int64       // that were added, less those that were retracted
+	Slots  []expr.Slot // of each call
+	Tails  []expr.Tail // of each call, if any needs one
+	Values []tree      // of each valueSet
+}
+
+// HeapBytes is for the state budget.
+func (g *groupState) HeapBytes() int {
+	const mapEntry = 64
+	n := cap(g.Slots)*int(unsafe.Sizeof(expr.Slot{})) + cap(g.Tails)*int(unsafe.Sizeof(expr.Tail{})) + cap(g.Values)*int(unsafe.Sizeof(tree{}))
+	for i := range g.Tails {
+		n += len(g.Tails[i].Text) + mapEntry*len(g.Tails[i].Values)
+	}
+	for i := range g.Values {
+		n += cap(g.Values[i].Root)
+	}
+	return n
+}
+
+// tail returns that of call k, or nil.
+func (g *groupState) tail(k int) *expr.Tail {
+	if len(g.Tails) == 0 {
+		return nil
+	}
+	return &g.Tails[k]
+}
+
+// updating adds the operators of an aggregation without windows.
+func (b *builder) updating(a *aggregation, values Rows, retracts bool) (Rows, error) {
+	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl}
+	for k := range a.calls {
+		if err := u.addFold(k); err != nil {
+			return values, a.calls[k].failed(err)
+		}
+	}
+	// A result is retracted by computing it again from the state, so the calls cannot change.
+	keeps := fmt.Sprint(a.keepsCalls(), ", retractions: ", retracts, u.keepsSets())
+	if u.combines() {
+		spec := stream.KeyedSpec[groupState, partial, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
+		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
+		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
+	}
+	spec := stream.KeyedSpec[groupState, Row, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
+	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
+	keyed := keying{in: a.values, columns: firstColumns(len(a.keys)), skip: len(a.keys)}.apply(values, a.name+" keys")
+	return stream.ProcessKeyed(a.name, spec, keyed).Keeps(keeps), nil
+}
+
+// dropsUnmatched reports whether a retraction may be of a row that has expired.
+func (u *updating) dropsUnmatched() bool { return u.retracts && u.ttl > 0 }
+
+type groupKeys = stream.Keys[groupState, Row]
+
+// A grouper is one subtask of an updating aggregation. It holds each group that changes, and notes the result that it
+// had. On release it emits the difference.
+type grouper struct {
+	*updating
+	forests []forest // of each valueSet
+
+	results *column.Batch // the calls' columns
+	layout  *column.Layout
+	before  []int32 // for each held group, its row in results, or noRow
+	packed  [2][]byte
+}
+
+const noRow = -1
+
+// heldGroups is how many groups are held at most.
+const heldGroups = 1 << 16
+
+func (u *updating) newGrouper() *grouper {
+	calls := &column.Schema{Fields: u.out.Fields[len(u.keys):]}
+	g := &grouper{updating: u, results: column.NewBatch(calls), layout: column.NewLayout(calls)}
+	for i := range u.sets {
+		g.forests = append(g.forests, forest{index: int64(i), of: int64(len(u.sets)), width: u.sets[i].width(), leafBytes: leafBytes(u.retracts)})
+	}
+	return g
+}
+
+func (g *grouper) begin(keys groupKeys) {
+	for i := range g.forests {
+		g.forests[i].begin(keys.Scope())
+	}
+}
+
+// open returns the state of key i, which is about to change.
+func (g *grouper) open(keys groupKeys, i int) (*groupState, error) {
+	s := keys.Change(i)
+	if !keys.Hold() {
+		return s, nil
+	}
+	if len(s.Slots) < len(g.calls) {
+		s.Slots, s.Values = make([]expr.Slot, len(g.calls)), make([]tree, len(g.sets))
+		if g.tails {
+			s.Tails = make([]expr.Tail, len(g.calls))
+		}
+	}
+	row, err := g.result(s)
+	g.before = append(g.before, row)
+	return s, err
+}
+
+// result adds the row of the current group to results, if it has one.
+func (g *grouper) result(s *groupState) (row int32, err error) {
+	if s.Rows <= 0 {
+		return noRow, nil
+	}
+	for k := range g.folds {
+		f, to := &g.folds[k], g.results.Columns[k]
+		if f.extreme {
+			err = g.sets[f.set].extreme(&g.forests[f.set], &s.Values[f.set], f, to)
+		} else {
+			err = f.Result(to, &s.Slots[k], s.tail(k))
+		}
+		if err != nil {
+			return noRow, g.calls[k].failed(err)
+		}
+	}
+	g.results.Len++
+	return int32(g.results.Len - 1), nil
+}
+
+// Full implements stream.KeyedProcessor.
+func (g *grouper) Full() bool {
+	return len(g.before) >= heldGroups || len(g.before) > 1 && g.results.Bytes() > heldBytes
+}
+
+// Release implements stream.KeyedProcessor.
+func (g *grouper) Release(keys groupKeys) error {
+	g.begin(keys)
+	for from := 0; from < keys.Len(); from += outputRows / 2 {
+		if err := g.release(keys, from, min(from+outputRows/2, keys.Len())); err != nil {
+			return err
+		}
+	}
+	g.results.Reset()
+	g.before = g.before[:0]
+	return nil
+}
+
+// release emits the changes of some held groups as one batch.
+func (g *grouper) release(keys groupKeys, from, to int) error {
+	out := column.NewBatch(g.out)
+	rows, kinds := make([]int32, 0, 2*(to-from)), make([]stream.ChangeKind, 0, 2*(to-from))
+	for i := from; i < to; i++ {
+		s := keys.Read(i)
+		after, err := g.result(s)
+		if err != nil {
+			return err
+		}
+		first := len(rows)
+		switch before := g.before[i]; {
+		case g.same(before, after):
+		case before == noRow:
+			rows, kinds = append(rows, after), append(kinds, stream.Insert)
+		case after == noRow:
+			rows, kinds = append(rows, before), append(kinds, stream.Delete)
+		default:
+			rows, kinds = append(rows, before, after), append(kinds, stream.UpdateBefore, stream.UpdateAfter)
+		}
+		for range rows[first:] {
+			if err := unpackKey(out.Columns[:len(g.keys)], stream.KeyOf[string](keys.Scope())); err != nil {
+				return err
+			}
+		}
+		if g.empty(s) {
+			g.drop(keys, i)
+		} else if g.ttl > 0 {
+			keys.SetExpiry(keys.ProcessingTime().Add(g.ttl))
+		}
+	}
+	for k, v := range g.results.Columns {
+		out.Columns[len(g.keys)+k].Gather(v, rows)
+	}
+	emitBatch(keys, out, kinds)
+	return nil
+}
+
+// same reports whether two rows of results are equal, or both missing.
+func (g *grouper) same(a, b int32) bool {
+	if a == noRow || b == noRow {
+		return a == b
+	}
+	g.packed[0] = g.layout.Append(g.packed[0][:0], g.results.Columns, int(a))
+	g.packed[1] = g.layout.Append(g.packed[1][:0], g.results.Columns, int(b))
+	return bytes.Equal(g.packed[0], g.packed[1])
+}
+
+// empty reports whether a group has no rows, and no retraction in it waits for its insertion.
+func (g *grouper) empty(s *groupState) bool {
+	if s.Rows != 0 || g.ttl > 0 {
+		return s.Rows == 0
+	}
+	for k := range s.Slots {
+		if s.Slots[k].Count != 0 || g.folds[k].linear && !s.Slots[k].Cancelled() {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(s.Values, func(t tree) bool { return !t.empty() })
+}
+
+func (g *grouper) drop(keys groupKeys, i int) {
+	s := keys.Change(i)
+	for k := range s.Values {
+		g.forests[k].removeIf(&s.Values[k], nil)
+	}
+	keys.Drop()
+}
+
+// Expire implements stream.KeyedProcessor.
+func (g *grouper) Expire(key groupKeys) {
+	g.begin(key)
+	g.drop(key, 0)
+}
+
+// A rowGrouper is a grouper whose input is the calls' arguments.
+type rowGrouper struct {
+	*grouper
+	batch foldBatch
+	key   []byte
+}
+
+// Process implements stream.KeyedProcessor.
+func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
+	g.begin(keys)
+	g.batch.reset()
+	for i, r := range rows {
+		sign := signOf(r)
+		if s := keys.Read(i); sign < 0 && g.ttl > 0 && (s == nil || s.Rows == 0) {
+			keys.Count(unmatchedRetractions, 1)
+			continue
+		}
+		s, err := g.open(keys, i)
+		if err != nil {
+			return err
+		}
+		s.Rows += sign
+		g.batch.add(r, sign, len(g.batch.accumulators))
+		g.batch.accumulators = append(g.batch.accumulators, accumulator{s.Slots, s.Tails})
+		for k := range g.sets {
+			if err := g.updateSet(k, s, r, sign); err != nil {
+				return err
+			}
+		}
+	}
+	return g.foldAll(&g.batch, 0)
+}

@@ -1,0 +1,130 @@
+package exec
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+// A valueSet is the values of an argument in each group, as a tree of their binary keys. DISTINCT needs them. So does
+// a minimum or maximum whose input has retractions, and a function that cannot take a retraction before its value.
+//
+// Calls that differ only in function and filter share a set, in which each has its own counter. That is a signed number
+// if there are retractions, and otherwise one byte that says whether the value was seen.
+type valueSet struct {
+	of    string // the argument
+	calls []int
+	cell  int // the width of a counter
+}
+
+func (s *valueSet) width() int { return s.cell * len(s.calls) }
+
+// joinSet gives the fold of call k its place in a set.
+func (u *updating) joinSet(k int, f *fold) {
+	source := u.calls[k].source
+	of := source.Argument.Format()
+	if f.extreme && source.Filter != nil { // or it would have to pass over the values of other calls
+		of += " FILTER " + source.Filter.Format()
+	} else if f.extreme {
+		of += " FILTER true"
+	}
+	if f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.of == of }); f.set < 0 {
+		f.set, u.sets = len(u.sets), append(u.sets, valueSet{of: of, cell: 1})
+	}
+	s := &u.sets[f.set]
+	if u.retracts {
+		s.cell = counterBytes
+	}
+	f.counter, s.calls = s.width(), append(s.calls, k)
+}
+
+// keepsSets says which calls share a set.
+func (u *updating) keepsSets() (text string) {
+	for _, s := range u.sets {
+		text += fmt.Sprint(", values of calls ", s.calls)
+	}
+	return text
+}
+
+// updateSet counts the value of a row in a set of the current group. A call gets it if it counts.
+func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) error {
+	set, forest, values := &g.sets[index], &g.forests[index], &s.Values[index]
+	arguments, at := r.Batch.Columns, int(r.At)
+	calls := set.calls
+	for len(calls) > 0 && arguments[calls[0]].Null(at) {
+		calls = calls[1:]
+	}
+	if len(calls) == 0 {
+		return nil
+	}
+	g.key = arguments[calls[0]].AppendSortKey(g.key[:0], at, column.Order{})
+	if !g.retracts && values.Height > 0 && g.seen(forest.find(values, g.key), calls, r) {
+		return nil // and its page stays clean
+	}
+	entry := forest.put(values, g.key)
+	for _, k := range calls {
+		if f := &g.folds[k]; !arguments[k].Null(at) && g.count(entry, f, sign) && !f.extreme {
+			if err := f.update(&s.Slots[k], s.tail(k), arguments[k], at, sign); err != nil {
+				return g.calls[k].failed(err)
+			}
+		}
+	}
+	if g.retracts && !slices.ContainsFunc(entry[:set.width()], func(b byte) bool { return b != 0 }) {
+		forest.remove(values, g.key)
+	}
+	return nil
+}
+
+// seen reports whether all those calls that get the value of a row have had it before. entry may be nil.
+func (g *rowGrouper) seen(entry []byte, calls []int, r Row) bool {
+	return entry != nil && !slices.ContainsFunc(calls, func(k int) bool { return entry[g.folds[k].counter] == 0 && !r.Batch.Columns[k].Null(int(r.At)) })
+}
+
+// count changes the counter of a call, and reports whether the call must get the value.
+func (g *rowGrouper) count(entry []byte, f *fold, sign int64) bool {
+	if !g.retracts {
+		was := entry[f.counter]
+		entry[f.counter] = 1
+		return was == 0
+	}
+	was := counter(entry, f.counter)
+	if was+sign < 0 && g.ttl > 0 {
+		return false
+	}
+	setCounter(entry, f.counter, was+sign)
+	copies := max(was, was+sign) // with the one that comes or goes
+	return copies == 1 || copies > 1 && !f.distinct
+}
+
+// extreme adds the minimum or maximum of the current group to a column.
+func (s *valueSet) extreme(forest *forest, values *tree, f *fold, to *column.Vector) error {
+	largest := strings.HasPrefix(f.Function, "max")
+	for _, leaf := range forest.leaves(values, largest) {
+		for i := range leaf.len() {
+			if largest {
+				i = leaf.len() - 1 - i
+			}
+			if entry := leaf.entry(i); counter(entry, f.counter) > 0 {
+				return f.appendExtreme(to, view(entry[s.width():]))
+			}
+		}
+	}
+	to.AppendNull()
+	return nil
+}
+
+// appendExtreme adds the value of a key to a column. Of min_by and max_by that is the last field of the argument.
+func (f *fold) appendExtreme(to *column.Vector, key string) error {
+	if !strings.HasSuffix(f.Function, "_by") {
+		_, err := to.AppendFromKey(key)
+		return err
+	}
+	whole := column.NewVector(f.Argument)
+	_, err := whole.AppendFromKey(key)
+	if err == nil {
+		to.AppendFrom(whole.Children[len(whole.Children)-1], 0)
+	}
+	return err
+}
