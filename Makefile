@@ -25,7 +25,7 @@ SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modul
 export CGO_ENABLED = 1
 # One set of flags, so that the programs, their plugins and the tests share the build cache.
 # The tag spares Pebble's C implementation of zstd, which Weir does not use and which is slow to compile.
-export GOFLAGS = -trimpath -tags=pebblegozstd
+export GOFLAGS = -trimpath -tags=pebblegozstd -gcflags=all=-dwarf=false
 export GO
 
 .PHONY: help build console packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
