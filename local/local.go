@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 
 type (
@@ -18,4 +19,7 @@ type (
 )
 
 // Start starts a cluster and resumes the jobs that had not ended.
-func Start(ctx context.Context, opts Options) (*Cluster, error) { return node.Start(ctx, opts) }
+func Start(ctx context.Context, opts Options) (*Cluster, error) {
+	goplugin.Enable()
+	return node.Start(ctx, opts)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 
 // These names were released here, so they stay. Their documentation is in package node.
@@ -24,6 +25,7 @@ const UploadPattern = node.UploadPattern
 
 // StartJobManager is node.StartJobManager.
 func StartJobManager(ctx context.Context, o JobManagerOptions) (*JobManager, error) {
+	goplugin.Enable()
 	return node.StartJobManager(ctx, o)
 }
 
@@ -32,11 +34,15 @@ func RecoverJobManager(dir string) error { return node.RecoverJobManager(dir) }
 
 // RunTaskManager is node.RunTaskManager.
 func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
+	goplugin.Enable()
 	return node.RunTaskManager(ctx, o)
 }
 
 // RunPlugin is node.RunPlugin.
-func RunPlugin(file string, args []string) error { return node.RunPlugin(file, args) }
+func RunPlugin(file string, args []string) error {
+	goplugin.Enable()
+	return node.RunPlugin(file, args)
+}
 
 // RunJob is node.RunJob.
 func RunJob(build Build, args []string) error { return node.RunJob(build, args) }

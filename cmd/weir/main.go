@@ -17,9 +17,11 @@ import (
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/cmd/weir/topic"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 
 func main() {
+	goplugin.Enable()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	err := failpoint.Check()
 	if err == nil {

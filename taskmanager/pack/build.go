@@ -224,7 +224,8 @@ func (b *builder) static(ctx context.Context) (exe string, deps []goPackage, err
 	}
 	exe = filepath.Join(b.tmp, executableName)
 	b.opts.Step("compiling job and worker as one executable")
-	return exe, deps, b.link(ctx, w, deps, hash, source, "-o", exe)
+	tags := strings.TrimPrefix(b.tools.host["-tags"]+",weir_noplugin", ",") // see package goplugin
+	return exe, deps, b.link(ctx, w, deps, hash, source, "-tags="+tags, "-o", exe)
 }
 
 // link leaves out debug information, which takes much of the link time. Stack traces and

@@ -13,11 +13,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"plugin"
 	"reflect"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/dataflow"
@@ -279,31 +277,6 @@ func extract(path, name, file string) error {
 	}
 	defer r.Close()
 	return WriteWhole(file, r, 0o644)
-}
-
-// notMapped reports whether the dynamic loader could not map a plugin, as on a disk that is mounted with noexec.
-func notMapped(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "failed to map segment")
-}
-
-// OpenPlugin loads a plugin into this process and returns what builds its job.
-func OpenPlugin(so string) (func(map[string]string) (spi.Job, error), error) {
-	p, err := plugin.Open(so)
-	if notMapped(err) {
-		return nil, fmt.Errorf("no program can be run from %s: mount its disk without noexec, or take another --dir: the system failed to map the plugin", filepath.Dir(so))
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: build the pack again with this weir's own `weir build`", err)
-	}
-	s, err := p.Lookup(symbol)
-	if err != nil {
-		return nil, err
-	}
-	f, ok := s.(func(map[string]string) (spi.Job, error))
-	if !ok {
-		return nil, fmt.Errorf("its symbol %s is a %T: build the pack again with this weir", symbol, s)
-	}
-	return f, nil
 }
 
 // Describe returns the graph of a job with the schemas of its rows and states

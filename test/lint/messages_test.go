@@ -22,7 +22,7 @@ var textReaders = map[string]string{
 	"connectors/redis/driver/client.go:wrongType": "go-redis only tests prefixes, and a script puts words before the code",
 	"internal/objstore/gcs/gcs.go:judge":          "Google's field reason is a code",
 	"taskmanager/pack/build.go:outsideModule":     "the go command answers in text",
-	"taskmanager/pack/pack.go:notMapped":          "the dynamic loader answers in text",
+	"taskmanager/pack/plugin.go:notMapped":        "the dynamic loader answers in text",
 	"internal/sftp/dial.go:loginRefused":          "x/crypto/ssh has no error value for it",
 	"internal/yamlfile/file.go:syntaxError":       "the YAML library's errors are text, with the line in it",
 	"node/secrets.go:say":                         "it only adds advice to the operating system's sentence about a full disk",
