@@ -176,7 +176,8 @@ test-kubernetes: build ## the Helm chart on a real API server, with its pods as 
 
 # These packages also have tests that use a real server where there is one, and otherwise a fake.
 test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
-	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker ./test/formats
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^TestRealClients$$' ./test/jobs
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)

@@ -34,7 +34,7 @@ func expect(t *testing.T, d Decoder, err error, value, want string) {
 	}
 }
 
-// These are the types that fastavro does not write in test/formats, and damaged values.
+// These are the types that fastavro does not write in test/jobs, and damaged values.
 func TestAvro(t *testing.T) {
 	for _, tt := range [][3]string{
 		{`{"type":"long","logicalType":"timestamp-nanos"}`, "\x01", `"1969-12-31T23:59:59.999999999Z"} struct<x:timestamp>`},

@@ -1,0 +1,97 @@
+package builtin_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/batch"
+	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/connectors/memory"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/streamtest"
+)
+
+type sale struct{ N, Shop int64 }
+
+type tables struct {
+	sales  memory.Table[sale]
+	totals memory.Table[stream.Change[sale]]
+	call   func(context.Context, int64, []sale) error
+}
+
+const sales = 600
+
+func (to *tables) build(g *stream.Graph) error {
+	all := stream.Read(g, "sales", gen.Sequence(sales, func(i int64) sale { return sale{i, i % 3} }, gen.Rate(2000)))
+	stream.Write(all, "kept", to.sales.Sink())
+	stream.Write(all, "called", batch.Call(to.call))
+	totals := stream.Aggregate(stream.KeyBy(all, func(s sale) int64 { return s.Shop }), "totals", stream.AllTime(),
+		func(n *int64, _ sale) { *n++ }, func(p stream.Pane[int64], n int64) sale { return sale{n, p.Key} })
+	stream.Write(totals, "kept totals", to.totals.Sink())
+	return nil
+}
+
+// Tables have each row once, and the complete result of changes, though the cluster goes away within a
+// commit. The call that it was in comes again with the same id and rows.
+func TestRowsArriveOnce(t *testing.T) {
+	var first atomic.Pointer[[]sale]
+	var firstID, again atomic.Int64
+	within := make(chan struct{})
+	to := &tables{call: func(ctx context.Context, id int64, rows []sale) error {
+		if first.CompareAndSwap(nil, &rows) {
+			firstID.Store(id)
+			close(within)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if id == firstID.Load() && slices.Equal(rows, *first.Load()) {
+			again.Add(1)
+		}
+		return nil
+	}}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	options := local.Options{Dir: t.TempDir(), Jobs: map[string]local.Build{"sales": to.build}}
+	c, err := local.Start(ctx, options)
+	if err == nil {
+		_, err = c.Run(ctx, local.RunRequest{Pack: "sales", Parallelism: 2, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 30 * time.Millisecond}}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-within:
+	case <-ctx.Done():
+		t.Fatalf("no call has come: %+v", c.Jobs.Jobs())
+	}
+	if err = c.Close(); err == nil {
+		c, err = local.Start(ctx, options)
+	}
+	if err == nil {
+		err = errors.Join(c.Wait(ctx, 5*time.Millisecond, nil), c.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	byNumber := func(a, b sale) int { return int(a.N - b.N + a.Shop - b.Shop) }
+	got := slices.SortedFunc(slices.Values(to.sales.Rows()), func(a, b sale) int { return int(a.N - b.N) })
+	if len(got) != sales || len(slices.Compact(got)) != sales || again.Load() != 1 {
+		t.Errorf("the table has %d rows, want %d different ones; the first call came again %d times, want once", len(got), sales, again.Load())
+	}
+	if got, want := slices.SortedFunc(slices.Values(memory.Result(&to.totals)), byNumber), []sale{{200, 0}, {200, 1}, {200, 2}}; !slices.Equal(got, want) {
+		t.Errorf("the result is %v, want %v", got, want)
+	}
+}
+
+// Of changes that such a sink gets, Stress compares what remains.
+func TestUnderStress(t *testing.T) {
+	to := &tables{call: func(context.Context, int64, []sale) error { return nil }}
+	streamtest.Stress(t, 6, to.build, nil, (*streamtest.Harness).Drain)
+}

@@ -1,0 +1,66 @@
+package jobs
+
+import (
+	"context"
+	"crypto/rand"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+// The deletes and updates of a table without REPLICA IDENTITY FULL have only its key.
+func TestTotalsOfChangingTable(t *testing.T) {
+	testenv.Part(t, "postgres")
+	server, err := url.Parse(testenv.Server(t, "postgres", "WEIR_POSTGRES"))
+	check(t, err)
+	connect := func() *pgx.Conn {
+		conn, err := pgx.Connect(t.Context(), server.String())
+		check(t, err)
+		t.Cleanup(func() { check(t, conn.Close(context.Background())) })
+		return conn
+	}
+	exec := func(conn *pgx.Conn, statement string) {
+		_, err := conn.Exec(context.Background(), statement)
+		check(t, err)
+	}
+	admin, database := connect(), "sql_"+strings.ToLower(rand.Text()[:10])
+	exec(admin, "CREATE DATABASE "+database)
+	t.Cleanup(func() {
+		exec(admin, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = '"+database+"'")
+		exec(admin, "DROP DATABASE "+database)
+	})
+	server.Path = "/" + database
+	db := connect()
+	exec(db, `CREATE TABLE orders (id int PRIMARY KEY, city text, n int); CREATE TABLE totals (city text PRIMARY KEY, total bigint);
+		INSERT INTO orders VALUES (1, 'a', 1), (2, 'a', 2), (3, 'b', 4)`)
+	const prefix = "connections.postgres.default."
+	b := newBenchWith(t, map[string]string{
+		prefix + "host": server.Hostname(), prefix + "port": server.Port(), prefix + "user": server.User.Username(), prefix + "dbname": database,
+	})
+	check(t, b.start(`
+		CREATE TABLE orders (id INT PRIMARY KEY NOT ENFORCED, city STRING, n INT) WITH ('connector' = 'postgres', 'table' = 'orders', 'slot' = '`+database+`');
+		CREATE TABLE totals (city STRING PRIMARY KEY NOT ENFORCED, total BIGINT) WITH ('connector' = 'postgres', 'table' = 'totals');
+		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city`, false))
+	await := func(want ...string) {
+		t.Helper()
+		var got []string
+		for tries := 0; tries < 600 && !slices.Equal(got, want); tries++ {
+			check(t, clock.Sleep(t.Context(), clock.Wall(), 100*time.Millisecond))
+			rows, err := db.Query(t.Context(), "SELECT city || total FROM totals ORDER BY 1")
+			check(t, err)
+			got, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			check(t, err)
+		}
+		same(t, got, want...)
+	}
+	await("a3", "b4")
+	exec(db, "DELETE FROM orders WHERE id = 3; UPDATE orders SET id = 7, city = 'c' WHERE id = 1; UPDATE orders SET n = 8 WHERE id = 2")
+	await("a8", "c1")
+}
