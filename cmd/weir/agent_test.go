@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 )
@@ -48,7 +49,7 @@ func TestAgentStartsAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, path := range map[string]string{"changed": changed, "bad": bad} {
-		if err := (compiler{}).pack(t.Context(), path, at(name+".wj"), ""); err != nil {
+		if err := (source.Compiler{}).Pack(t.Context(), path, at(name+".wj"), ""); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Run(t.Context(), node.RunRequest{Pack: at(name + ".wj")}); err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/web"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestAudit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	open := func() (*web.Audit, io.Closer) {
-		f, err := rotated(path, 1)
+		f, err := daemon.OpenRotated(path, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/failpoint"
@@ -153,16 +154,16 @@ func newCanaryRig(t *testing.T) *canaryRig {
 		"<DIR>", r.dir, "<BROKER>", broker.ListenAddrs()[0])
 
 	before, store := slog.Default(), secret.New(r.secrets)
-	log, lines, leave, err := moveIn("dir", r.dir, "", nil, store)
+	log, lines, leave, err := daemon.OpenFolder("dir", r.dir, "", nil, store)
 	noError(t, err)
 	t.Cleanup(func() { slog.SetDefault(before); noError(t, leave()) })
 	r.cluster, err = node.Start(t.Context(), node.Options{
-		Dir: r.dir, Secrets: store, Log: log, JobLogs: lines.jobs, Slots: 64, CheckpointInterval: 400 * time.Millisecond,
+		Dir: r.dir, Secrets: store, Log: log, JobLogs: lines.Jobs, Slots: 64, CheckpointInterval: 400 * time.Millisecond,
 	})
 	noError(t, err)
 	r.stop = sync.OnceValue(r.cluster.Close)
 	t.Cleanup(func() { noError(t, r.stop()) })
-	r.api = apiOf(r.cluster, nil, filepath.Join(r.dir, "packs"), lines.audit)
+	r.api = apiOf(r.cluster, nil, filepath.Join(r.dir, "packs"), lines.Audit)
 	return r
 }
 

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,11 +10,8 @@ import (
 
 // The verbs of weir catalog say what SQL has for them.
 func TestCatalogSays(t *testing.T) {
-	bin, lake := t.TempDir(), t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "weir-sql"), []byte("#!/bin/sh\nfor a; do echo \"$a\"; done\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	fakeSQL(t, printArguments)
+	lake := t.TempDir()
 	t.Setenv("WEIR_TOKEN", "weir_secret")
 	t.Setenv("WEIR_LAKE", lake)
 	names, err := catalog.Open(t.Context(), lake, clock.Wall())

@@ -15,6 +15,9 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -54,12 +57,31 @@ func TestOnlyAJobThatNeverRanIsCancelled(t *testing.T) {
 				}
 			}))
 			defer s.Close()
-			c := &client{api: web.Client(s.Config.Handler)}
-			if _, err := c.awaitRunning(t.Context(), "job-000001"); (err != nil) != tt.cancel || cancelled != tt.cancel {
+			c := &client.Conn{API: web.Client(s.Config.Handler)}
+			if _, err := deploy.AwaitRunning(t.Context(), c, "job-000001"); (err != nil) != tt.cancel || cancelled != tt.cancel {
 				t.Errorf("cancelled: %v, %v; want %v", cancelled, err, tt.cancel)
 			}
 		})
 	}
+}
+
+func connTo(address string, patience time.Duration) *client.Conn {
+	return &client.Conn{Target: &target.Target{Cluster: target.Cluster{Address: address}}, Patience: patience}
+}
+
+// serveJob starts a job manager that accepts every submission and knows one job. It returns the flag that names it.
+func serveJob(t *testing.T, j jobmanager.Info) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var answer any = api.JobRef{Job: j.ID}
+		if strings.HasPrefix(r.URL.Path, "/jobs/") {
+			answer = j
+		}
+		if err := json.NewEncoder(w).Encode(answer); err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(s.Close)
+	return "--job-manager=" + s.URL
 }
 
 // What takes a connection and says nothing, as a Kafka broker does, is not waited for.
@@ -69,8 +91,8 @@ func TestSilentJobManager(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	c := &client{addr: l.Addr().String(), patience: 50 * time.Millisecond}
-	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "says nothing for 50ms: is a job manager there?") {
+	c := connTo(l.Addr().String(), 50*time.Millisecond)
+	if err := c.Reach(t.Context()); err == nil || !strings.Contains(err.Error(), "says nothing for 50ms: is a job manager there?") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -83,8 +105,8 @@ func TestNoMajority(t *testing.T) {
 	defer left.Close()
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	c := &client{addr: left.URL + "," + gone.URL, patience: 300 * time.Millisecond}
-	if err := c.reach(t.Context()); !errors.Is(err, api.Unavailable) {
+	c := connTo(left.URL+","+gone.URL, 300*time.Millisecond)
+	if err := c.Reach(t.Context()); !errors.Is(err, api.Unavailable) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -96,8 +118,8 @@ func TestPortOfMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	c := &client{addr: p.Address(), patience: time.Minute}
-	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "not the one at which nodes join") {
+	c := connTo(p.Address(), time.Minute)
+	if err := c.Reach(t.Context()); err == nil || !strings.Contains(err.Error(), "not the one at which nodes join") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -106,8 +128,8 @@ func TestPortOfMembers(t *testing.T) {
 func TestForeignCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
-	c := &client{addr: server.URL, patience: time.Minute}
-	if err := c.reach(t.Context()); err == nil || !strings.Contains(err.Error(), "give --tls-ca the ca.pem of its cluster") {
+	c := connTo(server.URL, time.Minute)
+	if err := c.Reach(t.Context()); err == nil || !strings.Contains(err.Error(), "give --tls-ca the ca.pem of its cluster") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -174,7 +196,7 @@ func TestWholePath(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"": "", "pipelines/p": "pipelines/p", "./pipelines/p": dir + "/pipelines/p", "s3://b/pipelines/p": "s3://b/pipelines/p"} {
-		if got := wholePath(name); got != want {
+		if got := deploy.WholePath(name); got != want {
 			t.Errorf("wholePath(%q) = %q, want %q", name, got, want)
 		}
 	}
@@ -222,16 +244,23 @@ func TestFlinkWords(t *testing.T) {
 // weir run says when what the job writes is seen.
 func TestFirstOutput(t *testing.T) {
 	j := jobmanager.Info{ID: "job-000001", Phase: fsm.Running}
+	j.Epochs = []fsm.EpochRecord{{Ref: checkpoint.Ref{Epoch: 1, Kind: checkpoint.Periodic}}} // so it has started
+	file := put(t, filepath.Join(t.TempDir(), "x.wj"), nil)
+	firstOutput := func() string {
+		_, said, err := weir(t, "run", file, serveJob(t, j))
+		noError(t, err)
+		return said
+	}
 	j.Options.Checkpoint.Interval = 3 * time.Second
-	if got := firstOutput(&j); got != "" {
+	if got := firstOutput(); got != "" {
 		t.Errorf("without a sink: %s", got)
 	}
 	j.Plan.Graph.Operators = []dataflow.Operator{{Name: "out", Kind: dataflow.KindSink, Connector: &dataflow.Connector{Kind: "delta"}}}
-	if got := firstOutput(&j); !strings.Contains(got, "at each checkpoint, every 3s") {
+	if got := firstOutput(); !strings.Contains(got, "at each checkpoint, every 3s") {
 		t.Errorf("got %s", got)
 	}
 	j.Options.Checkpoint.Interval = -1
-	if got := firstOutput(&j); !strings.Contains(got, "weir checkpoint job-000001") {
+	if got := firstOutput(); !strings.Contains(got, "weir checkpoint job-000001") {
 		t.Errorf("got %s", got)
 	}
 }

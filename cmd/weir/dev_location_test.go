@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weirstream/weir/cmd/weir/dev/report"
+)
 
 // A lake may be a folder or a URL with options; people are not shown the options.
 func TestLocation(t *testing.T) {
@@ -10,10 +14,9 @@ func TestLocation(t *testing.T) {
 		{"s3://b/lake/", "s3://b/lake/gold/t", "s3://b/lake/gold/t"},
 		{"az://c/lake?account_key=hush", "az://c/lake/gold/t?account_key=hush", "az://c/lake/gold/t"},
 	} {
-		d := &dev{}
-		d.opts.dir, d.opts.lake = "data", tt.lake
-		at := d.location("gold/t")
-		if shown := d.shown(at); at != tt.at || shown != tt.shown {
+		d := report.Data{Dir: "data", Lake: tt.lake}
+		at := d.Location("gold/t")
+		if shown := d.Shown(at); at != tt.at || shown != tt.shown {
 			t.Errorf("lake %q: at %s, shown %s; want %s, %s", tt.lake, at, shown, tt.at, tt.shown)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/cmd/weir/daemon"
 )
 
 // A second weir dev or agent over one folder ends at once, and --fresh does not empty it.
@@ -14,7 +16,7 @@ func TestDevLocksItsFolder(t *testing.T) {
 	if err := os.Mkdir(held, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	unlock, err := lockDir("dir", dir)
+	unlock, err := daemon.LockDir("dir", dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +35,7 @@ func TestDevLocksItsFolder(t *testing.T) {
 	if err := unlock(); err != nil {
 		t.Fatal(err)
 	}
-	if unlock, err = lockDir("dir", dir); err != nil {
+	if unlock, err = daemon.LockDir("dir", dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := unlock(); err != nil {

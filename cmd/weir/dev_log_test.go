@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/weirstream/weir/cmd/weir/daemon"
 )
 
 // The log of a weir that runs for years takes no more than its few files, and goes on in
@@ -14,7 +16,7 @@ func TestLogIsRotated(t *testing.T) {
 	path := filepath.Join(dir, "weir.log")
 	line := bytes.Repeat([]byte("x"), 1<<18)
 	for range 2 {
-		f, err := rotated(path, 1)
+		f, err := daemon.OpenRotated(path, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +39,7 @@ func TestLogIsRotated(t *testing.T) {
 	if st, err := os.Stat(path); err != nil || st.Size() > 1<<20 {
 		t.Errorf("the newest has %v, %v", st, err)
 	}
-	if _, err := rotated(dir, 1); err == nil {
+	if _, err := daemon.OpenRotated(dir, 1); err == nil {
 		t.Error("a folder was taken for a log file")
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"github.com/weirstream/weir/cmd/weir/dev/report"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 )
@@ -21,7 +22,7 @@ func TestAllRead(t *testing.T) {
 	} {
 		job := jobmanager.Info{Phase: "running", Attempt: 1, Operators: []jobmanager.OperatorInfo{tt.source}}
 		job.Plan.Graph.Operators = []dataflow.Operator{{Name: "in", Kind: dataflow.KindSource, Connector: &dataflow.Connector{Kind: "kafka", Options: map[string]string{"topics": "a,b"}}}}
-		if got := allRead([]jobmanager.Info{job}, map[string]int64{"a": 2, "b": 3, "c": 9}); got != tt.want {
+		if got := report.AllRead([]jobmanager.Info{job}, map[string]int64{"a": 2, "b": 3, "c": 9}); got != tt.want {
 			t.Errorf("%+v: all is read: %v, want %v", tt.source, got, tt.want)
 		}
 	}

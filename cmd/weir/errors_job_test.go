@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/broker"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
@@ -331,7 +332,7 @@ steps: [{select: {price: "cast(price as int)"}}]
 sink: {files: {path: %s}}
 `, r.path("in.csv"), r.path("out")), 0o644))
 	r.start()
-	r.must(compiler{}.pack(t.Context(), file, r.path("shop.wj"), ""))
+	r.must(source.Compiler{}.Pack(t.Context(), file, r.path("shop.wj"), ""))
 	r.submit(r.path("shop.wj"), restartAtOnce)
 	r.says("restarts", r.hint(4)...)
 	r.says("restarts", "errors", "skip", "shop", "--source", r.hint(6)[4], "--split", "in.csv", "--offset", "6")

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,19 +13,20 @@ import (
 // A user sees where event time stands, what holds it back, and that rows were late.
 func TestInfoShowsEventTime(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).UnixMicro()
-	var out bytes.Buffer
-	printInfo(&out, jobmanager.Info{Operators: []jobmanager.OperatorInfo{
+	out, _, err := weir(t, "info", "shop", serveJob(t, jobmanager.Info{Operators: []jobmanager.OperatorInfo{
 		{Operator: "events", Watermark: noon, HeldBy: "orders-3"},
 		{Operator: "sums", Watermark: dataflow.MinTime, HeldBy: "events/1", Counts: map[string]int64{"late_records_dropped_total": 7, "bad_records_total": 2}},
 		{Operator: "out", Watermark: dataflow.MaxTime},
-	}})
+	}}))
+	noError(t, err)
+	out = regexp.MustCompile(`  +`).ReplaceAllString(out, "\t")
 	for _, want := range []string{
 		"events\t2026-01-01T12:00:00Z\torders-3\t-\n",
 		"sums\t-\tevents/1\t2 bad records, 7 late records dropped\n",
 		"out\tend\t-\t-\n",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("weir info says %s, without %q", out.String(), want)
+		if !strings.Contains(out, want) {
+			t.Errorf("weir info says %s, without %q", out, want)
 		}
 	}
 }

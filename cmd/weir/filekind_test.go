@@ -63,7 +63,8 @@ func TestWrongKindOfFile(t *testing.T) {
 			t.Errorf("weir %s: error %v, want one line with %q", args, err, want)
 		}
 	}
-	if _, err := new(dev).pack(t.Context(), "x.sql", t.TempDir()); err == nil || !strings.Contains(err.Error(), "is a SQL script") {
+	_, _, err := weir(t, "dev", "x.sql", "--dir", t.TempDir(), "--listen=", "--kafka", cluster.Listener.Addr().String())
+	if err == nil || !strings.Contains(err.Error(), "is a SQL script") {
 		t.Errorf("weir dev x.sql: error %v", err)
 	}
 	if _, said, err := weir(t, "check", "."); err != nil || said != "skipped: "+isDAG+"\nskipped: x.sql is a SQL script, not a job: run it with weir sql -f x.sql\n" {

@@ -25,24 +25,18 @@ var fixed = time.UnixMilli(1_700_000_000_000)
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files of inspect and the generated pages of docs/reference")
 
-// inspect runs weir inspect in a folder.
-func inspect(t *testing.T, args ...string) (string, error) {
+// weirInspect runs weir inspect, and returns all that it printed.
+func weirInspect(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	cmd := inspectCommand()
-	cmd.SilenceUsage, cmd.SilenceErrors = true, true
-	var out bytes.Buffer
-	cmd.SetOut(&out)
-	cmd.SetErr(&out)
-	cmd.SetArgs(args)
-	err := cmd.Execute()
-	return out.String(), err
+	out, said, err := weir(t, append([]string{"inspect"}, args...)...)
+	return out + said, err
 }
 
 // golden compares what inspect prints, as text and as JSON, with testdata.
 func golden(t *testing.T, what, path string) {
 	t.Helper()
 	for _, format := range []string{"table", "json"} {
-		got, err := inspect(t, what, path, "-o", format)
+		got, err := weirInspect(t, what, path, "-o", format)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,11 +140,11 @@ func TestInspectState(t *testing.T) {
 
 	// A file alone, and a folder of them, print without names.
 	sst := put(t, filepath.Join(root, "ssts", "1.sst"), first)
-	alone, err := inspect(t, "state", sst)
+	alone, err := weirInspect(t, "state", sst)
 	if err != nil || !strings.Contains(alone, `group 1  state 3  hash 00000abc  row  key "ann"  000102`) {
 		t.Errorf("%v\n%s", err, alone)
 	}
-	if folder, err := inspect(t, "state", filepath.Dir(sst)); err != nil || strings.Count(folder, "\n") != strings.Count(alone, "\n") {
+	if folder, err := weirInspect(t, "state", filepath.Dir(sst)); err != nil || strings.Count(folder, "\n") != strings.Count(alone, "\n") {
 		t.Errorf("%v\n%s", err, folder)
 	}
 
@@ -164,16 +158,16 @@ func TestInspectState(t *testing.T) {
 		t.TempDir():                   "neither a manifest.json nor .sst files",
 		filepath.Join(root, "no.sst"): "no such file",
 	} {
-		if out, err := inspect(t, "state", path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(out, " row ") {
+		if out, err := weirInspect(t, "state", path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(out, " row ") {
 			t.Errorf("%s: error %v, want one sentence with %q; printed %q", path, err, want, out)
 		}
 	}
 	put(t, data, append([]byte("..."), damaged...))
-	if _, err := inspect(t, "state", filepath.Join(root, now)); err == nil || !strings.Contains(err.Error(), "the object is damaged") {
+	if _, err := weirInspect(t, "state", filepath.Join(root, now)); err == nil || !strings.Contains(err.Error(), "the object is damaged") {
 		t.Errorf("error %v", err)
 	}
 	put(t, data, first[:10])
-	if _, err := inspect(t, "state", filepath.Join(root, now)); err == nil || !strings.Contains(err.Error(), "the object is cut") || strings.Contains(err.Error(), "\n") {
+	if _, err := weirInspect(t, "state", filepath.Join(root, now)); err == nil || !strings.Contains(err.Error(), "the object is cut") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -218,7 +212,7 @@ func TestInspectFrames(t *testing.T) {
 		put(t, filepath.Join(dir, "text"), []byte("hello there, frames")): "at offset 0: frame: a frame claims",
 		filepath.Join(dir, "none"):                                        "no such file",
 	} {
-		if _, err := inspect(t, "frames", path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
+		if _, err := weirInspect(t, "frames", path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s: error %v, want one sentence with %q", path, err, want)
 		}
 	}
@@ -226,7 +220,7 @@ func TestInspectFrames(t *testing.T) {
 
 // A URL is no file, and its keys are not said again.
 func TestInspectURL(t *testing.T) {
-	_, err := inspect(t, "manifest", "s3://b/cp/manifest.json?secret_key=canary")
+	_, err := weirInspect(t, "manifest", "s3://b/cp/manifest.json?secret_key=canary")
 	if want := "s3://b/cp/manifest.json is in a store, and weir inspect manifest reads files: copy it to this machine first"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -248,7 +242,7 @@ func TestInspectDelta(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "delta", dir)
-	if _, err := inspect(t, "delta", t.TempDir()); err == nil || !strings.Contains(err.Error(), "no Delta table") || strings.Contains(err.Error(), "\n") {
+	if _, err := weirInspect(t, "delta", t.TempDir()); err == nil || !strings.Contains(err.Error(), "no Delta table") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("error %v", err)
 	}
 }

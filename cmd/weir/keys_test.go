@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/node"
 )
 
@@ -39,7 +40,7 @@ func TestGuardedAPI(t *testing.T) {
 	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
 	noError(t, err)
 	defer c.Close()
-	stop, at, err := serveAPI("127.0.0.1:0", keys, apiOf(c, keys, t.TempDir(), nil))
+	stop, at, err := daemon.ServeAPI("127.0.0.1:0", keys, apiOf(c, keys, t.TempDir(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/web"
@@ -57,7 +60,10 @@ sink: {files: {path: %q}}
 	if out := run("log", "scores", "--tail", "1", "--node", "local"); strings.Count(out, "\n") != 1 {
 		t.Errorf("--tail 1 prints %s", out)
 	}
-	var files []profileFile
+	var files []struct {
+		File   string
+		Shared bool
+	}
 	if err := json.Unmarshal([]byte(run("profile", "scores", "--kind", "goroutine", "--dir", dir, "-o", "json")), &files); err != nil || len(files) != 1 || !files[0].Shared {
 		t.Fatalf("the profiles are %+v: %v", files, err)
 	}
@@ -98,9 +104,9 @@ func TestFollowLog(t *testing.T) {
 			io.WriteString(w, responses[n])
 		}
 		var out, warnings strings.Builder
-		c := &client{api: web.Client(http.HandlerFunc(serve)), out: &out}
-		r := &logReader{client: c, job: "j", warnings: &warnings}
-		if err := r.follow(t.Context()); err != nil || out.String() != "a\nb\nlast\n" || strings.Count(warnings.String(), "tm2") != 1 {
+		c := &client.Conn{Target: new(target.Target), API: web.Client(http.HandlerFunc(serve)), Out: &out}
+		r := &client.LogReader{Conn: c, Job: "j", Warnings: &warnings}
+		if err := r.Follow(t.Context()); err != nil || out.String() != "a\nb\nlast\n" || strings.Count(warnings.String(), "tm2") != 1 {
 			t.Errorf("printed %q and %q: %v", out.String(), warnings.String(), err)
 		}
 	})
@@ -115,7 +121,7 @@ func TestCapture(t *testing.T) {
 	defer original.Close()
 	var log strings.Builder
 	file := original
-	restore, err := capture(&file, &log)
+	restore, err := daemon.Capture(&file, &log)
 	if err != nil {
 		t.Fatal(err)
 	}

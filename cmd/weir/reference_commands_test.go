@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/cli/clitest"
 )
 
@@ -159,14 +160,14 @@ func TestReferenceCommands(t *testing.T) {
 
 	p.Block("## Flink's flags")
 	p.Prose("These flag names of Flink's command line are accepted as aliases.")
-	for _, name := range slices.Sorted(maps.Keys(flinkFlags)) {
-		p.Item(fmt.Sprintf("`--%s` is `--%s`.", name, flinkFlags[name]))
+	for _, name := range slices.Sorted(maps.Keys(cli.FlinkFlags)) {
+		p.Item(fmt.Sprintf("`--%s` is `--%s`.", name, cli.FlinkFlags[name]))
 	}
 	p.Prose("`weir run` and `weir dev` accept `-D KEY=VALUE` for the following keys of Flink's configuration, if the " +
 		"command has the equivalent flag. Any other key is an error.")
 	table = "| Flink key | Flag |\n|---|---|"
-	for _, key := range slices.Sorted(maps.Keys(flinkKeys)) {
-		table += fmt.Sprintf("\n| `%s` | `--%s` |", key, flinkKeys[key])
+	for _, key := range slices.Sorted(maps.Keys(cli.FlinkKeys)) {
+		table += fmt.Sprintf("\n| `%s` | `--%s` |", key, cli.FlinkKeys[key])
 	}
 	p.Block(table)
 

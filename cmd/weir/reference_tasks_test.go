@@ -75,7 +75,8 @@ var airflow2Context = []entry{
 
 func TestReferenceTaskVariables(t *testing.T) {
 	const python = "schedule/airflow/python/airflow/"
-	args, err := taskParams()
+	fakeSQL(t, printArguments)
+	args, _, err := weir(t, "task", "sql", "a.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +84,7 @@ func TestReferenceTaskVariables(t *testing.T) {
 	older := findInSource(t, python+"_context.py", `(?s)\ndef context\(.*?values\.update(\(.*?)\n    return`)
 	answer := findInSource(t, "schedule/dag.go", `(?s)type Answer struct \{(.*?)\n\tRetry `) // only the Airflow supervisor may set the rest
 	checkDocumented(t, "taskPlaceholders", findInSource(t, "schedule/values.go", `"(run:\w+)"`), namesOf(taskPlaceholders))
-	checkDocumented(t, "taskSQLParameters", findAll(`(?m)^(\w+)=`, args...), namesOf(taskSQLParameters))
+	checkDocumented(t, "taskSQLParameters", findAll(`(?m)^(\w+)=`, args), namesOf(taskSQLParameters))
 	checkDocumented(t, "taskAnswer", findAll(`json:"(\w+)`, answer...), namesOf(taskAnswer))
 	checkDocumented(t, "airflowContext", findAll(`"(\w+)":`, context...), namesOf(airflowContext))
 	checkDocumented(t, "airflow2Context", findAll(`[( ](\w+)=`, older...), namesOf(airflow2Context))

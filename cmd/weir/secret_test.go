@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/clock"
@@ -67,7 +68,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	before := slog.Default()
 	defer slog.SetDefault(before)
 	store := secret.New(secrets)
-	log, lines, leave, err := moveIn("dir", dir, "", nil, store)
+	log, lines, leave, err := daemon.OpenFolder("dir", dir, "", nil, store)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,11 +78,11 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 		}
 	}()
 	settings := map[string]string{"connections.kafka.other.sasl.password": param}
-	c, err := node.Start(t.Context(), node.Options{Dir: dir, Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings, Secrets: store, Log: log, JobLogs: lines.jobs})
+	c, err := node.Start(t.Context(), node.Options{Dir: dir, Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings, Secrets: store, Log: log, JobLogs: lines.Jobs})
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := apiOf(c, nil, filepath.Join(dir, "packs"), lines.audit)
+	api := apiOf(c, nil, filepath.Join(dir, "packs"), lines.Audit)
 	body, err := json.Marshal(jobmanager.Request{Pack: "canary", Params: map[string]string{"password": param}, Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)

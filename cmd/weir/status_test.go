@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/web"
@@ -52,7 +53,7 @@ func TestStatusCommand(t *testing.T) {
 		{"--project shop --history", "prod applied 0123456789ab with changes ada - 2\n", "BROKEN", false},
 	} {
 		out, err := status(tt.args)
-		if !strings.Contains(out, tt.has) || strings.Contains(out, tt.lacks) || errors.Is(err, exitError{1}) != tt.broken || !tt.broken && err != nil {
+		if !strings.Contains(out, tt.has) || strings.Contains(out, tt.lacks) || errors.Is(err, cli.ExitError{Code: 1}) != tt.broken || !tt.broken && err != nil {
 			t.Errorf("weir status %s: %v\n%s", tt.args, err, out)
 		}
 	}

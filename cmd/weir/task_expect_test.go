@@ -1,18 +1,28 @@
 package main
 
 import (
-	"strings"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
+// fakeSQL puts a shell script on the PATH as weir-sql.
+func fakeSQL(t *testing.T, script string) {
+	bin := t.TempDir()
+	noError(t, os.WriteFile(filepath.Join(bin, "weir-sql"), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+}
+
+// printArguments is a script that prints each argument on a line.
+const printArguments = `for a; do echo "$a"; done`
+
 // A rule about single rows is refused with the way to write it.
 func TestRuleAnswers(t *testing.T) {
-	if got, err := ruleAnswers(strings.NewReader(`{"r0":true}` + "\n")); err != nil || got["r0"] != true {
-		t.Errorf("one row: %v, %v", got, err)
-	}
+	fakeSQL(t, `printf %s "$ROWS"`)
+	t.Setenv("ROWS", `{"r0":true}`+"\n")
+	expectOutput(t, "task expect orders rule", "holds rule")
 	for _, rows := range []string{"", `{"r0":true}` + "\n" + `{"r0":false}` + "\n"} {
-		if _, err := ruleAnswers(strings.NewReader(rows)); err == nil || !strings.Contains(err.Error(), "count_if(") {
-			t.Errorf("%q: %v", rows, err)
-		}
+		t.Setenv("ROWS", rows)
+		expectOutput(t, "!task expect orders rule", "count_if(")
 	}
 }

@@ -10,13 +10,14 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/web"
 )
 
 // apiOf returns the API of a cluster in this process.
 func apiOf(c *node.Cluster, keys *cluster.Keys, uploads string, audit *web.Audit) http.Handler {
-	return web.New(c, web.Options{Keys: keys, Uploads: uploads, Audit: audit, Version: version()})
+	return web.New(c, web.Options{Keys: keys, Uploads: uploads, Audit: audit, Version: process.Version()})
 }
 
 // guarded starts a cluster of one process that asks for a token, and returns its

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli/clitest"
+	"github.com/weirstream/weir/cmd/weir/query"
 )
 
 const isServer, isOwnCluster = "it is a server, and prints only a log", "its flags configure the cluster that it starts"
@@ -32,7 +33,7 @@ var exceptions = clitest.Exceptions{
 }
 
 func TestVocabulary(t *testing.T) {
-	for _, misfit := range append(clitest.Misfits("weir", root(), exceptions), clitest.Misfits("weir sql --follow", followCommand(), exceptions)...) {
+	for _, misfit := range append(clitest.Misfits("weir", root(), exceptions), clitest.Misfits("weir sql --follow", query.FollowCommand(), exceptions)...) {
 		t.Error(misfit)
 	}
 	stray := &cobra.Command{Use: "stray TABLE [-- KEY=VALUE ...]"}

@@ -1,18 +1,20 @@
-package main
+package author
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"time"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -41,19 +43,19 @@ packs, and for clusters that run only signed packs.`,
   weir build orders.yaml --sign release.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Dir, opts.Params = args[0], map[string]string{}
-			if err := parsePairs("--param", params, opts.Params); err != nil {
+			if err := cli.ParsePairs("--param", params, opts.Params); err != nil {
 				return err
 			}
-			if isJobFile(args[0]) {
-				return localCompiler(cmd, opts.Params).build(cmd, args[0], opts.Out, opts.Sign, asJSON)
+			if source.IsJobFile(args[0]) {
+				return buildJobFile(cmd, source.LocalCompiler(cmd, opts.Params), args[0], opts.Out, opts.Sign, asJSON)
 			}
-			if kind := kindOfFile(args[0]); kind != unknownFile {
-				return wrongKindError{args[0], kind, "the folder of a Go job, a .yaml flow or an SQL job"}
+			if kind := source.KindOf(args[0]); kind != source.UnknownFile {
+				return source.WrongKind(args[0], kind, "the folder of a Go job, a .yaml flow or an SQL job")
 			}
-			built, err := buildPack(cmd.Context(), cmd.ErrOrStderr(), opts)
+			built, err := source.BuildPack(cmd.Context(), cmd.ErrOrStderr(), opts)
 			var clash *pack.ClashError
 			if asJSON && errors.As(err, &clash) {
-				return errors.Join(cli.PrintJSON(cmd.OutOrStdout(), map[string]any{"clashes": clash.Clashes}), exitError{1})
+				return errors.Join(cli.PrintJSON(cmd.OutOrStdout(), map[string]any{"clashes": clash.Clashes}), cli.ExitError{Code: 1})
 			}
 			if err != nil {
 				return err
@@ -78,58 +80,30 @@ packs, and for clusters that run only signed packs.`,
 	return cmd
 }
 
-// buildPack builds a pack for this very weir and tells what it does on said.
-func buildPack(ctx context.Context, said io.Writer, opts pack.BuildOptions) (*pack.Built, error) {
-	apart, err := runPlugin()
-	if err != nil {
-		return nil, err
-	}
-	opts.Apart = apart
-	p := cli.NewProgress(said, 0)
-	opts.Step = func(step string) { p.Show(time.Now(), fmt.Sprintf("building %s: %s", opts.Dir, step)) }
-	opts.Compiling = slowBuild(p, opts.Dir, time.Now)
-	built, err := pack.Build(ctx, opts)
-	p.Wipe()
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range built.Pinned {
-		p.Linef("pinned %s to %s (the job asks for %s)", c.Module, c.Weir, c.Job)
-	}
-	if built.Fallback != "" {
-		p.Linef("%s is a static pack, because no plugin can be made: %s", built.Path, built.Fallback)
-	}
-	return built, nil
-}
-
-// slowBuild returns a pack.BuildOptions.Compiling that reports progress every few seconds.
-// A build that only compiles a changed job says nothing.
-func slowBuild(p *cli.Progress, dir string, now func() time.Time) func(compiled, linked int) {
-	const fewPackages, every = 10, 5 * time.Second
-	var shown time.Time
-	return func(compiled, linked int) {
-		if compiled <= fewPackages || now().Sub(shown) < every {
-			return
+// buildJobFile makes a pack that is named after its file unless out is given.
+func buildJobFile(cmd *cobra.Command, c source.Compiler, file, out, sign string, asJSON bool) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if slices.Contains([]string{"name", "fix", "static", "weir-source"}, f.Name) {
+			err = fmt.Errorf("--%s applies to Go jobs, and %s is %s", f.Name, file, cmp.Or(source.KindOf(file), source.FlowFile).Name)
 		}
-		if shown.IsZero() {
-			p.Linef("building %s: only the first build is slow; later builds compile only what changed", dir)
+		if f.Name == "param" && !jobfile.IsSQL(file) {
+			err = fmt.Errorf("--param applies to Go jobs and SQL jobs: %s is a flow, which is packed unchanged and gets its parameters from weir run", file)
 		}
-		shown = now()
-		p.Show(shown, fmt.Sprintf("building %s: compiled %d of at most %d packages", dir, compiled, linked))
+	})
+	if err != nil {
+		return err
 	}
-}
-
-// runPlugin returns the command that runs the job of a plugin, given its file.
-func runPlugin() ([]string, error) {
-	self, err := os.Executable()
-	return []string{self, runPluginName}, err
-}
-
-const runPluginName = "run-plugin"
-
-func runPluginCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: runPluginName + " FILE ARGUMENT...", Hidden: true, Args: cobra.MinimumNArgs(2),
-		RunE: func(_ *cobra.Command, args []string) error { return node.RunPlugin(args[0], args[1:]) },
+	out = cmp.Or(out, strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))+pack.Suffix)
+	if err := c.Pack(cmd.Context(), file, out, sign); err != nil {
+		return err
 	}
+	if asJSON {
+		m, err := pack.Open(out)
+		if err != nil {
+			return err
+		}
+		return cli.PrintJSON(cmd.OutOrStdout(), pack.Built{Path: out, Name: m.Name, Kind: m.Kind})
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), out)
+	return err
 }

@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
 )
@@ -51,14 +52,14 @@ checked as a whole, with the values of the environment that --env names.`,
 				return err
 			}
 			defer done()
-			if l := x.jobs.project; l != nil && found.isProject {
-				warnOf(cmd.ErrOrStderr(), l.Project)
-				x.jobs.stderr = io.Discard // which has had the warnings of its jobs
+			if l := x.jobs.Project; l != nil && found.IsProject {
+				source.PrintWarnings(cmd.ErrOrStderr(), l.Project)
+				x.jobs.Stderr = io.Discard // which has had the warnings of its jobs
 			}
-			for _, path := range found.others {
-				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", notAFlow(path))
+			for _, path := range found.Others {
+				fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", source.NotAFlow(path))
 			}
-			found.nameScripts(cmd.ErrOrStderr())
+			found.NameScripts(cmd.ErrOrStderr())
 			return (&checker{examiner: &x, loaded: map[string]error{}}).check(cmd.Context(), found)
 		},
 	}
@@ -78,12 +79,12 @@ type checker struct {
 }
 
 // check validates files and prints the result.
-func (c *checker) check(ctx context.Context, found search) error {
-	for _, path := range found.scripts {
+func (c *checker) check(ctx context.Context, found source.Search) error {
+	for _, path := range found.Scripts {
 		c.warnOfSkipped(ctx, path)
 	}
 	all, asJSON := flow.Faults{}, c.format == "json"
-	for _, path := range found.files {
+	for _, path := range found.Files {
 		c.incomplete = false
 		err := c.checkFile(ctx, path)
 		faults, located := errors.AsType[flow.Faults](err)
@@ -95,7 +96,7 @@ func (c *checker) check(ctx context.Context, found search) error {
 		case err == nil && !asJSON:
 			fmt.Fprintf(c.cmd.OutOrStdout(), "%s is valid\n", path)
 		case err == nil || located:
-		case asJSON || len(found.files) > 1: // one mistake among the others
+		case asJSON || len(found.Files) > 1: // one mistake among the others
 			faults = flow.Faults{{File: path, Line: 1, Column: 1, Text: err.Error()}}
 		default:
 			return err
@@ -150,12 +151,12 @@ func (x *examiner) reportFaults(all flow.Faults) error {
 	if !asJSON {
 		fmt.Fprintln(x.cmd.ErrOrStderr(), all)
 	}
-	return exitError{1}
+	return cli.ExitError{Code: 1}
 }
 
 func (c *checker) checkFile(ctx context.Context, path string) error {
 	switch kindToExamine(path) {
-	case dagFile, pythonFile:
+	case source.DAGFile, source.PythonFile:
 		dags, err := c.readDAGs(ctx, path)
 		if err != nil {
 			return err
@@ -165,13 +166,13 @@ func (c *checker) checkFile(ctx context.Context, path string) error {
 			faults = append(faults, c.checkTasks(ctx, path, &dags[i])...)
 		}
 		return orNoFaults(faults)
-	case goFolder, goPackFile:
+	case source.GoFolder, source.GoPackFile:
 		graph, err := c.goGraph(ctx, path)
 		if err != nil {
 			return err
 		}
 		return orNoFaults(c.take(jobfile.CheckGraph(path, graph, c.deployment(path))))
-	case sqlFile:
+	case source.SQLFile:
 		c.use(c.params)
 		return c.checkScript(ctx, path)
 	default: // its reader names any other kind

@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"cmp"
@@ -21,8 +21,8 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	c.jobs.warn(d)
-	params := d.Given(c.jobs.params)
+	c.jobs.Warn(d)
+	params := d.Given(c.jobs.Params)
 	p, err := d.Plan(params)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 // deployment returns how weir run would start the job at a path without flags.
 func (c *checker) deployment(path string) jobfile.Deployment {
 	var req api.JobRequest
-	c.jobs.project.configure(path, &req)
+	c.jobs.Project.Configure(path, &req)
 	interval := cmp.Or(req.Options.Checkpoint.Interval, checkpoint.DefaultInterval)
 	return jobfile.Deployment{Settings: req.Settings, CheckpointInterval: interval}
 }
@@ -91,8 +91,8 @@ func (c *checker) checkFunctions(ctx context.Context, path string, all udf.Bundl
 		fault := flow.Fault{File: f.File, Line: f.Line, Column: 1, Text: err.Error()}
 		if f.Local {
 			fault.File = path
-		} else if c.jobs.project != nil {
-			fault.File = c.jobs.project.Config.Path(f.File)
+		} else if c.jobs.Project != nil {
+			fault.File = c.jobs.Project.Config.Path(f.File)
 		}
 		faults = append(faults, fault)
 	}

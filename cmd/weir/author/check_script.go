@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"bytes"
@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/python"
@@ -61,8 +64,8 @@ func (s *script) askDuckDB(ctx context.Context) (faults flow.Faults, err error) 
 		return nil, err
 	}
 	var answer bytes.Buffer
-	err = execSQL(ctx, []string{"--check-syntax"}, bytes.NewReader(request), &answer, io.Discard)
-	if err != nil && !errors.As(err, new(exitError)) {
+	err = process.ExecSQL(ctx, []string{"--check-syntax"}, bytes.NewReader(request), &answer, io.Discard)
+	if err != nil && !errors.As(err, new(cli.ExitError)) {
 		return nil, err
 	}
 	if json.Unmarshal(answer.Bytes(), &messages) != nil || len(messages) != len(texts) {
@@ -154,7 +157,7 @@ func (c *checker) checkTask(ctx context.Context, path, file, text string, d synt
 
 // lineOfKey returns the first line of a YAML file that begins with a key, or else 1.
 func lineOfKey(path, key string) int {
-	for i, line := range strings.Split(string(headOf(path)), "\n") {
+	for i, line := range strings.Split(string(source.Head(path)), "\n") {
 		if strings.HasPrefix(strings.TrimSpace(line), key+":") {
 			return i + 1
 		}

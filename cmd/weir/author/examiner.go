@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"context"
@@ -12,9 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
@@ -24,8 +27,8 @@ import (
 // An examiner does the work of weir check, test and explain on files of every kind.
 type examiner struct {
 	cmd    *cobra.Command
-	jobs   compiler
-	dags   dagReader
+	jobs   source.Compiler
+	dags   source.DAGReader
 	format cli.Format
 	named  []string          // the arguments, in contrast to the files that were found in a folder
 	params map[string]string // of the command line
@@ -35,43 +38,43 @@ type examiner struct {
 // addFlags gives cmd the flags that the three commands share.
 func (x *examiner) addFlags(cmd *cobra.Command) {
 	cli.AddFormat(cmd, &x.format)
-	addParams(cmd, "the jobs, scripts and DAGs")
-	x.dags.flags(cmd)
+	cli.AddParams(cmd, "the jobs, scripts and DAGs")
+	x.dags.AddFlags(cmd)
 	target.AddLakeFlags(cmd)
 }
 
 // start reads the command line. named are its files and folders, and pairs its KEY=VALUE arguments.
 func (x *examiner) start(cmd *cobra.Command, named, pairs []string) (err error) {
 	x.cmd, x.named, x.used = cmd, named, map[string]bool{}
-	x.params, err = paramsOf(cmd, pairs)
-	x.jobs = localCompiler(cmd, x.params)
+	x.params, err = cli.Params(cmd, pairs)
+	x.jobs = source.LocalCompiler(cmd, x.params)
 	return err
 }
 
-// find is jobFiles for the arguments, in which a folder without such files may be a Go job.
-func (x *examiner) find() (all search, err error) {
+// find is source.FindJobs for the arguments, in which a folder without such files may be a Go job.
+func (x *examiner) find() (all source.Search, err error) {
 	for _, at := range x.named {
-		found, err := jobFiles(at)
-		if err != nil && kindToExamine(at) == goFolder {
-			found.files, err = []string{at}, nil
+		found, err := source.FindJobs(at)
+		if err != nil && kindToExamine(at) == source.GoFolder {
+			found.Files, err = []string{at}, nil
 		}
 		if err != nil {
-			return search{}, err
+			return source.Search{}, err
 		}
-		all = search{files: append(all.files, found.files...), others: append(all.others, found.others...), scripts: append(all.scripts, found.scripts...)}
+		all = source.Search{Files: append(all.Files, found.Files...), Others: append(all.Others, found.Others...), Scripts: append(all.Scripts, found.Scripts...)}
 	}
 	return all, nil
 }
 
-// kindToExamine is kindOfFile, but tells the folders and the packs of Go jobs apart.
-func kindToExamine(path string) fileKind {
+// kindToExamine is source.KindOf, but tells the folders and the packs of Go jobs apart.
+func kindToExamine(path string) source.Kind {
 	if entries, err := os.ReadDir(path); err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" }) {
-		return goFolder
+		return source.GoFolder
 	}
-	kind := kindOfFile(path)
-	if kind == packFile {
+	kind := source.KindOf(path)
+	if kind == source.PackFile {
 		if m, err := pack.Open(path); err == nil && !m.IsText() {
-			return goPackFile
+			return source.GoPackFile
 		}
 	}
 	return kind
@@ -79,11 +82,11 @@ func kindToExamine(path string) fileKind {
 
 // job reads a flow or an SQL job from its file or its pack.
 func (x *examiner) job(ctx context.Context, path string) (d jobfile.Definition, err error) {
-	if kindOfFile(path) != packFile {
-		d, err = x.jobs.read(ctx, path)
+	if source.KindOf(path) != source.PackFile {
+		d, err = x.jobs.Read(ctx, path)
 	} else if d, err = jobfile.OpenPack(builtin.Connectors(), path); err == nil {
 		if j, ok := d.(*sqljob.Job); ok {
-			d, err = j.With(ctx, j.Given(x.params), x.jobs.lake)
+			d, err = j.With(ctx, j.Given(x.params), x.jobs.Lake)
 		}
 	}
 	if err != nil {
@@ -95,9 +98,9 @@ func (x *examiner) job(ctx context.Context, path string) (d jobfile.Definition, 
 }
 
 func (x *examiner) readDAGs(ctx context.Context, path string) (all []schedule.DAG, err error) {
-	all = x.jobs.project.airflowDAGs(path)
-	if all == nil || x.dags.flagged() {
-		all, _, err = x.dags.read(ctx, path)
+	all = x.jobs.Project.AirflowDAGs(path)
+	if all == nil || x.dags.Flagged() {
+		all, _, err = x.dags.Read(ctx, path)
 	}
 	for i := range all {
 		x.use(all[i].Parameters)
@@ -109,7 +112,7 @@ func (x *examiner) readDAGs(ctx context.Context, path string) (all []schedule.DA
 func (x *examiner) goGraph(ctx context.Context, path string) (g dataflow.Graph, err error) {
 	x.use(x.params) // Build refuses those that it does not read
 	params := x.params
-	if j, err := x.jobs.project.job(path); err != nil {
+	if j, err := x.jobs.Project.Job(path); err != nil {
 		return g, err
 	} else if j != nil {
 		params = j.Params
@@ -119,8 +122,8 @@ func (x *examiner) goGraph(ctx context.Context, path string) (g dataflow.Graph, 
 		return g, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if kindToExamine(path) == goFolder {
-		built, err := buildPack(ctx, x.cmd.ErrOrStderr(), pack.BuildOptions{Dir: path, Out: filepath.Join(dir, "job"+pack.Suffix), Params: params})
+	if kindToExamine(path) == source.GoFolder {
+		built, err := source.BuildPack(ctx, x.cmd.ErrOrStderr(), pack.BuildOptions{Dir: path, Out: filepath.Join(dir, "job"+pack.Suffix), Params: params})
 		if err != nil {
 			return g, err
 		}
@@ -131,7 +134,7 @@ func (x *examiner) goGraph(ctx context.Context, path string) (g dataflow.Graph, 
 		return m.Graph, nil
 	}
 	loader := pack.Loader{Dir: dir, Alone: true}
-	if loader.Apart, err = runPlugin(); err != nil {
+	if loader.Apart, err = process.PluginCommand(); err != nil {
 		return g, err
 	}
 	command, err := loader.Command(path)
@@ -155,4 +158,47 @@ func (x *examiner) warnUnused() {
 			fmt.Fprintf(x.cmd.ErrOrStderr(), "warning: no file has a parameter %q, so its value is not used\n", name)
 		}
 	}
+}
+
+// enterProject lets the examiner read files as their project does. For a folder of a project, and for no argument within
+// one, it returns the files of the jobs and DAGs there. done must be called, unless there is an error.
+func (x *examiner) enterProject() (files []string, whole bool, done func(), err error) {
+	at, stderr := append(slices.Clone(x.named), ".")[0], x.cmd.ErrOrStderr()
+	reader := source.ProjectReader{Env: target.Find(x.cmd, ".").Env, Params: x.params, Lake: x.jobs.Lake, Secrets: target.Find(x.cmd, ".").SecretsDir(), Stderr: stderr}
+	if dir, found := config.Locate(at); found {
+		reader.Lake = target.Find(x.cmd, dir).RevealedLake
+	}
+	l, done, err := reader.Around(x.cmd.Context(), at)
+	switch {
+	case err != nil:
+		return nil, false, nil, err
+	case l == nil && len(x.named) == 0:
+		return nil, false, nil, fmt.Errorf("weir %s: name flows, SQL jobs or a folder that contains them, or run it in a project", x.cmd.Name())
+	case l == nil:
+		return nil, false, done, nil
+	}
+	x.jobs.Project, x.jobs.Params = l, l.Params
+	if info, err := os.Stat(at); err != nil || !info.IsDir() || len(x.named) > 1 || l.JobAt(at) != nil {
+		return nil, false, done, nil
+	}
+	if l.Mistakes != nil {
+		done()
+		return nil, true, nil, l.Mistakes
+	}
+	if len(x.named) == 0 {
+		at = l.Config.Dir
+	}
+	return l.FilesBelow(at), true, done, nil
+}
+
+// findInProject is examiner.find that knows projects.
+func (x *examiner) findInProject() (found source.Search, done func(), err error) {
+	files, whole, done, err := x.enterProject()
+	if err != nil || whole {
+		return source.Search{Files: files, IsProject: true}, done, err
+	}
+	if found, err = x.find(); err != nil {
+		done()
+	}
+	return found, done, err
 }

@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"cmp"
@@ -12,6 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/dag"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
@@ -42,8 +45,8 @@ batch SQL script with the plans of its queries. It takes packs too, and needs no
 				return err
 			}
 			defer done()
-			found.nameScripts(cmd.ErrOrStderr())
-			return x.explain(cmd.Context(), found.files, logical)
+			found.NameScripts(cmd.ErrOrStderr())
+			return x.explain(cmd.Context(), found.Files, logical)
 		},
 	}
 	x.addFlags(cmd)
@@ -74,29 +77,29 @@ func (x *examiner) explain(ctx context.Context, files []string, onlyPlan bool) (
 // explainFile returns what explains a file in JSON, and the function that writes it as text.
 func (x *examiner) explainFile(ctx context.Context, path string, onlyPlan bool) (any, func(io.Writer), error) {
 	switch kindToExamine(path) {
-	case dagFile, pythonFile:
+	case source.DAGFile, source.PythonFile:
 		all, err := x.readDAGs(ctx, path)
 		if err != nil {
 			return nil, nil, err
 		}
-		return explainDAGs(all, time.Now())
-	case goFolder, goPackFile:
+		return dag.Explain(all, time.Now())
+	case source.GoFolder, source.GoPackFile:
 		g, err := x.goGraph(ctx, path)
 		return g, func(w io.Writer) { printGraph(w, &g) }, err
-	case sqlFile:
+	case source.SQLFile:
 		x.use(x.params)
 		s, err := readScript(path)
 		if err != nil {
 			return nil, nil, err
 		}
-		return s.explain(ctx, sqlFlags(x.cmd, x.params))
+		return s.explain(ctx, process.SQLFlags(x.cmd, x.params))
 	default: // its reader names any other kind
 		d, err := x.job(ctx, path)
 		if err != nil {
 			return nil, nil, err
 		}
 		params := map[string]string{}
-		maps.Copy(params, d.Given(x.jobs.params))
+		maps.Copy(params, d.Given(x.jobs.Params))
 		if slices.Contains(x.named, path) {
 			maps.Copy(params, x.params) // it refuses those that it does not have
 		}

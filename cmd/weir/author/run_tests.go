@@ -1,4 +1,4 @@
-package main
+package author
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/dag"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
@@ -44,11 +46,11 @@ with weir dag test, its tasks really execute, with an empty lake unless --lake n
 				return err
 			}
 			defer done()
-			found.nameScripts(cmd.ErrOrStderr())
-			if found.isProject { // its DAGs are valid, and are not to be run
-				found.files = slices.DeleteFunc(found.files, func(path string) bool { return x.jobs.project.JobAt(path) == nil })
+			found.NameScripts(cmd.ErrOrStderr())
+			if found.IsProject { // its DAGs are valid, and are not to be run
+				found.Files = slices.DeleteFunc(found.Files, func(path string) bool { return x.jobs.Project.JobAt(path) == nil })
 			}
-			return x.test(cmd.Context(), found.files)
+			return x.test(cmd.Context(), found.Files)
 		},
 	}
 	x.addFlags(cmd)
@@ -120,20 +122,20 @@ func (x *examiner) test(ctx context.Context, files []string) error {
 		}
 	}
 	if slices.ContainsFunc(all, func(r testResult) bool { return r.Status == testFailed }) {
-		return exitError{1}
+		return cli.ExitError{Code: 1}
 	}
 	return nil
 }
 
 func howToTest(path string) string {
 	switch kindToExamine(path) {
-	case sqlJobFile:
+	case source.SQLJobFile:
 		return fmt.Sprintf("write them into %s, as tests: [{given: {TABLE: [...]}, expect: {VIEW: [...]}}]", sqljob.TestFile(path))
-	case sqlFile:
+	case source.SQLFile:
 		return "a batch script cannot have any, but weir check checks its syntax"
-	case goFolder:
+	case source.GoFolder:
 		return "add a file whose name ends in _test.go"
-	case packFile, goPackFile:
+	case source.PackFile, source.GoPackFile:
 		return "test the file or the folder that it was built from"
 	default:
 		return "add tests: [{given: [...], expect: [...]}]"
@@ -142,13 +144,13 @@ func howToTest(path string) string {
 
 func (x *examiner) testFile(ctx context.Context, path string) ([]testResult, error) {
 	switch kindToExamine(path) {
-	case dagFile, pythonFile:
+	case source.DAGFile, source.PythonFile:
 		return x.testDAG(ctx, path)
-	case goFolder:
+	case source.GoFolder:
 		return goTest(ctx, path)
-	case goPackFile:
+	case source.GoPackFile:
 		return nil, nil
-	case sqlFile:
+	case source.SQLFile:
 		_, err := readScript(path)
 		return nil, err
 	default: // its reader names any other kind
@@ -164,7 +166,7 @@ func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, 
 	if jobfile.IsSQL(path) {
 		path = sqljob.TestFile(path)
 	}
-	results, err := flowtest.RunJob(jobWithParams{d, d.Given(x.jobs.params)})
+	results, err := flowtest.RunJob(jobWithParams{d, d.Given(x.jobs.Params)})
 	for _, r := range results {
 		status := testPassed
 		if r.Says != "" {
@@ -200,9 +202,9 @@ func (x *examiner) testDAG(ctx context.Context, path string) ([]testResult, erro
 	if !slices.Contains(x.named, path) {
 		return nil, nil
 	}
-	t := dagTest{dags: x.dags, lake: x.cmd.Flag("lake").Value.String(), secrets: target.Find(x.cmd, ".").SecretsDir(), params: x.params}
+	t := dag.Test{DAGs: x.dags, Lake: x.cmd.Flag("lake").Value.String(), Secrets: target.Find(x.cmd, ".").SecretsDir(), Params: x.params}
 	x.use(x.params) // the DAG refuses those that it does not have
-	name, _, err := t.run(ctx, path, logsOf(x.cmd, x.format))
+	name, _, err := t.Run(ctx, path, dag.LogsOf(x.cmd, x.format))
 	return []testResult{{File: path, Name: name, Status: testPassed}}, err
 }
 

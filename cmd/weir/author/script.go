@@ -1,17 +1,15 @@
-package main
+package author
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -83,8 +81,8 @@ func (s *script) explain(ctx context.Context, flags []string) (any, func(io.Writ
 		e := explainedStatement{Line: line, Statement: span.Of(s.text)}
 		if s.queries[span] {
 			var plan, said strings.Builder
-			err := execSQL(ctx, flags, strings.NewReader("EXPLAIN "+e.Statement), &plan, &said)
-			if errors.As(err, new(exitError)) {
+			err := process.ExecSQL(ctx, flags, strings.NewReader("EXPLAIN "+e.Statement), &plan, &said)
+			if errors.As(err, new(cli.ExitError)) {
 				e.Error = strings.TrimSpace(said.String())
 			} else if err != nil {
 				return nil, nil, err
@@ -104,17 +102,4 @@ func (s *script) explain(ctx context.Context, flags []string) (any, func(io.Writ
 			fmt.Fprintln(w)
 		}
 	}, nil
-}
-
-// sqlFlags returns the arguments that give weir sql the target of cmd and some parameters. It reads variables itself.
-func sqlFlags(cmd *cobra.Command, params map[string]string) (args []string) {
-	for _, name := range []string{"env", "job-manager", "tls-ca", "secret-file", "token", "lake", "secrets"} {
-		if cmd.Flags().Changed(name) {
-			args = append(args, "--"+name+"="+cmd.Flag(name).Value.String())
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(params)) {
-		args = append(args, "--param="+name+"="+params[name])
-	}
-	return args
 }

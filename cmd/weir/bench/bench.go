@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -17,17 +17,18 @@ import (
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/node"
 )
 
-// benchCommand runs the workloads of package bench.
-func benchCommand() *cobra.Command {
+// Command is weir bench.
+func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bench", Short: "Run benchmarks on this machine",
 		Long:    `Runs Weir's benchmarks of CPU cost, latency and recovery time. Use an otherwise idle machine.`,
 		Example: `  weir bench nexmark -q q5`,
 	}
-	cmd.AddCommand(benchNexmarkCommand(), benchMainJobCommand(), benchFlowCommand(), benchPaceCommand(), benchLatencyCommand(), benchHiccupsCommand(), benchStateCommand(), benchSoakCommand(), benchTPCHCommand(), benchClusterCommand(), benchClusterJobCommand(), benchDistanceCommand(), benchNexmarkJobCommand(), benchExchangeCommand(), benchExchangeFarCommand(), benchDAGsCommand(), benchPartsCommand())
+	cmd.AddCommand(nexmarkCommand(), mainJobCommand(), flowCommand(), paceCommand(), latencyCommand(), hiccupsCommand(), stateCommand(), soakCommand(), tpchCommand(), clusterCommand(), clusterJobCommand(), distanceCommand(), nexmarkJobCommand(), exchangeCommand(), exchangeFarCommand(), dagsCommand(), partsCommand())
 	return cmd
 }
 
@@ -80,7 +81,7 @@ func writeHeap(path string) error {
 	return errors.Join(pprof.Lookup("allocs").WriteTo(w, 0), w.Close())
 }
 
-func benchNexmarkCommand() *cobra.Command {
+func nexmarkCommand() *cobra.Command {
 	var f benchFlags
 	var query, dump, beside, python, flink, jsonEvents string
 	events, density := cli.Count(10e6), cli.Count(100e3)
@@ -227,4 +228,16 @@ func (f *benchFlags) printNexmark(cmd *cobra.Command, results []bench.NexmarkRes
 		return err
 	}
 	return differing(results)
+}
+
+// tpchCommand is a benchmark of weir-sql's.
+func tpchCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "tpch", Short: "Run the 22 TPC-H queries on Delta tables and on plain Parquet files", DisableFlagParsing: true,
+		Long:    `Runs the TPC-H benchmark in the separate program weir-sql. weir bench tpch --help lists its flags.`,
+		Example: `  weir bench tpch --scale 0.1`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return process.RunSQL(cmd, append([]string{"bench-tpch"}, args...))
+		},
+	}
 }

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchClusterCommand() *cobra.Command {
+func clusterCommand() *cobra.Command {
 	o := bench.ClusterOptions{}
 	state, output := node.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
@@ -37,7 +37,7 @@ With the defaults this takes 10 minutes and 7 GB of disk. A smaller --state need
 			o.Job, o.State = []string{o.Weir, "bench", clusterJobName}, int64(state)
 			said := cli.NewProgress(cmd.ErrOrStderr(), 0)
 			o.Tell = func(text string) { said.Linef("%s", text) }
-			ctx, stop := untilEnd(cmd.Context())
+			ctx, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			r, err := bench.Cluster(ctx, o)
 			if err != nil {
@@ -74,8 +74,8 @@ With the defaults this takes 10 minutes and 7 GB of disk. A smaller --state need
 
 const clusterJobName = "cluster-job"
 
-// benchClusterJobCommand is the job's process; weir bench cluster names it in a pack.
-func benchClusterJobCommand() *cobra.Command {
+// clusterJobCommand is the job's process; weir bench cluster names it in a pack.
+func clusterJobCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: clusterJobName, Hidden: true, DisableFlagParsing: true,
 		RunE: func(_ *cobra.Command, args []string) error { return node.RunJob(bench.ClusterJob, args) },

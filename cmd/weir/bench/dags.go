@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ type dagFigures struct {
 	Idle    float64 `json:"idle_cpu_percent"`
 }
 
-func benchDAGsCommand() *cobra.Command {
+func dagsCommand() *cobra.Command {
 	var f dagFigures
 	var format cli.Format
 	cmd := &cobra.Command{

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchDistanceCommand() *cobra.Command {
+func distanceCommand() *cobra.Command {
 	o := bench.DistanceOptions{}
 	events, budget, output := cli.Count(10e6), node.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
@@ -45,7 +45,7 @@ its processes and runs.`,
 			}
 			said := cli.NewProgress(cmd.ErrOrStderr(), 0)
 			o.Tell = func(text string) { said.Linef("%s", text) }
-			ctx, stop := untilEnd(cmd.Context())
+			ctx, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			r, err := bench.Distance(ctx, o)
 			if err != nil {
@@ -73,8 +73,8 @@ its processes and runs.`,
 
 const nexmarkJobName = "nexmark-job"
 
-// benchNexmarkJobCommand is the process of a query; weir bench distance names it in a pack.
-func benchNexmarkJobCommand() *cobra.Command {
+// nexmarkJobCommand is the process of a query; weir bench distance names it in a pack.
+func nexmarkJobCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: nexmarkJobName, Hidden: true, DisableFlagParsing: true,
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 
 const exchangeFarName = "exchange-far"
 
-func benchExchangeCommand() *cobra.Command {
+func exchangeCommand() *cobra.Command {
 	amount, output := node.ByteSize(8<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "exchange", Short: "Measure the throughput of data exchange between two processes", Args: cobra.NoArgs,
@@ -29,7 +29,7 @@ TCP. It prints the bytes per second, and the bytes per CPU second of both proces
 			if err != nil {
 				return err
 			}
-			ctx, stop := untilEnd(cmd.Context())
+			ctx, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			r, err := bench.Exchange(ctx, bench.ExchangeOptions{Bytes: int64(amount), Far: func(ctx context.Context, args ...string) *exec.Cmd {
 				return exec.CommandContext(ctx, self, append([]string{"bench", exchangeFarName}, args...)...)
@@ -52,8 +52,8 @@ TCP. It prints the bytes per second, and the bytes per CPU second of both proces
 	return cmd
 }
 
-// benchExchangeFarCommand is the other process of weir bench exchange.
-func benchExchangeFarCommand() *cobra.Command {
+// exchangeFarCommand is the other process of weir bench exchange.
+func exchangeFarCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: exchangeFarName + " LISTEN FROM", Hidden: true, Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

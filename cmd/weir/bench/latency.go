@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchLatencyCommand() *cobra.Command {
+func latencyCommand() *cobra.Command {
 	var f benchFlags
 	var o bench.LatencyOptions
 	var timers cli.Count
@@ -100,8 +100,8 @@ func latencyChild(cmd *cobra.Command) (*bench.LatencyResult, error) {
 	return &r, nil
 }
 
-// benchHiccupsCommand takes the hiccups of the machine; weir bench latency starts it.
-func benchHiccupsCommand() *cobra.Command {
+// hiccupsCommand takes the hiccups of the machine; weir bench latency starts it.
+func hiccupsCommand() *cobra.Command {
 	var long time.Duration
 	cmd := &cobra.Command{
 		Use: "hiccups", Short: "Take how late the machine wakes a process that asks for it every millisecond", Args: cobra.NoArgs, Hidden: true,

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/bench/mainjob"
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/node"
 )
 
@@ -33,7 +34,7 @@ type benchMainJob struct {
 	several                          []string // workloads that all stands for
 }
 
-func benchMainJobCommand() *cobra.Command {
+func mainJobCommand() *cobra.Command {
 	f := &benchMainJob{several: bench.Workloads()}
 	cmd := &cobra.Command{
 		Use: "mainjob", Short: "Measure a job that reads JSON from Kafka, keeps keyed state and writes to Delta", Args: cobra.NoArgs,
@@ -62,8 +63,8 @@ table. Further workloads measure parts of that job, and its end-to-end latency.`
 	return cmd
 }
 
-// benchFlowCommand compares two workloads of mainjob.
-func benchFlowCommand() *cobra.Command {
+// flowCommand compares two workloads of mainjob.
+func flowCommand() *cobra.Command {
 	f := &benchMainJob{several: []string{bench.KafkaClean, bench.KafkaFlow}}
 	cmd := &cobra.Command{
 		Use: "flow", Short: "Compare the CPU cost of a flow and the equivalent Go job", Args: cobra.NoArgs,
@@ -81,8 +82,8 @@ the equivalent flow, and compares their CPU time.`,
 	return cmd
 }
 
-// benchPaceCommand sends records on schedule; weir bench mainjob starts it.
-func benchPaceCommand() *cobra.Command {
+// paceCommand sends records on schedule; weir bench mainjob starts it.
+func paceCommand() *cobra.Command {
 	var o mainjob.PacedOptions
 	cmd := &cobra.Command{
 		Use: "pace", Short: "Send records on schedule and take the time until they come out", Args: cobra.NoArgs, Hidden: true,
@@ -129,13 +130,13 @@ func (f *benchMainJob) runAll(cmd *cobra.Command) (err error) {
 	kind := "given"
 	needs := f.workload != bench.MadeActor
 	if needs && f.brokers == "" {
-		b, err1 := startChildBroker(cmd.Context(), self)
+		b, err1 := process.StartBroker(cmd.Context(), self)
 		if err1 != nil {
 			return err1
 		}
-		defer func() { err = b.stop(err) }()
-		cmd.SetContext(b.lives)
-		f.brokers, kind = b.address, "embedded"
+		defer func() { err = b.Stop(err) }()
+		cmd.SetContext(b.Lives)
+		f.brokers, kind = b.Address, "embedded"
 	}
 	if needs && !f.loaded {
 		if err := f.load(cmd.Context(), int64(f.events)); err != nil {

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchPartsCommand() *cobra.Command {
+func partsCommand() *cobra.Command {
 	o := bench.PartsOptions{StateBudget: 1 << 30}
 	events, output := cli.Count(5e6), cli.Format("")
 	cmd := &cobra.Command{

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchSoakCommand() *cobra.Command {
+func soakCommand() *cobra.Command {
 	var f benchFlags
 	o := bench.SoakOptions{}
 	cmd := &cobra.Command{

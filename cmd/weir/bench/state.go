@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-func benchStateCommand() *cobra.Command {
+func stateCommand() *cobra.Command {
 	var f benchFlags
 	keys, touched, cold := cli.Count(20e6), cli.Count(10e3), cli.Count(2e6)
 	o := bench.StateOptions{}

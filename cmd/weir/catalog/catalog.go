@@ -1,4 +1,4 @@
-package main
+package catalog
 
 import (
 	"context"
@@ -18,7 +18,8 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-func catalogCommand() *cobra.Command {
+// Command is weir catalog.
+func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "catalog", Short: "Manage the databases, tables and views of a lake",
 		Long: `The catalog maps names such as silver.orders to the Delta tables and views of a lake. These commands
@@ -26,12 +27,12 @@ show and change it, and share it with programs that use a Hive Metastore.`,
 		Example: `  weir catalog list
   weir catalog describe silver.orders`,
 	}
-	cmd.AddCommand(catalogListCommand(), catalogCreateCommand(), catalogShowCommand(), catalogDescribeCommand(), catalogAlterCommand(), catalogDropCommand(), catalogHistoryCommand(),
-		catalogServeCommand(), catalogFollowCommand())
+	cmd.AddCommand(listCommand(), createCommand(), showCommand(), describeCommand(), alterCommand(), dropCommand(), historyCommand(),
+		serveCommand(), followCommand())
 	return cmd
 }
 
-func catalogListCommand() *cobra.Command {
+func listCommand() *cobra.Command {
 	var lake string
 	var output cli.Format
 	cmd := &cobra.Command{
@@ -80,7 +81,7 @@ func catalogListCommand() *cobra.Command {
 	return cmd
 }
 
-func catalogServeCommand() *cobra.Command {
+func serveCommand() *cobra.Command {
 	var lake, listen string
 	door := new(people.Door)
 	cmd := &cobra.Command{
@@ -113,7 +114,7 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 	return cmd
 }
 
-func catalogFollowCommand() *cobra.Command {
+func followCommand() *cobra.Command {
 	var lake string
 	var every time.Duration
 	var once bool

@@ -1,4 +1,4 @@
-package main
+package catalog
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -39,7 +40,7 @@ func (s *saying) command(cmd *cobra.Command, statement func(cmd *cobra.Command, 
 				pass = append(pass, "--"+f.Name+"="+f.Value.String())
 			}
 		})
-		return runSQL(cmd, append(pass, "--", text))
+		return process.RunSQL(cmd, append(pass, "--", text))
 	}
 	// What variables say weir sql reads by itself, so that no token stands among its arguments.
 	target.AddLakeFlags(cmd)
@@ -103,7 +104,7 @@ func (s *saying) kindOf(cmd *cobra.Command, name string) (string, error) {
 	return "TABLE", nil // SQL says what is wrong with it
 }
 
-func catalogCreateCommand() *cobra.Command {
+func createCommand() *cobra.Command {
 	var s saying
 	var by, properties []string
 	var at, comment, query, view string
@@ -164,7 +165,7 @@ its columns, by a query (--as), or by the location of an existing Delta table.`,
 		}
 		if len(properties) > 0 {
 			pairs := map[string]string{}
-			if err := parsePairs("--property", properties, pairs); err != nil {
+			if err := cli.ParsePairs("--property", properties, pairs); err != nil {
 				return "", err
 			}
 			for i, key := range slices.Sorted(maps.Keys(pairs)) {
@@ -179,7 +180,7 @@ its columns, by a query (--as), or by the location of an existing Delta table.`,
 	})
 }
 
-func catalogShowCommand() *cobra.Command {
+func showCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
 		Use: "show [" + nameArgument + "]", Short: "List databases or tables, or print a table's CREATE statement", Args: cobra.MaximumNArgs(1),
@@ -201,7 +202,7 @@ the statement that creates it.`,
 	})
 }
 
-func catalogDescribeCommand() *cobra.Command {
+func describeCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
 		Use: "describe " + nameArgument, Short: "Describe a table or a database", Args: cobra.ExactArgs(1),
@@ -218,7 +219,7 @@ func catalogDescribeCommand() *cobra.Command {
 	})
 }
 
-func catalogAlterCommand() *cobra.Command {
+func alterCommand() *cobra.Command {
 	var s saying
 	cmd := &cobra.Command{
 		Use: "alter " + nameArgument + " CHANGE", Short: "Change a table, a view or the owner of a database", Args: cobra.MinimumNArgs(2),
@@ -235,7 +236,7 @@ func catalogAlterCommand() *cobra.Command {
 	})
 }
 
-func catalogDropCommand() *cobra.Command {
+func dropCommand() *cobra.Command {
 	var s saying
 	var lenient, all bool
 	cmd := &cobra.Command{
@@ -263,7 +264,7 @@ The files of an external table stay where they are.`,
 	})
 }
 
-func catalogHistoryCommand() *cobra.Command {
+func historyCommand() *cobra.Command {
 	var s saying
 	most := cli.Count(20)
 	cmd := &cobra.Command{

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -10,21 +10,21 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// flinkFlags are the names that flags of ours have on Flink's command line.
-var flinkFlags = map[string]string{
+// FlinkFlags are the names that flags of ours have on Flink's command line.
+var FlinkFlags = map[string]string{
 	"fromSavepoint": "restore", "allowNonRestoredState": "allow-non-restored-state", "jobmanager": "job-manager",
 }
 
-// flinkFlag lets flags be called as Flink calls them.
-func flinkFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-	if ours, ok := flinkFlags[name]; ok {
+// FlinkFlag lets flags be called as Flink calls them.
+func FlinkFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if ours, ok := FlinkFlags[name]; ok {
 		name = ours
 	}
 	return pflag.NormalizedName(name)
 }
 
-// flinkKeys are the flags that say what keys of Flink's configuration say.
-var flinkKeys = map[string]string{
+// FlinkKeys are the flags that say what keys of Flink's configuration say.
+var FlinkKeys = map[string]string{
 	"execution.checkpointing.interval":                           "checkpoint-interval",
 	"execution.checkpointing.timeout":                            "checkpoint-timeout",
 	"execution.checkpointing.min-pause":                          "checkpoint-min-pause",
@@ -58,7 +58,8 @@ var flinkKeys = map[string]string{
 // same here.
 type flinkConfig struct{ flags *pflag.FlagSet }
 
-func addFlinkConfig(f *pflag.FlagSet) {
+// AddFlinkConfig adds the flag -D, which takes keys of Flink's configuration.
+func AddFlinkConfig(f *pflag.FlagSet) {
 	f.VarP(flinkConfig{f}, "flink", "D", "Flink configuration option as KEY=VALUE, which sets the equivalent flag; may be repeated")
 }
 
@@ -68,7 +69,7 @@ func (c flinkConfig) Set(text string) error {
 		return fmt.Errorf("want KEY=VALUE, such as execution.checkpointing.interval=10s")
 	}
 	var known []string
-	for k, name := range flinkKeys {
+	for k, name := range FlinkKeys {
 		if c.flags.Lookup(name) != nil {
 			known = append(known, k)
 		}
@@ -79,7 +80,7 @@ func (c flinkConfig) Set(text string) error {
 		}
 		return fmt.Errorf("%s means nothing here: --help lists what can be set", key)
 	}
-	name := flinkKeys[key]
+	name := FlinkKeys[key]
 	if c.flags.Lookup(name).Value.Type() == "duration" {
 		value = flinkDuration(value)
 	}

@@ -1,11 +1,9 @@
-package main
+package cli
 
 import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
 // A long build says once that only the first one is slow, and then how far it is. A rebuild
@@ -16,7 +14,7 @@ func TestSlowBuild(t *testing.T) {
 	for packages, want := range map[int]string{3: "", 20: long} {
 		var out strings.Builder
 		now := time.Unix(1e9, 0)
-		report := slowBuild(cli.NewProgress(&out, 0), "shop", func() time.Time { return now })
+		report := SlowBuild(NewProgress(&out, 0), "shop", func() time.Time { return now })
 		for n := 1; n <= packages; n++ {
 			now = now.Add(time.Second)
 			report(n, 90)

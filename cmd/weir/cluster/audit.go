@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"fmt"
@@ -8,20 +8,23 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 )
 
-func (c *client) auditCommand() *cobra.Command {
+func auditCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "audit", Short: "Show the audit log", Args: cobra.NoArgs,
 		Long: `Shows who changed what in the cluster, from which address and with which result. The newest entry
 comes last.`,
 		Example: `  weir audit`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := c.api.AuditLog(cmd.Context())
+			all, err := c.API.AuditLog(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return c.print(all.Changes, func(w io.Writer) {
+			return c.Print(all.Changes, func(w io.Writer) {
 				fmt.Fprintln(w, "AT\tWHO\tROLE\tFROM\tWHAT\tANSWER")
 				for _, x := range all.Changes {
 					what, answer := x.What, fmt.Sprint(x.Status)
@@ -29,7 +32,7 @@ comes last.`,
 						what += " " + key + "=" + x.With[key]
 					}
 					if x.Error != "" {
-						answer += " " + firstLine(x.Error)
+						answer += " " + cli.FirstLine(x.Error)
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", x.At.Format(time.RFC3339), x.Who, x.Role, x.From, what, answer)
 				}

@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"fmt"
@@ -9,9 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 )
 
-func (c *client) historyCommand() *cobra.Command {
+func historyCommand(c *client.Conn) *cobra.Command {
 	limit := 50
 	cmd := &cobra.Command{
 		Use: "history [NAME]", Short: "Show the history of jobs, DAGs and tables", Args: cobra.MaximumNArgs(1),
@@ -27,7 +29,7 @@ With the name of a job, a DAG or a table, it shows only the events of that one.`
 			if len(args) > 0 {
 				q.Of = args[0]
 			}
-			all, err := c.api.History(cmd.Context(), q)
+			all, err := c.API.History(cmd.Context(), q)
 			if err != nil {
 				return err
 			}
@@ -38,10 +40,10 @@ With the name of a job, a DAG or a table, it shows only the events of that one.`
 			for _, w := range all.Problems {
 				fmt.Fprintln(cmd.ErrOrStderr(), w)
 			}
-			return c.print(all.Events, func(w io.Writer) {
+			return c.Print(all.Events, func(w io.Writer) {
 				fmt.Fprintln(w, "AT\tKIND\tNAME\tID\tWHAT\tBY\t")
 				for _, e := range all.Events {
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.At.Format(time.RFC3339), e.Kind, e.Name, e.ID, e.What, e.By, firstLine(e.Text))
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.At.Format(time.RFC3339), e.Kind, e.Name, e.ID, e.What, e.By, cli.FirstLine(e.Text))
 				}
 			})
 		},

@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"context"
@@ -16,6 +16,9 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/cmd/weir/traces"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/secret"
@@ -30,7 +33,7 @@ type managerOptions struct {
 	keepJobs                                                 int
 	metricsKeys                                              bool
 	keepDropped                                              cli.Span
-	keepRuns                                                 runRetention
+	keepRuns                                                 daemon.RunRetention
 	lease                                                    time.Duration
 	stayPut                                                  bool
 	join, settings, signers                                  []string
@@ -68,7 +71,7 @@ secret that weir ca creates.`,
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error (default: DIR/weir.log, and also standard error unless that is a terminal)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
-	o.keepRuns.flags(f)
+	o.keepRuns.AddFlags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	f.DurationVar(&o.lease, "lease", 8*time.Second, "heartbeat timeout after which the jobs of a silent task manager restart elsewhere; at least 2s")
 	f.BoolVar(&o.stayPut, "stay-put", false, "do not rebalance running jobs onto task managers that join")
@@ -76,9 +79,9 @@ secret that weir ca creates.`,
 	f.UintVar(&o.settingsVersion, "settings-version", 0, "raise this number to change --kafka, --set, --lease or --signers one job manager at a time; otherwise one that differs cannot join")
 	f.StringSliceVar(&o.signers, "signers", nil, "public keys from weir key new; only packs signed by one of them may run (default: any pack may run)")
 	addHealth(f, &o.health)
-	addSecrets(f, &o.secrets)
-	addKeys(f, &o.keys)
-	addMetricsKeys(f, &o.metricsKeys)
+	cli.AddSecrets(f, &o.secrets)
+	daemon.AddKeys(f, &o.keys)
+	daemon.AddMetricsKeys(f, &o.metricsKeys)
 	cli.ByFile(cmd)
 	cmd.AddCommand(recoverCommand())
 	return cmd
@@ -98,7 +101,7 @@ same jobs.`,
 			if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
 				return fmt.Errorf("--dir %s has no job manager's data: %w", dir, err)
 			}
-			unlock, err := lockDir("dir", dir)
+			unlock, err := daemon.LockDir("dir", dir)
 			if err != nil {
 				return err
 			}
@@ -117,14 +120,14 @@ same jobs.`,
 type manager struct {
 	opts     managerOptions
 	settings map[string]string
-	log      *kept
-	out      *status
+	log      *daemon.Logs
+	out      *daemon.Status
 	health   *health.Status
 }
 
 func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer) (err error) {
 	if o.keepJobs == 0 {
-		return errKeepNone
+		return daemon.ErrKeepNone
 	}
 	if o.lease < 2*time.Second {
 		return fmt.Errorf("--lease %v is shorter than the election of a job manager may take: want at least 2s", o.lease)
@@ -147,27 +150,27 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 		logCopy = stderr
 	}
 	secrets := secret.New(o.secrets)
-	log, lines, leave, err := moveIn("dir", o.dir, o.logFile, logCopy, secrets)
+	log, lines, leave, err := daemon.OpenFolder("dir", o.dir, o.logFile, logCopy, secrets)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, leave()) }()
-	m := &manager{opts: o, settings: map[string]string{}, log: lines, out: newStatus(out), health: readiness}
+	m := &manager{opts: o, settings: map[string]string{}, log: lines, out: daemon.NewStatus(out), health: readiness}
 	interrupted := make(chan os.Signal, 2)
 	signal.Notify(interrupted, os.Interrupt)
-	defer stopAfterEcho(interrupted)
+	defer daemon.StopAfterEcho(interrupted)
 
 	jm, err := m.start(ctx, keys, log, secrets)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, jm.Close()) }()
-	stopTraces, err := sendTraces(log, jm.Jobs)
+	stopTraces, err := traces.Start(log, jm.Jobs)
 	if err != nil {
 		return err
 	}
 	defer stopTraces()
-	stop, at, err := serveAPI(o.listen, keys, web.Front(web.Options{JobManager: jm, Keys: keys, MetricsKeys: o.metricsKeys}, readiness.State))
+	stop, at, err := daemon.ServeAPI(o.listen, keys, web.Front(web.Options{JobManager: jm, Keys: keys, MetricsKeys: o.metricsKeys}, readiness.State))
 	if err != nil {
 		return err
 	}
@@ -183,10 +186,10 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	if o.broker != "" {
 		m.settings["connections.kafka.default.bootstrap.servers"] = o.broker
 	}
-	if err := parsePairs("--set", o.settings, m.settings); err != nil {
+	if err := cli.ParsePairs("--set", o.settings, m.settings); err != nil {
 		return nil, err
 	}
-	apart, err := runPlugin()
+	apart, err := process.PluginCommand()
 	if err != nil {
 		return nil, err
 	}
@@ -198,12 +201,12 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	node.TuneMemory(budget)
 	var jm *node.JobManager
 	jm, err = node.StartJobManager(ctx, node.JobManagerOptions{
-		Options: node.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
+		Options: node.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: process.Version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
 			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped),
-			KeepRuns: time.Duration(o.keepRuns.age), KeepRunBytes: int64(o.keepRuns.bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.jobs, Secrets: secrets},
+			KeepRuns: time.Duration(o.keepRuns.Age), KeepRunBytes: int64(o.keepRuns.Bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.Jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
 		API: func(c *node.Cluster) http.Handler {
-			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.audit, Version: version(), MetricsKeys: o.metricsKeys, Isolated: isolated})
+			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.Audit, Version: process.Version(), MetricsKeys: o.metricsKeys, Isolated: process.Isolated})
 		},
 	})
 	return jm, err
@@ -224,7 +227,7 @@ func (m *manager) watch(ctx context.Context, jm *node.JobManager, interrupted <-
 		}
 		c := jm.Leads()
 		if c != nil {
-			m.out.show(started, c.Jobs.Jobs(), nil)
+			m.out.ShowJobs(started, c.Jobs.Jobs(), nil)
 		}
 		select {
 		case <-tick.C:
@@ -243,6 +246,6 @@ func (m *manager) watch(ctx context.Context, jm *node.JobManager, interrupted <-
 			m.out.Linef("stopped; the other job managers keep running")
 			return nil
 		}
-		return suspend(context.WithoutCancel(ctx), c, m.out, interrupted, "weir jobmanager --dir "+m.opts.dir)
+		return daemon.Suspend(context.WithoutCancel(ctx), c, m.out, interrupted, "weir jobmanager --dir "+m.opts.dir)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"cmp"
@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager"
 )
 
-func (c *client) nodesCommand() *cobra.Command {
+func nodesCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "nodes", Short: "List the job managers and task managers of the cluster", Args: cobra.NoArgs,
 		Long: `Lists each node with its role, slots, running subtasks and DAG tasks, version, address and load. It
@@ -28,13 +28,13 @@ also names the nodes that were refused, with the reason.`,
 				api.TaskManagers
 			}
 			var err error
-			if all.JobManagers, err = c.api.JobManagers(cmd.Context()); err != nil {
+			if all.JobManagers, err = c.API.JobManagers(cmd.Context()); err != nil {
 				return err
 			}
-			if all.TaskManagers, err = c.api.TaskManagers(cmd.Context()); err != nil {
+			if all.TaskManagers, err = c.API.TaskManagers(cmd.Context()); err != nil {
 				return err
 			}
-			return c.print(all, func(w io.Writer) {
+			return c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "NODE\tROLE\tSLOTS\tSUBTASKS\tTASKS\tVERSION\tADDRESS\tLOAD")
 				for _, n := range all.JobManagers.JobManagers {
 					role := "job manager"
@@ -62,15 +62,15 @@ also names the nodes that were refused, with the reason.`,
 					}
 					fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\n", n.ID, role, n.Slots, n.Subtasks, n.Tasks, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"), load)
 				}
-				printRefused(w, all.Refused)
+				client.PrintRefused(w, all.Refused)
 			})
 		},
 	}
-	cmd.AddCommand(c.drainNodeCommand(), c.removeNodeCommand(), c.nodeKeysCommand())
+	cmd.AddCommand(drainNodeCommand(c), removeNodeCommand(c), nodeKeysCommand(c))
 	return cmd
 }
 
-func (c *client) drainNodeCommand() *cobra.Command {
+func drainNodeCommand(c *client.Conn) *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
 		Use: "drain NODE", Short: "Move all jobs off a task manager so that it can be stopped", Args: cobra.ExactArgs(1),
@@ -81,9 +81,9 @@ have ended. The node accepts no new work until it is returned to service with --
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var err error
 			if undo {
-				err = c.api.UndrainTaskManager(cmd.Context(), args[0])
+				err = c.API.UndrainTaskManager(cmd.Context(), args[0])
 			} else {
-				err = c.api.DrainTaskManager(cmd.Context(), args[0], api.DrainParams{})
+				err = c.API.DrainTaskManager(cmd.Context(), args[0], api.DrainParams{})
 			}
 			if err != nil {
 				return err
@@ -91,22 +91,22 @@ have ended. The node accepts no new work until it is returned to service with --
 			text := args[0] + " accepts subtasks again"
 			if !undo {
 				text = args[0] + " is drained: stop it, or use --undo to return it to service"
-				if err := c.during("jobs are leaving "+args[0]+" and tasks end there", func() error { return c.empty(cmd.Context(), args[0]) }); err != nil {
+				if err := c.During("jobs are leaving "+args[0]+" and tasks end there", func() error { return awaitEmpty(cmd.Context(), c, args[0]) }); err != nil {
 					return err
 				}
 			}
-			return c.print(map[string]any{"node": args[0], "drained": !undo}, func(w io.Writer) { fmt.Fprintln(w, text) })
+			return c.Print(map[string]any{"node": args[0], "drained": !undo}, func(w io.Writer) { fmt.Fprintln(w, text) })
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "return the task manager to service")
 	return cmd
 }
 
-// empty waits until nothing runs on a task manager, or it is gone, and says what keeps jobs there.
-func (c *client) empty(ctx context.Context, name string) error {
+// awaitEmpty waits until nothing runs on a task manager, or it is gone, and says what keeps jobs there.
+func awaitEmpty(ctx context.Context, c *client.Conn, name string) error {
 	told := map[string]string{} // by job
 	for {
-		all, err := c.api.TaskManagers(ctx)
+		all, err := c.API.TaskManagers(ctx)
 		if err != nil {
 			return err
 		}
@@ -116,14 +116,14 @@ func (c *client) empty(ctx context.Context, name string) error {
 		if !busy {
 			return nil
 		}
-		v, err := c.api.Jobs(ctx)
+		v, err := c.API.Jobs(ctx)
 		if err != nil {
 			return err
 		}
 		for _, j := range v.Jobs {
 			if j.Stays != "" && j.Stays != told[string(j.ID)] {
 				told[string(j.ID)] = j.Stays
-				c.said.Linef("%s: %s", j.Pipeline, whyStays(j.JobInfo))
+				c.Progress.Linef("%s: %s", j.Pipeline, client.WhyStays(j.JobInfo))
 			}
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), 200*time.Millisecond); err != nil {
@@ -132,15 +132,7 @@ func (c *client) empty(ctx context.Context, name string) error {
 	}
 }
 
-// whyStays tells why a job is still on a drained task manager; "" if nothing is known to keep it.
-func whyStays(j jobmanager.Info) string {
-	if j.Stays == "" {
-		return ""
-	}
-	return "it cannot leave a drained task manager, and tries again until weir nodes drain --undo: " + j.Stays
-}
-
-func (c *client) removeNodeCommand() *cobra.Command {
+func removeNodeCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NODE", Short: "Remove a job manager from the cluster", Args: cobra.ExactArgs(1),
 		Long: `Removes a job manager from the cluster, which ends its process. It rejoins if it is started again.
@@ -148,10 +140,10 @@ NODE is a name that weir nodes shows. The command is refused unless a majority o
 managers answers.`,
 		Example: `  weir nodes remove "$NODE"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.api.RemoveJobManager(cmd.Context(), args[0]); err != nil {
+			if err := c.API.RemoveJobManager(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return c.print(map[string]string{"removed": args[0]}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is no longer a job manager of the cluster") })
+			return c.Print(map[string]string{"removed": args[0]}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is no longer a job manager of the cluster") })
 		},
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"cmp"
@@ -14,10 +14,11 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 )
 
-func (c *client) nodeKeysCommand() *cobra.Command {
+func nodeKeysCommand(c *client.Conn) *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
 		Use: "keys", Short: "Show which certificates and secrets each node uses", Args: cobra.NoArgs,
@@ -30,23 +31,23 @@ a rotation.`,
 		Example: `  weir nodes keys
   weir nodes keys --wait 5m --secret-file weir-ca/secret --tls-ca weir-ca/ca.pem`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := c.keysOfNodes(cmd.Context())
+			all, err := keysOfNodes(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
 			var behind error
 			if cmd.Flags().Changed("wait") {
-				behind = c.during("waiting for all nodes to load the files", func() error { return c.awaitKeys(cmd.Context(), wait, &all) })
+				behind = c.During("waiting for all nodes to load the files", func() error { return awaitKeys(cmd.Context(), c, wait, &all) })
 			}
-			return errors.Join(c.print(all, func(w io.Writer) { printKeys(w, all.Nodes) }), behind)
+			return errors.Join(c.Print(all, func(w io.Writer) { printKeys(w, all.Nodes) }), behind)
 		},
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every node to have the content of --secret-file and --tls-ca, and fail if one does not")
 	return cmd
 }
 
-func (c *client) keysOfNodes(ctx context.Context) (all api.Keys, err error) {
-	all, err = c.api.Keys(ctx)
+func keysOfNodes(ctx context.Context, c *client.Conn) (all api.Keys, err error) {
+	all, err = c.API.Keys(ctx)
 	if err == nil && len(all.Nodes) == 0 {
 		err = errors.New("this cluster has neither certificates nor a secret: weir ca creates them")
 	}
@@ -54,11 +55,11 @@ func (c *client) keysOfNodes(ctx context.Context) (all api.Keys, err error) {
 }
 
 // awaitKeys asks again until all nodes have the keys that this command was given. all has the last answer.
-func (c *client) awaitKeys(ctx context.Context, within time.Duration, all *api.Keys) error {
-	if c.keys.Secret == "" && c.keys.CA == "" {
+func awaitKeys(ctx context.Context, c *client.Conn, within time.Duration, all *api.Keys) error {
+	if c.Target.Keys.Secret == "" && c.Target.Keys.CA == "" {
 		return errors.New("--wait needs the files that the nodes should have: give --secret-file, --tls-ca or both")
 	}
-	want, err := cluster.SharedKeys(c.keys.Secret, c.keys.CA)
+	want, err := cluster.SharedKeys(c.Target.Keys.Secret, c.Target.Keys.CA)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (c *client) awaitKeys(ctx context.Context, within time.Duration, all *api.K
 		if err := clock.Sleep(ctx, clock.Wall(), 500*time.Millisecond); err != nil {
 			return err
 		}
-		now, err := c.keysOfNodes(ctx)
+		now, err := keysOfNodes(ctx, c)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"cmp"
@@ -10,10 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 )
 
-func (c *client) recoverClusterCommand() *cobra.Command {
+func recoverClusterCommand(c *client.Conn) *cobra.Command {
 	var req api.RecoveryRequest
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Recover a lost cluster's jobs, DAGs and tokens from the checkpoint store", Args: cobra.NoArgs,
@@ -28,11 +30,11 @@ lost, use weir jobmanager recover on a survivor instead.`,
 		Example: `  weir recover --dry-run    # show what the store has
   weir recover`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			done, err := c.api.Recover(cmd.Context(), req)
+			done, err := c.API.Recover(cmd.Context(), req)
 			if err != nil {
 				return err
 			}
-			if err := c.print(done, func(w io.Writer) { printRecovery(w, done, req.DryRun) }); err != nil {
+			if err := c.Print(done, func(w io.Writer) { printRecovery(w, done, req.DryRun) }); err != nil {
 				return err
 			}
 			return incomplete(done)
@@ -78,7 +80,7 @@ func printRecovered(w io.Writer, from *api.RecoveredCluster, dryRun bool) {
 		if p.Resumes {
 			result = resumes
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p.Name, cmp.Or(p.Job, "-"), checkpoint, cmp.Or(firstLine(p.Problem), result))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p.Name, cmp.Or(p.Job, "-"), checkpoint, cmp.Or(cli.FirstLine(p.Problem), result))
 	}
 	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 	fmt.Fprintf(w, "DAGs: %s\ntokens: %s\n", list(from.DAGs), list(from.Tokens))

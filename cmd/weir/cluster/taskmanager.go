@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"context"
@@ -16,6 +16,8 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/joblog"
@@ -53,17 +55,17 @@ checkpoint.`,
 				return err
 			}
 			defer stopProbes()
-			if o.Apart, err = runPlugin(); err != nil {
+			if o.Apart, err = process.PluginCommand(); err != nil {
 				return err
 			}
 			if o.Build, err = selfSum(); err != nil {
 				return err
 			}
-			o.JobManager, o.Version = strings.Join(members, ","), version()
+			o.JobManager, o.Version = strings.Join(members, ","), process.Version()
 			if o.Keys, err = cluster.LoadKeys(keys); err != nil {
 				return err
 			}
-			unlock, err := lockDir("dir", o.Dir)
+			unlock, err := daemon.LockDir("dir", o.Dir)
 			if err != nil {
 				return err
 			}
@@ -75,7 +77,7 @@ checkpoint.`,
 			o.JobLogs = joblog.NewRecorder(clock.Wall(), o.Secrets.HideLine)
 			o.Log = o.JobLogs.Logger(o.Log)
 			slog.SetDefault(o.Log) // for the code of jobs
-			told, stop := untilEnd(cmd.Context())
+			told, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			ctx, end := afterGrace(told, leaveWithin)
 			defer end(nil)
@@ -97,8 +99,8 @@ checkpoint.`,
 	f.IntVar(&o.JobCPUs, "job-cpus", 0, "number of processors that each Go job may use at a time (default: all)")
 	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "grace period for handing jobs over at shutdown; with 0s they restart elsewhere")
 	addHealth(f, &probes)
-	addSecrets(f, &secrets)
-	addKeys(f, &keys)
+	cli.AddSecrets(f, &secrets)
+	daemon.AddKeys(f, &keys)
 	cli.ByFile(cmd)
 	return cmd
 }
@@ -109,8 +111,8 @@ func afterGrace(told context.Context, grace time.Duration) (context.Context, con
 	context.AfterFunc(told, func() {
 		late, cancel := context.WithTimeoutCause(ctx, grace, fmt.Errorf("--leave-within %v is over", grace))
 		defer cancel()
-		_ = clock.Sleep(late, clock.Wall(), echo) // if it is cut short, so is the rest
-		again, stop := untilEnd(late)
+		_ = clock.Sleep(late, clock.Wall(), daemon.SignalEcho) // if it is cut short, so is the rest
+		again, stop := cli.UntilEnd(late)
 		defer stop()
 		<-again.Done()
 		end(context.Cause(again))

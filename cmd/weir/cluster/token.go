@@ -1,4 +1,4 @@
-package main
+package cluster
 
 import (
 	"fmt"
@@ -10,9 +10,10 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 )
 
-func (c *client) tokenCommand() *cobra.Command {
+func tokenCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: "Manage access tokens and roles",
 		Long: `A token gives a user one of four roles. A viewer can see what runs and how, but no rows,
@@ -23,21 +24,21 @@ admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,
 	}
-	cmd.AddCommand(c.createTokenCommand(), c.listTokensCommand(), &cobra.Command{
+	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
 		Long:    `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks.`,
 		Example: `  weir token revoke anna`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.api.RevokeToken(cmd.Context(), args[0]); err != nil {
+			if err := c.API.RevokeToken(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return c.print(map[string]string{"revoked": args[0]}, func(w io.Writer) { fmt.Fprintln(w, "the token of", args[0], "is revoked") })
+			return c.Print(map[string]string{"revoked": args[0]}, func(w io.Writer) { fmt.Fprintln(w, "the token of", args[0], "is revoked") })
 		},
 	})
 	return cmd
 }
 
-func (c *client) createTokenCommand() *cobra.Command {
+func createTokenCommand(c *client.Conn) *cobra.Command {
 	var t api.NewToken
 	var last cli.Span
 	cmd := &cobra.Command{
@@ -47,12 +48,12 @@ WEIR_TOKEN.`,
 		Example: `  weir token create --name anna --role submitter --for 90d`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.For = time.Duration(last)
-			t, err := c.api.CreateToken(cmd.Context(), t)
+			t, err := c.API.CreateToken(cmd.Context(), t)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
-			return c.print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
+			return c.Print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}
 	cmd.Flags().Var((*token.Role)(&t.Role), "role", "role of the token: viewer, operator, submitter or admin")
@@ -61,17 +62,17 @@ WEIR_TOKEN.`,
 	return cmd
 }
 
-func (c *client) listTokensCommand() *cobra.Command {
+func listTokensCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List access tokens", Args: cobra.NoArgs,
 		Long:    `Lists the name, role, creation time and expiry of each token. The tokens themselves are not shown.`,
 		Example: `  weir token list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := c.api.Tokens(cmd.Context())
+			all, err := c.API.Tokens(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return c.print(all.Tokens, func(w io.Writer) {
+			return c.Print(all.Tokens, func(w io.Writer) {
 				fmt.Fprintln(w, "NAME\tROLE\tCREATED\tEXPIRES")
 				for _, t := range all.Tokens {
 					until := "never"

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"cmp"
@@ -17,16 +17,16 @@ import (
 	"github.com/weirstream/weir/web"
 )
 
-// A log file is renamed when it has so many MiB, and so many of those are kept.
+// A log file is rotated when it has LogMiB, and logsKept old files are kept.
 const (
-	logMiB   = 64
+	LogMiB   = 64
 	logsKept = 3
 )
 
-// moveIn takes the folder of a process for itself and opens its log, which is that of plugins
-// too. logCopy, unless it is nil, also gets every line of the log.
-func moveIn(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (log *slog.Logger, lines *kept, leave func() error, err error) {
-	unlock, err := lockDir(flag, dir)
+// OpenFolder locks the folder of a process and opens its log, which becomes the default logger. logCopy, unless it is nil,
+// also gets every line. flag names the folder in errors, and leave closes and unlocks everything.
+func OpenFolder(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (log *slog.Logger, lines *Logs, leave func() error, err error) {
+	unlock, err := LockDir(flag, dir)
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -37,13 +37,13 @@ func moveIn(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (l
 	if logCopy != nil {
 		log = slog.New(slog.NewMultiHandler(log.Handler(), slog.NewTextHandler(logCopy, nil)))
 	}
-	lines = &kept{jobs: joblog.NewRecorder(clock.Wall(), secrets.HideLine)}
-	log = lines.jobs.Logger(slog.New(secrets.Handler(log.Handler())))
+	lines = &Logs{Jobs: joblog.NewRecorder(clock.Wall(), secrets.HideLine)}
+	log = lines.Jobs.Logger(slog.New(secrets.Handler(log.Handler())))
 	slog.SetDefault(log)
 	changes := filepath.Join(dir, "audit.log")
-	f, err := rotated(changes, logMiB)
+	f, err := OpenRotated(changes, LogMiB)
 	if err == nil {
-		lines.audit, err = web.NewAudit(changes, f, log)
+		lines.Audit, err = web.NewAudit(changes, f, log)
 	}
 	if err != nil {
 		done()
@@ -56,15 +56,15 @@ func openLog(file, dir string) (*slog.Logger, func(), error) {
 	if file == "-" {
 		return slog.New(slog.NewTextHandler(os.Stderr, nil)), func() {}, nil
 	}
-	f, err := rotated(cmp.Or(file, filepath.Join(dir, "weir.log")), logMiB)
+	f, err := OpenRotated(cmp.Or(file, filepath.Join(dir, "weir.log")), LogMiB)
 	if err != nil {
 		return nil, nil, fmt.Errorf("--log: %w", err)
 	}
 	return slog.New(slog.NewTextHandler(f, nil)), func() { f.Close() }, nil
 }
 
-// rotated opens a log file that is renamed when it has so many MiB.
-func rotated(path string, mib int) (io.WriteCloser, error) {
+// OpenRotated opens a log file that is renamed when it has so many MiB.
+func OpenRotated(path string, mib int) (io.WriteCloser, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err // the library would rename whatever is there
@@ -72,21 +72,8 @@ func rotated(path string, mib int) (io.WriteCloser, error) {
 	return &lumberjack.Logger{Filename: path, MaxSize: mib, MaxBackups: logsKept}, f.Close()
 }
 
-// emptyDir removes a folder that weir made; it refuses any other.
-func emptyDir(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("--fresh: %w", err)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
-		return fmt.Errorf("--fresh: %s is not empty and was not made by weir dev: choose another --dir", dir)
-	}
-	unlock, err := lockDir("dir", dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.RemoveAll(dir), unlock())
+// Logs holds the logs that a process writes besides its own.
+type Logs struct {
+	Audit *web.Audit       // of what users change; nil: nobody writes it down
+	Jobs  *joblog.Recorder // of the logs of jobs; nil: the cluster has its own
 }

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"errors"
@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// lockDir takes the folder of a process, which a flag says, until unlock, or the end of this one,
+// LockDir takes the folder of a process, which a flag says, until unlock, or the end of this one,
 // and makes it if need be. A second process over the same files would damage them.
-func lockDir(flag, dir string) (unlock func() error, err error) {
+func LockDir(flag, dir string) (unlock func() error, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"github.com/spf13/pflag"
@@ -7,13 +7,14 @@ import (
 	"github.com/weirstream/weir/node"
 )
 
-// runRetention says how much of the run history a cluster keeps.
-type runRetention struct {
-	age   cli.Span
-	bytes node.ByteSize
+// RunRetention says how much of the run history a cluster keeps.
+type RunRetention struct {
+	Age   cli.Span
+	Bytes node.ByteSize
 }
 
-func (k *runRetention) flags(f *pflag.FlagSet) {
-	f.Var(&k.age, "keep-runs", "how long ended DAG runs and their logs stay in the run history (default 90d)")
-	f.Var(&k.bytes, "keep-runs-bytes", "size of the run history with its logs, beyond which the oldest runs are deleted (default 10GiB)")
+// AddFlags adds --keep-runs and --keep-runs-bytes.
+func (k *RunRetention) AddFlags(f *pflag.FlagSet) {
+	f.Var(&k.Age, "keep-runs", "how long ended DAG runs and their logs stay in the run history (default 90d)")
+	f.Var(&k.Bytes, "keep-runs-bytes", "size of the run history with its logs, beyond which the oldest runs are deleted (default 10GiB)")
 }

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"fmt"
@@ -13,18 +13,20 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A status shows the jobs of a weir dev.
-type status struct {
+// A Status shows the jobs of a weir dev.
+type Status struct {
 	*cli.Progress
-	out  io.Writer                 // where it tells
+	Out  io.Writer                 // where it tells
 	told map[dataflow.JobID]string // why each job last started again, or what it waits for
 }
 
-func newStatus(out io.Writer) *status {
-	return &status{cli.NewProgress(out, 5*time.Second), out, map[dataflow.JobID]string{}}
+// NewStatus returns a Status that writes to out.
+func NewStatus(out io.Writer) *Status {
+	return &Status{cli.NewProgress(out, 5*time.Second), out, map[dataflow.JobID]string{}}
 }
 
-func (s *status) show(started time.Time, infos []jobmanager.Info, feed *load.Feed) {
+// ShowJobs reports each new failure once, and updates the status line when it is due. feed may be nil.
+func (s *Status) ShowJobs(started time.Time, infos []jobmanager.Info, feed *load.Feed) {
 	now := time.Now()
 	for _, i := range infos {
 		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != s.told[i.ID] {

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"cmp"
@@ -13,9 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 )
 
-func (c *client) dagAssetsCommand() *cobra.Command {
+func assetsCommand(c *client.Conn) *cobra.Command {
 	var emit bool
 	var extra string
 	cmd := &cobra.Command{
@@ -32,22 +33,22 @@ the name or the URI of an asset, it lists the events of that asset.`,
 			if err != nil {
 				return err
 			}
-			all, err := c.api.Assets(cmd.Context())
+			all, err := c.API.Assets(cmd.Context())
 			if err != nil {
-				return orTooOld(err)
+				return client.OrTooOld(err)
 			}
 			if len(args) == 0 {
-				return c.print(all, func(w io.Writer) { printAssets(w, all.Assets) })
+				return c.Print(all, func(w io.Writer) { printAssets(w, all.Assets) })
 			}
 			named := slices.DeleteFunc(all.Assets, func(a api.AssetInfo) bool { return a.Name != args[0] && a.URI != args[0] })
 			if len(named) != 1 {
 				return fmt.Errorf("%d assets have the name or URI %q: weir dag assets shows all assets", len(named), args[0])
 			}
 			if !emit {
-				return c.listAssetEvents(cmd.Context(), named[0])
+				return listAssetEvents(cmd.Context(), c, named[0])
 			}
-			event, err := c.api.CreateAssetEvent(cmd.Context(), api.AssetEventRequest{Name: named[0].Name, URI: named[0].URI, Extra: object})
-			return c.done(err, "event %d of %s is recorded", event.ID, event.Asset)
+			event, err := c.API.CreateAssetEvent(cmd.Context(), api.AssetEventRequest{Name: named[0].Name, URI: named[0].URI, Extra: object})
+			return c.Done(err, "event %d of %s is recorded", event.ID, event.Asset)
 		},
 	}
 	cmd.Flags().BoolVar(&emit, "emit", false, "create an event of the asset, which may start runs")
@@ -72,12 +73,12 @@ func printAssets(w io.Writer, assets []api.AssetInfo) {
 	}
 }
 
-func (c *client) listAssetEvents(ctx context.Context, a api.AssetInfo) error {
-	all, err := c.api.AssetEvents(ctx, api.AssetEventParams{Name: a.Name, URI: a.URI})
+func listAssetEvents(ctx context.Context, c *client.Conn, a api.AssetInfo) error {
+	all, err := c.API.AssetEvents(ctx, api.AssetEventParams{Name: a.Name, URI: a.URI})
 	if err != nil {
 		return err
 	}
-	return c.print(all, func(w io.Writer) {
+	return c.Print(all, func(w io.Writer) {
 		fmt.Fprintln(w, "EVENT\tTIME\tDAG\tTASK\tEXTRA\t")
 		for _, e := range all.Events {
 			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t\n", e.ID, e.Time.Local().Format(time.DateTime), cmp.Or(e.DAG, "-"), cmp.Or(e.Task, "-"), cmp.Or(string(e.Extra), "-"))

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"cmp"
@@ -9,9 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 )
 
-func (c *client) dagBackfillCommand() *cobra.Command {
+func backfillCommand(c *client.Conn) *cobra.Command {
 	var q api.BackfillRequest
 	var stop bool
 	cmd := &cobra.Command{
@@ -33,18 +34,18 @@ ends it, and no flag resumes it. Runs that have already started continue.`,
 				return errors.New("--dry-run shows the plan of a new backfill: give its first day with --from, and leave out --stop")
 			}
 			if stop {
-				return c.done(c.api.StopBackfill(cmd.Context(), args[0]), "the backfill of %s is stopped", args[0])
+				return c.Done(c.API.StopBackfill(cmd.Context(), args[0]), "the backfill of %s is stopped", args[0])
 			}
 			if q.To = cmp.Or(q.To, q.From); !cmd.Flags().Changed("at-once") && q.From == "" {
 				q.AtOnce = 0
 			}
-			plan, err := c.api.Backfill(cmd.Context(), args[0], q)
+			plan, err := c.API.Backfill(cmd.Context(), args[0], q)
 			if err == nil && q.DryRun {
-				return c.print(plan, func(w io.Writer) {
+				return c.Print(plan, func(w io.Writer) {
 					fmt.Fprintf(w, "the backfill of %s would run %d of %d intervals, and skip %d that have already run\n", args[0], plan.Runs, plan.Runs+plan.Skipped, plan.Skipped)
 				})
 			}
-			return c.done(err, "%s", describeBackfill(plan, args[0], q.Paused))
+			return c.Done(err, "%s", describeBackfill(plan, args[0], q.Paused))
 		},
 	}
 	f := cmd.Flags()

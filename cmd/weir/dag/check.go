@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"fmt"
@@ -9,12 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/project/dagfolder"
 )
 
-func dagCheckCommand() *cobra.Command {
-	var r dagReader
+func checkCommand() *cobra.Command {
+	var r source.DAGReader
 	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "check FOLDER", Short: "Report which files of a folder of DAGs would run", Args: cobra.ExactArgs(1),
@@ -24,12 +25,12 @@ needs no cluster. It fails if a file has an error, or if the folder has no DAG.`
 		Example: `  weir dag check dags
   weir dag check dags --python /opt/airflow/bin/python3 -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			folder, err := r.readFolder(cmd.Context(), args[0], "")
+			folder, err := r.ReadFolder(cmd.Context(), args[0], "")
 			if err != nil {
 				return err
 			}
-			r.report("warning", folder.Warnings)
-			jobs := localCompiler(cmd, nil)
+			r.Report("warning", folder.Warnings)
+			jobs := source.LocalCompiler(cmd, nil)
 			for _, f := range folder.With(dagfolder.Runs) {
 				for i := range f.DAGs {
 					_, err := jobSums(cmd.Context(), jobs, &f.DAGs[i], filepath.Dir(filepath.Join(args[0], f.Path)))
@@ -48,7 +49,7 @@ needs no cluster. It fails if a file has an error, or if the folder has no DAG.`
 			return nil
 		},
 	}
-	r.airflowFlags(cmd)
+	r.AddAirflowFlags(cmd)
 	target.AddLakeFlags(cmd)
 	cli.AddFormat(cmd, &format)
 	return cmd

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"cmp"
@@ -13,12 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-func (c *client) dagCommand() *cobra.Command {
+// Command is weir dag.
+func Command() *cobra.Command {
+	c := new(client.Conn)
 	cmd := &cobra.Command{
 		Use: "dag", Short: "Schedule and run DAGs of batch tasks",
 		Long: `A DAG is a set of tasks with dependencies, written in YAML or as an Airflow file in Python. It runs
@@ -29,35 +32,30 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
   weir dag submit nightly.yaml
   weir dag runs nightly last`,
 	}
-	cmd.AddCommand(c.dagSubmitCommand(), c.dagSyncCommand(), c.dagListCommand(), c.dagRunsCommand(), c.dagRunCommand(), c.dagPauseCommand(), c.dagResumeCommand(),
-		c.dagClearCommand(), c.dagMarkCommand(), c.dagCancelCommand(), c.dagBackfillCommand(), c.dagLogsCommand(), c.dagRemoveCommand(), c.dagPoolCommand(), c.dagAssetsCommand())
+	cmd.AddCommand(c.Bind(
+		submitCommand(c), syncCommand(c), listCommand(c), runsCommand(c), runCommand(c),
+		pauseCommand(c), resumeCommand(c), clearCommand(c), markCommand(c), cancelCommand(c),
+		backfillCommand(c), logsCommand(c), removeCommand(c), poolCommand(c), assetsCommand(c),
+	)...)
+	cmd.AddCommand(checkCommand(), explainCommand(), testCommand()) // these need no cluster
 	return cmd
 }
 
-// done says what was done, unless it was not.
-func (c *client) done(err error, format string, args ...any) error {
-	if err != nil {
-		return err
-	}
-	text := fmt.Sprintf(format, args...)
-	return c.print(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
-}
-
-func (c *client) dagListCommand() *cobra.Command {
+func listCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List DAGs", Args: cobra.NoArgs,
 		Long:    `Lists each DAG with its schedule, the time of its next run and the state of its last run.`,
 		Example: `  weir dag list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := c.api.DAGs(cmd.Context(), api.DAGParams{})
+			all, err := c.API.DAGs(cmd.Context(), api.DAGParams{})
 			if err != nil {
 				return err
 			}
-			sources, err := dagfolder.Sources(cmd.Context(), c.api)
+			sources, err := dagfolder.Sources(cmd.Context(), c.API)
 			if err != nil {
 				return err
 			}
-			return c.print(all, func(w io.Writer) {
+			return c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "DAG\tSCHEDULE\tNEXT\tLAST RUN\t")
 				for _, d := range all.DAGs {
 					next, last := "-", "-"
@@ -80,7 +78,7 @@ func (c *client) dagListCommand() *cobra.Command {
 	}
 }
 
-func (c *client) dagRunsCommand() *cobra.Command {
+func runsCommand(c *client.Conn) *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use: "runs DAG [RUN]", Short: "List the runs of a DAG, or the tasks of one run", Args: cobra.RangeArgs(1, 2),
@@ -90,20 +88,20 @@ run, the day of its data interval, or the word last.`,
   weir dag runs nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				r, err := c.api.Run(cmd.Context(), args[0], args[1])
+				r, err := c.API.Run(cmd.Context(), args[0], args[1])
 				if err != nil {
 					return err
 				}
-				return c.print(r, func(w io.Writer) { printRun(w, &r) })
+				return c.Print(r, func(w io.Writer) { printRun(w, &r) })
 			}
-			all, err := c.listRuns(cmd.Context(), args[0], limit)
+			all, err := listRuns(cmd.Context(), c, args[0], limit)
 			if err != nil {
 				return err
 			}
 			if all.Next != "" {
 				fmt.Fprintf(cmd.ErrOrStderr(), "these are the newest %d runs: raise --limit to see older ones\n", len(all.Runs))
 			}
-			return c.print(all, func(w io.Writer) {
+			return c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "RUN\tDAY\tKIND\tSTATE\tTASKS\tTOOK\t")
 				for _, r := range all.Runs {
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t\n", r.ID, r.Day, r.Kind, r.Phase, counts(&r), took(r.Began, r.Ended))
@@ -116,13 +114,13 @@ run, the day of its data interval, or the word last.`,
 }
 
 // listRuns returns the newest runs of a DAG, from as many requests as that takes.
-func (c *client) listRuns(ctx context.Context, dag string, limit int) (all api.Runs, err error) {
+func listRuns(ctx context.Context, c *client.Conn, dag string, limit int) (all api.Runs, err error) {
 	if limit < 1 {
 		return all, fmt.Errorf("--limit %d: want 1 or more", limit)
 	}
 	all.Runs = []api.Run{}
 	for {
-		page, err := c.api.Runs(ctx, dag, api.RunParams{Limit: limit - len(all.Runs), Before: all.Next})
+		page, err := c.API.Runs(ctx, dag, api.RunParams{Limit: limit - len(all.Runs), Before: all.Next})
 		if err != nil {
 			return all, err
 		}
@@ -188,56 +186,56 @@ func printRun(w io.Writer, r *api.Run) {
 	}
 }
 
-func (c *client) dagPauseCommand() *cobra.Command {
-	cmd := c.dagSetPausedCommand("pause", true)
+func pauseCommand(c *client.Conn) *cobra.Command {
+	cmd := setPausedCommand(c, "pause", true)
 	cmd.Short = "Pause the schedule of a DAG"
 	cmd.Long = "Stops the schedule of a DAG from starting new runs. Runs that have already started continue."
 	cmd.Example = "  weir dag pause nightly"
 	return cmd
 }
 
-func (c *client) dagResumeCommand() *cobra.Command {
-	cmd := c.dagSetPausedCommand("resume", false)
+func resumeCommand(c *client.Conn) *cobra.Command {
+	cmd := setPausedCommand(c, "resume", false)
 	cmd.Short = "Resume the schedule of a paused DAG"
 	cmd.Long = "Lets the schedule of a paused DAG start runs again."
 	cmd.Example = "  weir dag resume nightly"
 	return cmd
 }
 
-func (c *client) dagSetPausedCommand(verb string, paused bool) *cobra.Command {
+func setPausedCommand(c *client.Conn, verb string, paused bool) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " DAG", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.api.PauseDAG(cmd.Context(), args[0], api.PauseRequest{Paused: paused}), "%s is %sd", args[0], verb)
+			return c.Done(c.API.PauseDAG(cmd.Context(), args[0], api.PauseRequest{Paused: paused}), "%s is %sd", args[0], verb)
 		},
 	}
 }
 
-func (c *client) dagCancelCommand() *cobra.Command {
+func cancelCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "cancel DAG RUN", Short: "Cancel a run of a DAG", Args: cobra.ExactArgs(2),
 		Long: `Cancels a run and stops its running tasks. Teardowns and callbacks do not run. To let teardowns run,
 mark the run as failed instead.`,
 		Example: `  weir dag cancel nightly last`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.api.CancelRun(cmd.Context(), args[0], args[1]), "run %s of %s is cancelled", args[1], args[0])
+			return c.Done(c.API.CancelRun(cmd.Context(), args[0], args[1]), "run %s of %s is cancelled", args[1], args[0])
 		},
 	}
 }
 
-func (c *client) dagRemoveCommand() *cobra.Command {
+func removeCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove DAG", Short: "Remove a DAG and its history", Args: cobra.ExactArgs(1),
 		Long: `Removes a DAG from the cluster, together with the history of its runs. To keep the history, use weir
 dag pause instead.`,
 		Example: `  weir dag remove nightly`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.done(c.api.RemoveDAG(cmd.Context(), args[0]), "%s is removed", args[0])
+			return c.Done(c.API.RemoveDAG(cmd.Context(), args[0]), "%s is removed", args[0])
 		},
 	}
 }
 
-func (c *client) dagLogsCommand() *cobra.Command {
+func logsCommand(c *client.Conn) *cobra.Command {
 	var follow bool
 	var q api.TaskLogParams
 	cmd := &cobra.Command{
@@ -247,7 +245,7 @@ interval, or the word last.`,
 		Example: `  weir dag logs nightly last load --follow`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for {
-				log, err := c.api.TaskLog(cmd.Context(), args[0], args[1], args[2], q)
+				log, err := c.API.TaskLog(cmd.Context(), args[0], args[1], args[2], q)
 				if err != nil {
 					return err
 				}
@@ -271,7 +269,7 @@ interval, or the word last.`,
 	return cmd
 }
 
-func (c *client) dagPoolCommand() *cobra.Command {
+func poolCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "pool [NAME SLOTS]", Short: "List pools, or limit the concurrent tasks of a pool", Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -289,13 +287,13 @@ limit. Without arguments, the command lists the pools.`,
 				if err != nil {
 					return fmt.Errorf("%q is not a number of slots", args[1])
 				}
-				return c.done(c.api.SetPool(cmd.Context(), args[0], api.PoolRequest{Slots: slots}), "pool %s has %d slots", args[0], slots)
+				return c.Done(c.API.SetPool(cmd.Context(), args[0], api.PoolRequest{Slots: slots}), "pool %s has %d slots", args[0], slots)
 			}
-			all, err := c.api.Pools(cmd.Context())
+			all, err := c.API.Pools(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return c.print(all, func(w io.Writer) {
+			return c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "POOL\tSLOTS\t")
 				for name, places := range all.Pools {
 					fmt.Fprintf(w, "%s\t%d\t\n", name, places)

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
@@ -27,8 +28,8 @@ import (
 	"github.com/weirstream/weir/web"
 )
 
-func dagExplainCommand() *cobra.Command {
-	var r dagReader
+func explainCommand() *cobra.Command {
+	var r source.DAGReader
 	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "explain FILE...", Short: "Validate DAG files and show their tasks and next runs", Args: cobra.MinimumNArgs(1),
@@ -37,21 +38,21 @@ func dagExplainCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var all []schedule.DAG
 			for _, path := range args {
-				some, _, err := r.read(cmd.Context(), path)
+				some, _, err := r.Read(cmd.Context(), path)
 				if err != nil {
 					return err
 				}
 				all = append(all, some...)
 			}
-			v, text, err := explainDAGs(all, time.Now())
+			v, text, err := Explain(all, time.Now())
 			if err != nil {
 				return err
 			}
 			return format.Print(cmd.OutOrStdout(), v, text)
 		},
 	}
-	r.flags(cmd)
-	r.secretsFlag()
+	r.AddFlags(cmd)
+	r.AddSecretsFlag()
 	cli.AddFormat(cmd, &format)
 	return cmd
 }
@@ -76,8 +77,8 @@ type explainedTask struct {
 	Does  string   `json:"does"`
 }
 
-// explainDAGs returns what explains DAGs in JSON, and the function that writes it as text.
-func explainDAGs(dags []schedule.DAG, now time.Time) (any, func(io.Writer), error) {
+// Explain returns what explains DAGs in JSON, and the function that writes it as text.
+func Explain(dags []schedule.DAG, now time.Time) (any, func(io.Writer), error) {
 	all := []explainedDAG{}
 	for _, d := range dags {
 		times, err := d.Schedule.Times()
@@ -126,17 +127,17 @@ func (e explainedDAG) print(w io.Writer) {
 	}
 }
 
-// A dagTest runs a DAG once in a cluster of its own.
-type dagTest struct {
-	dags               dagReader
-	day, lake, secrets string
+// A Test runs a DAG once in a cluster of its own.
+type Test struct {
+	DAGs               source.DAGReader
+	day, Lake, Secrets string
 	name               string // of the DAG; empty for the only one
 	conf               json.RawMessage
-	params             map[string]string
+	Params             map[string]string
 }
 
-func dagTestCommand() *cobra.Command {
-	var t dagTest
+func testCommand() *cobra.Command {
+	var t Test
 	var conf string
 	var format cli.Format
 	cmd := &cobra.Command{
@@ -149,42 +150,42 @@ If the file has several DAGs, --dag names the one to run. The others run only if
 		Example: `  weir dag test nightly.yaml --day 2026-01-31
   weir dag test nightly.yaml --lake weir-data/lake --param region=north`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if t.params, err = paramsOf(cmd, args[1:]); err != nil {
+			if t.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
 			if t.conf, err = jsonObjectFlag("conf", conf); err != nil {
 				return err
 			}
-			_, run, err := t.run(cmd.Context(), args[0], logsOf(cmd, format))
+			_, run, err := t.Run(cmd.Context(), args[0], LogsOf(cmd, format))
 			if run == nil {
 				return err
 			}
 			return errors.Join(format.Print(cmd.OutOrStdout(), run, func(w io.Writer) { printRun(w, run) }), err)
 		},
 	}
-	t.dags.flags(cmd)
+	t.DAGs.AddFlags(cmd)
 	cmd.Flags().StringVar(&t.name, "dag", "", "name of the DAG to run, if the file has several")
 	cmd.Flags().StringVar(&t.day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
-	cmd.Flags().StringVar(&t.lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
+	cmd.Flags().StringVar(&t.Lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
 	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
-	addParams(cmd, "the DAG")
+	cli.AddParams(cmd, "the DAG")
 	cli.AddFormat(cmd, &format)
-	addSecrets(cmd.Flags(), &t.secrets)
+	cli.AddSecrets(cmd.Flags(), &t.Secrets)
 	cli.ByVariable(cmd, "secrets")
 	return cmd
 }
 
-// logsOf returns where the output of tasks goes, so that it does not mix with JSON.
-func logsOf(cmd *cobra.Command, format cli.Format) io.Writer {
+// LogsOf returns where the output of tasks goes, so that it does not mix with JSON.
+func LogsOf(cmd *cobra.Command, format cli.Format) io.Writer {
 	if format == "json" {
 		return cmd.ErrOrStderr()
 	}
 	return cmd.OutOrStdout()
 }
 
-// run runs the DAG in a file and returns its name. A run that has ended without success comes with an error.
-func (t *dagTest) run(ctx context.Context, path string, logs io.Writer) (name string, run *api.Run, err error) {
-	all, b, err := t.dags.read(ctx, path)
+// Run runs the DAG in a file and returns its name. A run that has ended without success comes with an error.
+func (t *Test) Run(ctx context.Context, path string, logs io.Writer) (name string, run *api.Run, err error) {
+	all, b, err := t.DAGs.Read(ctx, path)
 	if err != nil {
 		return "", nil, err
 	}
@@ -197,7 +198,7 @@ func (t *dagTest) run(ctx context.Context, path string, logs io.Writer) (name st
 		return "", nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: cmp.Or(t.lake, filepath.Join(dir, "lake")), Secrets: secret.New(t.secrets), CheckpointInterval: time.Second})
+	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: cmp.Or(t.Lake, filepath.Join(dir, "lake")), Secrets: secret.New(t.Secrets), CheckpointInterval: time.Second})
 	if err != nil {
 		return "", nil, err
 	}
@@ -212,13 +213,13 @@ func (t *dagTest) run(ctx context.Context, path string, logs io.Writer) (name st
 		err = local.submit(ctx, all[i], filepath.Dir(path))
 	}
 	if err == nil {
-		run, err = local.run(ctx, name, api.RunRequest{Day: t.day, Parameters: t.params, Conf: t.conf})
+		run, err = local.run(ctx, name, api.RunRequest{Day: t.day, Parameters: t.Params, Conf: t.conf})
 	}
 	return name, run, err
 }
 
 // choose returns the name of the DAG to run.
-func (t *dagTest) choose(path string, all []schedule.DAG) (string, error) {
+func (t *Test) choose(path string, all []schedule.DAG) (string, error) {
 	var names []string
 	for _, d := range all {
 		names = append(names, d.Name)
@@ -242,10 +243,10 @@ type localRuns struct {
 
 // submit adds a DAG that starts no run by itself and sends no alerts.
 func (l *localRuns) submit(ctx context.Context, d schedule.DAG, dir string) error {
-	reader := compiler{lake: func(context.Context) (string, error) { return l.cluster.Lake() }, stderr: l.out}
+	reader := source.Compiler{Lake: func(context.Context) (string, error) { return l.cluster.Lake() }, Stderr: l.out}
 	for _, t := range d.Tasks {
 		if j := t.Job; j != nil {
-			path, remove, err := reader.with(j.Parameters).packOf(ctx, jobPath(dir, j), "")
+			path, remove, err := reader.With(j.Parameters).PackOf(ctx, source.JobPath(dir, j), "")
 			if err != nil {
 				return fmt.Errorf("task %s: %w", t.Name, err)
 			}

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"context"
@@ -10,12 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-func (c *client) dagRunCommand() *cobra.Command {
+func runCommand(c *client.Conn) *cobra.Command {
 	var q api.RunRequest
 	var wait bool
 	var conf, date string
@@ -27,7 +29,7 @@ func (c *client) dagRunCommand() *cobra.Command {
   weir dag run nightly --day 2026-01-31 -- region=north
   weir dag run etl --conf '{"regions": ["north", "south"]}'`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if q.Parameters, err = paramsOf(cmd, args[1:]); err != nil {
+			if q.Parameters, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
 			if q.Conf, err = jsonObjectFlag("conf", conf); err != nil {
@@ -38,21 +40,21 @@ func (c *client) dagRunCommand() *cobra.Command {
 					return fmt.Errorf("--logical-date: %w", err)
 				}
 			}
-			made, err := c.api.StartRun(cmd.Context(), args[0], q)
+			made, err := c.API.StartRun(cmd.Context(), args[0], q)
 			if err != nil {
 				return err
 			}
 			if wait {
-				return c.awaitRun(cmd.Context(), args[0], made.Run)
+				return awaitRun(cmd.Context(), c, args[0], made.Run)
 			}
-			return c.print(made, func(w io.Writer) { fmt.Fprintln(w, made.Run) })
+			return c.Print(made, func(w io.Writer) { fmt.Fprintln(w, made.Run) })
 		},
 	}
 	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
 	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
 	cmd.Flags().StringVar(&q.RunID, "run-id", "", "Airflow's run_id, which no other run of the DAG may have")
 	cmd.Flags().StringVar(&date, "logical-date", "", "Airflow's logical date, which no other run of the DAG may have (default: now)")
-	addParams(cmd, "this run")
+	cli.AddParams(cmd, "this run")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the run has ended, and fail unless it succeeded")
 	return cmd
 }
@@ -67,14 +69,14 @@ func jsonObjectFlag(name, text string) (json.RawMessage, error) {
 }
 
 // awaitRun waits for the end of a run and of its callbacks, and shows its tasks.
-func (c *client) awaitRun(ctx context.Context, dag, run string) error {
+func awaitRun(ctx context.Context, c *client.Conn, dag, run string) error {
 	for {
-		r, err := c.api.Run(ctx, dag, run)
+		r, err := c.API.Run(ctx, dag, run)
 		if err != nil {
 			return err
 		}
 		if r.Phase.Over() && !r.CallbackPending() {
-			if err := c.print(r, func(w io.Writer) { printRun(w, &r) }); err != nil {
+			if err := c.Print(r, func(w io.Writer) { printRun(w, &r) }); err != nil {
 				return err
 			}
 			if r.Phase != book.Succeeded {
@@ -82,7 +84,7 @@ func (c *client) awaitRun(ctx context.Context, dag, run string) error {
 			}
 			return nil
 		}
-		c.said.Show(time.Now(), fmt.Sprintf("%s %s: %s", dag, run, counts(&r)))
+		c.Progress.Show(time.Now(), fmt.Sprintf("%s %s: %s", dag, run, counts(&r)))
 		if err := clock.Sleep(ctx, clock.Wall(), 100*time.Millisecond); err != nil {
 			return err
 		}

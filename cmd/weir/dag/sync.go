@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"cmp"
@@ -13,6 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
@@ -22,8 +25,8 @@ import (
 
 // A dagSync does the work of weir dag sync and weir dag submit. It implements dagfolder.Submitter.
 type dagSync struct {
-	c                  *client
-	reader             dagReader
+	c                  *client.Conn
+	reader             source.DAGReader
 	sync               dagfolder.Sync
 	repository         dagfolder.Repository // without a URL for a local folder
 	keyFile, subfolder string
@@ -41,14 +44,14 @@ type syncReport struct {
 }
 
 func (s *dagSync) flags(cmd *cobra.Command) {
-	s.reader.secretsFlag()
+	s.reader.AddSecretsFlag()
 	f := cmd.Flags()
 	f.StringVar(&s.keyFile, "sign", "", "sign the DAGs, and the jobs that are built for them, with the private key in this file, created by weir key new")
 	f.StringVar(&s.sync.Source, "source", "", "name under which a folder owns its DAGs (default: its absolute path, or its git URL)")
 	f.BoolVar(&s.sync.Replace, "replace", false, "take over DAGs of the same name from another source, with their history")
 }
 
-func (c *client) dagSyncCommand() *cobra.Command {
+func syncCommand(c *client.Conn) *cobra.Command {
 	s := dagSync{c: c, sync: dagfolder.Sync{Retire: true}}
 	cmd := &cobra.Command{
 		Use: "sync FOLDER | URL", Short: "Keep the cluster in step with a folder or git repository of DAGs", Args: cobra.ExactArgs(1),
@@ -59,7 +62,7 @@ does not block the others, and its earlier DAGs stay. Paused DAGs stay paused.`,
   weir dag sync https://example.com/data/pipelines.git --ref main --subfolder dags --every 1m`,
 		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd.Context(), args[0]) },
 	}
-	s.reader.airflowFlags(cmd)
+	s.reader.AddAirflowFlags(cmd)
 	s.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&s.repository.Ref, "ref", "", "branch, tag or full commit id of a git URL (default: the default branch)")
@@ -95,7 +98,7 @@ func (s *dagSync) run(ctx context.Context, from string) error {
 		return err
 	}
 	defer s.repository.Close()
-	s.sync.Cluster, s.sync.Submitter, s.sync.Source = s.c.api, s, cmp.Or(s.sync.Source, name)
+	s.sync.Cluster, s.sync.Submitter, s.sync.Source = s.c.API, s, cmp.Or(s.sync.Source, name)
 	report, err := s.pass(ctx, from)
 	if err == nil {
 		err = s.show(report)
@@ -120,7 +123,7 @@ func (s *dagSync) repeat(ctx context.Context, from string, last syncReport) erro
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			s.reader.report("warning", []string{fmt.Sprintf("the sync failed, and is tried again in %s: %v", s.every, err)})
+			s.reader.Report("warning", []string{fmt.Sprintf("the sync failed, and is tried again in %s: %v", s.every, err)})
 		case len(report.only(dagfolder.Unchanged, dagfolder.Keep, dagfolder.Fail)) < len(report.Changes),
 			!slices.Equal(report.only(dagfolder.Fail), last.only(dagfolder.Fail)):
 			last = report
@@ -144,7 +147,7 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 			return report, err
 		}
 		dir = filepath.Join(checkout, s.subfolder)
-		if !isFolder(dir) {
+		if !source.IsFolder(dir) {
 			return report, fmt.Errorf("commit %.12s of %s has no folder %s: check --subfolder", report.Commit, s.repository.Name(), s.subfolder)
 		}
 		if _, err := os.Stat(filepath.Join(checkout, ".gitmodules")); err == nil {
@@ -154,7 +157,7 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 	if _, inProject := config.Locate(dir); inProject {
 		return report, fmt.Errorf("%s is a project or a part of one: deploy it with weir apply", report.Source)
 	}
-	folder, err := s.reader.readFolder(ctx, dir, checkout)
+	folder, err := s.reader.ReadFolder(ctx, dir, checkout)
 	if err != nil {
 		return report, err
 	}
@@ -169,13 +172,13 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 	if s.sync.Prune && (len(folder.With(dagfolder.Runs)) == 0 || dagfolder.Failures(report.Changes) > 0) {
 		report.warnings = append(report.warnings, "--prune removes DAGs only while the folder has some, and no errors")
 	}
-	return report, orTooOld(err)
+	return report, client.OrTooOld(err)
 }
 
 func (s *dagSync) show(r syncReport) error {
-	s.reader.report("warning", r.warnings)
-	s.reader.report("note", r.notes)
-	return s.c.print(r, func(w io.Writer) {
+	s.reader.Report("warning", r.warnings)
+	s.reader.Report("note", r.notes)
+	return s.c.Print(r, func(w io.Writer) {
 		for _, c := range r.Changes {
 			if c.DAG == "" {
 				fmt.Fprintf(w, "%-8s %s\n", c.Action, c.File)
@@ -199,25 +202,25 @@ func (s *dagSync) show(r syncReport) error {
 // Inputs implements dagfolder.Submitter.
 func (s *dagSync) Inputs(ctx context.Context, d *schedule.DAG, dir string) ([]string, error) {
 	signed := *d
-	if err := signDAG(&signed, s.keyFile); err != nil {
+	if err := deploy.SignDAG(&signed, s.keyFile); err != nil {
 		return nil, err
 	}
-	sums, err := jobSums(ctx, s.c.compiler(io.Discard), d, dir)
+	sums, err := jobSums(ctx, deploy.New(s.c).Compiler(io.Discard), d, dir)
 	return append(sums, signed.SignedBy), err
 }
 
 // Submit implements dagfolder.Submitter.
 func (s *dagSync) Submit(ctx context.Context, d *schedule.DAG, dir string) error {
-	return s.c.submitDAG(ctx, s.reader.cmd.ErrOrStderr(), d, nil, dir, s.keyFile)
+	return deploy.New(s.c).SubmitDAG(ctx, s.reader.Cmd.ErrOrStderr(), d, nil, dir, s.keyFile)
 }
 
 // jobSums builds the jobs of a DAG's tasks, and returns the checksums of their packs.
-func jobSums(ctx context.Context, jobs compiler, d *schedule.DAG, dir string) (sums []string, err error) {
+func jobSums(ctx context.Context, jobs source.Compiler, d *schedule.DAG, dir string) (sums []string, err error) {
 	for _, t := range d.Tasks {
 		if t.Job == nil {
 			continue
 		}
-		path, remove, err := jobs.packOf(ctx, jobPath(dir, t.Job), "")
+		path, remove, err := jobs.PackOf(ctx, source.JobPath(dir, t.Job), "")
 		if err != nil {
 			return nil, fmt.Errorf("task %s: %w", t.Name, err)
 		}

@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"bytes"
@@ -17,13 +17,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 
-// taskCommand runs what a DAG's file says in place of a command. Task managers start it.
-func taskCommand() *cobra.Command {
+// TaskCommand runs what a DAG's file says in place of a command. Task managers start it.
+func TaskCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Do one task of a DAG", Hidden: true}
 	var dialect string
 	statements := &cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error { return sqlTask(cmd, args[0], dialect) }}
@@ -64,12 +65,12 @@ func sqlTask(cmd *cobra.Command, file, dialect string) error {
 	if dialect != "" {
 		params = append(params, "--dialect", dialect)
 	}
-	return runSQL(cmd, append([]string{"--file", file, "--once", os.Getenv("WEIR_ONCE")}, params...))
+	return process.RunSQL(cmd, append([]string{"--file", file, "--once", os.Getenv("WEIR_ONCE")}, params...))
 }
 
 // expectTask asks whether rules hold for a table, and fails with those that do not.
 func expectTask(cmd *cobra.Command, table string, rules []string) error {
-	exe, err := sqlproc.Executable(version())
+	exe, err := sqlproc.Executable(process.Version())
 	if err != nil {
 		return err
 	}

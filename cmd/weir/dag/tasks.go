@@ -1,4 +1,4 @@
-package main
+package dag
 
 import (
 	"fmt"
@@ -9,10 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-func (c *client) dagClearCommand() *cobra.Command {
+func clearCommand(c *client.Conn) *cobra.Command {
 	var q api.ClearRequest
 	cmd := &cobra.Command{
 		Use: "clear DAG RUN [TASK...]", Short: "Run tasks again, together with their downstream tasks", Args: cobra.MinimumNArgs(2),
@@ -22,21 +23,21 @@ TASK, it clears the tasks that failed.`,
   weir dag clear nightly 2026-01-31 load --dry-run`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Tasks = args[2:]
-			changes, err := c.api.ClearTasks(cmd.Context(), args[0], args[1], q)
+			changes, err := c.API.ClearTasks(cmd.Context(), args[0], args[1], q)
 			if err == nil && q.DryRun {
-				return c.printChanges(changes, "would run again")
+				return printChanges(c, changes, "would run again")
 			}
 			if err == nil && len(changes.External) > 0 {
-				return c.printChanges(changes, "run again")
+				return printChanges(c, changes, "run again")
 			}
-			return c.done(err, "run %s of %s is cleared and continues", args[1], args[0])
+			return c.Done(err, "run %s of %s is cleared and continues", args[1], args[0])
 		},
 	}
 	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "list the tasks that would run again, and change nothing")
 	return cmd
 }
 
-func (c *client) dagMarkCommand() *cobra.Command {
+func markCommand(c *client.Conn) *cobra.Command {
 	var q api.MarkRequest
 	cmd := &cobra.Command{
 		Use: "mark DAG RUN success|failed [TASK...]", Short: "Mark tasks or a run as succeeded or failed", Args: cobra.MinimumNArgs(3),
@@ -47,22 +48,22 @@ the command marks the whole run. It lists the tasks whose state has changed.`,
   weir dag mark nightly 2026-01-31 failed --dry-run`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.State, q.Tasks = book.Phase(args[2]), args[3:]
-			changes, err := c.api.MarkTasks(cmd.Context(), args[0], args[1], q)
+			changes, err := c.API.MarkTasks(cmd.Context(), args[0], args[1], q)
 			switch {
 			case err != nil:
-				return orTooOld(err)
+				return client.OrTooOld(err)
 			case q.DryRun:
-				return c.printChanges(changes, "would change")
+				return printChanges(c, changes, "would change")
 			}
-			return c.printChanges(changes, "changed")
+			return printChanges(c, changes, "changed")
 		},
 	}
 	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "list the tasks whose state would change, and change nothing")
 	return cmd
 }
 
-func (c *client) printChanges(changes api.TaskChanges, verb string) error {
-	return c.print(changes, func(w io.Writer) {
+func printChanges(c *client.Conn, changes api.TaskChanges, verb string) error {
+	return c.Print(changes, func(w io.Writer) {
 		if len(changes.Tasks) == 0 {
 			fmt.Fprintln(w, "no task", verb)
 			return

@@ -1,16 +1,25 @@
-package main
+package deploy
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/airflow"
+	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// signDAG signs a DAG with the private key in a file. Without a file, the DAG stays unsigned.
-func signDAG(d *schedule.DAG, keyFile string) error {
+// SignDAG signs a DAG with the private key in a file. Without a file, the DAG stays unsigned.
+func SignDAG(d *schedule.DAG, keyFile string) error {
 	if keyFile == "" {
 		return nil
 	}
@@ -23,15 +32,94 @@ func signDAG(d *schedule.DAG, keyFile string) error {
 }
 
 // sendDAG submits a DAG. It warns if the DAG runs unsigned code on a cluster that requires signed packs.
-func (c *client) sendDAG(ctx context.Context, d schedule.DAG) error {
-	err := c.api.SubmitDAG(ctx, d)
+func sendDAG(ctx context.Context, c *client.Conn, d schedule.DAG) error {
+	err := c.API.SubmitDAG(ctx, d)
 	runsCode := slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Process != nil })
 	if err != nil || d.SignedBy != "" || !runsCode {
 		return err
 	}
-	if me, err := c.api.Me(ctx, api.MeParams{}); err == nil && me.SignedPacks {
-		c.said.Linef("warning: DAG %s is not signed, although the cluster has --signers: submit it with --sign KEY. "+
+	if me, err := c.API.Me(ctx, api.MeParams{}); err == nil && me.SignedPacks {
+		c.Progress.Linef("warning: DAG %s is not signed, although the cluster has --signers: submit it with --sign KEY. "+
 			"The cluster setting dags.require_signature=true refuses unsigned DAGs", d.Name)
 	}
 	return nil
+}
+
+// ReadDAGs returns the DAGs of a file and their bundle. It reads no Airflow file that the project has already read.
+func (s *Session) ReadDAGs(ctx context.Context, r *source.DAGReader, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+	own := s.project.AirflowDAGs(path)
+	if own == nil {
+		return r.Read(ctx, path)
+	}
+	if r.Flagged() {
+		r.Report("warning", []string{path + " belongs to a project, whose setting airflow applies in place of --" + strings.Join(source.DAGReaderFlags, ", --")})
+	}
+	return own, nil, nil
+}
+
+// RefuseSynced refuses a single file that would replace a DAG of a folder.
+func RefuseSynced(ctx context.Context, c *client.Conn, path string, all []schedule.DAG) error {
+	sources, err := dagfolder.Sources(ctx, c.API)
+	for _, d := range all {
+		if was := sources[d.Name]; was.Source != "" && !was.Retired {
+			return fmt.Errorf("%w, submit the whole folder, or take the DAG over with weir dag submit --replace", dagfolder.Duplicate(path, was))
+		}
+	}
+	return err
+}
+
+// shipBundle uploads the bundle of a DAG, which may be nil. A DAG of the stand-in does without it on an older cluster.
+func shipBundle(ctx context.Context, c *client.Conn, d *schedule.DAG, b *bundle.Bundle) error {
+	if b == nil {
+		return nil
+	}
+	err := dagfolder.Upload(ctx, c.API, b)
+	switch {
+	case !errors.Is(err, api.NoRoute):
+		return err
+	case d.SDK != nil:
+		return fmt.Errorf("the cluster is too old to run DAGs with the Airflow package, so upgrade it or give --stand-in: %w", err)
+	case !d.Airflow:
+		return client.OrTooOld(err)
+	}
+	d.Bundle = ""
+	c.Progress.Linef("warning: %s: %s, because the cluster runs an older weir", d.Name, airflow.WithoutBundle)
+	return nil
+}
+
+// SubmitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
+func (s *Session) SubmitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, b *bundle.Bundle, dir, keyFile string) error {
+	if own := s.project.DAG(d.Name); own != nil {
+		return projectOperations{c: s.conn, keyFile: keyFile}.SubmitDAG(ctx, own)
+	}
+	if err := shipBundle(ctx, s.conn, d, b); err != nil {
+		return err
+	}
+	if err := SignDAG(d, keyFile); err != nil {
+		return err
+	}
+	for _, t := range d.Tasks {
+		if t.Job == nil {
+			continue
+		}
+		kept, err := s.upload(ctx, said, source.JobPath(dir, t.Job), keyFile)
+		if err != nil {
+			return fmt.Errorf("task %s: %w", t.Name, err)
+		}
+		t.Job.Pack = kept
+	}
+	return sendDAG(ctx, s.conn, *d)
+}
+
+// upload builds a pack where a folder or a flow is named, and uploads it.
+func (s *Session) upload(ctx context.Context, said io.Writer, job, keyFile string) (string, error) {
+	path, remove, err := s.Compiler(said).PackOf(ctx, job, keyFile)
+	if errors.As(err, new(source.WrongKindError)) {
+		return "", err
+	}
+	if err != nil {
+		return "", fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)
+	}
+	defer remove()
+	return uploadPack(ctx, s.conn, path)
 }

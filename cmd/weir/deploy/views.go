@@ -1,4 +1,4 @@
-package main
+package deploy
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
@@ -14,33 +16,33 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// sayRebuilding tells which views a job is rebuilding, and returns their names. They are "" if there are none.
-func (c *client) sayRebuilding(j *jobmanager.Info) string {
+// SayRebuilding tells which views a job is rebuilding, and returns their names. They are "" if there are none.
+func SayRebuilding(c *client.Conn, j *jobmanager.Info) string {
 	views := strings.Join(sqljob.Rebuilding(&j.Plan.Graph), ", ")
 	if views != "" {
-		c.said.Linef("%s is rebuilding %s beside the running version, and replaces each view when all have caught up", j.ID, views)
+		c.Progress.Linef("%s is rebuilding %s beside the running version, and replaces each view when all have caught up", j.ID, views)
 	}
 	return views
 }
 
-// awaitViews waits until the views that a job is rebuilding have replaced the old ones. The job manager does that
+// AwaitViews waits until the views that a job is rebuilding have replaced the old ones. The job manager does that
 // whether or not anybody waits.
-func (c *client) awaitViews(ctx context.Context, id string) error {
-	j, err := c.job(ctx, id)
+func AwaitViews(ctx context.Context, c *client.Conn, id string) error {
+	j, err := c.Job(ctx, id)
 	if err != nil {
 		return err
 	}
-	views := c.sayRebuilding(&j)
+	views := SayRebuilding(c, &j)
 	if views == "" || j.Options.Checkpoint.Interval < 0 {
 		return nil
 	}
-	return c.during("rebuilding "+views, func() error {
-		if err := c.awaitJob(ctx, &j, func() bool { return sqljob.Rebuilding(&j.Plan.Graph) == nil }); err != nil {
+	return c.During("rebuilding "+views, func() error {
+		if err := awaitJob(ctx, c, &j, func() bool { return sqljob.Rebuilding(&j.Plan.Graph) == nil }); err != nil {
 			return err
 		}
 		last := newestEpoch(&j)              // the next one replaces the views
-		_, _ = c.api.TakeCheckpoint(ctx, id) // if it fails, the job takes another
-		return c.awaitJob(ctx, &j, func() bool {
+		_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, the job takes another
+		return awaitJob(ctx, c, &j, func() bool {
 			return slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > last && e.Finished })
 		})
 	})
@@ -57,7 +59,7 @@ func newestEpoch(j *jobmanager.Info) (last dataflow.Epoch) {
 }
 
 // awaitJob reads a job that rebuilds views again and again, until done reports true.
-func (c *client) awaitJob(ctx context.Context, j *jobmanager.Info, done func() bool) (err error) {
+func awaitJob(ctx context.Context, c *client.Conn, j *jobmanager.Info, done func() bool) (err error) {
 	epoch, restarts := newestEpoch(j), j.Restarts
 	for id, said := string(j.ID), j.Reason; !done(); said = j.Reason {
 		if newest := newestEpoch(j); newest != epoch || j.Restarts < restarts {
@@ -72,11 +74,11 @@ func (c *client) awaitJob(ctx context.Context, j *jobmanager.Info, done func() b
 		if err := clock.Sleep(ctx, clock.Wall(), 100*time.Millisecond); err != nil {
 			return err
 		}
-		if *j, err = c.job(ctx, id); err != nil {
+		if *j, err = c.Job(ctx, id); err != nil {
 			return fmt.Errorf("%w; the rebuild continues without this command", err)
 		}
 		if j.Reason != said && j.Reason != "" {
-			c.said.Linef("%s failed and is restarting (an upgrade to the previous file ends the rebuild): %s", id, firstLine(j.Reason))
+			c.Progress.Linef("%s failed and is restarting (an upgrade to the previous file ends the rebuild): %s", id, cli.FirstLine(j.Reason))
 		}
 	}
 	return nil

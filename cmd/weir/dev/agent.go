@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"context"
@@ -19,6 +19,8 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
@@ -38,7 +40,8 @@ type agentOptions struct {
 	flume  string // the agent, where a file of Flume's has several
 }
 
-func agentCommand() *cobra.Command {
+// AgentCommand is weir agent.
+func AgentCommand() *cobra.Command {
 	o := agentOptions{buffer: 1 << 30}
 	o.stateBudget = 16 << 20
 	cmd := &cobra.Command{
@@ -74,8 +77,8 @@ Each flag is also an environment variable, such as WEIR_STATE for --state.`,
 	f.Var(&o.stateBudget, "state-budget", "memory for windows and other keyed state")
 	f.StringArrayVar(&o.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
 	f.StringArrayVar(&o.params, "param", nil, "parameter of the flows, as KEY=VALUE; may be repeated")
-	addSecrets(f, &o.secrets)
-	addKeys(f, &o.keys)
+	cli.AddSecrets(f, &o.secrets)
+	daemon.AddKeys(f, &o.keys)
 	cli.ByVariable(cmd)
 	return cmd
 }
@@ -122,7 +125,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	}
 	node.TuneSmall()
 	o.settings, o.slots, o.keepJobs, o.onDemand = slices.Concat(buffer, found.settings, o.settings), max(1, o.parallelism), 1, true
-	log, lines, leave, err := moveIn("state", o.dir, o.logFile, nil, secrets)
+	log, lines, leave, err := daemon.OpenFolder("state", o.dir, o.logFile, nil, secrets)
 	if err != nil {
 		return err
 	}
@@ -130,9 +133,9 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	interrupted, again := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(again, syscall.SIGHUP)
-	defer stopAfterEcho(interrupted)
+	defer daemon.StopAfterEcho(interrupted)
 	defer signal.Stop(again)
-	d := &dev{opts: o.devOptions, started: time.Now(), out: newStatus(out), log: lines, brokers: o.broker}
+	d := &dev{opts: o.devOptions, started: time.Now(), out: daemon.NewStatus(out), log: lines, brokers: o.broker}
 	if err := d.startCluster(ctx, keys, log, secrets, nil, func(dataflow.Pipeline) bool { return true }); err != nil {
 		return err
 	}
@@ -142,14 +145,18 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 		return err
 	}
 	defer stopREST()
-	a := &agent{dev: d, files: files, flume: o.flume, log: log, settings: found.settings, covered: map[dataflow.JobID]*cover{}}
+	a := &agent{dev: d, files: files, flume: o.flume, log: log, settings: found.settings,
+		covered: map[dataflow.JobID]*cover{}, told: map[dataflow.JobID]string{}}
 	if err := a.submit(ctx, found); err != nil {
 		return err
 	}
-	forget := time.AfterFunc(settles, func() { _ = node.ForgetProgram() }) // it goes without
+	forget := time.AfterFunc(startupTime, func() { _ = node.ForgetProgram() }) // it goes without
 	defer forget.Stop()
 	return a.watch(ctx, interrupted, again)
 }
+
+// startupTime is how long flows take to start. After it, the agent releases the pages that only the start needed.
+const startupTime = 500 * time.Millisecond
 
 // An agent runs the flows of some files in this process.
 type agent struct {
@@ -159,6 +166,7 @@ type agent struct {
 	settings []string // of Flume's files, when the process began
 	log      *slog.Logger
 	covered  map[dataflow.JobID]*cover
+	told     map[dataflow.JobID]string // the last failure of each flow that was logged
 }
 
 // A cover is what checkpoints have of a flow.
@@ -184,13 +192,13 @@ func findFlows(files []string, flume string) (*finding, error) {
 	for _, file := range files {
 		switch {
 		case jobfile.IsFlow(file):
-			f, err := compiler{}.read(context.Background(), file)
+			f, err := source.Compiler{}.Read(context.Background(), file)
 			if err != nil {
 				return nil, err
 			}
 			x.files, x.names[dataflow.Pipeline(f.Pipeline())] = append(x.files, file), true
-		case isFlume(file):
-			made, err := importFlows(file, flume)
+		case source.IsFlume(file):
+			made, err := source.ImportFlows(file, flume)
 			if err != nil {
 				return nil, err
 			}
@@ -221,7 +229,7 @@ func (a *agent) submit(ctx context.Context, found *finding) error {
 		}
 	}
 	made := filepath.Join(a.opts.dir, "made")
-	if err := writeFlows(io.Discard, found.made, made); err != nil {
+	if err := source.WriteFlows(io.Discard, found.made, made); err != nil {
 		return err
 	}
 	for _, f := range found.made {
@@ -270,7 +278,7 @@ func (a *agent) watch(ctx context.Context, interrupted, again <-chan os.Signal) 
 				a.log.Error("the flows go on as they were", "error", err)
 			}
 		case <-interrupted:
-			return suspend(ctx, a.cluster, a.out, interrupted, "weir agent --state "+a.opts.dir)
+			return daemon.Suspend(ctx, a.cluster, a.out, interrupted, "weir agent --state "+a.opts.dir)
 		}
 	}
 }
@@ -278,8 +286,8 @@ func (a *agent) watch(ctx context.Context, interrupted, again <-chan os.Signal) 
 // tell says once why a flow started again.
 func (a *agent) tell(infos []jobmanager.Info) {
 	for _, i := range infos {
-		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != a.out.told[i.ID] {
-			a.out.told[i.ID] = i.Reason
+		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != a.told[i.ID] {
+			a.told[i.ID] = i.Reason
 			a.log.Warn("a flow failed and is tried again", "flow", i.Pipeline, "error", i.Reason)
 		}
 	}

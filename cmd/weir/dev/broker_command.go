@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"errors"
@@ -12,11 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/broker"
+	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
-// brokerCommand is the embedded Kafka broker, in a process of its own: weir dev
+// BrokerCommand is the embedded Kafka broker, in a process of its own: weir dev
 // starts it as a child, tests start it by hand.
-func brokerCommand() *cobra.Command {
+func BrokerCommand() *cobra.Command {
 	var o broker.Options
 	var topics []string
 	cmd := &cobra.Command{
@@ -30,7 +31,7 @@ replication and is meant for development and tests. Any Kafka client can connect
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), b.Addr())
-			ctx, stop := untilEnd(cmd.Context())
+			ctx, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			select {
 			case <-ctx.Done():

@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,8 +20,14 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/dev/report"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/cmd/weir/traces"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/examples/retail/load"
+	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -43,14 +49,15 @@ type devOptions struct {
 	slots, parallelism, limit, keepJobs                                    int
 	metricsKeys                                                            bool
 	keepDropped                                                            cli.Span
-	keepRuns                                                               runRetention
+	keepRuns                                                               daemon.RunRetention
 	interval, timeout, commitTimeout                                       time.Duration
 	stateBudget                                                            node.ByteSize
 	settings, params, older                                                []string
 	keys                                                                   cluster.KeyFiles
 }
 
-func devCommand() *cobra.Command {
+// Command is weir dev.
+func Command() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
 		Use: "dev [PROJECT | FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
@@ -94,7 +101,7 @@ code.`,
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.StringVar(&o.logFile, "log", "", "log file, or - for standard error; it is rotated at 64 MiB and three old files are kept (default: DIR/weir.log)")
-	addSecrets(f, &o.secrets)
+	cli.AddSecrets(f, &o.secrets)
 	f.BoolVar(&o.retail, "retail", false, "load the records of the retail example into their topics")
 	f.IntVar(&o.limit, "retail-limit", 0, "maximum number of purchase lines that --retail loads; 0 loads all")
 	f.BoolVar(&o.untilDone, "until-done", false, "once all input is read, drain the jobs, print a report and exit")
@@ -104,16 +111,16 @@ code.`,
 	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
 	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
-	addMetricsKeys(f, &o.metricsKeys)
-	o.keepRuns.flags(f)
+	daemon.AddMetricsKeys(f, &o.metricsKeys)
+	o.keepRuns.AddFlags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	o.stateBudget = node.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
 	f.StringArrayVar(&o.older, "older-weir", nil, "older weir executable that runs the jobs in --dir that were built for it; may be repeated")
 	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
 	f.StringArrayVar(&o.params, "param", nil, "parameter of the jobs on the command line, as KEY=VALUE; may be repeated")
-	addKeys(f, &o.keys)
-	addFlinkConfig(f)
+	daemon.AddKeys(f, &o.keys)
+	cli.AddFlinkConfig(f)
 	cli.ByVariable(cmd, "secret-file")
 	return cmd
 }
@@ -122,9 +129,9 @@ code.`,
 type dev struct {
 	opts    devOptions
 	started time.Time
-	out     *status
+	out     *daemon.Status
 	cluster *node.Cluster
-	log     *kept
+	log     *daemon.Logs
 	brokers string
 	rest    string         // the URL of the REST API, if there is one
 	running config.Running // for the commands in a project
@@ -138,11 +145,13 @@ type dev struct {
 	loaded    <-chan error            // its result; nil when there is none to wait for
 }
 
-var errKeepNone = errors.New("--keep-jobs 0: at least one ended job is kept; -1 keeps all")
+func (d *dev) data() report.Data {
+	return report.Data{Dir: d.opts.dir, Lake: d.opts.lake, Brokers: d.brokers}
+}
 
 func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (err error) {
 	if o.keepJobs == 0 {
-		return errKeepNone
+		return daemon.ErrKeepNone
 	}
 	if err := node.CheckStateBudget(o.stateBudget); err != nil {
 		return err
@@ -155,14 +164,14 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	node.TuneMemory(int64(o.stateBudget))
-	d := &dev{opts: o, started: time.Now(), out: newStatus(out), lines: make(chan string)}
+	d := &dev{opts: o, started: time.Now(), out: daemon.NewStatus(out), lines: make(chan string)}
 	if o.fresh {
 		if err := emptyDir(o.dir); err != nil {
 			return err
 		}
 	}
 	secrets := secret.New(o.secrets)
-	log, lines, leave, err := moveIn("dir", o.dir, o.logFile, nil, secrets)
+	log, lines, leave, err := daemon.OpenFolder("dir", o.dir, o.logFile, nil, secrets)
 	if err != nil {
 		return err
 	}
@@ -172,7 +181,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	defer cancel()
 	interrupted := make(chan os.Signal, 2)
 	signal.Notify(interrupted, os.Interrupt)
-	defer stopAfterEcho(interrupted)
+	defer daemon.StopAfterEcho(interrupted)
 
 	stopBroker, err := d.startBroker(ctx)
 	if err != nil {
@@ -187,7 +196,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	if out == io.Writer(os.Stdout) { // this process is weir dev alone
-		restore, err := capturePrints(lines.jobs)
+		restore, err := capturePrints(lines.Jobs)
 		if err != nil {
 			return err
 		}
@@ -200,7 +209,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, d.cluster.Close()) }()
-	stopTraces, err := sendTraces(log, func() *jobmanager.Manager { return d.cluster.Jobs })
+	stopTraces, err := traces.Start(log, func() *jobmanager.Manager { return d.cluster.Jobs })
 	if err != nil {
 		return err
 	}
@@ -215,7 +224,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 		if d.refreshes != nil {
 			return d.refresh(ctx)
 		}
-		return fmt.Errorf("--until-done waits for jobs, and none is given or in %s: %s", o.dir, nameAJob)
+		return fmt.Errorf("--until-done waits for jobs, and none is given or in %s: %s", o.dir, source.NameAJob)
 	}
 	if o.retail {
 		if err := d.startFeed(ctx); err != nil {
@@ -245,7 +254,7 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 	if d.brokers != "" {
 		d.settings["connections.kafka.default.bootstrap.servers"] = d.brokers
 	}
-	if err := parsePairs("--set", d.opts.settings, d.settings); err != nil {
+	if err := cli.ParsePairs("--set", d.opts.settings, d.settings); err != nil {
 		return err
 	}
 	if d.opts.broker == "" && d.brokers != "" {
@@ -253,7 +262,7 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 			return err
 		}
 	}
-	apart, err := runPlugin()
+	apart, err := process.PluginCommand()
 	if err != nil {
 		return err
 	}
@@ -265,21 +274,10 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 	d.cluster, err = node.Start(ctx, node.Options{
 		CheckpointInterval: d.opts.interval, Held: held,
 		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped),
-		KeepRuns: time.Duration(d.opts.keepRuns.age), KeepRunBytes: int64(d.opts.keepRuns.bytes), Secret: keys.Secret(), ClusterSecrets: keys.Secrets,
-		StateBudget: int64(d.opts.stateBudget), Settings: d.settings, Secrets: secrets, Log: log, JobLogs: d.log.jobs,
+		KeepRuns: time.Duration(d.opts.keepRuns.Age), KeepRunBytes: int64(d.opts.keepRuns.Bytes), Secret: keys.Secret(), ClusterSecrets: keys.Secrets,
+		StateBudget: int64(d.opts.stateBudget), Settings: d.settings, Secrets: secrets, Log: log, JobLogs: d.log.Jobs,
 	})
 	return err
-}
-
-func parsePairs(flag string, pairs []string, into map[string]string) error {
-	for _, p := range pairs {
-		k, v, ok := strings.Cut(p, "=")
-		if !ok || k == "" {
-			return fmt.Errorf("%s %q: want KEY=VALUE", flag, p)
-		}
-		into[k] = v
-	}
-	return nil
 }
 
 // A packed is a job given, in its pack.
@@ -311,7 +309,7 @@ func (d *dev) submit(ctx context.Context, jobs []packed) error {
 		d.out.Linef("%s", s)
 	}
 	params := map[string]string{}
-	if err := parsePairs("--param", d.opts.params, params); err != nil {
+	if err := cli.ParsePairs("--param", d.opts.params, params); err != nil {
 		return err
 	}
 	for _, i := range d.cluster.Jobs.Jobs() {
@@ -387,19 +385,19 @@ func checkpointOptions(o devOptions) checkpoint.Options {
 }
 
 // compiler returns what reads the files on the command line, with its parameters.
-func (d *dev) compiler() (compiler, error) {
-	c := compiler{lake: lakeAt(d.location(""), d.opts.secrets), stderr: d.out.out, params: map[string]string{}}
-	return c, parsePairs("--param", d.opts.params, c.params)
+func (d *dev) compiler() (source.Compiler, error) {
+	c := source.Compiler{Lake: source.LakeAt(d.data().Location(""), d.opts.secrets), Stderr: d.out.Out, Params: map[string]string{}}
+	return c, cli.ParsePairs("--param", d.opts.params, c.Params)
 }
 
 // pack returns the path of a pack, building it in dir from a folder, a flow or an SQL job.
 func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	st, err := os.Stat(job)
 	if err != nil {
-		return "", fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
+		return "", fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)
 	}
-	if !st.IsDir() && !isJobFile(job) {
-		return job, checkPack(job)
+	if !st.IsDir() && !source.IsJobFile(job) {
+		return job, source.CheckPack(job)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
@@ -408,15 +406,15 @@ func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if isJobFile(job) {
+	if source.IsJobFile(job) {
 		to := filepath.Join(dir, filepath.Base(abs)+pack.Suffix)
 		reader, err := d.compiler()
 		if err != nil {
 			return "", err
 		}
-		return to, reader.pack(ctx, job, to, "")
+		return to, reader.Pack(ctx, job, to, "")
 	}
-	built, err := buildPack(ctx, d.out.out, pack.BuildOptions{Dir: job, Out: filepath.Join(dir, filepath.Base(abs)+pack.Suffix)})
+	built, err := source.BuildPack(ctx, d.out.Out, pack.BuildOptions{Dir: job, Out: filepath.Join(dir, filepath.Base(abs)+pack.Suffix)})
 	if err != nil {
 		return "", err
 	}
@@ -430,7 +428,7 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApply
 	draining := false
 	for {
 		infos := d.cluster.Jobs.Jobs()
-		d.out.show(d.started, infos, d.feed)
+		d.out.ShowJobs(d.started, infos, d.feed)
 		select {
 		case err := <-d.loaded:
 			if err != nil {
@@ -443,15 +441,15 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApply
 		case <-tick.C:
 		case <-interrupted:
 			stopApplying()
-			return suspend(ctx, d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
+			return daemon.Suspend(ctx, d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
 		case <-ctx.Done():
 			stopApplying()
-			return suspend(context.WithoutCancel(ctx), d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
+			return daemon.Suspend(context.WithoutCancel(ctx), d.cluster, d.out, interrupted, "weir dev --dir "+d.opts.dir)
 		}
 		if err := firstFailure(infos); err != nil && d.opts.untilDone {
 			return err
 		}
-		if d.opts.untilDone && d.loaded == nil && !draining && allRead(infos, d.feed.Topics()) {
+		if d.opts.untilDone && d.loaded == nil && !draining && report.AllRead(infos, d.feed.Topics()) {
 			draining = true
 			if err := d.drain(ctx, infos); err != nil {
 				return err
@@ -459,7 +457,9 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApply
 			if err := d.refresh(ctx); err != nil {
 				return err
 			}
-			return d.report(ctx)
+			infos = d.cluster.Jobs.Jobs()
+			sayUnreadFiles(d.out, infos)
+			return d.data().Write(ctx, d.out.Progress, d.started, infos, d.feed)
 		}
 	}
 }
@@ -473,42 +473,59 @@ func firstFailure(infos []jobmanager.Info) error {
 	return nil
 }
 
-// suspend stops all jobs with a checkpoint; a second interrupt ends it. again is the
-// command that resumes them.
-func suspend(ctx context.Context, c *node.Cluster, out *status, interrupted <-chan os.Signal, again string) error {
-	out.Linef("stopping with a checkpoint; Ctrl-C again exits at once, losing nothing that was committed")
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- c.Suspend(ctx) }()
-	for began := time.Now(); ; {
-		select {
-		case err := <-done:
-			for _, i := range c.Jobs.Jobs() {
-				if n := len(i.Epochs); i.Phase == fsm.Suspended && n > 0 && i.Epochs[n-1].Kind == checkpoint.Suspend {
-					out.Linef("%s stopped at checkpoint %d", i.Pipeline, i.Epochs[n-1].Epoch)
+// emptyDir removes a folder that weir made; it refuses any other.
+func emptyDir(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("--fresh: %w", err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
+		return fmt.Errorf("--fresh: %s is not empty and was not made by weir dev: choose another --dir", dir)
+	}
+	unlock, err := daemon.LockDir("dir", dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(dir), unlock())
+}
+
+// capturePrints copies to the logs of jobs what their code prints in this process, until restore is called. The text
+// still goes where it went before. Weir's own output is not captured, because its writers have the original files.
+func capturePrints(jobs *joblog.Recorder) (restore func(), err error) {
+	stdout, err := daemon.Capture(&os.Stdout, joblog.NewOutput(func(line string) { jobs.Printed("stdout", line) }))
+	if err != nil {
+		return nil, err
+	}
+	stderr, err := daemon.Capture(&os.Stderr, joblog.NewOutput(func(line string) { jobs.Printed("stderr", line) }))
+	if err != nil {
+		stdout()
+		return nil, err
+	}
+	return func() { stdout(); stderr() }, nil
+}
+
+// drain ends every live job with all its output committed.
+func (d *dev) drain(ctx context.Context, infos []jobmanager.Info) error {
+	d.out.Linef("all input is read: draining")
+	errs := make([]error, len(infos))
+	var wg sync.WaitGroup
+	for n, i := range infos {
+		if !i.Phase.Terminal() {
+			wg.Go(func() {
+				if _, err := d.cluster.Jobs.Stop(ctx, i.ID, true); err != nil && !d.ended(i.ID) {
+					errs[n] = err
 				}
-			}
-			out.Linef("stopped; the next %s resumes", again)
-			return err
-		case <-interrupted:
-			if time.Since(began) > echo {
-				os.Exit(130)
-			}
+			})
 		}
 	}
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
-// echo is how long a second signal is the first once more: timeout, npm and others pass on to a process what its whole
-// group gets.
-const echo = 500 * time.Millisecond
-
-// stopAfterEcho stops catching signals once the echo of the last one is over. It would kill a process that stopped quickly.
-func stopAfterEcho(signals chan<- os.Signal) {
-	time.AfterFunc(echo, func() { signal.Stop(signals) })
-}
-
-// untilEnd returns a context that ends when the process is asked to.
-func untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+// ended reports that a job came to its own end.
+func (d *dev) ended(id dataflow.JobID) bool {
+	return slices.ContainsFunc(d.cluster.Jobs.Jobs(), func(i jobmanager.Info) bool { return i.ID == id && i.Phase == fsm.Finished })
 }

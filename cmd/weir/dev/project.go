@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"bytes"
@@ -19,6 +19,9 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project"
@@ -48,7 +51,7 @@ func enterProject(flags *pflag.FlagSet, o *devOptions, args []string) (bool, err
 		"tls-ca": &o.keys.CA, "tls-cert": &o.keys.Cert, "tls-key": &o.keys.Key, "secret-file": &o.keys.Secret,
 	} {
 		if flags.Changed(name) && *path != "" && *path != "-" && !strings.Contains(*path, "://") {
-			*path = where(*path)
+			*path = cli.AbsPath(*path)
 		}
 	}
 	if name := cli.Variable("secret-file"); os.Getenv(name) != "" { // child processes inherit it
@@ -67,8 +70,8 @@ const reloadEvery = 300 * time.Millisecond
 
 // A reloader applies a project to its weir dev whenever a file is saved.
 type reloader struct {
-	client  *client
-	reader  projectReader
+	conn    *client.Conn
+	reader  source.ProjectReader
 	brokers string // of the embedded broker; empty if there is another Kafka, which gets no samples
 	out     io.Writer
 	warned  map[string]bool
@@ -92,24 +95,25 @@ func (w lineWriter) Write(text []byte) (int, error) {
 
 // startProject notes where the servers are, and applies the project until stop is called.
 func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
-	d.running.REST, d.running.Kafka, d.running.Lake = d.rest, d.brokers, d.location("")
+	d.running.REST, d.running.Kafka, d.running.Lake = d.rest, d.brokers, d.data().Location("")
 	if !strings.Contains(d.running.Lake, "://") {
-		d.running.Lake = where(d.running.Lake)
+		d.running.Lake = cli.AbsPath(d.running.Lake)
 	}
 	if err := (&config.Config{Dir: "."}).SetRunning(d.running); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	out := lineWriter{ctx, d.lines}
+	own := target.OfDev(d.running, d.opts.secrets)
+	own.Keys = cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}
 	r := &reloader{
-		client: &client{addr: d.rest, keys: cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}, out: out, said: cli.NewProgress(out, 5*time.Second)},
-		reader: projectReader{params: map[string]string{}, secrets: d.opts.secrets, secretFile: d.opts.keys.Secret, stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
+		conn:   &client.Conn{Target: own, Out: out, Progress: cli.NewProgress(out, 5*time.Second)},
+		reader: source.ProjectReader{Params: map[string]string{}, Secrets: d.opts.secrets, SecretFile: d.opts.keys.Secret, Stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
-	r.client.target = target.OfDev(d.running, d.opts.secrets)
 	if d.opts.broker == "" {
 		r.brokers = d.brokers
 	}
-	if err := parsePairs("--param", d.opts.params, r.reader.params); err != nil {
+	if err := cli.ParsePairs("--param", d.opts.params, r.reader.Params); err != nil {
 		cancel()
 		return nil, err
 	}
@@ -158,7 +162,7 @@ func (r *reloader) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p, remove, err := r.reader.load(ctx, c)
+	p, remove, err := r.reader.Load(ctx, c)
 	r.workspace.Loaded(p)
 	if err != nil {
 		return err
@@ -170,19 +174,19 @@ func (r *reloader) apply(ctx context.Context) error {
 			fmt.Fprintf(r.out, "warning: %v\n", w)
 		}
 	}
-	plan, err := r.client.planProject(ctx, p, "")
+	plan, err := deploy.PlanProject(ctx, r.conn, p, "")
 	if err != nil {
 		return err
 	}
 	for _, s := range plan.Steps {
 		for _, lost := range s.Loses {
-			fmt.Fprintf(r.out, "%s %s: %s\n", s.Kind, nameOfStep(s), lost)
+			fmt.Fprintf(r.out, "%s %s: %s\n", s.Kind, deploy.NameOfStep(s), lost)
 		}
 		if s.Refused != "" {
 			fmt.Fprintf(r.out, "%s: %s (weir dev --fresh starts from scratch)\n", s.File, s.Refused)
 		}
 	}
-	err = plan.Apply(ctx, versionOf(ctx, c), func(s *project.Step) { fmt.Fprintln(r.out, outcomeOf(s)) })
+	err = plan.Apply(ctx, deploy.VersionOf(ctx, c), func(s *project.Step) { fmt.Fprintln(r.out, deploy.OutcomeOf(s)) })
 	if err != nil && !errors.Is(err, project.ErrStepsFailed) {
 		return err
 	}
@@ -197,7 +201,7 @@ func (r *reloader) apply(ctx context.Context) error {
 func (r *reloader) writeSamples(ctx context.Context, p *project.Project) error {
 	for _, t := range p.Config.Topics {
 		d := project.TopicOf(t)
-		brokers, named := p.Settings[servers(cmp.Or(d.Connection, "default"))]
+		brokers, named := p.Settings[source.ServersSetting(cmp.Or(d.Connection, "default"))]
 		if t.Sample.Value == "" || r.brokers == "" || named && brokers != r.brokers {
 			continue
 		}

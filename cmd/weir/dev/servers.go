@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"bufio"
@@ -16,6 +16,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/daemon"
+	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/web"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 
@@ -49,7 +54,7 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 		if address == "" {
 			return ""
 		}
-		args = append(args, "--listen", address, "--lake", d.location(""), "--secrets", d.opts.secrets, "--job-manager", d.rest)
+		args = append(args, "--listen", address, "--lake", d.data().Location(""), "--secrets", d.opts.secrets, "--job-manager", d.rest)
 		if d.opts.keys.Secret != "" { // or it would let anybody on this machine past the cluster's tokens
 			args = append(args, "--login")
 		}
@@ -65,7 +70,7 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 		d.out.Linef("%s %s", what, reach)
 		return reach
 	}
-	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(version()) }, "--kafka", d.brokers)
+	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(process.Version()) }, "--kafka", d.brokers)
 	if fields := strings.Fields(psql); len(fields) == 5 { // psql -h HOST -p PORT
 		d.running.SQL = net.JoinHostPort(fields[2], fields[4])
 	}
@@ -84,13 +89,13 @@ func startServer(ctx context.Context, program func() (string, error), args []str
 	if err != nil {
 		return nil, "", err
 	}
-	log, err := rotated(logFile, logMiB)
+	log, err := daemon.OpenRotated(logFile, daemon.LogMiB)
 	if err != nil {
 		return nil, "", err
 	}
 	cmd = exec.CommandContext(ctx, path, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a Ctrl-C is ours to pass on
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, echo
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, daemon.SignalEcho
 	out, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -112,4 +117,28 @@ func startServer(ctx context.Context, program func() (string, error), args []str
 			return nil, "", errors.Join(fmt.Errorf("%s (%w)", last, cmp.Or(cmd.Wait(), err)), log.Close())
 		}
 	}
+}
+
+// serve starts the REST API and the page and returns what stops them.
+func (d *dev) serve(keys *cluster.Keys) (stop func(), err error) {
+	if d.opts.listen == "" {
+		return func() {}, nil
+	}
+	if d.opts.project {
+		d.workspace = &project.Workspace{Dir: "."}
+	}
+	o := web.Options{
+		Keys: keys, Uploads: filepath.Join(d.opts.dir, "packs"), Audit: d.log.Audit, Version: process.Version(), MetricsKeys: d.opts.metricsKeys,
+		Development: true, Workspace: d.workspace, Isolated: process.Isolated,
+	}
+	if d.opts.broker == "" && d.brokers != "" {
+		o.Provide = d.provide
+	}
+	h := web.New(d.cluster, o)
+	d.cluster.Serve(h)
+	stop, at, err := daemon.ServeAPI(d.opts.listen, keys, h)
+	if d.rest = at; err == nil {
+		d.out.Linef("web console and REST %s   kafka %s   data %s", at, d.brokers, d.opts.dir)
+	}
+	return stop, err
 }

@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"cmp"
@@ -17,15 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/exec"
 )
-
-func servers(connection string) string {
-	return "connections.kafka." + connection + ".bootstrap.servers"
-}
 
 // topicsOf returns the topics, and the patterns of topics, that a flow or an SQL job reads and writes.
 func topicsOf(job jobfile.Definition, params map[string]string) ([]spec.Dataset, error) {
@@ -49,25 +47,25 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	names := strings.Fields(string(before))
 	said := map[string]string{}
 	reader, err := d.compiler()
-	if err := errors.Join(err, parsePairs("--set", d.opts.settings, said)); err != nil {
+	if err := errors.Join(err, cli.ParsePairs("--set", d.opts.settings, said)); err != nil {
 		return err
 	}
 	var topics []string
 	for _, job := range jobs {
-		if !isJobFile(job) {
+		if !source.IsJobFile(job) {
 			continue
 		}
-		definition, err := reader.read(ctx, job)
+		definition, err := reader.Read(ctx, job)
 		if err != nil {
 			return err
 		}
-		all, err := topicsOf(definition, reader.params)
+		all, err := topicsOf(definition, reader.Params)
 		if err != nil {
 			return err
 		}
 		for _, set := range all {
 			name := set.Connection
-			if said[servers(name)] != "" {
+			if said[source.ServersSetting(name)] != "" {
 				continue // it is another Kafka
 			}
 			names = append(names, name)
@@ -79,7 +77,7 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for _, name := range names {
-		d.settings[servers(name)] = cmp.Or(said[servers(name)], d.brokers)
+		d.settings[source.ServersSetting(name)] = cmp.Or(said[source.ServersSetting(name)], d.brokers)
 	}
 	if len(topics) == 0 {
 		return nil
@@ -122,7 +120,7 @@ func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string)
 	maps.Copy(settings, own)
 	var topics []string
 	for _, set := range all {
-		key := servers(set.Connection)
+		key := source.ServersSetting(set.Connection)
 		if d.settings[key] == "" && settings[key] == "" {
 			settings[key] = d.brokers
 		}

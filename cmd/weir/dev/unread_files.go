@@ -1,12 +1,13 @@
-package main
+package dev
 
 import (
+	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/jobmanager"
 )
 
 // sayUnreadFiles prints what the sources of jobs have skipped, for a command after whose end weir info cannot be asked.
-func sayUnreadFiles(out *status, jobs []jobmanager.Info) {
+func sayUnreadFiles(out *daemon.Status, jobs []jobmanager.Info) {
 	for _, job := range jobs {
 		for _, note := range job.Notes {
 			out.Linef("%s: %s", job.Pipeline, note)

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"cmp"
@@ -19,12 +19,14 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-func inspectCommand() *cobra.Command {
+// Command is weir inspect.
+func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "inspect", Short: "Print Weir's storage formats, for debugging",
 		Long: `Prints checkpoint manifests, keyed state, Raft logs and Weir's other stored files in a readable
@@ -191,7 +193,7 @@ func inspectRaft(w io.Writer, dir string, asJSON bool) error {
 func inspectPack(w io.Writer, path string, asJSON bool) error {
 	m, err := pack.Open(path)
 	if err != nil {
-		return orWrongKind(err, path, packFile)
+		return source.OrWrongKind(err, path, source.PackFile)
 	}
 	by, err := pack.SignedBy(path)
 	if err != nil {

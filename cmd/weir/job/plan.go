@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"cmp"
@@ -9,10 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/jobmanager"
 )
 
-func (c *client) planCommand() *cobra.Command {
+func planCommand(c *client.Conn) *cobra.Command {
 	var against string
 	var req jobmanager.Request
 	cmd := &cobra.Command{
@@ -28,24 +31,24 @@ The command fails if the new version would lose state or could not resume.`,
 			if against == "" {
 				return errors.New("weir plan: name the job or pipeline to compare with in --against: weir list shows them")
 			}
-			if req.Params, err = paramsOf(cmd, args[1:]); err != nil {
+			if req.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
-			p, err := c.preview(cmd.Context(), cmd.ErrOrStderr(), against, args[0], req)
+			p, err := deploy.New(c).Preview(cmd.Context(), cmd.ErrOrStderr(), against, args[0], req)
 			if err != nil {
 				return err
 			}
-			if err := c.print(p, func(w io.Writer) { printPlan(w, &p) }); err != nil || p.Refused == "" {
+			if err := c.Print(p, func(w io.Writer) { printPlan(w, &p) }); err != nil || p.Refused == "" {
 				return err
 			}
 			return errors.New(p.Refused)
 		},
 	}
-	addParams(cmd, "the new version")
+	cli.AddParams(cmd, "the new version")
 	cmd.Flags().StringVar(&against, "against", "", "job or pipeline whose state the new version would restore")
-	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
+	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	cmd.Flags().BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "accept the loss of the state of operators and fields that no longer exist")
-	addLoseHistory(cmd, &req.LoseHistory)
+	deploy.AddLoseHistory(cmd, &req.LoseHistory)
 	return cmd
 }
 

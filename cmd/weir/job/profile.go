@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"errors"
@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/control"
 )
 
@@ -25,7 +26,7 @@ type profileFile struct {
 	File   string `json:"file"`
 }
 
-func (c *client) profileCommand() *cobra.Command {
+func profileCommand(c *client.Conn) *cobra.Command {
 	var req api.ProfileRequest
 	var dir string
 	cmd := &cobra.Command{
@@ -50,14 +51,14 @@ of the task manager's process, and include its other jobs.`,
 				return fmt.Errorf("--dir %s: %w", dir, err)
 			}
 			var got api.Profiles
-			if err := c.during("profiling "+args[0], func() (err error) {
-				got, err = c.api.Profile(cmd.Context(), args[0], req)
+			if err := c.During("profiling "+args[0], func() (err error) {
+				got, err = c.API.Profile(cmd.Context(), args[0], req)
 				return err
 			}); err != nil {
 				return err
 			}
 			files, err := writeProfiles(dir, got, time.Now())
-			return errors.Join(c.print(files, func(w io.Writer) { printProfiles(w, files) }), err, got.Err())
+			return errors.Join(c.Print(files, func(w io.Writer) { printProfiles(w, files) }), err, got.Err())
 		},
 	}
 	f := cmd.Flags()

@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"fmt"
@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
 )
 
-func (c *client) restoreCommand() *cobra.Command {
+func restoreCommand(c *client.Conn) *cobra.Command {
 	var req api.RestoreRequest
 	var detach bool
 	cmd := &cobra.Command{
@@ -20,21 +22,21 @@ checkpoint, or from the savepoint of --from. The last job must have ended.`,
 		Example: `  weir restore orders
   weir restore orders --from s3://backups/orders/monday -p 4`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req.Savepoint = wholePath(req.Savepoint)
-			made, err := c.api.RestoreJob(cmd.Context(), args[0], req)
+			req.Savepoint = deploy.WholePath(req.Savepoint)
+			made, err := c.API.RestoreJob(cmd.Context(), args[0], req)
 			if err != nil {
-				return orTooOld(err)
+				return client.OrTooOld(err)
 			}
 			if !detach {
-				j, err := c.awaitRunning(cmd.Context(), string(made.Job))
+				j, err := deploy.AwaitRunning(cmd.Context(), c, string(made.Job))
 				if err != nil {
 					return err
 				}
 				if j.Resumed != nil {
-					c.said.Linef("%s %v", j.ID, j.Resumed)
+					c.Progress.Linef("%s %v", j.ID, j.Resumed)
 				}
 			}
-			return c.print(made, func(w io.Writer) { fmt.Fprintln(w, made.Job) })
+			return c.Print(made, func(w io.Writer) { fmt.Fprintln(w, made.Job) })
 		},
 	}
 	f := cmd.Flags()

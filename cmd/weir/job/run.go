@@ -1,36 +1,30 @@
-package main
+package job
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/statetable"
-	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-func (c *client) runCommand() *cobra.Command {
+func runCommand(c *client.Conn) *cobra.Command {
 	var req jobmanager.Request
 	var tables []string
-	var dags dagReader
+	var dags source.DAGReader
 	var detach bool
 	cmd := &cobra.Command{
 		Use: "run FILE | FOLDER [-- KEY=VALUE ...]", Short: "Run a job, an SQL script or a DAG", Args: cobra.MinimumNArgs(1),
@@ -52,19 +46,19 @@ started. A batch SQL script runs as with weir sql -f.`,
   weir run shop.wj --restore "$SAVEPOINT"       # the location that weir stop printed
   weir run shop.wj --state totals=debug.totals  # with state from a table`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.Params, err = paramsOf(cmd, args[1:]); err != nil {
+			if req.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
-			done, err := c.deployFrom(cmd.Context(), args[0], req.Params)
+			session, done, err := deploy.From(cmd.Context(), c, args[0], req.Params)
 			if err != nil {
 				return err
 			}
 			defer done()
-			switch kindOfFile(args[0]) {
-			case sqlFile:
-				return c.runScript(cmd, args[0], req.Params)
-			case dagFile, pythonFile:
-				return c.runDAG(cmd, &dags, args[0], req.Params)
+			switch source.KindOf(args[0]) {
+			case source.SQLFile:
+				return runScript(cmd, c, args[0], req.Params)
+			case source.DAGFile, source.PythonFile:
+				return runDAG(cmd, c, session, &dags, args[0], req.Params)
 			}
 			if req.State, err = stateTablesOf(tables); err != nil {
 				return err
@@ -79,52 +73,52 @@ started. A batch SQL script runs as with weir sql -f.`,
 					zero()
 				}
 			}
-			c.loaded.configure(args[0], &req)
-			refreshes, hasJob, err := c.compiler(cmd.ErrOrStderr()).with(req.Params).refreshes(cmd.Context(), args[0], req.Name)
+			session.Configure(args[0], &req)
+			refreshes, hasJob, err := session.Compiler(cmd.ErrOrStderr()).With(req.Params).Refreshes(cmd.Context(), args[0], req.Name)
 			if err != nil {
 				return err
 			}
 			if !hasJob {
-				if err := c.reach(cmd.Context()); err != nil {
+				if err := c.Reach(cmd.Context()); err != nil {
 					return err
 				}
-				return c.schedule(cmd.Context(), refreshes)
+				return deploy.ScheduleViews(cmd.Context(), c, refreshes)
 			}
-			id, err := c.submit(cmd.Context(), cmd.ErrOrStderr(), args[0], req)
+			id, err := session.Submit(cmd.Context(), cmd.ErrOrStderr(), args[0], req)
 			if err == nil {
-				err = c.schedule(cmd.Context(), refreshes)
+				err = deploy.ScheduleViews(cmd.Context(), c, refreshes)
 			}
 			if err != nil {
 				return err
 			}
 			if !detach {
-				j, err := c.awaitRunning(cmd.Context(), id)
+				j, err := deploy.AwaitRunning(cmd.Context(), c, id)
 				if err != nil {
 					return err
 				}
 				if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
-					c.said.Linef("%s is upgraded to this version and keeps its state", j.ID)
+					c.Progress.Linef("%s is upgraded to this version and keeps its state", j.ID)
 				} else if j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
-					c.said.Linef("%s %v", j.ID, j.Resumed)
+					c.Progress.Linef("%s %v", j.ID, j.Resumed)
 				}
 				for _, op := range slices.Sorted(maps.Keys(req.State)) {
-					c.said.Linef("%s has the state of operator %q from %s", j.ID, op, savepoint.Public(req.State[op]))
+					c.Progress.Linef("%s has the state of operator %q from %s", j.ID, op, savepoint.Public(req.State[op]))
 				}
 				if len(req.State) > 0 && req.Restore == "" && j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
-					c.said.Linef("%s reads its sources from %s %d on: a table from an earlier checkpoint lacks the rows in between", j.ID, j.Resumed.Kind, j.Resumed.Epoch)
+					c.Progress.Linef("%s reads its sources from %s %d on: a table from an earlier checkpoint lacks the rows in between", j.ID, j.Resumed.Kind, j.Resumed.Epoch)
 				}
-				if kept := keptParameters(j.Params, req.Params); kept != "" {
-					c.said.Linef("%s %s", j.ID, kept)
+				if kept := deploy.KeptParameters(j.Params, req.Params); kept != "" {
+					c.Progress.Linef("%s %s", j.ID, kept)
 				}
 				for _, n := range j.Notes {
-					c.said.Linef("%s %s", j.ID, n)
+					c.Progress.Linef("%s %s", j.ID, n)
 				}
-				c.sayRebuilding(&j)
+				deploy.SayRebuilding(c, &j)
 				if when := firstOutput(&j); when != "" {
-					c.said.Linef("%s", when)
+					c.Progress.Linef("%s", when)
 				}
 			}
-			return c.print(map[string]string{"jobid": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
+			return c.Print(map[string]string{"jobid": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
 		},
 	}
 	f := cmd.Flags()
@@ -139,12 +133,12 @@ started. A batch SQL script runs as with weir sql -f.`,
 	f.BoolVar(&req.Bounded, "bounded", false, "run as a batch job: read what topics, tables and folders hold now, fire all windows, and finish")
 	f.BoolVar(&req.Fresh, "fresh", false, "ignore existing checkpoints and start from scratch; earlier output stays and is written again")
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
-	addLoseHistory(cmd, &req.LoseHistory)
-	addParams(cmd, "the job, the script or the run of the DAG")
-	dags.flags(cmd)
-	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
+	deploy.AddLoseHistory(cmd, &req.LoseHistory)
+	cli.AddParams(cmd, "the job, the script or the run of the DAG")
+	dags.AddFlags(cmd)
+	f.StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	addJobOptions(f, &req.Options)
-	addFlinkConfig(f)
+	cli.AddFlinkConfig(f)
 	return cmd
 }
 
@@ -165,83 +159,6 @@ func addJobOptions(f *pflag.FlagSet, o *fsm.Options) {
 	f.IntVar(&o.Restart.Failures, "restart-failures", 0, "number of failures per --restart-interval that failure-rate tolerates (default 1)")
 }
 
-// submit asks for a job.
-func (c *client) submit(ctx context.Context, said io.Writer, job string, req jobmanager.Request) (id string, err error) {
-	offer := func() error {
-		return c.offer(ctx, said, job, req, func(req api.JobRequest) error {
-			made, err := c.api.RunJob(ctx, req)
-			id = string(made.Job)
-			return err
-		})
-	}
-	if req.Restore == "" && len(req.State) == 0 {
-		err = offer()
-	} else if err = c.reachFor(ctx, job); err == nil { // the leader may have to copy the state first; a job that restores never replaces a live one
-		err = c.api.AcrossLeaders(ctx, offer)
-	}
-	return id, err
-}
-
-// reachFor is reach for a command that names a job's code, which it checks first.
-func (c *client) reachFor(ctx context.Context, job string) error {
-	if _, err := os.Stat(job); err != nil {
-		return fmt.Errorf("job %s: %w: %s", job, err, nameAJob)
-	}
-	return c.reach(ctx)
-}
-
-// offer uploads a pack, built before where job is a folder, and sends a request for it.
-func (c *client) offer(ctx context.Context, said io.Writer, job string, req api.JobRequest, send func(api.JobRequest) error) error {
-	if err := c.reachFor(ctx, job); err != nil { // before a folder is built
-		return err
-	}
-	path, remove, err := c.compiler(said).with(req.Params).packOf(ctx, job, "")
-	if err != nil {
-		return err
-	}
-	defer remove()
-	if req.Pack, err = c.uploadPack(ctx, path); err != nil {
-		return err
-	}
-	req.Restore = wholePath(req.Restore)
-	err = send(req)
-	if e, ok := errors.AsType[*api.Error](err); ok && req.Pack != "" {
-		e.Message = strings.ReplaceAll(e.Message, req.Pack, job) // the cluster knows only its own copy
-	}
-	return err
-}
-
-// uploadPack returns the name of the cluster's copy of a pack.
-func (c *client) uploadPack(ctx context.Context, path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	up, err := c.api.UploadPack(ctx, f)
-	return up.Pack, err
-}
-
-// preview asks what would become of a job's state with other code.
-func (c *client) preview(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (p api.Preview, err error) {
-	err = c.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
-		p, err = c.api.PreviewUpgrade(ctx, job, req)
-		return err
-	})
-	return p, err
-}
-
-// upgrade lets a job continue with other code.
-func (c *client) upgrade(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (made api.JobRef, err error) {
-	err = c.during("upgrading "+job, func() error {
-		return c.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
-			made, err = c.api.UpgradeJob(ctx, job, req)
-			return err
-		})
-	})
-	return made, err
-}
-
 // firstOutput says when what a job writes is seen, "" where nothing waits.
 func firstOutput(j *jobmanager.Info) string {
 	if j.Phase.Terminal() {
@@ -258,93 +175,4 @@ func firstOutput(j *jobmanager.Info) string {
 		return fmt.Sprintf("%s is running; its output becomes visible at each checkpoint, every %v", j.ID, every)
 	}
 	return ""
-}
-
-// wholePath returns the path of a file here as it holds in any folder. An object key stays
-// one, also in the folder of the checkpoints.
-func wholePath(name string) string {
-	if _, err := os.Stat(name); err == nil && !strings.HasPrefix(name, "pipelines/") {
-		if abs, err := filepath.Abs(name); err == nil {
-			return abs
-		}
-	}
-	return name
-}
-
-// settles is how long a new job must run for its start to have gone well: the first records
-// are looked at when it does.
-const settles = 500 * time.Millisecond
-
-// awaitRunning waits until a new job runs. One that fails before is cancelled, so
-// that a mistake leaves nothing behind that restarts for ever; the checkpoints of
-// earlier jobs that it would have resumed stay. One with a checkpoint of its own has run.
-func (c *client) awaitRunning(ctx context.Context, id string) (j jobmanager.Info, err error) {
-	began, ran := time.Now(), time.Time{}
-	for {
-		if j, err = c.job(ctx, id); err != nil {
-			return j, err
-		}
-		phase := j.Phase
-		if phase == fsm.Running && j.Restarts > 0 && j.Trouble != "" { // a region of it
-			phase = fsm.Restarting
-		}
-		switch phase {
-		case fsm.Running:
-			if ran.IsZero() {
-				ran = time.Now()
-			}
-			if time.Since(ran) > settles || len(j.Own()) > 0 {
-				return j, nil
-			}
-		case fsm.Finished, fsm.Stopping:
-			return j, nil
-		case fsm.Failed, fsm.Canceled:
-			return j, fmt.Errorf("%s: %s", id, cmp.Or(j.Reason, "it was cancelled"))
-		case fsm.Restarting:
-			if len(j.Own()) > 0 {
-				return j, nil
-			}
-			_, err := c.api.CancelJob(ctx, id)
-			return j, errors.Join(fmt.Errorf("%s did not start and was cancelled: %s", id, j.Reason), err)
-		}
-		if now := time.Now(); now.Sub(began) > cli.WaitedFor {
-			c.said.Show(now, fmt.Sprintf("%4.0fs  %s is %s %s", now.Sub(began).Seconds(), id, j.Phase, cmp.Or(j.Progress, j.Reason)))
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
-			return j, err
-		}
-	}
-}
-
-// packOf returns the path of a pack, which it builds of a folder, a flow or an SQL job. It signs what it builds with
-// the key in a file, if one is named.
-func (c compiler) packOf(ctx context.Context, arg, keyFile string) (path string, remove func(), err error) {
-	st, err := os.Stat(arg)
-	if err != nil {
-		return "", nil, err
-	}
-	if !st.IsDir() && !isJobFile(arg) {
-		return arg, func() {}, checkPack(arg)
-	}
-	tmp, err := os.CreateTemp("", "*"+pack.Suffix)
-	if err != nil {
-		return "", nil, err
-	}
-	remove = func() { os.Remove(tmp.Name()) }
-	if err := tmp.Close(); err != nil {
-		return "", nil, err
-	}
-	if isJobFile(arg) {
-		if err := c.pack(ctx, arg, tmp.Name(), keyFile); err != nil {
-			remove()
-			return "", nil, err
-		}
-		return tmp.Name(), remove, nil
-	}
-	built, err := buildPack(ctx, c.stderr, pack.BuildOptions{Dir: arg, Out: tmp.Name(), Sign: keyFile})
-	if err != nil {
-		remove()
-		return "", nil, err
-	}
-	return built.Path, remove, nil
 }

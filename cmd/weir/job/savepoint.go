@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
 )
@@ -41,7 +42,7 @@ func absoluteLocation(text string) (string, error) {
 
 const toUsage = "also write the savepoint to this new folder, which is self-contained; a path is one on the job manager's machine"
 
-func (c *client) savepointCommand() *cobra.Command {
+func savepointCommand(c *client.Conn) *cobra.Command {
 	var dispose, existing uint64
 	var to location
 	cmd := &cobra.Command{
@@ -59,17 +60,17 @@ move that folder, and restore it in any cluster.`,
 			ctx, job := cmd.Context(), args[0]
 			switch {
 			case dispose != 0:
-				if err := c.api.DisposeSavepoint(ctx, job, dataflow.Epoch(dispose)); err != nil {
+				if err := c.API.DisposeSavepoint(ctx, job, dataflow.Epoch(dispose)); err != nil {
 					return err
 				}
-				return c.print(map[string]any{"pipeline": job, "disposed": dispose}, func(w io.Writer) { fmt.Fprintf(w, "savepoint %d of %s is deleted\n", dispose, job) })
+				return c.Print(map[string]any{"pipeline": job, "disposed": dispose}, func(w io.Writer) { fmt.Fprintf(w, "savepoint %d of %s is deleted\n", dispose, job) })
 			case cmd.Flags().Changed("copy") && to == "":
 				return errors.New("weir savepoint: --copy needs --to, the folder to write")
 			case cmd.Flags().Changed("copy"):
-				return c.copySavepoint(ctx, job, dataflow.Epoch(existing), to)
+				return copySavepoint(ctx, c, job, dataflow.Epoch(existing), to)
 			}
-			return c.takeSavepoint(ctx, "taking a savepoint of "+job, job, to, func() (api.Triggered, error) {
-				return c.api.TakeSavepoint(ctx, job, api.SavepointRequest{})
+			return takeSavepoint(ctx, c, "taking a savepoint of "+job, job, to, func() (api.Triggered, error) {
+				return c.API.TakeSavepoint(ctx, job, api.SavepointRequest{})
 			})
 		},
 	}
@@ -83,43 +84,43 @@ move that folder, and restore it in any cluster.`,
 
 // takeSavepoint posts a request that takes a savepoint, and then copies the savepoint if there is a target. The
 // target is checked first, so that a mistake in it does not stop a job.
-func (c *client) takeSavepoint(ctx context.Context, what, job string, to location, request func() (api.Triggered, error)) error {
+func takeSavepoint(ctx context.Context, c *client.Conn, what, job string, to location, request func() (api.Triggered, error)) error {
 	if to != "" {
-		if err := c.api.CheckSavepointTarget(ctx, api.CopyRequest{To: string(to)}); err != nil {
-			return orTooOld(err)
+		if err := c.API.CheckSavepointTarget(ctx, api.CopyRequest{To: string(to)}); err != nil {
+			return client.OrTooOld(err)
 		}
 	}
-	s, err := c.trigger(what, request)
+	s, err := trigger(c, what, request)
 	if err != nil {
 		return err
 	}
 	if to == "" {
-		return c.print(s, func(w io.Writer) {
+		return c.Print(s, func(w io.Writer) {
 			if s.Location != "" {
 				fmt.Fprintln(w, s.Location)
 			}
 		})
 	}
-	if err := c.copySavepoint(ctx, job, s.Epoch, to); err != nil {
+	if err := copySavepoint(ctx, c, job, s.Epoch, to); err != nil {
 		return fmt.Errorf("savepoint %d is in the checkpoint store, but it was not copied: %w; repeat the copy with weir savepoint %s --copy %d --to URL", s.Epoch, err, job, s.Epoch)
 	}
 	return nil
 }
 
 // copySavepoint has the leader write a savepoint folder.
-func (c *client) copySavepoint(ctx context.Context, job string, epoch dataflow.Epoch, to location) error {
+func copySavepoint(ctx context.Context, c *client.Conn, job string, epoch dataflow.Epoch, to location) error {
 	var done api.CopiedSavepoint
-	err := c.during(fmt.Sprintf("copying savepoint %d of %s", epoch, job), func() error {
-		return c.api.AcrossLeaders(ctx, func() (err error) {
-			done, err = c.api.CopySavepoint(ctx, job, epoch, api.CopyRequest{To: string(to)})
-			return orTooOld(err)
+	err := c.During(fmt.Sprintf("copying savepoint %d of %s", epoch, job), func() error {
+		return c.API.AcrossLeaders(ctx, func() (err error) {
+			done, err = c.API.CopySavepoint(ctx, job, epoch, api.CopyRequest{To: string(to)})
+			return client.OrTooOld(err)
 		})
 	})
 	if err != nil {
 		return err
 	}
 	if !done.Committed {
-		c.said.Linef("the sinks have not committed the output of savepoint %d, so a restore of this folder needs --allow-lost-output: repeat the copy with --copy %d when they have", epoch, epoch)
+		c.Progress.Linef("the sinks have not committed the output of savepoint %d, so a restore of this folder needs --allow-lost-output: repeat the copy with --copy %d when they have", epoch, epoch)
 	}
-	return c.print(done, func(w io.Writer) { fmt.Fprintln(w, done.Location) })
+	return c.Print(done, func(w io.Writer) { fmt.Fprintln(w, done.Location) })
 }

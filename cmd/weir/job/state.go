@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"context"
@@ -17,13 +17,14 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node/statetable"
 )
 
-func (c *client) stateCommand() *cobra.Command {
+func stateCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "state", Short: "Read a job's keyed state, or export it to a Delta table",
 		Long: `Reads the keyed state in a job's newest checkpoint, or in the one that --checkpoint names. The job
@@ -34,14 +35,14 @@ on this machine without a cluster.`,
   weir state export orders totals --to debug.totals`,
 	}
 	var req api.StateRequest
-	for _, sub := range []*cobra.Command{c.stateList(&req), c.stateGet(&req), c.stateExport(&req)} {
+	for _, sub := range []*cobra.Command{stateList(c, &req), stateGet(c, &req), stateExport(c, &req)} {
 		sub.Flags().Uint64Var((*uint64)(&req.Checkpoint), "checkpoint", 0, "number of the checkpoint or savepoint to read (default: the newest)")
 		cmd.AddCommand(sub)
 	}
 	return cmd
 }
 
-func (c *client) stateList(req *api.StateRequest) *cobra.Command {
+func stateList(c *client.Conn, req *api.StateRequest) *cobra.Command {
 	return &cobra.Command{
 		Use: "list JOB | PIPELINE | SAVEPOINT", Short: "List the operators with keyed state, and their types", Args: cobra.ExactArgs(1),
 		Long:    `Lists each operator that has keyed state, with the type of its keys and the kind and type of each state.`,
@@ -53,7 +54,7 @@ func (c *client) stateList(req *api.StateRequest) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(l, func(w io.Writer) {
+			return c.Print(l, func(w io.Writer) {
 				fmt.Fprintf(w, "%s\n\nOPERATOR\tSTATE\tKIND\tTYPE\n", checkpointText(l.Checkpoint))
 				for _, op := range l.Operators {
 					fmt.Fprintf(w, "%s\t-\tkey\t%s\n", op.Name, op.Key)
@@ -70,7 +71,7 @@ func checkpointText(c api.StateCheckpoint) string {
 	return fmt.Sprintf("%s %d of pipeline %s", c.Kind, c.Epoch, c.Pipeline)
 }
 
-func (c *client) stateGet(req *api.StateRequest) *cobra.Command {
+func stateGet(c *client.Conn, req *api.StateRequest) *cobra.Command {
 	return &cobra.Command{
 		Use: "get JOB OPERATOR [KEY]", Short: "Print the state of one key as JSON", Args: cobra.RangeArgs(2, 3),
 		Long: `Prints all that an operator keeps for a key, and the checkpoint that it was read from. KEY is a string
@@ -91,14 +92,14 @@ A key without state is no error: the output then has "found": false.`,
 				return err
 			}
 			if !got.Found {
-				c.said.Linef("operator %q has no such state in %s", req.Operator, checkpointText(got.Checkpoint))
+				c.Progress.Linef("operator %q has no such state in %s", req.Operator, checkpointText(got.Checkpoint))
 			}
-			return cli.PrintJSON(c.out, got)
+			return cli.PrintJSON(c.Out, got)
 		},
 	}
 }
 
-func (c *client) stateExport(req *api.StateRequest) *cobra.Command {
+func stateExport(c *client.Conn, req *api.StateRequest) *cobra.Command {
 	var to tableFlag
 	cmd := &cobra.Command{
 		Use: "export JOB OPERATOR --to TABLE", Short: "Write an operator's state to a new Delta table", Args: cobra.ExactArgs(2),
@@ -116,7 +117,7 @@ or URL.`,
 			}
 			req.Operator, req.To = dataflow.OperatorID(args[1]), string(to)
 			var done *api.StateExport
-			err = c.during("exporting the state of "+args[1], func() (err error) {
+			err = c.During("exporting the state of "+args[1], func() (err error) {
 				done, err = readState(cmd.Context(), c, args[0], *req, (*api.Client).ExportState, func(from *checkpoint.Source) (*api.StateExport, error) {
 					return exportHere(cmd.Context(), from, *req)
 				})
@@ -125,7 +126,7 @@ or URL.`,
 			if err != nil {
 				return err
 			}
-			return c.print(done, func(w io.Writer) {
+			return c.Print(done, func(w io.Writer) {
 				fmt.Fprintf(w, "%d rows of %s are in %s\n", done.Rows, checkpointText(done.Checkpoint), savepoint.Public(req.To))
 			})
 		},
@@ -163,7 +164,7 @@ var savepointKey = regexp.MustCompile(`^pipelines/([^/]+)/epochs/([0-9]{20})(?:/
 
 // readState has the job manager read a checkpoint of a job, or reads a savepoint at a path or URL itself. The name of
 // a pipeline has no slash and begins with no dot.
-func readState[T any](ctx context.Context, c *client, job string, req api.StateRequest,
+func readState[T any](ctx context.Context, c *client.Conn, job string, req api.StateRequest,
 	remote func(*api.Client, context.Context, string, api.StateRequest) (T, error), here func(*checkpoint.Source) (*T, error)) (v *T, err error) {
 	isLocation := strings.Contains(job, "/") || strings.HasPrefix(job, ".")
 	if isLocation && req.Checkpoint != 0 {
@@ -174,11 +175,11 @@ func readState[T any](ctx context.Context, c *client, job string, req api.StateR
 		job, req.Checkpoint, isLocation = m[1], dataflow.Epoch(epoch), err != nil
 	}
 	if !isLocation {
-		if err := c.reach(ctx); err != nil {
+		if err := c.Reach(ctx); err != nil {
 			return nil, err
 		}
-		got, err := remote(c.api, ctx, job, req)
-		return &got, orTooOld(err)
+		got, err := remote(c.API, ctx, job, req)
+		return &got, client.OrTooOld(err)
 	}
 	err = withRevealed(job, func(location string) error {
 		from, err := savepoint.Open(ctx, location)

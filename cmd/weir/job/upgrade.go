@@ -1,26 +1,18 @@
-package main
+package job
 
 import (
 	"fmt"
 	"io"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/jobmanager"
 )
 
-// where names a pack or folder, also one that is written as a dot.
-func where(path string) string {
-	if abs, err := filepath.Abs(path); err == nil {
-		return abs
-	}
-	return path
-}
-
-const forgetUsage = "names of parameters whose earlier values are discarded, so that the new version uses its defaults"
-
-func (c *client) upgradeCommand() *cobra.Command {
+func upgradeCommand(c *client.Conn) *cobra.Command {
 	var req jobmanager.Request
 	var detach bool
 	cmd := &cobra.Command{
@@ -35,34 +27,34 @@ in one commit. The command waits for that, but the rebuild also continues withou
   weir upgrade revenue revenue.sql
   weir upgrade shop shop.wj -p 8 -- region=south`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.Params, err = paramsOf(cmd, args[2:]); err != nil {
+			if req.Params, err = cli.Params(cmd, args[2:]); err != nil {
 				return err
 			}
-			done, err := c.deployFrom(cmd.Context(), args[1], req.Params)
+			session, done, err := deploy.From(cmd.Context(), c, args[1], req.Params)
 			if err != nil {
 				return err
 			}
 			defer done()
-			c.loaded.configure(args[1], &req)
-			made, err := c.upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
+			session.Configure(args[1], &req)
+			made, err := session.Upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
 			if err == nil {
-				err = c.reschedule(cmd.Context(), args[1], string(made.Job))
+				err = session.Reschedule(cmd.Context(), args[1], string(made.Job))
 			}
 			if err == nil && !detach {
-				err = c.awaitViews(cmd.Context(), string(made.Job))
+				err = deploy.AwaitViews(cmd.Context(), c, string(made.Job))
 			}
 			if err != nil {
 				return err
 			}
-			return c.print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.Job, where(args[1])) })
+			return c.Print(made, func(w io.Writer) { fmt.Fprintf(w, "%s is upgraded to %s\n", made.Job, cli.AbsPath(args[1])) })
 		},
 	}
-	addParams(cmd, "the new version")
+	cli.AddParams(cmd, "the new version")
 	f := cmd.Flags()
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the rebuilt views of an SQL job have replaced the old ones")
 	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "new default parallelism of operators")
-	f.StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
+	f.StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
-	addLoseHistory(cmd, &req.LoseHistory)
+	deploy.AddLoseHistory(cmd, &req.LoseHistory)
 	return cmd
 }

@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"fmt"
@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
 )
 
-func (c *client) whyCommand() *cobra.Command {
+func whyCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "why JOB | PIPELINE [OPERATOR]", Short: "Explain what a job's operators are waiting for", Args: cobra.RangeArgs(1, 2),
 		Long: `Explains why an operator produces no output: a slow input, an idle split that holds back the
@@ -27,12 +28,12 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 				HotKey   bool     `json:"hot_key,omitempty"` // there is one to ask for
 			}
 			ask := func(operator string) (waits, error) {
-				why, err := c.api.Why(cmd.Context(), args[0], operator)
+				why, err := c.API.Why(cmd.Context(), args[0], operator)
 				w := waits{Reasons: why.Reasons, HotKey: why.HotKey}
 				if err != nil || !w.HotKey {
 					return w, err
 				}
-				hot, err := c.api.HotKeys(cmd.Context(), args[0], operator)
+				hot, err := c.API.HotKeys(cmd.Context(), args[0], operator)
 				if err != nil {
 					hot.Keys = []string{"the key is not named: " + err.Error()}
 				}
@@ -44,13 +45,13 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 				if err != nil {
 					return err
 				}
-				return c.print(w, func(out io.Writer) {
+				return c.Print(w, func(out io.Writer) {
 					for _, r := range w.Reasons {
 						fmt.Fprintln(out, r)
 					}
 				})
 			}
-			j, err := c.job(cmd.Context(), args[0])
+			j, err := c.Job(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -63,7 +64,7 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 				w.Operator = string(o.Name)
 				all = append(all, w)
 			}
-			return c.print(all, func(out io.Writer) {
+			return c.Print(all, func(out io.Writer) {
 				slow := func(w waits) bool { return slices.Contains(j.Slowest, dataflow.OperatorID(w.Operator)) }
 				first := slices.DeleteFunc(slices.Clone(all), func(w waits) bool { return !slow(w) })
 				for _, w := range append(first, slices.DeleteFunc(all, slow)...) {

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"bufio"
@@ -11,17 +11,18 @@ import (
 	"syscall"
 )
 
-// A childBroker is the embedded broker in a process of its own, with its records in memory.
-type childBroker struct {
-	address string
-	lives   context.Context // ends with the process, for jobs and clients would wait for it to come back
+// A Broker is the embedded broker in a process of its own, with its records in memory.
+type Broker struct {
+	Address string
+	Lives   context.Context // ends with the process, for jobs and clients would wait for it to come back
 	child   *exec.Cmd
 	ended   chan struct{}
 }
 
 var errBrokerGone = errors.New("the embedded broker ended during the benchmark")
 
-func startChildBroker(ctx context.Context, self string) (*childBroker, error) {
+// StartBroker starts weir broker with the executable self, and waits until it listens.
+func StartBroker(ctx context.Context, self string) (*Broker, error) {
 	child := exec.CommandContext(ctx, self, "broker", "--listen", "127.0.0.1:0")
 	child.Stderr = os.Stderr
 	child.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
@@ -37,7 +38,7 @@ func startChildBroker(ctx context.Context, self string) (*childBroker, error) {
 		return nil, errors.Join(errors.New("the embedded broker did not start"), child.Wait())
 	}
 	lives, end := context.WithCancelCause(ctx)
-	b := &childBroker{address: strings.TrimSpace(line), lives: lives, child: child, ended: make(chan struct{})}
+	b := &Broker{Address: strings.TrimSpace(line), Lives: lives, child: child, ended: make(chan struct{})}
 	go func() {
 		defer close(b.ended)
 		_ = child.Wait() // its state tells how
@@ -46,9 +47,9 @@ func startChildBroker(ctx context.Context, self string) (*childBroker, error) {
 	return b, nil
 }
 
-// stop ends the broker and returns err, which is of the benchmark; or that the broker had ended, which is its cause then.
-func (b *childBroker) stop(err error) error {
-	if cause := context.Cause(b.lives); err != nil && errors.Is(cause, errBrokerGone) {
+// Stop ends the broker and returns err, which is of the benchmark; or that the broker had ended, which is its cause then.
+func (b *Broker) Stop(err error) error {
+	if cause := context.Cause(b.Lives); err != nil && errors.Is(cause, errBrokerGone) {
 		return cause
 	}
 	if serr := b.child.Process.Signal(syscall.SIGTERM); serr != nil && !errors.Is(serr, os.ErrProcessDone) {

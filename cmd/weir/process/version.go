@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"fmt"
@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-func versionCommand() *cobra.Command {
+// VersionCommand is weir version.
+func VersionCommand() *cobra.Command {
 	var output cli.Format
 	cmd := &cobra.Command{
 		Use: "version", Short: "Print the version, commit and toolchain", Args: cobra.NoArgs,
@@ -19,9 +20,9 @@ func versionCommand() *cobra.Command {
 		Example: `  weir version`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "json" {
-				return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{"version": version(), "commit": commit(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH})
+				return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{"version": Version(), "commit": commit(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH})
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "weir %s %s %s/%s\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(cmd.OutOrStdout(), "weir %s %s %s/%s\n", Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			return nil
 		},
 	}
@@ -29,14 +30,14 @@ func versionCommand() *cobra.Command {
 	return cmd
 }
 
-// release is the version of a release archive. make dist sets it with the linker's -X.
-var release string
+// Release is the version of a release archive, or empty. main sets it before any command runs.
+var Release string
 
-// version returns the version this binary was released or installed as, or the commit that
+// Version returns the version this binary was released or installed as, or the commit that
 // it was built from.
-func version() string {
-	if release != "" {
-		return release
+func Version() string {
+	if Release != "" {
+		return Release
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && pack.Release(info) != "" {
 		return pack.Release(info)

@@ -1,4 +1,4 @@
-package main
+package project
 
 import (
 	"cmp"
@@ -12,6 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -38,7 +42,7 @@ type change struct {
 	job    string            // the id of the one that was started; "": none
 }
 
-func (c *client) applyCommand() *cobra.Command {
+func applyCommand(c *client.Conn) *cobra.Command {
 	var o applyOptions
 	req := jobmanager.Request{}
 	cmd := &cobra.Command{
@@ -60,20 +64,23 @@ then keeps the value that it was last given, unless --forget names it.`,
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
 				dir, args = args[0], args[1:]
 			}
-			params, err := paramsOf(cmd, args)
+			params, err := cli.Params(cmd, args)
 			if err != nil {
 				return err
 			}
-			if isProject, err := c.chooseProject(cmd, dir); err != nil {
-				return err
-			} else if o.params = params; isProject {
-				return c.applyProject(cmd, o)
-			}
-			all, err := jobsIn(cmd.Context(), c.compiler(cmd.ErrOrStderr()).with(params), dir)
+			cfg, err := chooseProject(cmd, c, dir)
 			if err != nil {
 				return err
 			}
-			if err := c.reach(cmd.Context()); err != nil {
+			if cfg != nil {
+				o.params = params
+				return applyProject(cmd, c, cfg, o)
+			}
+			all, err := jobsIn(cmd.Context(), deploy.New(c).Compiler(cmd.ErrOrStderr()).With(params), dir)
+			if err != nil {
+				return err
+			}
+			if err := c.Reach(cmd.Context()); err != nil {
 				return err
 			}
 			for _, name := range slices.Sorted(maps.Keys(params)) {
@@ -85,10 +92,10 @@ then keeps the value that it was last given, unless --forget names it.`,
 				x := &all[i]
 				x.forget, x.lose = slices.Clone(req.Forget), o.loseHistory
 				if x.Does == "" {
-					c.compare(cmd, x)
+					compare(cmd, c, x)
 				}
 				if !o.dry {
-					if err := c.apply(cmd, x, req); err != nil {
+					if err := applyChange(cmd, c, x, req); err != nil {
 						x.Does, x.Why = "failed", err.Error()
 					}
 				}
@@ -97,7 +104,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 			for i := range all { // they start at the same time
 				x := &all[i]
 				if x.job != "" {
-					if _, err := c.awaitRunning(cmd.Context(), x.job); err != nil {
+					if _, err := deploy.AwaitRunning(cmd.Context(), c, x.job); err != nil {
 						x.Does, x.Why = "failed", err.Error()
 					}
 				}
@@ -108,7 +115,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 					bad++
 				}
 			}
-			err = c.print(all, func(w io.Writer) {
+			err = c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "FILE\tFLOW\tDOES\tWHY")
 				for _, x := range all {
 					does, why := x.Does, x.Why
@@ -116,7 +123,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 						does = "upgrade"
 					}
 					if x.flow != nil { // else it has a mistake a line
-						why = firstLine(why)
+						why = cli.FirstLine(why)
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.File, cmp.Or(x.Flow, "-"), does, strings.ReplaceAll(cmp.Or(why, "-"), "\n", "\n\t\t\t"))
 				}
@@ -130,28 +137,28 @@ then keeps the value that it was last given, unless --forget names it.`,
 	cmd.Flags().BoolVar(&o.dry, "dry-run", false, "show what would change, and change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "consent to the steps of a project's plan that lose state or stop a job")
 	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
-	addParams(cmd, "the jobs and DAGs")
-	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, forgetUsage)
+	cli.AddParams(cmd, "the jobs and DAGs")
+	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
-	addLoseHistory(cmd, &o.loseHistory)
+	deploy.AddLoseHistory(cmd, &o.loseHistory)
 	return cmd
 }
 
 // jobsIn reads the flows and SQL jobs below a folder. Those with a mistake are refused already.
-func jobsIn(ctx context.Context, reader compiler, dir string) (all []change, err error) {
-	found, err := jobFiles(dir)
-	found.nameScripts(reader.stderr)
-	for _, path := range found.others {
-		fmt.Fprintf(reader.stderr, "skipped: %v; only a project, which has a weir.yaml, is applied whole\n", notAFlow(path))
+func jobsIn(ctx context.Context, reader source.Compiler, dir string) (all []change, err error) {
+	found, err := source.FindJobs(dir)
+	found.NameScripts(reader.Stderr)
+	for _, path := range found.Others {
+		fmt.Fprintf(reader.Stderr, "skipped: %v; only a project, which has a weir.yaml, is applied whole\n", source.NotAFlow(path))
 	}
-	files, by := found.files, map[string]int{}
+	files, by := found.Files, map[string]int{}
 	for i, path := range files {
-		f, err := reader.read(ctx, path)
+		f, err := reader.Read(ctx, path)
 		if err != nil {
 			all = append(all, change{File: path, Does: "refused", Why: err.Error()})
 			continue
 		}
-		x := change{File: path, Flow: f.Pipeline(), flow: f, params: f.Given(reader.params)}
+		x := change{File: path, Flow: f.Pipeline(), flow: f, params: f.Given(reader.Params)}
 		if first, ok := by[f.Pipeline()]; ok {
 			x.Does, x.Why = "refused", fmt.Sprintf("%s and %s are both named %s", files[first], path, f.Pipeline())
 			all[first].Does, all[first].Why = x.Does, x.Why
@@ -164,8 +171,8 @@ func jobsIn(ctx context.Context, reader compiler, dir string) (all []change, err
 }
 
 // compare finds out what is to be done with a flow.
-func (c *client) compare(cmd *cobra.Command, x *change) {
-	listed, err := c.api.Jobs(cmd.Context())
+func compare(cmd *cobra.Command, c *client.Conn, x *change) {
+	listed, err := c.API.Jobs(cmd.Context())
 	if err != nil {
 		x.Does, x.Why = "failed", err.Error()
 		return
@@ -186,7 +193,7 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	maps.DeleteFunc(params, func(name, _ string) bool { return slices.Contains(x.forget, name) })
 	maps.Copy(params, x.params)
 	defer func() { // a value that overrides the file is never kept without a word
-		if kept := keptParameters(x.flow.Given(params), x.flow.Parameters(x.params)); kept != "" && x.Does != "refused" {
+		if kept := deploy.KeptParameters(x.flow.Given(params), x.flow.Parameters(x.params)); kept != "" && x.Does != "refused" {
 			x.Why += "; it " + kept
 		}
 	}()
@@ -194,12 +201,12 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	case j.Phase.Terminal():
 		x.Does, x.Why = "start", "it is not running"
 		return
-	case maps.Equal(j.Params, params) && c.runs(cmd.Context(), j, x.flow):
+	case maps.Equal(j.Params, params) && runsAlready(cmd.Context(), c, j, x.flow):
 		x.Does, x.Why = "nothing", "the running version matches the file"
 		return
 	}
 	req := api.JobRequest{Params: x.flow.Given(params), Forget: x.forget, LoseHistory: x.lose}
-	p, err := c.preview(cmd.Context(), io.Discard, x.Flow, x.File, req)
+	p, err := deploy.New(c).Preview(cmd.Context(), io.Discard, x.Flow, x.File, req)
 	if err != nil {
 		p.Refused = err.Error()
 	}
@@ -218,12 +225,12 @@ func (c *client) compare(cmd *cobra.Command, x *change) {
 	}
 }
 
-// runs reports whether a job runs what the user has written. The pack of an SQL job also depends on its past.
-func (c *client) runs(ctx context.Context, j *jobmanager.Info, d jobfile.Definition) bool {
+// runsAlready reports whether a job runs what the user has written. The pack of an SQL job also depends on its past.
+func runsAlready(ctx context.Context, c *client.Conn, j *jobmanager.Info, d jobfile.Definition) bool {
 	if j.Pack == pack.Sum(d.Text()) {
 		return true
 	}
-	stored, err := c.api.Flow(ctx, string(j.ID))
+	stored, err := c.API.Flow(ctx, string(j.ID))
 	if err != nil {
 		return false // the preview reports what is wrong
 	}
@@ -231,46 +238,31 @@ func (c *client) runs(ctx context.Context, j *jobmanager.Info, d jobfile.Definit
 	return err == nil && jobfile.Same(running, d)
 }
 
-// keptParameters names the parameters that a job has with other values than a command implies, or returns "".
-// It does not show the values, which may be confidential.
-func keptParameters(has, implied map[string]string) string {
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(has)) {
-		if value, ok := implied[name]; !ok || value != has[name] {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("keeps the value last given for %s (--forget NAME restores the default)", strings.Join(names, ", "))
-}
-
-// apply does what compare found.
-func (c *client) apply(cmd *cobra.Command, x *change, req jobmanager.Request) error {
+// applyChange does what compare found.
+func applyChange(cmd *cobra.Command, c *client.Conn, x *change, req jobmanager.Request) error {
 	ctx := cmd.Context()
 	switch x.Does {
 	case "start":
 		req.Params, req.Forget, req.LoseHistory = x.params, x.forget, x.lose
-		refreshes, hasJob, err := c.compiler(io.Discard).with(x.params).refreshes(ctx, x.File, x.Flow)
+		refreshes, hasJob, err := deploy.New(c).Compiler(io.Discard).With(x.params).Refreshes(ctx, x.File, x.Flow)
 		if err != nil {
 			return err
 		}
 		if !hasJob {
 			x.Why = "it has only scheduled views, whose DAGs are submitted"
-			return c.schedule(ctx, refreshes)
+			return deploy.ScheduleViews(ctx, c, refreshes)
 		}
-		if x.job, err = c.submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
+		if x.job, err = deploy.New(c).Submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
 			return err
 		}
-		return c.reschedule(ctx, x.File, x.job)
+		return deploy.New(c).Reschedule(ctx, x.File, x.job)
 	case upgrades:
 		req = api.JobRequest{Params: x.params, Forget: x.forget, LoseHistory: x.lose}
-		made, err := c.upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
+		made, err := deploy.New(c).Upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
 		if err != nil {
 			return err
 		}
-		return c.reschedule(ctx, x.File, string(made.Job))
+		return deploy.New(c).Reschedule(ctx, x.File, string(made.Job))
 	}
 	return nil
 }

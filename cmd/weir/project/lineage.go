@@ -1,4 +1,4 @@
-package main
+package project
 
 import (
 	"cmp"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
@@ -80,10 +82,10 @@ func findLineage(cmd *cobra.Command, params []string, places bool) (from lineage
 
 func lineageOfFiles(cmd *cobra.Command, t *target.Target, params []string) ([]api.Project, error) {
 	values := map[string]string{}
-	if err := parsePairs("--param", params, values); err != nil {
+	if err := cli.ParsePairs("--param", params, values); err != nil {
 		return nil, err
 	}
-	p, remove, err := projectReader{env: t.Env, params: values, lake: t.RevealedLake, secrets: t.SecretsDir(), stderr: cmd.ErrOrStderr()}.load(cmd.Context(), t.Project)
+	p, remove, err := source.ProjectReader{Env: t.Env, Params: values, Lake: t.RevealedLake, Secrets: t.SecretsDir(), Stderr: cmd.ErrOrStderr()}.Load(cmd.Context(), t.Project)
 	if err != nil {
 		return nil, err
 	}
@@ -101,28 +103,28 @@ func lineageOfFiles(cmd *cobra.Command, t *target.Target, params []string) ([]ap
 		}
 	}
 	p.Warnings = slices.DeleteFunc(p.Warnings, func(w yamlfile.Fault) bool { return ofJobs[w] })
-	warnOf(cmd.ErrOrStderr(), p)
+	source.PrintWarnings(cmd.ErrOrStderr(), p)
 	return []api.Project{{Name: t.Project.Name, Environment: p.Environment.Name, Resources: p.Resources(), Settings: p.Settings}}, nil
 }
 
 func connected(ctx context.Context, t *target.Target) (*api.Client, error) {
-	client, err := t.UserClient(0)
+	rest, err := t.UserClient(0)
 	if err != nil {
 		return nil, err
 	}
-	return client, target.Connect(ctx, client)
+	return rest, target.Connect(ctx, rest)
 }
 
 func lineageOfCluster(ctx context.Context, t *target.Target) ([]api.Project, error) {
-	client, err := connected(ctx, t)
+	rest, err := connected(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	all, err := client.Projects(ctx)
+	all, err := rest.Projects(ctx)
 	if err == nil && len(all.Projects) == 0 {
 		err = errors.New("the cluster has no project, and only projects have lineage: run the command in a project's folder, or weir apply one")
 	}
-	return all.Projects, orTooOld(err)
+	return all.Projects, client.OrTooOld(err)
 }
 
 // placesOf returns the settings that say where the lake and the brokers of a target are.
@@ -136,11 +138,11 @@ func placesOf(ctx context.Context, t *target.Target) (map[string]string, error) 
 		}
 		return map[string]string{lake: root, "connections.kafka.default" + servers: dev.Kafka}, cmp.Or(devErr, err)
 	}
-	client, err := connected(ctx, t)
+	rest, err := connected(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	all, err := client.Connections(ctx)
+	all, err := rest.Connections(ctx)
 	settings := map[string]string{}
 	for _, c := range all.Connections {
 		if c.Kind == "lake" {

@@ -1,4 +1,4 @@
-package main
+package project
 
 import (
 	"errors"
@@ -8,10 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/project/rebuild/drive"
 )
 
-func (c *client) rebuildCommand() *cobra.Command {
+func rebuildCommand(c *client.Conn) *cobra.Command {
 	var dry, yes bool
 	var loseHistory []string
 	cmd := &cobra.Command{
@@ -24,21 +27,21 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 		Example: `  weir rebuild silver.orders --dry-run
   weir rebuild silver.orders --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, driver := cmd.Context(), c.rebuildDriver(loseHistory)
+			ctx, driver := cmd.Context(), deploy.RebuildDriver(c, loseHistory)
 			target, err := driver.Find(ctx, args)
 			if err != nil {
-				return orTooOld(err)
+				return client.OrTooOld(err)
 			}
 			plan, err := driver.Plan(ctx, target)
 			if err != nil {
-				return orTooOld(err)
+				return client.OrTooOld(err)
 			}
 			describe := func(w io.Writer) { fmt.Fprintln(w, strings.Join(plan.Description(), "\n")) }
 			if dry {
-				return c.print(plan, describe)
+				return c.Print(plan, describe)
 			}
 			describe(cmd.ErrOrStderr())
-			if !yes && !plan.Resumed && !consents(cmd) {
+			if !yes && !plan.Resumed && !cli.Consents(cmd) {
 				return errors.New("nothing was changed, because the plan replaces the rows of tables: read it, and give --yes to carry it out")
 			}
 			if err := driver.Begin(ctx, plan); err != nil {
@@ -47,22 +50,13 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 			if err := driver.Finish(ctx, plan); err != nil {
 				return err
 			}
-			return c.print(plan, func(w io.Writer) { printRebuilt(w, plan) })
+			return c.Print(plan, func(w io.Writer) { printRebuilt(w, plan) })
 		},
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show and check the plan, and change nothing")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before replacing the rows of the tables")
-	addLoseHistory(cmd, &loseHistory)
+	deploy.AddLoseHistory(cmd, &loseHistory)
 	return cmd
-}
-
-func addLoseHistory(cmd *cobra.Command, tables *[]string) {
-	cmd.Flags().StringSliceVar(tables, "lose-history", nil,
-		"tables and views that may be rebuilt without the rows whose input can no longer be read")
-}
-
-func (c *client) rebuildDriver(loseHistory []string) drive.Driver {
-	return drive.Driver{API: c.api, During: c.during, Say: c.said.Linef, LoseHistory: loseHistory}
 }
 
 func printRebuilt(w io.Writer, p *drive.Plan) {

@@ -1,4 +1,4 @@
-package main
+package project
 
 import (
 	"cmp"
@@ -14,10 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/project/lineage"
 )
 
-func (c *client) statusCommand() *cobra.Command {
+func statusCommand(c *client.Conn) *cobra.Command {
 	var name string
 	var history bool
 	cmd := &cobra.Command{
@@ -32,16 +34,16 @@ shows only those datasets, or the outputs of those jobs and DAGs, and the proble
   weir status --project shop --history`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			if name == "" && c.project != nil {
-				name = c.project.Name
+			if name == "" && c.Target.Project != nil {
+				name = c.Target.Project.Name
 			}
 			if !history {
-				return orTooOld(c.showStatus(ctx, name, args))
+				return client.OrTooOld(showStatus(ctx, c, name, args))
 			}
 			if name == "" || len(args) > 0 {
 				return errors.New("--history is about one whole project: run it in the project's folder or with --project, and without names")
 			}
-			return orTooOld(c.showApplies(ctx, name))
+			return client.OrTooOld(showApplies(ctx, c, name))
 		},
 	}
 	cmd.Flags().StringVar(&name, "project", "", "project to show, instead of that of the current folder")
@@ -49,12 +51,12 @@ shows only those datasets, or the outputs of those jobs and DAGs, and the proble
 	return cmd
 }
 
-func (c *client) showApplies(ctx context.Context, name string) error {
-	h, err := c.api.ProjectHistory(ctx, name)
+func showApplies(ctx context.Context, c *client.Conn, name string) error {
+	h, err := c.API.ProjectHistory(ctx, name)
 	if err != nil {
 		return err
 	}
-	return c.print(h, func(w io.Writer) {
+	return c.Print(h, func(w io.Writer) {
 		fmt.Fprintln(w, "REVISION\tAT\tENVIRONMENT\tSTATE\tCOMMIT\tUSER\tTOKEN\tRESOURCES")
 		for _, r := range slices.Backward(h.Revisions) {
 			commit := fmt.Sprintf("%.12s", cmp.Or(r.Commit, "-"))
@@ -67,8 +69,8 @@ func (c *client) showApplies(ctx context.Context, name string) error {
 }
 
 // showStatus prints the status of a project, or of all if name is empty.
-func (c *client) showStatus(ctx context.Context, name string, args []string) error {
-	all, err := c.api.Projects(ctx)
+func showStatus(ctx context.Context, c *client.Conn, name string, args []string) error {
+	all, err := c.API.Projects(ctx)
 	if err != nil {
 		return err
 	}
@@ -86,7 +88,7 @@ func (c *client) showStatus(ctx context.Context, name string, args []string) err
 		Projects []api.ProjectStatus `json:"projects"`
 	}
 	for _, name := range names {
-		s, err := c.api.ProjectStatus(ctx, name)
+		s, err := c.API.ProjectStatus(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -97,7 +99,7 @@ func (c *client) showStatus(ctx context.Context, name string, args []string) err
 			return err
 		}
 	}
-	err = c.print(report, func(w io.Writer) {
+	err = c.Print(report, func(w io.Writer) {
 		for i, s := range report.Projects {
 			if i > 0 {
 				fmt.Fprintln(w)
@@ -106,7 +108,7 @@ func (c *client) showStatus(ctx context.Context, name string, args []string) err
 		}
 	})
 	if err == nil && slices.ContainsFunc(report.Projects, func(s api.ProjectStatus) bool { return len(s.Problems) > 0 }) {
-		return exitError{1}
+		return cli.ExitError{Code: 1}
 	}
 	return err
 }
@@ -221,7 +223,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 		}
 	}
 	for _, reason := range reasons {
-		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), firstLine(reason))
+		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), cli.FirstLine(reason))
 	}
 }
 

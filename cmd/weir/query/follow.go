@@ -1,4 +1,4 @@
-package main
+package query
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
@@ -37,8 +38,8 @@ type follower struct {
 	target                  *target.Target
 }
 
-// followCommand is weir sql --follow, whose flags are not those of weir-sql.
-func followCommand() *cobra.Command {
+// FollowCommand is weir sql --follow, whose flags are not those of weir-sql.
+func FollowCommand() *cobra.Command {
 	var f follower
 	cmd := &cobra.Command{
 		Use: "weir sql --follow [STATEMENTS]", SilenceUsage: true, SilenceErrors: true, Args: cobra.MaximumNArgs(1),
@@ -49,7 +50,7 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 		Example: `  weir sql --follow "SELECT category, count(*) FROM bronze.orders GROUP BY category"
   weir sql --follow -f tables.sql "SELECT * FROM checkouts WHERE price > 100"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, stop := untilEnd(cmd.Context())
+			ctx, stop := cli.UntilEnd(cmd.Context())
 			defer stop()
 			f.target = target.Find(cmd, ".")
 			job, err := f.compile(ctx, args, cmd.ErrOrStderr())
@@ -113,7 +114,7 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 		script.add("query", text)
 	}
 	o := sqljob.Options{Connectors: builtin.Connectors(), Lake: f.target.RevealedLake, Dialect: f.dialect, Params: map[string]string{}}
-	if err := parsePairs("--param", f.params, o.Params); err != nil {
+	if err := cli.ParsePairs("--param", f.params, o.Params); err != nil {
 		return nil, err
 	}
 	var err error
@@ -135,11 +136,11 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 
 // connections returns the settings of the process. It asks the cluster for a Kafka that the job needs and no flag names.
 func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string]string, error) {
-	settings, key := map[string]string{}, servers("default")
+	settings, key := map[string]string{}, source.ServersSetting("default")
 	if brokers := f.target.Brokers(); brokers != "" {
 		settings[key] = brokers
 	}
-	if err := parsePairs("--set", f.settings, settings); err != nil {
+	if err := cli.ParsePairs("--set", f.settings, settings); err != nil {
 		return nil, err
 	}
 	ends, err := exec.EndpointsOf(job.Compiled.Plan, builtin.Connectors())

@@ -1,4 +1,4 @@
-package main
+package records
 
 import (
 	"errors"
@@ -11,13 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/deadletter"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-func (c *client) errorsCommand() *cobra.Command {
+func errorsCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "errors", Short: "Inspect and replay dead letters, or skip a bad record",
 		Long: `Works on the dead-letter queue of a job. In a flow, that is the sink that its file names under
@@ -31,11 +34,11 @@ no queue can skip a record with weir errors skip.`,
   weir errors show prices k3v5xq2m7pda
   weir errors replay prices.yaml`,
 	}
-	for _, sub := range []*cobra.Command{c.errorsList(), c.errorsShow(), c.errorsReplay(), c.errorsDone()} {
-		addParams(sub, "the job")
+	for _, sub := range []*cobra.Command{errorsList(c), errorsShow(c), errorsReplay(c), errorsDone(c)} {
+		cli.AddParams(sub, "the job")
 		cmd.AddCommand(sub)
 	}
-	cmd.AddCommand(c.errorsSkip())
+	cmd.AddCommand(errorsSkip(c))
 	return cmd
 }
 
@@ -45,27 +48,27 @@ func afterFirst(cmd *cobra.Command, args []string) (rest []string, params map[st
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		at = max(dash, 1)
 	}
-	params, err = paramsOf(cmd, args[at:])
+	params, err = cli.Params(cmd, args[at:])
 	return args[1:at], params, err
 }
 
 // flowOf reads the flow or the SQL job that a command names first. Parameters are those given, then those of the
 // flow that runs; rest is what stands between.
-func (c *client) flowOf(cmd *cobra.Command, args []string) (f jobfile.Definition, params map[string]string, rest []string, err error) {
+func flowOf(cmd *cobra.Command, c *client.Conn, args []string) (f jobfile.Definition, params map[string]string, rest []string, err error) {
 	rest, said, err := afterFirst(cmd, args)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if f, err = c.compiler(cmd.ErrOrStderr()).with(said).read(cmd.Context(), args[0]); err != nil {
+	if f, err = deploy.New(c).Compiler(cmd.ErrOrStderr()).With(said).Read(cmd.Context(), args[0]); err != nil {
 		return nil, nil, nil, err
 	}
 	params = map[string]string{}
-	if running, err := c.jobNamed(cmd.Context(), f.Pipeline()); err == nil {
+	if running, err := jobNamed(cmd.Context(), c, f.Pipeline()); err == nil {
 		params = f.Given(running.Params)
 	}
 	maps.Copy(params, said)
 	if job, ok := f.(*sqljob.Job); ok {
-		if f, err = job.With(cmd.Context(), params, c.compiler(nil).lake); err != nil {
+		if f, err = job.With(cmd.Context(), params, c.Lake); err != nil {
 			return nil, nil, nil, err
 		}
 	}
@@ -73,15 +76,15 @@ func (c *client) flowOf(cmd *cobra.Command, args []string) (f jobfile.Definition
 }
 
 // deadLetters reads the dead-letter queue of the job or flow that a command names first. ids are the arguments after it.
-func (c *client) deadLetters(cmd *cobra.Command, args []string) (q *deadletter.Queue, ids []string, err error) {
+func deadLetters(cmd *cobra.Command, c *client.Conn, args []string) (q *deadletter.Queue, ids []string, err error) {
 	ctx, cluster := cmd.Context(), remoteCluster{c, cmd.ErrOrStderr()}
 	var params map[string]string
 	if namesJobFile(args[0]) {
 		var f jobfile.Definition
-		f, params, ids, err = c.flowOf(cmd, args)
+		f, params, ids, err = flowOf(cmd, c, args)
 		q = deadletter.OfFlow(cluster, f, params)
 	} else if ids, params, err = afterFirst(cmd, args); err == nil {
-		if err = c.reach(ctx); err == nil {
+		if err = c.Reach(ctx); err == nil {
 			q, err = deadletter.OfJob(ctx, cluster, args[0], params)
 		}
 	}
@@ -93,7 +96,7 @@ func (c *client) deadLetters(cmd *cobra.Command, args []string) (q *deadletter.Q
 
 // selectLetters returns the pending letters that match a filter. If only other steps have letters, it names them,
 // because the step may be misspelled.
-func (c *client) selectLetters(q *deadletter.Queue, f api.DeadLetterFilter) ([]flow.Refusal, error) {
+func selectLetters(c *client.Conn, q *deadletter.Queue, f api.DeadLetterFilter) ([]flow.Refusal, error) {
 	some, err := q.Select(f)
 	if err != nil || len(some) > 0 {
 		return some, err
@@ -104,9 +107,9 @@ func (c *client) selectLetters(q *deadletter.Queue, f api.DeadLetterFilter) ([]f
 		others[x.Step] = true
 	}
 	if f.Cause != "" && len(others) > 0 {
-		c.said.Linef("no selected dead letter has the cause %q: the web console lists the causes", f.Cause)
+		c.Progress.Linef("no selected dead letter has the cause %q: the web console lists the causes", f.Cause)
 	} else if len(others) > 0 {
-		c.said.Linef("no pending dead letter is from %q; these steps have some: %s", f.Step, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
+		c.Progress.Linef("no pending dead letter is from %q; these steps have some: %s", f.Step, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	}
 	return some, err
 }
@@ -122,7 +125,7 @@ func place(r *flow.Refusal) string {
 	return fmt.Sprintf("%s:%d", r.Split, r.Offset)
 }
 
-func (c *client) errorsList() *cobra.Command {
+func errorsList(c *client.Conn) *cobra.Command {
 	var step string
 	cmd := &cobra.Command{
 		Use: "list JOB [-- KEY=VALUE ...]", Short: "List the pending dead letters of a job", Args: cobra.MinimumNArgs(1),
@@ -131,19 +134,19 @@ and the reason.`,
 		Example: `  weir errors list prices
   weir errors list prices.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, _, err := c.deadLetters(cmd, args)
+			q, _, err := deadLetters(cmd, c, args)
 			if err != nil {
 				return err
 			}
-			some, err := c.selectLetters(q, api.DeadLetterFilter{Step: step})
+			some, err := selectLetters(c, q, api.DeadLetterFilter{Step: step})
 			if err != nil {
 				return err
 			}
-			return c.print(some, func(w io.Writer) {
+			return c.Print(some, func(w io.Writer) {
 				fmt.Fprintln(w, "ID\tSTEP\tFROM\tREASON")
 				for i := range some {
 					x := &some[i]
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.ID, x.Step, place(x), firstLine(x.Reason))
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", x.ID, x.Step, place(x), cli.FirstLine(x.Reason))
 				}
 			})
 		},
@@ -152,14 +155,14 @@ and the reason.`,
 	return cmd
 }
 
-func (c *client) errorsShow() *cobra.Command {
+func errorsShow(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "show JOB ID... [-- KEY=VALUE ...]", Short: "Show dead letters in full", Args: cobra.MinimumNArgs(2),
 		Long: `Shows pending dead letters with the whole record and the full reason. Those of a Go job also have
 the key and the stack of a panic.`,
 		Example: `  weir errors show prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, ids, err := c.deadLetters(cmd, args)
+			q, ids, err := deadLetters(cmd, c, args)
 			if err != nil {
 				return err
 			}
@@ -170,10 +173,10 @@ the key and the stack of a panic.`,
 			if err != nil {
 				return err
 			}
-			return c.print(some, func(w io.Writer) {
+			return c.Print(some, func(w io.Writer) {
 				for i := range some {
 					x := &some[i]
-					fmt.Fprintf(w, "id:\t%s\nstep:\t%s\nfrom:\t%s\ntime:\t%s\nreason:\t%s\nrecord:\t%s\n", x.ID, x.Step, place(x), eventTime(max(0, x.Time.UnixMicro())), x.Reason, x.Record)
+					fmt.Fprintf(w, "id:\t%s\nstep:\t%s\nfrom:\t%s\ntime:\t%s\nreason:\t%s\nrecord:\t%s\n", x.ID, x.Step, place(x), client.EventTime(max(0, x.Time.UnixMicro())), x.Reason, x.Record)
 					if x.Key != nil {
 						fmt.Fprintf(w, "key:\t%s\n", *x.Key)
 					}
@@ -187,7 +190,7 @@ the key and the stack of a panic.`,
 	}
 }
 
-func (c *client) errorsReplay() *cobra.Command {
+func errorsReplay(c *client.Conn) *cobra.Command {
 	var step, cause, record, at string
 	var apart, cancel bool
 	cmd := &cobra.Command{
@@ -206,13 +209,13 @@ record is rejected again.`,
   weir errors replay orders k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cancel {
-				return c.cancelReplay(cmd.Context(), args)
+				return cancelReplay(cmd.Context(), c, args)
 			}
-			q, ids, err := c.deadLetters(cmd, args)
+			q, ids, err := deadLetters(cmd, c, args)
 			if err != nil {
 				return err
 			}
-			some, err := c.selectLetters(q, api.DeadLetterFilter{IDs: ids, Step: step, Cause: cause})
+			some, err := selectLetters(c, q, api.DeadLetterFilter{IDs: ids, Step: step, Cause: cause})
 			if err != nil {
 				return err
 			}
@@ -228,7 +231,7 @@ record is rejected again.`,
 			if err != nil {
 				return err
 			}
-			err = c.print(map[string]any{"put_back": done.Count, "waiting": done.Pending, "stay": done.Stay}, func(w io.Writer) {
+			err = c.Print(map[string]any{"put_back": done.Count, "waiting": done.Pending, "stay": done.Stay}, func(w io.Writer) {
 				fmt.Fprintf(w, "replayed: %d, pending: %d\n", done.Count, done.Pending)
 				for _, why := range done.Stay {
 					fmt.Fprintln(w, why)
@@ -240,7 +243,7 @@ record is rejected again.`,
 				err = fmt.Errorf("every replayed record was rejected again, and is pending under a new ID: %s: "+
 					"correct the job, or the record with --record, and replay again", done.Rejected)
 			default:
-				c.said.Linef("%d of %d records were rejected again: %s", q.RejectedAgain, done.Count, done.Rejected)
+				c.Progress.Linef("%d of %d records were rejected again: %s", q.RejectedAgain, done.Count, done.Rejected)
 			}
 			return err
 		},
@@ -257,14 +260,14 @@ record is rejected again.`,
 	return cmd
 }
 
-func (c *client) errorsDone() *cobra.Command {
+func errorsDone(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "done JOB ID... [-- KEY=VALUE ...]", Short: "Mark dead letters as done without replaying them", Args: cobra.MinimumNArgs(2),
 		Long: `Removes dead letters from the pending list without replaying them. The records stay in the
 dead-letter queue.`,
 		Example: `  weir errors done prices.yaml k3v5xq2m7pda`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, ids, err := c.deadLetters(cmd, args)
+			q, ids, err := deadLetters(cmd, c, args)
 			if err != nil {
 				return err
 			}
@@ -272,7 +275,7 @@ dead-letter queue.`,
 			if err != nil {
 				return err
 			}
-			return c.print(map[string]int{"done": done.Count, "waiting": done.Pending}, func(w io.Writer) {
+			return c.Print(map[string]int{"done": done.Count, "waiting": done.Pending}, func(w io.Writer) {
 				fmt.Fprintf(w, "marked as done: %d, pending: %d\n", done.Count, done.Pending)
 			})
 		},

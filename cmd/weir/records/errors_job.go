@@ -1,4 +1,4 @@
-package main
+package records
 
 import (
 	"context"
@@ -13,7 +13,11 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/table"
+	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
@@ -30,37 +34,37 @@ func namesJobFile(arg string) bool {
 	if jobfile.IsFlow(arg) || jobfile.IsSQL(arg) {
 		return true
 	}
-	_, err := compiler{}.read(context.Background(), arg)
+	_, err := source.Compiler{}.Read(context.Background(), arg)
 	return err == nil
 }
 
-func (c *client) jobNamed(ctx context.Context, name string) (*jobmanager.Info, error) {
-	if err := c.reach(ctx); err != nil {
+func jobNamed(ctx context.Context, c *client.Conn, name string) (*jobmanager.Info, error) {
+	if err := c.Reach(ctx); err != nil {
 		return nil, err
 	}
-	j, err := c.job(ctx, name)
+	j, err := c.Job(ctx, name)
 	return &j, err
 }
 
 // cancelReplay withdraws the replay of a Go job that no checkpoint contains yet.
-func (c *client) cancelReplay(ctx context.Context, args []string) error {
+func cancelReplay(ctx context.Context, c *client.Conn, args []string) error {
 	if len(args) > 1 || namesJobFile(args[0]) {
 		return errors.New("--cancel takes only the name of a Go job, and withdraws its whole replay: the replay of a flow is a job that weir cancel ends")
 	}
-	j, err := c.jobNamed(ctx, args[0])
+	j, err := jobNamed(ctx, c, args[0])
 	if err != nil {
 		return err
 	}
-	_, err = c.api.ReplayLetters(ctx, string(j.ID), jobmanager.ReplayRequest{Follows: j.Replay.Number, Cancel: true})
-	return c.done(err, "the replay is canceled, and its %d dead letters are still pending", j.Replay.Letters)
+	_, err = c.API.ReplayLetters(ctx, string(j.ID), jobmanager.ReplayRequest{Follows: j.Replay.Number, Cancel: true})
+	return c.Done(err, "the replay is canceled, and its %d dead letters are still pending", j.Replay.Letters)
 }
 
 // tableOf opens the table of a sink.
-func (c *client) tableOf(ctx context.Context, path string) (*deltalake.Table, error) {
+func tableOf(ctx context.Context, c *client.Conn, path string) (*deltalake.Table, error) {
 	root := ""
 	if !filepath.IsAbs(path) {
 		var err error
-		if root, err = c.lake(ctx); err != nil {
+		if root, err = c.Lake(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -73,24 +77,24 @@ func (c *client) tableOf(ctx context.Context, path string) (*deltalake.Table, er
 
 // A remoteCluster is the deadletter.Cluster of a command.
 type remoteCluster struct {
-	c      *client
+	c      *client.Conn
 	stderr io.Writer
 }
 
 func (r remoteCluster) Job(ctx context.Context, name string) (api.JobInfo, error) {
-	return r.c.job(ctx, name)
+	return r.c.Job(ctx, name)
 }
 
 func (r remoteCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error) {
-	file, err := r.c.api.Flow(ctx, string(job))
+	file, err := r.c.API.Flow(ctx, string(job))
 	return file.Text, err
 }
 
 func (r remoteCluster) Kafka(ctx context.Context, connection string) (*kgo.Client, error) {
-	if err := r.c.reach(ctx); err != nil {
+	if err := r.c.Reach(ctx); err != nil {
 		return nil, err
 	}
-	k, err := r.c.connection(ctx, "kafka", connection)
+	k, err := target.Connection(ctx, r.c.API, "kafka", connection)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +106,7 @@ func (r remoteCluster) Kafka(ctx context.Context, connection string) (*kgo.Clien
 }
 
 func (r remoteCluster) Table(ctx context.Context, path string) (*deltalake.Table, error) {
-	return r.c.tableOf(ctx, path)
+	return tableOf(ctx, r.c, path)
 }
 
 func (r remoteCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequest) (j api.JobInfo, err error) {
@@ -119,23 +123,23 @@ func (r remoteCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequ
 	if err := jobfile.Pack(replay, file, ""); err != nil {
 		return j, err
 	}
-	id, err := r.c.submit(ctx, r.stderr, file, req)
+	id, err := deploy.New(r.c).Submit(ctx, r.stderr, file, req)
 	if err != nil {
 		return j, err
 	}
-	return r.c.awaitRunning(ctx, id)
+	return deploy.AwaitRunning(ctx, r.c, id)
 }
 
 func (r remoteCluster) Replay(ctx context.Context, job dataflow.JobID, req api.ReplayRequest) error {
-	_, err := r.c.api.ReplayLetters(ctx, string(job), req)
+	_, err := r.c.API.ReplayLetters(ctx, string(job), req)
 	return err
 }
 
 func (r remoteCluster) Checkpoint(ctx context.Context, job dataflow.JobID) error {
-	_, err := r.c.api.TakeCheckpoint(ctx, string(job))
+	_, err := r.c.API.TakeCheckpoint(ctx, string(job))
 	return err
 }
 
-func (r remoteCluster) During(what string, work func() error) error { return r.c.during(what, work) }
+func (r remoteCluster) During(what string, work func() error) error { return r.c.During(what, work) }
 
-func (r remoteCluster) Warn(format string, args ...any) { r.c.said.Linef(format, args...) }
+func (r remoteCluster) Warn(format string, args ...any) { r.c.Progress.Linef(format, args...) }

@@ -1,4 +1,4 @@
-package main
+package records
 
 import (
 	"fmt"
@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/jobmanager"
 )
 
-func (c *client) errorsSkip() *cobra.Command {
+func errorsSkip(c *client.Conn) *cobra.Command {
 	req := jobmanager.SkipRequest{Offset: new(int64)}
 	cmd := &cobra.Command{
 		Use: "skip JOB --source NAME --split SPLIT --offset N", Short: "Skip one record on which a job keeps failing", Args: cobra.ExactArgs(1),
@@ -23,14 +24,14 @@ log and in weir history. It is refused if a checkpoint has already passed the re
   weir errors skip prices --source source --split in/prices.jsonl --offset 17`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			if err := c.reach(ctx); err != nil {
+			if err := c.Reach(ctx); err != nil {
 				return err
 			}
-			done, err := c.api.SkipRecord(ctx, args[0], req)
+			done, err := c.API.SkipRecord(ctx, args[0], req)
 			if err != nil {
 				return err
 			}
-			return c.print(done, func(w io.Writer) {
+			return c.Print(done, func(w io.Writer) {
 				switch {
 				case req.Cancel:
 					fmt.Fprintf(w, "%s will not be skipped\n", done.Skip)

@@ -1,4 +1,4 @@
-package main
+package records
 
 import (
 	"cmp"
@@ -11,6 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/flow"
@@ -31,7 +34,7 @@ type origin struct {
 	Sample []flow.Sample `json:"sample,omitempty"`
 }
 
-func (c *client) originCommand() *cobra.Command {
+func originCommand(c *client.Conn) *cobra.Command {
 	var sink string
 	cmd := &cobra.Command{
 		Use: "origin FLOW.yaml ORIGIN | COLUMN=VALUE... [-- KEY=VALUE ...]", Short: "Show the provenance of a row that a flow wrote", Args: cobra.MinimumNArgs(2),
@@ -40,13 +43,13 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 		Example: `  weir origin prices.yaml sku=A1
   weir origin prices.yaml 'prices orders/3:1207'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			job, params, rest, err := c.flowOf(cmd, args)
+			job, params, rest, err := flowOf(cmd, c, args)
 			if err != nil {
 				return err
 			}
 			f, ok := job.(*flow.Flow)
 			if !ok {
-				return wrongKindError{args[0], sqlJobFile, flowFile.name}
+				return source.WrongKind(args[0], source.SQLJobFile, source.FlowFile.Name)
 			}
 			parts, err := f.Explain(params)
 			if err != nil {
@@ -58,13 +61,13 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 				all = []origin{{From: &p}}
 			} else {
 				values := map[string]string{}
-				if err := parsePairs("column", rest, values); err != nil {
+				if err := cli.ParsePairs("column", rest, values); err != nil {
 					return err
 				}
 				if name, path, err = f.Table(params, sink); err != nil {
 					return err
 				}
-				t, err := c.tableOf(cmd.Context(), path)
+				t, err := tableOf(cmd.Context(), c, path)
 				if err != nil {
 					return err
 				}
@@ -74,11 +77,11 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 			}
 			steps := stepsOf(parts, name)
 			if table := f.SampleTable(); table != "" {
-				if err := c.addSamples(cmd.Context(), table, all, steps); err != nil {
+				if err := addSamples(cmd.Context(), c, table, all, steps); err != nil {
 					return err
 				}
 			}
-			return c.print(map[string]any{"rows": all, "steps": steps}, func(w io.Writer) {
+			return c.Print(map[string]any{"rows": all, "steps": steps}, func(w io.Writer) {
 				for _, o := range all {
 					if o.Row != "" {
 						fmt.Fprintf(w, "row:\t%s\n", o.Row)
@@ -101,7 +104,7 @@ value of its origin() column, or by the values of columns in the flow's table.`,
 			})
 		},
 	}
-	addParams(cmd, "the flow")
+	cli.AddParams(cmd, "the flow")
 	cmd.Flags().StringVar(&sink, "sink", "", "sink whose table holds the row (default: the first sink)")
 	return cmd
 }

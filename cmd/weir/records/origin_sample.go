@@ -1,4 +1,4 @@
-package main
+package records
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/flow"
@@ -15,8 +16,8 @@ import (
 
 // addSamples finds what the sample of a flow has of rows: by where they were read, or, where they do not say that, by
 // what the last step made.
-func (c *client) addSamples(ctx context.Context, path string, rows []origin, steps []flow.Part) error {
-	t, err := c.tableOf(ctx, path)
+func addSamples(ctx context.Context, c *client.Conn, path string, rows []origin, steps []flow.Part) error {
+	t, err := tableOf(ctx, c, path)
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return nil // no checkpoint has any yet
 	}

@@ -1,4 +1,4 @@
-package main
+package source
 
 import (
 	"cmp"
@@ -20,70 +20,72 @@ import (
 	"github.com/weirstream/weir/schedule/bundle"
 )
 
-// A dagReader reads files that have DAGs: YAML, and Airflow's in Python.
-type dagReader struct {
-	cmd                   *cobra.Command
-	python, older, folder string
+// A DAGReader reads files that have DAGs: YAML, and Airflow's in Python.
+type DAGReader struct {
+	Cmd                   *cobra.Command
+	python, older, Folder string
 	standIn               bool
 }
 
-// dagReaderFlags are the flags of a dagReader.
-var dagReaderFlags = []string{"python", "airflow", "stand-in", "folder"}
+// DAGReaderFlags are the flags of a DAGReader.
+var DAGReaderFlags = []string{"python", "airflow", "stand-in", "folder"}
 
-// flags adds those of a command that takes single files.
-func (r *dagReader) flags(cmd *cobra.Command) {
-	r.airflowFlags(cmd)
-	cmd.Flags().StringVar(&r.folder, "folder", "", "folder that is shipped with a DAG file and that its imports start from (default: that of an Airflow file)")
+// AddFlags gives cmd the flags of a command that takes single files.
+func (r *DAGReader) AddFlags(cmd *cobra.Command) {
+	r.AddAirflowFlags(cmd)
+	cmd.Flags().StringVar(&r.Folder, "folder", "", "folder that is shipped with a DAG file and that its imports start from (default: that of an Airflow file)")
 }
 
-func (r *dagReader) airflowFlags(cmd *cobra.Command) {
-	r.cmd = cmd
+// AddAirflowFlags gives cmd the flags that say how Airflow files are read. It or AddFlags must be called first.
+func (r *DAGReader) AddAirflowFlags(cmd *cobra.Command) {
+	r.Cmd = cmd
 	cmd.Flags().StringVar(&r.python, "python", "", "Python interpreter that reads Airflow files here and runs their tasks on task managers (default python3)")
 	cmd.Flags().StringVar(&r.older, "airflow", "3", "Airflow version, 2 or 3, whose dates and defaults apply to Airflow files")
 	cmd.Flags().BoolVar(&r.standIn, "stand-in", false, "read and run Airflow files with Weir's stand-in, even if the interpreter has Airflow")
 }
 
-// secretsFlag is for the commands that need secrets only for what Airflow files ask for while they are read.
-func (r *dagReader) secretsFlag() {
-	addSecrets(r.cmd.Flags(), new(string))
-	cli.ByVariable(r.cmd, "secrets")
+// AddSecretsFlag is for the commands that need secrets only for what Airflow files ask for while they are read.
+func (r *DAGReader) AddSecretsFlag() {
+	cli.AddSecrets(r.Cmd.Flags(), new(string))
+	cli.ByVariable(r.Cmd, "secrets")
 }
 
-// flagged reports whether the command line says how to read Airflow files.
-func (r *dagReader) flagged() bool { return slices.ContainsFunc(dagReaderFlags, r.cmd.Flags().Changed) }
+// Flagged reports whether the command line says how to read Airflow files.
+func (r *DAGReader) Flagged() bool { return slices.ContainsFunc(DAGReaderFlags, r.Cmd.Flags().Changed) }
 
 // airflow returns the reader of Airflow files. Flags override the settings of the project c, which may be nil.
-func (r *dagReader) airflow(c *config.Config) (reader airflow.Reader, err error) {
+func (r *DAGReader) airflow(c *config.Config) (reader airflow.Reader, err error) {
 	if r.older != "2" && r.older != "3" {
 		return reader, fmt.Errorf("--airflow %s: want 2 or 3", r.older)
 	}
 	if c != nil {
 		reader = project.AirflowReader(c)
 	}
-	reader.Python, reader.Secrets = cmp.Or(r.python, reader.Python), target.Find(r.cmd, ".").SecretsDir()
-	if r.cmd.Flags().Changed("airflow") {
+	reader.Python, reader.Secrets = cmp.Or(r.python, reader.Python), target.Find(r.Cmd, ".").SecretsDir()
+	if r.Cmd.Flags().Changed("airflow") {
 		reader.Airflow2 = r.older == "2"
 	}
-	if r.cmd.Flags().Changed("stand-in") {
+	if r.Cmd.Flags().Changed("stand-in") {
 		reader.StandIn = r.standIn
 	}
 	return reader, nil
 }
 
 // private returns the paths of the secrets that the command knows of, which no bundle may have.
-func (r *dagReader) private() []string {
-	t := target.Find(r.cmd, ".")
+func (r *DAGReader) private() []string {
+	t := target.Find(r.Cmd, ".")
 	return []string{t.SecretsDir(), t.Keys.Secret}
 }
 
-func (r *dagReader) report(kind string, lines []string) {
+// Report prints lines of a kind, such as "warning", to standard error.
+func (r *DAGReader) Report(kind string, lines []string) {
 	for _, line := range lines {
-		fmt.Fprintf(r.cmd.ErrOrStderr(), "%s: %s\n", kind, line)
+		fmt.Fprintf(r.Cmd.ErrOrStderr(), "%s: %s\n", kind, line)
 	}
 }
 
-// read returns the DAGs of a file, and their bundle if they have one.
-func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+// Read returns the DAGs of a file, and their bundle if they have one.
+func (r *DAGReader) Read(ctx context.Context, path string) ([]schedule.DAG, *bundle.Bundle, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil, nil, fmt.Errorf("%s is a folder: name a file, or check all its DAGs with weir dag check %[1]s", path)
 	}
@@ -104,10 +106,10 @@ func (r *dagReader) read(ctx context.Context, path string) ([]schedule.DAG, *bun
 			dir = c.Path(c.DAGFolder(name))
 		}
 	}
-	return r.readPython(ctx, reader, cmp.Or(r.folder, dir), path)
+	return r.readPython(ctx, reader, cmp.Or(r.Folder, dir), path)
 }
 
-func (r *dagReader) readPython(ctx context.Context, reader airflow.Reader, dir, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+func (r *DAGReader) readPython(ctx context.Context, reader airflow.Reader, dir, path string) ([]schedule.DAG, *bundle.Bundle, error) {
 	name, err := nameIn(dir, path)
 	if err != nil {
 		return nil, nil, err
@@ -117,27 +119,27 @@ func (r *dagReader) readPython(ctx context.Context, reader airflow.Reader, dir, 
 		return nil, nil, err
 	}
 	f := result.Files[0]
-	r.report("warning", slices.Concat(result.Warnings, f.Warnings))
-	r.report("note", f.Notes)
+	r.Report("warning", slices.Concat(result.Warnings, f.Warnings))
+	r.Report("note", f.Notes)
 	if f.Err == nil && len(f.DAGs) == 0 {
 		f.Err = airflow.NoDAG(path)
 	}
 	return f.DAGs, result.Bundle, f.Err
 }
 
-func (r *dagReader) readYAML(path string) ([]schedule.DAG, *bundle.Bundle, error) {
+func (r *DAGReader) readYAML(path string) ([]schedule.DAG, *bundle.Bundle, error) {
 	d, err := dagfolder.ReadYAML(path)
 	if err != nil {
-		return nil, nil, orWrongKind(err, path, dagFile)
+		return nil, nil, OrWrongKind(err, path, DAGFile)
 	}
-	if r.folder == "" {
+	if r.Folder == "" {
 		return []schedule.DAG{*d}, nil, nil
 	}
-	listing, err := bundle.List(r.folder, bundle.Options{Private: r.private()})
+	listing, err := bundle.List(r.Folder, bundle.Options{Private: r.private()})
 	if err != nil {
 		return nil, nil, err
 	}
-	r.report("warning", listing.Warnings())
+	r.Report("warning", listing.Warnings())
 	b, err := listing.Pack()
 	if err != nil {
 		return nil, nil, err
@@ -146,9 +148,9 @@ func (r *dagReader) readYAML(path string) ([]schedule.DAG, *bundle.Bundle, error
 	return []schedule.DAG{*d}, b, nil
 }
 
-// readFolder reads a folder of DAGs. checkout is as bundle.Options has it.
-func (r *dagReader) readFolder(ctx context.Context, dir, checkout string) (*dagfolder.Folder, error) {
-	if !isFolder(dir) {
+// ReadFolder reads a folder of DAGs. checkout is as bundle.Options has it.
+func (r *DAGReader) ReadFolder(ctx context.Context, dir, checkout string) (*dagfolder.Folder, error) {
+	if !IsFolder(dir) {
 		return nil, fmt.Errorf("%s is not a folder: name the folder that contains the DAG files", dir)
 	}
 	c, err := config.Find(dir)
@@ -162,7 +164,8 @@ func (r *dagReader) readFolder(ctx context.Context, dir, checkout string) (*dagf
 	return dagfolder.Read(ctx, dir, reader, bundle.Options{Private: r.private(), Checkout: checkout})
 }
 
-func isFolder(path string) bool {
+// IsFolder reports whether a path names a folder.
+func IsFolder(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
 }
@@ -180,4 +183,12 @@ func nameIn(dir, path string) (string, error) {
 		return "", fmt.Errorf("%s is not in the folder %s: give --folder one that contains the file", path, dir)
 	}
 	return filepath.ToSlash(name), nil
+}
+
+// JobPath returns the file or the folder of a task's job, for a DAG in the folder dir.
+func JobPath(dir string, j *schedule.Job) string {
+	if filepath.IsAbs(j.Pack) {
+		return j.Pack
+	}
+	return filepath.Join(dir, j.Pack)
 }

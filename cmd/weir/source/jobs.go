@@ -1,4 +1,4 @@
-package main
+package source
 
 import (
 	"cmp"
@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
@@ -24,124 +24,94 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// nameAJob is the cure for an argument that is no job.
-const nameAJob = "name a flow (.yaml), an SQL job (.sql), a pack (" + pack.Suffix + ") or the folder of a job"
+// NameAJob is the cure for an argument that is no job.
+const NameAJob = "name a flow (.yaml), an SQL job (.sql), a pack (" + pack.Suffix + ") or the folder of a job"
 
-// isJobFile reports whether a file is a flow, by its name, or an SQL job, by its name and its statements.
-func isJobFile(path string) bool { return jobfile.IsFlow(path) || kindOfFile(path) == sqlJobFile }
+// IsJobFile reports whether a file is a flow, by its name, or an SQL job, by its name and its statements.
+func IsJobFile(path string) bool { return jobfile.IsFlow(path) || KindOf(path) == SQLJobFile }
 
-// A compiler reads flows and SQL jobs for a command.
-type compiler struct {
-	lake    sqljob.Lake // whose tables SQL jobs read
-	stderr  io.Writer
-	params  map[string]string // of the command line
-	project *loaded           // has compiled its own jobs already; nil outside a project
+// A Compiler reads flows and SQL jobs for a command.
+type Compiler struct {
+	Lake    sqljob.Lake // whose tables SQL jobs read
+	Stderr  io.Writer
+	Params  map[string]string // of the command line
+	Project *Loaded           // has compiled its own jobs already; nil outside a project
 }
 
-func (c compiler) with(params map[string]string) compiler {
-	c.params = params
+// With returns a copy that has other parameters.
+func (c Compiler) With(params map[string]string) Compiler {
+	c.Params = params
 	return c
 }
 
-// lakeAt returns a lake whose place is known. secrets is the folder of the secrets that it refers to.
-func lakeAt(root, secrets string) sqljob.Lake {
+// LakeAt returns a lake whose place is known. secrets is the folder of the secrets that it refers to.
+func LakeAt(root, secrets string) sqljob.Lake {
 	return func(context.Context) (string, error) { return secret.New(secrets).Reveal(root) }
 }
 
-// localCompiler is for a command with the flags of target.AddLakeFlags. It looks for the lake only when an SQL
+// LocalCompiler is for a command with the flags of target.AddLakeFlags. It looks for the lake only when an SQL
 // job reads a table.
-func localCompiler(cmd *cobra.Command, params map[string]string) compiler {
-	return compiler{lake: target.Find(cmd, ".").RevealedLake, stderr: cmd.ErrOrStderr(), params: params}
+func LocalCompiler(cmd *cobra.Command, params map[string]string) Compiler {
+	return Compiler{Lake: target.Find(cmd, ".").RevealedLake, Stderr: cmd.ErrOrStderr(), Params: params}
 }
 
-// compiler returns one that takes the tables of SQL jobs from the cluster's lake.
-func (c *client) compiler(stderr io.Writer) compiler {
-	return compiler{stderr: stderr, project: c.loaded, lake: c.lake}
-}
-
-func (c compiler) read(ctx context.Context, path string) (jobfile.Definition, error) {
-	if kind := kindOfFile(path); kind == sqlFile {
-		return nil, wrongKindError{path, kind, "a flow or an SQL job"}
+// Read compiles the flow or the SQL job in a file. If the file is of another kind, the error says which.
+func (c Compiler) Read(ctx context.Context, path string) (jobfile.Definition, error) {
+	if kind := KindOf(path); kind == SQLFile {
+		return nil, WrongKindError{path, kind, "a flow or an SQL job"}
 	}
-	if j, err := c.project.job(path); err != nil {
+	if j, err := c.Project.Job(path); err != nil {
 		return nil, err
 	} else if j != nil && j.Definition != nil {
 		return j.Definition, nil
 	}
-	d, err := jobfile.Read(ctx, path, c.params, c.lake)
+	d, err := jobfile.Read(ctx, path, c.Params, c.Lake)
 	if j, ok := d.(*sqljob.Job); ok && err == nil {
 		_, err = j.Refreshes(j.Name) // for the mistakes in schedules
 	}
 	if jobfile.IsSQL(path) {
 		return d, err
 	}
-	return d, orWrongKind(err, path, flowFile)
+	return d, OrWrongKind(err, path, FlowFile)
 }
 
-func (c compiler) warn(d jobfile.Definition) {
+// Warn prints the warnings of a job.
+func (c Compiler) Warn(d jobfile.Definition) {
 	for _, w := range d.Warnings() {
-		fmt.Fprintf(c.stderr, "warning: %v\n", w)
+		fmt.Fprintf(c.Stderr, "warning: %v\n", w)
 	}
 }
 
-// pack makes a pack of the job in a file, signed with the key in another, if there is one.
-func (c compiler) pack(ctx context.Context, path, to, sign string) error {
-	d, err := c.read(ctx, path)
+// Pack makes a pack of the job in a file, signed with the key in another, if there is one.
+func (c Compiler) Pack(ctx context.Context, path, to, sign string) error {
+	d, err := c.Read(ctx, path)
 	if err != nil {
 		return err
 	}
-	c.warn(d)
+	c.Warn(d)
 	return jobfile.Pack(d, to, sign)
 }
 
-// build makes a pack that is named after its file unless out is given.
-func (c compiler) build(cmd *cobra.Command, file, out, sign string, asJSON bool) (err error) {
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if slices.Contains([]string{"name", "fix", "static", "weir-source"}, f.Name) {
-			err = fmt.Errorf("--%s applies to Go jobs, and %s is %s", f.Name, file, cmp.Or(kindOfFile(file), flowFile).name)
-		}
-		if f.Name == "param" && !jobfile.IsSQL(file) {
-			err = fmt.Errorf("--param applies to Go jobs and SQL jobs: %s is a flow, which is packed unchanged and gets its parameters from weir run", file)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	out = cmp.Or(out, strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))+pack.Suffix)
-	if err := c.pack(cmd.Context(), file, out, sign); err != nil {
-		return err
-	}
-	if asJSON {
-		m, err := pack.Open(out)
-		if err != nil {
-			return err
-		}
-		return cli.PrintJSON(cmd.OutOrStdout(), pack.Built{Path: out, Name: m.Name, Kind: m.Kind})
-	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), out)
-	return err
+// A Search is what FindJobs finds.
+type Search struct {
+	Files   []string
+	Others  []string // YAML files that are not flows
+	Scripts []string // SQL files that are not jobs
+
+	IsProject bool // the files are those of a project, or of one of its folders
 }
 
-// A search is what jobFiles finds.
-type search struct {
-	files   []string
-	others  []string // YAML files that are not flows
-	scripts []string // SQL files that are not jobs
-
-	isProject bool // the files are those of a project, or of one of its folders
-}
-
-// jobFiles returns the files that are named, and the flows and SQL jobs below the folders that are. The tests of an
+// FindJobs returns the files that are named, and the flows and SQL jobs below the folders that are. The tests of an
 // SQL job stand for the job.
-func jobFiles(places ...string) (s search, err error) {
+func FindJobs(places ...string) (s Search, err error) {
 	for _, at := range places {
-		before := len(s.files)
+		before := len(s.Files)
 		err = filepath.WalkDir(at, func(path string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:
 				return err
 			case path == at && !d.IsDir():
-				s.files = append(s.files, cmp.Or(testedBy(path), path))
+				s.Files = append(s.Files, cmp.Or(testedBy(path), path))
 			case d.IsDir() && path != at && strings.HasPrefix(d.Name(), "."):
 				return fs.SkipDir
 			case !d.IsDir():
@@ -149,11 +119,11 @@ func jobFiles(places ...string) (s search, err error) {
 			}
 			return nil
 		})
-		if err == nil && len(s.files) == before {
+		if err == nil && len(s.Files) == before {
 			err = s.nothingIn(at)
 		}
 		if err != nil {
-			return search{}, err
+			return Search{}, err
 		}
 	}
 	return s, nil
@@ -169,37 +139,114 @@ func testedBy(path string) string {
 }
 
 // add notes a file in a folder. One that cannot be read counts as a job, whose reader then says what is wrong.
-func (s *search) add(path string) {
+func (s *Search) add(path string) {
 	switch {
 	case jobfile.IsSQL(path):
 		if text, err := os.ReadFile(path); err != nil || sqljob.KindOf(text) == sqljob.Writer {
-			s.files = append(s.files, path)
+			s.Files = append(s.Files, path)
 		} else {
-			s.scripts = append(s.scripts, path)
+			s.Scripts = append(s.Scripts, path)
 		}
 	case jobfile.IsFlow(path):
 		if is, err := flow.Is(path); is || err != nil {
-			s.files = append(s.files, path)
+			s.Files = append(s.Files, path)
 		} else if testedBy(path) == "" {
-			s.others = append(s.others, path)
+			s.Others = append(s.Others, path)
 		}
 	}
 }
 
-func (s *search) nothingIn(folder string) error {
+func (s *Search) nothingIn(folder string) error {
 	err := fmt.Errorf("%s contains no flow and no SQL job: a flow is a YAML file that begins with flow: NAME", folder)
-	if len(s.others) > 0 {
-		err = fmt.Errorf("%w; %w", err, notAFlow(s.others[len(s.others)-1]))
+	if len(s.Others) > 0 {
+		err = fmt.Errorf("%w; %w", err, NotAFlow(s.Others[len(s.Others)-1]))
 	}
-	if len(s.scripts) > 0 {
-		err = errors.Join(err, wrongKindError{s.scripts[len(s.scripts)-1], sqlFile, "a job"})
+	if len(s.Scripts) > 0 {
+		err = errors.Join(err, WrongKindError{s.Scripts[len(s.Scripts)-1], SQLFile, "a job"})
 	}
 	return err
 }
 
-// nameScripts says which SQL files are skipped.
-func (s *search) nameScripts(stderr io.Writer) {
-	for _, path := range s.scripts {
-		fmt.Fprintf(stderr, "skipped: %v\n", wrongKindError{path, sqlFile, "a job"})
+// NameScripts says which SQL files are skipped.
+func (s *Search) NameScripts(stderr io.Writer) {
+	for _, path := range s.Scripts {
+		fmt.Fprintf(stderr, "skipped: %v\n", WrongKindError{path, SQLFile, "a job"})
 	}
+}
+
+// Refreshes returns those of the scheduled views in a file, and whether there is a job to run beside them. pipeline
+// may be empty.
+func (c Compiler) Refreshes(ctx context.Context, path, pipeline string) (all []sqljob.Refresh, hasJob bool, err error) {
+	if !jobfile.IsSQL(path) || !IsJobFile(path) {
+		return nil, true, nil
+	}
+	d, err := c.Read(ctx, path)
+	if err != nil {
+		return nil, false, err
+	}
+	j := d.(*sqljob.Job)
+	all, err = j.Refreshes(cmp.Or(pipeline, j.Name))
+	return all, all == nil || len(j.Compiled.Plan.Nodes) > 0, err
+}
+
+// PackOf returns the path of a pack, which it builds of a folder, a flow or an SQL job. It signs what it builds with
+// the key in a file, if one is named.
+func (c Compiler) PackOf(ctx context.Context, arg, keyFile string) (path string, remove func(), err error) {
+	st, err := os.Stat(arg)
+	if err != nil {
+		return "", nil, err
+	}
+	if !st.IsDir() && !IsJobFile(arg) {
+		return arg, func() {}, CheckPack(arg)
+	}
+	tmp, err := os.CreateTemp("", "*"+pack.Suffix)
+	if err != nil {
+		return "", nil, err
+	}
+	remove = func() { os.Remove(tmp.Name()) }
+	if err := tmp.Close(); err != nil {
+		return "", nil, err
+	}
+	if IsJobFile(arg) {
+		if err := c.Pack(ctx, arg, tmp.Name(), keyFile); err != nil {
+			remove()
+			return "", nil, err
+		}
+		return tmp.Name(), remove, nil
+	}
+	built, err := BuildPack(ctx, c.Stderr, pack.BuildOptions{Dir: arg, Out: tmp.Name(), Sign: keyFile})
+	if err != nil {
+		remove()
+		return "", nil, err
+	}
+	return built.Path, remove, nil
+}
+
+// BuildPack builds a pack for this very weir and tells what it does on said.
+func BuildPack(ctx context.Context, said io.Writer, opts pack.BuildOptions) (*pack.Built, error) {
+	apart, err := process.PluginCommand()
+	if err != nil {
+		return nil, err
+	}
+	opts.Apart = apart
+	p := cli.NewProgress(said, 0)
+	opts.Step = func(step string) { p.Show(time.Now(), fmt.Sprintf("building %s: %s", opts.Dir, step)) }
+	opts.Compiling = cli.SlowBuild(p, opts.Dir, time.Now)
+	built, err := pack.Build(ctx, opts)
+	p.Wipe()
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range built.Pinned {
+		p.Linef("pinned %s to %s (the job asks for %s)", c.Module, c.Weir, c.Job)
+	}
+	if built.Fallback != "" {
+		p.Linef("%s is a static pack, because no plugin can be made: %s", built.Path, built.Fallback)
+	}
+	return built, nil
+}
+
+// ServersSetting returns the name of the setting with the bootstrap servers of a Kafka connection.
+func ServersSetting(connection string) string {
+	return "connections.kafka." + connection + ".bootstrap.servers"
 }

@@ -1,4 +1,4 @@
-package main
+package source
 
 import (
 	"context"
@@ -14,28 +14,28 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// A projectReader loads projects for a command.
-type projectReader struct {
-	env     string
-	params  map[string]string
-	lake    sqljob.Lake // nil for the lake of the project's weir dev
-	keyFile string      // signs the packs of Go jobs
-	stderr  io.Writer
+// A ProjectReader loads projects for a command.
+type ProjectReader struct {
+	Env     string
+	Params  map[string]string
+	Lake    sqljob.Lake // nil for the lake of the project's weir dev
+	KeyFile string      // signs the packs of Go jobs
+	Stderr  io.Writer
 
-	secrets    string // as project.Options has them
-	secretFile string
-	skipBroken bool
+	Secrets    string // as project.Options has them
+	SecretFile string
+	SkipBroken bool
 }
 
-// load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
-func (r projectReader) load(ctx context.Context, c *config.Config) (p *project.Project, remove func(), err error) {
-	if r.lake == nil {
-		r.lake = func(ctx context.Context) (string, error) {
+// Load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
+func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.Project, remove func(), err error) {
+	if r.Lake == nil {
+		r.Lake = func(ctx context.Context) (string, error) {
 			running, err := c.Running()
 			if err != nil {
 				return "", err
 			}
-			return lakeAt(running.Lake, r.secrets)(ctx)
+			return LakeAt(running.Lake, r.Secrets)(ctx)
 		}
 	}
 	packs, err := os.MkdirTemp("", "weir-project-*")
@@ -44,11 +44,11 @@ func (r projectReader) load(ctx context.Context, c *config.Config) (p *project.P
 	}
 	built := 0
 	p, err = project.Load(ctx, c, project.Options{
-		Environment: r.env, Params: r.params, Lake: sqljob.TablesOf(ctx, r.lake), Secrets: r.secrets, SecretFile: r.secretFile, SkipBroken: r.skipBroken,
+		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)
-			_, err := buildPack(ctx, r.stderr, pack.BuildOptions{Dir: dir, Out: out, Params: params, Sign: r.keyFile})
+			_, err := BuildPack(ctx, r.Stderr, pack.BuildOptions{Dir: dir, Out: out, Params: params, Sign: r.KeyFile})
 			return out, err
 		},
 	})
@@ -58,7 +58,8 @@ func (r projectReader) load(ctx context.Context, c *config.Config) (p *project.P
 	return p, remove, err
 }
 
-func warnOf(stderr io.Writer, p *project.Project) {
+// PrintWarnings prints the warnings of a project.
+func PrintWarnings(stderr io.Writer, p *project.Project) {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(stderr, "warning: %v\n", w)
 	}

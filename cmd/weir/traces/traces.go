@@ -1,4 +1,4 @@
-package main
+package traces
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/webclient"
@@ -31,9 +32,9 @@ const (
 	keepSpans  = 10_000 // while the collector does not answer
 )
 
-// sendTraces runs until stop, which sends the last spans. leading returns nil while another
+// Start runs until stop, which sends the last spans. leading returns nil while another
 // job manager leads.
-func sendTraces(log *slog.Logger, leading func() *jobmanager.Manager) (stop func(), err error) {
+func Start(log *slog.Logger, leading func() *jobmanager.Manager) (stop func(), err error) {
 	at := os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
 	if base := os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"); at == "" && base != "" {
 		at = strings.TrimSuffix(base, "/") + "/v1/traces"
@@ -159,7 +160,7 @@ func (t *traces) add(j *jobmanager.Info, name string, from, to time.Time, failed
 		Start: strconv.FormatInt(from.UnixNano(), 10), End: strconv.FormatInt(to.UnixNano(), 10),
 		Attributes: append([]attribute{textOf("weir.pipeline", string(j.Pipeline)), textOf("weir.job", string(j.ID))}, more...)}
 	if failed != "" {
-		s.Status = spanStatus{2, firstLine(failed)}
+		s.Status = spanStatus{2, cli.FirstLine(failed)}
 	}
 	t.spans = append(t.spans[max(0, len(t.spans)-keepSpans+1):], s)
 }

@@ -1,4 +1,4 @@
-package main
+package traces
 
 import (
 	"encoding/json"
@@ -61,11 +61,11 @@ func TestTraces(t *testing.T) {
 	if want := numberOf("weir.restored_epoch", int64(7)); !slices.Contains(spans[0].Attributes, want) {
 		t.Errorf("the start has %v, want %v", spans[0].Attributes, want)
 	}
-	if _, err := sendTraces(nil, nil); err != nil {
+	if _, err := Start(nil, nil); err != nil {
 		t.Error(err)
 	}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4318")
-	if _, err := sendTraces(nil, nil); err == nil {
+	if _, err := Start(nil, nil); err == nil {
 		t.Error("a collector without a scheme is taken")
 	}
 }

@@ -1,27 +1,33 @@
-package main
+package report
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/table"
 	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/examples/retail"
+	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
 )
+
+// Data says where a weir dev keeps its output.
+type Data struct {
+	Dir     string // the value of --dir
+	Lake    string // the value of --lake; empty for the lake in Dir
+	Brokers string // the bootstrap servers, separated by commas
+}
 
 // devReport is DEMO_DIR/report.json.
 type devReport struct {
@@ -45,10 +51,10 @@ type tableReport struct {
 	Key     []string `json:"key"` // columns that identify a row
 }
 
-// allRead reports that every source has read what the topics hold: nothing waits,
+// AllRead reports that every source has read what the topics hold: nothing waits,
 // and as many records left the sources as were loaded. A source that cannot tell
 // what waits is read when its job ends by itself.
-func allRead(infos []jobmanager.Info, held map[string]int64) bool {
+func AllRead(infos []jobmanager.Info, held map[string]int64) bool {
 	for _, i := range infos {
 		if i.Phase.Terminal() {
 			continue
@@ -80,40 +86,16 @@ func allRead(infos []jobmanager.Info, held map[string]int64) bool {
 	return len(infos) > 0 // all have ended
 }
 
-// drain ends every live job with all its output committed.
-func (d *dev) drain(ctx context.Context, infos []jobmanager.Info) error {
-	d.out.Linef("all input is read: draining")
-	errs := make([]error, len(infos))
-	var wg sync.WaitGroup
-	for n, i := range infos {
-		if !i.Phase.Terminal() {
-			wg.Go(func() {
-				if _, err := d.cluster.Jobs.Stop(ctx, i.ID, true); err != nil && !d.ended(i.ID) {
-					errs[n] = err
-				}
-			})
-		}
+// Write writes report.json and says what the tables hold.
+func (d Data) Write(ctx context.Context, out *cli.Progress, started time.Time,
+	infos []jobmanager.Info, feed *load.Feed) error {
+	r := devReport{Seconds: time.Since(started).Seconds(), Topics: map[string]topicReport{}, SinkTopics: map[string]topicReport{}, Tables: map[string]*tableReport{}}
+	if feed != nil {
+		r.Input = feed.Label
 	}
-	wg.Wait()
-	return errors.Join(errs...)
-}
-
-// ended reports that a job came to its own end.
-func (d *dev) ended(id dataflow.JobID) bool {
-	return slices.ContainsFunc(d.cluster.Jobs.Jobs(), func(i jobmanager.Info) bool { return i.ID == id && i.Phase == fsm.Finished })
-}
-
-// report writes report.json and says what the tables hold.
-func (d *dev) report(ctx context.Context) error {
-	r := devReport{Seconds: time.Since(d.started).Seconds(), Topics: map[string]topicReport{}, SinkTopics: map[string]topicReport{}, Tables: map[string]*tableReport{}}
-	if d.feed != nil {
-		r.Input = d.feed.Label
-	}
-	for name, n := range d.feed.Topics() {
+	for name, n := range feed.Topics() {
 		r.Topics[name] = topicReport{n}
 	}
-	infos := d.cluster.Jobs.Jobs()
-	sayUnreadFiles(d.out, infos)
 	for _, i := range infos {
 		for _, op := range i.Plan.Graph.Operators {
 			if op.Kind != dataflow.KindSink {
@@ -139,51 +121,51 @@ func (d *dev) report(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(d.opts.dir, "report.json")
+	path := filepath.Join(d.Dir, "report.json")
 	if err := os.WriteFile(path, append(b, '\n'), 0o644); err != nil {
 		return err
 	}
-	return d.sayTables(ctx, r, path)
+	return d.sayTables(ctx, out, r, path)
 }
 
-// location returns where a table of the lake is: a path, or a URI with the lake's
+// Location returns where a table of the lake is: a path, or a URI with the lake's
 // options.
-func (d *dev) location(name string) string {
+func (d Data) Location(name string) string {
 	switch {
-	case d.opts.lake == "":
-		return filepath.Join(d.opts.dir, "lake", name)
-	case strings.Contains(d.opts.lake, "://"):
-		at, options, ok := strings.Cut(d.opts.lake, "?")
+	case d.Lake == "":
+		return filepath.Join(d.Dir, "lake", name)
+	case strings.Contains(d.Lake, "://"):
+		at, options, ok := strings.Cut(d.Lake, "?")
 		if ok {
 			options = "?" + options
 		}
 		return strings.TrimSuffix(at, "/") + "/" + name + options
 	}
-	return filepath.Join(d.opts.lake, name)
+	return filepath.Join(d.Lake, name)
 }
 
-// shown is a location for people: below --dir without it, and never with options,
+// Shown is a location for people: below --dir without it, and never with options,
 // which may hold secrets.
-func (d *dev) shown(location string) string {
+func (d Data) Shown(location string) string {
 	if strings.Contains(location, "://") {
 		at, _, _ := strings.Cut(location, "?")
 		return at
 	}
-	if rel, err := filepath.Rel(d.opts.dir, location); err == nil {
+	if rel, err := filepath.Rel(d.Dir, location); err == nil {
 		return rel
 	}
 	return location
 }
 
 // open returns a table of the lake, which a sink names by a path or as SQL does, and where it is.
-func (d *dev) open(ctx context.Context, path string) (t *deltalake.Table, at string, err error) {
-	if at, err = deltadriver.Find(ctx, path, d.location(""), nil); err == nil {
+func (d Data) open(ctx context.Context, path string) (t *deltalake.Table, at string, err error) {
+	if at, err = deltadriver.Find(ctx, path, d.Location(""), nil); err == nil {
 		t, err = table.Open(ctx, at)
 	}
 	return t, at, err
 }
 
-func (d *dev) table(ctx context.Context, path string) (*tableReport, error) {
+func (d Data) table(ctx context.Context, path string) (*tableReport, error) {
 	t, at, err := d.open(ctx, path)
 	if err != nil {
 		return nil, err
@@ -193,5 +175,5 @@ func (d *dev) table(ctx context.Context, path string) (*tableReport, error) {
 	if !ok {
 		return nil, fmt.Errorf("table %s has files without statistics", path)
 	}
-	return &tableReport{Path: d.shown(at), Rows: rows, Version: s.Version(), Bytes: s.SizeBytes(), Files: s.NumFiles(), Key: retail.TableKeys[path]}, nil
+	return &tableReport{Path: d.Shown(at), Rows: rows, Version: s.Version(), Bytes: s.SizeBytes(), Files: s.NumFiles(), Key: retail.TableKeys[path]}, nil
 }

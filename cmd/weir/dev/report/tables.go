@@ -1,4 +1,4 @@
-package main
+package report
 
 import (
 	"context"
@@ -13,12 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake"
 )
 
 // records counts what a read_committed consumer finds in a topic.
-func (d *dev) records(ctx context.Context, topic string) (n int64, err error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.brokers, ",")...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+func (d Data) records(ctx context.Context, topic string) (n int64, err error) {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.Brokers, ",")...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.KeepControlRecords())
 	if err != nil {
 		return 0, err
@@ -60,22 +61,22 @@ func (d *dev) records(ctx context.Context, topic string) (n int64, err error) {
 }
 
 // sayTables prints what a newcomer should see of the tables.
-func (d *dev) sayTables(ctx context.Context, r devReport, path string) error {
-	d.out.Linef("")
+func (d Data) sayTables(ctx context.Context, out *cli.Progress, r devReport, path string) error {
+	out.Linef("")
 	for _, name := range slices.Sorted(maps.Keys(r.Tables)) {
 		t := r.Tables[name]
-		d.out.Linef("%-24s %9d rows  version %-4d %7.1f MB in %d files", name, t.Rows, t.Version, float64(t.Bytes)/1e6, t.Files)
+		out.Linef("%-24s %9d rows  version %-4d %7.1f MB in %d files", name, t.Rows, t.Version, float64(t.Bytes)/1e6, t.Files)
 		sample, err := d.sample(ctx, name)
 		if err != nil {
 			return err
 		}
-		d.out.Linef("  %s", sample)
+		out.Linef("  %s", sample)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.SinkTopics)) {
-		d.out.Linef("%-24s %9d records (topic, read committed)", name, r.SinkTopics[name].Records)
+		out.Linef("%-24s %9d records (topic, read committed)", name, r.SinkTopics[name].Records)
 	}
-	d.out.Linef("")
-	d.out.Linef("%.1f s from start to the last committed row; figures in %s", r.Seconds, path)
+	out.Linef("")
+	out.Linef("%.1f s from start to the last committed row; figures in %s", r.Seconds, path)
 	if names := slices.Sorted(maps.Keys(r.Tables)); len(names) > 0 {
 		_, at, err := d.open(ctx, names[0])
 		if err != nil {
@@ -85,13 +86,13 @@ func (d *dev) sayTables(ctx context.Context, r devReport, path string) error {
 		if options != "" {
 			options = "?..."
 		}
-		d.out.Linef("more: bin/weir table show %s%s", at, options)
+		out.Linef("more: bin/weir table show %s%s", at, options)
 	}
 	return nil
 }
 
 // sample returns one row of a table as JSON.
-func (d *dev) sample(ctx context.Context, name string) (string, error) {
+func (d Data) sample(ctx context.Context, name string) (string, error) {
 	t, _, err := d.open(ctx, name)
 	if err != nil {
 		return "", err

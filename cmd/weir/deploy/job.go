@@ -1,0 +1,154 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// Submit builds and uploads the job at a path, starts it, and returns its id.
+func (s *Session) Submit(ctx context.Context, said io.Writer, job string, req jobmanager.Request) (id string, err error) {
+	offer := func() error {
+		return s.offer(ctx, said, job, req, func(req api.JobRequest) error {
+			made, err := s.conn.API.RunJob(ctx, req)
+			id = string(made.Job)
+			return err
+		})
+	}
+	if req.Restore == "" && len(req.State) == 0 {
+		err = offer()
+	} else if err = reachFor(ctx, s.conn, job); err == nil { // the leader may have to copy the state first; a job that restores never replaces a live one
+		err = s.conn.API.AcrossLeaders(ctx, offer)
+	}
+	return id, err
+}
+
+// reachFor is reach for a command that names a job's code, which it checks first.
+func reachFor(ctx context.Context, c *client.Conn, job string) error {
+	if _, err := os.Stat(job); err != nil {
+		return fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)
+	}
+	return c.Reach(ctx)
+}
+
+// offer uploads a pack, built before where job is a folder, and sends a request for it.
+func (s *Session) offer(ctx context.Context, said io.Writer, job string, req api.JobRequest, send func(api.JobRequest) error) error {
+	if err := reachFor(ctx, s.conn, job); err != nil { // before a folder is built
+		return err
+	}
+	path, remove, err := s.Compiler(said).With(req.Params).PackOf(ctx, job, "")
+	if err != nil {
+		return err
+	}
+	defer remove()
+	if req.Pack, err = uploadPack(ctx, s.conn, path); err != nil {
+		return err
+	}
+	req.Restore = WholePath(req.Restore)
+	err = send(req)
+	if e, ok := errors.AsType[*api.Error](err); ok && req.Pack != "" {
+		e.Message = strings.ReplaceAll(e.Message, req.Pack, job) // the cluster knows only its own copy
+	}
+	return err
+}
+
+// uploadPack returns the name of the cluster's copy of a pack.
+func uploadPack(ctx context.Context, c *client.Conn, path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	up, err := c.API.UploadPack(ctx, f)
+	return up.Pack, err
+}
+
+// Preview asks what would become of a job's state with other code.
+func (s *Session) Preview(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (p api.Preview, err error) {
+	err = s.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
+		p, err = s.conn.API.PreviewUpgrade(ctx, job, req)
+		return err
+	})
+	return p, err
+}
+
+// Upgrade lets a job continue with other code.
+func (s *Session) Upgrade(ctx context.Context, said io.Writer, job, code string, req api.JobRequest) (made api.JobRef, err error) {
+	err = s.conn.During("upgrading "+job, func() error {
+		return s.offer(ctx, said, code, req, func(req api.JobRequest) (err error) {
+			made, err = s.conn.API.UpgradeJob(ctx, job, req)
+			return err
+		})
+	})
+	return made, err
+}
+
+// WholePath returns the path of a file here as it holds in any folder. An object key stays
+// one, also in the folder of the checkpoints.
+func WholePath(name string) string {
+	if _, err := os.Stat(name); err == nil && !strings.HasPrefix(name, "pipelines/") {
+		if abs, err := filepath.Abs(name); err == nil {
+			return abs
+		}
+	}
+	return name
+}
+
+// settles is how long a new job must run for its start to have gone well: the first records
+// are looked at when it does.
+const settles = 500 * time.Millisecond
+
+// AwaitRunning waits until a new job runs. One that fails before is cancelled, so
+// that a mistake leaves nothing behind that restarts for ever; the checkpoints of
+// earlier jobs that it would have resumed stay. One with a checkpoint of its own has run.
+func AwaitRunning(ctx context.Context, c *client.Conn, id string) (j jobmanager.Info, err error) {
+	began, ran := time.Now(), time.Time{}
+	for {
+		if j, err = c.Job(ctx, id); err != nil {
+			return j, err
+		}
+		phase := j.Phase
+		if phase == fsm.Running && j.Restarts > 0 && j.Trouble != "" { // a region of it
+			phase = fsm.Restarting
+		}
+		switch phase {
+		case fsm.Running:
+			if ran.IsZero() {
+				ran = time.Now()
+			}
+			if time.Since(ran) > settles || len(j.Own()) > 0 {
+				return j, nil
+			}
+		case fsm.Finished, fsm.Stopping:
+			return j, nil
+		case fsm.Failed, fsm.Canceled:
+			return j, fmt.Errorf("%s: %s", id, cmp.Or(j.Reason, "it was cancelled"))
+		case fsm.Restarting:
+			if len(j.Own()) > 0 {
+				return j, nil
+			}
+			_, err := c.API.CancelJob(ctx, id)
+			return j, errors.Join(fmt.Errorf("%s did not start and was cancelled: %s", id, j.Reason), err)
+		}
+		if now := time.Now(); now.Sub(began) > cli.WaitedFor {
+			c.Progress.Show(now, fmt.Sprintf("%4.0fs  %s is %s %s", now.Sub(began).Seconds(), id, j.Phase, cmp.Or(j.Progress, j.Reason)))
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
+			return j, err
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/rebuild/drive"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// PlanProject returns the steps that bring the cluster up to date with a project. keyFile may name a signing key.
+func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFile string) (plan *project.Plan, err error) {
+	if err := c.Reach(ctx); err != nil {
+		return nil, err
+	}
+	err = c.API.AcrossLeaders(ctx, func() error {
+		plan, err = project.NewPlan(ctx, p, c.API, projectOperations{c, keyFile, p.LoseHistory})
+		return err
+	})
+	return plan, client.OrTooOld(err)
+}
+
+// NameOfStep returns the name of a step's resource as users write it.
+func NameOfStep(s *project.Step) string {
+	if s.Kind == api.TopicResource {
+		return strings.TrimPrefix(s.Name, api.TopicDataset+":")
+	}
+	return s.Name
+}
+
+// OutcomeOf returns the line that reports a finished step.
+func OutcomeOf(s *project.Step) string {
+	if s.Failed != "" {
+		return fmt.Sprintf("failed: %s %s %s: %s", s.Action, s.Kind, NameOfStep(s), s.Failed)
+	}
+	return fmt.Sprintf("done: %s %s %s", s.Action, s.Kind, NameOfStep(s))
+}
+
+// VersionOf returns the commit of a project and its user. A folder that is not in git has no commit.
+func VersionOf(ctx context.Context, c *config.Config) (v project.Version) {
+	git := func(args ...string) string {
+		out, err := exec.CommandContext(ctx, "git", append([]string{"-C", c.Dir}, args...)...).Output()
+		if err != nil {
+			return ""
+		}
+		return strings.TrimSpace(string(out))
+	}
+	if v.Commit = git("rev-parse", "--verify", "HEAD"); v.Commit != "" {
+		v.Dirty = git("status", "--porcelain", "--", ".", ":(exclude)"+config.DataFolder) != ""
+	}
+	if account, err := user.Current(); err == nil {
+		v.User = account.Username
+	}
+	v.User = cmp.Or(git("config", "user.email"), v.User)
+	return v
+}
+
+// RebuildDriver returns a driver of rebuilds that shows its progress. loseHistory is the value of --lose-history.
+func RebuildDriver(c *client.Conn, loseHistory []string) drive.Driver {
+	return drive.Driver{API: c.API, During: c.During, Say: c.Progress.Linef, LoseHistory: loseHistory}
+}
+
+// projectOperations implements project.Operations.
+type projectOperations struct {
+	c           *client.Conn
+	keyFile     string
+	loseHistory []string
+}
+
+func (o projectOperations) Upload(ctx context.Context, j *project.Job) (string, error) {
+	if j.Definition == nil {
+		return uploadPack(ctx, o.c, j.Pack)
+	}
+	dir, err := os.MkdirTemp("", "weir-*")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "job"+pack.Suffix)
+	if err := jobfile.Pack(j.Definition, path, o.keyFile); err != nil {
+		return "", err
+	}
+	return uploadPack(ctx, o.c, path)
+}
+
+func (o projectOperations) SubmitDAG(ctx context.Context, d *project.DAG) (err error) {
+	def := d.Definition
+	def.Tasks, def.Files = slices.Clone(def.Tasks), maps.Clone(def.Files)
+	if err := shipBundle(ctx, o.c, &def, d.Bundle); err != nil {
+		return err
+	}
+	if err := SignDAG(&def, o.keyFile); err != nil {
+		return err
+	}
+	for i, t := range def.Tasks {
+		if t.Job == nil {
+			continue
+		}
+		def.Tasks[i].Job = new(*t.Job)
+		if def.Tasks[i].Job.Pack, err = o.Upload(ctx, d.Jobs[t.Name]); err != nil {
+			return fmt.Errorf("task %s: %w", t.Name, err)
+		}
+	}
+	return sendDAG(ctx, o.c, def)
+}
+
+func (o projectOperations) AwaitRunning(ctx context.Context, job string) error {
+	_, err := AwaitRunning(ctx, o.c, job)
+	return err
+}
+
+func (o projectOperations) AwaitViews(ctx context.Context, job string) error {
+	return AwaitViews(ctx, o.c, job)
+}
+
+func (o projectOperations) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
+	return client.OrTooOld(RebuildDriver(o.c, o.loseHistory).Rebuild(ctx, r, req, dry))
+}

@@ -1,0 +1,120 @@
+package job
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+func cancelCommand(c *client.Conn) *cobra.Command {
+	return &cobra.Command{
+		Use: "cancel JOB | PIPELINE", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
+		Long: `Stops a job immediately and deletes its checkpoints, unless the job was run with --retain-on-cancel.
+Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.
+
+Sinks first get up to 15 seconds to publish the rows of complete checkpoints. If they cannot, the
+checkpoints are kept, and the next weir run resumes from them and publishes the rows.`,
+		Example: `  weir cancel orders`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			v, err := c.API.CancelJob(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			j, err := c.Job(cmd.Context(), string(v.Job))
+			if err == nil && j.Reason != "" && len(j.Own()) > 0 {
+				c.Progress.Linef("%s: %s", v.Job, j.Reason)
+			}
+			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, v.Job, fsm.Canceled) })
+		},
+	}
+}
+
+func stopCommand(c *client.Conn) *cobra.Command {
+	var drain bool
+	var to location
+	cmd := &cobra.Command{
+		Use: "stop JOB | PIPELINE", Short: "Stop a job with a savepoint", Args: cobra.ExactArgs(1),
+		Long: `Takes a savepoint, stops the job and prints the location of the savepoint, which weir run --restore
+accepts. With --drain, the job finishes as if its input had ended and leaves no savepoint.`,
+		Example: `  weir stop orders
+  weir stop orders --to s3://backups/orders/last
+  weir stop orders --drain`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			what := "stopping " + args[0] + " with a savepoint"
+			if drain {
+				what = "draining " + args[0]
+			}
+			err := takeSavepoint(cmd.Context(), c, what, args[0], to, func() (api.Triggered, error) {
+				return c.API.StopJob(cmd.Context(), args[0], api.StopRequest{Drain: drain})
+			})
+			if err == nil && drain {
+				c.Progress.Linef("%s has finished: its timers and windows have fired, and all output is committed", args[0])
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&drain, "drain", false, "end the input first, so that all timers and windows fire and the job finishes")
+	cmd.Flags().Var(&to, "to", toUsage)
+	cmd.MarkFlagsMutuallyExclusive("drain", "to")
+	return cmd
+}
+
+func rescaleCommand(c *client.Conn) *cobra.Command {
+	var parallelism int
+	cmd := &cobra.Command{
+		Use: "rescale JOB | PIPELINE -p N", Short: "Change the parallelism of a running job", Args: cobra.ExactArgs(1),
+		Long: `Changes the default parallelism of a job's operators. The job continues from a checkpoint, with its
+keyed state redistributed over the new subtasks.`,
+		Example: `  weir rescale orders -p 8`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("parallelism") && parallelism == 0 {
+				return fmt.Errorf("weir rescale: give the new parallelism, as in weir rescale %s -p 4", args[0])
+			}
+			if parallelism < 1 {
+				return fmt.Errorf("weir rescale: --parallelism %d: want at least 1", parallelism)
+			}
+			s, err := trigger(c, "rescaling "+args[0], func() (api.Triggered, error) { return c.API.RescaleJob(cmd.Context(), args[0], parallelism) })
+			if err != nil {
+				return err
+			}
+			return c.Print(s, func(w io.Writer) {
+				from := "its start"
+				if s.Epoch != 0 {
+					from = fmt.Sprint("checkpoint ", s.Epoch)
+				}
+				fmt.Fprintf(w, "%s continues at parallelism %d from %s\n", s.Job, parallelism, from)
+			})
+		},
+	}
+	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 0, "new default parallelism of operators")
+	return cmd
+}
+
+func checkpointCommand(c *client.Conn) *cobra.Command {
+	return &cobra.Command{
+		Use: "checkpoint JOB | PIPELINE", Short: "Trigger a checkpoint now", Args: cobra.ExactArgs(1),
+		Long: `Takes a checkpoint without waiting for the checkpoint interval. Exactly-once sinks commit their
+output when it completes.`,
+		Example: `  weir checkpoint orders`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return takeSavepoint(cmd.Context(), c, "taking a checkpoint of "+args[0], args[0], "", func() (api.Triggered, error) {
+				return c.API.TakeCheckpoint(cmd.Context(), args[0])
+			})
+		},
+	}
+}
+
+// trigger shows what is waited for until a request has taken its checkpoint.
+func trigger(c *client.Conn, what string, request func() (api.Triggered, error)) (api.Savepoint, error) {
+	var done api.Triggered
+	err := c.During(what, func() (err error) {
+		done, err = request()
+		return err
+	})
+	return done.Savepoint, err
+}

@@ -1,0 +1,57 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/web/sqlproc"
+)
+
+// RunSQL runs weir-sql with the input and the output of a command.
+func RunSQL(cmd *cobra.Command, args []string) error {
+	return ExecSQL(cmd.Context(), args, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+}
+
+// ExecSQL runs weir-sql. If that fails, it has printed the reason, and the error is a cli.ExitError.
+func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
+	exe, err := sqlproc.Executable(Version())
+	if err != nil {
+		return err
+	}
+	run := exec.CommandContext(ctx, exe, args...)
+	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
+	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
+	run.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	starter := child.NewStarter()
+	defer starter.Close()
+	if err = starter.Start(run); err == nil {
+		err = run.Wait()
+	}
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return cli.ExitError{Code: max(failed.ExitCode(), 1)} // it has said why
+	}
+	return err
+}
+
+// SQLFlags returns the arguments that give weir sql the target of cmd and some parameters. It reads variables itself.
+func SQLFlags(cmd *cobra.Command, params map[string]string) (args []string) {
+	for _, name := range []string{"env", "job-manager", "tls-ca", "secret-file", "token", "lake", "secrets"} {
+		if cmd.Flags().Changed(name) {
+			args = append(args, "--"+name+"="+cmd.Flag(name).Value.String())
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		args = append(args, "--param="+name+"="+params[name])
+	}
+	return args
+}

@@ -1,0 +1,13 @@
+package records
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/weir/client"
+)
+
+// Commands returns weir errors and weir origin.
+func Commands() []*cobra.Command {
+	c := new(client.Conn)
+	return c.BindLazily(errorsCommand(c), originCommand(c))
+}
