@@ -88,7 +88,7 @@ test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short:
 	$(PART)
 
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
-	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./formats/codec/... ./test/minicluster/... \
+	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./formats ./formats/codec ./formats/jsoncodec ./test/minicluster/... \
 		./schedule/airflow ./internal/calendar
 
 test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -56,15 +57,7 @@ func (d *driver) look(s sample) {
 
 // textOf returns a row as JSON, as the text that it is, or as Go prints it.
 func textOf(t reflect.Type, row unsafe.Pointer) string {
-	var text []byte
-	format := "json"
-	if t == reflect.TypeFor[[]byte]() {
-		format = "raw"
-	}
-	c, err := codec.ForFormat(format, t)
-	if err == nil {
-		text, err = c.Append(nil, row)
-	}
+	text, err := encodeSample(t, row)
 	if err != nil {
 		text = fmt.Appendf(nil, "%+v", reflect.NewAt(t, row).Elem())
 	}
@@ -72,4 +65,18 @@ func textOf(t reflect.Type, row unsafe.Pointer) string {
 		return fmt.Sprintf("a row of %d bytes", len(text))
 	}
 	return strings.ToValidUTF8(string(text), "\uFFFD")
+}
+
+func encodeSample(t reflect.Type, row unsafe.Pointer) ([]byte, error) {
+	switch {
+	case t == reflect.TypeFor[[]byte]():
+		return *(*[]byte)(row), nil
+	case codec.IsRow(t):
+		return jsoncodec.ForRows().Append(nil, row)
+	}
+	c, err := jsoncodec.New(t)
+	if err != nil {
+		return nil, err
+	}
+	return c.Append(nil, row)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/bench/mainjob"
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -158,7 +158,7 @@ const textRows = 8 * users
 // decoded are the records of the main job, from JSON that is at hand.
 func decoded(m *meter) func([]record, int64) {
 	maker, arena := mainjob.NewMaker(users), new(spi.Arena)
-	c, err := codec.NewJSON(reflect.TypeFor[read]())
+	c, err := jsoncodec.New(reflect.TypeFor[read]())
 	m.note(err)
 	m.block = textRows
 	var text []byte

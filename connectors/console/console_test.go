@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -20,7 +20,7 @@ type total struct {
 
 // Each sink prints the changes of two attempts in its way, and nothing where there are none.
 func TestPrints(t *testing.T) {
-	text, err := codec.NewJSON(reflect.TypeFor[total]())
+	text, err := jsoncodec.New(reflect.TypeFor[total]())
 	if err != nil {
 		t.Fatal(err)
 	}

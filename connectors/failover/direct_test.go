@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/connectors/files"
 	weirhttp "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -36,7 +36,7 @@ func TestDirectBatchesAreAdopted(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	asJSON, err := codec.ForFormat("json", reflect.TypeFor[Row]())
+	asJSON, err := formats.Codec("json", reflect.TypeFor[Row]())
 	if err != nil {
 		t.Fatal(err)
 	}

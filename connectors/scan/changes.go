@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -79,7 +79,7 @@ func valueOrKey(r *spec.Record) []byte {
 }
 
 // partialReader returns a reader for deletes, which may lack any field.
-func (s *Scan) partialReader(schema *column.Schema) *codec.RowReader {
+func (s *Scan) partialReader(schema *column.Schema) *jsoncodec.RowReader {
 	fields := slices.Clone(schema.Fields)
 	for i := range fields {
 		fields[i].Nullable = true

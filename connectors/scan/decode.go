@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -42,7 +42,7 @@ func bytesForm[T any](s *Scan, value func(*T) []byte, object objectOf[T], kind k
 // A parser turns a line into a JSON object. The nil parser is for records that are JSON objects already.
 type parser func(line []byte) ([]byte, error)
 
-func (p parser) read(x *codec.RowReader, text []byte, to *column.Batch) (err error) {
+func (p parser) read(x *jsoncodec.RowReader, text []byte, to *column.Batch) (err error) {
 	if p != nil {
 		if text, err = p(text); err != nil {
 			return err
@@ -67,7 +67,7 @@ func lineParser(in *spec.Input) parser {
 		if bytes.HasPrefix(line, []byte("{")) && json.Unmarshal(line, &fields) == nil && (fields[spec.LineField] != nil || !text) {
 			return line, nil
 		}
-		return codec.Groups(groups, bytes.TrimRight(line, "\r\n"))
+		return jsoncodec.Groups(groups, bytes.TrimRight(line, "\r\n"))
 	}
 }
 
@@ -77,12 +77,12 @@ func jsonForm[T any](s *Scan, object objectOf[T], parse parser, kind kindOf[T]) 
 	readers := sync.Pool{New: func() any { return s.rowReader(schema, optional) }}
 	partials := sync.Pool{New: func() any { return s.partialReader(schema) }}
 	readPartial := func(text []byte, to *column.Batch) error {
-		x, _ := partials.Get().(*codec.RowReader)
+		x, _ := partials.Get().(*jsoncodec.RowReader)
 		defer partials.Put(x)
 		return x.Read(text, to)
 	}
 	decode := func(records []T) (decoded, error) {
-		x, _ := readers.Get().(*codec.RowReader)
+		x, _ := readers.Get().(*jsoncodec.RowReader)
 		defer readers.Put(x)
 		d := decoded{batch: x.NewBatch(len(records))}
 		defer x.Filled(d.batch)
@@ -127,12 +127,12 @@ func timeAt(v *column.Vector, row int) time.Time {
 // jsonTime reads the time of a record before the rest of it.
 func jsonTime[T any](field string, object objectOf[T], parse parser) func(T) time.Time {
 	type reader struct {
-		json *codec.RowReader
+		json *jsoncodec.RowReader
 		to   *column.Batch
 		rec  T // here, so that a record is not moved to the heap for object
 	}
 	schema := timeSchema(field)
-	readers := sync.Pool{New: func() any { return &reader{json: codec.NewRowReader(schema, nil), to: column.NewBatch(schema)} }}
+	readers := sync.Pool{New: func() any { return &reader{json: jsoncodec.NewRowReader(schema, nil), to: column.NewBatch(schema)} }}
 	return func(rec T) time.Time {
 		x, _ := readers.Get().(*reader)
 		defer readers.Put(x)
@@ -172,7 +172,7 @@ func decodeLines[T any](schema *column.Schema, optional []bool, records []T, val
 			}
 		case record.Rest:
 			for range records {
-				if err := codec.AppendMembers(v, nil); err != nil {
+				if err := jsoncodec.AppendMembers(v, nil); err != nil {
 					return d, err
 				}
 			}
@@ -187,16 +187,16 @@ func decodeLines[T any](schema *column.Schema, optional []bool, records []T, val
 // columnForm is the form of a driver that yields rows with the columns of its input, and with their splits and offsets.
 func columnForm(s *Scan) form[record.Row] {
 	schema, optional := s.decodedSchema()
-	readers := sync.Pool{New: func() any { return codec.NewColumnReader(schema, optional) }}
+	readers := sync.Pool{New: func() any { return jsoncodec.NewColumnReader(schema, optional) }}
 	f := form[record.Row]{time: columnTime, text: (*record.Row).String, origins: noOrigins[record.Row]}
 	f.decode = func(rows []record.Row) (d decoded, err error) {
-		x, _ := readers.Get().(*codec.ColumnReader)
+		x, _ := readers.Get().(*jsoncodec.ColumnReader)
 		defer readers.Put(x)
 		n := 1
 		for n < len(rows) && rows[n].Batch == rows[0].Batch {
 			n++
 		}
-		var bad []codec.BadRow
+		var bad []jsoncodec.BadRow
 		d.batch, bad, err = x.Read(record.Gather(rows[:n]))
 		for _, b := range bad {
 			d.rejected = append(d.rejected, rejection{b.Row, b.Text, b.Err})
@@ -226,9 +226,9 @@ func columnForm(s *Scan) form[record.Row] {
 
 func columnTime(field string) func(record.Row) time.Time {
 	schema := timeSchema(field)
-	readers := sync.Pool{New: func() any { return codec.NewColumnReader(schema, nil) }}
+	readers := sync.Pool{New: func() any { return jsoncodec.NewColumnReader(schema, nil) }}
 	return func(row record.Row) time.Time {
-		x, _ := readers.Get().(*codec.ColumnReader)
+		x, _ := readers.Get().(*jsoncodec.ColumnReader)
 		defer readers.Put(x)
 		if v := x.Unchanged(row.Batch, 0); v != nil {
 			return timeAt(v, int(row.At))

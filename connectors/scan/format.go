@@ -9,8 +9,9 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/sqlformat"
 )
 
 // ErrSkipped is wrapped by the reason of a rejected record that its Format says to skip, whatever the error policy is.
@@ -29,7 +30,7 @@ func formatted[T any](s *Scan, value func(*T) []byte) objectOf[T] {
 }
 
 func convert(f *record.Format, data []byte) ([]byte, error) {
-	object, err := codec.ObjectOf(f, data)
+	object, err := sqlformat.ObjectOf(f, data)
 	if err != nil {
 		return data, err
 	}
@@ -68,7 +69,7 @@ func recordObject(s *Scan) objectOf[spec.Record] {
 				return r.Value, fmt.Errorf("the key: %w", err)
 			}
 		}
-		if value, err = codec.MergeObjects(value, key, s.KeyFormat.Fields); err != nil {
+		if value, err = jsoncodec.MergeObjects(value, key, s.KeyFormat.Fields); err != nil {
 			return r.Value, err
 		}
 		return value, nil
@@ -76,21 +77,21 @@ func recordObject(s *Scan) objectOf[spec.Record] {
 }
 
 // rowReader returns a reader of the scan's JSON objects.
-func (s *Scan) rowReader(schema *column.Schema, optional []bool) *codec.RowReader {
-	x := codec.NewRowReader(schema, optional)
+func (s *Scan) rowReader(schema *column.Schema, optional []bool) *jsoncodec.RowReader {
+	x := jsoncodec.NewRowReader(schema, optional)
 	x.ObjectsAsText = s.Format != nil
 	return x
 }
 
 // tolerate deals with a record that could not be read. If the Format ignores errors, it appends the record with nulls
 // for its unreadable fields, or else has it skipped. parsed says that text is the record as JSON.
-func (s *Scan) tolerate(why error, text []byte, parsed bool, x *codec.RowReader, to *column.Batch) error {
+func (s *Scan) tolerate(why error, text []byte, parsed bool, x *jsoncodec.RowReader, to *column.Batch) error {
 	ignores := s.Format != nil && s.Format.IgnoreErrors
-	if !ignores && !errors.Is(why, codec.ErrComment) {
+	if !ignores && !errors.Is(why, sqlformat.ErrComment) {
 		return why
 	}
 	if parsed {
-		object, err := codec.WithoutUnreadable(text, to.Schema)
+		object, err := jsoncodec.WithoutUnreadable(text, to.Schema)
 		if err == nil && x.Read(object, to) == nil {
 			return nil
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 )
@@ -171,7 +171,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			for _, r := range d.rejected {
 				out.For(first + r.record)
 				if f.kind.of(&records[first+r.record]) == dataflow.Delete {
-					r.text = string(codec.MarkDelete([]byte(r.text)))
+					r.text = string(jsoncodec.MarkDelete([]byte(r.text)))
 				}
 				if err := s.Reject(out, r.text, at(origins, first+r.record), r.why); err != nil {
 					return err

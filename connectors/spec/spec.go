@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -214,7 +214,7 @@ func (r *Registry) ValueCodec(op dataflow.Operator, elem reflect.Type) (spi.Code
 	if own := r.endpoint(op).Codec; own != nil {
 		return own(op.Connector.Format, elem)
 	}
-	return codec.ForFormat(op.Connector.Format, elem)
+	return formats.Codec(op.Connector.Format, elem)
 }
 
 // CodecWithin returns an Endpoint.Codec for a source whose rows may wrap the value in a struct, such as kafka.Message.
@@ -223,6 +223,6 @@ func CodecWithin(valueField func(row reflect.Type) (reflect.StructField, bool)) 
 		if value, ok := valueField(elem); ok {
 			elem = value.Type
 		}
-		return codec.ForFormat(format, elem)
+		return formats.Codec(format, elem)
 	}
 }

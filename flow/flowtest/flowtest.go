@@ -20,7 +20,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/sql/udf"
@@ -155,7 +155,7 @@ func remaining(changes []flow.Row) (rows []flow.Row, err error) {
 // compare finds each row that is wanted, in any order: keys have none. What is left on both
 // sides is told pair by pair.
 func compare(want *yaml.Node, marks []string, rows []flow.Row) (says []string) {
-	json, err := codec.ForFormat("json", rowType)
+	json, err := formats.Codec("json", rowType)
 	if err != nil {
 		return []string{err.Error()}
 	}

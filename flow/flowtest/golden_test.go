@@ -16,7 +16,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -194,7 +194,7 @@ func sinksOf(t *testing.T, f *flow.Flow) []string {
 
 // asJSON returns the rows as a JSON sink writes them, each after the prefix.
 func asJSON(t *testing.T, prefix string, rows []flow.Row) (lines []string) {
-	format, err := codec.ForFormat("json", reflect.TypeFor[flow.Row]())
+	format, err := formats.Codec("json", reflect.TypeFor[flow.Row]())
 	check(t, err)
 	for i := range rows {
 		line, err := format.Append([]byte(prefix), spi.Pointer(&rows[i]))

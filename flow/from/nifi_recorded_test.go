@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/flow/from"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -79,7 +79,7 @@ func (r recording) replay(t *testing.T) {
 
 // contentOf returns what a sink writes for a row.
 func contentOf(t *testing.T, row flow.Row) any {
-	encoder, err := codec.ForFormat("json", reflect.TypeFor[flow.Row]())
+	encoder, err := formats.Codec("json", reflect.TypeFor[flow.Row]())
 	if err != nil {
 		t.Fatal(err)
 	}

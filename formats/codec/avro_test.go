@@ -15,6 +15,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/codectest"
+	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -62,7 +64,7 @@ func (n naive) append(b []byte, schema any, v reflect.Value) []byte {
 		}
 		switch s["type"] {
 		case "fixed":
-			if s["name"] == nameUint64 {
+			if s["name"] == shape.NameUint64 {
 				return binary.BigEndian.AppendUint64(b, v.Uint())
 			}
 			for i := range v.Len() {
@@ -81,10 +83,10 @@ func (n naive) append(b []byte, schema any, v reflect.Value) []byte {
 func (n naive) record(b []byte, s map[string]any, v reflect.Value) []byte {
 	fields := s["fields"].([]any)
 	switch {
-	case s["name"] == nameTime:
+	case s["name"] == shape.NameTime:
 		t := v.Interface().(time.Time)
 		return binary.AppendVarint(binary.AppendVarint(b, t.Unix()), int64(t.Nanosecond()))
-	case s["name"] == nameDecimal:
+	case s["name"] == shape.NameDecimal:
 		d := v.Interface().(dataflow.Decimal)
 		b = append(binary.AppendVarint(b, int64(len(d.Unscaled()))), d.Unscaled()...)
 		return binary.AppendVarint(b, int64(d.Scale()))
@@ -94,7 +96,7 @@ func (n naive) record(b []byte, s map[string]any, v reflect.Value) []byte {
 	for _, f := range fields {
 		f := f.(map[string]any)
 		name := f["name"].(string)
-		b = n.append(b, f["type"], v.FieldByNameFunc(func(g string) bool { return snake(g) == name }))
+		b = n.append(b, f["type"], v.FieldByNameFunc(func(g string) bool { return shape.Snake(g) == name }))
 	}
 	return b
 }
@@ -169,14 +171,14 @@ func TestRoundTripRandom(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	arena := new(spi.Arena)
 	for range 600 {
-		typ := randType(r, 3)
+		typ := codectest.RandType(r, 3)
 		c, err := Of(typ)
 		if err != nil {
 			t.Fatalf("Of(%s): %v", typ, err)
 		}
 		for range 4 {
 			v := reflect.New(typ)
-			randFill(r, v.Elem(), 3)
+			codectest.RandFill(r, v.Elem(), 3)
 			b, err := c.Append([]byte("prefix"), v.UnsafePointer())
 			if err != nil {
 				t.Fatalf("Append(%s): %v", typ, err)
@@ -295,7 +297,7 @@ func TestKeys(t *testing.T) {
 		C dataflow.Decimal
 	}
 	for _, typ := range []reflect.Type{reflect.TypeFor[string](), reflect.TypeFor[int](), reflect.TypeFor[good](), reflect.TypeFor[bool](), reflect.TypeFor[time.Duration]()} {
-		if fault := keyFault(typ, typeName(typ)); fault != "" {
+		if fault := shape.KeyFault(typ, shape.TypeName(typ)); fault != "" {
 			t.Errorf("%s as a key: %s", typ, fault)
 		}
 	}
@@ -310,7 +312,7 @@ func TestKeys(t *testing.T) {
 		{reflect.TypeFor[[]byte](), "a slice cannot be a key: use a string or an array"},
 		{reflect.TypeFor[struct{ hidden int }](), "must all be exported"},
 	} {
-		if fault := keyFault(tt.t, typeName(tt.t)); !strings.Contains(fault, tt.want) {
+		if fault := shape.KeyFault(tt.t, shape.TypeName(tt.t)); !strings.Contains(fault, tt.want) {
 			t.Errorf("%s as a key: %s, want %s", tt.t, fault, tt.want)
 		}
 	}
@@ -336,14 +338,14 @@ func BenchmarkAvro(b *testing.B) {
 	row := flatValue
 	enc, _ := c.Append(nil, unsafe.Pointer(&row))
 	b.Run("Append", func(b *testing.B) {
-		defer cpuPerOp(b)()
+		defer codectest.CPUPerOp(b)()
 		buf := make([]byte, 0, 1024)
 		for b.Loop() {
 			buf, _ = c.Append(buf[:0], unsafe.Pointer(&row))
 		}
 	})
 	b.Run("Decode", func(b *testing.B) {
-		defer cpuPerOp(b)()
+		defer codectest.CPUPerOp(b)()
 		arena := new(spi.Arena)
 		out := make([]flatRow, 1024)
 		for i := 0; b.Loop(); i++ {

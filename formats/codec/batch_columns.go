@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -38,9 +39,9 @@ func planColumns(enc *encoder, dec *program) *columnPlan {
 	p := &columnPlan{others: encoder{max: enc.max}}
 	for i, op := range enc.ops {
 		switch {
-		case op.code <= kFloat64:
-			p.numbers = append(p.numbers, numberField{op.off, op.typ.Size(), op.code == kBool, op.path})
-		case op.code == kString:
+		case op.code <= shape.Float64:
+			p.numbers = append(p.numbers, numberField{op.off, op.typ.Size(), op.code == shape.Bool, op.path})
+		case op.code == shape.String:
 			p.strings = append(p.strings, op.off)
 		default:
 			p.others.ops, p.read.ops = append(p.others.ops, op), append(p.read.ops, dec.ops[i])

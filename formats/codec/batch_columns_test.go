@@ -10,6 +10,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/weirstream/weir/formats/internal/codectest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -35,7 +36,7 @@ func travel(t *testing.T, in, out *sliceBatch) (sent []byte, c *Type) {
 func TestColumnsAsRows(t *testing.T) {
 	r := rand.New(rand.NewPCG(17, 18))
 	for range 500 {
-		typ := randType(r, 2)
+		typ := codectest.RandType(r, 2)
 		byColumns, byRows := newSliceBatch(typ), newSliceBatch(typ)
 		for range 2 {
 			in := randBatch(r, typ, 1+r.IntN(40), r.IntN(4) > 0)

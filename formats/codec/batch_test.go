@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/codectest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -49,7 +50,7 @@ func randBatch(r *rand.Rand, t reflect.Type, rows int, hashes bool) *sliceBatch 
 		b.Extend(rows)
 	}
 	for i := range rows {
-		randFill(r, b.rows.Index(i), 2)
+		codectest.RandFill(r, b.rows.Index(i), 2)
 		b.head.Times[i] = 1.7e15 + r.Int64N(1e6)
 		if r.IntN(10) == 0 {
 			b.head.Times[i] = []int64{math.MinInt64, math.MaxInt64, 0}[r.IntN(3)]
@@ -71,7 +72,7 @@ func randBatch(r *rand.Rand, t reflect.Type, rows int, hashes bool) *sliceBatch 
 func TestBatchRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(15, 16))
 	for range 500 {
-		typ := randType(r, 2)
+		typ := codectest.RandType(r, 2)
 		c, err := Of(typ)
 		if err != nil {
 			t.Fatal(err)
@@ -123,64 +124,6 @@ func bytesOf(h []uint32) (b []byte) {
 	return b
 }
 
-type csvPair struct {
-	A int
-	B string
-}
-
-func TestForFormat(t *testing.T) {
-	for _, tt := range []struct {
-		format string
-		t      reflect.Type
-		value  any
-		want   string
-	}{
-		{"json", reflect.TypeFor[map[string]int](), &map[string]int{"a": 1}, `{"a":1}`},
-		{"avro", reflect.TypeFor[string](), new(string), "\x00"},
-		{"csv", reflect.TypeFor[csvPair](), &csvPair{1, "x,y"}, `1,"x,y"`},
-		{"raw", reflect.TypeFor[namedString](), func() *namedString { s := namedString("as is"); return &s }(), "as is"},
-		{"raw", reflect.TypeFor[[]byte](), &[]byte{0, 255}, "\x00\xff"},
-	} {
-		c, err := ForFormat(tt.format, tt.t)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := c.Append(nil, reflect.ValueOf(tt.value).UnsafePointer())
-		if err != nil || string(b) != tt.want {
-			t.Errorf("%s: %q, %v, want %q", tt.format, b, err, tt.want)
-		}
-		back := reflect.New(tt.t)
-		if err := c.Decode(b, back.UnsafePointer(), nil); err != nil || !reflect.DeepEqual(back.Interface(), tt.value) {
-			t.Errorf("%s: came back as %v, %v", tt.format, back.Elem(), err)
-		}
-	}
-	for _, tt := range []struct {
-		format string
-		t      reflect.Type
-		want   string
-	}{
-		{"jsn", reflect.TypeFor[string](), `codec: unknown format "jsn": the formats are avro, csv, json, protobuf and raw`},
-		{"raw", reflect.TypeFor[int](), "codec: the format raw is for rows of type string or []byte, not int: use json or avro"},
-		{"avro", reflect.TypeFor[func()](), "codec: func(): func type func() cannot be encoded: use a type made of numbers, strings, times, structs, slices and maps"},
-	} {
-		if c, err := ForFormat(tt.format, tt.t); err == nil || c != nil || err.Error() != tt.want {
-			t.Errorf("ForFormat(%s, %s): %v\nwant %s", tt.format, tt.t, err, tt.want)
-		}
-	}
-}
-
-// Text says what its bytes are not.
-func TestRawText(t *testing.T) {
-	c, err := NewRaw(reflect.TypeFor[string]())
-	if err != nil {
-		t.Fatal(err)
-	}
-	const want = "the text is not UTF-8: byte 0xf6 would be ö in Windows-1252"
-	if err := c.Decode([]byte("K\xf6ln"), unsafe.Pointer(new(string)), nil); err == nil || err.Error() != want {
-		t.Errorf("%v, want %s", err, want)
-	}
-}
-
 func BenchmarkBatch(b *testing.B) {
 	c, err := Of(reflect.TypeFor[flatRow]())
 	if err != nil {
@@ -200,7 +143,7 @@ func BenchmarkBatch(b *testing.B) {
 			b.Fatal(err)
 		}
 		b.Run("Append"+name+"1024", func(b *testing.B) {
-			defer cpuPerOp(b)()
+			defer codectest.CPUPerOp(b)()
 			var buf []byte
 			for b.Loop() {
 				buf, _ = encode(buf[:0], in, c)
@@ -208,7 +151,7 @@ func BenchmarkBatch(b *testing.B) {
 			b.ReportMetric(float64(len(frame))/rows, "bytes/row")
 		})
 		b.Run("Decode"+name+"1024", func(b *testing.B) {
-			defer cpuPerOp(b)()
+			defer codectest.CPUPerOp(b)()
 			out, arena := newSliceBatch(in.Elem()), new(spi.Arena)
 			for b.Loop() {
 				out.Reset()

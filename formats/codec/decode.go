@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -67,8 +68,8 @@ type decOp struct {
 	n    int
 	size uintptr // of an element
 	sub  *program
-	key  *program // dMap
-	sh   *shape   // what is made
+	key  *program     // dMap
+	sh   *shape.Shape // what is made
 	wire *wireType
 	path string
 }
@@ -87,7 +88,7 @@ func truncated(o *decOp, i int) error { return decFault(o, i, "the row ends too 
 func uvarint(src []byte, i int) (u uint64, next int) {
 	if len(src)-i >= 8 {
 		w := binary.LittleEndian.Uint64(src[i:])
-		if end := ^w & highs; end != 0 {
+		if end := ^w & 0x8080808080808080; end != 0 {
 			// Keep the bytes up to the one that ends it and push their 7 bits together, in
 			// pairs, pairs of pairs and halves.
 			w &= (end ^ (end - 1)) & 0x7f7f7f7f7f7f7f7f
@@ -155,7 +156,7 @@ func (g *program) run(src []byte, i int, p unsafe.Pointer, a *spi.Arena, depth i
 			*(*int64)(f) = v
 		case dInt32:
 			if *(*int32)(f) = int32(v); v != int64(int32(v)) {
-				return 0, decFault(o, i, "%d does not fit %s", v, o.sh.typ)
+				return 0, decFault(o, i, "%d does not fit %s", v, o.sh.Type)
 			}
 		case dString:
 			if v < 0 || v > int64(len(src)-next) {
@@ -291,7 +292,7 @@ func (o *decOp) long(v int64, src []byte, i, next int, f unsafe.Pointer, a *spi.
 		*(*[]byte)(f) = a.Bytes(b)
 	}
 	if !ok {
-		return 0, decFault(o, i, "%d does not fit %s", v, o.sh.typ)
+		return 0, decFault(o, i, "%d does not fit %s", v, o.sh.Type)
 	}
 	return next, nil
 }
@@ -318,8 +319,8 @@ func (o *decOp) isNull(src []byte, i int) (null bool, next int, err error) {
 
 // nested reads what calls another program.
 func (o *decOp) nested(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth int) (int, error) {
-	if depth >= maxDepth {
-		return 0, decFault(o, i, "%v", errDepth)
+	if depth >= shape.MaxDepth {
+		return 0, decFault(o, i, "%v", shape.ErrDepth)
 	}
 	switch o.code {
 	case dPtr, dSlice, dMap:
@@ -331,7 +332,7 @@ func (o *decOp) nested(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth 
 	}
 	switch o.code {
 	case dPtr, dPtrValue:
-		v := reflect.New(o.sh.elem.typ).UnsafePointer()
+		v := reflect.New(o.sh.Elem.Type).UnsafePointer()
 		*(*unsafe.Pointer)(f) = v
 		return o.sub.run(src, i, v, a, depth+1)
 	case dSlice, dSliceValue:
@@ -378,18 +379,18 @@ func (o *decOp) slice(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 		i = next
 		if n == 0 {
 			if base == nil {
-				base = newSlice(o.sh, 0)
+				base = shape.NewSlice(o.sh, 0)
 			}
-			*(*sliceHeader)(f) = sliceHeader{base, total, total}
+			*(*shape.SliceHeader)(f) = shape.SliceHeader{base, total, total}
 			return i, nil
 		}
 		if o.sub.min == 0 && total+n > maxEmptyItems {
 			return 0, decFault(o, i, "more than %d items without content", maxEmptyItems)
 		}
-		grown := newSlice(o.sh, total+n)
+		grown := shape.NewSlice(o.sh, total+n)
 		if total > 0 {
-			reflect.Copy(reflect.NewAt(o.sh.typ, unsafe.Pointer(&sliceHeader{grown, total, total})).Elem(),
-				reflect.NewAt(o.sh.typ, unsafe.Pointer(&sliceHeader{base, total, total})).Elem())
+			reflect.Copy(reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{grown, total, total})).Elem(),
+				reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{base, total, total})).Elem())
 		}
 		base = grown
 		for range n {
@@ -399,23 +400,6 @@ func (o *decOp) slice(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 			total++
 		}
 	}
-}
-
-// sliceHeader is what a slice of any type looks like.
-type sliceHeader struct {
-	data     unsafe.Pointer
-	len, cap int
-}
-
-// newSlice makes room for n elements of slice shape s.
-func newSlice(s *shape, n int) unsafe.Pointer {
-	if n > 0 && s.elem.flat && s.elem.size > 0 {
-		return unsafe.Pointer(unsafe.SliceData(make([]uint64, (uintptr(n)*s.elem.size+7)/8)))
-	}
-	if s.elem.kind == kString && n > 0 {
-		return unsafe.Pointer(unsafe.SliceData(make([]string, n)))
-	}
-	return reflect.MakeSlice(s.typ, n, n).UnsafePointer()
 }
 
 func (o *decOp) array(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth int) (int, error) {
@@ -443,7 +427,7 @@ func (o *decOp) array(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 
 func (o *decOp) pairs(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth int) (int, error) {
 	var m reflect.Value
-	k, v := reflect.New(o.sh.typ.Key()), reflect.New(o.sh.typ.Elem())
+	k, v := reflect.New(o.sh.Type.Key()), reflect.New(o.sh.Type.Elem())
 	for {
 		n, next, err := o.block(src, i, o.key.min+o.sub.min)
 		if err != nil {
@@ -454,8 +438,8 @@ func (o *decOp) pairs(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 		}
 		i = next
 		if !m.IsValid() {
-			m = reflect.MakeMapWithSize(o.sh.typ, n)
-			reflect.NewAt(o.sh.typ, f).Elem().Set(m)
+			m = reflect.MakeMapWithSize(o.sh.Type, n)
+			reflect.NewAt(o.sh.Type, f).Elem().Set(m)
 		}
 		if n == 0 {
 			return i, nil
@@ -476,8 +460,8 @@ func (o *decOp) pairs(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 
 // skip passes over a value of type t.
 func (t *wireType) skip(o *decOp, src []byte, i, depth int) (int, error) {
-	if depth >= maxDepth {
-		return 0, decFault(o, i, "%v", errDepth)
+	if depth >= shape.MaxDepth {
+		return 0, decFault(o, i, "%v", shape.ErrDepth)
 	}
 	n := 0
 	switch t.kind {

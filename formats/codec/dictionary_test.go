@@ -12,6 +12,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/weirstream/weir/formats/internal/codectest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -64,7 +65,7 @@ func batchOf[T any](rows int, row func() T) *sliceBatch {
 func TestChannelOfAnyType(t *testing.T) {
 	r := rand.New(rand.NewPCG(23, 24))
 	for range 300 {
-		typ := randType(r, 2)
+		typ := codectest.RandType(r, 2)
 		e, before := newEnds(t, typ, 1<<r.IntN(16)), []*sliceBatch{}
 		for range 6 {
 			before = append(before, randBatch(r, typ, 1+r.IntN(20), r.IntN(2) == 0))

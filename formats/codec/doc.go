@@ -1,14 +1,9 @@
-// Package codec turns Go values into bytes and back: Avro for state, network
-// frames and Avro topics, JSON and raw bytes for topics and files. Everything is
-// compiled once per reflect.Type into a list of instructions over field offsets;
-// no row is touched by reflection, save for maps and for types that bring their
-// own JSON methods.
+// Package codec encodes Go values as Avro, for state, network frames and Avro
+// topics. A type is compiled once into a list of instructions over field offsets,
+// so that only maps need reflection for each row.
 //
-// A type is first walked into a shape (shape.go): names, offsets, kinds, and the
-// refusal, by name, of whatever could not come back exactly as it was. From the
-// shape come the Avro schema and its encoder, the decoder for any compatible
-// schema of the past (resolve.go), the JSON scanner and printer, and the columns
-// that table sinks copy from batches.
+// From the type's shape (formats/internal/shape) come the Avro schema, its encoder,
+// and the decoder for any compatible earlier schema (resolve.go).
 //
 // What is exact: a value decoded from its encoding is deeply equal to it, with nil
 // and empty slices and maps kept apart and the bits of floats kept, except that a

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/shape"
 )
 
 // An encoder is the list of instructions that writes a shape as Avro. Structs
@@ -45,22 +46,16 @@ func (e *encoder) warm(p unsafe.Pointer, rows int, size uintptr) (sum byte) {
 }
 
 type encOp struct {
-	code   kind // the kind it writes
+	code   shape.Kind // the kind it writes
 	off    uintptr
-	n      int      // kFixed, kArray: length
+	n      int      // shape.Fixed, shape.Array: length
 	places places   // pubDecimal
-	size   uintptr  // kSlice, kArray: size of an element
-	sub    *encoder // kPtr, kSlice, kArray, kMap: of the element
-	key    *encoder // kMap
+	size   uintptr  // shape.Slice, shape.Array: size of an element
+	sub    *encoder // shape.Ptr, shape.Slice, shape.Array, shape.Map: of the element
+	key    *encoder // shape.Map
 	typ    reflect.Type
 	path   string
 }
-
-// maxDepth bounds the nesting of values: a value that points to itself must end
-// somewhere, and so must hostile bytes.
-const maxDepth = 1000
-
-var errDepth = fmt.Errorf("values are nested more than %d deep: does one point to itself?", maxDepth)
 
 // An encCompiler makes one encoder per shape.
 type encCompiler struct {
@@ -70,12 +65,12 @@ type encCompiler struct {
 
 // An encShape is a shape with the digits of the decimals in it, if those matter.
 type encShape struct {
-	*shape
+	*shape.Shape
 	places places
 }
 
-func (c encCompiler) encoder(s *shape, d places, path string) *encoder {
-	if !c.public || s.kind == kStruct {
+func (c encCompiler) encoder(s *shape.Shape, d places, path string) *encoder {
+	if !c.public || s.Kind == shape.Struct {
 		d = places{}
 	}
 	key := encShape{s, d}
@@ -88,33 +83,33 @@ func (c encCompiler) encoder(s *shape, d places, path string) *encoder {
 	return e
 }
 
-func (c encCompiler) add(e *encoder, s *shape, d places, off uintptr, path string) {
-	if s.kind == kStruct {
-		for _, f := range s.fields {
-			c.add(e, f.shape, places{f.prec, f.scale}, off+f.off, path+"."+f.path)
+func (c encCompiler) add(e *encoder, s *shape.Shape, d places, off uintptr, path string) {
+	if s.Kind == shape.Struct {
+		for _, f := range s.Fields {
+			c.add(e, f.Shape, places{f.Prec, f.Scale}, off+f.Off, path+"."+f.Path)
 		}
 		return
 	}
-	op := encOp{code: s.kind, off: off, n: s.n, path: path, typ: s.typ}
+	op := encOp{code: s.Kind, off: off, n: s.N, path: path, typ: s.Type}
 	if c.public {
 		op.publish(s, d)
 	}
-	switch s.kind {
-	case kBool, kInt8, kUint8:
+	switch s.Kind {
+	case shape.Bool, shape.Int8, shape.Uint8:
 		e.max += 2
-	case kFixed:
-		e.max += s.n
-	case kTime:
+	case shape.Fixed:
+		e.max += s.N
+	case shape.Time:
 		e.max += 15
-	case kDecimal:
+	case shape.Decimal:
 		e.max += 19
-	case kPtr, kSlice, kArray:
+	case shape.Ptr, shape.Slice, shape.Array:
 		e.max += 12
-		op.sub, op.size = c.encoder(s.elem, d, path), s.elem.size
-	case kMap:
+		op.sub, op.size = c.encoder(s.Elem, d, path), s.Elem.Size
+	case shape.Map:
 		e.max += 12
-		op.sub, op.key = c.encoder(s.elem, d, path), c.encoder(s.key, places{}, path)
-	case kString:
+		op.sub, op.key = c.encoder(s.Elem, d, path), c.encoder(s.Key, places{}, path)
+	case shape.String:
 		e.max += 10
 		if len(e.strings) < 8 {
 			e.strings = append(e.strings, off)
@@ -154,37 +149,37 @@ func (e *encoder) run(dst []byte, p unsafe.Pointer, depth int) ([]byte, error) {
 		f := unsafe.Add(p, o.off)
 		var v int64
 		switch o.code {
-		case kBool:
+		case shape.Bool:
 			b[n] = *(*byte)(f)
 			n++
 			continue
-		case kInt8:
+		case shape.Int8:
 			v = int64(*(*int8)(f))
-		case kInt16:
+		case shape.Int16:
 			v = int64(*(*int16)(f))
-		case kInt32:
+		case shape.Int32:
 			v = int64(*(*int32)(f))
-		case kInt64:
+		case shape.Int64:
 			v = *(*int64)(f)
-		case kUint8:
+		case shape.Uint8:
 			v = int64(*(*uint8)(f))
-		case kUint16:
+		case shape.Uint16:
 			v = int64(*(*uint16)(f))
-		case kUint32:
+		case shape.Uint32:
 			v = int64(*(*uint32)(f))
-		case kUint64:
+		case shape.Uint64:
 			binary.BigEndian.PutUint64(b[n:], *(*uint64)(f))
 			n += 8
 			continue
-		case kFloat32:
+		case shape.Float32:
 			binary.LittleEndian.PutUint32(b[n:], *(*uint32)(f))
 			n += 4
 			continue
-		case kFloat64:
+		case shape.Float64:
 			binary.LittleEndian.PutUint64(b[n:], *(*uint64)(f))
 			n += 8
 			continue
-		case kString:
+		case shape.String:
 			s := *(*string)(f)
 			if len(b)-n < len(s)+e.max {
 				b = grow(b, n, len(s)+e.max)
@@ -197,10 +192,10 @@ func (e *encoder) run(dst []byte, p unsafe.Pointer, depth int) ([]byte, error) {
 			}
 			n += copy(b[n:], s)
 			continue
-		case kFixed:
+		case shape.Fixed:
 			n += copy(b[n:], unsafe.Slice((*byte)(f), o.n))
 			continue
-		case kTime:
+		case shape.Time:
 			t := (*time.Time)(f)
 			n = putVarint(b, n, zigzag(t.Unix()))
 			n = putVarint(b, n, uint64(t.Nanosecond())<<1)
@@ -228,38 +223,38 @@ func (e *encoder) run(dst []byte, p unsafe.Pointer, depth int) ([]byte, error) {
 
 // nested appends what is longer or deeper.
 func (e *encoder) nested(o *encOp, dst []byte, f unsafe.Pointer, depth int) ([]byte, error) {
-	if depth >= maxDepth {
-		return nil, fmt.Errorf("codec: %s: %w", o.path, errDepth)
+	if depth >= shape.MaxDepth {
+		return nil, fmt.Errorf("codec: %s: %w", o.path, shape.ErrDepth)
 	}
 	switch o.code {
-	case kDecimal:
+	case shape.Decimal:
 		d := *(*dataflow.Decimal)(f)
 		at := len(dst)
 		dst = d.AppendUnscaled(append(dst, 0))
 		dst[at] = byte(len(dst)-at-1) << 1
 		return append(dst, byte(d.Scale())<<1), nil
-	case kBytes:
+	case shape.Bytes:
 		v := *(*[]byte)(f)
 		if v == nil {
 			return append(dst, 0), nil
 		}
 		dst = appendLong(append(dst, 2), int64(len(v)))
 		return append(dst, v...), nil
-	case kPtr:
+	case shape.Ptr:
 		v := *(*unsafe.Pointer)(f)
 		if v == nil {
 			return append(dst, 0), nil
 		}
 		return o.sub.run(append(dst, 2), v, depth+1)
-	case kSlice:
+	case shape.Slice:
 		v := *(*[]byte)(f) // any slice has this header
 		if v == nil {
 			return append(dst, 0), nil
 		}
 		return o.items(append(dst, 2), unsafe.Pointer(unsafe.SliceData(v)), len(v), depth)
-	case kArray:
+	case shape.Array:
 		return o.items(dst, f, o.n, depth)
-	case kMap:
+	case shape.Map:
 		return o.pairs(dst, f, depth)
 	case pubTime, pubDecimal, pubUint64:
 		return o.public(dst, f)

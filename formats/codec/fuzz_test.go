@@ -6,13 +6,14 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/weirstream/weir/formats/internal/codectest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // FuzzState feeds rows to the decoder of a type that has everything: no panic, no
 // more memory than the row's size allows, and what decodes encodes again.
 func FuzzState(f *testing.F) {
-	typ := reflect.TypeFor[tree]()
+	typ := reflect.TypeFor[codectest.Tree]()
 	c, schemas, err := NewStateCodec(typ, []string{`{"type":"record","name":"t","fields":[{"name":"gone","type":["null","string",{"type":"map","values":{"type":"array","items":"double"}}]},{"name":"name","type":"bytes"}]}`})
 	if err != nil || len(schemas) != 2 {
 		f.Fatal(err)
@@ -20,7 +21,7 @@ func FuzzState(f *testing.F) {
 	r := rand.New(rand.NewPCG(17, 18))
 	for range 20 {
 		v := reflect.New(typ)
-		randFill(r, v.Elem(), 3)
+		codectest.RandFill(r, v.Elem(), 3)
 		row, err := c.Append(nil, v.UnsafePointer())
 		if err != nil {
 			f.Fatal(err)
@@ -29,7 +30,7 @@ func FuzzState(f *testing.F) {
 	}
 	f.Add([]byte("\x00\x04\x01\x10\x02k\x00\x00\x06abc"))
 	f.Fuzz(func(t *testing.T, row []byte) {
-		var v tree
+		var v codectest.Tree
 		if err := c.Decode(row, unsafe.Pointer(&v), new(spi.Arena)); err != nil {
 			return
 		}
@@ -37,7 +38,7 @@ func FuzzState(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var w tree
+		var w codectest.Tree
 		if err := c.Decode(again, unsafe.Pointer(&w), nil); err != nil || !reflect.DeepEqual(v, w) {
 			t.Fatalf("%+v came back as %+v, %v", v, w, err)
 		}
@@ -52,13 +53,13 @@ func FuzzSchema(f *testing.F) {
 	}
 	r := rand.New(rand.NewPCG(19, 20))
 	for range 30 {
-		old := randStruct(r, 2)
+		old := codectest.RandStruct(r, 2)
 		o, err := Of(old)
 		if err != nil {
 			f.Fatal(err)
 		}
 		v := reflect.New(old)
-		randFill(r, v.Elem(), 2)
+		codectest.RandFill(r, v.Elem(), 2)
 		row, _ := o.Append(nil, v.UnsafePointer())
 		f.Add(o.Schema(), row)
 	}
@@ -75,10 +76,10 @@ func FuzzSchema(f *testing.F) {
 }
 
 type hostile struct {
-	F0 []tree
+	F0 []codectest.Tree
 	F1 map[string]int64
 	F2 *float64
-	F3 [2]embedding
+	F3 [2]codectest.Embedding
 	F4 **[]string
 	F5 struct{ F0, F1 string }
 	F6 []struct{}

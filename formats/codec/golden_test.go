@@ -3,14 +3,17 @@ package codec
 import (
 	"fmt"
 	"reflect"
-	"sync"
 	"testing"
 	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/stream/spi"
 )
+
+type colBase struct {
+	ID   int64
+	Kind string `json:"kind"`
+}
 
 type pair[A, B any] struct {
 	First  A
@@ -84,50 +87,4 @@ func stripSpace(s string) (out string) {
 		}
 	}
 	return out
-}
-
-// The types of the seam itself are rows too.
-func TestSeamTypes(t *testing.T) {
-	if _, err := NewJSON(reflect.TypeFor[spi.Rejected]()); err != nil {
-		t.Error(err)
-	}
-	if _, err := Columns(reflect.TypeFor[spi.Rejected]()); err != nil {
-		t.Error(err)
-	}
-}
-
-// Codecs are used by many goroutines at once; the race detector judges.
-func TestConcurrent(t *testing.T) {
-	type row struct{ B []string }
-	c, _, err := NewStateCodec(reflect.TypeFor[row](), []string{
-		`{"type":"record","name":"row","fields":[{"name":"a","type":{"type":"array","items":{"type":"map","values":["null","long"]}}},{"name":"b","type":{"type":"array","items":"string"}}]}`})
-	if err != nil {
-		t.Fatal(err)
-	}
-	j, err := NewJSON(reflect.TypeFor[row]())
-	if err != nil {
-		t.Fatal(err)
-	}
-	src := []byte{0, 2, 2, 2, 'k', 2, 6, 0, 0, 2, 2, 'x', 0}
-	var wg sync.WaitGroup
-	for range 4 {
-		wg.Go(func() {
-			for range 200 {
-				var v, w row
-				if err := c.Decode(src, unsafe.Pointer(&v), nil); err != nil || len(v.B) != 1 || v.B[0] != "x" {
-					t.Errorf("%v, %v", v, err)
-					return
-				}
-				b, err := j.Append(nil, unsafe.Pointer(&v))
-				if err == nil {
-					err = j.Decode(b, unsafe.Pointer(&w), nil)
-				}
-				if err != nil || !reflect.DeepEqual(v, w) {
-					t.Errorf("%v, %v", w, err)
-					return
-				}
-			}
-		})
-	}
-	wg.Wait()
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/formats/internal/shape"
 )
 
 // A wireType is a parsed Avro schema: the type that a value was written with.
@@ -290,7 +292,7 @@ func (t *wireType) String() string {
 		return "time"
 	case t.isDecimal():
 		return "decimal"
-	case t.name == nameUint64:
+	case t.name == shape.NameUint64:
 		return "uint64"
 	case t.kind == "record":
 		return "record " + t.name

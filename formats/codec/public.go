@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/shape"
 )
 
 // Public compiles t to the Avro that programs of others expect where they meet it, as behind
@@ -26,26 +27,26 @@ type places struct{ prec, scale int }
 
 func (d places) or() places {
 	if d.prec == 0 {
-		return places{DefaultPrecision, DefaultScale}
+		return places{shape.DefaultPrecision, shape.DefaultScale}
 	}
 	return d
 }
 
 // What a public encoder writes in another way than Of's.
 const (
-	pubTime kind = kMap + 1 + iota
+	pubTime shape.Kind = shape.Map + 1 + iota
 	pubDecimal
 	pubUint64
 )
 
 // publish makes op write s as Public says.
-func (o *encOp) publish(s *shape, d places) {
-	switch s.kind {
-	case kTime:
+func (o *encOp) publish(s *shape.Shape, d places) {
+	switch s.Kind {
+	case shape.Time:
 		o.code = pubTime
-	case kDecimal:
+	case shape.Decimal:
 		o.code, o.places = pubDecimal, d.or()
-	case kUint64:
+	case shape.Uint64:
 		o.code = pubUint64
 	}
 }
@@ -76,18 +77,18 @@ func (o *encOp) public(dst []byte, f unsafe.Pointer) ([]byte, error) {
 }
 
 // publish writes the schema of s if Public has one of its own for it.
-func (w *schemaWriter) publish(s *shape) bool {
+func (w *schemaWriter) publish(s *shape.Shape) bool {
 	switch {
-	case s.kind == kTime:
+	case s.Kind == shape.Time:
 		w.text(`{"type":"long","logicalType":"timestamp-micros"}`)
-	case s.kind == kUint64:
+	case s.Kind == shape.Uint64:
 		w.text(`"long"`)
-	case s.kind == kDecimal:
+	case s.Kind == shape.Decimal:
 		d := w.places.or()
 		w.text(fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, d.prec, d.scale))
-	case s.kind == kMap && s.key.kind == kString:
+	case s.Kind == shape.Map && s.Key.Kind == shape.String:
 		w.text(`["null",{"type":"map","values":`)
-		w.shape(s.elem)
+		w.shape(s.Elem)
 		w.text(`}]`)
 	default:
 		return false

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -51,13 +52,13 @@ type resolver struct {
 }
 
 type resolvePair struct {
-	s *shape
+	s *shape.Shape
 	w *wireType
 }
 
 // resolve compiles a decoder, or says what stands in the way, one sentence per
 // field.
-func resolve(s *shape, w *wireType, name string) (*Decoder, error) {
+func resolve(s *shape.Shape, w *wireType, name string) (*Decoder, error) {
 	r := resolver{progs: map[resolvePair]*program{}}
 	p := r.program(s, w, name)
 	if err := errors.Join(r.errs...); err != nil {
@@ -66,7 +67,7 @@ func resolve(s *shape, w *wireType, name string) (*Decoder, error) {
 	return &Decoder{p, name}, nil
 }
 
-func (r *resolver) program(s *shape, w *wireType, path string) *program {
+func (r *resolver) program(s *shape.Shape, w *wireType, path string) *program {
 	key := resolvePair{s, w}
 	if p := r.progs[key]; p != nil {
 		return p
@@ -77,23 +78,23 @@ func (r *resolver) program(s *shape, w *wireType, path string) *program {
 	return p
 }
 
-func (r *resolver) refuse(path string, w *wireType, s *shape) {
+func (r *resolver) refuse(path string, w *wireType, s *shape.Shape) {
 	r.errs = append(r.errs, fmt.Errorf("codec: %s cannot change from %s to %s: keep the old type, or give the field a new name to start it empty",
 		path, w, describe(s)))
 }
 
 // add appends the instructions for a value of shape s at off.
-func (r *resolver) add(p *program, s *shape, w *wireType, off uintptr, path string) {
-	op := decOp{off: off, sh: s, path: path, n: s.n}
+func (r *resolver) add(p *program, s *shape.Shape, w *wireType, off uintptr, path string) {
+	op := decOp{off: off, sh: s, path: path, n: s.N}
 	other, null, nullable := w.nullUnion()
 	op.null = uint8(null)
-	switch s.kind {
-	case kStruct:
+	switch s.Kind {
+	case shape.Struct:
 		r.record(p, s, w, off, path)
 		return
-	case kPtr:
+	case shape.Ptr:
 		r.pointer(&op, s, w, other, nullable, path)
-	case kBytes:
+	case shape.Bytes:
 		op.code = dBytesValue
 		if nullable {
 			op.code, w = dBytes, other
@@ -101,7 +102,7 @@ func (r *resolver) add(p *program, s *shape, w *wireType, off uintptr, path stri
 		if w.kind != "bytes" && w.kind != "string" {
 			r.refuse(path, w, s)
 		}
-	case kSlice:
+	case shape.Slice:
 		op.code = dSliceValue
 		if nullable {
 			op.code, w = dSlice, other
@@ -110,15 +111,15 @@ func (r *resolver) add(p *program, s *shape, w *wireType, off uintptr, path stri
 			r.refuse(path, w, s)
 			return
 		}
-		op.sub, op.size = r.program(s.elem, w.items, path), s.elem.size
-	case kArray:
+		op.sub, op.size = r.program(s.Elem, w.items, path), s.Elem.Size
+	case shape.Array:
 		op.code = dArray
-		if w.kind != "array" || w.length >= 0 && w.length != s.n {
+		if w.kind != "array" || w.length >= 0 && w.length != s.N {
 			r.refuse(path, w, s)
 			return
 		}
-		op.sub, op.size = r.program(s.elem, w.items, path), s.elem.size
-	case kMap:
+		op.sub, op.size = r.program(s.Elem, w.items, path), s.Elem.Size
+	case shape.Map:
 		op.code = dMapValue
 		if nullable {
 			op.code, w = dMap, other
@@ -135,87 +136,87 @@ func (r *resolver) add(p *program, s *shape, w *wireType, off uintptr, path stri
 	p.ops = append(p.ops, op)
 }
 
-func (r *resolver) record(p *program, s *shape, w *wireType, off uintptr, path string) {
+func (r *resolver) record(p *program, s *shape.Shape, w *wireType, off uintptr, path string) {
 	if w.kind != "record" || w.isTime() || w.isDecimal() {
 		r.refuse(path, w, s)
 		return
 	}
 	for _, wf := range w.fields {
-		i := slices.IndexFunc(s.fields, func(f field) bool { return f.avro == wf.name })
+		i := slices.IndexFunc(s.Fields, func(f shape.Field) bool { return f.Avro == wf.name })
 		if i < 0 { // it may have another name now
-			i = slices.IndexFunc(s.fields, func(f field) bool { return f.was == wf.name && !w.has(f.avro) })
+			i = slices.IndexFunc(s.Fields, func(f shape.Field) bool { return f.Was == wf.name && !w.has(f.Avro) })
 		}
 		if i < 0 {
 			p.ops = append(p.ops, decOp{code: dSkip, wire: wf.typ, path: path + "." + wf.name})
 			continue
 		}
-		f := &s.fields[i]
-		r.add(p, f.shape, wf.typ, off+f.off, path+"."+f.name)
+		f := &s.Fields[i]
+		r.add(p, f.Shape, wf.typ, off+f.Off, path+"."+f.Name)
 	}
 }
 
-func (r *resolver) pointer(op *decOp, s *shape, w, other *wireType, nullable bool, path string) {
-	if nullable && s.boxed {
+func (r *resolver) pointer(op *decOp, s *shape.Shape, w, other *wireType, nullable bool, path string) {
+	if nullable && s.Boxed {
 		if other.kind == "record" && len(other.fields) == 1 && other.fields[0].name == "value" {
-			op.code, op.sub = dPtr, r.program(s.elem, other.fields[0].typ, path)
+			op.code, op.sub = dPtr, r.program(s.Elem, other.fields[0].typ, path)
 			return
 		}
 		nullable = false // the null is the element's own
 	}
 	if nullable {
-		op.code, op.sub = dPtr, r.program(s.elem, other, path)
+		op.code, op.sub = dPtr, r.program(s.Elem, other, path)
 		return
 	}
-	op.code, op.sub = dPtrValue, r.program(s.elem, w, path)
+	op.code, op.sub = dPtrValue, r.program(s.Elem, w, path)
 }
 
-func (r *resolver) pairs(op *decOp, s *shape, w *wireType, path string) bool {
+func (r *resolver) pairs(op *decOp, s *shape.Shape, w *wireType, path string) bool {
 	if w.kind == "map" {
-		if s.key.kind != kString {
+		if s.Key.Kind != shape.String {
 			return false
 		}
-		op.key, op.sub = r.program(s.key, newWireType("string"), path), r.program(s.elem, w.items, path)
+		op.key, op.sub = r.program(s.Key, newWireType("string"), path), r.program(s.Elem, w.items, path)
 		return true
 	}
 	if w.kind != "array" || w.items.kind != "record" || len(w.items.fields) != 2 ||
 		w.items.fields[0].name != "key" || w.items.fields[1].name != "value" {
 		return false
 	}
-	op.key = r.program(s.key, w.items.fields[0].typ, path+" (key)")
-	op.sub = r.program(s.elem, w.items.fields[1].typ, path)
+	op.key = r.program(s.Key, w.items.fields[0].typ, path+" (key)")
+	op.sub = r.program(s.Elem, w.items.fields[1].typ, path)
 	return true
 }
 
 // scalarOp chooses the instruction that reads w into a scalar; ok is false where
 // the rules do not allow it.
-func scalarOp(op *decOp, s *shape, w *wireType) (ok bool) {
+func scalarOp(op *decOp, s *shape.Shape, w *wireType) (ok bool) {
 	integer := w.kind == "int" || w.kind == "long"
-	switch s.kind {
-	case kBool:
+	switch s.Kind {
+	case shape.Bool:
 		op.code = dBool
 		return w.kind == "boolean"
-	case kInt8, kInt16, kInt32, kUint8, kUint16:
-		op.code = map[kind]decCode{kInt8: dInt8, kInt16: dInt16, kInt32: dInt32, kUint8: dUint8, kUint16: dUint16}[s.kind]
+	case shape.Int8, shape.Int16, shape.Int32, shape.Uint8, shape.Uint16:
+		op.code = map[shape.Kind]decCode{shape.Int8: dInt8, shape.Int16: dInt16, shape.Int32: dInt32, shape.Uint8: dUint8, shape.Uint16: dUint16}[s.Kind]
 		return w.kind == "int"
-	case kInt64:
+	case shape.Int64:
 		op.code = dInt64
 		return integer
-	case kUint32:
+	case shape.Uint32:
 		op.code = dUint32
 		return integer
-	case kUint64:
+	case shape.Uint64:
 		op.code = dUint64
 		if integer {
 			op.code = dUint64Long
 		}
-		return integer || w.kind == "fixed" && w.size == 8 && w.name == nameUint64
-	case kFloat32:
+		return integer || w.kind == "fixed" && w.size == 8 && w.name == shape.NameUint64
+	case shape.Float32:
 		op.code = dFloat32
 		if integer {
 			op.code = dFloat32Long
 		}
 		return integer || w.kind == "float"
-	case kFloat64:
+	case shape.Float64:
 		op.code = dFloat64
 		if integer {
 			op.code = dFloat64Long
@@ -223,17 +224,17 @@ func scalarOp(op *decOp, s *shape, w *wireType) (ok bool) {
 			op.code = dFloat64Float
 		}
 		return integer || w.kind == "float" || w.kind == "double"
-	case kString:
+	case shape.String:
 		op.code = dString
 		if w.kind == "enum" {
 			op.code, op.wire = dEnum, w
 			return true
 		}
 		return w.kind == "string" || w.kind == "bytes"
-	case kFixed:
+	case shape.Fixed:
 		op.code = dFixed
-		return w.kind == "fixed" && w.size == s.n && w.name != nameUint64
-	case kTime:
+		return w.kind == "fixed" && w.size == s.N && w.name != shape.NameUint64
+	case shape.Time:
 		op.code = dTime
 		if w.kind == "long" {
 			op.code = dTimeUnit
@@ -241,7 +242,7 @@ func scalarOp(op *decOp, s *shape, w *wireType) (ok bool) {
 			return op.n > 0
 		}
 		return w.isTime()
-	case kDecimal:
+	case shape.Decimal:
 		op.n = w.scale
 		switch {
 		case integer:

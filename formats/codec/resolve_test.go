@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/internal/codectest"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -28,7 +29,7 @@ func evolve(r *rand.Rand, t reflect.Type) reflect.Type {
 		fs = append(fs, f)
 	}
 	for i := range r.IntN(3) {
-		fs = append(fs, reflect.StructField{Name: fmt.Sprintf("New%d", i), Type: randType(r, 1)})
+		fs = append(fs, reflect.StructField{Name: fmt.Sprintf("New%d", i), Type: codectest.RandType(r, 1)})
 	}
 	r.Shuffle(len(fs), func(i, j int) { fs[i], fs[j] = fs[j], fs[i] })
 	return reflect.StructOf(fs)
@@ -79,7 +80,7 @@ func carry(to, v reflect.Value) {
 	switch {
 	case to.Type() == v.Type():
 		to.Set(v)
-	case to.Type() == typeDecimal:
+	case to.Type() == reflect.TypeFor[dataflow.Decimal]():
 		if v.CanInt() {
 			to.Set(reflect.ValueOf(dataflow.DecimalFromInt(v.Int())))
 		} else {
@@ -128,7 +129,7 @@ func carry(to, v reflect.Value) {
 func TestResolveRandom(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	for range 2000 {
-		old := randStruct(r, 2)
+		old := codectest.RandStruct(r, 2)
 		now := evolve(r, old)
 		first, schemas, err := NewStateCodec(old, nil)
 		if err != nil {
@@ -139,7 +140,7 @@ func TestResolveRandom(t *testing.T) {
 			t.Fatalf("%s\nto %s:\n%v", old, now, err)
 		}
 		in := reflect.New(old)
-		randFill(r, in.Elem(), 3)
+		codectest.RandFill(r, in.Elem(), 3)
 		row, err := first.Append(nil, in.UnsafePointer())
 		if err != nil {
 			t.Fatal(err)
@@ -352,4 +353,9 @@ func TestRenamedField(t *testing.T) {
 	if r != (renamed{7, 8}) || b != (both{0, 7}) {
 		t.Errorf("renamed %+v, both %+v", r, b)
 	}
+}
+
+type recursive struct {
+	Name string
+	Next *recursive
 }

@@ -1,13 +1,9 @@
 package codec
 
-import "strconv"
+import (
+	"strconv"
 
-// Names of the records and fixed types that stand for Go types without an exact
-// Avro type. A job's own types of these names get a number behind.
-const (
-	nameTime    = "weir_time"
-	nameDecimal = "weir_decimal"
-	nameUint64  = "weir_uint64"
+	"github.com/weirstream/weir/formats/internal/shape"
 )
 
 // schemaWriter writes the Avro schema of a shape. Named types are written out
@@ -21,7 +17,7 @@ type schemaWriter struct {
 
 // schemaOf returns the schema as JSON without white space; the same type always
 // gives the same text.
-func schemaOf(s *shape, public bool) string {
+func schemaOf(s *shape.Shape, public bool) string {
 	w := schemaWriter{written: map[string]bool{}, public: public}
 	w.shape(s)
 	return string(w.b)
@@ -52,45 +48,45 @@ func (w *schemaWriter) record(name string, fields func()) {
 	w.text(`]}`)
 }
 
-func (w *schemaWriter) shape(s *shape) {
+func (w *schemaWriter) shape(s *shape.Shape) {
 	if w.public && w.publish(s) {
 		return
 	}
-	switch s.kind {
-	case kBytes:
+	switch s.Kind {
+	case shape.Bytes:
 		w.text(`["null","bytes"]`)
-	case kFixed:
-		w.fixed(s.name, s.n)
-	case kUint64:
-		w.fixed(nameUint64, 8)
-	case kTime:
-		w.record(nameTime, func() { w.text(`{"name":"seconds","type":"long"},{"name":"nanos","type":"int"}`) })
-	case kDecimal:
-		w.record(nameDecimal, func() { w.text(`{"name":"unscaled","type":"bytes"},{"name":"scale","type":"int"}`) })
-	case kStruct:
-		w.record(s.name, func() { w.fields(s.fields) })
-	case kPtr:
+	case shape.Fixed:
+		w.fixed(s.Name, s.N)
+	case shape.Uint64:
+		w.fixed(shape.NameUint64, 8)
+	case shape.Time:
+		w.record(shape.NameTime, func() { w.text(`{"name":"seconds","type":"long"},{"name":"nanos","type":"int"}`) })
+	case shape.Decimal:
+		w.record(shape.NameDecimal, func() { w.text(`{"name":"unscaled","type":"bytes"},{"name":"scale","type":"int"}`) })
+	case shape.Struct:
+		w.record(s.Name, func() { w.fields(s.Fields) })
+	case shape.Ptr:
 		w.text(`["null",`)
-		if s.boxed {
-			w.record(s.name, func() { w.fields([]field{{avro: "value", shape: s.elem}}) })
+		if s.Boxed {
+			w.record(s.Name, func() { w.fields([]shape.Field{{Avro: "value", Shape: s.Elem}}) })
 		} else {
-			w.shape(s.elem)
+			w.shape(s.Elem)
 		}
 		w.text(`]`)
-	case kSlice:
+	case shape.Slice:
 		w.text(`["null",{"type":"array","items":`)
-		w.shape(s.elem)
+		w.shape(s.Elem)
 		w.text(`}]`)
-	case kArray:
+	case shape.Array:
 		w.text(`{"type":"array","items":`)
-		w.shape(s.elem)
-		w.text(`,"length":` + strconv.Itoa(s.n) + `}`)
-	case kMap:
+		w.shape(s.Elem)
+		w.text(`,"length":` + strconv.Itoa(s.N) + `}`)
+	case shape.Map:
 		w.text(`["null",{"type":"array","items":`)
-		w.record(s.name, func() { w.fields([]field{{avro: "key", shape: s.key}, {avro: "value", shape: s.elem}}) })
+		w.record(s.Name, func() { w.fields([]shape.Field{{Avro: "key", Shape: s.Key}, {Avro: "value", Shape: s.Elem}}) })
 		w.text(`}]`)
 	default:
-		w.str(scalarName(s.kind))
+		w.str(scalarName(s.Kind))
 	}
 }
 
@@ -103,30 +99,30 @@ func (w *schemaWriter) fixed(name string, size int) {
 	w.text(`,"size":` + strconv.Itoa(size) + `}`)
 }
 
-func (w *schemaWriter) fields(fs []field) {
+func (w *schemaWriter) fields(fs []shape.Field) {
 	for i, f := range fs {
 		if i > 0 {
 			w.text(`,`)
 		}
 		w.text(`{"name":`)
-		w.str(f.avro)
+		w.str(f.Avro)
 		w.text(`,"type":`)
-		w.places = places{f.prec, f.scale}
-		w.shape(f.shape)
+		w.places = places{f.Prec, f.Scale}
+		w.shape(f.Shape)
 		// Defaults are for readers other than ours, which fills in zeros anyway.
 		switch {
-		case f.shape.nullable():
+		case f.Shape.Nullable():
 			w.text(`,"default":null`)
-		case f.shape.kind == kString:
+		case f.Shape.Kind == shape.String:
 			w.text(`,"default":""`)
-		case f.shape.kind == kBool:
+		case f.Shape.Kind == shape.Bool:
 			w.text(`,"default":false`)
-		case f.shape.kind <= kFloat64 && (f.shape.kind != kUint64 || w.public):
+		case f.Shape.Kind <= shape.Float64 && (f.Shape.Kind != shape.Uint64 || w.public):
 			w.text(`,"default":0`)
 		}
-		if f.was != "" {
+		if f.Was != "" {
 			w.text(`,"aliases":[`)
-			w.str(f.was)
+			w.str(f.Was)
 			w.text(`]`)
 		}
 		w.text(`}`)
@@ -134,50 +130,50 @@ func (w *schemaWriter) fields(fs []field) {
 }
 
 // scalarName returns the Avro type of a scalar kind.
-func scalarName(k kind) string {
+func scalarName(k shape.Kind) string {
 	switch k {
-	case kBool:
+	case shape.Bool:
 		return "boolean"
-	case kInt8, kInt16, kInt32, kUint8, kUint16:
+	case shape.Int8, shape.Int16, shape.Int32, shape.Uint8, shape.Uint16:
 		return "int"
-	case kInt64, kUint32:
+	case shape.Int64, shape.Uint32:
 		return "long"
-	case kFloat32:
+	case shape.Float32:
 		return "float"
-	case kFloat64:
+	case shape.Float64:
 		return "double"
-	case kString:
+	case shape.String:
 		return "string"
 	}
 	return ""
 }
 
 // describe names a shape as schemas do, for people.
-func describe(s *shape) string {
-	switch s.kind {
-	case kBytes:
+func describe(s *shape.Shape) string {
+	switch s.Kind {
+	case shape.Bytes:
 		return "nullable bytes"
-	case kFixed:
-		return "fixed(" + strconv.Itoa(s.n) + ")"
-	case kUint64:
+	case shape.Fixed:
+		return "fixed(" + strconv.Itoa(s.N) + ")"
+	case shape.Uint64:
 		return "uint64"
-	case kTime:
+	case shape.Time:
 		return "time"
-	case kDecimal:
+	case shape.Decimal:
 		return "decimal"
-	case kStruct:
-		return "record " + s.name
-	case kPtr:
-		if s.boxed {
+	case shape.Struct:
+		return "record " + s.Name
+	case shape.Ptr:
+		if s.Boxed {
 			return "nullable box"
 		}
-		return "nullable " + describe(s.elem)
-	case kSlice:
+		return "nullable " + describe(s.Elem)
+	case shape.Slice:
 		return "nullable array"
-	case kArray:
-		return "array of length " + strconv.Itoa(s.n)
-	case kMap:
+	case shape.Array:
+		return "array of length " + strconv.Itoa(s.N)
+	case shape.Map:
 		return "map"
 	}
-	return scalarName(s.kind)
+	return scalarName(s.Kind)
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -11,7 +12,7 @@ import (
 // its own schema, without a schema number; StateCodec adds that. Safe for
 // concurrent use.
 type Type struct {
-	shape  *shape
+	shape  *shape.Shape
 	schema string
 	name   string
 	enc    *encoder
@@ -29,11 +30,11 @@ func Of(t reflect.Type) (*Type, error) {
 }
 
 func compile(t reflect.Type, public bool) (*Type, error) {
-	s, err := shapeOf(t)
+	s, err := shape.Of(t)
 	if err != nil {
 		return nil, err
 	}
-	c := &Type{shape: s, schema: schemaOf(s, public), name: typeName(t)}
+	c := &Type{shape: s, schema: schemaOf(s, public), name: shape.TypeName(t)}
 	c.enc = encCompiler{map[encShape]*encoder{}, public}.encoder(s, places{}, c.name)
 	if c.dec, err = c.Resolve(c.schema); err != nil {
 		return nil, err
@@ -45,13 +46,16 @@ func compile(t reflect.Type, public bool) (*Type, error) {
 }
 
 // Elem returns the compiled type.
-func (t *Type) Elem() reflect.Type { return t.shape.typ }
+func (t *Type) Elem() reflect.Type { return t.shape.Type }
+
+// Shape returns the layout of the compiled type, for the codecs of other formats.
+func (t *Type) Shape() *shape.Shape { return t.shape }
 
 // Schema returns the Avro schema of t.
 func (t *Type) Schema() string { return t.schema }
 
 // Name returns the name of t in its schema, "" if that is no record.
-func (t *Type) Name() string { return t.shape.name }
+func (t *Type) Name() string { return t.shape.Name }
 
 // Append appends the value at p.
 func (t *Type) Append(dst []byte, p unsafe.Pointer) ([]byte, error) { return t.enc.run(dst, p, 0) }

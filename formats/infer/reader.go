@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // A Reader reads the fields of records into the columns that a table has, and notes the columns that it lacks. It
@@ -19,7 +19,7 @@ type Reader struct {
 	grower   grower
 	reserved map[string]bool
 	schemas  schemaCache
-	json     codec.RowReader
+	json     jsoncodec.RowReader
 
 	// Of the current row:
 	to      []*column.Vector
@@ -67,7 +67,7 @@ func (r *Reader) Field(name string, value []byte) {
 
 // Rescue adds a field to the row's rescued ones.
 func (r *Reader) Rescue(name string, value []byte) {
-	r.rescued = append(append(codec.AppendString(append(r.rescued, ','), name), ':'), value...)
+	r.rescued = append(append(jsoncodec.AppendString(append(r.rescued, ','), name), ':'), value...)
 }
 
 // End ends the row. It returns the rescued fields as a JSON object that is valid until the next row, or nil.
@@ -123,17 +123,17 @@ func (r *Reader) value(v *column.Vector, n, declared *node, value []byte) (resul
 	case n.leaf != nil:
 		return r.leaf(v, declared, value)
 	case first == '{' && n.isStruct():
-		_ = codec.EachMember(value, func(name string, value []byte) {
+		_ = jsoncodec.EachMember(value, func(name string, value []byte) {
 			own, _ := declared.member(name)
 			result |= r.member(v.Children, v.Len, n, own, name, value)
 		})
 		fillNulls(v.Children, v.Len)
 	case first == '[' && n.isList():
-		_ = codec.EachElement(value, func(value []byte) { result |= r.value(v.Children[0], n.elem, elem, value) })
+		_ = jsoncodec.EachElement(value, func(value []byte) { result |= r.value(v.Children[0], n.elem, elem, value) })
 	case first == '{' && n.key != nil:
 		seen := map[string]bool{}
-		_ = codec.EachMember(value, func(key string, value []byte) {
-			if seen[key] || !r.json.ReadValue(codec.AppendString(nil, key), v.Children[0]) {
+		_ = jsoncodec.EachMember(value, func(key string, value []byte) {
+			if seen[key] || !r.json.ReadValue(jsoncodec.AppendString(nil, key), v.Children[0]) {
 				result |= lossy
 				return
 			}

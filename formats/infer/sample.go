@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // MaxSampleFields limits the top-level fields of a Sample, and likewise the nested ones.
@@ -30,7 +30,7 @@ type sampled struct {
 
 // Add adds an object. types is as record.Envelope.Types, and may be nil.
 func (s *Sample) Add(object, types []byte) error {
-	if err := codec.EachMember(object, func(string, []byte) {}); err != nil {
+	if err := jsoncodec.EachMember(object, func(string, []byte) {}); err != nil {
 		return err
 	}
 	schema, err := s.schemas.get(types)
@@ -45,7 +45,7 @@ func (s *Sample) Add(object, types []byte) error {
 	if s.Flat {
 		depth = maxDepth
 	}
-	_ = codec.EachMember(object, func(name string, value []byte) {
+	_ = jsoncodec.EachMember(object, func(name string, value []byte) {
 		f := s.field(name)
 		if f == nil {
 			err = fmt.Errorf("the records have more than %d different fields", MaxSampleFields)

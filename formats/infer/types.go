@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 const (
@@ -177,7 +177,7 @@ func (g *grower) observe(n *node, value []byte, depth int) *node {
 		if n == nil {
 			n = new(node)
 		}
-		_ = codec.EachElement(value, func(e []byte) { n.elem = g.observe(n.elem, e, depth+1) })
+		_ = jsoncodec.EachElement(value, func(e []byte) { n.elem = g.observe(n.elem, e, depth+1) })
 		if n.elem == nil {
 			return nil
 		}
@@ -185,7 +185,7 @@ func (g *grower) observe(n *node, value []byte, depth int) *node {
 	case first == '{' && (n == nil || n.isStruct()):
 		return g.observeObject(n, value, depth)
 	case first == '{' && n.key != nil:
-		_ = codec.EachMember(value, func(_ string, e []byte) { n.elem = g.observe(n.elem, e, depth+1) })
+		_ = jsoncodec.EachMember(value, func(_ string, e []byte) { n.elem = g.observe(n.elem, e, depth+1) })
 		return n
 	}
 	return g.conflict(n)
@@ -196,7 +196,7 @@ func (g *grower) observeObject(n *node, object []byte, depth int) *node {
 		n = newStruct()
 	}
 	complete := true
-	_ = codec.EachMember(object, func(name string, value []byte) {
+	_ = jsoncodec.EachMember(object, func(name string, value []byte) {
 		complete = g.member(n, name, func(m *node) *node { return g.observe(m, value, depth+1) }) && complete
 	})
 	if n.names == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // An avroDecoder has one event, or one for each branch of a union of records.
@@ -217,7 +218,7 @@ func (c *avroCompiler) scalar(t *codec.AvroType) (*column.Type, avroRead) {
 	case "enum":
 		return column.Of(column.KindString), func(in *avroInput) {
 			if i := in.index(len(t.Symbols), "enum"); in.err == nil {
-				in.out = codec.AppendString(in.out, t.Symbols[i])
+				in.out = jsoncodec.AppendString(in.out, t.Symbols[i])
 			}
 		}
 	}

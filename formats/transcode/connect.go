@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // A connectSchema is a schema that Kafka Connect's JsonConverter puts into each message.
@@ -111,7 +111,7 @@ func (s *connectSchema) append(dst, value []byte) (_ []byte, err error) {
 		return appendDecimal(dst, number.Value, number.Scale, true)
 	case s.Items != nil && value[0] == '[':
 		dst = append(dst, '[')
-		_ = codec.EachElement(value, func(item []byte) {
+		_ = jsoncodec.EachElement(value, func(item []byte) {
 			if err == nil {
 				dst, err = s.Items.append(appendComma(dst), item)
 			}

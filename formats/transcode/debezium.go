@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -50,9 +50,9 @@ func isObject(value []byte) bool { return bytes.HasPrefix(value, []byte("{")) }
 // Read reads an event in JSON, which may be wrapped with its schema as Kafka Connect's JsonConverter does.
 func (d *Debezium) Read(event []byte) (Change, error) {
 	var e changeEvent
-	err := codec.EachMember(event, e.set)
+	err := jsoncodec.EachMember(event, e.set)
 	if err == nil && e.op == nil && isObject(e.payload) {
-		err = codec.EachMember(e.payload, e.set)
+		err = jsoncodec.EachMember(e.payload, e.set)
 	}
 	if err != nil {
 		return Change{}, err
@@ -86,7 +86,7 @@ func (d *Debezium) Read(event []byte) (Change, error) {
 
 func (d *Debezium) convert(row []byte, schema *connectRow, kind dataflow.ChangeKind) (_ []byte, err error) {
 	d.row = append(d.row[:0], '{')
-	_ = codec.EachMember(row, func(name string, value []byte) { // Read has checked the syntax
+	_ = jsoncodec.EachMember(row, func(name string, value []byte) { // Read has checked the syntax
 		var wrong error
 		switch {
 		case !isPlaceholder(value):
@@ -100,7 +100,7 @@ func (d *Debezium) convert(row []byte, schema *connectRow, kind dataflow.ChangeK
 			err = cmp.Or(err, fmt.Errorf("field %s: %w", name, wrong))
 		}
 	})
-	d.row = append(codec.AppendString(appendName(d.row, record.KindField), kind.String()), '}')
+	d.row = append(jsoncodec.AppendString(appendName(d.row, record.KindField), kind.String()), '}')
 	return d.row, err
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // Flows find the placeholder in the JSON of an event, and SQL jobs in its columns.
@@ -36,7 +36,7 @@ func TestPlaceholderForms(t *testing.T) {
 		{array(column.KindInteger), strings.Replace(numbers, "100", "7", 1), false},
 	} {
 		row, rows := `{"a":`+tt.value+`}`, column.NewBatch(column.NewSchema(column.Col("a", tt.typ)))
-		if err := codec.NewRowReader(rows.Schema, nil).Read([]byte(row), rows); err != nil {
+		if err := jsoncodec.NewRowReader(rows.Schema, nil).Read([]byte(row), rows); err != nil {
 			t.Fatal(err)
 		}
 		_, err := new(Debezium).Read([]byte(`{"op":"u","after":` + row + `}`))

@@ -2,7 +2,7 @@
 // types. Jobs then treat them like any JSON record: in steps, in tests, and as dead letters that can be read and replayed.
 // It also writes rows as Avro, and reads and writes Avro container files.
 //
-// The JSON is what codec.RowReader reads into those types: bytes are Base64, times are RFC 3339, and decimals are exact
+// The JSON is what jsoncodec.RowReader reads into those types: bytes are Base64, times are RFC 3339, and decimals are exact
 // numbers. docs/connectors/formats.md has the mapping.
 //
 // Concurrency: a Decoder is immutable. Durability: none.
@@ -18,7 +18,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
 // Limits, because a few bytes of a schema or a value can stand for a huge one.
@@ -100,14 +100,14 @@ func appendComma(dst []byte) []byte {
 }
 
 func appendName(dst []byte, name string) []byte {
-	return append(codec.AppendString(appendComma(dst), name), ':')
+	return append(jsoncodec.AppendString(appendComma(dst), name), ':')
 }
 
 func appendText(dst []byte, text string) ([]byte, error) {
 	if !utf8.ValidString(text) {
 		return dst, errors.New(cell.NotUTF8([]byte(text)))
 	}
-	return codec.AppendString(dst, text), nil
+	return jsoncodec.AppendString(dst, text), nil
 }
 
 func appendBytes(dst, b []byte) []byte {

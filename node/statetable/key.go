@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // A keyCodec converts the keys of one operator between values and the bytes in its row keys.
@@ -62,7 +62,7 @@ func goKeyType(d dataflow.KeyType, normalized bool) (*valueType, error) {
 	}
 	fields, err := mapItems(d.Fields, func(f dataflow.KeyType) (field, error) {
 		t, err := goKeyType(f, normalized)
-		return field{name: f.Name + codec.FieldName(f.GoName), typ: t}, err
+		return field{name: f.Name + rowtype.FieldName(f.GoName), typ: t}, err
 	})
 	switch {
 	case err != nil:

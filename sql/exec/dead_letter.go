@@ -4,13 +4,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/plan"
@@ -130,13 +129,7 @@ func reason(err error) string {
 }
 
 // rowJSON writes rows as JSON objects. It is safe for concurrent use.
-var rowJSON = func() spi.Codec {
-	c, err := codec.ForFormat("json", reflect.TypeFor[Row]())
-	if err != nil {
-		panic(err) // it is a format of these rows
-	}
-	return c
-}()
+var rowJSON = jsoncodec.ForRows()
 
 // text returns a row as a dead letter holds it.
 func text(r Row) string {

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/intake"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/webclient"
@@ -41,7 +41,7 @@ func (b *builder) finder(step string, op plan.Lookup) finder {
 		f.Nullable, spare[i] = true, true
 		wanted.Fields = append(wanted.Fields, f)
 	}
-	read := func(text []byte, to *column.Batch) error { return codec.NewRowReader(wanted, spare).Read(text, to) }
+	read := func(text []byte, to *column.Batch) error { return jsoncodec.NewRowReader(wanted, spare).Read(text, to) }
 	if op.URL != "" {
 		token := b.credential(step, op.Bearer)
 		return cached(op.Keep, func(ctx context.Context, value string) (*Row, error) {

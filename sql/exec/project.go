@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -89,14 +89,14 @@ func hideFields(rest *column.Vector, names []string) (*column.Vector, error) {
 	keep := func(name string) bool { return !column.ContainsFold(names, name) }
 	var kept []byte
 	for i := range rest.Len {
-		members, err := codec.Members(rest, i)
+		members, err := jsoncodec.Members(rest, i)
 		if err != nil {
 			return nil, err
 		}
-		if kept, err = codec.KeepMembers(kept[:0], members, keep); err != nil {
+		if kept, err = jsoncodec.KeepMembers(kept[:0], members, keep); err != nil {
 			return nil, err
 		}
-		if err := codec.AppendMembers(out, kept); err != nil {
+		if err := jsoncodec.AppendMembers(out, kept); err != nil {
 			return nil, err
 		}
 	}

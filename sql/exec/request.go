@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
@@ -272,7 +272,7 @@ func (q *requester) columns(got *response) (*column.Batch, error) {
 	fields := nullRow(q.fields)
 	if parse {
 		fields = column.NewBatch(q.fields)
-		if err := codec.NewRowReader(q.fields, slices.Repeat([]bool{true}, typed)).Read(body, fields); err != nil {
+		if err := jsoncodec.NewRowReader(q.fields, slices.Repeat([]bool{true}, typed)).Read(body, fields); err != nil {
 			return nil, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/jobsettings"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -98,7 +98,7 @@ func queryRow(ctx context.Context, run queryFunc, op plan.Lookup, r Row) (*Row, 
 		return nil, err
 	}
 	result := column.NewBatch(column.NewSchema(column.Col("rows", op.Add[0].Type)))
-	if err := codec.NewRowReader(result.Schema, []bool{true}).Read(fmt.Appendf(nil, `{"rows":[%s]}`, objects), result); err != nil {
+	if err := jsoncodec.NewRowReader(result.Schema, []bool{true}).Read(fmt.Appendf(nil, `{"rows":[%s]}`, objects), result); err != nil {
 		return nil, badRowError{err}
 	}
 	return &Row{Batch: result}, nil

@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -37,7 +37,7 @@ func (b *builder) script(n *plan.Node, op plan.Script, rows Rows) Rows {
 		optional[i] = f.Nullable
 	}
 	return b.rejecting(stream.ProcessMany(answers, n.Name+" answers", func(out stream.Emitter[Row], rows []Row) error {
-		reader := codec.NewRowReader(n.Schema, optional)
+		reader := jsoncodec.NewRowReader(n.Schema, optional)
 		for i, r := range rows {
 			out.For(i)
 			if r.Excluded {
@@ -73,7 +73,7 @@ func (b *builder) talkTo(name string, op plan.Script) *talk {
 }
 
 // readAnswer makes rows of an answer.
-func readAnswer(reader *codec.RowReader, schema *column.Schema, line []byte) (*column.Batch, error) {
+func readAnswer(reader *jsoncodec.RowReader, schema *column.Schema, line []byte) (*column.Batch, error) {
 	line = bytes.TrimSpace(line)
 	made := column.NewBatch(schema)
 	all := []json.RawMessage{line}

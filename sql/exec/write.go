@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -126,7 +126,7 @@ func (b *builder) onlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows) Ro
 	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(nil)
 		for i := 0; i < in.Len && !deleted; i++ {
-			members, err := codec.Members(in.Columns[rest], i)
+			members, err := jsoncodec.Members(in.Columns[rest], i)
 			if err == nil && len(members) > 0 {
 				err = undeclared(members, op.Ignore)
 			}
@@ -141,7 +141,7 @@ func (b *builder) onlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows) Ro
 // undeclared returns an error unless all members of an object are to be ignored.
 func undeclared(members []byte, ignore []string) error {
 	var names []string
-	_, err := codec.KeepMembers(nil, members, func(name string) bool {
+	_, err := jsoncodec.KeepMembers(nil, members, func(name string) bool {
 		if !slices.Contains(ignore, name) {
 			names = append(names, name)
 		}

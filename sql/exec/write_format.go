@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -55,7 +55,7 @@ func (b *builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 			}
 			for _, r := range own {
 				r.Batch = fields
-				if text, err = codec.AppendFormat(text[:0], f, r); err != nil {
+				if text, err = sqlformat.Append(text[:0], f, r); err != nil {
 					return err
 				}
 				v.AppendBytes(text)

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -125,7 +125,7 @@ func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.F
 	case record.Raw:
 		e.choice(prefix+"charset", "UTF-8")
 		e.choice(prefix+"endianness", "big-endian")
-		if len(fields) != 1 || codec.RawWidth(fields[0].Type) < 0 {
+		if len(fields) != 1 || sqlformat.RawWidth(fields[0].Type) < 0 {
 			e.fail(named, "the format raw is for one column: a string, bytes, a boolean, an integer, a float or a double")
 		}
 	default:

@@ -13,7 +13,7 @@
 //	Batch          stream/internal/kernel         everyone
 //	Runner, ...    stream/internal/kernel         actors
 //	Host           actors                         kernel
-//	Codec          formats/codec                 kernel, connector drivers
+//	Codec          formats/...                   kernel, connector drivers
 //	SourceDriver,
 //	SinkDriver     connectors/X/driver            actors, through taskmanager
 //

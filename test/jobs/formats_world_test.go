@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -221,7 +221,7 @@ func (w *world) Rows(table, columns string) (rows []string) {
 	if snap == nil || slices.ContainsFunc(names, func(name string) bool { return snap.Schema().Index(name) < 0 }) {
 		return nil
 	}
-	asJSON, err := codec.ForFormat("json", reflect.TypeFor[record.Row]())
+	asJSON, err := formats.Codec("json", reflect.TypeFor[record.Row]())
 	w.Check(err)
 	for b, err := range snap.Scan(w.t.Context(), deltalake.ScanOptions{Columns: names}) {
 		w.Check(err)

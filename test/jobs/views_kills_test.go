@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -33,7 +33,7 @@ func (l *lake) create(name, columns string, properties map[string]string) *delta
 func (l *lake) overwrite(to *deltalake.Table, t table, rows []row) int64 {
 	l.t.Helper()
 	batch := column.NewBatch(to.Latest().Schema())
-	reader := codec.NewRowReader(batch.Schema, nil)
+	reader := jsoncodec.NewRowReader(batch.Schema, nil)
 	for _, r := range rows {
 		l.must(reader.Read([]byte(t.json(r)), batch))
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // rowsAt addresses some rows of a batch: row i is at base + at[i]×size.
@@ -33,8 +33,8 @@ type appender func(v *deltalake.Vector, p unsafe.Pointer) error
 
 // compile makes the filler of column c for vectors of type t. Flat columns that cannot
 // be null get a loop of their own.
-func compile(c *codec.Column, t *deltalake.Type) filler {
-	if c.Type == codec.ColVector && c.Of.Equal(t) {
+func compile(c *rowtype.Column, t *deltalake.Type) filler {
+	if c.Type == rowtype.ColVector && c.Of.Equal(t) {
 		return vectors(c)
 	}
 	if !c.Nullable {
@@ -55,7 +55,7 @@ func compile(c *codec.Column, t *deltalake.Type) filler {
 
 // vectors copies a column from the batches in which the rows lie. A batch may have another type than the declared one,
 // because an older version may have stored the declaration, or staged the rows.
-func vectors(c *codec.Column) filler {
+func vectors(c *rowtype.Column) filler {
 	var at []int32
 	convert := compileOne(c, c.Of)
 	return func(v *deltalake.Vector, r *rowsAt) error {
@@ -83,7 +83,7 @@ func vectors(c *codec.Column) filler {
 }
 
 // flat returns the loop for the common kinds, nil for others.
-func flat(c *codec.Column, t *deltalake.Type) filler {
+func flat(c *rowtype.Column, t *deltalake.Type) filler {
 	switch {
 	case c.Kind == reflect.Int64 && t.Kind == deltalake.KindLong, c.Kind == reflect.Int && t.Kind == deltalake.KindLong:
 		return longs(c.Offset, func(p unsafe.Pointer) int64 { return *(*int64)(p) })
@@ -98,7 +98,7 @@ func flat(c *codec.Column, t *deltalake.Type) filler {
 			grown(v, len(r.at))
 			return nil
 		}
-	case c.Type == codec.ColDouble:
+	case c.Type == rowtype.ColDouble:
 		off := c.Offset
 		return func(v *deltalake.Vector, r *rowsAt) error {
 			for i := range r.at {
@@ -107,7 +107,7 @@ func flat(c *codec.Column, t *deltalake.Type) filler {
 			grown(v, len(r.at))
 			return nil
 		}
-	case c.Type == codec.ColString:
+	case c.Type == rowtype.ColString:
 		off := c.Offset
 		return func(v *deltalake.Vector, r *rowsAt) error {
 			for i := range r.at {
@@ -117,7 +117,7 @@ func flat(c *codec.Column, t *deltalake.Type) filler {
 			grown(v, len(r.at))
 			return nil
 		}
-	case c.Type == codec.ColTimestamp:
+	case c.Type == rowtype.ColTimestamp:
 		off := c.Offset
 		return func(v *deltalake.Vector, r *rowsAt) error {
 			for i := range r.at {
@@ -162,7 +162,7 @@ func grown(v *deltalake.Vector, n int) {
 
 // compileOne makes the appender of column c for vectors of type t; nil c makes
 // nulls.
-func compileOne(c *codec.Column, t *deltalake.Type) appender {
+func compileOne(c *rowtype.Column, t *deltalake.Type) appender {
 	if c == nil {
 		return func(v *deltalake.Vector, _ unsafe.Pointer) error { v.AppendNull(); return nil }
 	}
@@ -178,9 +178,9 @@ func compileOne(c *codec.Column, t *deltalake.Type) appender {
 }
 
 // compileValue makes the appender of a value that is not null, given its address.
-func compileValue(c *codec.Column, t *deltalake.Type) appender {
+func compileValue(c *rowtype.Column, t *deltalake.Type) appender {
 	switch c.Type {
-	case codec.ColVector:
+	case rowtype.ColVector:
 		return func(v *deltalake.Vector, q unsafe.Pointer) error {
 			from, i := c.Cell(q)
 			if from.Type.Equal(t) {
@@ -190,23 +190,23 @@ func compileValue(c *codec.Column, t *deltalake.Type) appender {
 			}
 			return nil
 		}
-	case codec.ColBool:
+	case rowtype.ColBool:
 		return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendBool(*(*bool)(q)); return nil }
-	case codec.ColInt, codec.ColLong:
+	case rowtype.ColInt, rowtype.ColLong:
 		if t.Kind == deltalake.KindLong {
 			return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendLong(c.Int64(q)); return nil }
 		}
 		return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendInt(int32(c.Int64(q))); return nil }
-	case codec.ColFloat:
+	case rowtype.ColFloat:
 		if t.Kind == deltalake.KindDouble {
 			return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendDouble(float64(*(*float32)(q))); return nil }
 		}
 		return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendFloat(*(*float32)(q)); return nil }
-	case codec.ColDouble:
+	case rowtype.ColDouble:
 		return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendDouble(*(*float64)(q)); return nil }
-	case codec.ColString, codec.ColBytes:
+	case rowtype.ColString, rowtype.ColBytes:
 		return func(v *deltalake.Vector, q unsafe.Pointer) error { v.AppendBytes(c.Bytes(q)); return nil }
-	case codec.ColTimestamp:
+	case rowtype.ColTimestamp:
 		return func(v *deltalake.Vector, q unsafe.Pointer) error {
 			micros, err := c.Micros(q)
 			if err != nil {
@@ -215,19 +215,19 @@ func compileValue(c *codec.Column, t *deltalake.Type) appender {
 			v.AppendLong(micros)
 			return nil
 		}
-	case codec.ColDecimal:
+	case rowtype.ColDecimal:
 		return compileDecimal(c, t)
-	case codec.ColStruct:
+	case rowtype.ColStruct:
 		return compileStruct(c, t)
-	case codec.ColList:
+	case rowtype.ColList:
 		return compileList(c, t)
-	case codec.ColMap:
+	case rowtype.ColMap:
 		return compileMap(c, t)
 	}
 	panic(fmt.Sprintf("delta sink: column %q of type %q has no conversion", c.Name, c.Type))
 }
 
-func compileDecimal(c *codec.Column, t *deltalake.Type) appender {
+func compileDecimal(c *rowtype.Column, t *deltalake.Type) appender {
 	return func(v *deltalake.Vector, q unsafe.Pointer) error {
 		d, err := c.Decimal(q)
 		if err == nil && d.Scale() != t.Scale { // the table's own scale is larger
@@ -242,7 +242,7 @@ func compileDecimal(c *codec.Column, t *deltalake.Type) appender {
 	}
 }
 
-func compileStruct(c *codec.Column, t *deltalake.Type) appender {
+func compileStruct(c *rowtype.Column, t *deltalake.Type) appender {
 	members := make([]appender, len(t.Fields))
 	for i := range t.Fields {
 		members[i] = compileOne(columnFor(c.Fields, t.Fields[i].Name), t.Fields[i].Type)
@@ -258,7 +258,7 @@ func compileStruct(c *codec.Column, t *deltalake.Type) appender {
 	}
 }
 
-func compileList(c *codec.Column, t *deltalake.Type) appender {
+func compileList(c *rowtype.Column, t *deltalake.Type) appender {
 	elem := compileOne(c.Elem, t.Elem)
 	return func(v *deltalake.Vector, q unsafe.Pointer) error {
 		base, n := c.List(q)
@@ -272,7 +272,7 @@ func compileList(c *codec.Column, t *deltalake.Type) appender {
 	}
 }
 
-func compileMap(c *codec.Column, t *deltalake.Type) appender {
+func compileMap(c *rowtype.Column, t *deltalake.Type) appender {
 	key, value := compileOne(c.Key, t.Key), compileOne(c.Elem, t.Elem)
 	return func(v *deltalake.Vector, q unsafe.Pointer) error {
 		var err error
@@ -291,7 +291,7 @@ func compileMap(c *codec.Column, t *deltalake.Type) appender {
 }
 
 // columnFor finds the column of a table's field; Delta's names ignore case.
-func columnFor(cols []codec.Column, name string) *codec.Column {
+func columnFor(cols []rowtype.Column, name string) *rowtype.Column {
 	for i := range cols {
 		if strings.EqualFold(cols[i].Name, name) {
 			return &cols[i]

@@ -9,9 +9,10 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // rescuedColumn holds the fields of a row that have no column or do not fit theirs, as a JSON object.
@@ -71,7 +72,7 @@ func declareExpansion(out *spec.Output) {
 			out.Fail(ref.Option, "%s needs the type of %s: declare it at the source, such as fields: {%[2]s: string}", ref.Option, ref.Column)
 		}
 	}
-	_, err := x.typed(codec.RowColumns(out.Schema))
+	_, err := x.typed(rowtype.RowColumns(out.Schema))
 	out.Check("new_fields", err)
 	text, err := json.Marshal(x)
 	out.Check("", err)
@@ -83,17 +84,17 @@ func (x *expansion) holdsFields(name string) bool {
 }
 
 // typed returns the columns that the table has from the start: those of the rows that hold no fields, and rescuedColumn.
-func (x *expansion) typed(cols []codec.Column) ([]codec.Column, error) {
+func (x *expansion) typed(cols []rowtype.Column) ([]rowtype.Column, error) {
 	if x.object != "" {
-		if c := columnFor(cols, x.object); c == nil || codec.TableType(c).Kind != deltalake.KindString && !codec.TableType(c).IsVariant() {
+		if c := columnFor(cols, x.object); c == nil || rowtype.TableType(c).Kind != deltalake.KindString && !rowtype.TableType(c).IsVariant() {
 			return nil, fmt.Errorf("expand names %q, which must be a string or variant column of the rows", x.object)
 		}
 	}
-	fields := slices.DeleteFunc(codec.TableSchema(cols).Fields, func(f deltalake.Field) bool { return x.holdsFields(f.Name) })
+	fields := slices.DeleteFunc(rowtype.TableSchema(cols).Fields, func(f deltalake.Field) bool { return x.holdsFields(f.Name) })
 	if column.FieldIndex(fields, rescuedColumn) >= 0 {
 		return nil, fmt.Errorf("the rows have a column %s, which new_fields needs for values that do not fit: rename it", rescuedColumn)
 	}
-	return codec.RowColumns(column.NewSchema(append(fields, deltalake.Col(rescuedColumn, deltalake.Of(deltalake.KindString)))...)), nil
+	return rowtype.RowColumns(column.NewSchema(append(fields, deltalake.Col(rescuedColumn, deltalake.Of(deltalake.KindString)))...)), nil
 }
 
 // An expander makes rows with the columns that a table has at one version.
@@ -106,8 +107,8 @@ type expander struct {
 	text   []byte
 }
 
-func newExpander(x *expansion, typed []codec.Column, snap *deltalake.Snapshot) *expander {
-	e := &expander{expansion: x, snap: snap, schema: codec.TableSchema(typed), typed: len(typed)}
+func newExpander(x *expansion, typed []rowtype.Column, snap *deltalake.Snapshot) *expander {
+	e := &expander{expansion: x, snap: snap, schema: rowtype.TableSchema(typed), typed: len(typed)}
 	reserved := []string{record.Rest}
 	for _, f := range snap.Schema().Fields {
 		if columnFor(typed, f.Name) != nil || makes(&f) || f.Type.IsVoid() {
@@ -171,19 +172,19 @@ func (e *expander) read(name string, v *deltalake.Vector, i int) error {
 		}
 	case name == record.Rest:
 		e.text = append(append(append(e.text[:0], '{'), v.Bytes(i)...), '}')
-		return codec.EachMember(e.text, e.field)
+		return jsoncodec.EachMember(e.text, e.field)
 	default:
 		text = v.Bytes(i)
 	}
 	switch {
 	case slices.Contains(e.Untyped, name):
 		e.field(name, text)
-	case codec.EachMember(text, func(string, []byte) {}) == nil:
-		return codec.EachMember(text, e.field)
+	case jsoncodec.EachMember(text, func(string, []byte) {}) == nil:
+		return jsoncodec.EachMember(text, e.field)
 	case v.Type.IsVariant():
 		e.reader.Rescue(name, text)
 	default:
-		e.reader.Rescue(name, codec.AppendString(nil, string(text)))
+		e.reader.Rescue(name, jsoncodec.AppendString(nil, string(text)))
 	}
 	return nil
 }

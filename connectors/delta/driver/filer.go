@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -393,7 +393,7 @@ func (f *filer) takes(spec *deltalake.FileSpec) bool {
 			return false
 		}
 	}
-	to, from := spec.Schema().Fields, codec.TableSchema(f.cols).Fields
+	to, from := spec.Schema().Fields, rowtype.TableSchema(f.cols).Fields
 	return slices.EqualFunc(spec.PartitionFields(), f.snap.FileSpec().PartitionFields(), same) && len(mismatches(to, from, ""))+len(overruled(to, from)) == 0
 }
 

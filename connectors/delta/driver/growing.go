@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/deletes"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -30,7 +30,7 @@ type growingWriter struct {
 	input    *deltalake.Schema // of the job's rows
 	fillers  []filler
 	guards   []guard
-	typed    []codec.Column
+	typed    []rowtype.Column
 	expander *expander
 	run      expandedRun
 	warned   bool // of rescued values
@@ -62,7 +62,7 @@ func newGrowingWriter(env spi.Env, inner reshapable, first *writer) (spi.Writer,
 	if err != nil {
 		return nil, errors.Join(err, inner.Close())
 	}
-	w := &growingWriter{reshapable: inner, first: first, env: env, input: codec.TableSchema(cols), typed: first.filer.cols, looked: env.Now()}
+	w := &growingWriter{reshapable: inner, first: first, env: env, input: rowtype.TableSchema(cols), typed: first.filer.cols, looked: env.Now()}
 	w.guards = guardsOf(cols, w.input.Fields)
 	for i, f := range w.input.Fields {
 		w.fillers = append(w.fillers, compile(&cols[i], f.Type))

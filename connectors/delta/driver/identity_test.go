@@ -17,7 +17,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // tableOf makes the table of a stage before any job does: the columns of T and more.
@@ -29,11 +29,11 @@ func tableOf[T any](s *stage, more ...deltalake.Field) *deltalake.Table {
 // partitioned is tableOf for a table with partition columns.
 func partitioned[T any](s *stage, by []string, more ...deltalake.Field) *deltalake.Table {
 	s.t.Helper()
-	cols, err := codec.Columns(reflect.TypeFor[T]())
+	cols, err := rowtype.Columns(reflect.TypeFor[T]())
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	schema := codec.TableSchema(cols)
+	schema := rowtype.TableSchema(cols)
 	schema.Fields = append(schema.Fields, more...)
 	tbl, err := deltalake.Create(context.Background(), deltalake.NewFolderStore(filepath.Join(s.folder, "gold/t")), deltalake.CreateOptions{Schema: schema, PartitionColumns: by})
 	if err != nil {

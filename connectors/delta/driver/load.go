@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -17,44 +17,44 @@ import (
 type loader func(v *deltalake.Vector, i int, p unsafe.Pointer, a *spi.Arena) error
 
 // holds tells whether a column of a row type takes every value of a table's type.
-func holds(c *codec.Column, t *deltalake.Type) bool {
+func holds(c *rowtype.Column, t *deltalake.Type) bool {
 	whole := t.Kind == deltalake.KindByte || t.Kind == deltalake.KindShort || t.Kind == deltalake.KindInteger
 	switch c.Type {
-	case codec.ColBool:
+	case rowtype.ColBool:
 		return t.Kind == deltalake.KindBoolean
-	case codec.ColInt: // the narrow types of Go are int in tables: loadWhole looks at the value
+	case rowtype.ColInt: // the narrow types of Go are int in tables: loadWhole looks at the value
 		return whole
-	case codec.ColLong:
+	case rowtype.ColLong:
 		return whole || t.Kind == deltalake.KindLong
-	case codec.ColFloat:
+	case rowtype.ColFloat:
 		return t.Kind == deltalake.KindFloat
-	case codec.ColDouble:
+	case rowtype.ColDouble:
 		return t.Kind == deltalake.KindDouble || t.Kind == deltalake.KindFloat
-	case codec.ColString, codec.ColBytes:
-		return t.Kind == deltalake.KindString || t.Kind == deltalake.KindBinary && c.Type == codec.ColBytes
-	case codec.ColTimestamp:
+	case rowtype.ColString, rowtype.ColBytes:
+		return t.Kind == deltalake.KindString || t.Kind == deltalake.KindBinary && c.Type == rowtype.ColBytes
+	case rowtype.ColTimestamp:
 		return t.Kind == deltalake.KindTimestamp || t.Kind == deltalake.KindTimestampNTZ || t.Kind == deltalake.KindDate
-	case codec.ColDecimal:
+	case rowtype.ColDecimal:
 		return t.Kind == deltalake.KindDecimal && (c.Kind == reflect.Struct || t.Scale == 0)
-	case codec.ColList:
+	case rowtype.ColList:
 		return t.Kind == deltalake.KindList && holds(c.Elem, t.Elem)
-	case codec.ColMap:
+	case rowtype.ColMap:
 		return t.Kind == deltalake.KindMap && holds(c.Key, t.Key) && holds(c.Elem, t.Elem)
-	case codec.ColStruct:
+	case rowtype.ColStruct:
 		return t.Kind == deltalake.KindStruct && len(unread(c.Fields, t.Fields, "")) == 0
 	}
 	return false
 }
 
 // unread lists in words which columns of rows cannot be read from a table.
-func unread(cols []codec.Column, fields []deltalake.Field, prefix string) (out []string) {
+func unread(cols []rowtype.Column, fields []deltalake.Field, prefix string) (out []string) {
 	for i := range cols {
 		c := &cols[i]
 		k := (&deltalake.Schema{Fields: fields}).Index(c.Name)
 		switch {
 		case k < 0:
 			out = append(out, fmt.Sprintf("column %q is not in the table", prefix+c.Name))
-		case c.Type == codec.ColStruct && fields[k].Type.Kind == deltalake.KindStruct:
+		case c.Type == rowtype.ColStruct && fields[k].Type.Kind == deltalake.KindStruct:
 			out = append(out, unread(c.Fields, fields[k].Type.Fields, prefix+c.Name+".")...)
 		case !holds(c, fields[k].Type):
 			out = append(out, fmt.Sprintf("column %q is %s in the table, which a field of type %v cannot hold", prefix+c.Name, fields[k].Type, c.Go))
@@ -64,7 +64,7 @@ func unread(cols []codec.Column, fields []deltalake.Field, prefix string) (out [
 }
 
 // loadOne makes the loader of column c from vectors of type t.
-func loadOne(c *codec.Column, t *deltalake.Type) loader {
+func loadOne(c *rowtype.Column, t *deltalake.Type) loader {
 	value := loadValue(c, t)
 	return func(v *deltalake.Vector, i int, p unsafe.Pointer, a *spi.Arena) error {
 		p = unsafe.Add(p, c.Offset)
@@ -84,21 +84,21 @@ func loadOne(c *codec.Column, t *deltalake.Type) loader {
 
 // loadValue makes the loader of a value that is not null, to the address where it is to
 // be. holds has said yes.
-func loadValue(c *codec.Column, t *deltalake.Type) loader {
+func loadValue(c *rowtype.Column, t *deltalake.Type) loader {
 	switch c.Type {
-	case codec.ColBool:
+	case rowtype.ColBool:
 		return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 			*(*bool)(q) = v.Bools[i]
 			return nil
 		}
-	case codec.ColInt, codec.ColLong:
+	case rowtype.ColInt, rowtype.ColLong:
 		return loadWhole(c, t)
-	case codec.ColFloat:
+	case rowtype.ColFloat:
 		return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 			*(*float32)(q) = v.Floats[i]
 			return nil
 		}
-	case codec.ColDouble:
+	case rowtype.ColDouble:
 		if t.Kind == deltalake.KindFloat {
 			return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 				*(*float64)(q) = float64(v.Floats[i])
@@ -109,14 +109,14 @@ func loadValue(c *codec.Column, t *deltalake.Type) loader {
 			*(*float64)(q) = v.Doubles[i]
 			return nil
 		}
-	case codec.ColString:
+	case rowtype.ColString:
 		return func(v *deltalake.Vector, i int, q unsafe.Pointer, a *spi.Arena) error {
 			*(*string)(q) = a.String(v.Bytes(i))
 			return nil
 		}
-	case codec.ColBytes:
+	case rowtype.ColBytes:
 		return loadBytes(c)
-	case codec.ColTimestamp:
+	case rowtype.ColTimestamp:
 		return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 			if t.Kind == deltalake.KindDate {
 				*(*time.Time)(q) = time.Unix(int64(v.Ints[i])*86400, 0).UTC()
@@ -125,19 +125,19 @@ func loadValue(c *codec.Column, t *deltalake.Type) loader {
 			}
 			return nil
 		}
-	case codec.ColDecimal:
+	case rowtype.ColDecimal:
 		return loadDecimal(c, t)
-	case codec.ColStruct:
+	case rowtype.ColStruct:
 		return loadStruct(c, t)
-	case codec.ColList:
+	case rowtype.ColList:
 		return loadList(c, t)
-	case codec.ColMap:
+	case rowtype.ColMap:
 		return loadMap(c, t)
 	}
 	panic(fmt.Sprintf("%s: column %q of type %q has no conversion", readWho, c.Name, c.Type))
 }
 
-func loadWhole(c *codec.Column, t *deltalake.Type) loader {
+func loadWhole(c *rowtype.Column, t *deltalake.Type) loader {
 	if t.Kind == deltalake.KindLong && c.Go.Size() == 8 {
 		return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 			*(*int64)(q) = v.Longs[i]
@@ -175,7 +175,7 @@ func loadWhole(c *codec.Column, t *deltalake.Type) loader {
 	}
 }
 
-func loadBytes(c *codec.Column) loader {
+func loadBytes(c *rowtype.Column) loader {
 	return func(v *deltalake.Vector, i int, q unsafe.Pointer, a *spi.Arena) error {
 		b := v.Bytes(i)
 		if c.Kind != reflect.Array {
@@ -190,7 +190,7 @@ func loadBytes(c *codec.Column) loader {
 	}
 }
 
-func loadDecimal(c *codec.Column, t *deltalake.Type) loader {
+func loadDecimal(c *rowtype.Column, t *deltalake.Type) loader {
 	return func(v *deltalake.Vector, i int, q unsafe.Pointer, _ *spi.Arena) error {
 		d := v.Decimals[i]
 		if c.Kind == reflect.Struct {
@@ -206,7 +206,7 @@ func loadDecimal(c *codec.Column, t *deltalake.Type) loader {
 	}
 }
 
-func loadStruct(c *codec.Column, t *deltalake.Type) loader {
+func loadStruct(c *rowtype.Column, t *deltalake.Type) loader {
 	members, children := loaders(c.Fields, t.Fields)
 	return func(v *deltalake.Vector, i int, q unsafe.Pointer, a *spi.Arena) error {
 		for k, m := range members {
@@ -218,7 +218,7 @@ func loadStruct(c *codec.Column, t *deltalake.Type) loader {
 	}
 }
 
-func loadList(c *codec.Column, t *deltalake.Type) loader {
+func loadList(c *rowtype.Column, t *deltalake.Type) loader {
 	elem := loadOne(c.Elem, t.Elem)
 	return func(v *deltalake.Vector, i int, q unsafe.Pointer, a *spi.Arena) error {
 		lo, n := int(v.Offsets[i]), int(v.Offsets[i+1]-v.Offsets[i])
@@ -240,7 +240,7 @@ func loadList(c *codec.Column, t *deltalake.Type) loader {
 	}
 }
 
-func loadMap(c *codec.Column, t *deltalake.Type) loader {
+func loadMap(c *rowtype.Column, t *deltalake.Type) loader {
 	key, value := loadOne(c.Key, t.Key), loadOne(c.Elem, t.Elem)
 	return func(v *deltalake.Vector, i int, q unsafe.Pointer, a *spi.Arena) error {
 		lo, hi := int(v.Offsets[i]), int(v.Offsets[i+1])
@@ -262,7 +262,7 @@ func loadMap(c *codec.Column, t *deltalake.Type) loader {
 
 // loaders returns the loader of each column and the place of its vector among those of
 // fields.
-func loaders(cols []codec.Column, fields []deltalake.Field) (load []loader, at []int) {
+func loaders(cols []rowtype.Column, fields []deltalake.Field) (load []loader, at []int) {
 	of := &deltalake.Schema{Fields: fields}
 	for i := range cols {
 		k := of.Index(cols[i].Name)

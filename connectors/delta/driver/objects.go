@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -28,8 +29,8 @@ func newObjector(elem reflect.Type) (x *objector, err error) {
 	if x.shape.Elem != reflect.TypeFor[[]byte]() {
 		return nil, fmt.Errorf("JSON objects are rows of []byte, not %v", x.shape.Elem)
 	}
-	x.json, err = codec.ForFormat("json", reflect.TypeFor[record.Row]())
-	return x, err
+	x.json = jsoncodec.ForRows()
+	return x, nil
 }
 
 // objects is rows for a reader with an objector: n rows of a batch, of which the first is at a place.

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // A part is one set of partition values with the rows that wait for its file.
@@ -43,7 +43,7 @@ type (
 // wait in one batch, mixed, for a batch per part would be mostly overhead where parts
 // are many and rows few.
 type splitter struct {
-	cols  []codec.Column
+	cols  []rowtype.Column
 	keys  []keyFunc
 	texts []textFunc
 	names []string
@@ -62,7 +62,7 @@ type splitter struct {
 	buf    []byte
 }
 
-func newSplitter(cols []codec.Column, spec *deltalake.FileSpec) (*splitter, error) {
+func newSplitter(cols []rowtype.Column, spec *deltalake.FileSpec) (*splitter, error) {
 	s := &splitter{cols: cols, parts: map[string]*part{}}
 	missing := 0
 	for _, f := range spec.PartitionFields() {
@@ -124,7 +124,7 @@ func (s *splitter) complete(rows *rowsAt) (err error) {
 }
 
 // textOf is for a column that rows have.
-func textOf(c *codec.Column, t *deltalake.Type) textFunc {
+func textOf(c *rowtype.Column, t *deltalake.Type) textFunc {
 	one, v := compileOne(c, t), deltalake.NewVector(t)
 	return func(row unsafe.Pointer, _ int) (*string, error) {
 		v.Reset()
@@ -136,9 +136,9 @@ func textOf(c *codec.Column, t *deltalake.Type) textFunc {
 }
 
 // keyOf is for a column that rows have, fast for the common kinds.
-func keyOf(c *codec.Column, text textFunc) keyFunc {
+func keyOf(c *rowtype.Column, text textFunc) keyFunc {
 	switch c.Type {
-	case codec.ColString:
+	case rowtype.ColString:
 		return func(dst []byte, row unsafe.Pointer, _ int) ([]byte, error) {
 			q := c.Value(row)
 			if q == nil {
@@ -146,7 +146,7 @@ func keyOf(c *codec.Column, text textFunc) keyFunc {
 			}
 			return appendText(dst, c.Bytes(q)), nil
 		}
-	case codec.ColInt, codec.ColLong:
+	case rowtype.ColInt, rowtype.ColLong:
 		return func(dst []byte, row unsafe.Pointer, _ int) ([]byte, error) {
 			q := c.Value(row)
 			if q == nil {

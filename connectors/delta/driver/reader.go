@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -21,7 +21,7 @@ type reader struct {
 	cfg    *reading
 	table  *deltalake.Table
 	gen    spi.SourceRunner
-	cols   []codec.Column
+	cols   []rowtype.Column
 	offset uintptr   // of the columns in a row
 	json   *objector // nil: rows have columns
 	clock  clock.Clock

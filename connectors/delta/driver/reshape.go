@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,7 +22,7 @@ type reshapable interface {
 }
 
 // bind prepares the writer for rows with some columns, and returns those that go into files.
-func (w *writer) bind(cols []codec.Column, spec *deltalake.FileSpec) *deltalake.Schema {
+func (w *writer) bind(cols []rowtype.Column, spec *deltalake.FileSpec) *deltalake.Schema {
 	w.guards, w.rules, w.fillers = guardsOf(cols, spec.Schema().Fields), newRuleCheck(w.env, cols, spec), nil
 	bring := &deltalake.Schema{}
 	for _, f := range spec.DataSchema().Fields {
@@ -51,7 +51,7 @@ func (w *writer) reshape(schema *deltalake.Schema, spec *deltalake.FileSpec) err
 	w.filer.send(command{seal: true, spec: spec, answer: func(r filed, _ error) { // the filer keeps its error
 		w.held = w.held.with(r.adds, r.terms)
 	}})
-	bring := w.bind(codec.RowColumns(schema), spec)
+	bring := w.bind(rowtype.RowColumns(schema), spec)
 	w.filer.mu.Lock()
 	defer w.filer.mu.Unlock()
 	w.filer.bring, w.filer.free = bring, nil

@@ -2,7 +2,7 @@ package driver
 
 import (
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -15,7 +15,7 @@ type ruleCheck struct {
 
 // newRuleCheck returns nil if the table has no rules, or if a bad row fails the job anyway. The file's writer checks the
 // rules in any case, and also reports those that cannot be evaluated at all.
-func newRuleCheck(env spi.Env, cols []codec.Column, spec *deltalake.FileSpec) *ruleCheck {
+func newRuleCheck(env spi.Env, cols []rowtype.Column, spec *deltalake.FileSpec) *ruleCheck {
 	if policy := spi.BadRecords(env.Connector.Options[spi.BadRecordsOption]); policy != spi.BadDrop && policy != spi.BadRoute {
 		return nil
 	}

@@ -9,27 +9,28 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 )
 
 // columnsOf returns the columns of a row type, or those that the declaration tells of rows
 // that bring theirs.
-func columnsOf(elem reflect.Type, cfg *config) ([]codec.Column, error) {
+func columnsOf(elem reflect.Type, cfg *config) ([]rowtype.Column, error) {
 	if !codec.IsRow(elem) {
-		return codec.Columns(elem)
+		return rowtype.Columns(elem)
 	}
 	s := new(deltalake.Schema)
 	if err := json.Unmarshal([]byte(cfg.columns), s); err != nil {
 		return nil, fmt.Errorf("option \"columns\": %w", err)
 	}
-	return codec.RowColumns(s), nil
+	return rowtype.RowColumns(s), nil
 }
 
 // keepDoubles declares the decimal columns of a flow's rows as doubles where the table has doubles, so that they are
 // rounded when they are written. Older versions computed averages and quotients of decimals as doubles.
-func keepDoubles(cols []codec.Column, table *deltalake.Schema) {
+func keepDoubles(cols []rowtype.Column, table *deltalake.Schema) {
 	for _, f := range table.Fields {
 		c := columnFor(cols, f.Name)
-		if c != nil && c.Type == codec.ColVector && c.Of.Kind == deltalake.KindDecimal && f.Type.Kind == deltalake.KindDouble {
+		if c != nil && c.Type == rowtype.ColVector && c.Of.Kind == deltalake.KindDecimal && f.Type.Kind == deltalake.KindDouble {
 			c.Of = f.Type
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -59,11 +59,11 @@ type opened struct {
 	cfg   *config
 	table *deltalake.Table
 	snap  *deltalake.Snapshot
-	cols  []codec.Column
+	cols  []rowtype.Column
 }
 
 // declared returns the declaration of a table, the columns of its rows, and its place.
-func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []codec.Column, deltalake.Store, error) {
+func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []rowtype.Column, deltalake.Store, error) {
 	cfg, err := read(env.Connector, env.Settings)
 	if err != nil {
 		return nil, nil, nil, err
@@ -83,7 +83,7 @@ func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []codec.Colum
 }
 
 // unmade refuses a table that is not there and could not be made.
-func (c *config) unmade(cols []codec.Column, env spi.Env) error {
+func (c *config) unmade(cols []rowtype.Column, env spi.Env) error {
 	for _, p := range c.partitionBy {
 		if columnFor(cols, p) == nil {
 			return fmt.Errorf("%s: table %q: partition_by names %q, which rows%s do not have", who, c.path, p, option.Of(env.Elem))
@@ -106,7 +106,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 		}
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
-		Schema: codec.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
+		Schema: rowtype.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
 		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget},
 	})
 	if err != nil {
@@ -121,7 +121,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	}
 	cfg.settle(o.snap)
 	keepDoubles(cols, o.snap.Schema())
-	if err := o.fit(ctx, env, codec.TableSchema(cols)); err != nil {
+	if err := o.fit(ctx, env, rowtype.TableSchema(cols)); err != nil {
 		return o, err
 	}
 	return o, o.findKey()
@@ -152,7 +152,7 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 		return err
 	}
 	keepDoubles(cols, t.Latest().Schema())
-	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, codec.TableSchema(cols)
+	o, schema := &opened{cfg: cfg, table: t, snap: t.Latest(), cols: cols}, rowtype.TableSchema(cols)
 	if cfg.merge && len(mismatches(o.snap.Schema().Fields, schema.Fields, "")) > 0 {
 		if _, err := deltalake.MergeSchema(o.snap.Metadata(), schema); err != nil {
 			return explain(cfg, err)

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -152,7 +152,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	fail := func(err error) (*reader, error) {
 		return nil, fmt.Errorf("%s: table %q: %w", readWho, cfg.path, err)
 	}
-	var cols []codec.Column
+	var cols []rowtype.Column
 	var json *objector
 	var offset uintptr
 	if cfg.objects {
@@ -160,7 +160,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	} else if cfg.static {
 		cols, env.Elem, offset, err = staticColumns(env.Elem)
 	} else {
-		cols, err = codec.Columns(env.Elem)
+		cols, err = rowtype.Columns(env.Elem)
 	}
 	if err != nil {
 		return fail(err)

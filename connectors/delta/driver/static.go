@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -25,13 +25,13 @@ const settles = 2 * time.Second
 type staticHead = delta.StaticRow[struct{}]
 
 // staticColumns returns the columns and the type of the row within a delta.StaticRow, and where it lies.
-func staticColumns(elem reflect.Type) ([]codec.Column, reflect.Type, uintptr, error) {
+func staticColumns(elem reflect.Type) ([]rowtype.Column, reflect.Type, uintptr, error) {
 	head := reflect.TypeFor[staticHead]()
 	if elem.Kind() != reflect.Struct || elem.PkgPath() != head.PkgPath() || elem.NumField() != head.NumField() {
 		return nil, elem, 0, fmt.Errorf("rows of %v are not those of a static table: read it with delta.Static", elem)
 	}
 	row := elem.Field(head.NumField() - 1)
-	cols, err := codec.Columns(row.Type)
+	cols, err := rowtype.Columns(row.Type)
 	return cols, row.Type, row.Offset, err
 }
 

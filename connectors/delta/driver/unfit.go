@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
 	celltext "github.com/weirstream/weir/formats/cell"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,7 +22,7 @@ type check func(q unsafe.Pointer) error
 // checkOf returns the check of the values of a column for a table's field; nil where
 // every value fits. Columns are filled one after the other, so that a row must be known
 // to fit before the first of them gets its value.
-func checkOf(c *codec.Column, t *deltalake.Type, nullable bool, name string) check {
+func checkOf(c *rowtype.Column, t *deltalake.Type, nullable bool, name string) check {
 	value := checkValue(c, t, name)
 	must := !nullable && c.Nullable
 	if value == nil && !must {
@@ -41,11 +41,11 @@ func checkOf(c *codec.Column, t *deltalake.Type, nullable bool, name string) che
 }
 
 // checkValue is checkOf for values that are not null.
-func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
+func checkValue(c *rowtype.Column, t *deltalake.Type, name string) check {
 	switch c.Type {
-	case codec.ColTimestamp:
+	case rowtype.ColTimestamp:
 		return func(q unsafe.Pointer) error { _, err := c.Micros(q); return plain(err) }
-	case codec.ColDecimal:
+	case rowtype.ColDecimal:
 		return func(q unsafe.Pointer) error {
 			d, err := c.Decimal(q)
 			if err == nil && d.Scale() != t.Scale {
@@ -53,18 +53,18 @@ func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
 			}
 			return plain(err)
 		}
-	case codec.ColString:
+	case rowtype.ColString:
 		return func(q unsafe.Pointer) error {
 			if !utf8.Valid(c.Bytes(q)) {
 				return fmt.Errorf("column %s: the text is not UTF-8", name)
 			}
 			return nil
 		}
-	case codec.ColVector:
+	case rowtype.ColVector:
 		return checkCell(c, name)
-	case codec.ColStruct:
+	case rowtype.ColStruct:
 		return checkStruct(c, t, name)
-	case codec.ColList:
+	case rowtype.ColList:
 		elem := checkOf(c.Elem, t.Elem, t.ContainsNull, name+".element")
 		if elem == nil {
 			return nil
@@ -78,7 +78,7 @@ func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
 			}
 			return nil
 		}
-	case codec.ColMap:
+	case rowtype.ColMap:
 		key, elem := checkOf(c.Key, t.Key, false, name+".key"), checkOf(c.Elem, t.Elem, t.ContainsNull, name+".element")
 		if key == nil && elem == nil {
 			return nil
@@ -100,7 +100,7 @@ func checkValue(c *codec.Column, t *deltalake.Type, name string) check {
 }
 
 // checkCell is for rows that bring their columns. Their strings may hold any bytes, such as a line of a log.
-func checkCell(c *codec.Column, name string) check {
+func checkCell(c *rowtype.Column, name string) check {
 	switch {
 	case c.Of.Kind == deltalake.KindString:
 		return func(q unsafe.Pointer) error {
@@ -121,7 +121,7 @@ func checkCell(c *codec.Column, name string) check {
 	}
 }
 
-func checkStruct(c *codec.Column, t *deltalake.Type, name string) check {
+func checkStruct(c *rowtype.Column, t *deltalake.Type, name string) check {
 	var members []check
 	for i := range t.Fields {
 		if m := columnFor(c.Fields, t.Fields[i].Name); m != nil {
@@ -152,7 +152,7 @@ type guard struct {
 
 // guardsOf returns the guards of the columns that rows and table share, of those whose
 // values may not fit.
-func guardsOf(cols []codec.Column, fields []deltalake.Field) (out []guard) {
+func guardsOf(cols []rowtype.Column, fields []deltalake.Field) (out []guard) {
 	for _, f := range fields {
 		c := columnFor(cols, f.Name)
 		if c == nil {
@@ -166,11 +166,11 @@ func guardsOf(cols []codec.Column, fields []deltalake.Field) (out []guard) {
 }
 
 // allOf has loops of their own for the common kinds.
-func allOf(c *codec.Column, one check) func(r *rowsAt) bool {
+func allOf(c *rowtype.Column, one check) func(r *rowsAt) bool {
 	off := c.Offset
 	switch {
 	case c.Nullable:
-	case c.Type == codec.ColString:
+	case c.Type == rowtype.ColString:
 		return func(r *rowsAt) bool {
 			for i := range r.at {
 				if s := *(*string)(unsafe.Add(r.row(i), off)); !ascii(s) && !utf8.ValidString(s) {
@@ -179,7 +179,7 @@ func allOf(c *codec.Column, one check) func(r *rowsAt) bool {
 			}
 			return true
 		}
-	case c.Type == codec.ColTimestamp:
+	case c.Type == rowtype.ColTimestamp:
 		return func(r *rowsAt) bool {
 			for i := range r.at {
 				at := (*time.Time)(unsafe.Add(r.row(i), off))

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
@@ -114,7 +114,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 		case from != line:
 			return nil, taken.ErrNone
 		case p.match != nil:
-			return codec.Groups(p.match, text)
+			return jsoncodec.Groups(p.match, text)
 		}
 		return text, nil
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -61,7 +61,7 @@ func BenchmarkSource(b *testing.B) {
 				},
 			}
 			if tt.format == "json" {
-				env.Value, _ = codec.NewJSON(env.Elem)
+				env.Value, _ = jsoncodec.New(env.Elem)
 			}
 			start := used(b)
 			for b.Loop() {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/formats/transcode"
@@ -53,10 +53,7 @@ func avroLines(in io.Reader) (io.Reader, func(), error) {
 
 // parquet writes the rows of the file as lines of JSON.
 func (v *visit) parquet(to io.Writer) error {
-	json, err := codec.ForFormat("json", typeRow)
-	if err != nil {
-		return err
-	}
+	json := jsoncodec.ForRows()
 	out := bufio.NewWriterSize(to, 64<<10)
 	var line []byte
 	for b, err := range deltalake.ReadParquet(v.ctx, deltalake.NewFolderStore(filepath.Dir(v.copied)), filepath.Base(v.copied)) {

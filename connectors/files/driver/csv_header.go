@@ -13,7 +13,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/formats/cell"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -111,7 +111,7 @@ func (h *headerReader) setKeys(line []byte) error {
 			return fmt.Errorf("two columns have the name %q: rename one, or set header_names", cell.Clip([]byte(name)))
 		}
 		seen[name] = true
-		h.keys = append(h.keys, append(codec.AppendString(nil, name), ':'))
+		h.keys = append(h.keys, append(jsoncodec.AppendString(nil, name), ':'))
 	}
 	return nil
 }
@@ -173,5 +173,5 @@ func (r cellRules) appendValue(out, cell []byte) []byte {
 			return append(out, m[1]+cmp.Or(m[2], "0")+m[3]...)
 		}
 	}
-	return codec.AppendString(out, text)
+	return jsoncodec.AppendString(out, text)
 }

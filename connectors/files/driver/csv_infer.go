@@ -8,7 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -16,7 +17,7 @@ import (
 // inferredCSV writes the members of a row's JSON object as a CSV line, for the option infer_columns.
 type inferredCSV struct {
 	spi.Codec // of JSON
-	style     codec.CSVStyle
+	style     csvcodec.Style
 	cell      *column.Batch // of one string
 
 	object      []byte
@@ -24,7 +25,7 @@ type inferredCSV struct {
 	header      string // of the last row, with its line break
 }
 
-func newInferredCSV(objects spi.Codec, style codec.CSVStyle) *inferredCSV {
+func newInferredCSV(objects spi.Codec, style csvcodec.Style) *inferredCSV {
 	return &inferredCSV{Codec: objects, style: style, cell: column.NewBatch(column.NewSchema(column.Col("text", column.Of(column.KindString))))}
 }
 
@@ -36,7 +37,7 @@ func (c *inferredCSV) Append(dst []byte, p unsafe.Pointer) (_ []byte, err error)
 	}
 	start := len(dst)
 	c.names = c.names[:0]
-	malformed := codec.EachMember(c.object, func(name string, value []byte) {
+	malformed := jsoncodec.EachMember(c.object, func(name string, value []byte) {
 		if len(c.names) > 0 {
 			dst = append(dst, c.style.Separator)
 		}
@@ -89,7 +90,7 @@ func (c *inferredCSV) appendText(dst []byte, text string) ([]byte, error) {
 	c.cell.Reset()
 	c.cell.Columns[0].AppendBytes([]byte(text))
 	c.cell.Len = 1
-	return codec.RowCSV{CSVStyle: c.style}.Append(dst, spi.Pointer(&record.Row{Batch: c.cell}))
+	return csvcodec.Rows{Style: c.style}.Append(dst, spi.Pointer(&record.Row{Batch: c.cell}))
 }
 
 // withHeader returns the route to the files of the same folder that have a header. Only the last one is cached.

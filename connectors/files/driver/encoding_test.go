@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 )
 
 // The option encoding applies to rows of bytes too, which is what flows read. A position of an older release, which
@@ -24,7 +24,7 @@ func TestEncodingOfRawRows(t *testing.T) {
 		env := s.env(0, 1, "path", path, "encoding", "windows-1252")
 		env.Elem = reflect.TypeFor[[]byte]()
 		var err error
-		env.Value, err = codec.ForFormat("raw", env.Elem)
+		env.Value, err = formats.Codec("raw", env.Elem)
 		if err != nil {
 			t.Fatal(err)
 		}

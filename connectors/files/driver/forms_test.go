@@ -26,7 +26,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -53,7 +53,7 @@ func (s *stage) sales(format string, options ...string) spi.Env {
 	env.Connector.Format, env.Elem, env.Value = format, reflect.TypeFor[sale](), nil
 	if format == "json" {
 		var err error
-		if env.Value, err = codec.NewJSON(env.Elem); err != nil {
+		if env.Value, err = jsoncodec.New(env.Elem); err != nil {
 			s.t.Fatal(err)
 		}
 	}

@@ -13,7 +13,9 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -125,11 +127,11 @@ func (s Sink) OpenWriter(_ context.Context, env spi.Env, restored map[int][]byte
 func (w *writer) chooseCodec() (err error) {
 	cfg, elem := w.cfg, w.env.Elem
 	if cfg.needsColumns() && !codec.IsRow(elem) {
-		fields, err := codec.Columns(elem)
+		fields, err := rowtype.Columns(elem)
 		if err != nil {
 			return err
 		}
-		w.router.structs = &structColumns{fields, codec.TableSchema(fields)}
+		w.router.structs = &structColumns{fields, rowtype.TableSchema(fields)}
 		err = w.router.bind(w.router.structs.schema)
 		if err == nil && cfg.projects() && cfg.Format == "csv" && !cfg.infers {
 			cfg.columns, err = csvHeader(cfg.style, w.router.output)
@@ -143,7 +145,7 @@ func (w *writer) chooseCodec() (err error) {
 	}
 	switch {
 	case cfg.infers:
-		w.env.Value, err = codec.ForFormat("json", elem)
+		w.env.Value, err = formats.Codec("json", elem)
 		w.router.inferred = newInferredCSV(w.env.Value, cfg.style)
 		w.env.Value = w.router.inferred
 	case cfg.Format == "csv":
@@ -153,7 +155,7 @@ func (w *writer) chooseCodec() (err error) {
 			cfg.Header = string(header) + "\n"
 		}
 	case w.env.Value == nil && !columnar(cfg.Format) && cfg.Format != wholeFormat:
-		w.env.Value, err = codec.ForFormat(cfg.Format, elem)
+		w.env.Value, err = formats.Codec(cfg.Format, elem)
 	}
 	return err
 }

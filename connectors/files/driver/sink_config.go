@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/stream/spi"
@@ -38,7 +39,7 @@ type sinkConfig struct {
 	fileFormat
 	header     bool
 	columns    string // the header of rows that have no Go type
-	style      codec.CSVStyle
+	style      csvcodec.Style
 	breaks     bool // a text may have several lines
 	textColumn string
 
@@ -163,14 +164,14 @@ func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig
 	return c
 }
 
-func readStyle(o option.Set, format string, fail faultFunc) codec.CSVStyle {
+func readStyle(o option.Set, format string, fail faultFunc) csvcodec.Style {
 	separator := cmp.Or(strings.NewReplacer("tab", "\t", `\t`, "\t").Replace(o.Text("separator")), ",")
 	if o.Has("separator") && format != "csv" {
 		fail("separator", "separator belongs to format: csv")
 	} else if len(separator) > 1 || !strings.Contains("\t,;|~^", separator) {
 		fail("separator", "separator is %q: want tab, or one of , ; | ~ ^", separator)
 	}
-	return codec.CSVStyle{Separator: separator[0], EscapeFormulas: o.Switch("escape_formulas"), LineBreaks: true}
+	return csvcodec.Style{Separator: separator[0], EscapeFormulas: o.Switch("escape_formulas"), LineBreaks: true}
 }
 
 func readMode(o option.Set, fail faultFunc) fs.FileMode {
@@ -241,11 +242,11 @@ func (c *sinkConfig) delayed(now int64) int64 {
 func (c *sinkConfig) close() error { return errors.Join(c.disk.Close(), c.from.Close()) }
 
 // csvHeader returns the line that names the columns, and refuses those that CSV cannot hold.
-func csvHeader(style codec.CSVStyle, schema *column.Schema) (string, error) {
+func csvHeader(style csvcodec.Style, schema *column.Schema) (string, error) {
 	var names []string
 	for _, f := range schema.Fields {
 		names = append(names, f.Name)
-		if !codec.FitsCSV(f.Type) {
+		if !csvcodec.Fits(f.Type) {
 			return "", fmt.Errorf("column %s is a %s, which has no place in a CSV line: cast it to a string, or use format: json", f.Name, f.Type)
 		}
 	}
@@ -256,13 +257,13 @@ func csvHeader(style codec.CSVStyle, schema *column.Schema) (string, error) {
 // csv returns the codec of CSV lines for rows of a type, and the line that names their columns.
 func (c *sinkConfig) csv(elem reflect.Type) (spi.Codec, []byte, error) {
 	if codec.IsRow(elem) {
-		return codec.RowCSV{CSVStyle: c.style}, []byte(c.columns), nil
+		return csvcodec.Rows{Style: c.style}, []byte(c.columns), nil
 	}
-	csv, err := codec.NewCSV(elem)
+	csv, err := csvcodec.New(elem)
 	if err != nil {
 		return nil, nil, err
 	}
-	csv.CSVStyle = c.style
+	csv.Style = c.style
 	var names []string
 	for _, col := range csv.Wanted() {
 		names = append(names, col.Name)

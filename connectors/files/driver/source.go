@@ -22,6 +22,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -199,15 +201,15 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 // codec prepares how records become rows.
 func (r *reader) codec(columns string) (err error) {
 	if r.content == "parquet" && codec.IsRow(r.env.Elem) {
-		r.rowJSON, err = codec.ForFormat("json", typeRow)
-		return err
+		r.rowJSON = jsoncodec.ForRows()
+		return nil
 	}
 	switch r.env.Connector.Format {
 	case "csv":
 		if columns != "" {
 			s := new(column.Schema)
 			if err = json.Unmarshal([]byte(columns), s); err == nil {
-				r.csv, err = codec.NewCSVObjects(s)
+				r.csv, err = csvcodec.NewObjects(s)
 			}
 			if err != nil {
 				return fmt.Errorf("%s: option \"columns\": %w", sourceWho, err)
@@ -215,7 +217,7 @@ func (r *reader) codec(columns string) (err error) {
 			r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), "the record"
 			return nil
 		}
-		if r.csv, err = codec.NewCSV(r.shape.Elem); err != nil {
+		if r.csv, err = csvcodec.New(r.shape.Elem); err != nil {
 			return fmt.Errorf("%s: %w", sourceWho, err)
 		}
 		r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), r.shape.Elem.String()
@@ -236,7 +238,7 @@ func (r *reader) codec(columns string) (err error) {
 	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && named != nil
 	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
 	if r.form.Only {
-		r.env.Value, err = codec.Only(r.env.Value)
+		r.env.Value, err = jsoncodec.Only(r.env.Value)
 	}
 	return err
 }
@@ -299,11 +301,11 @@ type reader struct {
 	bad      spi.BadRecords
 	form     textfile.Options
 	shape    located.Shape
-	csv      *codec.CSV // nil: records are read by env.Value
-	rowJSON  spi.Codec  // not nil: the rows are record.Rows, with the columns of Parquet files
-	spaces   bool       // a line of spaces holds nothing
-	shares   bool       // records point into their chunk, which is safe because no state keeps a spec.Record
-	decodes  bool       // rows are bytes, and the option encoding names what they are converted from
+	csv      *csvcodec.Codec // nil: records are read by env.Value
+	rowJSON  spi.Codec       // not nil: the rows are record.Rows, with the columns of Parquet files
+	spaces   bool            // a line of spaces holds nothing
+	shares   bool            // records point into their chunk, which is safe because no state keeps a spec.Record
+	decodes  bool            // rows are bytes, and the option encoding names what they are converted from
 	maxLine  int
 	after    string // what becomes of files that were read
 	moveTo   string

@@ -6,14 +6,14 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // structColumns converts the rows of a Go job to columns, with the names and types that a Delta table would have.
 type structColumns struct {
-	fields []codec.Column
+	fields []rowtype.Column
 	schema *column.Schema
 }
 
@@ -32,51 +32,51 @@ func (s *structColumns) convert(b spi.Batch, from, n int) ([]record.Row, error) 
 	return record.All(out), nil
 }
 
-func appendFields(to []*column.Vector, fields []codec.Column, p unsafe.Pointer) (err error) {
+func appendFields(to []*column.Vector, fields []rowtype.Column, p unsafe.Pointer) (err error) {
 	for i := 0; i < len(fields) && err == nil; i++ {
 		err = appendValue(to[i], &fields[i], p)
 	}
 	return err
 }
 
-func appendValue(v *column.Vector, c *codec.Column, owner unsafe.Pointer) (err error) {
+func appendValue(v *column.Vector, c *rowtype.Column, owner unsafe.Pointer) (err error) {
 	p := c.Value(owner)
 	if p == nil {
 		v.AppendNull()
 		return nil
 	}
 	switch c.Type {
-	case codec.ColBool:
+	case rowtype.ColBool:
 		v.AppendBool(*(*bool)(p))
-	case codec.ColInt:
+	case rowtype.ColInt:
 		v.AppendInt(int32(c.Int64(p)))
-	case codec.ColLong:
+	case rowtype.ColLong:
 		v.AppendLong(c.Int64(p))
-	case codec.ColFloat:
+	case rowtype.ColFloat:
 		v.AppendFloat(*(*float32)(p))
-	case codec.ColDouble:
+	case rowtype.ColDouble:
 		v.AppendDouble(*(*float64)(p))
-	case codec.ColString, codec.ColBytes:
+	case rowtype.ColString, rowtype.ColBytes:
 		v.AppendBytes(c.Bytes(p))
-	case codec.ColTimestamp:
+	case rowtype.ColTimestamp:
 		micros, err := c.Micros(p)
 		v.AppendLong(micros)
 		return err
-	case codec.ColDecimal:
+	case rowtype.ColDecimal:
 		d, err := c.Decimal(p)
 		hi, lo := d.Parts()
 		v.AppendDecimal(column.Decimal{Hi: hi, Lo: lo})
 		return err
-	case codec.ColStruct:
+	case rowtype.ColStruct:
 		err = appendFields(v.Children, c.Fields, p)
 		v.AppendElements()
-	case codec.ColList:
+	case rowtype.ColList:
 		base, n := c.List(p)
 		for i := 0; i < n && err == nil; i++ {
 			err = appendValue(v.Children[0], c.Elem, unsafe.Add(base, uintptr(i)*c.Elem.Size))
 		}
 		v.AppendElements()
-	case codec.ColMap:
+	case rowtype.ColMap:
 		c.Map(p, func(key, value unsafe.Pointer) bool {
 			err = errors.Join(appendValue(v.Children[0], c.Key, key), appendValue(v.Children[1], c.Elem, value))
 			return err == nil

@@ -17,7 +17,7 @@ import (
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -68,7 +68,7 @@ func open[T any](s *stage, restored []dataflow.SplitState, options ...httpdecl.S
 	if f, ok := httpdecl.ValueField(elem); ok {
 		value = f.Type
 	}
-	json, err := codec.NewJSON(value)
+	json, err := jsoncodec.New(value)
 	if err != nil {
 		s.t.Fatal(err)
 	}

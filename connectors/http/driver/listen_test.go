@@ -17,7 +17,7 @@ import (
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -33,7 +33,7 @@ func listen(s *stage, doors *Doors, home string, restored []dataflow.SplitState,
 func (s *stage) reader(doors *Doors, settings map[string]string, restored []dataflow.SplitState, options ...httpdecl.SourceOption) spi.Reader {
 	s.t.Helper()
 	src := httpdecl.Listen("127.0.0.1:0", "/orders", stream.JSON[price](), options...)
-	json, err := codec.NewJSON(reflect.TypeFor[price]())
+	json, err := jsoncodec.New(reflect.TypeFor[price]())
 	if err != nil || src.Err != nil {
 		s.t.Fatal(err, src.Err)
 	}

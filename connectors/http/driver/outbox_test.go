@@ -14,7 +14,7 @@ import (
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,7 +22,7 @@ import (
 func posting(t *testing.T, url, dir string, options ...httpdecl.SourceOption) (spi.Writer, spi.Committer) {
 	t.Helper()
 	to := httpdecl.To(url, options...)
-	json, err := codec.NewJSON(reflect.TypeFor[price]())
+	json, err := jsoncodec.New(reflect.TypeFor[price]())
 	if err != nil || to.Err != nil {
 		t.Fatal(err, to.Err)
 	}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 )
 
 // Changes returns a row for each JSON object, which may lack fields. A "-" before it makes it a delete, and a "~" an update.
 func Changes(t *testing.T, schema *column.Schema, objects ...string) []record.Row {
 	t.Helper()
-	b, reader := column.NewBatch(schema), codec.NewRowReader(schema, slices.Repeat([]bool{true}, len(schema.Fields)))
+	b, reader := column.NewBatch(schema), jsoncodec.NewRowReader(schema, slices.Repeat([]bool{true}, len(schema.Fields)))
 	var rows []record.Row
 	for i, text := range objects {
 		if err := reader.Read([]byte(strings.TrimLeft(text, "-~")), b); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -27,7 +27,7 @@ func (d *Desk) Open(driver spi.SourceDriver, src stream.Source[[]byte], restored
 	if src.Err != nil {
 		return nil, src.Err
 	}
-	raw, err := codec.ForFormat("raw", reflect.TypeFor[[]byte]())
+	raw, err := formats.Codec("raw", reflect.TypeFor[[]byte]())
 	if err != nil {
 		return nil, err
 	}

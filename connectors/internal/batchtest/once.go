@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -46,7 +46,7 @@ func openDatabase(t *testing.T, driver spi.SinkDriver, settings map[string]strin
 	query("DROP TABLE IF EXISTS weir_once")
 	query("DROP TABLE IF EXISTS weir_epochs")
 	query("CREATE TABLE weir_once (id bigint PRIMARY KEY, text varchar(50))")
-	value, err := codec.NewJSON(reflect.TypeFor[keyed]())
+	value, err := jsoncodec.New(reflect.TypeFor[keyed]())
 	s.check(err)
 	options["table"] = "weir_once"
 	if _, said := options["key"]; !said {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -34,7 +34,7 @@ func Read(t *testing.T, driver spi.SourceDriver, settings map[string]string, res
 	for i := 0; i < len(options); i += 2 {
 		o[options[i]] = options[i+1]
 	}
-	value, err := codec.NewRaw(reflect.TypeFor[string]())
+	value, err := formats.NewRaw(reflect.TypeFor[string]())
 	if err != nil {
 		return nil, err
 	}

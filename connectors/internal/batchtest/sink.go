@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -28,7 +28,7 @@ type Outlet[T any] struct {
 // Open opens both halves of a sink whose rows wait in a folder.
 func Open[T any](t *testing.T, driver spi.SinkDriver, to stream.Sink, lake string) *Outlet[T] {
 	t.Helper()
-	text, err := codec.ForFormat("json", reflect.TypeFor[T]())
+	text, err := formats.Codec("json", reflect.TypeFor[T]())
 	if err = errors.Join(err, to.Err); err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"sync"
 	"unsafe"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -93,9 +93,8 @@ func New(env spi.Env, gen spi.SourceRunner, split string) (*Feed, error) {
 		return nil, fmt.Errorf("no format is set for the rows: use json or raw")
 	}
 	f.shape = located.ShapeOf(env.Elem)
-	var err error
-	f.json, err = codec.ForFormat("json", reflect.TypeFor[record.Row]())
-	return f, err
+	f.json = jsoncodec.ForRows()
+	return f, nil
 }
 
 // Owned tells whether this subtask reads.

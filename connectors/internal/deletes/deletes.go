@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -43,4 +44,4 @@ func WithoutKey(name string) error {
 }
 
 // Text returns a delete as its dead letter holds it.
-func Text(r record.Row) []byte { return codec.MarkDelete([]byte(r.String())) }
+func Text(r record.Row) []byte { return jsoncodec.MarkDelete([]byte(r.String())) }

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -23,7 +23,7 @@ type price struct {
 func TestSinkWaitsForServer(t *testing.T) {
 	const rows, quota = 150_000, 1 << 20
 	got, well, wake := map[int64]int{}, make(chan struct{}), make(chan struct{}, 1)
-	text, err := codec.NewJSON(reflect.TypeFor[price]())
+	text, err := jsoncodec.New(reflect.TypeFor[price]())
 	if err != nil {
 		t.Fatal(err)
 	}

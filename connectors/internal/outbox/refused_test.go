@@ -12,14 +12,14 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // A row that cannot be JSON is left out, and the rows around it are sent. The job's hook hears of it, and of those that the
 // system refuses.
 func TestRefusedWithinBatch(t *testing.T) {
-	text, err := codec.NewJSON(reflect.TypeFor[float64]())
+	text, err := jsoncodec.New(reflect.TypeFor[float64]())
 	if err != nil {
 		t.Fatal(err)
 	}

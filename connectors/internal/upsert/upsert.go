@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -69,7 +70,7 @@ type target struct {
 func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, changes.Session, error) {
 	t := &target{Options: o, dialect: d}
 	if !codec.IsRow(env.Elem) {
-		cols, err := codec.Columns(env.Elem)
+		cols, err := rowtype.Columns(env.Elem)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: table %s: %w", o.Who, o.Table, err)
 		}

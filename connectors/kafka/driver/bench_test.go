@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -104,7 +104,7 @@ func cpu() time.Duration {
 // process.
 func BenchmarkSource(b *testing.B) {
 	addr := startServer(b, b.N)
-	c, err := codec.ForFormat("json", (&rows[bid]{}).Elem())
+	c, err := formats.Codec("json", (&rows[bid]{}).Elem())
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func BenchmarkSource(b *testing.B) {
 // BenchmarkSink writes rows exactly once, an epoch per 100,000.
 func BenchmarkSink(b *testing.B) {
 	addr := startServer(b, 0)
-	c, err := codec.ForFormat("json", (&rows[bid]{}).Elem())
+	c, err := formats.Codec("json", (&rows[bid]{}).Elem())
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -28,17 +28,17 @@ const (
 	changeSourceHeader = spec.SchemaHeader + "source"
 )
 
-// formats are the options of a source that say how its records become JSON.
-type formats struct {
+// recordFormats are the options of a source that say how its records become JSON.
+type recordFormats struct {
 	value, key string // among schemaTypes, or empty
 	schema     string // of values that have no schema ID
 	debezium   bool
 }
 
-func (f formats) needsRegistry() bool { return f.key != "" || f.value != "" && f.schema == "" }
+func (f recordFormats) needsRegistry() bool { return f.key != "" || f.value != "" && f.schema == "" }
 
 // compile returns the decoder of a schema. mark is what follows the ID in a Protobuf value.
-func (f formats) compile(s sr.Schema, others []transcode.Reference, mark []byte) (transcode.Decoder, error) {
+func (f recordFormats) compile(s sr.Schema, others []transcode.Reference, mark []byte) (transcode.Decoder, error) {
 	switch s.Type {
 	case sr.TypeAvro:
 		return transcode.Avro(s.Schema, others, f.debezium)
@@ -54,7 +54,7 @@ func (f formats) compile(s sr.Schema, others []transcode.Reference, mark []byte)
 }
 
 // compileGiven returns the decoder of the option schema.
-func (f formats) compileGiven() (transcode.Decoder, error) {
+func (f recordFormats) compileGiven() (transcode.Decoder, error) {
 	return f.compile(sr.Schema{Schema: f.schema, Type: schemaTypes[f.value]}, nil, []byte{0})
 }
 
@@ -77,8 +77,8 @@ type converted struct {
 }
 
 // newConverter returns nil if records stay as they are.
-func newConverter(f formats, props map[string]string) (c *converter, err error) {
-	if f == (formats{}) {
+func newConverter(f recordFormats, props map[string]string) (c *converter, err error) {
+	if f == (recordFormats{}) {
 		return nil, nil
 	}
 	c = new(converter)
@@ -197,7 +197,7 @@ func (s *Sampler) Fetch(ctx context.Context, value []byte) error {
 	case s.Properties[registryURL] == "":
 		return errors.New("the value has the ID of a schema, and no schema registry is known")
 	}
-	cache, err := newSchemaCache(s.Properties, sr.TypeAvro, formats{debezium: s.Debezium}.compile)
+	cache, err := newSchemaCache(s.Properties, sr.TypeAvro, recordFormats{debezium: s.Debezium}.compile)
 	if err != nil {
 		return err
 	}

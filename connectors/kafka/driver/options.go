@@ -38,7 +38,7 @@ type sourceConfig struct {
 	reset      string // auto.offset.reset
 	committed  bool   // read_committed
 	props      map[string]string
-	formats    formats
+	formats    recordFormats
 
 	holds bool // splits may be left unread for a while
 }
@@ -69,7 +69,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 		maxRecord:  int(o.Size("max_record_bytes")),
 		tombstones: o.Text("tombstones"),
 		nullKeys:   o.Text("null_keys"),
-		formats:    formats{value: o.Text("value_format"), key: o.Text("key_format"), schema: o.Text("schema"), debezium: o.Has("envelope")},
+		formats:    recordFormats{value: o.Text("value_format"), key: o.Text("key_format"), schema: o.Text("schema"), debezium: o.Has("envelope")},
 	}
 	if p := o.Text("topic_pattern"); p != "" {
 		if s.pattern, err = regexp.Compile("^(?:" + p + ")$"); err != nil {
@@ -105,7 +105,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	if s.formats.needsRegistry() && s.props[registryURL] == "" {
 		errs = append(errs, errNoRegistry(who, s.connection))
 	}
-	if s.formats != (formats{}) && c.Format != "raw" && c.Format != "json" {
+	if s.formats != (recordFormats{}) && c.Format != "raw" && c.Format != "json" {
 		fault("AsJSON, KeysAsJSON and Debezium yield JSON, and the codec is %s: use stream.JSON, stream.Text or stream.Raw", c.Format)
 	}
 	s.reset = def(s.props["auto.offset.reset"], "none")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -63,7 +63,7 @@ func rowShapeOf(env spi.Env, props map[string]string) (s rowShape, err error) {
 		if err != nil {
 			return s, err
 		}
-		c, err := codec.ForFormat(env.Connector.Format, value.Type)
+		c, err := formats.Codec(env.Connector.Format, value.Type)
 		if err != nil {
 			return s, fmt.Errorf("kafka source: the value of %v: %w", env.Elem, err)
 		}

@@ -115,7 +115,7 @@ func declareSource(in *spec.Input) {
 }
 
 func declareFormats(in *spec.Input) {
-	f := formats{value: in.Values.Text("format"), schema: in.Values.Text("schema")}
+	f := recordFormats{value: in.Values.Text("format"), schema: in.Values.Text("schema")}
 	in.Described = slices.Contains(schemaFormats, f.value)
 	if in.Described {
 		in.Options["value_format"] = f.value

@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/protocodec"
+	"github.com/weirstream/weir/formats/protofile"
 	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -35,7 +38,10 @@ func valuesOf(format string, t reflect.Type) (values, error) {
 		typ, err := codec.Public(t)
 		return avroValues{typ}, err
 	case "protobuf":
-		typ, err := codec.NewProtobuf(t)
+		typ, err := protocodec.New(t)
+		if err == nil { // the registry gets this definition, so its names must be valid too
+			_, err = protofile.Message(typ.Text(), nil, []int{0})
+		}
 		return protobufValues{typ}, err
 	}
 	typ, err := codec.Of(t)
@@ -43,10 +49,10 @@ func valuesOf(format string, t reflect.Type) (values, error) {
 		return nil, err
 	}
 	v := jsonValues{typ: typ}
-	if v.Codec, err = codec.NewJSON(t); err != nil {
+	if v.Codec, err = jsoncodec.New(t); err != nil {
 		return nil, err
 	}
-	v.schema, err = codec.JSONSchema(t)
+	v.schema, err = jsoncodec.Schema(t)
 	return v, err
 }
 
@@ -71,7 +77,7 @@ func (v avroValues) reader(s sr.Schema, others []transcode.Reference, _ []byte) 
 
 // protobufValues have the indexes of their message behind the id: how many there are, and each,
 // as zigzag varints; a single 0 stands for the first message.
-type protobufValues struct{ *codec.Protobuf }
+type protobufValues struct{ *protocodec.Codec }
 
 func (v protobufValues) definition() sr.Schema {
 	return sr.Schema{Schema: v.Text(), Type: sr.TypeProtobuf}
@@ -94,7 +100,7 @@ func indexLength(value []byte) int {
 
 // Append implements spi.Codec: rows are the first message of their definition.
 func (v protobufValues) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
-	return v.Protobuf.Append(append(dst, 0), p)
+	return v.Codec.Append(append(dst, 0), p)
 }
 
 func (v protobufValues) reader(s sr.Schema, others []transcode.Reference, mark []byte) (decoder, error) {
@@ -106,7 +112,11 @@ func (v protobufValues) reader(s sr.Schema, others []transcode.Reference, mark [
 	for _, o := range others {
 		imports[o.Name] = o.Text
 	}
-	dec, err := v.Resolve(s.Schema, imports, index)
+	message, err := protofile.Message(s.Schema, imports, index)
+	if err != nil {
+		return nil, err
+	}
+	dec, err := v.Resolve(message)
 	if err != nil {
 		return nil, err
 	}

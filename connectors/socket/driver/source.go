@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/connectors/socket"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/stream/spi"
@@ -104,7 +104,7 @@ func (p plan) record(e inbox.Entry) ([]byte, error) {
 		}
 		return m, err
 	case p.match != nil:
-		return codec.Groups(p.match, text)
+		return jsoncodec.Groups(p.match, text)
 	}
 	return text, nil
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/samefile"
-	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -191,7 +191,7 @@ func (r *reader) row(c *chunk, record []byte, line int64, p unsafe.Pointer) (emp
 		return true, nil
 	}
 	if r.match != nil {
-		if record, err = codec.Groups(r.match, record); err != nil {
+		if record, err = jsoncodec.Groups(r.match, record); err != nil {
 			return false, err
 		}
 	}

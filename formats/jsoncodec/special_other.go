@@ -1,0 +1,5 @@
+//go:build !amd64
+
+package jsoncodec
+
+func special(src []byte, i int) int { return specialByWords(src, i) }
